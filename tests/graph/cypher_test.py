@@ -46,6 +46,48 @@ def make_shop(c):
         SELECT add_edge_table('shop', 'BOUGHT', 'bought', 'who', 'Person', 'what', 'Item')""")
 
 
+def test_expressions_of_age(server):
+    with fresh(server) as c:
+        same(flat(c, "MATCH (p {n: 1}) WITH p, 5 AS five RETURN p {.n, .absent, five, twice: p.n * 2}"),
+             [{"n": 1, "absent": None, "five": 5, "twice": 2}])
+        same(flat(c, "MATCH (p {n: 3}) OPTIONAL MATCH (p)-->(q) RETURN [p {.*, m: 0}, q {.n}]"), [[{"n": 3, "m": 0}, None]])
+        same(flat(c, "MATCH (p) RETURN COUNT { (p)-[*]->() } + count { MATCH (p)<--(q) RETURN q } ORDER BY p.n"), [2, 2, 1])
+        same(flat(c, "RETURN COUNT { ({n: 2})-[*0..1]-()-[*0..1]-({n: 2}) }"), [1])
+        same(cypher(c, "RETURN '7'::int + 1, 2::float, 'true'::boolean", 3), [[8, 2.0, True]])
+        same(cypher(c, "WITH ['1', 2.5, true, [], null] AS l RETURN toIntegerList(l), toFloatList(l), toBooleanList(l), toStringList(l)", 4),
+             [[[1, 2, 1, None, None], [1.0, 2.5, None, None, None], [None, None, True, None, None], ["1", "2.5", "true", None, None]]])
+        fails(c, statement("RETURN 1::vertex"), "0A000")
+
+
+def test_sql_functions_are_called_with_their_privileges(server):
+    with fresh(server) as c:
+        c.rows("CREATE FUNCTION g.next(agtype) RETURNS int RETURN $1::int + 1; CREATE ROLE caller")
+        same(cypher(c, "MATCH (p {n: 3}) RETURN pg_catalog.sqrt(25), pg_catalog.repeat('ab', 2), pg_catalog.sqrt(p.n::float * 3), g.next(p.n)", 4),
+             [[5.0, "abab", 3.0, 4]])
+        fails(c, statement("RETURN g.absent(1)"), "42883")
+        fails(c, "CREATE VIEW called AS " + statement("RETURN g.next(1)"), "0A000")
+        c.rows("REVOKE ALL ON FUNCTION g.next FROM PUBLIC; GRANT USAGE ON SCHEMA g TO caller; SET ROLE caller")
+        fails(c, statement("RETURN g.next(1)"), "42501")
+
+
+def test_operators_agree_with_jsonb(server):
+    """With and without a GIN index."""
+    values = ['{}', '[]', '1', '"a"', '{"a": 1}', '{"a": 1.0, "b": [1, "a"]}', '{"a": null}', '{"b": ["a"]}', '{"b": {"a": 1}}',
+              '["a", 1, {"a": 1}]', '[["a"]]', '[{"a": 1, "b": 2}]', '{"b": []}']
+    with fresh(server) as c:
+        c.rows("CREATE TEMP TABLE doc (id serial, j jsonb, a agtype GENERATED ALWAYS AS (j::agtype) STORED)")
+        c.rows("INSERT INTO doc (j) VALUES " + ", ".join(f"('{value}')" for value in values))
+        c.rows("INSERT INTO doc (j) SELECT to_jsonb(i) FROM generate_series(2, 3000) i")
+        tests = [(f"{op} '{value}'",) * 2 for value in values for op in ("@>", "<@")] + [("? 'a'",) * 2]
+        tests += [(f"""{op} '["a", "b"]'""", f"{op} '{{a,b}}'") for op in ("?|", "?&")]
+        tests += [("->> 'a' LIKE '1%'",) * 2, ("->> -3 = 'a'",) * 2, ("""#>> '["b", 1]' = 'a'""", "#>> '{b,1}' = 'a'")]
+        for _ in range(2):
+            for ours, theirs in tests:
+                same(*(c.rows(f"SELECT id FROM doc WHERE {test} ORDER BY id") for test in (f"a {ours}", f"j {theirs}")), ours)
+            c.rows("CREATE INDEX ON doc USING gin (a); ANALYZE doc")
+        expect("Index" in c.value("""EXPLAIN SELECT id FROM doc WHERE a @> '{"a": 1}'"""), "the index is not used")
+
+
 def test_names_stay_free_until_installed(server):
     with Client(server) as c:
         c.rows("CREATE DATABASE own")

@@ -259,6 +259,30 @@ Status cypher_eval_convert(const CypherCall *c)
     return OK;
 }
 
+/* An item that cannot be converted becomes null. */
+Status cypher_eval_convert_list(const CypherCall *c)
+{
+    Status st = OK;
+    StrBuf converted = {0};
+    Str item;
+    CypherCall one = {c->ctx, c->scope, CY_TO_BOOLEAN + (c->op - CY_TO_BOOLEAN_LIST),
+                      &item,  1,        &converted};
+    size_t list = ag_open(c->out, AG_LIST);
+
+    static_assert(CY_TO_STRING - CY_TO_BOOLEAN == CY_TO_STRING_LIST - CY_TO_BOOLEAN_LIST,
+                  "both sets of conversions are in one order");
+    for (Str items = ag_items(c->arg[0]); ag_next(&items, &item);) {
+        strbuf_clear(&converted);
+        if (ag_is(item, cypher_functions[one.op].args[0]))
+            TRY(cypher_eval_convert(&one));
+        strbuf_append_str(c->out, converted.len ? strbuf_str(&converted) : AG_NULL_VALUE);
+    }
+    ag_close(c->out, list);
+done:
+    strbuf_free(&converted);
+    return st;
+}
+
 /* The list is sorted. */
 Status cypher_eval_percentile(const CypherCall *c)
 {

@@ -53,7 +53,7 @@ typedef struct TermOps {
     Status (*search)(FuncCall *call, const char *op, const Datum *operand, TermSearch *out);
 } TermOps;
 extern const TermOps array_terms, jsonb_terms, jsonb_path_terms, tsvector_terms, trigram_terms,
-    interval_terms, scalar_terms, point_terms, ltree_terms;
+    interval_terms, scalar_terms, point_terms, ltree_terms, agtype_terms;
 
 typedef struct OpClass {
     Oid oid;

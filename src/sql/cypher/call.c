@@ -154,6 +154,37 @@ Value compile_call(Compiler *c, Block *block, const Term *term)
     return compile_special(c, term, args);
 }
 
+/* An argument whose kind is known gets the SQL type of that kind. Any other stays agtype. */
+static AstNode *sql_argument(Compiler *c, Block *block, const Term *term)
+{
+    static const struct {
+        unsigned kinds;
+        const char *type;
+    } types[] = {{IS_INT, "int8"}, {IS_FLOAT, "float8"}, {IS_NUMBER, "float8"}, {IS_BOOL, "bool"}};
+    Value value = compile_term(c, block, term);
+    AstNode *sql = compile_sql(c, value);
+
+    if (term->kind == TERM_CONSTANT && value.kinds == IS_INT &&
+        ag_int(term->name) == (int32_t)ag_int(term->name))
+        return &build_int(&c->b, (int32_t)ag_int(term->name))->node;
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
+        if (value.kinds == types[i].kinds)
+            return build_cast(&c->b, sql, types[i].type);
+    }
+    return value.kinds == IS_STRING ? CALL_AGE(&c->b, "agtype_if_string", sql) : sql;
+}
+
+Value compile_sql_call(Compiler *c, Block *block, const Term *term)
+{
+    Str schema = str_copy(c->b.scope, ag_string(term->args.data[0]->name));
+    Nodes args = {0};
+
+    for (uint32_t i = 1; i < term->args.count; i++)
+        array_push(c->b.scope, &args, sql_argument(c, block, term->args.data[i]));
+    c->calls_routines |= !str_is(schema, "pg_catalog");
+    return from_sql(c, IS_ANY, build_call(&c->b, schema, term->name.ptr, build_list(args)));
+}
+
 // --- aggregates ---------------------------------------------------------------------------------
 
 typedef enum Aggregate {

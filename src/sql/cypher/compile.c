@@ -196,6 +196,7 @@ Status cypher_compile(Ctx *ctx, Scope *scope, const Graph *graph, Str text, AstN
         compile_program(&c, query, out);
     else
         out->select = compile_query(&c, NULL, query, &out->columns);
+    out->calls_routines = c.calls_routines;
     if (c.status == OK)
         check_size(&c, out);
     return c.status;

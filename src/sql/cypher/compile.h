@@ -36,6 +36,7 @@ typedef struct CompiledCypher {
     Names columns;   /* of RETURN */
     AstNode *select; /* NULL for an updating query. Its columns are of type agtype. */
     ARRAY(GraphStep) steps;
+    bool calls_routines; /* SQL functions outside pg_catalog, by name */
 } CompiledCypher;
 
 /* `parameters` is an expression of type agtype; an updating query ignores it. */

@@ -79,6 +79,7 @@ typedef struct Compiler {
     Status status;
     uint32_t aliases, sources, terms;
     bool is_random;
+    bool calls_routines; /* SQL functions outside pg_catalog */
 } Compiler;
 
 /* compile.c */
@@ -129,6 +130,7 @@ bool term_mentions(const Term *term, Str name);
 
 /* call.c */
 Value compile_call(Compiler *c, Block *block, const Term *term);
+Value compile_sql_call(Compiler *c, Block *block, const Term *term);
 Value compile_operator(Compiler *c, CypherOp op, Values args);
 bool term_is_aggregate(const Term *term);
 /* The value as an aggregate of the block's rows. */

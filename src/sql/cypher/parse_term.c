@@ -220,13 +220,54 @@ static Term *parse_case(Parser *p)
     return term;
 }
 
+static Str in_lower_case(Parser *p, Str text)
+{
+    Str name = str_copy(p->scope, text);
+
+    for (char *c = (char *)name.ptr; c < name.ptr + name.len; c++)
+        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c + 'a' - 'A') : *c;
+    return name;
+}
+
+/* As in SQL, a name keeps its case only in quotes. */
+static Str take_sql_name(Parser *p)
+{
+    bool is_quoted = parser_token(p, p->at)->kind == TOKEN_QUOTED;
+    Str name = parser_name(p);
+
+    return is_quoted ? str_copy(p->scope, name) : in_lower_case(p, name);
+}
+
+/* schema.function(arguments) */
+static Term *parse_sql_call(Parser *p)
+{
+    static const char *const temporal[] = {"date",      "datetime", "localdatetime",
+                                           "localtime", "time",     "duration"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(temporal); i++) {
+        if (parser_is(p, p->at, temporal[i]))
+            parser_fail(p, E_FEATURE_NOT_SUPPORTED, "temporal functions are not supported");
+    }
+    strbuf_clear(&p->buffer);
+    ag_put_string(&p->buffer, take_sql_name(p));
+    Term *term = make(p, TERM_SQL_CALL, from_buffer(p));
+
+    parser_expect(p, ".");
+    term->name = take_sql_name(p);
+    term->is_random = true; /* it may be volatile, so no operand that holds it is repeated */
+    p->rand_calls++;
+    parser_expect(p, "(");
+    for (bool more = !parser_is(p, p->at, ")"); more; more = parser_take(p, ","))
+        add(p, term, parser_term(p));
+    parser_expect(p, ")");
+    return term;
+}
+
 static Term *parse_call(Parser *p)
 {
     static const char *const quantifiers[] = {"all", "any", "none", "single"};
-    Term *term = named(p, TERM_CALL, str_copy(p->scope, parser_name(p)));
+    Term *term = named(p, TERM_CALL, in_lower_case(p, parser_name(p)));
 
-    for (char *c = (char *)term->name.ptr; c < term->name.ptr + term->name.len; c++)
-        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c + 'a' - 'A') : *c;
     parser_expect(p, "(");
     term->is_random = str_is(term->name, "rand");
     p->rand_calls += term->is_random;
@@ -244,15 +285,86 @@ static Term *parse_call(Parser *p)
     return term;
 }
 
-static Term *parse_exists(Parser *p)
+static Term *parse_subquery(Parser *p, TermKind kind)
 {
-    Term *term = make(p, TERM_EXISTS, NULL);
+    Term *term = make(p, kind, NULL);
 
     p->at += 2;
     bool is_pattern = parser_is(p, p->at, "(") || parser_is(p, p->at + 1, "=");
     term->query = is_pattern ? parser_match_query(p, false, true) : parser_query(p);
     parser_expect(p, "}");
+    /* Without RETURN, the compiler would be free to drop equal rows. */
+    if (kind == TERM_COUNT && p->status == OK &&
+        array_last(&term->query->clauses).kind != CYPHER_RETURN) {
+        CypherClause each = {.kind = CYPHER_RETURN};
+
+        array_push(p->scope, &each.items,
+                   ((Projected){.term = scalar(p, AG_INT, 1), .name = STR("1")}));
+        array_push(p->scope, &term->query->clauses, each);
+    }
     return term;
+}
+
+/* After the brace of owner {.key, .*, key: value, variable}. A null owner gives null. */
+static Term *parse_projection(Parser *p, Term *owner)
+{
+    Term *map = apply(p, CY_MAP, NULL, NULL);
+    bool has_all = false;
+
+    for (bool more = !parser_is(p, p->at, "}"); more; more = parser_take(p, ",")) {
+        bool is_property = parser_take(p, ".");
+
+        if (is_property && parser_take(p, "*")) {
+            has_all = true;
+            continue;
+        }
+        Str key = parser_name(p);
+
+        strbuf_clear(&p->buffer);
+        ag_put_string(&p->buffer, key);
+        add(p, map, from_buffer(p));
+        if (is_property)
+            add(p, map, add(p, named(p, TERM_PROPERTY, key), owner));
+        else
+            add(p, map, parser_take(p, ":") ? parser_term(p) : named(p, TERM_VARIABLE, key));
+    }
+    parser_expect(p, "}");
+    Term *choice = make(p, TERM_CASE, make(p, TERM_IS_NULL, owner));
+
+    add(p, choice, parser_constant(p, AG_NULL_VALUE));
+    return add(p, choice,
+               has_all ? apply(p, CY_OVERLAY, apply(p, CY_PROPERTIES, owner, NULL), map) : map);
+}
+
+/* After the two colons of value::type. */
+static Term *parse_cast(Parser *p, Term *value)
+{
+    static const struct {
+        const char *type;
+        CypherOp op;
+    } casts[] = {{"int", CY_TO_INTEGER},       {"integer", CY_TO_INTEGER},
+                 {"pg_bigint", CY_TO_INTEGER}, {"float", CY_TO_FLOAT},
+                 {"pg_float8", CY_TO_FLOAT},   {"bool", CY_TO_BOOLEAN},
+                 {"boolean", CY_TO_BOOLEAN},   {"pg_text", CY_TO_STRING}};
+
+    for (size_t i = 0; i < ARRAY_COUNT(casts); i++) {
+        if (parser_take(p, casts[i].type))
+            return apply(p, casts[i].op, value, NULL);
+    }
+    parser_fail(p, E_FEATURE_NOT_SUPPORTED, "a cast to this type is not supported");
+    return value;
+}
+
+static Term *parse_named(Parser *p)
+{
+    if (parser_is(p, p->at + 1, "("))
+        return parse_call(p);
+    if (parser_is(p, p->at + 1, ".") && parser_is_name(p, p->at + 2) &&
+        parser_is(p, p->at + 3, "("))
+        return parse_sql_call(p);
+    Term *variable = named(p, TERM_VARIABLE, parser_name(p));
+
+    return parser_take(p, "{") ? parse_projection(p, variable) : variable;
 }
 
 static Term *parse_atom(Parser *p)
@@ -284,12 +396,15 @@ static Term *parse_atom(Parser *p)
     if (parser_take(p, "CASE"))
         return parse_case(p);
     if (parser_is(p, p->at, "EXISTS") && parser_is(p, p->at + 1, "{"))
-        return parse_exists(p);
+        return parse_subquery(p, TERM_EXISTS);
+    if (parser_is(p, p->at, "COUNT") && parser_is(p, p->at + 1, "{") &&
+        !parser_is(p, p->at + 2, "."))
+        return parse_subquery(p, TERM_COUNT);
     if (parser_is(p, p->at, "shortestPath") || parser_is(p, p->at, "allShortestPaths"))
         parser_fail(p, E_FEATURE_NOT_SUPPORTED, "shortest paths are supported only in MATCH,");
     if (!parser_is_name(p, p->at))
         parser_fail(p, E_SYNTAX, "syntax error");
-    return parser_is(p, p->at + 1, "(") ? parse_call(p) : named(p, TERM_VARIABLE, parser_name(p));
+    return parse_named(p);
 }
 
 static Term *parse_subscript(Parser *p, Term *from)
@@ -315,6 +430,9 @@ Term *parser_postfix(Parser *p)
             term = add(p, named(p, TERM_PROPERTY, parser_name(p)), term);
             if (parser_is(p, p->at, "("))
                 parser_fail(p, E_FEATURE_NOT_SUPPORTED, "namespaced functions are not supported");
+        } else if (parser_is(p, p->at, ":") && parser_is(p, p->at + 1, ":")) {
+            p->at += 2;
+            term = parse_cast(p, term);
         } else if (parser_is(p, p->at, ":")) {
             return apply(p, CY_HAS_LABELS, term,
                          parser_constant(p, cypher_name_list(p->scope, parser_labels(p))));

@@ -48,8 +48,9 @@ typedef enum TermKind {
     TERM_NOT,
     TERM_IS_NULL,
     TERM_REGEX,
-    TERM_CALL, /* name(args), in lower case; count(*) has no arguments */
-    TERM_CASE, /* conditions and results in turn, then the default; op: CY_EQ with a subject */
+    TERM_CALL,     /* name(args), in lower case; count(*) has no arguments */
+    TERM_SQL_CALL, /* args[0].name(the other args), where args[0] is a constant with the schema */
+    TERM_CASE,     /* conditions and results in turn, then the default; op: CY_EQ with a subject */
     /* These five bind `name` to each item of args[0], for the filter args[1]. */
     TERM_COMPREHENSION, /* args[2] is the result */
     TERM_ALL,
@@ -58,7 +59,8 @@ typedef enum TermKind {
     TERM_SINGLE,
     TERM_PATTERN,      /* `query` is one MATCH, which may not bind variables */
     TERM_PATTERN_LIST, /* `query` is one MATCH; args[0] is the result */
-    TERM_EXISTS        /* `query` */
+    TERM_EXISTS,       /* `query` */
+    TERM_COUNT         /* the rows of `query` */
 } TermKind;
 
 struct Term {

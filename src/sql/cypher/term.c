@@ -243,6 +243,17 @@ static Value compile_pattern_list(Compiler *c, Block *block, const Term *term)
     return (Value){IS_LIST, .sql = compile_collected(c, block_select(c, inner, NODES(item)))};
 }
 
+static Value compile_count(Compiler *c, Block *block, const Term *term)
+{
+    const Builder *b = &c->b;
+    AstNode *rows = build_subquery(b, compile_query(c, block, term->query, &(Names){0}),
+                                   compile_alias(c, "counted"), false);
+    AstSelect *count = build_select(b, NODES(count_where(c, NULL)), NODES(rows), NULL);
+
+    return (Value){IS_INT, .sql = CALL_AGE(b, "to_agtype",
+                                           build_sublink(b, AST_SUBLINK_SCALAR, &count->node))};
+}
+
 static Value compile_logic(Compiler *c, Block *block, const Term *term)
 {
     Nodes args = {0};
@@ -356,6 +367,8 @@ Value compile_term(Compiler *c, Block *block, const Term *term)
     case TERM_XOR:
     case TERM_NOT: return compile_logic(c, block, term);
     case TERM_CALL: return compile_call(c, block, term);
+    case TERM_SQL_CALL: return compile_sql_call(c, block, term);
+    case TERM_COUNT: return compile_count(c, block, term);
     case TERM_CASE: return compile_case(c, block, term);
     case TERM_PATTERN:
         compile_fail(c, E_SYNTAX,

@@ -201,6 +201,10 @@ static Status compile(Binder *b, const Graph *graph, Str text, AstNode *paramete
     b->ctx->work_left = b->env->on_loop ? LOOP_TERMS_MAX : 0;
     Status st = cypher_compile(b->ctx, b->scope, graph, text, parameters, out);
     b->ctx->work_left = work_left;
+    /* A definition names routines by oid, which the text of a Cypher query cannot. */
+    if (st == OK && out->calls_routines &&
+        (b->env->trace || (b->env->defines && b->env->variables)))
+        return bind_unsupported(b, -1, "calling a user's function from Cypher in a definition is");
     return st == E_PROGRAM_LIMIT_EXCEEDED && b->env->on_loop ? STATUS_TO_POOL : st;
 }
 
