@@ -11,8 +11,8 @@
 #include "func/func_int.h"
 #include "func/graph/cypher.h"
 #include "os/thread.h"
+#include "types/contrib/intarray.h"
 #include "types/contrib/ltree.h"
-#include "types/contrib/query_int.h"
 
 static const FuncInfo funcs[] = {
 #define ROW(oid_, name_, result_, kernel_, strict_, volatility_, cost_, args_, example_, ...) \

@@ -5,8 +5,8 @@
 #include "types/type.h"
 
 #include "types/contrib/embedding.h"
+#include "types/contrib/intarray.h"
 #include "types/contrib/ltree.h"
-#include "types/contrib/query_int.h"
 #include "types/ops.h"
 #include "types/scalar/lsn.h"
 

@@ -2,8 +2,8 @@
 //
 // The extension intarray: integer arrays as lists and as sets. An array is read in storage order,
 // and must have no NULLs. See datum_kernel.h.
+#include "types/contrib/intarray.h"
 #include "func/datum_kernel.h"
-#include "types/contrib/query_int.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The words of a query_int, and its input. Its binary form is its text.
-// See query_int.h.
-#include "types/contrib/query_int.h"
+// See intarray.h.
+#include "types/contrib/intarray.h"
 
 Status query_int_read_word(Ctx *ctx UNUSED, Scope *scope, Str *text, Str *out)
 {

@@ -2,8 +2,8 @@
 //
 // query_int of the extension intarray: a boolean expression over integers (word_query.h).
 // Any thread.
-#ifndef DBASPOT_TYPES_CONTRIB_QUERY_INT_H
-#define DBASPOT_TYPES_CONTRIB_QUERY_INT_H
+#ifndef DBASPOT_TYPES_CONTRIB_INTARRAY_H
+#define DBASPOT_TYPES_CONTRIB_INTARRAY_H
 
 #include "types/contrib/word_query.h"
 #include "types/ops.h"
