@@ -33,6 +33,7 @@ CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null'
 """
 
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
+NOT_OF_EXTENSION = "oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
 
 TEXT = r"""
 role:
@@ -64,6 +65,7 @@ routine:
     CREATE {|OR REPLACE }FUNCTION same(x anycompatible, y anycompatible) RETURNS anycompatible LANGUAGE plpgsql AS 'BEGIN RETURN greatest(x, y); END'
     CREATE {|OR REPLACE }FUNCTION cell(x t.id%TYPE) RETURNS {t.s%TYPE LANGUAGE sql AS 'SELECT s FROM t WHERE id = x'|t LANGUAGE sql AS 'SELECT * FROM t WHERE id = x'|void LANGUAGE sql AS 'UPDATE t SET n = 9 WHERE id = x'}
     CREATE {|OR REPLACE }PROCEDURE pr({INOUT x int|x int, OUT y int}) {LANGUAGE sql AS 'UPDATE t SET n = x WHERE id = 1 RETURNING n'|BEGIN ATOMIC DELETE FROM u WHERE id = x; INSERT INTO u (id) VALUES (x) RETURNING id; END|LANGUAGE plpgsql AS 'BEGIN NULL; END'}
+    CREATE {|OR REPLACE }FUNCTION described(r t) RETURNS text RETURN r.s
     ALTER {FUNCTION|ROUTINE} @function {@option|RESET ALL|RESET search_path|SET search_path FROM CURRENT|ROWS 5}
     CREATE {|OR REPLACE }AGGREGATE {agg|total}(int) (SFUNC = plus, STYPE = int{|, INITCOND = '5'|, FINALFUNC = f|, MSFUNC = plus, MINVFUNC = minus, MSTYPE = int}{|, COMBINEFUNC = plus}{|, PARALLEL = SAFE})
     CREATE {|OR REPLACE }AGGREGATE total({text|anycompatible}) (SFUNC = {textcat, STYPE = text|array_append, STYPE = anycompatiblearray})
@@ -84,13 +86,14 @@ call:
     SELECT {f|h}({1|NULL|x => 2|1, y => 5|'3'|1.5|n|s}) FROM t
     SELECT many({1|1, 2|VARIADIC ARRAY[1, 2, 3]|1, 2.5}), same({1, 2|NULL, 'a'::text|1, 2.5})
     SELECT same({n, id|s, s|m, m|n, 2.5}) FROM t
+    SELECT {t.described FROM t|(t).described FROM t|x.described FROM u x}
     SELECT {* FROM split(2)|split(1)|* FROM split(2) AS (a int, b text)|cell(1)|(cell(2)).s|* FROM t, LATERAL split(id)}
     CALL pr({3|x => 1|2, NULL})
     SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
     SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
     SELECT {n ### id|n <+> 2|<+> n|m::int|m + 1|abs(m)|sum(m) OVER ()|n OPERATOR(public.###) 1} FROM t
-    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13
-    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND prolang <> 13
+    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND NOT_OF_EXTENSION
+    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND NOT_OF_EXTENSION
     SELECT pg_get_triggerdef(oid{|, true}), tgenabled FROM pg_trigger WHERE NOT tgisinternal
     SELECT aggtransfn, aggfinalfn, agginitval FROM pg_aggregate WHERE aggfnoid::oid > 16383
 
@@ -282,7 +285,7 @@ load:
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
-""".replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
+""".replace("NOT_OF_EXTENSION", NOT_OF_EXTENSION).replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
