@@ -5,6 +5,7 @@
 #include "node/upgrade.h"
 
 #include "catalog/types/collation.h"
+#include "commands/table/index_words.h"
 #include "session/own_session.h"
 
 /* A prepared transaction may hold the table's lock, and nobody can finish it yet. */
@@ -33,7 +34,8 @@ static bool upgrade_index(void *arg, const Object *object)
     const Index *index = (const Index *)object;
     const Object *database = catalog_by_oid(upgrade->catalog, object->database);
     const Object *schema = catalog_by_oid(upgrade->catalog, object->schema);
-    bool is_candidate = has_quoted_digit(index->predicate_sql) || !index_order_is_current(index);
+    bool is_candidate = has_quoted_digit(index->predicate_sql) || !index_order_is_current(index) ||
+                        index_may_have_stop_words(index);
     OwnSession own = {0};
     Ctx ctx;
 

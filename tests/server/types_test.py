@@ -57,6 +57,8 @@ CREATE VIEW probe AS SELECT a_citext = 'MIXED' AS same, a_hstore -> 'a' AS a, (a
     subpath(a_ltree, 1) ~ a_lquery AS fits FROM every;
 """
 
+STOP_LANGUAGES = "danish dutch english finnish french german hungarian italian norwegian portuguese russian spanish swedish turkish"
+
 
 def ask(client, text, values=(), results=()):
     client.send(parse(text), bind(values, formats=[1], results=results), execute(), message("S"))
@@ -70,6 +72,18 @@ def tool(where, *command, text=None):
     done = subprocess.run([*command, *options], input=text, capture_output=True, text=True, check=False)
     expect(done.returncode == 0 and not done.stderr, f"{command}: {done.stderr}")
     return re.sub(r"(?m)^(\\(un)?restrict |--|ALTER SCHEMA public OWNER).*\n", "", done.stdout)
+
+
+def test_stop_words_are_those_of_postgresql(server):
+    """Each language removes its own words, and keeps those of the others."""
+    folder = Path("/usr/share/postgresql/15/tsearch_data")
+    lists = {name: set((folder / f"{name}.stop").read_text().split()) for name in STOP_LANGUAGES.split()}
+    words = {word for found in lists.values() for word in found if word.isalpha()}
+    with Client(server) as client:
+        for name, own in lists.items():
+            removed = client.rows(f"SELECT w FROM string_to_table('{' '.join(words)}', ' ') w WHERE to_tsvector('{name}', w) = ''")
+            wanted = words & (own | lists["english"] if name == "russian" else own)
+            expect({word for word, in removed} == wanted, f"{name}: {wanted.symmetric_difference(w for w, in removed)}")
 
 
 def test_dumps_and_binary_formats(server):
@@ -150,7 +164,7 @@ def test_a_database_has_a_default_collation(server):
     with Client(server) as client:
         icu = "LOCALE_PROVIDER icu ICU_LOCALE 'sv'"
         for options, sqlstate in ((icu, "22023"), ("TEMPLATE template0 LOCALE_PROVIDER icu", "22023"),
-                                  ("ICU_LOCALE 'sv'", "42P17"), ("TEMPLATE template0 LOCALE 'sv_SE.UTF-8'", "0A000")):
+                                  ("ICU_LOCALE 'sv'", "42P17"), ("TEMPLATE template0 LOCALE 'xx_YY.UTF-8'", "42809")):
             expect(error_of(client.run(f"CREATE DATABASE refused {options}")) == sqlstate, options)
         client.rows(f"CREATE DATABASE swedish TEMPLATE template0 {icu} LOCALE 'sv_SE.UTF-8' IS_TEMPLATE true")
         client.rows("CREATE DATABASE bytewise TEMPLATE template0 LOCALE 'C'")

@@ -2,9 +2,10 @@
 //
 // Release 0.1.0 read an index's literals under each writer's TimeZone and DateStyle, so its entries
 // may follow different readings. The index is rebuilt under one. So is an index that is not ordered
-// by its collation, or by another version of it.
+// by its collation, or by another version of it, and one that holds stop words.
 #include "commands/stored/stored.h"
 #include "commands/table/index_order.h"
+#include "commands/table/index_words.h"
 
 /* *out is NULL if the definition is resolved and the order is right already. */
 static Status resolve(Ddl *d, const Object *index, Index **out)
@@ -24,6 +25,8 @@ static Status resolve(Ddl *d, const Object *index, Index **out)
     *settled = *out ? **out : *(const Index *)index;
     if (ddl_settle_index_order(d, (const Table *)catalog_by_oid(d->catalog, settled->table),
                                settled))
+        *out = settled;
+    if (index_settle_stop_words(d->scope, settled))
         *out = settled;
 done:
     return st;

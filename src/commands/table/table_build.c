@@ -14,6 +14,7 @@
 #include "commands/stored/stored.h"
 #include "commands/table/index_method.h"
 #include "commands/table/index_order.h"
+#include "commands/table/index_words.h"
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
 #include "types/equal_bytes.h"
@@ -572,6 +573,7 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
     index->object.owner = table->object.owner;
     index->object.comment = spec->comment;
     ddl_settle_index_order(d, table, index);
+    index_settle_stop_words(d->scope, index);
     if (spec->constraint)
         index->constraint_oid = catalog_new_oid(d->catalog);
     return index;
