@@ -88,6 +88,27 @@ const Collation *catalog_find_collation(const Catalog *catalog, Scope *scope, Oi
     return schema == OID_SCHEMA_PG_CATALOG ? strmap_get(built_in.by_name, name) : NULL;
 }
 
+const Collation *collation_of_libc_name(Scope *scope, Str name)
+{
+    char *locale = str_to_c(scope, name), *encoding = strchr(locale, '.'),
+         *region = strchr(locale, '_');
+
+    if (region == NULL || (encoding && !str_equal_nocase(str_from(encoding), STR(".utf8")) &&
+                           !str_equal_nocase(str_from(encoding), STR(".UTF-8"))))
+        return NULL;
+    *region = '-';
+    const char *icu = scope_printf(scope, "%.*s-x-icu", (int)strcspn(locale, "."), locale);
+
+    once_run(&built_in.once, list_built_in);
+    const Collation *found = strmap_get(built_in.by_name, str_from(icu));
+
+    /* ICU lists some regions only under a script, as in zh-Hans-CN. */
+    return found ? found
+                 : strmap_get(
+                       built_in.by_name,
+                       str_from(scope_printf(scope, "%.*s-x-icu", (int)(region - locale), locale)));
+}
+
 Str catalog_collation_locale(const Catalog *catalog, Oid collation)
 {
     if (collation != OID_INVALID && collation != OID_COLLATION_DEFAULT) {

@@ -26,6 +26,8 @@ typedef struct Collation {
 /* NULL if there is none. */
 const Collation *catalog_collation(const Catalog *catalog, Oid oid);
 const Collation *catalog_find_collation(const Catalog *catalog, Scope *scope, Oid schema, Str name);
+/* The built-in ICU collation for a name of libc's, such as en_US.UTF-8; NULL if there is none. */
+const Collation *collation_of_libc_name(Scope *scope, Str name);
 /* ICU's locale; empty for byte order. 0 and the collation "default" stand for the database's. */
 Str catalog_collation_locale(const Catalog *catalog, Oid collation);
 

@@ -66,10 +66,13 @@ static Status choose_locale(Ddl *d, const AstList *list, Str *out)
                                "Use the citext extension, or an index on lower(column).");
     const Collation *plain =
         catalog_find_collation(d->catalog, d->scope, OID_SCHEMA_PG_CATALOG, locale);
-    if (!icu)
-        return plain && plain->locale.len == 0
-                   ? OK
-                   : ddl_unsupported(d, -1, "libc locales other than C are", "Use provider = icu.");
+    if (!icu && plain && plain->locale.len == 0)
+        return OK;
+    const Collation *mapped = icu ? NULL : collation_of_libc_name(d->scope, locale);
+    if (!icu && mapped == NULL)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "could not create locale \"%.*s\"",
+             STR_ARGS(locale));
+    locale = mapped ? mapped->locale : locale;
     *out = locale.len ? locale : STR("und");
     TRY(collator_open(d->ctx, d->scope, str_to_c(d->scope, *out), &collator));
 done:

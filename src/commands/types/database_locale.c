@@ -47,6 +47,18 @@ static bool is_c_locale(Str name)
            str_equal_nocase(name, STR("C.utf8"));
 }
 
+/* *out is ICU's locale, or empty for byte order. */
+static Status map_libc_name(Ddl *d, Str name, Str *out)
+{
+    const Collation *mapped = collation_of_libc_name(d->scope, name);
+
+    *out = mapped ? mapped->locale : (Str){0};
+    if (mapped || is_c_locale(name))
+        return OK;
+    return error_raise(d->ctx, E_WRONG_OBJECT_TYPE, "invalid locale name: \"%.*s\"",
+                       STR_ARGS(name));
+}
+
 static Status choose_provider(Ddl *d, const Str *given, DatabaseLocale *locale)
 {
     Status st = OK;
@@ -69,9 +81,10 @@ static Status choose_provider(Ddl *d, const Str *given, DatabaseLocale *locale)
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "could not open collator for locale \"%.*s\"",
              STR_ARGS(locale->icu));
     /* With ICU, libc's locale decides nothing, so any name is recorded. */
-    if (!is_icu && !(is_c_locale(locale->collate) && is_c_locale(locale->ctype)))
-        TRY(ddl_unsupported(d, -1, "a locale other than C is",
-                            "Use LOCALE_PROVIDER icu with ICU_LOCALE."));
+    if (is_icu)
+        return OK;
+    TRY(map_libc_name(d, locale->ctype, &(Str){0}));
+    TRY(map_libc_name(d, locale->collate, &locale->icu));
 done:
     return st;
 }

@@ -8,6 +8,7 @@
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/partition/partition.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/deparse.h"
 
 void level_init(Level *level, Level *up)
@@ -418,6 +419,40 @@ done:
     return st;
 }
 
+/* t.f stands for f(t) if t has no such column. *out stays NULL if no user's function fits. */
+static Status ref_as_call(Binder *b, Level *level, const AstColumnRef *ref, Expr **out)
+{
+    Status st = OK;
+    AstColumnRef *row = ast_new(b->scope, AST_COLUMN_REF, AstColumnRef, -1);
+    AstFuncCall *call = ast_new(b->scope, AST_FUNC_CALL, AstFuncCall, ref->node.location);
+    ClassObjects found;
+
+    call->name.name = ref->path.items[ref->path.count - 1];
+    TRY(bind_find_visible(b, OBJECT_ROUTINE, &call->name, &found));
+    bool takes_row = false;
+
+    for (uint32_t i = 0; i < found.count; i++) {
+        const Routine *routine = (const Routine *)found.data[i];
+
+        takes_row |= routine->kind == ROUTINE_FUNCTION && routine->params_count > 0 &&
+                     type_is_composite(
+                         catalog_declared_type(b->env->catalog, routine->params[0].type).base.oid);
+    }
+    if (!takes_row)
+        return OK;
+    row->path = (AstNames){ref->path.items, ref->path.count - 1};
+    row->star = true;
+    call->args = ast_list(b->scope, (AstNode *[]){&row->node}, 1);
+    st = bind_expr(b, level, &call->node, out);
+    if (st == E_UNDEFINED_FUNCTION) {
+        error_clear(b->ctx);
+        *out = NULL;
+        return OK;
+    }
+done:
+    return st;
+}
+
 /* The path's last two or three names: [schema.]table.column. */
 static Status ref_by_table(Binder *b, Level *level, const AstColumnRef *ref, Expr **out)
 {
@@ -438,6 +473,8 @@ static Status ref_by_table(Binder *b, Level *level, const AstColumnRef *ref, Exp
         *out = bind_named_ref(b, column, location);
     else
         *out = system_column(b, item, name, location);
+    if (*out == NULL)
+        TRY(ref_as_call(b, level, ref, out));
     if (*out == NULL)
         TRY(missing_column(b, level, table, name, location));
 done:

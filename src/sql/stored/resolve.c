@@ -197,6 +197,41 @@ AstNode *stored_like_as_operator(Scope *scope, AstLike *like)
 
 static bool visit(void *arg, AstNode **node);
 
+/* Turns t.f, or the start of (t).f.g, into f(t.*) if the binder has found such a function. */
+static AstNode *as_call(Resolver *r, const AstNode *at, AstNames table, Str name)
+{
+    const Object *routine = u64map_get(r->trace.routines, trace_key(at->location));
+
+    if (at->location < 0 || routine == NULL || !str_equal(routine->name, name))
+        return NULL;
+    AstColumnRef *row = ast_new(r->scope, AST_COLUMN_REF, AstColumnRef, -1);
+    AstFuncCall *call = ast_new(r->scope, AST_FUNC_CALL, AstFuncCall, at->location);
+
+    row->path = table;
+    row->star = true;
+    call->name.name = name;
+    call->args = ast_list(r->scope, (AstNode *[]){&row->node}, 1);
+    resolve_routine(r, &call->node);
+    return &call->node;
+}
+
+static void resolve_indirection(Resolver *r, AstNode **node)
+{
+    AstIndirection *access = (AstIndirection *)*node;
+
+    if (!ast_is(access->arg, AST_COLUMN_REF) || !ast_is(access->steps.items[0], AST_FIELD))
+        return;
+    AstNode *call = as_call(r, access->arg, ((AstColumnRef *)access->arg)->path,
+                            ((AstField *)access->steps.items[0])->name);
+
+    if (call == NULL)
+        return;
+    access->arg = call;
+    access->steps = (AstList){access->steps.items + 1, access->steps.count - 1};
+    if (access->steps.count == 0)
+        *node = call;
+}
+
 static void resolve_column(Resolver *r, AstNode **node)
 {
     AstColumnRef *ref = (AstColumnRef *)*node;
@@ -204,8 +239,13 @@ static void resolve_column(Resolver *r, AstNode **node)
     AstNode *argument = r->relations ? u64map_get(r->trace.arguments, key) : NULL;
     const AstColumnRef *full = r->relations ? u64map_get(r->trace.columns, key) : NULL;
 
-    if (argument)
-        *node = argument;
+    AstNode *call = ref->path.count > 1 && !ref->star
+                        ? as_call(r, *node, (AstNames){ref->path.items, ref->path.count - 1},
+                                  ref->path.items[ref->path.count - 1])
+                        : NULL;
+
+    if (argument || call)
+        *node = argument ? argument : call;
     else if (full && ref->path.count == 1 && !ref->star &&
              str_equal(ref->path.items[0], full->path.items[full->path.count - 1]))
         ref->path = full->path;
@@ -267,6 +307,7 @@ static bool visit(void *arg, AstNode **node)
     case AST_DELETE: expand_stars(r, &((AstDelete *)*node)->returning); break;
     case AST_VALUES_ROW: expand_stars(r, &((AstValuesRow *)*node)->values); break;
     case AST_COLUMN_REF: resolve_column(r, node); return false;
+    case AST_INDIRECTION: resolve_indirection(r, node); break;
     case AST_TABLE_REF: resolve_relation(r, &((AstTableRef *)*node)->name); break;
     case AST_ROW: expand_stars(r, &((AstRow *)*node)->args); break;
     case AST_JOIN: resolve_join(r, (AstJoin *)*node); break;

@@ -29,6 +29,8 @@ Status sql_bind_collation(Ctx *ctx, Scope *scope, const BindEnv *env, const AstN
     for (uint32_t i = 0; !found && !name->schema.ptr && i <= env->search_path_count; i++)
         found = catalog_find_collation(
             env->catalog, scope, i ? env->search_path[i - 1] : OID_SCHEMA_PG_CATALOG, name->name);
+    if (!found && (!name->schema.ptr || (schema && schema->object.oid == OID_SCHEMA_PG_CATALOG)))
+        found = collation_of_libc_name(scope, name->name);
     if (found == NULL)
         return error_raise(ctx, E_UNDEFINED_OBJECT,
                            "collation \"%.*s\" for encoding \"UTF8\" does not exist",
