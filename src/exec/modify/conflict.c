@@ -233,7 +233,7 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
         update[i] = excluded->columns[i];
     row.columns_count = excluded->columns_count;
     rows_set_system_column(worker->batch, &row, columns, OID_XID, 1);
-    TRY(returning_add(worker, self->returning, &row));
+    TRY(returning_add(self->writer, self->returning, &row));
 done:
     return st;
 }
@@ -280,7 +280,7 @@ static Status take_turn(Conflict *self, const Batch *row, uint64_t *written)
     TRY(row_writer_after(writer, MODIFY_INSERT, row));
     (*written)++;
     if (self->returning)
-        TRY(returning_add(writer->worker, self->returning, row));
+        TRY(returning_add(writer, self->returning, row));
 done:
     return st;
 }

@@ -10,6 +10,7 @@
 #include "exec/modify/row_claim.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
+#include "sql/plan/partition.h"
 
 /* An INSERT of more rows from other tables than this streams in one thread instead. */
 #define BUFFER_ROWS_MAX 200000
@@ -31,17 +32,34 @@ typedef struct ModifyState {
 
 // --- RETURNING ----------------------------------------------------------------------------------
 
-Status returning_add(Worker *worker, Returning *returning, const Batch *rows)
+static void written_keys(const RowWriter *writer, uint32_t rows, Vector *out)
+{
+    Scope *scope = writer->worker->batch;
+
+    vector_init_flat(out, scope, sql_type(OID_BYTEA), rows);
+    for (uint32_t row = 0; row < rows; row++) {
+        Str key = byte_list_at(&writer->keys, row);
+        if (writer->routed_by)
+            key = partition_join_key(scope, writer->table->relation_id, key);
+        vector_flat(out, StrView)[row] = strview_make(key.ptr, key.len);
+    }
+}
+
+Status returning_add(const RowWriter *writer, Returning *returning, const Batch *rows)
 {
     Status st = OK;
+    Worker *worker = writer->worker;
     const Vector *v;
     Batch reordered;
 
-    if (returning->positions) {
+    if (returning->positions || returning->key_at != UINT32_MAX) {
         reordered =
             rows_reorder(worker->batch, rows, returning->positions, returning->positions_count, 1);
         rows = &reordered;
     }
+    if (returning->key_at != UINT32_MAX)
+
+        written_keys(writer, rows->rows_count, &reordered.columns[returning->key_at]);
 
     for (uint32_t i = 0; i < returning->count; i++) {
         TRY(eval_run(worker, returning->evals[i], rows, &v));
@@ -51,6 +69,22 @@ Status returning_add(Worker *worker, Returning *returning, const Batch *rows)
     TRY(row_store_append(worker->ctx, returning->rows, &out));
 done:
     return st;
+}
+
+/* An INSERT has a column for the key, as its last, only if the statement mentions ctid. */
+static uint32_t written_key_at(const Plan *modify)
+{
+    const Table *table = modify->modify.table;
+    const Plan *rows = modify->children[0];
+    uint32_t last = rows->columns_count - 1;
+
+    if (table->object.kind != OBJECT_TABLE || modify->modify.kind == MODIFY_DELETE)
+        return UINT32_MAX;
+    if (modify->modify.kind == MODIFY_UPDATE)
+        return 2 * table->columns_count;
+    return rows->columns_count > table->columns_count && rows->columns[last].type.oid == OID_BYTEA
+               ? last
+               : UINT32_MAX;
 }
 
 static Status returning_new(Worker *worker, const ModifyStage *self, Returning **out)
@@ -63,6 +97,8 @@ static Status returning_new(Worker *worker, const ModifyStage *self, Returning *
     returning->count = plan->returning.count;
     returning->columns = scope_new_array(worker->scope, Vector, returning->count + 1);
     returning->rows = self->returned;
+    returning->key_at = written_key_at(self->plan);
+
     TRY(eval_compile_list(worker, &plan->returning, &visible, &returning->evals));
     *out = returning;
 done:

@@ -16,10 +16,12 @@ typedef struct Returning {
     RowStore *rows;
     const uint32_t *positions; /* for a partition's rows: where the parent's columns are */
     uint32_t positions_count;
+    uint32_t key_at; /* the column that takes the written row's key, for ctid; or UINT32_MAX */
+
 } Returning;
 
-/* Keeps the RETURNING values of a batch of rows as they now are; NULL: there is none. */
-Status returning_add(Worker *worker, Returning *returning, const Batch *rows);
+/* Keeps the RETURNING values of the rows that the writer has just written. */
+Status returning_add(const RowWriter *writer, Returning *returning, const Batch *rows);
 
 typedef struct Applied {
     Returning *returning; /* NULL: none */

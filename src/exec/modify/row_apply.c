@@ -126,7 +126,7 @@ Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied)
         TRY(store_rows(writer, rows));
     applied->count += rows->rows_count;
     if (applied->returning)
-        TRY(returning_add(writer->worker, applied->returning, rows));
+        TRY(returning_add(writer, applied->returning, rows));
 done:
     return st;
 }

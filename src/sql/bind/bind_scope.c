@@ -376,7 +376,7 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
     Datum oid = {.type = sql_type(OID_OID), .int64 = item->table->object.oid};
     Expr *expr = expr_const(b->scope, &oid);
     expr->location = location;
-    return expr;
+    return bind_if_matched(b, item, expr);
 }
 
 /* A system column without its table's name: of the one table that has it. */

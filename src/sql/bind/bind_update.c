@@ -156,7 +156,9 @@ static Status returning_level(Binder *b, Level *level, const ChangedTable *targe
     returning->ctes = level->ctes;
     RangeItem *row = bind_row_item(b, returning, table, level->items.data[0]->name, ids);
 
+    row->key = level->items.data[0]->key; /* the executor replaces it with the new key */
     TRY(bind_update_identity(b, row));
+
     for (uint32_t i = 0; i < table->columns_count; i++)
         returning->items.data[0]->columns[i].name = level->items.data[0]->columns[i].name;
     if (target->view) {

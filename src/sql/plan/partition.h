@@ -43,6 +43,16 @@ typedef struct PartitionRouting {
     bool has_triggers, has_before_row;
 } PartitionRouting;
 
+/* The key of a partition's row, as its partitioned table gives it. */
+static inline Str partition_join_key(Scope *scope, RelationId relation, Str key)
+{
+    char *bytes = scope_alloc(scope, sizeof relation + key.len);
+
+    memcpy(bytes, &relation, sizeof relation);
+    memcpy(bytes + sizeof relation, key.ptr, key.len);
+    return (Str){bytes, sizeof relation + key.len};
+}
+
 /* Removes the prefix from the key of a partitioned table's row. */
 static inline RelationId partition_split_key(Str *key)
 {

@@ -32,6 +32,9 @@ const bool *partitions_needed(Binder *b, const KnownRows *known, const Partition
 
 /* Whether the statement may name ctid, for which scans must give their keys. */
 bool bind_may_use_ctid(const Binder *b);
+/* The value of a system column, or NULL where an outer join found no row of the item. */
+Expr *bind_if_matched(Binder *b, const RangeItem *item, Expr *value);
+
 /* Whether the statement, or a policy of the table, may read xmin; and the same for a view. */
 bool bind_may_use_xmin(const Binder *b, const Table *table);
 bool bind_view_may_use_xmin(const View *view);

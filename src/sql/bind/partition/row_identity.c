@@ -39,7 +39,8 @@ static bool has_x(const Binder *b)
 
 bool bind_may_use_ctid(const Binder *b)
 {
-    return mentions(b, STR("ctid")) ||
+    return mentions(b, STR("ctid")) || mentions(b, STR("tableoid")) ||
+
            (has_x(b) && (mentions(b, STR("xmin")) || mentions(b, STR("xmax"))));
 }
 
@@ -88,6 +89,8 @@ void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert
         item->xmax = add_column(b, level, insert, OID_XID, "xmax");
     if (insert->modify.routing && mentions(b, STR("tableoid")))
         item->tableoid = add_column(b, level, insert, OID_OID, "tableoid");
+    if (insert->modify.table->object.kind == OBJECT_TABLE && mentions(b, STR("ctid")))
+        item->key = add_column(b, level, insert, OID_BYTEA, "ctid")->column.id;
 }
 
 Status bind_update_identity(Binder *b, RangeItem *item)
@@ -125,8 +128,7 @@ static Expr *bind_row_hash(Binder *b, const RangeItem *item)
     return call;
 }
 
-/* NULL where an outer join found no row. */
-static Expr *if_matched(Binder *b, const RangeItem *item, Expr *value)
+Expr *bind_if_matched(Binder *b, const RangeItem *item, Expr *value)
 {
     if (!item->nullable || item->key == 0)
         return value;
@@ -168,7 +170,7 @@ static Expr *bind_xmin(Binder *b, const RangeItem *item)
                                  .cost = 1};
 
     if (!table_has_stamps(item->table))
-        return if_matched(b, item, bind_row_hash(b, item));
+        return bind_if_matched(b, item, bind_row_hash(b, item));
     if (item->scan && item->stamp == 0)
         return NULL;
     for (uint32_t i = 0; i < item->columns_count; i++) /* privileges and policies: as for the row */
@@ -185,9 +187,9 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
     if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
         return NULL;
     if (str_is(name, "xmax"))
-        return item->xmax
-                   ? expr_copy(b->scope, item->xmax)
-                   : if_matched(b, item, expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)}));
+        return item->xmax ? expr_copy(b->scope, item->xmax)
+                          : bind_if_matched(
+                                b, item, expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)}));
     if (str_is(name, "xmin"))
         return bind_xmin(b, item);
     if (!str_is(name, "ctid") || (item->key == 0 && b->view == NULL))
