@@ -6,16 +6,23 @@
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
 
 #define FIELDS_MAX 65536
 
-/* VALUE in a condition is a column of this one item. */
-static void value_level(Binder *b, Level *level, const Expr *value)
+/* VALUE in a condition is a column of this one item. It has the collation of the type below the
+   domain, wherever the value comes from. */
+static void value_level(Binder *b, Level *level, const UserType *domain, Expr *value)
 {
+    const UserType *base = (const UserType *)catalog_by_oid(
+        b->env->catalog, domain_without_array(domain->base_domain));
+
+    bind_force_collation(b, &value, (DerivedCollation){.collation = base ? base->collation : 0});
+
     level_init(level, NULL);
     RangeItem *item = bind_add_item(b, level, (Str){0}, 1);
-    item->columns[0] = (RangeColumn){.name = STR("value"), .expr = (Expr *)value};
+    item->columns[0] = (RangeColumn){.name = STR("value"), .expr = value};
 }
 
 static Expr *element_of(Binder *b, const Expr *array)
@@ -48,7 +55,7 @@ static Status add_checks(Binder *b, Oid domain, const char *name, const Expr *va
         return OK;
     name = name ? name : bind_type_name(b, type->object.oid);
     TRY(add_checks(b, type->base_domain, name, value, out));
-    value_level(b, level, value);
+    value_level(b, level, type, (Expr *)value);
     if (type->not_null) {
         Expr *test = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
         test->args[0] = expr_copy(b->scope, value);
