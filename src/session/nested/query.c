@@ -238,8 +238,10 @@ static Status keep_enough(void *arg, Ctx *ctx, const Batch *batch)
     const NestedResult *result = arg;
     Status st = nested_keep_rows(arg, ctx, batch);
 
-    return st == OK && result->first && result->count > (result->keep == KEEP_ONLY) ? STATUS_ENOUGH
-                                                                                    : st;
+    bool has_enough = result->enough ? result->count >= result->enough
+                                     : result->first && result->count > (result->keep == KEEP_ONLY);
+
+    return st == OK && has_enough ? STATUS_ENOUGH : st;
 }
 
 Status nested_reach_row(const Session *session, NestedResult *result, uint64_t at)
@@ -352,8 +354,9 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, NULL, 0, &env);
-    env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) &&
-                           (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY);
+    env.wants_first_rows =
+        ast_is(e->query->ast, AST_SELECT) &&
+        (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY || result->enough);
     /* lock_tables has audited it, since the paths above read the tables too. */
     InternalStatement statement = {.plan = &plan->statement,
                                    .role = INTERNAL_CURRENT_ROLE,

@@ -68,8 +68,11 @@ static Status run(Invocation *invocation, void *compiled)
         at += param_is_passed(routine, &routine->params[i]);
     }
     for (uint32_t i = 0; i < body->count; i++) {
-        if (i + 1 == body->count && routine->result != OID_VOID)
+        if (i + 1 == body->count && routine->result != OID_VOID) {
             result.keep = invocation->set ? KEEP_ALL : KEEP_FIRST;
+            result.enough = (uint64_t)invocation->call->info.variant; /* set by limit_sources */
+        }
+
         st = nested_run(invocation->session, &body->queries[i], &args.variables, &result);
         if (st != OK) {
             error_add_context(invocation->ctx, "SQL function \"%s\" statement %u",

@@ -119,6 +119,8 @@ effect:
     SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON x % 2 = 0}{| LIMIT 2| LIMIT 4}
     INSERT INTO u (k, j) SELECT x, to_jsonb(@draw) FROM generate_series(1, 2) g, LATERAL @drawn RETURNING k, j
     {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x{|, @draw} FROM w LIMIT 3
+        {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x, {row_number() OVER ()|lag(x) OVER ()|lead(x) OVER ()|sum(x) OVER (ROWS 1 PRECEDING)} FROM w LIMIT 3{| OFFSET 1}
+    CREATE OR REPLACE FUNCTION draws() RETURNS SETOF bigint LANGUAGE sql AS 'SELECT draw() FROM generate_series(1, 9)'; SELECT draws() LIMIT {1|3}{| OFFSET 2}
     SELECT last_value FROM seq
 draw:
     {nextval('seq')|nextval('seq')|draw()}
@@ -261,7 +263,10 @@ parts:
     UPDATE u SET {tags[{1|3|0|-1}] = '{c|a}'|tags[{1:2|2:|:1|4:5}] = ARRAY['x', 'y']|tags[1] = 'a', tags[2] = NULL|j['{a|b}'] = '{2|[3]}'|j[{0|2}] = 'null'|j['c']['d'] = to_jsonb(id)} WHERE id = {1|2} RETURNING tags, j
     INSERT INTO {t (id, p.a, p.b) VALUES ({4|5}, 7, 'q')|u (id, tags[2], tags[3]) VALUES (3, 'm', 'n')} RETURNING *
     {UPDATE u SET k = k + 1|DELETE FROM u} WHERE ctid {= (SELECT ctid FROM u WHERE id = 2 ORDER BY k LIMIT 1)|IN (SELECT ctid FROM u WHERE id > 1)|= ANY (ARRAY(SELECT ctid FROM u WHERE id = 1))}
-    SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+        SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+    SELECT t.id, {t|u}.tableoid::regclass, {t|u}.{ctid|xmin|xmax} IS NULL FROM t {LEFT|RIGHT|FULL} JOIN u ON t.id = u.id + {0|2}
+    {INSERT INTO u (id, k) VALUES (3, 1)|UPDATE u SET k = k + 1|UPDATE t SET n = 2|DELETE FROM u WHERE id = 3} RETURNING {ctid|xmin|xmax|tableoid} IS NULL
+
     CREATE TRIGGER idle BEFORE UPDATE ON u FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()
     UPDATE u SET k = {k|1.5}
     ALTER TYPE pair {ADD ATTRIBUTE c int|RENAME ATTRIBUTE b TO c|DROP ATTRIBUTE IF EXISTS c}
