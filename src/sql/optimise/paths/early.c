@@ -338,7 +338,11 @@ static int64_t rows_ahead(const WindowPlan *window, uint32_t at)
         return kind <= WINDOW_DENSE_RANK ? 0 : -1;
     if (frame->mode != AST_FRAME_ROWS || frame->end == AST_BOUND_UNBOUNDED_FOLLOWING)
         return -1;
-    return frame->end == AST_BOUND_OFFSET_FOLLOWING ? constant_count(frame->end_offset) : 0;
+    int64_t end = frame->end == AST_BOUND_OFFSET_FOLLOWING ? constant_count(frame->end_offset) : 0;
+    if (end < 0 || end == INT64_MAX)
+        return -1;
+    /* PostgreSQL's aggregates read one row past the frame, which a sequence would show. */
+    return end + (call->kind == EXPR_AGG && frame->end >= AST_BOUND_CURRENT_ROW);
 }
 
 static void limit_window(Optimiser *o, Plan *plan, Expr *rows)
