@@ -141,7 +141,6 @@ def test_a_visit_continues_on_the_leader(server):
             client.rows(f"SAVEPOINT s; SET LOCAL work_mem = '77MB'; {table.touch(target)}; SAVEPOINT t")
             table.nodes[table.first].rows(table.touch(table.first))
             answer = run(client, f"SELECT halfway({table.key[target]})")
-            
             expect_equal([m.kind for m in answer if m.kind in "2DEN"], [*"2" * (run is extended), "N", "D"])
             expect_equal(client.rows(f"SELECT v, dbaspot_cluster_node() FROM returned {table.where(target)}"),
                          [[str(before + 3), table.home]])
@@ -152,6 +151,23 @@ def test_a_visit_continues_on_the_leader(server):
             client.rows("INSERT INTO plain VALUES (2); COMMIT")
         expect_equal(table.value(target), before + 1)
     expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "12"]])
+
+
+def test_an_undone_statement_leaves_currval_alone(server):
+    table = Table(server, "drawn")
+    table.nodes[table.home].rows("""
+        CREATE SEQUENCE steps CACHE 10; CREATE SEQUENCE others CACHE 10;
+        CREATE PROCEDURE step(INOUT seen bigint[]) LANGUAGE plpgsql AS $$ BEGIN
+          seen = ARRAY[lastval(), currval('steps')];
+          PERFORM nextval('steps'), nextval('others') FROM drawn WHERE k = 1;
+          RAISE NOTICE 'moves';
+        END $$;
+        CREATE FUNCTION stepped() RETURNS bigint[] LANGUAGE plpgsql AS $$ DECLARE seen bigint[]; BEGIN
+          CALL step(seen); RETURN seen; END $$""")
+    for node, text in itertools.product(table.nodes, ("CALL step(NULL)", "SELECT stepped()")):
+        with table.visit(node, table.second) as client:
+            value = client.value("SELECT nextval('steps')")
+            expect_equal(client.value(text), f"{{{value},{value}}}")
 
 
 def test_a_snapshot_spans_the_sets(server):
