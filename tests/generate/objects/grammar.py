@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The statements about objects, as templates. Names come from small pools, so that statements meet.
 
-`{a|b}` stands for one of its alternatives, and `@rule` for a line of that rule.
+`{a|b}` stands for one of its alternatives, and `@rule` for a line of that rule. `\\x7c` is a literal `|`, and
+likewise for other characters.
 
 Two faults of PostgreSQL are avoided. It caches a table's publications until the commit, unless the table is altered
 (`@forget`). Its DROP OWNED leaves the privileges that the current role could not revoke.
@@ -32,6 +33,7 @@ CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null'
 """
 
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
+NOT_OF_EXTENSION = "oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
 
 TEXT = r"""
 role:
@@ -63,6 +65,7 @@ routine:
     CREATE {|OR REPLACE }FUNCTION same(x anycompatible, y anycompatible) RETURNS anycompatible LANGUAGE plpgsql AS 'BEGIN RETURN greatest(x, y); END'
     CREATE {|OR REPLACE }FUNCTION cell(x t.id%TYPE) RETURNS {t.s%TYPE LANGUAGE sql AS 'SELECT s FROM t WHERE id = x'|t LANGUAGE sql AS 'SELECT * FROM t WHERE id = x'|void LANGUAGE sql AS 'UPDATE t SET n = 9 WHERE id = x'}
     CREATE {|OR REPLACE }PROCEDURE pr({INOUT x int|x int, OUT y int}) {LANGUAGE sql AS 'UPDATE t SET n = x WHERE id = 1 RETURNING n'|BEGIN ATOMIC DELETE FROM u WHERE id = x; INSERT INTO u (id) VALUES (x) RETURNING id; END|LANGUAGE plpgsql AS 'BEGIN NULL; END'}
+    CREATE {|OR REPLACE }FUNCTION described(r t) RETURNS text RETURN r.s
     ALTER {FUNCTION|ROUTINE} @function {@option|RESET ALL|RESET search_path|SET search_path FROM CURRENT|ROWS 5}
     CREATE {|OR REPLACE }AGGREGATE {agg|total}(int) (SFUNC = plus, STYPE = int{|, INITCOND = '5'|, FINALFUNC = f|, MSFUNC = plus, MINVFUNC = minus, MSTYPE = int}{|, COMBINEFUNC = plus}{|, PARALLEL = SAFE})
     CREATE {|OR REPLACE }AGGREGATE total({text|anycompatible}) (SFUNC = {textcat, STYPE = text|array_append, STYPE = anycompatiblearray})
@@ -83,13 +86,14 @@ call:
     SELECT {f|h}({1|NULL|x => 2|1, y => 5|'3'|1.5|n|s}) FROM t
     SELECT many({1|1, 2|VARIADIC ARRAY[1, 2, 3]|1, 2.5}), same({1, 2|NULL, 'a'::text|1, 2.5})
     SELECT same({n, id|s, s|m, m|n, 2.5}) FROM t
+    SELECT {t.described FROM t|(t).described FROM t|x.described FROM u x}
     SELECT {* FROM split(2)|split(1)|* FROM split(2) AS (a int, b text)|cell(1)|(cell(2)).s|* FROM t, LATERAL split(id)}
     CALL pr({3|x => 1|2, NULL})
     SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
     SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
     SELECT {n ### id|n <+> 2|<+> n|m::int|m + 1|abs(m)|sum(m) OVER ()|n OPERATOR(public.###) 1} FROM t
-    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13
-    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND prolang <> 13
+    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND NOT_OF_EXTENSION
+    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND NOT_OF_EXTENSION
     SELECT pg_get_triggerdef(oid{|, true}), tgenabled FROM pg_trigger WHERE NOT tgisinternal
     SELECT aggtransfn, aggfinalfn, agginitval FROM pg_aggregate WHERE aggfnoid::oid > 16383
 
@@ -115,11 +119,54 @@ effect:
     SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON x % 2 = 0}{| LIMIT 2| LIMIT 4}
     INSERT INTO u (k, j) SELECT x, to_jsonb(@draw) FROM generate_series(1, 2) g, LATERAL @drawn RETURNING k, j
     {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x{|, @draw} FROM w LIMIT 3
+        {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x, {row_number() OVER ()|lag(x) OVER ()|lead(x) OVER ()|sum(x) OVER (ROWS 1 PRECEDING)} FROM w LIMIT 3{| OFFSET 1}
+    CREATE OR REPLACE FUNCTION draws() RETURNS SETOF bigint LANGUAGE sql AS 'SELECT draw() FROM generate_series(1, 9)'; SELECT draws() LIMIT {1|3}{| OFFSET 2}
     SELECT last_value FROM seq
 draw:
     {nextval('seq')|nextval('seq')|draw()}
 drawn:
     (SELECT @draw AS x FROM generate_series(g, 4){|| WHERE @draw > 0| LIMIT 3}) s
+
+extension:
+    SET LOCAL client_min_messages = warning; CREATE EXTENSION IF NOT EXISTS ltree; CREATE EXTENSION IF NOT EXISTS intarray; CREATE EXTENSION IF NOT EXISTS fuzzystrmatch; RESET client_min_messages; {@tree|@tree|@forest|@integers|@fuzzy}
+label:
+    {a|a|b|ab|A|a_b|b_ab|0|é}
+path:
+    {|@label|@label.@label|@label.@label.@label|a.b.@label.@label.@label}
+path_word:
+    @label{||||*|%|\x40|\x40%*}
+path_level:
+    {*|*|@path_word|@path_word|!@path_word|@path_word\x7c@path_word}{||||\x7b{0|1|2|,|1,|,2|1,3|2,1}\x7d}
+path_pattern:
+    {@path_level|@path_level.@path_level|a.@path_level.*|@path_level.@path_level.@path_level}
+path_query:
+    {@path_word|@path_word|!@path_word|(@path_query) & @path_word|@path_word \x7c @path_query|!(@path_query)}
+path_test:
+    {{\x40>|<\x40|=|<|>=} '@path'::ltree|~ '@path_pattern'::lquery|\x40 '@path_query'::ltxtquery|? ARRAY['@path_pattern', '@path_pattern']::lquery[]}
+position:
+    {0|1|2|3|-1|-2|-4|7}
+tree:
+    SELECT {'@path_pattern'::lquery|'@path_query'::ltxtquery|'@path{|.|..a| }'::ltree}
+    SELECT '@path'::ltree @path_test, '@path'::ltree @path_test
+    SELECT ARRAY['@path', '@path']::ltree[] {{\x40>|<\x40|?\x40>|?<\x40} '@path'::ltree|{~|?~} '@path_pattern'::lquery|{\x40|?\x40} '@path_query'::ltxtquery}
+    SELECT {subpath('@path', @position{|, @position})|subltree('@path', @position, @position)|index('@path', '@path'{|, @position})|nlevel('@path')}
+    SELECT {lca('@path', '@path'{|, '@path'})|lca(ARRAY['@path', '@path']::ltree[])|'@path'::ltree \x7c\x7c '@path'{::text|::ltree}}
+forest:
+    DROP TABLE IF EXISTS node; CREATE TABLE node AS SELECT concat_ws('.', a, b, c)::ltree AS p FROM unnest(ARRAY[NULL, 'a', 'b', 'ab']) a, unnest(ARRAY[NULL, 'a', 'b', 'A', 'a_b']) b, unnest(ARRAY[NULL, 'a', '0', 'é']) c, generate_series(1, 3); CREATE INDEX ON node USING {gist|gist|btree} (p); ANALYZE node
+    SELECT string_agg(DISTINCT p::text, ' '), (array_agg(p ORDER BY p))[{1|7|30}] FROM node WHERE p @path_test
+    SELECT count(*) FROM node WHERE p @path_test
+integer_list:
+    '\x7b{|1|3,1,2|2,2,-5,2,7|1,2,3,4,5}\x7d'::int[]
+integer_query:
+    {1|2|-5|!7|(@integer_query) & 2|3 \x7c @integer_query|!(@integer_query)}
+integers:
+    SELECT {sort|sort_desc|uniq|icount}(@integer_list), sort(@integer_list, '{asc|DESC|up}'), idx(@integer_list, 2), subarray(@integer_list, @position{|, @position})
+    SELECT @integer_list {{+|-|\x7c|&|&&|\x40>|<\x40} @integer_list|{+|-|\x7c|#} 2|\x40\x40 '@integer_query'::query_int}, '@integer_query'::query_int
+spelling:
+    {|Kn|Wh|Ae|X|Sch|Th|Gh|Ps|Wr| }{a|ei|o|ough|y|u|-}{cia|ch|ck|dge|gn|ght|mb|ph|tio|tch|x|ss|w|h|sce|gg|chr|thm}{|e|ed|er|s|ia|w|é}
+fuzzy:
+    SELECT levenshtein('@spelling', '@spelling'{|, 2, 3, 4}), least(levenshtein_less_equal('@spelling', '@spelling', 3), 4), soundex('@spelling'), difference('@spelling', '@spelling')
+    SELECT w, metaphone(w, {3|20}) FROM unnest(ARRAY['@spelling', '@spelling', '@spelling']) w
 
 privilege:
     GRANT @privileges TO @grantee{|| WITH GRANT OPTION}
@@ -216,7 +263,10 @@ parts:
     UPDATE u SET {tags[{1|3|0|-1}] = '{c|a}'|tags[{1:2|2:|:1|4:5}] = ARRAY['x', 'y']|tags[1] = 'a', tags[2] = NULL|j['{a|b}'] = '{2|[3]}'|j[{0|2}] = 'null'|j['c']['d'] = to_jsonb(id)} WHERE id = {1|2} RETURNING tags, j
     INSERT INTO {t (id, p.a, p.b) VALUES ({4|5}, 7, 'q')|u (id, tags[2], tags[3]) VALUES (3, 'm', 'n')} RETURNING *
     {UPDATE u SET k = k + 1|DELETE FROM u} WHERE ctid {= (SELECT ctid FROM u WHERE id = 2 ORDER BY k LIMIT 1)|IN (SELECT ctid FROM u WHERE id > 1)|= ANY (ARRAY(SELECT ctid FROM u WHERE id = 1))}
-    SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+        SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+    SELECT t.id, {t|u}.tableoid::regclass, {t|u}.{ctid|xmin|xmax} IS NULL FROM t {LEFT|RIGHT|FULL} JOIN u ON t.id = u.id + {0|2}
+    {INSERT INTO u (id, k) VALUES (3, 1)|UPDATE u SET k = k + 1|UPDATE t SET n = 2|DELETE FROM u WHERE id = 3} RETURNING {ctid|xmin|xmax|tableoid} IS NULL
+
     CREATE TRIGGER idle BEFORE UPDATE ON u FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()
     UPDATE u SET k = {k|1.5}
     ALTER TYPE pair {ADD ATTRIBUTE c int|RENAME ATTRIBUTE b TO c|DROP ATTRIBUTE IF EXISTS c}
@@ -240,12 +290,13 @@ load:
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
-""".replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
+""".replace("NOT_OF_EXTENSION", NOT_OF_EXTENSION).replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
           "loads": ("load", "parts", "search", "call"),
-          "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",)}
+          "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
+          "extensions": ("extension",)}
 
 
 def read_rules(text):
