@@ -160,6 +160,8 @@ def test_the_quota_holds_across_a_cluster(program):
         expect(count > QUOTA / PIECE / 2, f"only {count} rows fit")
         clients[1].rows("TRUNCATE t")
         clients[2].rows(third.format(0))
+        clients[0].rows(f"TRUNCATE t; CREATE PROCEDURE add(n int) LANGUAGE plpgsql AS $$BEGIN PERFORM FROM t WHERE id = n; INSERT INTO t VALUES (n, {NOISE}); END$$")
+        repeat_until_full(lambda n: outcome(clients[n % 3], f"CALL add({n})"), QUOTA // PIECE)
 
 
 if __name__ == "__main__":
