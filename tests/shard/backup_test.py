@@ -107,24 +107,25 @@ def test_moved_replicas_leave_no_gap_in_the_archive(program):
 
 def test_a_backup_outlasts_a_change_of_leaders(program):
     with ShardedCluster(program, flags=STEADY) as cluster:
-        home, drained, _ = cluster.roles()
+        home = cluster.leader()
         home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 3);"
-                  "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 300) g")
+                  "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 15000) g")
         cluster.await_health()
+        drained = cluster.value(f"SELECT leader FROM dbaspot.sets WHERE leader <> {home.id()} ORDER BY id DESC")  # copied late
         backups, copy = cluster.directory / "backups", cluster.directory / "copy"
-        with subprocess.Popen([program, "backup", home.url, "--to", backups, "--max-rate", "50kB"],
+        with subprocess.Popen([program, "backup", home.url, "--to", backups, "--max-rate", "150kB"],
                               stderr=subprocess.PIPE, text=True) as backup:
-            wait_for(lambda: any(backups.glob("*")), "the start of the copy")
+            wait_for(lambda: any(backups.glob("set-*")), "the start of the copy")
             backup.send_signal(signal.SIGSTOP)
             try:
-                home.admin("drain", drained.id())
-                cluster.await_shards(f"bool_and(leader <> {drained.id()})")
+                home.admin("drain", drained)
+                cluster.await_shards(f"bool_and(leader <> {drained})")
             finally:
                 backup.send_signal(signal.SIGCONT)
             said = backup.communicate()[1]
         expect(backup.returncode == 0 and "starting again" in said, said)
         expect_equal(cluster.run("restore", "--from", backups, "--data", copy).returncode, 0)
-        expect_equal(cluster.run("shell", copy, "-Atc", "SELECT count(*) FROM t").stdout, "300\n")
+        expect_equal(cluster.run("shell", copy, "-Atc", "SELECT count(*) FROM t").stdout, "15000\n")
 
 
 if __name__ == "__main__":

@@ -117,14 +117,18 @@ done:
 static Status create(Ctx *ctx, BackupCommand *command)
 {
     Scope *outer = command->scope;
+    Repository *opened = command->repository;
 
     for (uint32_t attempt = 1;; attempt++) {
         bool has_begun = false;
 
-        command->scope = scope_open(outer, "attempt");
-        Status st = create_once(ctx, command, &has_begun);
+        command->scope = scope_open(outer, "attempt"); /* closing it releases the locks */
+        Status st = repository_open(ctx, command->scope, command->location, &command->repository);
+        if (st == OK)
+            st = create_once(ctx, command, &has_begun);
         scope_close(command->scope);
         command->scope = outer;
+        command->repository = opened;
         if (st != E_CANNOT_CONNECT_NOW || !has_begun || attempt == ATTEMPTS_MAX)
             return st;
         backup_command_clear_bar(command);
