@@ -3,7 +3,7 @@
 # A thin front: CMake builds, tools/ does the rest. `make help` lists the targets.
 
 BUILD_JOBS ?= $(shell nproc)
-TEST_JOBS  ?= 3
+TEST_JOBS  ?= 2
 PREFIX     ?= /usr/local
 export TEST_JOBS
 # Otherwise ccache runs the preprocessor once more for each file that it does not have.

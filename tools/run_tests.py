@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the tests that ctest knows, three at a time, and counts their cases.
+"""Runs the tests that ctest knows, two at a time, and counts their cases.
 
     tools/run_tests.py BUILD_DIR [--label L]... [--name REGEX] [--take L=DIR]... [--jobs N]
                        [--meanwhile COMMAND] [--verbose] [--no-total]
@@ -26,7 +26,6 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-JOBS = 3  # for two cores: many tests wait more than they compute
 DEFAULT_TIMEOUT_S = 300
 BUILD_TIMEOUT_S = 3600
 # Linux shares the CPU among sessions first, so the session needs the low priority too.
@@ -259,7 +258,7 @@ def main():
                         help="run the tests with this label from another build")
     parser.add_argument("--meanwhile", metavar="COMMAND",
                         help="makes the builds that --take names, while the other tests run")
-    parser.add_argument("--jobs", type=int, default=int(os.environ.get("TEST_JOBS", JOBS)))
+    parser.add_argument("--jobs", type=int, default=int(os.environ.get("TEST_JOBS", "2")))
     parser.add_argument("--verbose", action="store_true", help="show the output of every test")
     parser.add_argument("--no-total", action="store_true", help="leave out the last line")
     arguments = parser.parse_args()
