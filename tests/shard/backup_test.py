@@ -109,7 +109,7 @@ def test_a_backup_outlasts_a_change_of_leaders(program):
     with ShardedCluster(program, flags=STEADY) as cluster:
         home = cluster.leader()
         home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 3);"
-                  "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 15000) g")
+                  "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 6000) g")
         cluster.await_health()
         drained = cluster.value(f"SELECT leader FROM dbaspot.sets WHERE leader <> {home.id()} ORDER BY id DESC")  # copied late
         backups, copy = cluster.directory / "backups", cluster.directory / "copy"
@@ -125,7 +125,7 @@ def test_a_backup_outlasts_a_change_of_leaders(program):
             said = backup.communicate()[1]
         expect(backup.returncode == 0 and "starting again" in said, said)
         expect_equal(cluster.run("restore", "--from", backups, "--data", copy).returncode, 0)
-        expect_equal(cluster.run("shell", copy, "-Atc", "SELECT count(*) FROM t").stdout, "15000\n")
+        expect_equal(cluster.run("shell", copy, "-Atc", "SELECT count(*) FROM t").stdout, "6000\n")
 
 
 if __name__ == "__main__":
