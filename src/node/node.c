@@ -27,6 +27,7 @@
 #include "sql/sql.h"
 #include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
+#include "txn/prepared.h"
 #include "txn/replica.h"
 
 static Timestamp horizon(void *arg)
@@ -274,6 +275,8 @@ static void close_node(Node *node, bool flushes)
     catalog_manager_close(catalogs);
     /* Background threads ask for the horizon until storage is closed. */
     TxnManager *txns = atomic_exchange(&node->txns, NULL);
+    if (txns)
+        txn_forget_prepared(txns);
     if (flushes)
         storage_close(node->storage);
     else

@@ -4,6 +4,7 @@
 // Thread-safe once it is open.
 #include "base/memory.h"
 #include "os/clock.h"
+#include "txn/prepared.h"
 #include "txn/txn_int.h"
 
 Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
@@ -38,7 +39,7 @@ void txn_manager_close(TxnManager *manager)
 {
     if (manager == NULL)
         return;
-    prepared_forget(manager);
+    txn_forget_prepared(manager);
     ASSERT(atomic_load(&manager->open_count) == 0);
     mutex_free(&manager->prepared_mutex);
     mutex_free(&manager->watch.mutex);

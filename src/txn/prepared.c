@@ -411,7 +411,7 @@ done:
     return st;
 }
 
-void prepared_forget(TxnManager *manager)
+void txn_forget_prepared(TxnManager *manager)
 {
     while (manager->prepared) {
         PreparedTxn *prepared = manager->prepared;

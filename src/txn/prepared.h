@@ -38,6 +38,8 @@ Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const Prepar
                            Timestamp *durable_ts);
 /* The database of a row of RELATION_PREPARED. */
 uint32_t txn_prepared_database(Str row);
+/* Frees all, whose memory is the storage's; they are restored when it is opened again. */
+void txn_forget_prepared(TxnManager *manager);
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);
 

@@ -203,8 +203,6 @@ Status txn_lock_writes(Ctx *ctx, Txn *txn);
 
 /* prepared.c: those that were prepared before the last end, with their locks. */
 Status prepared_restore(Ctx *ctx, TxnManager *manager);
-/* They stay on disk. */
-void prepared_forget(TxnManager *manager);
 
 /* key_watch.c: inside the commit's critical section. */
 void key_watch_note(KeyWatch *watch, const WriteSet *writes);
