@@ -164,7 +164,6 @@ static void add_voter(const Standing *standing, SetId set, const SeatState *seat
     if (is_up && out->leader &&
         (is_led ? seat->health == HEALTH_GOOD
                 : !health_is_cut(standing, seat->node, out->leader)) &&
-
         (own ? own->has_caught_up : is_unheard))
         out->healthy.ids[out->healthy.count++] = seat->node;
 }
