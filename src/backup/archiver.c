@@ -5,6 +5,7 @@
 // After an error the position is read from the archive again. See archiver.h.
 #include "backup/archiver.h"
 
+#include "backup/archive.h"
 #include "backup/commit_time.h"
 #include "backup/parts.h"
 #include "backup/repository.h"
@@ -35,6 +36,7 @@ struct Archiver {
     Repository *repository;
     Repository *outer; /* of the cluster, if the node is a set */
     uint64_t timeline;
+    Timestamp warned_ts;    /* where the last gap that was logged ends */
     LogCursor *cursor;      /* NULL: the position must be read from the archive */
     ArchiveSegment segment; /* being written */
     bool is_named;          /* its first frame is written */
@@ -81,7 +83,31 @@ static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHi
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
-static void warn_of_start(const Archiver *archiver, Timestamp end_ts, Timestamp start_ts)
+/* True if the repository has backups, but the log after `ts` can be applied to none of them. */
+static Status has_only_older_backups(Ctx *ctx, Archiver *archiver, const TimelineHistory *history,
+                                     Timestamp ts, bool *out)
+{
+    Status st = OK;
+    Repository *repository;
+    BackupManifest manifest;
+    StoreNames ids;
+
+    TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
+                        &repository));
+    TRY(repository_list_backups(ctx, repository, &ids));
+    *out = ids.count > 0;
+    for (uint32_t i = ids.count; i-- > 0;) {
+        TRY(repository_get_manifest(ctx, archiver->scratch, repository, ids.data[i], &manifest));
+        if (archive_includes_backup(history, &manifest)) {
+            *out = manifest.checkpoint.end_ts < ts;
+            break;
+        }
+    }
+done:
+    return st;
+}
+
+static void warn_of_start(Archiver *archiver, Timestamp end_ts, Timestamp start_ts, bool backs_up)
 {
     Ctx ctx = {0};
 
@@ -90,11 +116,38 @@ static void warn_of_start(const Archiver *archiver, Timestamp end_ts, Timestamp 
                     commit_time_text(end_ts).text, commit_time_text(start_ts).text);
     else
         error_raise(&ctx, E_NOT_IN_PREREQUISITE_STATE, "starting a new log archive");
-    error_hint(&ctx, "Take a backup now: later commits can be restored only on top of one.");
+    if (backs_up)
+        error_detail(&ctx, "The server takes a backup, to which later commits can be applied.");
+    else
+        error_hint(&ctx, "Take a backup now: later commits can be restored only on top of one.");
     if (end_ts)
         replication_link_fail(archiver->link, &ctx.error);
-    archiver->warn(archiver->warn_arg, &ctx.error);
+    if (!start_ts || archiver->warned_ts != start_ts)
+        archiver->warn(archiver->warn_arg, &ctx.error);
+    archiver->warned_ts = start_ts;
     ctx_free(&ctx);
+}
+
+/* BACKUP-5: the log from *start_ts on does not continue the archive, which ends at `end_ts`. */
+static Status begin_anew(Ctx *ctx, Archiver *archiver, const TimelineHistory *history,
+                         Timestamp end_ts, Timestamp *start_ts)
+{
+    Status st = OK;
+    bool needs_backup = false;
+    Timestamp backup_ts;
+
+    TRY(has_only_older_backups(ctx, archiver, history, *start_ts, &needs_backup));
+    /* Before its first segment, a restored directory has only been prepared for use. */
+    warn_of_start(archiver, end_ts > timeline_current(history)->fork_ts ? end_ts : 0, *start_ts,
+                  needs_backup);
+    if (!needs_backup)
+        goto done;
+    TRY(backup_create_locally(ctx, archiver->repository->store->location, archiver->storage,
+                              &backup_ts));
+    TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, backup_ts, start_ts));
+    replication_link_advance(archiver->link, *start_ts, 0);
+done:
+    return st;
 }
 
 /* Moves the slot to the archive's end; a primary also opens its cursor there. */
@@ -123,8 +176,10 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     if (archiver->outer)
         TRY(parts_ensure_base(ctx, archiver->outer, archiver->repository, archiver->storage,
                               end_ts && start_ts > end_ts));
-    if (end_ts ? start_ts > end_ts : !archiver->outer)
-        warn_of_start(archiver, end_ts, start_ts);
+    if (archiver->outer && end_ts && start_ts > end_ts)
+        warn_of_start(archiver, end_ts, start_ts, true);
+    else if (!archiver->outer && (!end_ts || start_ts > end_ts))
+        TRY(begin_anew(ctx, archiver, &history, end_ts, &start_ts));
     archiver->timeline = timeline_current(&history)->id;
     archiver->cursor = log_cursor_new(archiver->storage, start_ts);
 done:

@@ -13,6 +13,8 @@
 /* Stores the chunks that the repository lacks, or with `full` all of them, then the manifest. */
 Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
                      Meter *meter, const char **id);
+/* The same for a storage of this process. The backup has the commits up to *end_ts. */
+Status backup_create_locally(Ctx *ctx, const char *location, Storage *storage, Timestamp *end_ts);
 
 typedef struct RestoreOptions {
     const char *dir;       /* missing or empty */

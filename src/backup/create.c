@@ -89,3 +89,20 @@ Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, boo
 done:
     return st;
 }
+
+Status backup_create_locally(Ctx *ctx, const char *location, Storage *storage, Timestamp *end_ts)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "base backup"); /* the repository's lock ends with it */
+    Repository *repository;
+    BackupSource *source;
+    const char *id;
+
+    TRY(repository_open(ctx, scope, location, &repository));
+    TRY(backup_source_open(ctx, scope, storage, &source));
+    TRY(backup_create(ctx, repository, source, false, &(Meter){0}, &id));
+    *end_ts = source->manifest.checkpoint.end_ts;
+done:
+    scope_close(scope);
+    return st;
+}

@@ -58,19 +58,15 @@ Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage 
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "base backup");
-    BackupSource *source;
     PartMarker marker = {0};
+    Timestamp end_ts;
     StoreNames ids;
-    const char *id;
 
-    TRY(repository_open(ctx, scope, part->store->location,
-                        &part)); /* its lock ends with the scope */
+    TRY(repository_open(ctx, scope, part->store->location, &part));
     TRY(repository_identify(ctx, part, &marker.database_id));
     TRY(repository_list_backups(ctx, part, &ids));
-    if (ids.count == 0 || follows_gap) {
-        TRY(backup_source_open(ctx, scope, storage, &source));
-        TRY(backup_create(ctx, part, source, false, &(Meter){0}, &id));
-    }
+    if (ids.count == 0 || follows_gap)
+        TRY(backup_create_locally(ctx, part->store->location, storage, &end_ts));
     TRY(parts_mark(ctx, outer, marker));
 done:
     scope_close(scope);

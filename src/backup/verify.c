@@ -13,8 +13,9 @@ typedef struct Verification {
     const StorageReport *report;
     Meter *meter;
     Archive archive;
-    Timestamp *oldest_ts; /* of the backups in each history; 0: it has none */
-    StrMap *seen;         /* hashes of `chunks` */
+    Timestamp *oldest_ts;  /* of the backups in each history; 0: it has none */
+    ARRAY(Timestamp) ends; /* of all backups */
+    StrMap *seen;          /* hashes of `chunks` */
     ARRAY(BackupChunk) chunks;
 } Verification;
 
@@ -48,6 +49,7 @@ static Status add_backup(Ctx *ctx, Verification *verification, const char *id)
         array_push(kept, &verification->chunks, chunk);
         verification->meter->total_bytes += chunk.bytes;
     }
+    array_push(kept, &verification->ends, manifest.checkpoint.end_ts);
     for (uint32_t i = 0; i < archive->histories.count; i++) {
         if (!verification->oldest_ts[i] &&
             archive_includes_backup(&archive->histories.data[i], &manifest))
@@ -79,6 +81,22 @@ static Status note_chunk(Ctx *ctx, void *arg, TransferItem *item)
                : st;
 }
 
+/* BACKUP-5: what a restored directory commits before it archives is in a backup, not in the log. */
+static bool begins_timeline(const Verification *verification, const ArchiveWalk *walk,
+                            Timestamp gap_ts)
+{
+    const TimelineHistory *history = walk->history;
+    uint64_t timeline = walk->archive->segments.data[walk->next].timeline;
+    bool is_at_fork = false, has_backup = false;
+
+    for (uint32_t i = 1; i < history->count; i++)
+        is_at_fork |=
+            history->timelines[i].id == timeline && gap_ts <= history->timelines[i].fork_ts;
+    for (uint32_t i = 0; i < verification->ends.count; i++)
+        has_backup |= verification->ends.data[i] == walk->ts;
+    return is_at_fork && has_backup;
+}
+
 static Status verify_log(Ctx *ctx, Verification *verification)
 {
     Status st = OK;
@@ -100,8 +118,14 @@ static Status verify_log(Ctx *ctx, Verification *verification)
         ArchiveWalk walk = {archive, &archive->histories.data[i], verification->oldest_ts[i], 0};
         const ArchiveSegment *segment;
 
-        while (walk.ts && walk.next < archive->segments.count)
-            TRY(note(ctx, verification, archive_walk_next(ctx, &walk, &segment)));
+        while (walk.ts && walk.next < archive->segments.count) {
+            Timestamp from_ts = walk.ts;
+
+            st = archive_walk_next(ctx, &walk, &segment);
+            if (st == E_UNDEFINED_FILE && begins_timeline(verification, &walk, from_ts))
+                error_clear(ctx);
+            TRY(note(ctx, verification, ctx->error.status));
+        }
     }
 done:
     scope_close(scope);

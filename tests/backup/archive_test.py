@@ -106,11 +106,10 @@ def test_outage_and_its_bound(site):
     expect(site.restored(work.QUERY) == work.expected(), "a short outage lost commits")
     outage(10)
     expect("has a gap" in server.text(), "no warning")
-    site.restore("b", fails="has a gap")
-    site.backup(server)
     work.insert(server, 1)
     archived(server)
     expect(site.restored(work.QUERY) == work.expected(), "wrong rows after the gap")
+    site.restore("b", "--backup", min(path.name for path in store.glob("backups/*")), "--at", "2100-01-01", fails="has a gap")
 
 
 @case

@@ -34,14 +34,20 @@ def test_restores_are_consistent(program):
             expect(result.returncode == 0, f"{arguments}: {result.stdout}{result.stderr}")
             return result.stdout
 
-        def restore(marks, *flags):
+        def restore(marks, *flags, rewritten=0):
             node = cluster.new(*key, member=False)
             succeed("restore", "--from", archive, "--data", node.data, *key, *flags)
             succeed("check", node.data, *key)
             expect_equal(node.launch(*key).ready().rows(STATE), [["100", "0", "0", str(marks)]])
-            expect_equal(node.rows("SELECT bool_and(xmin = writer) FROM marks"), [["t"]])
+            expect_equal(node.rows(f"SELECT k, xmin, writer FROM marks WHERE k > {rewritten} AND NOT xmin = writer"), [])
             node.stop()
             return node
+
+        def await_archive(moment):
+            def is_reached():
+                cluster.rows("CREATE TABLE IF NOT EXISTS ticks (); INSERT INTO ticks DEFAULT VALUES")
+                return cluster.run("restore", "--from", archive, "--data", cluster.directory / moment, *key, "--at", moment).returncode == 0
+            wait_for(is_reached, "the archive")
 
         leader, follower, _ = (cluster.add("--archive", archive, "--archive-timeout", "200ms", *key) for _ in range(3))
         cluster.settle()
@@ -60,9 +66,7 @@ def test_restores_are_consistent(program):
             leader.rows("INSERT INTO marks VALUES (2, 2)")
             moment = leader.rows("SELECT pg_sleep(0.1); SELECT clock_timestamp()")[-1][0]
             leader.rows("SELECT pg_sleep(0.1); TRUNCATE marks; INSERT INTO marks VALUES (3, 3), (4, 4), (5, 5)")
-            later = leader.rows("SELECT clock_timestamp()")[0][0]
-            wait_for(lambda: cluster.run("restore", "--from", archive, "--data", cluster.directory / "trial", *key,
-                                         "--at", later).returncode == 0, "the archive")
+            await_archive(leader.rows("SELECT clock_timestamp()")[0][0])
         finally:
             stop.set()
         worker.result()
@@ -75,13 +79,21 @@ def test_restores_are_consistent(program):
         succeed("backup", "verify", archive)
         restore(1, "--backup", backup)
         restore(2, "--at", moment)
+        commits = succeed("backup", "log", archive, *key).splitlines()
+        truncation = max(at for at, line in enumerate(commits) if "drop" in line)
+        restore(2, "--at", commits[truncation - 1].split()[0])
         cluster.nodes = [restore(3)]
+        cluster.flags += ("--archive", archive, "--archive-timeout", "200ms")
         cluster.nodes[0].start().ready()
         cluster.add(*key)
         cluster.await_shards("count(*) = 8 AND count(DISTINCT leader) = 2")
         expect_equal(cluster.rows(STATE), [["100", "0", "0", "3"]])
         with cluster.leader().connect() as client:
             expect_error(client, "INSERT INTO marks VALUES (3, 9)", "23505")
+        cluster.leader().rows("INSERT INTO marks VALUES (6, 6)")
+        await_archive(cluster.value("SELECT clock_timestamp()"))
+        restore(4, rewritten=5)  # although nobody has taken a backup of the new cluster
+        succeed("backup", "verify", archive)
         next(archive.glob("set-*/data/*")).unlink()
         expect_equal(cluster.run("backup", "verify", archive).returncode, 1)
 
@@ -111,7 +123,7 @@ def test_a_backup_outlasts_a_change_of_leaders(program):
         home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 3);"
                   "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 6000) g")
         cluster.await_health()
-        drained = cluster.value(f"SELECT leader FROM dbaspot.sets WHERE leader <> {home.id()} ORDER BY id DESC")  # copied late
+        drained = cluster.leader_of(f"dbaspot.sets WHERE leader <> {home.id()} ORDER BY id DESC").id()  # copied late
         backups, copy = cluster.directory / "backups", cluster.directory / "copy"
         with subprocess.Popen([program, "backup", home.url, "--to", backups, "--max-rate", "150kB"],
                               stderr=subprocess.PIPE, text=True) as backup:

@@ -51,6 +51,17 @@ class ShardedCluster(Cluster):
             print(*self.rows("TABLE dbaspot.shards"), sep="\n")
             raise
 
+    def leader_of(self, sets):
+        """The node that leads the first of the `sets`, a FROM clause. While its leadership moves there is none."""
+        found = []
+
+        def look():
+            leaders = self.rows(f"SELECT leader FROM {sets}")[:1]
+            found.extend(node for node in self.nodes if node.is_running() and [[node.id()]] == leaders)
+            return found
+        wait_for(look, f"a leader in {sets}")
+        return found[0]
+
     def restart(self, node):
         node.kill()
         node.start().ready()

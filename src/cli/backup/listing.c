@@ -108,6 +108,19 @@ typedef struct LogPrinter {
     Timestamp printed_ts;
 } LogPrinter;
 
+/* A sharded table has its rows in the sets, and loses only its shard map here. */
+static bool drops_relation(const LogPrinter *printer)
+{
+    WriteIter *iter = writeset_iter_new(printer->scratch, printer->head);
+
+    for (WriteItem item; writeset_iter_next(iter, &item) && item.relation <= RELATION_SHARD_MAP;) {
+        if (item.relation == RELATION_DROPS ||
+            (item.relation == RELATION_SHARD_MAP && item.tombstone))
+            return true;
+    }
+    return false;
+}
+
 static Status print_record(Ctx *ctx, void *arg, const StreamRecord *record)
 {
     Status st = OK;
@@ -133,8 +146,7 @@ static Status print_record(Ctx *ctx, void *arg, const StreamRecord *record)
     if (printf("%" PRIu64 "  %s  %10s%s%s%s\n", record->commit_ts,
                commit_time_text(record->commit_ts).text, size_text(printer->bytes).text,
                writeset_has_relation(printer->head, RELATION_CATALOG) ? "  catalog" : "",
-               writeset_has_relation(printer->head, RELATION_DROPS) ? "  drop" : "",
-               printer->has_files ? "  load" : "") < 0)
+               drops_relation(printer) ? "  drop" : "", printer->has_files ? "  load" : "") < 0)
         FAIL(ctx, E_IO, "could not write to standard output");
 done:
     return st;
