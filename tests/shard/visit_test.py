@@ -62,6 +62,14 @@ def first_value(answer):
     return next(m for m in answer if m.kind == "D").columns()[0].decode()
 
 
+def test_a_lone_insert_stays_with_its_client(server):
+    table = Table(server, "appended")
+    with table.nodes[table.first].connect() as client:
+        keys = itertools.count(1000)
+        wait_for(lambda: {client.value(f"INSERT INTO appended VALUES ({next(keys)}) RETURNING dbaspot_cluster_node()")
+                          for _ in range(20)} == {table.first}, "twenty inserts on the client's node")
+
+
 def test_a_transaction_runs_where_its_first_row_is(server):
     table = Table(server, "visited")
     update = "UPDATE visited SET v = v + 1 WHERE k = $1 RETURNING dbaspot_cluster_node()"

@@ -26,9 +26,17 @@ static bool may_steer(const Session *session, const Run *run)
            !session_is_bound(session);
 }
 
+/* It takes one call from any node, and the next one probably goes to another set. */
+static bool is_lone_insert(const Session *session, const PlannedStatement *plan)
+{
+    return session->block == BLOCK_NONE && plan->plan->kind == PLAN_MODIFY &&
+           plan->plan->modify.kind == MODIFY_INSERT && plan->tables_count == 1;
+}
+
 void move_offer(Session *session, const Run *run, const PlannedStatement *plan)
 {
-    bool is_worth = !plan || plan->runs_routines || (plan->is_small && !plan->is_short);
+    bool is_worth = !plan || plan->runs_routines ||
+                    (plan->is_small && !plan->is_short && !is_lone_insert(session, plan));
 
     txn_offer_route(session->txn, is_worth && may_steer(session, run) &&
                                       (session_coordinates(session) ||
