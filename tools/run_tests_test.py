@@ -42,6 +42,7 @@ SUMMARIES = {
         ["FAIL test_b", "wire.Failed: 1 is not 2"],
     f"sql/a.slt:7: wrong result\n  | SELECT 1\n  expected\n{LOG}": ["sql/a.slt:7: wrong result", "  | SELECT 1"],
     f"FAIL it died\n{LOG}SUMMARY: AddressSanitizer: overflow\n{LOG}": ["SUMMARY: AddressSanitizer: overflow", "FAIL it died"],
+    f"--- node at 127.0.0.1 (-9)\n--- node at 127.0.0.2 (-6)\n{LOG}FAIL test_c\n": ["--- node at 127.0.0.2 (-6)", "FAIL test_c"],
     f"an unknown form\n{LOG}": ["an unknown form"],
 }
 
@@ -69,7 +70,7 @@ def summary_is_complete():
     with tempfile.TemporaryDirectory(prefix="run-tests-test.") as directory:
         expected = []
         for number, (output, lines) in enumerate(SUMMARIES.items()):
-            add_test(directory, f"t{number}", f"printf '{output}'; exit 1", "")
+            add_test(directory, f"t{number}", f"printf -- '{output}'; exit 1", "")
             expected += [f"---- t{number} (exit status 1)", *(f"      > {line}" for line in lines)]
         done = subprocess.run([sys.executable, RUNNER, directory], stdout=subprocess.PIPE, text=True, check=False)
     return done.stdout.splitlines()[-len(expected) - 2:-2] == expected

@@ -432,7 +432,7 @@ def main(prepare=None, prefix="test_"):
         try:
             test(server or program)
             print(f"ok   {test.__name__} ({time.monotonic() - started:.2f} s)", flush=True)
-        except (Failed, OSError, EOFError):
+        except Exception:
             failed += 1
             print(f"FAIL {test.__name__}", flush=True)
             traceback.print_exc()

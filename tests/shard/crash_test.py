@@ -75,8 +75,8 @@ def crash_delegated_commit(cluster, step, is_anchored):
     cluster.await_shards()
     nodes = cluster.roles()
     if is_anchored:
-        anchor = cluster.value("SELECT leader FROM dbaspot.shards WHERE table_name = 't' ORDER BY set_id")
-        nodes.sort(key=lambda node: node.id() != anchor)
+        anchor = cluster.leader_of("dbaspot.shards WHERE table_name = 't' ORDER BY set_id")
+        nodes.sort(key=lambda node: node is not anchor)
     cluster.rows("UPDATE t SET v = 0")
     with nodes[FOLLOWER].connect() as client:
         begin_locally(nodes[FOLLOWER], client, "t")
@@ -122,22 +122,17 @@ def test_a_large_commit_is_sent_ahead(program):
         cluster.settle(voters=1)
         home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, regions = 'data')")
         total = 0
-
-        def set_leader():
-            leader = cluster.value("SELECT leader FROM dbaspot.shards")
-            return next(node for node in cluster.nodes if node.id() == leader)
-
         for number, (others, loses_leader) in enumerate(((1, False), (200, False), (1, True)), 1):
             cluster.await_health()
             with cluster.stopped_at(home, "all-prepared", lambda n=number: home.rows(insert.format(10000 * n, 1500))) as large:
                 home.rows(insert.format(10000 * number + 5000, others))
                 expect_equal(home.rows(f"SELECT count(*) FROM t WHERE k > {10000 * number}"), [[str(others)]])
                 if loses_leader:
-                    cluster.restart(set_leader())
+                    cluster.restart(cluster.leader_of("dbaspot.shards"))
             large.result()
             total += 1500 + others
         cluster.await_health()
-        set_leader().kill()
+        cluster.leader_of("dbaspot.shards").kill()
         expect_equal(cluster.value("SELECT count(*) FROM t WHERE v = repeat(md5(k::text), 100)"), str(total))
 
 
