@@ -43,7 +43,7 @@ test: | build  ## the whole suite: most under ASan and UBSan, some optimized or 
 
 .PHONY: test-builds
 test-builds: | build
-	@$(call build_preset,optimized,--target dbaspot slt)
+	@$(call build_preset,optimized,--target dbaspot slt cuda_stub)
 	@$(call build_preset,tsan,--target dbaspot)
 
 .PHONY: check

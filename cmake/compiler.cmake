@@ -26,10 +26,10 @@ if(CCACHE_PROGRAM AND NOT CMAKE_C_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE_PROGRAM}")
 endif()
 
-# gold links the many test programs several times faster than ld; gcc only, clang 14 looks for its own.
-find_program(GOLD_PROGRAM ld.gold)
-if(GOLD_PROGRAM AND NOT CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-  add_link_options(-fuse-ld=gold)
+# mold links the many test programs several times faster than ld; gcc only, clang 14 looks for its own.
+find_program(MOLD_PROGRAM ld.mold)
+if(MOLD_PROGRAM AND NOT CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+  add_link_options(-fuse-ld=mold)
 endif()
 
 function(dbaspot_compile target)
@@ -63,6 +63,8 @@ if(DBASPOT_SANITIZE)
   add_link_options(-fsanitize=${DBASPOT_SANITIZE})
   # Reports need only line tables; tracking variables through instrumented code slows compiling and linking.
   add_compile_options(-g1)
+  # Relocating the sanitizers' tables would take half of a program's start, and the tests start thousands.
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
   if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
     # Instrumentation confuses gcc's flow analysis; the other presets keep these warnings.
     add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-tsan)

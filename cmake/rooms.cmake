@@ -14,6 +14,15 @@ function(dbaspot_give_postgres_headers)
   endforeach()
 endfunction()
 
+# With sanitizers, optimizing takes longer than it saves in the tests, except in the layers that loop over rows.
+function(dbaspot_optimize_less)
+  set(sources ${ARGN})
+  list(FILTER sources EXCLUDE REGEX "^src/(base|exec|storage|types)/")
+  if(DBASPOT_SANITIZE AND NOT DBASPOT_FUZZ)
+    set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -Og)
+  endif()
+endfunction()
+
 macro(dbaspot_collect_sources)
   file(GLOB_RECURSE DBASPOT_SOURCES RELATIVE "${CMAKE_SOURCE_DIR}" CONFIGURE_DEPENDS src/*.c src/*.cc)
   list(SORT DBASPOT_SOURCES)
@@ -29,6 +38,7 @@ macro(dbaspot_collect_sources)
   list(APPEND DBASPOT_ENGINE_SOURCES "${DBASPOT_EMPTY_SOURCE}")
   list(APPEND DBASPOT_PROGRAM_SOURCES "${DBASPOT_EMPTY_SOURCE}")
   dbaspot_give_postgres_headers(${DBASPOT_SOURCES} ${DBASPOT_TEST_SOURCES})
+  dbaspot_optimize_less(${DBASPOT_SOURCES} ${DBASPOT_TEST_SOURCES})
 endmacro()
 
 # src/base/scope_test.c becomes the executable tests/base_scope_test and the ctest entry "base/scope".

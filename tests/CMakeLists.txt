@@ -329,6 +329,8 @@ list(TRANSFORM configs PREPEND "sql/config/" OUTPUT_VARIABLE sql_configs)
 list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_configs)
 set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
   APPEND PROPERTY LABELS optimized)
+# These start hundreds of nodes. Under the sanitizers, cluster/operations and shard/crash repair and move shards too.
+set_property(TEST shard/balance shard/repair APPEND PROPERTY LABELS optimized)
 if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
   set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
   set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)

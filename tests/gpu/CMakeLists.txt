@@ -9,4 +9,6 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("gpu/${name}" PROPERTIES LABELS sql TIMEOUT 900)
   endforeach()
+  # Its time is spent in other people's compilers, which the sanitizers only slow down.
+  set_property(TEST gpu/toolchain APPEND PROPERTY LABELS optimized)
 endif()
