@@ -75,10 +75,11 @@ typedef struct ExecEnv {
     struct DeferredKeys *deferred;        /* the transaction's; NULL: nothing is deferred */
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */
     WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
-    struct TriggerQueue *triggers; /* likewise */
-    struct StorageQuota *quota;    /* NULL: none */
-    uint8_t gpu, gpu_hash;         /* a GpuMode, and the value of dbaspot.gpu_hash */
-    bool skips_foreign_keys;       /* session_replication_role = replica */
+    struct TriggerQueue *triggers;   /* likewise */
+    struct StorageQuota *quota;      /* NULL: none */
+    const struct FragmentHost *host; /* of a fragment on a data node */
+    uint8_t gpu, gpu_hash;           /* a GpuMode, and the value of dbaspot.gpu_hash */
+    bool skips_foreign_keys;         /* session_replication_role = replica */
     bool has_parts;        /* rows that another part of the statement has changed are left alone */
     bool wants_first_rows; /* the sink ends the query after a row or two */
 } ExecEnv;

@@ -60,27 +60,34 @@ static void close_file(void *arg)
     strbuf_free(&file->buffer);
 }
 
-Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out)
+Status spill_open_unnamed(Worker *worker, File **out)
 {
     static _Atomic uint64_t counter;
     Status st = OK;
     Files *files = worker->query->env->temp_files;
-    SpillFile *file = scope_new(scope, SpillFile);
     char path[1024];
 
     ASSERT(spill_is_possible(worker->query));
     snprintf(path, sizeof path, "%s/spill-%llu", worker->query->env->temp_dir,
              (unsigned long long)atomic_fetch_add(&counter, 1));
     TRY(files_make_dir(worker->ctx, files, worker->query->env->temp_dir));
-    TRY(file_open(worker->ctx, files, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE,
-                  &file->file));
+    TRY(file_open(worker->ctx, files, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, out));
+    TRY(files_unlink(worker->ctx, files, path));
+done:
+    return st;
+}
+
+Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out)
+{
+    SpillFile *file = scope_new(scope, SpillFile);
+
     file->layout = layout;
     file->quota = quota_spill_open(worker->query->env->quota);
     strbuf_init(&file->buffer);
     scope_defer(scope, close_file, file);
-    TRY(files_unlink(worker->ctx, files, path));
-    *out = file;
-done:
+    Status st = spill_open_unnamed(worker, &file->file);
+    if (st == OK)
+        *out = file;
     return st;
 }
 

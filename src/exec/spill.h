@@ -11,6 +11,7 @@
 
 #define SPILL_PARTITIONS 32
 
+struct File;
 typedef struct SpillFile SpillFile;
 
 /* True if the query has a place for temporary files. */
@@ -18,6 +19,8 @@ bool spill_is_possible(const Query *query);
 /* Bytes that an operator may hold in each worker before it spills. */
 size_t spill_threshold(const Query *query);
 
+/* A temporary file that has no name. The caller closes it, also after an error. */
+Status spill_open_unnamed(Worker *worker, struct File **out);
 /* Closed with the scope. Tuples have the layout, and `header_bytes` of the owner's first. */
 Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out);
 /* `key` (may be empty) goes in front. */

@@ -10,6 +10,7 @@
 #include "shard/health/events.h"
 #include "shard/health/monitor.h"
 #include "shard/health/notes.h"
+#include "shard/set/outboxes.h"
 #include "shard/set/replicas.h"
 
 static _Thread_local bool is_event_loop;
@@ -25,6 +26,7 @@ ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
     service->cores = sysinfo_cores();
     service->timeout_ns = settings_int(settings, SETTING_CLUSTER_TIMEOUT) * SHARD_MS_NS;
     service->channels = channel_pool_new();
+    service->outboxes = outboxes_new();
     service->endpoints = endpoints_new();
     service->replicas = replicas_new(service);
     service->notes = notes_new();
@@ -69,6 +71,7 @@ void shard_service_free(ShardService *service)
     events_free(service->events);
     notes_free(service->notes);
     channel_pool_free(service->channels);
+    outboxes_free(service->outboxes);
     condition_free(&service->returned);
     mutex_free(&service->mutex);
     mem_free(service);

@@ -36,7 +36,9 @@ struct ShardService {
     /* From the monitor: the set has had no quorum for a while. */
     _Atomic bool is_down[SETS_MAX];
     _Atomic uint32_t fragments_count; /* running here */
+    _Atomic bool has_cut_link;        /* from the monitor: between any two live nodes */
     struct ChannelPool *channels;
+    struct Outboxes *outboxes;
     struct Endpoints *endpoints;
     struct Replicas *replicas;
     struct Monitor *monitor;

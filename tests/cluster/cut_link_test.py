@@ -29,7 +29,8 @@ def kinds(node):
 
 def serves(node):
     with contextlib.suppress(*UNREACHABLE):
-        return node.rows("INSERT INTO plain VALUES (1); SELECT count(*) FROM t") == [["100"]]
+        return node.rows("INSERT INTO plain VALUES (1); SET dbaspot.fragment_rows = 0;"
+                         "SELECT count(*) FROM t a JOIN t b ON a.k = 101 - b.k") == [["100"]]
 
 
 def test_a_voter_that_reaches_both_takes_over(program):

@@ -67,17 +67,20 @@ class ShardedCluster(Cluster):
         node.start().ready()
 
     @contextlib.contextmanager
-    def stopped_at(self, node, failpoint, action):
-        """Runs `action` in the background, and enters with its future once the node waits at the failpoint."""
+    def stopped_at(self, where, failpoint, action):
+        """Runs `action` in the background, and enters with its future once the node, or one of a list, waits at the failpoint."""
         line = f"waiting at failpoint {failpoint}"
-        seen = node.text().count(line)
-        (node.disk / failpoint).touch()
+        nodes = where if isinstance(where, list) else [where]
+        seen = sum(node.text().count(line) for node in nodes)
+        for node in nodes:
+            (node.disk / failpoint).touch()
         try:
             future = BACKGROUND.submit(action)
-            wait_for(lambda: node.text().count(line) > seen, line)
+            wait_for(lambda: sum(node.text().count(line) for node in nodes) > seen, line)
             yield future
         finally:
-            (node.disk / failpoint).unlink()
+            for node in nodes:
+                (node.disk / failpoint).unlink()
 
 
 class ShardedServer:

@@ -10,7 +10,8 @@
 
 /* The common shards of a fragment's relations. */
 typedef struct FragmentShards {
-    uint32_t count; /* 0: the fragment must run on the coordinator */
+    uint32_t count;    /* 0: the fragment must run on the coordinator */
+    bool can_exchange; /* the data nodes reach each other */
     uint32_t *end_slots, *sets;
     RelationId *pieces; /* by shard, then by relation */
 } FragmentShards;
@@ -21,7 +22,8 @@ typedef struct FragmentTask {
     StrBuf pieces; /* their ids, by shard, then by relation */
     StrBuf request;
     bool wants_device;
-    uint32_t node; /* set by `start`, as is the rest */
+    bool exchanges; /* it fills an outbox or reads one */
+    uint32_t node;  /* set by `start`, as is the rest */
     void *call;
     bool has_output; /* from its start, not yet fetched */
 } FragmentTask;
@@ -40,13 +42,30 @@ typedef struct FragmentOps {
     Status (*fetch)(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last);
 } FragmentOps;
 
-typedef struct FragmentSink {
+/* The rows that a fragment keeps for other fragments: lists of chunks. */
+typedef struct FragmentOutbox FragmentOutbox;
+
+typedef struct ChunkAddress {
+    uint64_t outbox;
+    uint32_t node, list, index;
+} ChunkAddress;
+
+/* What a fragment needs of its node. */
+typedef struct FragmentHost {
+    /* Output for the coordinator. */
     Status (*put)(void *arg, Ctx *ctx, Str output);
+    /* Lets other nodes read the outbox until the fragment's scope ends; returns its id. */
+    uint64_t (*offer)(void *arg, FragmentOutbox *outbox);
+    /* Appends a chunk of any node's outbox. Any thread. */
+    Status (*pull)(void *arg, Ctx *ctx, const ChunkAddress *chunk, StrBuf *out);
     void *arg;
-} FragmentSink;
+} FragmentHost;
 
 /* `env` needs a snapshot and the resources of a query, but no session, catalog or transaction. */
 Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str request,
-                    const FragmentSink *sink);
+                    const FragmentHost *host);
+/* Appends a chunk of an outbox that was offered. Any thread. */
+Status fragment_outbox_read(Ctx *ctx, FragmentOutbox *outbox, uint32_t list, uint32_t index,
+                            StrBuf *out);
 
 #endif

@@ -4,11 +4,15 @@
 // inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
 // itself, on fetched rows, if its tables are not colocated at the snapshot or were written by the
 // transaction, if an input is too large, or if a constant fails that might never be needed.
+//
+// An input from other shards is a gather too, which runs first and to its end. It leaves its rows
+// in outboxes on the data nodes, so only their addresses pass through the coordinator.
 #include "exec/eval/eval.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/scan.h"
 #include "sql/plan/counters.h"
 #include "storage/sharded/remote_table.h"
+#include "storage/sharded/shard_key.h"
 
 typedef struct Gather {
     Source source;
@@ -19,10 +23,12 @@ typedef struct Gather {
     FragmentParts parts;
     FragmentShards shards;
     uint32_t first_shard, end_shard;
+    Routes routes; /* of one that is an input */
     StrBuf common; /* the start of every request */
     InputRows *inputs;
     FragmentTask *tasks;
     uint32_t tasks_count;
+    bool exchanges;
 } Gather;
 
 typedef struct GatherState {
@@ -118,7 +124,8 @@ static Status prune(Query *query, Gather *self)
         TRY(eval_datum(query->caller, eval, &value));
         datum_to_vector(&value, query->scope, &keys.columns[i]);
     }
-    input_find_shards(query->scope, &self->shards, &keys, &self->first_shard);
+    Routes routes = routes_of_input(self->plan, &self->shards);
+    routes_find(query->scope, &routes, &keys, &self->first_shard);
     self->end_shard = self->first_shard + 1;
 done:
     return st;
@@ -137,10 +144,33 @@ static Status encode_common(Query *query, Gather *self)
     bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
     Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
     filters_encode(query, &self->parts, &self->common);
-    return st;
+    return st == OK ? routes_encode(query->caller, &self->routes, &self->common) : st;
 }
 
-static Status prepare(Query *query, Gather *self, bool *is_remote)
+/* Without a scan, the fragment needs only a part of the ring in each set. */
+static void merge_shards(FragmentShards *shards)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < shards->count; i++) {
+        uint32_t at = 0;
+
+        while (at < count && shards->sets[at] != shards->sets[i])
+            at++;
+        if (at < count)
+            continue;
+        shards->sets[count] = shards->sets[i];
+        shards->pieces[count++] = shards->pieces[i];
+    }
+    shards->count = count;
+    for (uint32_t i = 0; i < count; i++)
+        shards->end_slots[i] = (i + 1) * SHARD_SLOTS / count;
+}
+
+static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at, bool *is_done);
+
+/* The outboxes of its inputs last until `scope` ends. */
+static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
 {
     Status st = OK;
     const FragmentParts *parts = &self->parts;
@@ -150,6 +180,8 @@ static Status prepare(Query *query, Gather *self, bool *is_remote)
                           parts->relations.count, &self->shards));
     if (self->shards.count == 0)
         goto done;
+    if (parts->scans.count == 0)
+        merge_shards(&self->shards);
     st = prune(query, self);
     if (st == OK && self->end_shard == self->first_shard + 1)
         TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
@@ -165,6 +197,12 @@ static Status prepare(Query *query, Gather *self, bool *is_remote)
     self->inputs = scope_new_array(query->scope, InputRows, parts->inputs.count + 1);
     *is_remote = st == OK;
     for (uint32_t i = 0; *is_remote && i < parts->inputs.count; i++) {
+        bool is_done = false;
+
+        if (self->shards.can_exchange && exchange_is_direct(parts->inputs.data[i]))
+            TRY(produce(query, scope, self, i, &is_done));
+        if (is_done)
+            continue;
         TRY(input_build(query, parts->inputs.data[i], &self->shards, &self->inputs[i]));
         TRY(run_added(query));
         *is_remote = !self->inputs[i].is_too_large;
@@ -220,7 +258,8 @@ static Status start(Query *query, Scope *scope, Gather *self)
 
     self->tasks = scope_new_array(scope, FragmentTask, self->shards.count);
     for (uint32_t i = 0; i < self->shards.count; i++)
-        self->tasks[i].wants_device = query->env->gpu != GPU_OFF;
+        self->tasks[i] = (FragmentTask){.wants_device = query->env->gpu != GPU_OFF,
+                                        .exchanges = self->exchanges};
     for (uint32_t shard = self->first_shard; shard < self->end_shard; shard++)
         add_shard(scope, self, shard);
     TRY(self->ops->start(query->ctx, scope, query->env->snapshot, self->tasks, self->tasks_count));
@@ -228,10 +267,104 @@ static Status start(Query *query, Scope *scope, Gather *self)
         count_tasks(self);
     for (uint32_t i = 0; i < self->parts.scans.count; i++)
         scan_count_usage(query, &self->parts.scans.data[i]->scan, 1, 0);
-    pipeline_add(query, &self->source, self->to);
 done:
     return st;
 }
+
+static Gather *gather_new(Query *query, const Plan *plan, ExecCounter *counter)
+{
+    static const SourceOps ops = {
+        .name = "gather", .prepare = gather_prepare, .begin = gather_begin, .next = gather_next};
+    Gather *self = scope_new(query->scope, Gather);
+
+    *self = (Gather){.source = {.ops = &ops, .cheap = true},
+                     .plan = plan,
+                     .ops = query->env->snapshot->remote->ops->fragments,
+                     .counter = counter};
+    fragment_find_parts(query->scope, plan->children[0], &self->parts);
+    if (self->parts.scans.count == 0)
+        array_push(query->scope, &self->parts.relations, plan->exchange.table->relation_id);
+    return self;
+}
+
+// --- inputs from other shards -------------------------------------------------------------------
+
+static ExecCounter *counter_of(const Query *query, const Plan *plan)
+{
+    const ExecCounters *counters = query->env->counters;
+
+    return counters && plan->node_id < counters->count ? &counters->nodes[plan->node_id] : NULL;
+}
+
+static void take_outbox(const Gather *self, uint32_t node, ByteReader *reader, InputRows *out)
+{
+    uint64_t id = bytes_take_u64(reader), rows = bytes_take_u64(reader),
+             bytes = bytes_take_u64(reader);
+
+    for (uint32_t list = 0; list < self->routes.lists_count; list++) {
+        bytes_put_u32(&out->lists[list], node);
+        bytes_put_u64(&out->lists[list], id);
+        bytes_put_u32(&out->lists[list], list);
+        bytes_put_u32(&out->lists[list], bytes_take_u32(reader));
+    }
+    if (self->counter) {
+        self->counter->rows += rows;
+        self->counter->exchanged_bytes += bytes;
+    }
+}
+
+static Status await_outbox(Query *query, const Gather *self, FragmentTask *task, InputRows *out)
+{
+    Status st = OK;
+
+    for (bool is_last = false; !is_last;) {
+        ByteReader reader = {0};
+
+        TRY(ctx_check_cancel(query->ctx));
+        TRY(self->ops->fetch(query->ctx, task, &reader.rest, &is_last));
+        if (self->counter)
+            self->counter->received_bytes += reader.rest.len;
+        while (reader.rest.len && !reader.bad) {
+            if (bytes_take_u8(&reader) == OUTPUT_OUTBOX)
+                take_outbox(self, task->node, &reader, out);
+            else
+                take_counter(query->env->counters, &reader);
+        }
+        TRY(fragment_check(query->ctx, &reader));
+    }
+done:
+    return st;
+}
+
+/* *is_done stays false if the input's fragment must run on the coordinator. */
+static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at, bool *is_done)
+{
+    Status st = OK;
+    const Plan *input = consumer->parts.inputs.data[at];
+    Gather *self = gather_new(query, input->children[0], counter_of(query, input->children[0]));
+    ExecCounter *counter = counter_of(query, input);
+    Scope *consumed = scope_open(scope, "inputs");
+
+    self->routes = routes_of_input(input, &consumer->shards);
+    self->exchanges = true;
+    TRY(prepare(query, consumed, self, is_done));
+    if (!*is_done)
+        goto done;
+    consumer->exchanges = true;
+    input_rows_init(query->scope, INPUT_OUTBOXES, self->routes.lists_count, &consumer->inputs[at]);
+    TRY(start(query, scope, self));
+    for (uint32_t i = 0; i < self->tasks_count; i++)
+        TRY(await_outbox(query, self, &self->tasks[i], &consumer->inputs[at]));
+    if (counter) {
+        counter->loops++;
+        counter->rows = self->counter->rows;
+    }
+done:
+    scope_close(consumed);
+    return st;
+}
+
+// --- the step -----------------------------------------------------------------------------------
 
 /* The query's list of steps is lent to those that are built now. */
 static Status gather_run(Query *query, void *arg)
@@ -246,9 +379,13 @@ static Status gather_run(Query *query, void *arg)
     query->steps = NULL;
     query->steps_end = &query->steps;
     query->counted = self->counter;
-    TRY(prepare(query, self, &is_remote));
-    TRY(is_remote ? start(query, scope, self)
-                  : build_plan(query, self->plan->children[0], self->to));
+    TRY(prepare(query, scope, self, &is_remote));
+    if (is_remote) {
+        TRY(start(query, scope, self));
+        pipeline_add(query, &self->source, self->to);
+    } else {
+        TRY(build_plan(query, self->plan->children[0], self->to));
+    }
     TRY(run_added(query));
 done:
     query->steps = steps;
@@ -260,21 +397,12 @@ done:
 
 Status build_exchange(Query *query, const Plan *plan, Stage *to)
 {
-    static const SourceOps ops = {
-        .name = "gather", .prepare = gather_prepare, .begin = gather_begin, .next = gather_next};
-    const RemoteReader *remote = query->env->snapshot->remote;
-
     if (!plan->children[0])
         return input_build_received(query, plan, to);
-    if (plan->exchange.kind != EXCHANGE_GATHER || !remote)
+    if (plan->exchange.kind != EXCHANGE_GATHER || !query->env->snapshot->remote)
         return build_plan(query, plan->children[0], to);
-    Gather *self = scope_new(query->scope, Gather);
-    *self = (Gather){.source = {.ops = &ops, .cheap = true},
-                     .plan = plan,
-                     .to = to,
-                     .ops = remote->ops->fragments,
-                     .counter = query->counted};
-    fragment_find_parts(query->scope, plan->children[0], &self->parts);
+    Gather *self = gather_new(query, plan, query->counted);
+    self->to = to;
     query_add_step(query, gather_run, self);
     return OK;
 }

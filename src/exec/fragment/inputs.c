@@ -1,145 +1,117 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The inputs of a fragment: encoded on the coordinator, for all shards or each row for its own, and
-// decoded on a data node, one morsel for each batch.
-#include "exec/eval/eval.h"
+// The inputs of a fragment. The coordinator puts the rows that it computes itself into the request.
+// A data node reads them from there, one morsel for each batch, or pulls them from the outboxes
+// that the request names, one morsel for each chunk.
 #include "exec/fragment/fragment_int.h"
-#include "storage/sharded/shard_key.h"
 
 /* Whatever work_mem says. */
 #define INPUT_BYTES_MAX ((size_t)512 << 20)
 
-typedef struct InputStage {
-    Stage stage;
-    const Plan *plan;
-    const FragmentShards *shards;
-    InputRows *rows;
-    Eval **keys;
-} InputStage;
-
-void input_find_shards(Scope *scratch, const FragmentShards *shards, const Batch *keys,
-                       uint32_t *out)
+void input_rows_init(Scope *scope, InputForm form, uint32_t lists_count, InputRows *out)
 {
-    ShardKey spec = {.columns_count = keys->columns_count, .hashed_count = keys->columns_count};
-    StrBuf key = {0};
-
-    for (uint32_t i = 0; i < keys->columns_count; i++) {
-        spec.columns[i].type = keys->columns[i].type;
-        spec.hashed[i] = (uint8_t)i;
+    *out = (InputRows){.lists = scope_new_array(scope, StrBuf, lists_count)};
+    for (uint32_t i = 0; i < lists_count; i++) {
+        strbuf_init_in(&out->lists[i], scope);
+        bytes_put_u8(&out->lists[i], form);
     }
-    for (uint32_t row = 0; row < keys->rows_count; row++) {
-        strbuf_clear(&key);
-        for (uint32_t i = 0; i < keys->columns_count; i++)
-            key_append(&key, &spec.columns[i], &keys->columns[i], row);
-        uint32_t slot = shard_key_slot(scratch, &spec, strbuf_str(&key));
-        uint32_t at = slot * shards->count / SHARD_SLOTS; /* right, unless a split is under way */
-        while (at > 0 && slot < shards->end_slots[at - 1])
-            at--;
-        while (slot >= shards->end_slots[at])
-            at++;
-        out[row] = at;
-    }
-    strbuf_free(&key);
 }
 
-static Status add_rows(Worker *worker, InputStage *self, uint32_t list, const Batch *batch)
+static Status add_batch(Worker *worker, void *arg, uint32_t list, Str batch, uint32_t rows UNUSED)
 {
-    StrBuf *out = &self->rows->lists[list];
-    size_t before = out->len;
-    Status st = batch_encode(worker->ctx, worker->batch, batch, self->plan->columns_count, out);
+    InputRows *input = arg;
 
-    self->rows->bytes += out->len - before;
-    return st;
-}
-
-static Status shuffle(Worker *worker, InputStage *self, const Batch *in)
-{
-    Status st = OK;
-    uint32_t count = self->plan->exchange.keys.count;
-    Batch keys = {in->rows_count, count, scope_new_array(worker->batch, Vector, count)}, part;
-    uint32_t *shards = scope_new_array(worker->batch, uint32_t, in->rows_count);
-    uint32_t *rows = scope_new_array(worker->batch, uint32_t, in->rows_count + 1);
-    const Vector *key;
-
-    for (uint32_t i = 0; i < count; i++) {
-        TRY(eval_run(worker, self->keys[i], in, &key));
-        keys.columns[i] = *key;
-    }
-    input_find_shards(worker->batch, self->shards, &keys, shards);
-    for (uint32_t shard = 0; shard < self->shards->count; shard++) {
-        uint32_t kept = 0;
-        for (uint32_t row = 0; row < in->rows_count; row++) {
-            rows[kept] = row;
-            kept += shards[row] == shard;
-        }
-        if (kept == 0)
-            continue;
-        batch_slice(&part, worker->batch, in, rows, kept);
-        TRY(add_rows(worker, self, shard, &part));
-    }
-done:
-    return st;
-}
-
-static Status input_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
-{
-    InputStage *self = (InputStage *)stage;
-    size_t work_mem = worker->query->env->work_mem;
-
-    self->rows->is_too_large |= self->rows->bytes > MIN(work_mem, INPUT_BYTES_MAX);
-    if (self->rows->is_too_large)
+    input->is_too_large |= input->bytes > MIN(worker->query->env->work_mem, INPUT_BYTES_MAX);
+    if (input->is_too_large) {
         atomic_store(&worker->pipeline->stop, true);
-    if (self->rows->is_too_large || in->rows_count == 0)
         return OK;
-    return self->keys ? shuffle(worker, self, in) : add_rows(worker, self, 0, in);
+    }
+    strbuf_append_str(&input->lists[list], batch);
+    input->bytes += batch.len;
+    return OK;
 }
 
 Status input_build(Query *query, const Plan *input, const FragmentShards *shards, InputRows *out)
 {
-    static const StageOps ops = {.name = "fragment input", .push = input_push};
-    Status st = OK;
-    InputStage *self = scope_new(query->scope, InputStage);
-    Visible visible = visible_of(input->children[0]);
+    Routes routes = routes_of_input(input, shards);
 
-    *self = (InputStage){.plan = input, .shards = shards, .rows = out};
-    out->lists = scope_new_array(query->scope, StrBuf, shards->count);
-    for (uint32_t i = 0; i < shards->count; i++)
-        strbuf_init_in(&out->lists[i], query->scope);
-    if (input->exchange.kind == EXCHANGE_SHUFFLE)
-        TRY(eval_compile_list(query->caller, &input->exchange.keys, &visible, &self->keys));
-    TRY(build_plan(query, input, stage_init(query, &self->stage, &ops, NULL, true)));
-done:
-    return st;
+    input_rows_init(query->scope, INPUT_BATCHES, routes.lists_count, out);
+    return build_plan(query, input,
+                      routes_stage_new(query, input->children[0], &routes, add_batch, out, true));
 }
 
 // --- on a data node -----------------------------------------------------------------------------
 
 typedef struct ReceivedSource {
     Source source;
-    ARRAY(Str) batches; /* each with those after it */
+    ARRAY(Str) batches;
+    ARRAY(ChunkAddress) chunks;
 } ReceivedSource;
+
+typedef struct ReceivedState {
+    ByteReader unread;
+    StrBuf chunk;
+} ReceivedState;
 
 static Status received_prepare(Query *query UNUSED, Source *source, uint32_t *morsels)
 {
-    *morsels = ((ReceivedSource *)source)->batches.count;
+    const ReceivedSource *self = (ReceivedSource *)source;
+
+    *morsels = self->batches.count + self->chunks.count;
     return OK;
 }
 
-static Status received_begin(Worker *worker, Source *source, uint32_t morsel, void **state)
+static Status received_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
 {
-    if (!*state)
-        *state = scope_new(worker->scope, Str);
-    *(Str *)*state = ((ReceivedSource *)source)->batches.data[morsel];
-    return OK;
+    const ReceivedSource *self = (ReceivedSource *)source;
+    const FragmentHost *host = worker->query->env->host;
+    ReceivedState *state = *arg;
+
+    if (!state) {
+        state = *arg = scope_new(worker->scope, ReceivedState);
+        strbuf_init_in(&state->chunk, worker->scope);
+    }
+    if (self->batches.count) {
+        state->unread.rest = self->batches.data[morsel];
+        return OK;
+    }
+    strbuf_clear(&state->chunk);
+    Status st = host->pull(host->arg, worker->ctx, &self->chunks.data[morsel], &state->chunk);
+    state->unread.rest = strbuf_str(&state->chunk);
+    return st;
 }
 
-static Status received_next(Worker *worker, Source *source UNUSED, void *state, Batch *out)
+static Status received_next(Worker *worker, Source *source UNUSED, void *arg, Batch *out)
 {
-    ByteReader reader = {.rest = *(Str *)state};
+    ReceivedState *state = arg;
 
-    *(Str *)state = (Str){0};
     out->rows_count = 0;
-    return reader.rest.len ? batch_decode(worker->ctx, worker->batch, &reader, out) : OK;
+    if (state->unread.rest.len)
+        return batch_decode(worker->ctx, worker->batch, &state->unread, out);
+    strbuf_free(&state->chunk); /* a fragment has a source for each shard */
+    return OK;
+}
+
+static void find_batches(Scope *scope, ReceivedSource *self, ByteReader *reader)
+{
+    while (reader->rest.len && !reader->bad) {
+        Str start = reader->rest;
+
+        bytes_take(reader, bytes_take_u64(reader));
+        array_push(scope, &self->batches, str_make(start.ptr, start.len - reader->rest.len));
+    }
+}
+
+static void find_chunks(Scope *scope, ReceivedSource *self, ByteReader *reader)
+{
+    while (reader->rest.len && !reader->bad) {
+        ChunkAddress chunk = {.node = bytes_take_u32(reader)};
+
+        chunk.outbox = bytes_take_u64(reader);
+        chunk.list = bytes_take_u32(reader);
+        for (uint32_t count = bytes_take_u32(reader); chunk.index < count; chunk.index++)
+            array_push(scope, &self->chunks, chunk);
+    }
 }
 
 Status input_build_received(Query *query, const Plan *input, Stage *to)
@@ -150,10 +122,13 @@ Status input_build_received(Query *query, const Plan *input, Stage *to)
                                   .next = received_next};
     ReceivedSource *self = scope_new(query->scope, ReceivedSource);
     ByteReader reader = {.rest = *input->exchange.rows};
+    bool is_here = bytes_take_u8(&reader) == INPUT_BATCHES;
 
-    self->source = (Source){.ops = &ops, .cheap = true};
-    for (; reader.rest.len && !reader.bad; bytes_take(&reader, bytes_take_u64(&reader)))
-        array_push(query->scope, &self->batches, reader.rest);
+    self->source = (Source){.ops = &ops, .cheap = is_here};
+    if (is_here)
+        find_batches(query->scope, self, &reader);
+    else
+        find_chunks(query->scope, self, &reader);
     pipeline_add(query, &self->source, to);
-    return OK;
+    return fragment_check(query->ctx, &reader);
 }

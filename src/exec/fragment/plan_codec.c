@@ -118,6 +118,17 @@ static Oid code_oid(Coder *c, Oid oid)
     return oid;
 }
 
+static void code_window_function(Coder *c, Expr *expr)
+{
+    uint32_t count;
+    const WindowInfo *all = window_rows(&count);
+    Oid oid = code_oid(c, expr->window ? expr->window->oid : 0);
+
+    for (uint32_t i = 0; i < count; i++)
+        expr->window = all[i].oid == oid ? &all[i] : expr->window;
+    require(c, expr->window != NULL);
+}
+
 static void code_details(Coder *c, Expr *expr)
 {
     switch (expr->kind) {
@@ -150,6 +161,7 @@ static void code_details(Coder *c, Expr *expr)
         code_optional(c, &expr->agg.filter);
         require(c, expr->agg.info != NULL);
         break;
+    case EXPR_WINDOW: code_window_function(c, expr); break;
     default: require(c, expr->kind != EXPR_PARAM && expr->kind < EXPR_SUBQUERY);
     }
 }
@@ -272,16 +284,42 @@ static void code_join(Coder *c, JoinPlan *join)
     code_bytes(c, join->null_safe, count * sizeof(bool));
 }
 
+static void code_keys(Coder *c, SortKey **keys, uint32_t *count)
+{
+    *keys = code_array(c, *keys, count, sizeof(SortKey));
+    for (SortKey *key = *keys; key < *keys + *count; key++) {
+        code_expr(c, &key->expr);
+        CODE(c, key->descending);
+        CODE(c, key->nulls_first);
+    }
+}
+
 static void code_sort(Coder *c, Plan *plan)
 {
-    plan->sort.keys = code_array(c, plan->sort.keys, &plan->sort.keys_count, sizeof(SortKey));
-    for (uint32_t i = 0; i < plan->sort.keys_count; i++) {
-        code_expr(c, &plan->sort.keys[i].expr);
-        CODE(c, plan->sort.keys[i].descending);
-        CODE(c, plan->sort.keys[i].nulls_first);
-    }
+    code_keys(c, &plan->sort.keys, &plan->sort.keys_count);
     code_optional(c, &plan->sort.limit);
     code_optional(c, &plan->sort.offset);
+}
+
+static void code_window(Coder *c, WindowPlan *window)
+{
+    code_keys(c, &window->keys, &window->keys_count);
+    CODE(c, window->partition_count);
+    window->frames = code_array(c, window->frames, &window->frames_count, sizeof(WindowFrame));
+    for (WindowFrame *frame = window->frames; frame < window->frames + window->frames_count;
+         frame++) {
+        CODE(c, frame->order_count);
+        CODE(c, frame->mode);
+        CODE(c, frame->start);
+        CODE(c, frame->end);
+        CODE(c, frame->exclude);
+        code_optional(c, &frame->start_offset);
+        code_optional(c, &frame->end_offset);
+    }
+    code_list(c, &window->calls);
+    uint32_t count = window->calls.count;
+    window->frame_at = code_array(c, window->frame_at, &count, sizeof *window->frame_at);
+    code_bytes(c, window->frame_at, count * sizeof *window->frame_at);
 }
 
 /* Returns the number of its children in the fragment. */
@@ -294,6 +332,7 @@ static int code_node(Coder *c, Plan *plan)
     case PLAN_FILTER: code_list(c, &plan->filter.conditions); break;
     case PLAN_PROJECT: code_list(c, &plan->project.exprs); break;
     case PLAN_SORT: code_sort(c, plan); break;
+    case PLAN_WINDOW: code_window(c, &plan->window); break;
     case PLAN_LIMIT:
         code_optional(c, &plan->limit.limit);
         code_optional(c, &plan->limit.offset);
@@ -347,6 +386,22 @@ Status fragment_decode_plan(Ctx *ctx, Scope *scope, ByteReader *reader, Plan **o
     Coder coder = {.ctx = ctx, .scope = scope, .in = reader};
 
     *out = code_plan(&coder, NULL);
+    return coder.status == OK ? fragment_check(ctx, reader) : coder.status;
+}
+
+Status fragment_encode_exprs(Worker *worker, ExprList exprs, StrBuf *out)
+{
+    Coder coder = {.ctx = worker->ctx, .scope = worker->scope, .worker = worker, .out = out};
+
+    code_list(&coder, &exprs);
+    return coder.status;
+}
+
+Status fragment_decode_exprs(Ctx *ctx, Scope *scope, ByteReader *reader, ExprList *out)
+{
+    Coder coder = {.ctx = ctx, .scope = scope, .in = reader};
+
+    code_list(&coder, out);
     return coder.status == OK ? fragment_check(ctx, reader) : coder.status;
 }
 

@@ -15,8 +15,9 @@
 typedef struct Run {
     Stage stage; /* of the output */
     Query *query;
-    const FragmentSink *sink;
+    const FragmentHost *host;
     StrBuf output;
+    Routes routes;
     Plan *plan;
     FragmentParts parts;
     const JoinFilter *filters;
@@ -141,6 +142,7 @@ static Status decode(Run *run, ByteReader *reader)
     TRY(fragment_decode_plan(query->ctx, query->scope, reader, &run->plan));
     fragment_find_parts(query->scope, run->plan, &run->parts);
     run->filters = filters_decode(query->scope, reader, &run->parts);
+    TRY(routes_decode(query->ctx, query->scope, reader, &run->routes));
     run->shards_count =
         (uint32_t)(run->pieces.len / sizeof(RelationId) / MAX(run->parts.relations.count, 1));
     take_inputs(run, reader, EXCHANGE_BROADCAST, 0);
@@ -162,7 +164,7 @@ static Status output_push(Worker *worker, Stage *stage, void *state UNUSED, cons
     bytes_put_u8(&run->output, OUTPUT_BATCH);
     Status st =
         batch_encode(worker->ctx, worker->batch, in, run->plan->columns_count, &run->output);
-    return st == OK ? run->sink->put(run->sink->arg, worker->ctx, strbuf_str(&run->output)) : st;
+    return st == OK ? run->host->put(run->host->arg, worker->ctx, strbuf_str(&run->output)) : st;
 }
 
 static Status put_counters(Ctx *ctx, Run *run, const ExecCounters *counters)
@@ -183,19 +185,44 @@ static Status put_counters(Ctx *ctx, Run *run, const ExecCounters *counters)
         for (int i = 0; i < TIER_COUNTS; i++)
             bytes_put_u64(out, counter->tiers[i]);
     }
-    return run->sink->put(run->sink->arg, ctx, strbuf_str(out));
+    return run->host->put(run->host->arg, ctx, strbuf_str(out));
+}
+
+static Status send_rows(Run *run, const Plan *plan)
+{
+    static const StageOps ops = {.name = "fragment output", .push = output_push};
+    Status st = build_plan(run->query, plan, stage_init(run->query, &run->stage, &ops, NULL, true));
+
+    return st == OK ? query_execute(run->query) : st;
+}
+
+static Status fill_outbox(Run *run, const Plan *plan, Scope *scope)
+{
+    Status st = OK;
+    Query *query = run->query;
+    FragmentOutbox *outbox = fragment_outbox_new(scope, run->routes.lists_count);
+
+    TRY(build_plan(
+        query, plan,
+        routes_stage_new(query, plan, &run->routes, fragment_outbox_put, outbox, false)));
+    TRY(query_execute(query));
+    bytes_put_u8(&run->output, OUTPUT_OUTBOX);
+    bytes_put_u64(&run->output, run->host->offer(run->host->arg, outbox));
+    TRY(fragment_outbox_finish(query->caller, outbox, &run->output));
+    TRY(run->host->put(run->host->arg, query->ctx, strbuf_str(&run->output)));
+done:
+    return st;
 }
 
 Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str request,
-                    const FragmentSink *sink)
+                    const FragmentHost *host)
 {
-    static const StageOps output_ops = {.name = "fragment output", .push = output_push};
     static const TypeIoContext no_settings;
     Status st = OK;
     Scope *own = scope_open(scope, "fragment");
     ByteReader reader = {.rest = request};
     ExecEnv limited = *env;
-    Run run = {.query = query_new(ctx, own, &limited, NULL, NULL), .sink = sink, .pieces = pieces};
+    Run run = {.query = query_new(ctx, own, &limited, NULL, NULL), .host = host, .pieces = pieces};
     uint8_t format = bytes_take_u8(&reader);
     size_t work_mem = bytes_take_u64(&reader);
     ExecCounters counters = {.count = bytes_take_u32(&reader)};
@@ -210,9 +237,9 @@ Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str 
     limited.counters = counters.count ? &counters : NULL;
     limited.work_mem = MIN(env->work_mem, work_mem);
     limited.io = &no_settings;
-    TRY(build_plan(run.query, expand(&run, run.plan),
-                   stage_init(run.query, &run.stage, &output_ops, NULL, true)));
-    TRY(query_execute(run.query));
+    limited.host = host;
+    const Plan *plan = expand(&run, run.plan);
+    TRY(run.routes.lists_count ? fill_outbox(&run, plan, scope) : send_rows(&run, plan));
     node_time_finish(&counters, clock_mono_ns() - begin_ns);
     TRY(put_counters(ctx, &run, &counters));
 done:

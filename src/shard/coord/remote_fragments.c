@@ -42,6 +42,7 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
             goto done;
         }
     }
+    out->can_exchange = !self->coordinator->service->has_cut_link;
     for (uint32_t i = 0; snapshot->observer && i < count; i++)
         snapshot->observer->note(snapshot->observer, relations[i], &(KeyRange){0}, NULL);
 done:
@@ -150,7 +151,8 @@ static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTa
                           snapshot->cluster_ts));
     for (FragmentTask *task = tasks; task < tasks + count; task++) {
         task->call = set_call_new(scope, self->coordinator, task->set);
-        task->has_output = count == 1;
+        /* A start that is refused is repeated, which cannot help one that has lost an outbox. */
+        task->has_output = count == 1 && !task->exchanges;
         scope_defer(scope, stop_task, task->call);
     }
     if (count > 1 && self->role != REMOTE_REPLICA_READER)

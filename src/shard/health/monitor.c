@@ -182,10 +182,14 @@ static void watch(Monitor *self, const Standing *standing)
     }
     self->facts.has_caught_up |= has_caught_up(self, standing);
     self->unfit.count = 0;
+    bool has_cut_link = false;
     for (uint32_t i = 0; i < standing->nodes_count; i++) {
+        has_cut_link |=
+            standing->nodes[i].received.is_current && standing->nodes[i].report.cut_off.count;
         if (health_unfit_ms(standing, standing->nodes[i].id))
             self->unfit.ids[self->unfit.count++] = standing->nodes[i].id;
     }
+    self->service->has_cut_link = has_cut_link;
     mutex_unlock(&self->mutex);
 }
 

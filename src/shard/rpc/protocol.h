@@ -11,7 +11,7 @@
 #include "txn/lock.h"
 #include "txn/remote.h"
 
-#define CALL_VERSION      6u
+#define CALL_VERSION      7u
 /* Replies and queued operations are cut at about this size. */
 #define CALL_BYTES_TARGET ((size_t)1 << 20)
 #define BLOCKERS_MAX      64u

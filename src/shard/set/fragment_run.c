@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A query fragment at a set's leader. It runs on a thread of its own and the set's worker pool, and
-// pauses while its output waits to be fetched. It ends with its branch.
+// pauses while its output waits to be fetched. It ends with its branch, and so does its outbox.
 #include "exec/fragment/fragment.h"
+#include "shard/set/outboxes.h"
 #include "shard/set/participant.h"
 #include "txn/hidden.h"
 
@@ -12,12 +13,14 @@
 #define FETCH_NS         (20 * SHARD_MS_NS)
 
 typedef struct FragmentRun {
+    ShardService *service;
     Scope *scope;
     Ctx ctx;
     ExecEnv env;
     Str pieces, request;
     Thread thread;
-    _Atomic bool is_cancelled;
+    _Atomic bool is_cancelled, is_wanted; /* the second is the opposite of the first */
+    uint64_t outbox_id;                   /* 0: it has none */
 
     Mutex mutex; /* guards the rest */
     Condition changed;
@@ -39,13 +42,29 @@ static Status put_output(void *arg, Ctx *ctx, Str output)
     return ctx_check_cancel(ctx);
 }
 
+static uint64_t offer_outbox(void *arg, FragmentOutbox *outbox)
+{
+    FragmentRun *run = arg;
+
+    run->outbox_id = outboxes_add(run->service->outboxes, outbox);
+    return run->outbox_id;
+}
+
+static Status pull_chunk(void *arg, Ctx *ctx, const ChunkAddress *chunk, StrBuf *out)
+{
+    FragmentRun *run = arg;
+
+    shard_failpoint(run->service, "chunk-wanted", &run->is_wanted);
+    return outboxes_pull(ctx, run->service, chunk, &run->is_wanted, out);
+}
+
 static void run_main(void *arg)
 {
     FragmentRun *run = arg;
 
     thread_lower_priority();
     Status st = fragment_run(&run->ctx, run->scope, &run->env, run->pieces, run->request,
-                             &(FragmentSink){put_output, run});
+                             &(FragmentHost){put_output, offer_outbox, pull_chunk, run});
     if (st != OK) /* keeps the error that it has raised */
         error_raise(&run->ctx, E_INTERNAL, "a query fragment failed");
     mutex_lock(&run->mutex);
@@ -62,9 +81,12 @@ void fragment_run_end(Branch *branch)
         return;
     mutex_lock(&run->mutex);
     run->is_cancelled = true;
+    run->is_wanted = false;
     condition_broadcast(&run->changed);
     mutex_unlock(&run->mutex);
     thread_join(&run->thread);
+    if (run->outbox_id)
+        outboxes_remove(run->service->outboxes, run->outbox_id);
     branch->fragment = NULL;
     branch->participant->service->fragments_count--;
     ctx_free(&run->ctx);
@@ -74,13 +96,17 @@ void fragment_run_end(Branch *branch)
     scope_close(run->scope);
 }
 
-static FragmentRun *run_new(Node *node, const Snapshot *snapshot, Str pieces, Str request)
+static FragmentRun *run_new(const Participant *participant, const Snapshot *snapshot, Str pieces,
+                            Str request)
 {
+    Node *node = participant->node;
     Scope *scope = scope_open(NULL, "fragment");
     MemoryPool *memory = storage_pool(node->storage);
 
     scope_set_pool(scope, memory);
     FragmentRun *run = scope_new(scope, FragmentRun);
+    run->service = participant->service;
+    run->is_wanted = true;
     run->scope = scope;
     run->pieces = str_copy(scope, pieces);
     run->request = str_copy(scope, request);
@@ -137,7 +163,7 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
     TRY(branch_snapshot(ctx, call, 0, &snapshot));
     TRY(hidden_check(ctx, snapshot, UINT64_MAX));
     FragmentRun *run = call->branch->fragment =
-        run_new(call->participant->node, snapshot, pieces, call->body.rest);
+        run_new(call->participant, snapshot, pieces, call->body.rest);
     call->service->fragments_count++;
     TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
     if (awaits_output)
@@ -164,7 +190,7 @@ Status fragment_serve_fetch(Ctx *ctx, Served *call)
     strbuf_clear(&run->queued);
     condition_broadcast(&run->changed);
     mutex_unlock(&run->mutex);
-    if (is_last) {
+    if (is_last && (!run->outbox_id || run->ctx.error.status != OK)) {
         error_adopt(ctx, &run->ctx);
         fragment_run_end(call->branch);
     }

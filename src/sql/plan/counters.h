@@ -17,6 +17,7 @@ typedef struct ExecCounter {
     TierCounts tiers;           /* of a scan: rows that it read, before its filters */
     _Atomic uint64_t remote_ns; /* in a fragment: as `ns`, on the slowest data node */
     _Atomic uint64_t sent_bytes, received_bytes; /* of a gather, as are these: */
+    _Atomic uint64_t exchanged_bytes;            /* directly between data nodes */
     _Atomic uint32_t nodes, shards;              /* 0: it ran on the coordinator */
     _Atomic uint8_t device;                      /* a DeviceUse */
 } ExecCounter;

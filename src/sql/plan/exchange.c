@@ -59,8 +59,7 @@ static bool is_shippable_node(const Expr *expr)
     case EXPR_AGG:
         return agg_by_oid(expr->agg.info->oid) == expr->agg.info && !expr->agg.info->ordered &&
                !expr->agg.order_count;
-    case EXPR_SUBQUERY:
-    case EXPR_WINDOW: return false;
+    case EXPR_SUBQUERY: return false;
     default: return true;
     }
 }
@@ -81,4 +80,18 @@ bool expr_is_shippable(const Expr *expr)
 
     expr_walk((Expr *)expr, find_local, &found);
     return !found;
+}
+
+bool exchange_can_shuffle_by(SqlType type)
+{
+    return !needs_catalog(type) && (type_phys(type) != PHYS_STRING || type.oid == OID_TEXT ||
+                                    type.oid == OID_VARCHAR || type.oid == OID_BYTEA);
+}
+
+bool exchange_is_direct(const Plan *input)
+{
+    const Plan *child = input->children[0];
+
+    return input->exchange.kind != EXCHANGE_GATHER && child->kind == PLAN_EXCHANGE &&
+           child->exchange.kind == EXCHANGE_GATHER;
 }

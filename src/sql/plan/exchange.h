@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PLAN_EXCHANGE: where rows cross between the coordinator and the data nodes. Below a gather is a
-// fragment, which runs on the shards; a broadcast or shuffle inside it is an input that the
-// coordinator computes. With every exchange left out, the plan still gives the same rows.
+// PLAN_EXCHANGE: where rows cross between nodes. Below a gather is a fragment, which runs on the
+// shards; a broadcast or shuffle inside it is an input. An input whose child is another gather goes
+// directly from that fragment's nodes, and any other is computed by the coordinator. With every
+// exchange left out, the plan still gives the same rows.
 #ifndef DBASPOT_SQL_PLAN_EXCHANGE_H
 #define DBASPOT_SQL_PLAN_EXCHANGE_H
 
+#include "catalog/catalog.h"
 #include "sql/plan/expr.h"
+
+struct Plan;
 
 typedef enum ExchangeKind { EXCHANGE_GATHER, EXCHANGE_BROADCAST, EXCHANGE_SHUFFLE } ExchangeKind;
 
@@ -14,7 +18,9 @@ typedef struct ExchangePlan {
     ExchangeKind kind;
     /* Values of the shard key: of each row of a shuffle, and of a gather that needs one shard. */
     ExprList keys;
-    /* On a data node an input has no child, but encoded batches: one list, or one for each shard.
+    /* Of a gather: the fragment runs on its shards, even if it scans no table. */
+    const Table *table;
+    /* On a data node an input has no child, but says where its rows are: once, or for each shard.
      */
     Str *rows;
 } ExchangePlan;
@@ -23,5 +29,11 @@ typedef struct ExchangePlan {
 bool expr_is_invariant(const Expr *expr);
 /* Apart from its invariant parts, it needs neither the session nor the catalog. */
 bool expr_is_shippable(const Expr *expr);
+
+/* Equal values of the type go to the same shard. */
+bool exchange_can_shuffle_by(SqlType type);
+
+/* The input's rows come from another fragment. */
+bool exchange_is_direct(const struct Plan *input);
 
 #endif

@@ -554,23 +554,28 @@ static void print_simple(PlanPrinter *p, const Plan *plan, ExplainNode *parent, 
     print_children(p, plan, node);
 }
 
+/* An input that comes from the shards is shown as one node with its gather. */
 static void print_exchange(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
                            const Above *above)
 {
     static const char *const titles[] = {"Gather Shards", "Broadcast", "Shuffle"};
-    const ExecCounter *counter = p->counters ? &p->counters->nodes[plan->node_id] : NULL;
+    const Plan *sender = exchange_is_direct(plan) ? plan->children[0] : plan;
+    const ExecCounter *counter = p->counters ? &p->counters->nodes[sender->node_id] : NULL;
     ExplainNode *node = print_head(p, plan, parent, titles[plan->exchange.kind], above);
 
     print_exprs(p, node, "Shard Key", &plan->exchange.keys);
-    if (counter && plan->exchange.kind == EXCHANGE_GATHER) {
-        const char *labels[] = {"Nodes", "Shards", "Bytes Sent", "Bytes Received"};
+    if (sender != plan)
+        print_exprs(p, node, "From Shard Key", &sender->exchange.keys);
+    if (counter && sender->exchange.kind == EXCHANGE_GATHER) {
+        const char *labels[] = {"Nodes", "Shards", "Bytes Sent", "Bytes Received",
+                                "Bytes Exchanged"};
         uint64_t values[] = {counter->nodes, counter->shards, counter->sent_bytes,
-                             counter->received_bytes};
-        for (size_t i = 0; i < ARRAY_COUNT(labels); i++)
+                             counter->received_bytes, counter->exchanged_bytes};
+        for (size_t i = 0; i < ARRAY_COUNT(labels) - (sender == plan); i++)
             add_number(p, node, labels[i], (double)values[i], 0);
     }
     print_filter(p, node, NULL, above);
-    print_children(p, plan, node);
+    print_children(p, sender, node);
 }
 
 static void print_groups(PlanPrinter *p, const AggregatePlan *aggregate, ExplainNode *node)

@@ -91,6 +91,13 @@ uint32_t shard_key_slot(Scope *scratch, const ShardKey *spec, Str key)
     return slot_of_prefix(scratch, spec, key, &slot) ? slot : slot_of_bytes(key.ptr, key.len);
 }
 
+uint32_t shard_key_slot_of_integer(int64_t value)
+{
+    uint64_t hash = hash_xxh64(&value, sizeof value);
+
+    return slot_of_bytes(&hash, sizeof hash);
+}
+
 bool shard_key_range_slot(Scope *scratch, const ShardKey *spec, KeyRange range, uint32_t *out)
 {
     size_t bytes = range.has_high ? slot_of_prefix(scratch, spec, range.low, out) : 0;

@@ -46,6 +46,8 @@ typedef struct ShardSpec {
 } ShardSpec;
 
 uint32_t shard_key_slot(Scope *scratch, const ShardKey *spec, Str key);
+/* The same for a shard key of one integer that is not NULL. */
+uint32_t shard_key_slot_of_integer(int64_t value);
 /* True if all keys of the range have the same slot. */
 bool shard_key_range_slot(Scope *scratch, const ShardKey *spec, KeyRange range, uint32_t *out);
 /* Whether equal values of the two types have the same slot. */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Partial aggregation. The data nodes compute ordinary aggregates, which ordinary aggregates
-// combine on the coordinator, so no aggregate's internal state crosses the network.
+// Aggregates on the shards. The data nodes compute ordinary aggregates, which ordinary aggregates
+// combine, so no aggregate's internal state crosses the network. Few groups are combined on the
+// coordinator. Many are shuffled, or their rows are, and stay on the shards.
 #include "sql/optimise/distribute/distribute.h"
 
 static const struct {
@@ -13,9 +14,12 @@ static const struct {
     {AGG_BIT_AND, "bit_and"}, {AGG_BIT_OR, "bit_or"},     {AGG_BIT_XOR, "bit_xor"},
 };
 
+/* With fewer rows in a group, a partial aggregate is not worth its hash table. */
+#define GROUP_ROWS_MIN 4.0
+
 typedef struct Split {
     Optimiser *o;
-    Plan *partial, *final;
+    Plan *partial, *final, *result;
 } Split;
 
 static Expr *cast_to(Scope *scope, Expr *value, SqlType type)
@@ -84,7 +88,7 @@ static Expr *combine_average(const Split *split, const Expr *call)
     Expr *arg = type.oid == OID_FLOAT8 ? cast_to(scope, call->args[0], type) : call->args[0];
     Expr *quotient = expr_new(scope, EXPR_FUNC, type, 2);
 
-    if (type.oid != OID_NUMERIC && type.oid != OID_FLOAT8)
+    if (call->agg.distinct || (type.oid != OID_NUMERIC && type.oid != OID_FLOAT8))
         return NULL;
     quotient->func.op = operator_exact("/", type.oid, type.oid);
     quotient->func.info = quotient->func.op->func;
@@ -108,30 +112,85 @@ static Plan *stage_like(Scope *scope, const Plan *plan, Plan *child)
     return stage;
 }
 
-bool distribute_split_aggregate(Optimiser *o, Plan **slot, const Spread *below)
+/* The one argument of all DISTINCT calls; NULL if there is none. False if they have several. */
+static bool find_distinct_argument(const AggregatePlan *whole, Expr **out)
 {
-    const AggregatePlan *whole = &(*slot)->aggregate;
-    Plan *partial = stage_like(o->scope, *slot, (*slot)->children[0]);
-    Split split = {o, partial, stage_like(o->scope, *slot, partial)};
-    Plan *result = plan_over(o->scope, PLAN_PROJECT, *slot);
+    *out = NULL;
+    for (uint32_t i = 0; i < whole->aggs.count; i++) {
+        const Expr *call = whole->aggs.data[i];
 
+        if (!call->agg.distinct)
+            continue;
+        if (call->args_count != 1 || (*out && !expr_equal(*out, call->args[0])))
+            return false;
+        *out = call->args[0];
+    }
+    return true;
+}
+
+/* Makes the nodes that replace the aggregate; false: it cannot be split. */
+static bool split_aggregate(Optimiser *o, Plan *plan, Split *out)
+{
+    const AggregatePlan *whole = &plan->aggregate;
+    Plan *partial = stage_like(o->scope, plan, plan->children[0]);
+    Plan *result = plan_over(o->scope, PLAN_PROJECT, plan);
+
+    *out = (Split){o, partial, stage_like(o->scope, plan, partial), result};
     for (uint32_t i = 0; i < whole->groups.count; i++)
         array_push(o->scope, &result->project.exprs,
-                   add_output(o, split.final, add_output(o, partial, whole->groups.data[i])));
+                   add_output(o, out->final, add_output(o, partial, whole->groups.data[i])));
     for (uint32_t i = 0; i < whole->aggs.count; i++) {
         Expr *call = whole->aggs.data[i];
-        Expr *value = call->agg.info->known == AGG_AVG ? combine_average(&split, call)
-                                                       : combine(&split, call);
-        if (!value || call->agg.distinct)
+        Expr *value =
+            call->agg.info->known == AGG_AVG ? combine_average(out, call) : combine(out, call);
+        if (!value)
             return false;
         array_push(o->scope, &result->project.exprs, cast_to(o->scope, value, call->type));
     }
-    if (!optimiser_expect(o, result->project.exprs.count == result->columns_count,
-                          "a split aggregate has lost a column"))
-        return false;
     partial->aggregate.is_partial = true;
-    distribute_gather(o, &split.final->children[0], below);
-    result->children[0] = split.final;
-    *slot = result;
+    result->children[0] = out->final;
+    return optimiser_expect(o, result->project.exprs.count == result->columns_count,
+                            "a split aggregate has lost a column");
+}
+
+static Spread place_final(Optimiser *o, const Split *split, const Table *table, ExprList pinned)
+{
+    Plan *final = split->final;
+    Spread spread = {.table = table, .pinned = pinned};
+
+    if (!distribute_can_ship(split->result) ||
+        !distribute_regroup(o, &final->children[0], &spread, &final->aggregate.groups,
+                            final->aggregate.groups_estimate)) {
+        distribute_gather(o, &final->children[0], &spread);
+        return (Spread){0};
+    }
+    spread = distribute_renamed(o, &spread, final, &final->aggregate.groups);
+    return distribute_renamed(o, &spread, split->result, &split->result->project.exprs);
+}
+
+bool distribute_aggregate(Optimiser *o, Plan **slot, Spread *spread)
+{
+    Plan *plan = *slot;
+    const AggregatePlan *whole = &plan->aggregate;
+    double rows = plan->children[0]->rows_estimate;
+    Expr *distinct;
+    Split split;
+    bool can_split = find_distinct_argument(whole, &distinct) && split_aggregate(o, plan, &split);
+    bool prefers_split = can_split && !distinct && whole->groups_estimate * GROUP_ROWS_MIN <= rows;
+
+    /* What cannot be split would send all its rows to the coordinator, however few groups it has.
+     */
+    if (distribute_is_grouped(spread, &whole->groups) ||
+        (!prefers_split && distribute_regroup(o, &plan->children[0], spread, &whole->groups,
+                                              can_split ? whole->groups_estimate : rows))) {
+        *spread = distribute_renamed(o, spread, plan, &whole->groups);
+        return true;
+    }
+    if (!can_split ||
+        (distinct && !distribute_regroup(o, &split.partial->children[0], spread,
+                                         &(ExprList){.data = &distinct, .count = 1}, rows)))
+        return false;
+    *spread = place_final(o, &split, spread->table, spread->pinned);
+    *slot = split.result;
     return true;
 }

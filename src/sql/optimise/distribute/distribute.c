@@ -32,7 +32,8 @@ void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread)
     if (!spread->table)
         return;
     *slot = plan_over(o->scope, PLAN_EXCHANGE, *slot);
-    (*slot)->exchange = (ExchangePlan){.kind = EXCHANGE_GATHER, .keys = spread->pinned};
+    (*slot)->exchange =
+        (ExchangePlan){.kind = EXCHANGE_GATHER, .keys = spread->pinned, .table = spread->table};
 }
 
 // --- scans --------------------------------------------------------------------------------------
@@ -141,28 +142,6 @@ static bool is_large_scan(const Optimiser *o, const Plan *plan)
 
 // --- nodes with one input -----------------------------------------------------------------------
 
-/* The keys that the plan's first outputs, which are `exprs`, carry on. */
-static Spread renamed(Optimiser *o, const Spread *below, const Plan *plan, const ExprList *exprs)
-{
-    Spread spread = {
-        .table = below->table, .key_length = below->key_length, .pinned = below->pinned};
-
-    for (uint32_t k = 0; k < below->keys.count; k++) {
-        ColumnId *key = scope_new_array(o->scope, ColumnId, below->key_length);
-        uint32_t found = 0;
-        for (uint32_t i = 0; i < below->key_length && below->keys.data[k][i];
-             found += key[i++] != 0) {
-            for (uint32_t at = 0; at < exprs->count; at++)
-                key[i] = distribute_column(exprs->data[at]) == below->keys.data[k][i]
-                             ? plan->columns[at].id
-                             : key[i];
-        }
-        if (found == below->key_length)
-            array_push(o->scope, &spread.keys, key);
-    }
-    return spread;
-}
-
 /* How many rows a LIMIT and its OFFSET need; NULL: unknown, or too many. */
 static Expr *top_rows(Optimiser *o, Expr *limit, const Expr *offset)
 {
@@ -198,26 +177,62 @@ static void reduce_below(Optimiser *o, Plan *plan)
         plan->children[0] = copy;
 }
 
+/* The offsets of RANGE can depend on the session's time zone. */
+static bool regroup_window(Optimiser *o, Plan *plan, Spread *spread)
+{
+    const WindowPlan *window = &plan->window;
+    ExprList partition = {0};
+
+    for (uint32_t i = 0; i < window->frames_count; i++) {
+        const WindowFrame *frame = &window->frames[i];
+        if (frame->mode == AST_FRAME_RANGE && (frame->start_offset || frame->end_offset))
+            return false;
+    }
+    for (uint32_t i = 0; i < window->partition_count; i++)
+        array_push(o->scope, &partition, window->keys[i].expr);
+    return distribute_regroup(o, &plan->children[0], spread, &partition,
+                              plan->children[0]->rows_estimate);
+}
+
+static bool regroup_distinct(Optimiser *o, Plan *plan, Spread *spread)
+{
+    ExprList columns = {0};
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        array_push(o->scope, &columns, plan_column_expr(o->scope, &plan->columns[i]));
+
+    if (distribute_is_grouped(spread, &columns))
+        return true;
+    reduce_below(o, plan);
+    return distribute_regroup(o, &plan->children[0], spread, &columns, plan->rows_estimate);
+}
+
+/* True if the node needs no gather below it; *spread is then that of its output. */
+static bool place_on_shards(Optimiser *o, Plan **slot, Spread *spread)
+{
+    Plan *plan = *slot;
+
+    switch (plan->kind) {
+    case PLAN_FILTER: return true;
+    case PLAN_PROJECT:
+        *spread = distribute_renamed(o, spread, plan, &plan->project.exprs);
+        return true;
+    case PLAN_AGGREGATE:
+        return plan->aggregate.sets_count == 0 && distribute_aggregate(o, slot, spread);
+    case PLAN_WINDOW: return regroup_window(o, plan, spread);
+    case PLAN_DISTINCT: return plan->distinct.on.count == 0 && regroup_distinct(o, plan, spread);
+    default: reduce_below(o, plan); return false;
+    }
+}
+
 static Spread distribute_above(Optimiser *o, Plan **slot)
 {
     Plan *plan = *slot;
-    Spread below = distribute_plan(o, &plan->children[0]);
+    Spread spread = distribute_plan(o, &plan->children[0]);
 
-    if (below.table && distribute_can_ship(plan)) {
-        if (plan->kind == PLAN_FILTER)
-            return below;
-        if (plan->kind == PLAN_PROJECT)
-            return renamed(o, &below, plan, &plan->project.exprs);
-        if (plan->kind == PLAN_AGGREGATE && plan->aggregate.sets_count == 0) {
-            Spread grouped = renamed(o, &below, plan, &plan->aggregate.groups);
-            if (grouped.keys.count) /* no group spans shards */
-                return grouped;
-            if (distribute_split_aggregate(o, slot, &below))
-                return (Spread){0};
-        }
-        reduce_below(o, plan);
-    }
-    distribute_gather(o, &plan->children[0], &below);
+    if (spread.table && distribute_can_ship(plan) && place_on_shards(o, slot, &spread))
+        return spread;
+    distribute_gather(o, &plan->children[0], &spread);
     return (Spread){0};
 }
 

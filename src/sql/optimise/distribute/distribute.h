@@ -11,7 +11,7 @@
 /* Where the rows of a plan are. */
 typedef struct Spread {
     const Table *table; /* on its shards; NULL: on the coordinator */
-    /* Lists of columns, each of which has the value of the row's shard key. */
+    /* Lists of columns, each of which has the value whose hash chose the row's shard. */
     ARRAY(const ColumnId *) keys;
     uint32_t key_length;
     ExprList pinned; /* the one shard key that all rows have; empty: any */
@@ -35,7 +35,23 @@ ColumnId distribute_column(const Expr *expr);
 /* The values of the other side that the join requires of this scan's shard key; may be empty. */
 ExprList distribute_implied_key(Optimiser *o, const Plan *join, int side);
 Spread distribute_join(Optimiser *o, Plan *join);
-/* Replaces the aggregate by a partial one, a gather and a final one; false: it cannot be split. */
-bool distribute_split_aggregate(Optimiser *o, Plan **slot, const Spread *below);
+/* Leaves as much of the aggregate on the shards as is worth it; false: none. */
+bool distribute_aggregate(Optimiser *o, Plan **slot, Spread *spread);
+
+/* True if each row of the spread is on the shard of `table` that these values belong to. */
+bool distribute_lies_by(const Spread *spread, const Table *table, const ExprList *values);
+/* Moves the plan's rows to the shards of `table` that their `keys` belong to, or without keys to
+   all of them, unless they are there. Returns their spread. */
+Spread distribute_bring(Optimiser *o, Plan **slot, const Spread *from, const Table *table,
+                        ExprList keys);
+/* Brings rows with equal `exprs` together on the shards, if they are not, and if it is worth it for
+   so many different values. False: it changes nothing. */
+bool distribute_regroup(Optimiser *o, Plan **slot, Spread *spread, const ExprList *exprs,
+                        double groups);
+/* Rows with equal `exprs` are on one shard. */
+bool distribute_is_grouped(const Spread *spread, const ExprList *exprs);
+/* The spread of the plan, whose first outputs are these expressions over rows with `below`. */
+Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
+                          const ExprList *exprs);
 
 #endif

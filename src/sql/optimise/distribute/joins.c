@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where a join runs. Colocated sides are joined in place. Otherwise one side stays on its shards
-// and the other is shuffled or broadcast to it, or both are gathered: whichever moves the fewest
-// values over the network.
+// and the other is shuffled or broadcast to it, or both are shuffled by the join's keys, or both
+// are gathered: whichever moves the fewest values over the network.
 #include <math.h>
 
 #include "sql/optimise/distribute/distribute.h"
 
 /* The copies of a broadcast; a plan outlives changes of the cluster's size. */
 #define BROADCAST_COPIES 3.0
-/* An input is held in memory, on both sides. */
+/* An input from the coordinator is held in its memory. */
 #define INPUT_VALUES_MAX 2e7
 /* A range that the coordinator looks up costs a round trip, as much as this many rows. */
 #define ROUND_TRIP_ROWS  100.0
+/* What is shuffled costs less than what is gathered, since all nodes share the work on it. */
+#define SHUFFLE_COST     0.75
 
 typedef struct JoinPlacement {
     double cost;
-    int stays;     /* the side; -1: neither */
-    ExprList keys; /* by which the other is shuffled; empty: it is broadcast */
+    int stays;         /* the side; -1: neither */
+    ExprList keys;     /* by which the other is shuffled; empty: it is broadcast */
+    ExprList own_keys; /* by which the side is shuffled first; empty: it is not */
 } JoinPlacement;
 
 static double values_of(const Plan *plan)
@@ -30,6 +33,12 @@ static bool is_preserved(JoinType type, int side)
 {
     return type == JOIN_FULL ||
            (side ? type == JOIN_RIGHT : type != JOIN_INNER && type != JOIN_RIGHT);
+}
+
+/* A NULL on any shard matters. */
+static bool depends_on_all_rows(JoinType type)
+{
+    return type == JOIN_ANTI_NULL || type == JOIN_MARK;
 }
 
 static const ExprList *keys_of(const JoinPlan *join, int side)
@@ -45,7 +54,7 @@ static ExprList partners(Optimiser *o, const JoinPlan *join, int side, const Col
     const ExprList *own = keys_of(join, side), *other = keys_of(join, !side);
     ExprList found = {0};
 
-    if (join->type == JOIN_ANTI_NULL || join->type == JOIN_MARK) /* a NULL anywhere matters */
+    if (depends_on_all_rows(join->type))
         return found;
     for (uint32_t i = 0; i < length && found.count == i && key[i]; i++) {
         for (uint32_t k = 0; k < own->count && found.count == i; k++) {
@@ -68,43 +77,6 @@ ExprList distribute_implied_key(Optimiser *o, const Plan *join, int side)
     return partners(o, &join->join, side, spread.keys.data[0], spread.key_length);
 }
 
-/* True if each row of the spread is on the shard of `table` that these values belong to. */
-static bool lies_by(const Spread *spread, const Table *table, const ExprList *values)
-{
-    if (!spread->table || !table_shards_match(spread->table, table) ||
-        values->count != spread->key_length)
-        return false;
-    for (uint32_t k = 0; k < spread->keys.count; k++) {
-        uint32_t same = 0;
-        for (uint32_t i = 0; i < values->count; i++)
-            same += spread->keys.data[k][i] &&
-                    distribute_column(values->data[i]) == spread->keys.data[k][i];
-        if (same == values->count)
-            return true;
-    }
-    return false;
-}
-
-/* Brings a side to the shards of `table`; returns its spread there. */
-static Spread bring(Optimiser *o, Plan **slot, const Spread *from, const Table *table,
-                    ExprList keys)
-{
-    ColumnId *key = scope_new_array(o->scope, ColumnId, keys.count + 1);
-    Spread spread = {.table = table, .key_length = keys.count};
-
-    if (lies_by(from, table, &keys))
-        return *from;
-    distribute_gather(o, slot, from);
-    *slot = plan_over(o->scope, PLAN_EXCHANGE, *slot);
-    (*slot)->exchange =
-        (ExchangePlan){.kind = keys.count ? EXCHANGE_SHUFFLE : EXCHANGE_BROADCAST, .keys = keys};
-    for (uint32_t i = 0; i < keys.count; i++)
-        key[i] = distribute_column(keys.data[i]);
-    if (keys.count)
-        array_push(o->scope, &spread.keys, key);
-    return spread;
-}
-
 /* A side that is filled up with NULLs says nothing about the rows of the result. */
 static Spread joined(Optimiser *o, JoinType type, const Spread sides[2], int stays)
 {
@@ -125,23 +97,45 @@ static void offer(JoinPlacement *best, const Plan *join, const Spread sides[2], 
                   ExprList keys)
 {
     const Plan *moved = join->children[!stays];
-    double cost =
-        values_of(moved) * ((sides[!stays].table != NULL) + (keys.count ? 1 : BROADCAST_COPIES));
+    double cost = values_of(moved) * (keys.count ? SHUFFLE_COST : BROADCAST_COPIES);
 
-    if (lies_by(&sides[!stays], sides[stays].table, &keys))
+    if (distribute_lies_by(&sides[!stays], sides[stays].table, &keys))
         cost = -1;
-    else if (values_of(moved) > INPUT_VALUES_MAX || plan_is_volatile(moved) ||
-             (keys.count == 0 && is_preserved(join->join.type, !stays)))
+    else if ((!sides[!stays].table && values_of(moved) > INPUT_VALUES_MAX) ||
+             plan_is_volatile(moved) || (keys.count == 0 && is_preserved(join->join.type, !stays)))
         return;
     if (cost < best->cost)
-        *best = (JoinPlacement){cost, stays, keys};
+        *best = (JoinPlacement){.cost = cost, .stays = stays, .keys = keys};
+}
+
+static void offer_both_shuffled(Optimiser *o, JoinPlacement *best, const Plan *plan,
+                                const Spread sides[2])
+{
+    const JoinPlan *join = &plan->join;
+    JoinPlacement both = {.cost = SHUFFLE_COST *
+                                  (values_of(plan->children[0]) + values_of(plan->children[1]))};
+
+    if (!sides[0].table || !sides[1].table || both.cost >= best->cost ||
+        depends_on_all_rows(join->type))
+        return;
+    for (uint32_t i = 0; i < join->left_keys.count && both.keys.count < SHARD_KEY_COLUMNS_MAX;
+         i++) {
+        Expr *left = join->left_keys.data[i], *right = join->right_keys.data[i];
+
+        if (!shard_key_types_match(left->type, right->type) || !exchange_can_shuffle_by(left->type))
+            continue;
+        array_push(o->scope, &both.own_keys, left);
+        array_push(o->scope, &both.keys, right);
+    }
+    if (both.keys.count)
+        *best = both;
 }
 
 static JoinPlacement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
 {
     const ScanPlan *scan = &join->children[1]->scan;
     double rows = join->children[0]->rows_estimate * (scan->unique_match ? 1 : ROUND_TRIP_ROWS);
-    JoinPlacement best = {HUGE_VAL, -1, {0}};
+    JoinPlacement best = {.cost = HUGE_VAL, .stays = -1};
 
     if (scan->method == SCAN_FULL) /* through several indexes */
         return best;
@@ -168,6 +162,7 @@ static JoinPlacement place_join(Optimiser *o, Plan *join, Spread sides[2])
             offer(&best, join, sides, side,
                   partners(o, &join->join, side, sides[side].keys.data[k], sides[side].key_length));
     }
+    offer_both_shuffled(o, &best, join, sides);
     return best;
 }
 
@@ -183,7 +178,10 @@ Spread distribute_join(Optimiser *o, Plan *join)
         return (Spread){0};
     }
     int moves = !best.stays;
-    sides[moves] =
-        bring(o, &join->children[moves], &sides[moves], sides[best.stays].table, best.keys);
+    if (best.own_keys.count)
+        sides[best.stays] = distribute_bring(o, &join->children[best.stays], &sides[best.stays],
+                                             sides[best.stays].table, best.own_keys);
+    sides[moves] = distribute_bring(o, &join->children[moves], &sides[moves],
+                                    sides[best.stays].table, best.keys);
     return joined(o, join->join.type, sides, best.stays);
 }

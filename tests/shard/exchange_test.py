@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Rows go from data node to data node, and queries give the answers of unsharded tables.
+
+    tests/shard/exchange_test.py PROGRAM [TEST...]"""
+
+import contextlib
+import functools
+import json
+import os
+import pathlib
+
+from sharded import ShardedServer, expect, expect_equal, wait_for, wire
+
+# Equal values are spelled differently in `n` and `f`, and every column but the key has NULLs.
+TABLES = """
+    CREATE TABLE a (k int PRIMARY KEY, x int, n numeric, f float8, s text, i interval) {};
+    CREATE TABLE b (k int PRIMARY KEY, x bigint, n numeric, f float8, s varchar(60), i interval) {};
+    INSERT INTO a SELECT g, nullif(g * 7 % 3001, 5), round(nullif(g % 2000, 6), g % 3), nullif(g % 1500, 7) * sign(g % 7 - 2.5)::float8,
+        nullif(md5((g % 2500)::text), md5('8')), nullif(g % 1800, 9) * interval '1 day' FROM generate_series(1, 6000) g;
+    INSERT INTO b SELECT k, x + 100, round(n, 4), -f, s, extract(day FROM i) * interval '24 hours' FROM a WHERE k > 1000;
+    ANALYZE a, b"""
+JOIN = "SELECT count(*), sum(a.k), max(a.s || b.s) FROM a JOIN b USING (x)"
+QUERIES = {  # with the number of direct exchanges
+    JOIN: 2,
+    **{f"SELECT count(*), sum(a.k), sum(b.k) FROM a {kind} JOIN b USING ({key})": 2
+       for kind, key in (("FULL", "n"), ("LEFT", "f"), ("RIGHT", "s"), ("INNER", "i"), ("INNER", "s, n"))},
+    "SELECT count(*) FROM a JOIN b ON a.x IS NOT DISTINCT FROM b.x": 2,
+    "SELECT count(*) FROM a JOIN b ON a.x + 1 = b.k": 1,
+    "SELECT sum(k) FROM a WHERE NOT EXISTS (SELECT FROM b WHERE b.s = a.s AND b.k > 4000)": 1,
+    "SELECT count(*) FROM a WHERE x NOT IN (SELECT x FROM b WHERE k % 3 = 2)": 1,
+    "SELECT count(*), sum(c.k) FROM a JOIN b USING (x) JOIN a c ON c.s = b.s": 4,
+    "SELECT s, count(*), avg(x) FROM a GROUP BY s ORDER BY 3, 1 LIMIT 9": 1,
+    "SELECT x % 500, sum(k) FROM a GROUP BY 1 HAVING min(k) < 20 ORDER BY 1": 1,
+    "SELECT count(*), sum(c) FROM (SELECT count(*) c FROM a GROUP BY n) groups": 1,
+    "SELECT k % 2, count(DISTINCT f), sum(x) FROM a GROUP BY 1 ORDER BY 1": 1,
+    "SELECT count(DISTINCT n), count(*) FROM a": 1,
+    "SELECT count(*) FROM (SELECT DISTINCT f, i FROM a) rows": 1,
+    "SELECT sum(r * k), sum(t) FROM (SELECT k, rank() OVER w r, sum(x) OVER (w ROWS 1 PRECEDING) t FROM a "
+    "WINDOW w AS (PARTITION BY n ORDER BY k DESC)) ranked": 1,
+    "SELECT count(*) FROM (SELECT row_number() OVER (PARTITION BY k ORDER BY x) r FROM a) ranked WHERE r = 1": 0,
+}
+
+
+@functools.cache
+def load(server):
+    with wire.Client(server) as client:
+        client.rows("SET dbaspot.shard_new_tables = off; CREATE SCHEMA whole; SET search_path = whole;" + TABLES.format("", ""))
+        client.rows("SET search_path = public;" + TABLES.format("WITH (shards = 6)", "WITH (shards = 4)"))
+    server.cluster.await_shards()
+
+
+def connect(server, settings=""):
+    load(server)
+    return wire.Client(server, options=f"-c dbaspot.fragment_rows=10 {settings}")
+
+
+def exchanges(client, text):
+    def walk(node):
+        return [node] * ("Bytes Sent" in node) + [found for child in node.get("Plans", ()) for found in walk(child)]
+    return walk(json.loads(client.value(f"EXPLAIN (ANALYZE, FORMAT JSON) {text}"))[0]["Plan"])
+
+
+def temporary_files(server):
+    def target(link):
+        with contextlib.suppress(FileNotFoundError):
+            return os.readlink(link)
+        return ""
+    return [link for node in server.cluster.nodes for link in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir()
+            if "/spill-" in target(link)]
+
+
+def test_answers_are_those_of_unsharded_tables(server):
+    with connect(server, "-c search_path=whole") as whole, connect(server) as client, connect(server, "-c work_mem=64kB") as small:
+        found = {}
+        for text in QUERIES:
+            wanted = whole.rows(text)
+            expect_equal((text, client.rows(text), small.rows(text)), (text, wanted, wanted))
+            found[text] = sum(bool(node.get("Bytes Exchanged")) for node in exchanges(client, text))
+        expect_equal(found.items() - QUERIES.items(), set())
+        for one in (whole, client):  # its own writes are not on the data nodes' snapshots
+            one.rows("BEGIN; UPDATE b SET x = x - 1 WHERE k < 1100")
+        expect_equal(client.rows(JOIN), whole.rows(JOIN))
+
+
+def test_rows_bypass_the_coordinator(server):
+    with connect(server) as client:
+        found = exchanges(client, JOIN)
+        through = sum(node["Bytes Sent"] + node["Bytes Received"] for node in found)
+        direct = sum(node.get("Bytes Exchanged", 0) for node in found)
+        expect(through < 0.05 * direct, f"{through} bytes passed through the coordinator, and {direct} did not")
+
+
+def test_a_cancel_frees_the_outboxes(server):
+    side = "(SELECT x, min(repeat(s, 40)) pad FROM {} GROUP BY k)"
+    text = f"SELECT max(l.pad || r.pad) FROM {side.format('a')} l JOIN {side.format('b')} r USING (x)"
+    cluster = server.cluster
+    with connect(server, "-c work_mem=64kB") as client, connect(server) as other:
+        with cluster.stopped_at(cluster.nodes, "chunk-wanted", lambda: client.run(text)) as outcome:
+            expect(temporary_files(server), "no outbox has spilled")
+            other.rows(f"SELECT pg_cancel_backend({client.pid})")
+            expect_equal(wire.error_of(outcome.result()), "57014")
+        wait_for(lambda: not temporary_files(server), "the end of the outboxes")
+
+
+def test_a_lost_outbox_fails_the_statement(server):
+    cluster = server.cluster
+    with connect(server) as client:
+        wanted = client.rows(JOIN)
+
+        def fails():  # unless the node was too busy to get a fragment
+            client.rows("ROLLBACK; BEGIN; SELECT FROM whole.a LIMIT 1")
+            with cluster.stopped_at(cluster.nodes, "chunk-wanted", lambda: client.run(JOIN)) as outcome:
+                cluster.restart(next(node for node in cluster.nodes if node.address != server.address))
+            answer = outcome.result()
+            if wire.error_of(answer):
+                expect_equal(wire.error_of(answer), "40001")
+                return True
+            expect_equal([[value.decode() for value in m.columns()] for m in answer if m.kind == "D"], wanted)
+            cluster.await_health()
+            return False
+        wait_for(fails, "a lost outbox")
+    expect_equal(cluster.rows(f"SET dbaspot.fragment_rows = 10; {JOIN}"), wanted)
+
+
+if __name__ == "__main__":
+    wire.main(ShardedServer)
