@@ -3,6 +3,7 @@
 // Reading a table's options that say how its rows are kept: strictly when a statement gives them,
 // leniently when they come from the catalog. See table_layout.h. Any thread.
 #include "catalog/table_layout.h"
+#include "catalog/fill_time.h"
 #include "catalog/row_stamp.h"
 #include "storage/sharded/shard_key.h"
 
@@ -158,7 +159,7 @@ StorageTable table_in_columns(Scope *scope, const Table *table)
         names[i] = table_stored_column(table, i)->name;
     StorageTable out = {.relation = &table->relation,
                         .names = names,
-                        .since = table->object.version,
+                        .since = object_changed_at(&table->object),
                         .rows_only = layout.tier == TABLE_TIER_ROWS,
                         .always = layout.tier == TABLE_TIER_COLUMNS,
                         .group_rows = layout.group_rows,

@@ -52,6 +52,7 @@ bool piece_describe(Storage *storage, Scope *scope, RelationId piece, StorageTab
     TRY(storage_newest(&ctx, storage, RELATION_SHARD_PIECES, key, &object->version, &found));
     ((Table *)object)->relation.id = piece;
     *out = table_in_columns(scope, (const Table *)object);
+    out->since = object->version; /* the times in its statistics are those of another storage */
     uint64_t rows, bytes;
     storage_relation_size(storage, piece, &rows, &bytes);
     out->always |= rows >= COLUMN_ROWS_MIN;

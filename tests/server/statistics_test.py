@@ -80,5 +80,17 @@ def test_analysis_does_not_hinder_vacuum(server):
             expect(found and int(found[0][0]) == count, f"{found} of {count} rows are in files")
 
 
+def test_new_statistics_do_not_hinder_vacuum(server):
+    """A change of the table that is newer than a snapshot, or not yet durable, stops VACUUM. ANALYZE is no such change."""
+    with Client(server) as client, Client(server) as reader:
+        client.rows("CREATE TABLE analysed WITH (tier = columns) AS SELECT 1 AS v; INSERT INTO analysed VALUES (2)")
+        reader.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM pg_class")
+        client.rows("ANALYZE analysed")
+        client.rows("VACUUM analysed")
+        found = client.rows("SELECT rows FROM dbaspot.tiers WHERE table_name = 'analysed' AND tier = 'files'")
+        expect(found == [["2"]], f"{found} of 2 rows are in files")
+        expect(reader.value("SELECT sum(v) FROM analysed") == "3", "the older snapshot has lost rows")
+
+
 if __name__ == "__main__":
     main(lambda program: Server(program, "--autovacuum-naptime", "20ms"))
