@@ -668,18 +668,30 @@ static void progress_grows(void **state UNUSED)
     run("DROP TABLE long_one");
 }
 
+/* On a busy machine a short limit could strike the RESET too, so the connection ends with it. */
+static dbaspot_conn *connect_with(const char *setting)
+{
+    dbaspot_conn *limited;
+
+    assert_int_equal(dbaspot_connect(db, &limited), DBASPOT_OK);
+    assert_int_equal(dbaspot_query(limited, setting, NULL), DBASPOT_OK);
+    return limited;
+}
+
 static void time_limits_hold_without_a_server(void **state UNUSED)
 {
-    run("SET statement_timeout = '50ms'");
-    assert_int_equal(dbaspot_query(conn, ENDLESS, NULL), DBASPOT_CANCELED);
-    assert_string_equal(dbaspot_errmsg(conn), "canceling statement due to statement timeout");
-    run("SET statement_timeout = 0");
+    dbaspot_conn *limited = connect_with("SET statement_timeout = '50ms'");
+
+    assert_int_equal(dbaspot_query(limited, ENDLESS, NULL), DBASPOT_CANCELED);
+    assert_string_equal(dbaspot_errmsg(limited), "canceling statement due to statement timeout");
+    dbaspot_disconnect(limited);
     assert_int_equal(dbaspot_query(conn, "SET statement_timeout = 50; " ENDLESS, NULL),
                      DBASPOT_CANCELED);
-    run("SET transaction_timeout = 200");
-    assert_int_not_equal(dbaspot_query(conn, ENDLESS, NULL), DBASPOT_OK);
-    assert_non_null(strstr(dbaspot_errmsg(conn), "transaction timeout"));
-    run("RESET transaction_timeout");
+    assert_string_equal(answer("SHOW statement_timeout"), "0");
+    limited = connect_with("SET transaction_timeout = 200");
+    assert_int_not_equal(dbaspot_query(limited, ENDLESS, NULL), DBASPOT_OK);
+    assert_non_null(strstr(dbaspot_errmsg(limited), "transaction timeout"));
+    dbaspot_disconnect(limited);
 }
 
 static void preparing_has_a_time_limit(void **state UNUSED)
@@ -687,17 +699,18 @@ static void preparing_has_a_time_limit(void **state UNUSED)
     dbaspot_stmt *stmt;
     StrBuf sql = {0};
 
-    run("CREATE TEMP TABLE joined (a int)");
+    run("CREATE TABLE joined (a int)");
     strbuf_append_c(&sql, "SELECT FROM joined t0");
     for (int i = 1; i < 120; i++) {
         strbuf_printf(&sql, " JOIN joined t%d ON true", i);
         for (int k = 0; k < i; k++)
             strbuf_printf(&sql, " AND t%d.a <> t%d.a", i, k);
     }
-    run("SET statement_timeout = 20");
-    assert_int_equal(dbaspot_prepare(conn, strbuf_c(&sql), sql.len, &stmt), DBASPOT_CANCELED);
-    assert_string_equal(dbaspot_errmsg(conn), "canceling statement due to statement timeout");
-    run("RESET statement_timeout");
+    dbaspot_conn *limited = connect_with("SET statement_timeout = 20");
+    assert_int_equal(dbaspot_prepare(limited, strbuf_c(&sql), sql.len, &stmt), DBASPOT_CANCELED);
+    assert_string_equal(dbaspot_errmsg(limited), "canceling statement due to statement timeout");
+    dbaspot_disconnect(limited);
+    run("DROP TABLE joined");
     strbuf_free(&sql);
 }
 
@@ -711,23 +724,25 @@ static void cancel_until_done(void *arg UNUSED)
     }
 }
 
+/* Preparing can be cancelled too, so it comes first. A failed assertion would leave the thread. */
 static void another_thread_cancels(void **state UNUSED)
 {
+    dbaspot_stmt *stmt = prepare("SELECT i FROM generate_series(1, 1000000000000) AS i");
     Thread thread = {0};
+    int step_code;
     Ctx ctx;
 
     ctx_init(&ctx);
     atomic_store(&cancelled, false);
     assert_int_equal(thread_start(&ctx, &thread, "cancel", cancel_until_done, NULL), OK);
-    assert_int_equal(dbaspot_query(conn, ENDLESS, NULL), DBASPOT_CANCELED);
-    dbaspot_stmt *stmt = prepare("SELECT i FROM generate_series(1, 1000000000000) AS i");
-    int code;
-    while ((code = dbaspot_step(stmt)) == DBASPOT_ROW)
+    int query_code = dbaspot_query(conn, ENDLESS, NULL);
+    while ((step_code = dbaspot_step(stmt)) == DBASPOT_ROW)
         continue;
-    assert_int_equal(code, DBASPOT_CANCELED);
     atomic_store(&cancelled, true);
     thread_join(&thread);
     dbaspot_stmt_free(stmt);
+    assert_int_equal(query_code, DBASPOT_CANCELED);
+    assert_int_equal(step_code, DBASPOT_CANCELED);
     assert_string_equal(answer("SELECT 2"), "2");
 }
 

@@ -29,9 +29,13 @@ static const char tables[] =
 
 static dbaspot_db *db;
 
+/* On a busy machine the time limit can strike these statements too. */
 static void run(dbaspot_conn *conn, const char *sql)
 {
-    int code = dbaspot_query(conn, sql, NULL);
+    int code;
+
+    while ((code = dbaspot_query(conn, sql, NULL)) == DBASPOT_CANCELED)
+        continue;
     ASSERT(code == DBASPOT_OK && "the connection does not go on");
 }
 
@@ -72,7 +76,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
         open_database();
     int code = dbaspot_connect_to(db, "postgres", "guest", &conn);
     ASSERT(code == DBASPOT_OK);
-    run(conn, "SET statement_timeout = 300; BEGIN");
+    run(conn, "SET statement_timeout = 300");
+    run(conn, "BEGIN");
     query(conn, text);
     if (dbaspot_transaction_state(conn) != 'I')
         run(conn, "ROLLBACK");

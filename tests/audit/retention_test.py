@@ -326,7 +326,7 @@ def test_erase_leaves_no_trace(site):
 
 @case
 def test_erase_removes_dropped_columns(site):
-    server = site.start("a", "--row-group-rows", "50")
+    server = site.start("a", "--row-group-rows", "50", "--autovacuum=off")  # whose locks would meet the short timeouts
     words = {name: planted() for name in ("rows", "file", "partition", "held", "default", "locked")}
     sql(server, "create role ann", "create table r (id serial primary key, note text, n int unique, twice int generated always as (n * 2) stored)",
         "create table f (note text, r int references r) with (tier = columns, compression = none)",

@@ -106,8 +106,8 @@ def test_an_exploding_join_can_be_cancelled(program):
         client.rows("CREATE TABLE t AS SELECT 1 AS k, i FROM generate_series(1, 3000) i; ANALYZE")
         sql = "SELECT count(*), sum(a.i - b.i) FROM t a JOIN t b USING (k) WHERE a.i <> b.i"
         compare(client, sql, ["cuckoo"])
-        client.rows("INSERT INTO t SELECT 1, i FROM generate_series(1, 300000) i; SET statement_timeout = '1s'")
-        fails(client, sql, "57014")
+        client.rows("INSERT INTO t SELECT 1, i FROM generate_series(1, 300000) i")
+        fails(client, f"SET statement_timeout = '1s'; {sql}", "57014")
         equal(fallbacks(client), [0, 0, 0])
 
 

@@ -387,12 +387,12 @@ def test_explosions_obey_limits(server):
         same(flat(c, "MATCH ({n: 1})-[*]->(b) RETURN count(DISTINCT b)"), [12])
         same(flat(c, "MATCH (a {n: 1}) RETURN EXISTS { (a)-[*]->({n: 13}) }"), [False])
         same(len(cypher(c, "MATCH p = ({n: 1})-[*40..]->() RETURN p LIMIT 3")), 3)
-        c.rows("SET statement_timeout = 200")
+        limit = "SET statement_timeout = 200; "  # which the error takes back
         for text in ("MATCH ({n: 1})-[*]->() RETURN count(*)", "MATCH ({n: 1})-[*500..]->(b) RETURN b"):
-            fails(c, statement(text), "57014")
+            fails(c, limit + statement(text), "57014")
         many = "age_range('1', '200000')", "(SELECT jsonb_object_agg(i, i)::agtype FROM generate_series(1, 50000) i)"
-        fails(c, f"SELECT agtype_has_labels(v, v) FROM (SELECT {many[0]} OFFSET 0) s (v)", "57014")
-        fails(c, f"SELECT agtype_has_properties(v, v) FROM (SELECT {many[1]} OFFSET 0) s (v)", "57014")
+        fails(c, f"{limit}SELECT agtype_has_labels(v, v) FROM (SELECT {many[0]} OFFSET 0) s (v)", "57014")
+        fails(c, f"{limit}SELECT agtype_has_properties(v, v) FROM (SELECT {many[1]} OFFSET 0) s (v)", "57014")
         c.rows("SET statement_timeout = '60s'; SET work_mem = '1MB'")
         fails(c, statement("MATCH ({n: 1})-[*]->(b) SET b.x = 1"), "53200")
         fails(c, statement("RETURN range(1, 1000000000000)"), "54000")

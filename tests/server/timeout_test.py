@@ -20,7 +20,7 @@ LONG = "SELECT count(*) FROM generate_series(1, 100000) a, generate_series(1, 10
 
 def prepare(program):
     """A server with a table of two rows."""
-    server = Server(program, "--authentication-timeout", "1s")
+    server = Server(program)
     with Client(server) as c:
         c.rows("CREATE TABLE rows2 (a int PRIMARY KEY, b int)")
         c.rows("INSERT INTO rows2 VALUES (1, 0), (2, 0)")
@@ -126,9 +126,8 @@ def test_statement_timeout(server):
             took = ended(c, "57014", "canceling statement due to statement timeout",
                          time.monotonic())
             expect(took > 0.1, f"it took only {took:.3f} s")
-        c.run("SET statement_timeout = '2s'")
-        expect(error_of(c.run("SELECT pg_sleep(1.2); SELECT pg_sleep(1.2)")) is None,
-               "two statements shared their time")
+        c.rows("SET statement_timeout = '2s'")
+        expect(error_of(c.run("SELECT pg_sleep(0.1);" * 21)) is None, "the statements shared their time")
         c.run("SET statement_timeout = 0")
         expect(error_of(c.run("SELECT pg_sleep(0.3)")) is None, "the timeout is still there")
 
@@ -187,7 +186,7 @@ def test_idle_in_transaction_timeout(server):
 
 def test_authentication_timeout(server):
     """A client that says nothing is cut off."""
-    with Client(server, start=False) as c:
+    with Server(server.program, "--authentication-timeout", "1s") as strict, Client(strict, start=False) as c:
         started = time.monotonic()
         c.until_closed()
         expect(0.5 < time.monotonic() - started < PATIENCE_SECONDS, "not after a second")
