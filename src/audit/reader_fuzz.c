@@ -3,7 +3,6 @@
 // Arbitrary bytes as a segment, an entry, a checkpoint and a statement. An entry that decodes must
 // give exactly one line in each format for collectors.
 #include "audit/reader.h"
-#include "audit/redact.h"
 #include "audit/render.h"
 #include "base/crc32c.h"
 #include "os/sim_disk.h"
@@ -91,7 +90,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
         render(&ctx, record.entry);
     while (audit_checkpoint_find(&rest, &checkpoint))
         audit_checkpoint_print(&scratch, &checkpoint);
-    audit_redact(input, count & 1, &scratch);
     strbuf_free(&scratch);
     scope_close(scope);
     sim_disk_free(disk);

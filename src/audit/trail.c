@@ -5,7 +5,6 @@
 #include "audit/trail.h"
 
 #include "audit/log_int.h"
-#include "audit/redact.h"
 #include "os/clock.h"
 
 #define ITEMS_BYTES_MAX ((size_t)256 << 10)
@@ -99,9 +98,7 @@ void audit_trail_add(AuditTrail *trail, AuditItem item)
 {
     if (item.kind != AUDIT_RESULT && str_equal(item.name, trail->entry.source.user))
         item.name = (Str){0};
-    if (item.kind == AUDIT_STATEMENT || (item.kind == AUDIT_GRANT && item.number == AUDIT_RUN))
-        item.text = audit_redact(item.text, trail->log->options.keeps_literals, &trail->scratch);
-    else
+    if (item.kind != AUDIT_STATEMENT && (item.kind != AUDIT_GRANT || item.number != AUDIT_RUN))
         item.text.len = MIN(item.text.len, DETAIL_BYTES);
     mutex_lock(&trail->mutex);
     /* A statement stays with its decisions and its result, unless those alone are too many. */

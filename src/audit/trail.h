@@ -8,6 +8,9 @@
 
 #include "audit/log.h"
 
+/* The longest text of a statement, without the comment that says that it was cut. */
+#define AUDIT_TEXT_BYTES_MAX ((size_t)1 << 20)
+
 typedef struct AuditTrail AuditTrail;
 
 /* The source's texts are copied. */
@@ -17,7 +20,7 @@ bool audit_trail_is_empty(const AuditTrail *trail);
 /* Names the transaction, and the application as it is called now. */
 void audit_trail_identify(AuditTrail *trail, uint64_t transaction, Str application);
 
-/* Redacts the text of a statement, and omits a role that is the session's user. */
+/* Omits a role that is the session's user. The text of a statement must have been redacted. */
 void audit_trail_add(AuditTrail *trail, AuditItem item);
 
 /* Takes back the last statement with what followed it, unless the log has some of that already. */

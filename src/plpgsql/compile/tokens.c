@@ -91,8 +91,7 @@ Str pl_string(PlParser *p)
 
     if (p->token.kind != TOKEN_STRING)
         pl_syntax_error(p);
-    while (p->token.kind == TOKEN_STRING) /* a literal may continue on the next line */
-        pl_advance(p);
+    pl_advance(p);
     if (p->status == OK)
         pl_check(p, sql_parse_expr(p->ctx, p->scope, (Str){start, (size_t)(p->consumed - start)},
                                    &literal));

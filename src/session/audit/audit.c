@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "os/path.h"
 #include "session/audit/node_audit.h"
+#include "session/audit/redact.h"
 #include "txn/journal/audit.h"
 #include "txn/prepared.h"
 
@@ -95,6 +96,16 @@ void session_audit_begin(Session *session)
                              settings_string(session->settings, SETTING_APPLICATION_NAME));
 }
 
+static void add_redacted(Session *session, AuditItem item)
+{
+    bool keeps_literals = settings_bool(session->node->settings, SETTING_AUDIT_LITERALS);
+    StrBuf scratch = {0};
+
+    item.text = audit_redact(item.text, keeps_literals, session->ctx.cancel, &scratch);
+    audit_trail_add(session->audit->trail, item);
+    strbuf_free(&scratch);
+}
+
 static void add_statement(Session *session, Str text, int64_t start_us)
 {
     SessionAudit *self = session->audit;
@@ -102,8 +113,8 @@ static void add_statement(Session *session, Str text, int64_t start_us)
     if (audit_trail_is_empty(self->trail))
         session_audit_begin(session);
     self->grants.count = 0;
-    audit_trail_add(self->trail, (AuditItem){AUDIT_STATEMENT, (uint64_t)start_us,
-                                             session->info.user, str_trim(text)});
+    add_redacted(session, (AuditItem){AUDIT_STATEMENT, (uint64_t)start_us, session->info.user,
+                                      str_trim(text)});
 }
 
 static void ensure_statement(Session *session)
@@ -256,8 +267,7 @@ void session_audit_nested(Session *session, const AstNode *ast, Str text)
         ast->kind == AST_DECLARE_CURSOR)
         return;
     ensure_statement(session);
-    audit_trail_add(session->audit->trail,
-                    (AuditItem){AUDIT_GRANT, AUDIT_RUN, session->info.user, text});
+    add_redacted(session, (AuditItem){AUDIT_GRANT, AUDIT_RUN, session->info.user, text});
 }
 
 // --- the end of a transaction -------------------------------------------------------------------

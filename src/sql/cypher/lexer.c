@@ -3,6 +3,7 @@
 // Splits Cypher text into tokens, pairs their brackets, and decodes literals. See parse_int.h.
 // The pairs let the parser look past a bracket without backtracking.
 #include "sql/cypher/parse_int.h"
+#include "sql/cypher/scan.h"
 #include "types/float.h"
 #include "types/unicode.h"
 
@@ -229,4 +230,20 @@ void cypher_tokenize(Parser *p)
         if (kind != TOKEN_END)
             array_push(p->scope, &p->tokens, (CypherToken){kind, text, 0});
     }
+}
+
+Str cypher_scan(Str *text, CypherScanKind *kind)
+{
+    CypherTokenKind found;
+    size_t end = token_end(*text, 0, &found);
+    Str token = str_make(text->ptr, end ? end : text->len);
+
+    if (end == 0 || found == TOKEN_STRING)
+        *kind = CYPHER_SCAN_STRING;
+    else if (found == TOKEN_WORD || found == TOKEN_QUOTED)
+        *kind = CYPHER_SCAN_NAME;
+    else
+        *kind = found == TOKEN_END ? CYPHER_SCAN_SPACE : CYPHER_SCAN_OTHER;
+    *text = str_make(token.ptr + token.len, text->len - token.len);
+    return token;
 }

@@ -64,6 +64,26 @@ static bool skip_space(Lexer *lexer)
     return depth == 0;
 }
 
+/* A string continues, with its kind of escapes, at a quote that follows on a later line. */
+static bool take_continuation(Lexer *lexer)
+{
+    Lexer ahead = *lexer;
+    bool is_later_line = false;
+
+    for (bool in_comment = false; !at_end(&ahead); advance(&ahead, 1)) {
+        char c = peek(&ahead, 0);
+        bool ends_line = c == '\n' || c == '\r';
+        in_comment = !ends_line && (in_comment || (c == '-' && peek(&ahead, 1) == '-'));
+        is_later_line |= ends_line;
+        if (!in_comment && c != ' ' && (c < '\t' || c > '\r'))
+            break;
+    }
+    if (!is_later_line || !take(&ahead, STR("'")))
+        return false;
+    *lexer = ahead;
+    return true;
+}
+
 static TokenKind scan_quoted(Lexer *lexer, bool escapes)
 {
     char quote = peek(lexer, 0);
@@ -72,7 +92,7 @@ static TokenKind scan_quoted(Lexer *lexer, bool escapes)
         char c = peek(lexer, 0);
         bool pair = (escapes && c == '\\') || (c == quote && peek(lexer, 1) == quote);
         advance(lexer, 1 + pair);
-        if (c == quote && !pair)
+        if (c == quote && !pair && (quote == '"' || !take_continuation(lexer)))
             return quote == '"' ? TOKEN_QUOTED : TOKEN_STRING;
     }
     return TOKEN_INVALID;

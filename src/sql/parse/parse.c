@@ -74,6 +74,15 @@ void parse_unsupported(Parse *p, int location, const char *feature)
     parse_fail(p, E_FEATURE_NOT_SUPPORTED, location, "%s is not supported", feature);
 }
 
+AstNode *parse_new(Parse *p, AstKind kind, int32_t location, size_t bytes)
+{
+    AstNode *node = ast_alloc(p->scope, kind, location, bytes);
+
+    if (p->nodes)
+        array_push(p->scope, p->nodes, node);
+    return node;
+}
+
 bool parse_enter(Parse *p)
 {
     if (p->status == OK && p->depth >= AST_DEPTH_MAX) { /* PARSE-1 */
@@ -318,6 +327,18 @@ Status parse_check_depth(Ctx *ctx, Scope *scope, Str text)
 Status sql_parse(Ctx *ctx, Scope *scope, Str text, AstList *out)
 {
     return with_grammar(ctx, scope, text, RAW_PARSE_DEFAULT, use_statements, out);
+}
+
+static void use_nodes(Parse *p, List *parsed, void *out)
+{
+    p->nodes = out;
+    use_statements(p, parsed, &(AstList){0});
+}
+
+Status sql_parse_nodes(Ctx *ctx, Scope *scope, Str text, SqlNodes *out)
+{
+    *out = (SqlNodes){0};
+    return with_grammar(ctx, scope, text, RAW_PARSE_DEFAULT, use_nodes, out);
 }
 
 /* The text without the rows after the first, everything else in its place. */

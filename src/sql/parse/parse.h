@@ -17,6 +17,9 @@ Status sql_parse(Ctx *ctx, Scope *scope, Str text, AstList *out);
 /* The same, but a long INSERT of literals may have AstLiteralRows as its source: who binds it must
    still have the text. */
 Status sql_parse_lazily(Ctx *ctx, Scope *scope, Str text, AstList *out);
+typedef ARRAY(AstNode *) SqlNodes;
+/* Every node of the text's statements, in no order: for rules that hold wherever a node stands. */
+Status sql_parse_nodes(Ctx *ctx, Scope *scope, Str text, SqlNodes *out);
 /* One expression, as stored by the catalog. 42601 if the text is anything else. */
 Status sql_parse_expr(Ctx *ctx, Scope *scope, Str text, AstNode **out);
 /* One type name: "varchar(10)[]". */

@@ -28,14 +28,16 @@ typedef struct Parse {
     int32_t params_max;
     const Node *multi_source; /* of UPDATE SET (a, b) = ..., and its conversion */
     AstNode *multi_node;
+    SqlNodes *nodes; /* gets each new node; may be NULL */
 } Parse;
 
 /* LimitOption as the library numbers it; PostgreSQL 15's header says otherwise. */
 enum { LIBRARY_LIMIT_DEFAULT = 0, LIBRARY_LIMIT_COUNT = 1, LIBRARY_LIMIT_WITH_TIES = 2 };
 
-#define PARSE_NEW(p, kind, T, location) ast_new((p)->scope, kind, T, (location))
+#define PARSE_NEW(p, kind, T, location) ((T *)parse_new((p), kind, (location), sizeof(T)))
 
 /* parse.c */
+AstNode *parse_new(Parse *p, AstKind kind, int32_t location, size_t bytes);
 /* Sets the library up for the calling thread, once. */
 void parse_prepare_thread(void);
 /* What sql_parse refuses, and what is too deep for the library's own recursive walks. */

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules that find secrets and embedded code in a parse tree. For secret_marks.c.
+#ifndef DBASPOT_SESSION_AUDIT_SECRET_RULES_H
+#define DBASPOT_SESSION_AUDIT_SECRET_RULES_H
+
+#include "session/audit/secrets.h"
+#include "sql/ast.h"
+
+typedef struct SecretRules {
+    Scope *scope;
+    U64Map *by_location; /* of a constant -> Mark */
+    StrMap *by_value;    /* the same for strings that have no location in the tree */
+    U64Map *hidden;      /* nodes whose strings are all marked, so that none is walked twice */
+    U64Map *open_ended;  /* concatenations -> whether a secret may follow them */
+} SecretRules;
+
+SecretRules secret_rules_new(Scope *scope);
+/* Applies the rule for the node's kind. It does not visit the children. */
+void secret_rules_apply(SecretRules *self, AstNode *node);
+void secret_rules_use_result(SecretRules *self, AstNode *statement, ResultUse use);
+
+#endif
