@@ -421,6 +421,9 @@ static Status execute_once(Session *session, Run *run)
         st = send_held(&sink, &session->ctx);
     if (st == OK && returns_rows(run) && !keeps)
         st = send_columns(&sink, &session->ctx);
+    /* The whole transaction will be undone, which is much faster than undoing a part of it. */
+    if (st == E_QUERY_CANCELED && !session->savepoints && !txn_is_distributed(session->txn))
+        txn_undo_writes(session->txn, TXN_BEGINNING);
     if (st == OK)
         txn_statement_end(session->txn);
     else

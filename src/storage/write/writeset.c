@@ -11,8 +11,10 @@
 #include "storage/write/appenders.h"
 #include "storage/write/load.h"
 
-#define FIRST_BLOCK_BYTES ((size_t)4096)
-#define RUN_WRITES_MAX    1024
+#define FIRST_BLOCK_BYTES  ((size_t)4096)
+#define RUN_WRITES_MAX     1024
+/* Undoing fewer writes one by one takes some milliseconds, and lets the trees reuse their nodes. */
+#define REBUILD_WRITES_MIN 65536
 
 WriteSet *writeset_new(void)
 {
@@ -51,6 +53,7 @@ void writeset_clear(WriteSet *set)
     }
     set->runs_count = 0;
     set->rows_end = NULL;
+    set->has_dropped = false;
     set->rollbacks_count++;
     set->keys_count = 0;
     set->live_bytes = 0;
@@ -171,6 +174,20 @@ static void add_to_run(WriteSet *set, DeltaRelation *relation, DeltaVersion *ver
 
 /* --- writing -------------------------------------------------------------------------------- */
 
+/* Returns the version that it replaces, or NULL. */
+static const DeltaVersion *link_version(WriteSet *set, DeltaRelation *relation,
+                                        DeltaVersion *version)
+{
+    delta_tree_insert(&relation->tree, &set->nodes, version, &relation->hint);
+    const DeltaVersion *older = delta_version_next(version);
+    if (older)
+        count_version(set, relation, older, -1);
+    else
+        count_keys(set, relation, 1);
+    count_version(set, relation, version, 1);
+    return older;
+}
+
 static Status write(Ctx *ctx, WriteSet *set, RelationId id, const GenerationWrite *write)
 {
     Status st = OK;
@@ -190,15 +207,9 @@ static Status write(Ctx *ctx, WriteSet *set, RelationId id, const GenerationWrit
     DeltaVersion *version = delta_arena_alloc(&set->rows, bytes);
     delta_version_init(version, write->key, write->row, write->tombstone);
     version->commit_ts = set->next_number++;
-    delta_tree_insert(&relation->tree, &set->nodes, version, &relation->hint);
-    const DeltaVersion *older = delta_version_next(version);
-    if (older) {
+    const DeltaVersion *older = link_version(set, relation, version);
+    if (older)
         seen_ts = MIN(seen_ts, writeset_run(set, older->commit_ts)->seen_ts);
-        count_version(set, relation, older, -1);
-    } else {
-        count_keys(set, relation, 1);
-    }
-    count_version(set, relation, version, 1);
     add_to_run(set, relation, version, seen_ts);
 done:
     return st;
@@ -292,8 +303,30 @@ static const DeltaVersion *undo_run(WriteSet *set, const WriteRun *run, WriteMar
     return first;
 }
 
-/* Undoing every write needs no search for its key. */
-static void undo_all(WriteSet *set)
+static uint64_t writes_before(const WriteRun *run, WriteMark mark)
+{
+    return mark <= run->first ? 0 : MIN(run->count, mark - run->first);
+}
+
+/* Whether it is less work to link the writes that stay again than to unlink the others. */
+static bool prefers_rebuild(const WriteSet *set, WriteMark mark)
+{
+    uint64_t undone = 0, kept = 0;
+    uint32_t i = set->runs_count;
+
+    if (i > 0 && set->runs[0].first >= mark)
+        return true;
+    for (; i > 0 && set->runs[i - 1].first >= mark; i--)
+        undone += set->runs[i - 1].count;
+    if (undone < REBUILD_WRITES_MIN || set->has_dropped)
+        return false;
+    for (; i > 0 && kept < undone; i--)
+        kept += set->runs[i - 1].count;
+    return kept < undone;
+}
+
+/* Empties the trees, and links the writes before the mark again. Returns the first other one. */
+static const DeltaVersion *rebuild(WriteSet *set, WriteMark mark)
 {
     for (const WriteRun *run = set->runs; run < set->runs + set->runs_count; run++) {
         atomic_store_explicit(&run->relation->tree.root, NULL, memory_order_relaxed);
@@ -301,8 +334,19 @@ static void undo_all(WriteSet *set)
         atomic_store_explicit(&run->relation->bytes, 0, memory_order_relaxed);
         run->relation->hint = NULL;
     }
-    set->runs_count = 0;
     set->keys_count = set->live_bytes = set->encoded_bytes = 0;
+    for (WriteRun *run = set->runs;; run++) {
+        DeltaVersion *version = run->start;
+        uint64_t kept = writes_before(run, mark);
+
+        for (uint64_t i = 0; i < kept; i++, version = (DeltaVersion *)version_after(version))
+            link_version(set, run->relation, version);
+        if (kept < run->count) {
+            run->count = kept;
+            set->runs_count = (uint32_t)(run - set->runs) + (kept > 0);
+            return version;
+        }
+    }
 }
 
 void writeset_rollback(WriteSet *set, WriteMark mark)
@@ -311,10 +355,8 @@ void writeset_rollback(WriteSet *set, WriteMark mark)
 
     ASSERT(mark > 0 && mark <= set->next_number);
     writeset_drop_loads(set, mark, 0);
-    if (set->runs_count && set->runs[0].first >= mark) {
-        first = set->runs[0].start;
-        undo_all(set);
-    }
+    if (prefers_rebuild(set, mark))
+        first = rebuild(set, mark);
     for (uint32_t i = set->runs_count; i > 0; i--) {
         WriteRun *run = &set->runs[i - 1];
         if (run->first + run->count <= mark)
@@ -353,5 +395,6 @@ void writeset_drop_relation(WriteSet *set, RelationId relation)
     /* The writes stay where they are in the runs; undoing one finds its key gone. */
     atomic_store_explicit(&found->tree.root, NULL, memory_order_relaxed);
     found->hint = NULL;
+    set->has_dropped = true;
     set->rollbacks_count++;
 }

@@ -34,6 +34,7 @@ struct WriteSet {
     const char *rows_end;  /* where the last version ends: the next may continue its run */
     WriteMark next_number; /* only grows, also through rollbacks (WRITE-1) */
     uint64_t rollbacks_count;
+    bool has_dropped; /* the runs may have writes of a relation that was dropped */
     uint64_t keys_count;
     uint64_t live_bytes;       /* of the newest version of each key, as delta_version_bytes */
     uint64_t encoded_bytes;    /* of those in the log, without the relations' headers */

@@ -337,6 +337,39 @@ static void test_large_install(void **state)
     ctx_free(&ctx);
 }
 
+/* Far more is undone than stays, from the middle of a run. */
+static void test_large_rollback(void **state UNUSED)
+{
+    DeltaGeneration *generation = generation_new();
+    WriteSet *set = writeset_new();
+    uint64_t key;
+    Str row;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    fill(&ctx, set, 1002, 0, 10);
+    fill(&ctx, set, 1001, 0, 300);
+    WriteMark outer = writeset_mark(set);
+    assert_int_equal(writeset_delete(&ctx, set, 1001, number_key(7, &key), 5), OK);
+    fill(&ctx, set, 1001, 200, 500);
+    WriteMark mark = writeset_mark(set);
+    fill(&ctx, set, 1001, 0, 70000);
+    fill(&ctx, set, 1003, 0, 10);
+    writeset_rollback(set, mark);
+    assert_int_equal(writeset_rows(set), 510);
+    assert_false(writeset_has_relation(set, 1003));
+    assert_int_equal(writeset_get(set, 1001, number_key(7, &key), &row), WRITE_TOMBSTONE);
+    assert_int_equal(writeset_get(set, 1001, number_key(500, &key), &row), WRITE_ABSENT);
+    writeset_rollback(set, outer);
+    fill(&ctx, set, 1001, 300, 400);
+    generation_install(generation, set, 10);
+    check_filled(generation, 1001, 400);
+    check_filled(generation, 1002, 10);
+    writeset_free(set);
+    generation_unref(generation);
+    ctx_free(&ctx);
+}
+
 static void test_rollback_gives_memory_back(void **state)
 {
     WriteSet *set = writeset_new();
@@ -480,6 +513,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_model),
         cmocka_unit_test(test_large_install),
+        cmocka_unit_test(test_large_rollback),
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_pool),
         cmocka_unit_test(test_rollback_gives_memory_back),
