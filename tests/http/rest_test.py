@@ -202,6 +202,9 @@ def test_arrays_follow_their_parameters_type(server):
         for _ in range(2):  # the second time the statement is cached
             equal(api.ok("POST /v1/sql", {"sql": "SELECT $1::jsonb, $2::int, $3::int[], $4::json, $5::jsonb",
                                           "params": [value, 5, [1, 2], value, None]})["rows"], [[value, 5, [1, 2], value, None]])
+    for value in ([], [[], {}], [[1, 2], [3, 4]], [['a"\\'], None, 1]):
+        equal(api.rows("SELECT $1::jsonb[], cardinality($1::jsonb[]), $2::json[]", value, value), [[value, len(value), value]])
+    equal(api.rows("SELECT cardinality($1::jsonb[])", "{{1,2},{3,4}}"), [[4]])
     insert = "INSERT INTO documents VALUES ($1, $2)"
     results = api.ok("POST /v1/batch", {"statements": [
         {"sql": "CREATE DOMAIN document AS jsonb"}, {"sql": "CREATE TABLE documents (j document, a text[])"},

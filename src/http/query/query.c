@@ -5,6 +5,7 @@
 // See query.h.
 #include "http/query/admission.h"
 #include "http/query/backend.h"
+#include "http/query/value.h"
 #include "http/text.h"
 #include "os/clock.h"
 
@@ -15,6 +16,32 @@ static Str take_param(WireReader *params)
 
     (void)wire_read_bytes(params, (size_t)MAX(length, 0));
     return str_make(start, (size_t)(params->rest.ptr - start));
+}
+
+static bool has_brackets(Oid type)
+{
+    return type == OID_JSON || type == OID_JSONB || type == OID_VECTOR || type == OID_AGTYPE;
+}
+
+/* `as_json` and `as_array` begin with their lengths, and differ only if the value is an array. */
+static void put_param(StrBuf *out, Oid type, Str as_json, Str as_array)
+{
+    const TypeInfo *info = type_info(type);
+    StrBuf elements = {0};
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (info && type_is_array(info) && has_brackets(info->element) &&
+        !str_equal(as_json, as_array) &&
+        value_put_elements(&ctx, &elements,
+                           json_value(str_make(as_json.ptr + 4, as_json.len - 4), false)) == OK) {
+        wire_put_int32(out, (int32_t)elements.len);
+        strbuf_append_str(out, strbuf_str(&elements));
+    } else {
+        strbuf_append_str(out, has_brackets(type) ? as_json : as_array);
+    }
+    strbuf_free(&elements);
+    ctx_free(&ctx);
 }
 
 static void put_params(StrBuf *out, const Query *query, const QueryStatement *statement)
@@ -30,10 +57,8 @@ static void put_params(StrBuf *out, const Query *query, const QueryStatement *st
     for (uint32_t i = 0; i < statement->params_count; i++) {
         Oid type = (Oid)wire_read_int32(&types); /* 0 after the last */
         Str as_array = take_param(&plain), as_json = take_param(&json);
-        bool has_brackets =
-            type == OID_JSON || type == OID_JSONB || type == OID_VECTOR || type == OID_AGTYPE;
 
-        strbuf_append_str(out, has_brackets ? as_json : as_array);
+        put_param(out, type, as_json, as_array);
     }
 }
 

@@ -98,3 +98,38 @@ Status value_put_parameter(Ctx *ctx, StrBuf *out, JsonValue value)
     return json_kind(value) == JSON_ARRAY ? json_print_sql_array(ctx, out, value, false)
                                           : json_print_plain(ctx, out, value);
 }
+
+Status value_put_elements(Ctx *ctx, StrBuf *out, JsonValue array)
+{
+    Status st = OK;
+    StrBuf text = {0};
+    JsonValue element;
+    JsonWalk walk;
+    bool more;
+
+    strbuf_append_char(out, '{');
+    json_walk(&walk, array);
+    for (const char *separator = "";; separator = ",") {
+        TRY(json_next(ctx, &walk, NULL, &element, &more));
+        if (!more)
+            break;
+        strbuf_append_c(out, separator);
+        if (json_kind(element) == JSON_NULL) {
+            strbuf_append_c(out, "NULL");
+            continue;
+        }
+        strbuf_clear(&text);
+        TRY(json_print_plain(ctx, &text, element));
+        strbuf_append_char(out, '"');
+        for (size_t i = 0; i < text.len; i++) {
+            if (text.ptr[i] == '"' || text.ptr[i] == '\\')
+                strbuf_append_char(out, '\\');
+            strbuf_append_char(out, text.ptr[i]);
+        }
+        strbuf_append_char(out, '"');
+    }
+    strbuf_append_char(out, '}');
+done:
+    strbuf_free(&text);
+    return st;
+}

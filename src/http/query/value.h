@@ -15,5 +15,8 @@ void value_put_csv(StrBuf *out, const TypeInfo *type, Str text, bool for_spreads
 /* A parameter other than null: an array becomes an array literal, and an object stays JSON.
  * REQUIRES: its depth has been limited. */
 Status value_put_parameter(Ctx *ctx, StrBuf *out, JsonValue value);
+/* A parameter for an array of JSON values or vectors: an inner array is an element, not a
+ * dimension. */
+Status value_put_elements(Ctx *ctx, StrBuf *out, JsonValue array);
 
 #endif
