@@ -265,6 +265,29 @@ def test_a_holds_condition_keeps_its_meaning(site):
 
 
 @case
+def test_a_hold_covers_the_code_that_its_condition_reaches(site):
+    with Client(site.start("a")) as client:
+        client.rows("""create type mood as enum ('sad'); create type side as enum ('left'); create type free as enum ('one');
+            create function deep(int8) returns bool language sql as 'select $1 = 1';
+            create function shallow(int) returns bool language plpgsql as 'begin return deep($1); end';
+            create function alike(int, int) returns bool return $1 = $2; create operator === (function = alike, leftarg = int, rightarg = int);
+            create function word(side) returns text return 'l'; create cast (side as text) with function word;
+            create function other(int) returns bool return false; create table t as select 1 id, 'sad'::mood m, 'left'::side s, 'one'::free f""")
+        for number, condition in enumerate(("shallow(old.id)", "old.id === 1", "old.m::text = 'sad'", "old.s::text = 'l'")):
+            client.rows(HOLD.format(f"h{number}", "t", f"when ({condition})"))
+        for change, state in (("create or replace function deep(int8) returns bool return false", "55000"),
+                              ("create function deep(int) returns bool return false", "55000"),
+                              ("alter function other rename to deep", "55000"),
+                              ("create or replace function alike(int, int) returns bool return false", "55000"),
+                              ("create function k(mood) returns text return ''; create cast (mood as text) with function k", "55000"),
+                              ("create or replace function word(side) returns text return 'r'", "55000"),
+                              ("drop cast (side as text)", "55000"),
+                              ("alter function shallow rename to renamed; alter function deep cost 5", None),
+                              ("create or replace function other(int) returns bool return true; create cast (free as int) with inout", None)):
+            same((change, code(client, change)), (change, state))
+
+
+@case
 def test_a_slow_trigger_delays_only_its_tenant(site):
     server = site.start("a", *FAST)
     table = f"create table t (at date) {POLICY};"

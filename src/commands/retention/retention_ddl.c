@@ -7,6 +7,7 @@
 #include "catalog/table_layout.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
+#include "commands/retention/hold_code.h"
 #include "commands/stored/stored.h"
 #include "sql/bind/routine/routine.h"
 #include "sql/ident.h"
@@ -144,28 +145,14 @@ static Status check_held_table(Ddl *d, const Table *before, const Table *after)
 /* Looks for a hold that needs an object to stay as it is. */
 typedef struct HoldSearch {
     Ddl *d;
-    Oid type;   /* of values in the held table; 0: none */
-    Oid needed; /* a function or type that the hold's condition names; 0: none */
-    Oid shape;  /* a row type whose values the condition reads whole; 0: none */
+    Oid type;    /* of values in the held table; 0: none */
+    Oid needed;  /* a type that the hold's condition names; 0: none */
+    Oid routine; /* that the condition may call; 0: none */
+    Str name;    /* of a routine that the condition's code may name; empty: none */
+
+    Oid shape; /* a type whose values the condition reads whole; 0: none */
     const Trigger *found;
 } HoldSearch;
-
-/* Such a condition may depend on the names and the number of the fields, as with to_jsonb(old). */
-static bool reads_whole(Ddl *d, const Trigger *hold, Oid type)
-{
-    RowShape shape = row_shape_of_relation(catalog_by_oid(d->catalog, hold->head.parent));
-    BoundTrigger bound = {.trigger = hold};
-    Ctx ctx;
-
-    ctx_init(&ctx);
-    bool reads =
-        hold->when_sql.len && trigger_bind_condition(&ctx, d->scope, d->bind, &bound, NULL) != OK;
-    ctx_free(&ctx);
-    for (const VariableRef *ref = bound.refs.data; ref < bound.refs.data + bound.refs.count; ref++)
-        reads |= ref->field.len == 0 ||
-                 catalog_type_contains(d->catalog, shape.columns[ref->field_at].type.oid, type);
-    return reads;
-}
 
 static bool find_hold(void *arg, const Object *object)
 {
@@ -177,13 +164,14 @@ static bool find_hold(void *arg, const Object *object)
     Oid row = catalog_object_type(catalog_by_oid(search->d->catalog, hold->head.parent));
     if (search->type && catalog_type_contains(search->d->catalog, row, search->type))
         search->found = hold;
-    if (search->shape && catalog_type_contains(search->d->catalog, row, search->shape) &&
-        reads_whole(search->d, hold, search->shape))
+    if (search->shape && hold_reads_type(search->d, hold, search->shape))
         search->found = hold;
     for (uint32_t i = 0; search->needed && i < hold->head.depends_count; i++) {
         if (hold->head.depends[i].oid == search->needed)
             search->found = hold;
     }
+    if (search->name.len && hold_may_call(search->d, hold, search->routine, search->name))
+        search->found = hold;
     return search->found == NULL;
 }
 
@@ -252,18 +240,33 @@ static bool changes_result(const Routine *before, const Routine *after)
     return changes;
 }
 
-/* Held values also depend on their types, and the choice of rows on the condition's functions. */
+/* Such a routine may take another's place in a body. One that only goes away makes the condition
+   fail, which releases nothing. */
+static bool has_new_name(const Object *before, const Object *after)
+{
+    return !before || !str_equal(before->name, after->name) || before->schema != after->schema;
+}
+
+/* Held values also depend on their types, and the choice of rows on the condition's code. */
 static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *after)
 {
+    const Object *any = after ? after : before;
+    const UserCast *cast = (const UserCast *)any;
     HoldSearch search = {.d = d};
 
-    if (changes_type(before, after))
-        search = (HoldSearch){d, .type = catalog_object_type(before), .needed = before->oid};
-    else if (changes_fields(before, after))
-        search.shape = catalog_object_type(before);
-    else if (before->kind == OBJECT_ROUTINE &&
+    if (any->kind == OBJECT_CAST && type_is_user(cast->source))
+        search = (HoldSearch){d, .needed = cast->source, .shape = cast->source};
+    else if (any->kind == OBJECT_CAST)
+        search.needed = cast->target;
+    else if (any->kind == OBJECT_ROUTINE && before && after &&
              changes_result((const Routine *)before, (const Routine *)after))
-        search.needed = before->oid;
+        search = (HoldSearch){d, .routine = after->oid, .name = after->name};
+    else if (any->kind == OBJECT_ROUTINE && after && has_new_name(before, after))
+        search.name = after->name;
+    else if (before && after && changes_type(before, after))
+        search = (HoldSearch){d, .type = catalog_object_type(before), .needed = before->oid};
+    else if (before && after && changes_fields(before, after))
+        search.shape = catalog_object_type(before);
     else
         return OK;
     catalog_each(d->catalog, OBJECT_TRIGGER, find_hold, &search);
@@ -282,7 +285,7 @@ Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
              "a legal hold must be a BEFORE DELETE trigger FOR EACH ROW");
     if (before && before->kind == OBJECT_TABLE)
         TRY(check_held_table(d, (const Table *)before, (const Table *)after));
-    if (before && after)
+    if (before || after)
         TRY(check_needed_by_hold(d, before, after));
     if (after && after->kind == OBJECT_TABLE)
         TRY(check_policy(d, (const Table *)after));
