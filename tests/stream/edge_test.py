@@ -260,12 +260,13 @@ def test_an_edges_own_triggers_run_as_their_functions_owners(program):
 
 
 def test_a_conflict_function_outlives_a_new_column(program):
-    bodies = {"t": "SELECT n.k, greatest(o.a, n.a), n.b", "u": "SELECT ROW(n.k, greatest(o.a, n.a), n.b)::u"}
-    function = "CREATE OR REPLACE FUNCTION {0}_max(o {0}, n {0}) RETURNS {0} IMMUTABLE LANGUAGE sql AS '{1}';"
+    bodies = {"t": "SELECT n.k, greatest(o.a, n.a), n.b", "u": "SELECT ROW(n.k, greatest(o.a, n.a), n.b)::u",
+              "v": "BEGIN RETURN ROW(n.k, greatest(o.a, n.a), n.b); END"}
+    function = "CREATE OR REPLACE FUNCTION {0}_max(o {0}, n {0}) RETURNS {0} IMMUTABLE LANGUAGE {2} AS '{1}';"
     with lone_node(program) as centre:
         for name, body in bodies.items():
-            centre.rows(TABLE.format(name, f"function, conflict_function = {name}_max") + function.format(name, body)
-                        + f"INSERT INTO {name} VALUES (1, 1), (2, 1)")
+            centre.rows(TABLE.format(name, f"function, conflict_function = {name}_max")
+                        + function.format(name, body, "plpgsql" if "BEGIN" in body else "sql") + f"INSERT INTO {name} VALUES (1, 1), (2, 1)")
         centre.rows(GRANT)
         edge = offline(new_edge(centre))
         for name in bodies:
@@ -274,7 +275,8 @@ def test_a_conflict_function_outlives_a_new_column(program):
         sync(online(edge, centre))
         expect_equal({shown(node, name) for node in (centre, edge) for name in bodies}, {"(1,50,new,none)(2,50,new,none)"})
         with edge.connect() as client:
-            for text in (function.format("t", "SELECT n"), "DROP FUNCTION t_max", "ALTER FUNCTION t_max RENAME TO other"):
+            for text in (function.format("t", "SELECT n", "sql"), "DROP FUNCTION t_max", "ALTER FUNCTION t_max RENAME TO other",
+                         "ALTER SCHEMA public RENAME TO other"):
                 expect_error(client, text, "0A000")
 
 

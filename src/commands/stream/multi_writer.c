@@ -143,6 +143,32 @@ static Status check_function_at_edge(Ddl *d, const Object *before, const Object 
     return refuse_if_synced(d, table, "have its conflict function changed at an edge");
 }
 
+typedef struct SchemaSearch {
+    Ddl *d;
+    Oid schema;
+    Status status;
+} SchemaSearch;
+
+static bool check_table_in_schema(void *arg, const Object *table)
+{
+    SchemaSearch *search = arg;
+
+    if (table->schema == search->schema && table_is_versioned(table))
+        search->status =
+            refuse_if_synced(search->d, (const Table *)table, "have its schema renamed at an edge");
+    return search->status == OK;
+}
+
+/* Sites know a table by its schema's name and its own. */
+static Status check_other_at_edge(Ddl *d, const Object *before, const Object *after)
+{
+    if (!before || !after || before->kind != OBJECT_SCHEMA || str_equal(before->name, after->name))
+        return check_function_at_edge(d, before, after);
+    SchemaSearch search = {d, before->oid, OK};
+    catalog_each(d->catalog, OBJECT_TABLE, check_table_in_schema, &search);
+    return search.status;
+}
+
 Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
 {
     const Object *table = after ? after : before;
@@ -152,7 +178,7 @@ Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
     if (opts_in(table) || table_is_versioned(table))
         array_push(d->scope, &d->multi_writers, table->oid);
     if (!table_is_versioned(before))
-        return d->bind->is_edge_user ? check_function_at_edge(d, before, after) : OK;
+        return d->bind->is_edge_user ? check_other_at_edge(d, before, after) : OK;
     if (d->bind->is_edge_user &&
         !keeps_centres_definition((const Table *)before, (const Table *)after) &&
         refuse_if_synced(d, (const Table *)before, "be redefined or dropped at an edge") != OK)

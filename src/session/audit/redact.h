@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Removes secrets from the text of a statement, before the audit log gets it. Any thread.
+// It parses the text again, but only if that has a sensitive word and a string.
 #ifndef DBASPOT_SESSION_AUDIT_REDACT_H
 #define DBASPOT_SESSION_AUDIT_REDACT_H
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The rules that find secrets and embedded code in a parse tree. For secret_marks.c.
+// Each rule looks at one node, so they hold in every kind of statement.
 #ifndef DBASPOT_SESSION_AUDIT_SECRET_RULES_H
 #define DBASPOT_SESSION_AUDIT_SECRET_RULES_H
 

@@ -2,6 +2,7 @@
 //
 // Converts what a routine returns to its declared type. The rows of a set are collected in full
 // batches, which go to a temporary file beyond work_mem.
+#include "catalog/sync/versions.h"
 #include "exec/eval/scalar.h"
 #include "session/open_query.h"
 #include "session/routine/routine_int.h"
@@ -142,6 +143,26 @@ done:
     return st;
 }
 
+/* A conflict function may be older than the last columns of its table. Those take the newer row's
+   values, since an error would reject offline work. */
+static const Datum *complete_conflict_row(Invocation *invocation, Scope *scratch, RowShape *shape,
+                                          const Datum *fields)
+{
+    const Catalog *catalog = invocation->session->catalog;
+    RowShape whole;
+
+    if (!invocation->columns || shape->count >= invocation->columns->count ||
+        !versioned_by_function(catalog, &invocation->call->routine->head.object) ||
+        invocation->args[1].is_null || !type_is_row(invocation->args[1].type.oid))
+        return fields;
+    const Datum *newer = row_shape_unpack(catalog, scratch, &invocation->args[1], &whole);
+    Datum *completed = scope_new_array(scratch, Datum, whole.count + 1);
+    for (uint32_t i = 0; i < whole.count; i++)
+        completed[i] = i < shape->count ? fields[i] : newer[i];
+    *shape = whole;
+    return completed;
+}
+
 Status routine_return_value(Invocation *invocation, Scope *scratch, Datum value)
 {
     Oid wanted = invocation->call->result.base.oid;
@@ -157,5 +178,6 @@ Status routine_return_value(Invocation *invocation, Scope *scratch, Datum value)
             invocation->ctx, E_DATATYPE_MISMATCH,
             "cannot return non-composite value from function returning composite type");
     const Datum *fields = row_shape_unpack(invocation->session->catalog, scratch, &value, &shape);
+    fields = complete_conflict_row(invocation, scratch, &shape, fields);
     return routine_return_row(invocation, scratch, &shape, fields);
 }

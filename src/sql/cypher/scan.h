@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The tokens of a Cypher query one by one, for readers other than its parser. Any thread.
+// It reports no errors. The code is in lexer.c.
 #ifndef DBASPOT_SQL_CYPHER_SCAN_H
 #define DBASPOT_SQL_CYPHER_SCAN_H
 
