@@ -38,10 +38,11 @@ def expect(condition, message):
 
 def wait_for(condition, what, seconds=ANSWER_SECONDS_MAX):
     """Waits until condition() is true."""
-    deadline = time.monotonic() + seconds
+    started = time.monotonic()
     while not condition():
-        expect(time.monotonic() < deadline, f"waited in vain for {what}")
-        time.sleep(0.005)
+        waited = time.monotonic() - started
+        expect(waited < seconds, f"waited in vain for {what}")
+        time.sleep(min(0.005 + waited / 10, 0.05))  # asking all the time would take a core from the server
 
 
 class Refused(Failed):
