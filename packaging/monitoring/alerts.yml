@@ -67,6 +67,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not archive its log; see dbaspot.archive."}
+      - alert: DbaspotArchiveIncomplete
+        expr: max by (job) (dbaspot_cluster_archive_problems) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "Commits may be impossible to restore; see dbaspot.problems."}
       - alert: DbaspotDiskFilling
         expr: dbaspot_disk_available_bytes / dbaspot_disk_size_bytes < 0.1
         for: 5m

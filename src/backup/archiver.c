@@ -19,6 +19,8 @@
 #define FRAME_BYTES ((size_t)4 << 20)
 #define DRAIN_NS    INT64_C(10000000000)
 #define NAP_NS      INT64_C(1000000000)
+/* Between two looks at the repository while nothing is committed. */
+#define CHECK_NS    INT64_C(10000000000)
 
 struct Archiver {
     Node *node;
@@ -36,6 +38,9 @@ struct Archiver {
     Repository *repository;
     Repository *outer; /* of the cluster, if the node is a set */
     uint64_t timeline;
+    bool has_seen_repository;
+    Timestamp end_ts; /* of the archive, as last read or written */
+    int64_t checked_ns;
     Timestamp warned_ts;    /* where the last gap that was logged ends */
     LogCursor *cursor;      /* NULL: the position must be read from the archive */
     ArchiveSegment segment; /* being written */
@@ -160,12 +165,15 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
 
     if (archiver->outer) /* which the home group creates */
         TRY(repository_identify(ctx, archiver->outer, &database_id));
-    if (archiver->timeline) /* a repository that has vanished is down, not new */
+    if (archiver->has_seen_repository) /* a repository that has vanished is down, not new */
         TRY(repository_identify(ctx, archiver->repository, &database_id));
     TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
     if (uploads)
         TRY(repository_claim(ctx, archiver->repository, &history));
     TRY(repository_archive_end(ctx, archiver->repository, &history, &end_ts));
+    archiver->has_seen_repository |= uploads || end_ts;
+    archiver->end_ts = end_ts;
+    archiver->checked_ns = 0;
     if (uploads)
         TRY(check_lineage(ctx, archiver, &history, end_ts));
     Timestamp synced_ts = storage_synced_ts(archiver->storage);
@@ -182,6 +190,51 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
         TRY(begin_anew(ctx, archiver, &history, end_ts, &start_ts));
     archiver->timeline = timeline_current(&history)->id;
     archiver->cursor = log_cursor_new(archiver->storage, start_ts);
+done:
+    return st;
+}
+
+/* Another volume may have been mounted in its place. The head alone does not tell, since a deposed
+   leader's last upload can set it back. */
+static Status check_end(Ctx *ctx, Archiver *archiver, const TimelineHistory *history)
+{
+    Status st = OK;
+    Repository *repository;
+    Timestamp end_ts;
+    Archive archive;
+
+    TRY(repository_archive_end(ctx, archiver->repository, history, &end_ts));
+    if (end_ts >= archiver->end_ts)
+        goto done;
+    TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
+                        &repository));
+    TRY(archive_list(ctx, repository, &archive));
+    for (uint32_t i = 0; i < archive.segments.count; i++)
+        end_ts = MAX(end_ts, archive_segment_end(history, &archive.segments.data[i]));
+    if (end_ts < archiver->end_ts)
+        FAIL(ctx, E_UNDEFINED_FILE, "\"%s\" no longer has the log up to %s",
+             repository->store->location, commit_time_text(archiver->end_ts).text);
+done:
+    return st;
+}
+
+static Status check_repository(Ctx *ctx, Archiver *archiver)
+{
+    Status st = OK;
+    TimelineHistory history;
+    Repository *repository;
+    StoreNames ids;
+
+    if (!archiver->link->lacks_backup && archiver->checked_ns &&
+        clock_mono_ns() - archiver->checked_ns < CHECK_NS)
+        return OK;
+    TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
+    TRY(check_end(ctx, archiver, &history));
+    TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
+                        &repository));
+    TRY(repository_list_backups(ctx, repository, &ids));
+    archiver->link->lacks_backup = ids.count == 0;
+    archiver->checked_ns = clock_mono_ns();
 done:
     return st;
 }
@@ -213,6 +266,7 @@ static Status name_segment(Ctx *ctx, Archiver *archiver)
     if (timeline_current(&history)->id != archiver->timeline ||
         database_id != timeline_database_id(&history))
         TRY(repository_claim(ctx, archiver->repository, &history));
+    TRY(check_end(ctx, archiver, &history));
     archiver->segment.timeline = archiver->timeline = timeline_current(&history)->id;
     frames_begin(archiver->repository->log, "%s", repository_segment_name(&archiver->segment).text);
     TRY(write_key(ctx, archiver));
@@ -267,6 +321,7 @@ static Status upload_segment(Ctx *ctx, Archiver *archiver, bool *caught_up)
         goto done;
     TRY(write_frame(ctx, archiver, FRAME_LAST));
     TRY(repository_put_head(ctx, archiver->repository, segment));
+    archiver->end_ts = segment->through_ts;
     /* BACKUP-4 */
     TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, segment->through_ts, &next_ts));
     replication_link_advance(archiver->link, segment->through_ts, 1);
@@ -284,6 +339,8 @@ static Status run_round(Ctx *ctx, Archiver *archiver)
         TRY(find_position(ctx, archiver, uploads));
     for (bool caught_up = !uploads; !caught_up;)
         TRY(upload_segment(ctx, archiver, &caught_up));
+    if (uploads)
+        TRY(check_repository(ctx, archiver));
     replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
 done:
     return st;

@@ -3,6 +3,7 @@
 // A marker is an empty object named parts/DATABASE-END; the set's repository is set-DATABASE.
 // The marker of a partial backup has the database 0. See parts.h.
 #include "backup/parts.h"
+#include "backup/archive.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -131,6 +132,66 @@ done:
 static bool is_first_of_set(const PartMarkers *markers, uint32_t at)
 {
     return at == 0 || markers->data[at].database_id != markers->data[at - 1].database_id;
+}
+
+/* The end of the oldest backup that ends at or after `ts`; TIMESTAMP_MAX: there is none. */
+static Status find_next_backup(Ctx *ctx, Repository *part, Timestamp ts, Timestamp *end_ts)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "manifest");
+    BackupManifest manifest;
+    StoreNames ids;
+
+    *end_ts = TIMESTAMP_MAX;
+    TRY(repository_list_backups(ctx, part, &ids));
+    for (uint32_t i = 0; i < ids.count && *end_ts == TIMESTAMP_MAX; i++, scope_reset(scope)) {
+        TRY(repository_get_manifest(ctx, scope, part, ids.data[i], &manifest));
+        *end_ts = manifest.checkpoint.end_ts >= ts ? manifest.checkpoint.end_ts : TIMESTAMP_MAX;
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status add_gaps(Ctx *ctx, Repository *part, ArchiveSegments *out)
+{
+    Status st = OK;
+    Archive archive;
+    ArchiveWalk walk = {.archive = &archive};
+    const ArchiveSegment *segment;
+
+    TRY(archive_list_present(ctx, part, &archive));
+    TRY(archive_find_history(ctx, &archive, 0, TIMESTAMP_MAX, &walk.history));
+    TRY(find_next_backup(ctx, part, 0, &walk.ts));
+    while (walk.next < archive.segments.count) {
+        ArchiveSegment gap = {.after_ts = walk.ts};
+
+        if (archive_walk_next(ctx, &walk, &segment) == OK)
+            continue;
+        error_clear(ctx);
+        TRY(find_next_backup(ctx, part, walk.ts, &gap.through_ts));
+        array_push(part->scope, out, gap);
+    }
+done:
+    return st;
+}
+
+Status parts_find_gaps(Ctx *ctx, Repository *outer, ArchiveSegments *out)
+{
+    Status st = OK;
+    PartMarkers markers = {0};
+    Repository *part;
+
+    *out = (ArchiveSegments){0};
+    TRY(list_markers(ctx, outer, &markers));
+    for (uint32_t i = 0; i < markers.count; i++) {
+        if (markers.data[i].database_id == NO_DATABASE || !is_first_of_set(&markers, i))
+            continue;
+        TRY(parts_open(ctx, outer, markers.data[i].database_id, &part));
+        TRY(add_gaps(ctx, part, out));
+    }
+done:
+    return st;
 }
 
 Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Meter *meter,

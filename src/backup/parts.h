@@ -18,6 +18,9 @@ Status parts_mark(Ctx *ctx, Repository *outer, PartMarker marker);
 /* The cluster's backup that ends at `end_ts` lacks a set that has shards. */
 Status parts_mark_partial(Ctx *ctx, Repository *outer, Timestamp end_ts);
 Status parts_is_partial(Ctx *ctx, Repository *outer, Timestamp end_ts, bool *out);
+/* The times between which a set's archive has a gap and no backup, so that the cluster cannot be
+   restored. `through_ts` is TIMESTAMP_MAX if no backup follows. */
+Status parts_find_gaps(Ctx *ctx, Repository *outer, ArchiveSegments *out);
 /* Backs a set up, before the home group. */
 Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full, Meter *meter);
 /* For a set's archiver: makes sure that its log has a backup to be applied to. */

@@ -5,7 +5,9 @@
     tests/backup/cluster_test.py DBASPOT
 """
 
-from fixture import Cluster, Workload, case, expect, sql, url, wait_for, wire
+from pathlib import Path
+
+from fixture import Cluster, Workload, archived, case, expect, sql, url, value, wait_for, wire
 
 
 @case
@@ -29,6 +31,57 @@ def test_failovers_leave_no_gap(site):
     expect(site.restored(work.QUERY) == work.expected(), "the archive lost commits")
     standby.stop()
     expect(site.checksum("standby") == site.checksum("scratch"), "the contents differ")
+
+
+@case
+def test_an_archive_that_cannot_be_restored_is_reported(site):
+    def await_problems(*kinds):
+        text = "SELECT kind FROM dbaspot.problems WHERE kind ~ 'archive|backup'"
+        wait_for(lambda: cluster.leader().local(text) == [[kind] for kind in kinds], f"the problems {kinds}")
+
+    def insert_and_await(state):
+        work.insert(cluster.leader(), 1)
+        wait_for(lambda: value(cluster.leader(), "SELECT state FROM dbaspot.archive") == state, state)
+
+    store, away = Path(site.dest), site.root / "away"
+    with Cluster(site.program, flags=("--archive", store, "--archive-timeout", "100ms", "--cluster-election-timeout", "5s")) as cluster:
+        leader, follower, _ = cluster.roles()
+        work = Workload(leader)
+        await_problems("backup_missing")
+        site.backup(leader)
+        await_problems()
+
+        follower.stop()
+        follower.flags = ("--archive=",)
+        follower.start()
+        await_problems("archive_differs")
+        follower.stop()
+        follower.flags = ()
+        follower.start().ready()
+        await_problems()
+
+        archived(leader)
+        wait_for(lambda: follower.local("SELECT last_commit IS NOT NULL FROM dbaspot.archive") == [["t"]], "its look at the archive")
+        cluster.settle()
+        store.rename(away)
+        insert_and_await("failing")
+        leader.admin("transfer-leader", follower.id())
+        insert_and_await("failing")
+        expect(not store.exists(), "the new leader has begun another archive")
+
+        cluster.stop()
+        for node in cluster.nodes:
+            node.start()
+        await_problems("backup_missing")
+        insert_and_await("archiving")
+        archived(cluster.leader())
+        store.rename(site.root / "hidden")
+        away.rename(store)
+        wait_for(lambda: any("no longer has the log" in node.text() for node in cluster.nodes), "the warning")
+        archived(cluster.leader())
+        await_problems()
+        cluster.stop()
+    expect(site.restored(work.QUERY) == work.expected(), "the archive lost commits")
 
 
 if __name__ == "__main__":

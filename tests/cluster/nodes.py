@@ -131,8 +131,8 @@ class Node:
             return None
 
     def problems(self):
-        """The kind and message of each, apart from a warning about the machine's own disk."""
-        rows = self.local("SELECT kind, message FROM dbaspot.problems WHERE kind <> 'disk_low'")
+        """The kind and message of each, apart from the warnings about the machine's own disk and the first backup."""
+        rows = self.local("SELECT kind, message FROM dbaspot.problems WHERE kind NOT IN ('disk_low', 'backup_missing')")
         return [["no_answer", ""]] if rows is None else rows
 
     def get(self, path):

@@ -4,6 +4,7 @@
 
     tests/shard/repair_test.py PROGRAM [TEST...]"""
 
+import json
 import shutil
 import time
 
@@ -290,6 +291,7 @@ def test_an_archive_with_a_gap(program):
         data.kill()
         for path in lost:
             path.unlink(missing_ok=True)
+        expect_equal([gap["to"] for gap in json.loads(cluster.run("backup", "list", archive, "--json").stdout)["set_gaps"]], ["infinity"])
         cluster.add("--region", "data")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
         succeed(cluster, "cluster", "repair", first.url, "--force")

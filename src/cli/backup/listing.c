@@ -60,6 +60,18 @@ static void print_ranges(const BackupCommand *command, const Archive *archive)
     }
 }
 
+static void print_gaps(const BackupCommand *command, const ArchiveSegments *gaps)
+{
+    for (const ArchiveSegment *gap = gaps->data; gap < gaps->data + gaps->count; gap++) {
+        bool ends = gap->through_ts != TIMESTAMP_MAX;
+
+        printf(command->json ? "%s\n  {\"from\": \"%s\", \"to\": \"%s\"}"
+                             : "%sgap in the log of a set: %s to %s\n",
+               command->json && gap > gaps->data ? "," : "", commit_time_text(gap->after_ts).text,
+               ends ? commit_time_text(gap->through_ts).text : "infinity");
+    }
+}
+
 /* A damaged manifest fails the command, but only after the other backups are listed. */
 Status backup_print_list(Ctx *ctx, BackupCommand *command)
 {
@@ -68,7 +80,7 @@ Status backup_print_list(Ctx *ctx, BackupCommand *command)
     BackupManifest manifest;
     uint32_t printed = 0;
     bool is_partial;
-
+    ArchiveSegments gaps;
     Archive archive;
     StoreNames ids;
     Ctx damage = {0};
@@ -93,6 +105,10 @@ Status backup_print_list(Ctx *ctx, BackupCommand *command)
     }
     fputs(command->json ? "],\n \"log\": [" : "", stdout);
     print_ranges(command, &archive);
+    if (parts_find_gaps(ctx, command->repository, &gaps) != OK)
+        error_adopt(&damage, ctx);
+    fputs(command->json && gaps.count ? "],\n \"set_gaps\": [" : "", stdout);
+    print_gaps(command, &gaps);
     fputs(command->json ? "]}\n" : "", stdout);
     error_adopt(ctx, &damage);
     st = ctx->error.status;

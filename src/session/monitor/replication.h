@@ -20,7 +20,8 @@ typedef struct ReplicationLink {
     int64_t current_us;  /* when nothing was left to transfer */
     int64_t error_us;
     uint64_t transfers, failures;
-    _Atomic bool is_awaited; /* somebody waits for the next transfer */
+    _Atomic bool lacks_backup; /* of an archive: its log can be applied to nothing */
+    _Atomic bool is_awaited;   /* somebody waits for the next transfer */
 } ReplicationLink;
 
 /* A connected standby. Its sender owns it. */

@@ -57,7 +57,7 @@ typedef struct ClusterHealth {
     ClusterProblemRow *problems;
     uint32_t nodes_count, sets_count, problems_count;
     uint32_t unavailable_count, degraded_count; /* of the sets that have shards */
-    uint32_t repairing_count, blocked_moves_count, cut_links_count;
+    uint32_t repairing_count, blocked_moves_count, archive_problems_count, cut_links_count;
     /* Of this node. */
     bool has_caught_up; /* in all its groups, once since it started */
     bool is_unfit;      /* it cannot write */

@@ -116,12 +116,22 @@ static NodeSet find_cut_off(Cluster *home)
     return cut_off;
 }
 
+static uint64_t hash_archive(const ShardService *service)
+{
+    Str location = settings_string(service->settings, SETTING_ARCHIVE);
+
+    while (location.len > 1 && location.ptr[location.len - 1] == '/')
+        location.len--;
+    return location.len ? hash_xxh64(location.ptr, location.len) | 1 : 0;
+}
+
 static void publish(Monitor *self, Scope *scope)
 {
     ShardService *service = self->service;
     NodeReport report = {.disk = resources_disk_space(
                              settings_string(service->settings, SETTING_DATA_DIRECTORY).ptr),
                          .has_standby = self->has_standby,
+                         .archive_hash = hash_archive(service),
                          .cut_off = find_cut_off(*service->home)};
     bool is_unfit = false;
     StrBuf *encoded = scope_new(scope, StrBuf);

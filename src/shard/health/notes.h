@@ -20,6 +20,7 @@ enum {
     IS_ABOUT_SET = 2, /* its subject is a set, or 0 */
     IS_QUIET = 4,     /* it follows from others, and is not logged */
     IS_LEADERS = 8,   /* it ends with the leadership of the node that has noted it */
+    IS_ABOUT_ARCHIVE = 16,
 };
 
 typedef struct ProblemInfo {

@@ -93,6 +93,51 @@ static void check_node(Finder *finder, const NodeStanding *node)
         array_push(scope, &finder->found, ((Problem){node->report.notes[i], node->id}));
 }
 
+/* A read-only replica without shards never archives. */
+static bool may_lead(const NodeStanding *node)
+{
+    for (const GroupState *group = node->report.groups;
+         group < node->report.groups + node->report.groups_count; group++) {
+        for (uint32_t i = 0; i < group->seats_count; i++) {
+            if (group->seats[i].node == node->id && group->seats[i].is_voter)
+                return node->received.is_current;
+        }
+    }
+    return false;
+}
+
+static uint32_t count_sharers(const Standing *standing, const NodeStanding *node)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; node->report.archive_hash && may_lead(node) && i < standing->nodes_count;
+         i++)
+        count += may_lead(&standing->nodes[i]) &&
+                 standing->nodes[i].report.archive_hash == node->report.archive_hash;
+    return count;
+}
+
+/* The location that most nodes have is taken to be the right one. */
+static void check_archives(Finder *finder)
+{
+    const Standing *standing = finder->standing;
+    const NodeStanding *end = standing->nodes + standing->nodes_count, *usual = NULL;
+
+    for (const NodeStanding *node = standing->nodes; node < end; node++) {
+        if (count_sharers(standing, node) > (usual ? count_sharers(standing, usual) : 0))
+            usual = node;
+    }
+    for (const NodeStanding *node = standing->nodes; usual && node < end; node++) {
+        if (may_lead(node) && node->report.archive_hash != usual->report.archive_hash)
+            add(finder, PROBLEM_ARCHIVE_DIFFERS, node->id, 0,
+                scope_printf(finder->scope,
+                             node->report.archive_hash
+                                 ? "node %u has another log archive than node %u"
+                                 : "node %u has no log archive, but node %u has one",
+                             node->id, usual->id));
+    }
+}
+
 static void check_set(Finder *finder, SetId id)
 {
     Scope *scope = finder->scope;
@@ -160,6 +205,7 @@ Problems health_find_problems(const Standing *standing, Scope *scope)
                          name_missing(scope, home, &home->up)));
     for (uint32_t i = 0; i < standing->nodes_count; i++)
         check_node(&finder, &standing->nodes[i]);
+    check_archives(&finder);
     for (SetId id = 1; id <= standing->facts.table.last; id++) {
         if (set_may_have_rows(&standing->facts.table.sets[id]))
             check_set(&finder, id);

@@ -143,6 +143,7 @@ static void describe_problems(const Standing *standing, Scope *scope, ClusterHea
                                 .set = info->flags & IS_ABOUT_SET ? note->subject : 0};
         out->blocked_moves_count +=
             note->kind == PROBLEM_MOVE_BLOCKED || note->kind == PROBLEM_MOVE_FAILING;
+        out->archive_problems_count += (info->flags & IS_ABOUT_ARCHIVE) != 0;
     }
 }
 

@@ -152,6 +152,13 @@ void replicas_note_archive(ShardService *service, SetId set, Node *leading)
         error = link->is_failing ? mem_strdup(strbuf_c(&link->error)) : NULL;
         mutex_unlock(&link->mutex);
     }
+    if (set == 0 && link && link->lacks_backup)
+        notes_put(service->notes,
+                  (Note){PROBLEM_BACKUP_MISSING, 0,
+                         "the log archive has no backup to which its commits could be applied",
+                         NULL});
+    else if (set == 0)
+        notes_clear(service->notes, PROBLEM_BACKUP_MISSING, 0);
     if (!error) {
         notes_clear(service->notes, PROBLEM_ARCHIVE_FAILING, set);
         return;
