@@ -46,6 +46,9 @@ typedef struct ReachOptions {
 
 /* The newest timestamp that can be restored. */
 Status backup_reach(Ctx *ctx, Repository *repository, ReachOptions options, Timestamp *out);
+/* Fails where a restore to `ts` would before it copies anything, and if a segment of it is missing.
+ */
+Status backup_check_reach(Ctx *ctx, Repository *repository, Timestamp ts);
 
 typedef struct BackupCounts {
     uint32_t backups, chunks, segments;

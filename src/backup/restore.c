@@ -240,3 +240,18 @@ Status backup_reach(Ctx *ctx, Repository *repository, ReachOptions options, Time
 done:
     return st;
 }
+
+Status backup_check_reach(Ctx *ctx, Repository *repository, Timestamp ts)
+{
+    Status st = OK;
+    Restore restore = {.repository = repository,
+                       .options = &(RestoreOptions){.at_ts = ts},
+                       .result = &(RestoreResult){0},
+                       .target_ts = ts};
+
+    TRY(archive_list_present(ctx, repository, &restore.archive));
+    TRY(choose_backup(ctx, &restore));
+    TRY(choose_segments(ctx, &restore));
+done:
+    return st;
+}

@@ -98,6 +98,55 @@ def test_restores_are_consistent(program):
         expect_equal(cluster.run("backup", "verify", archive).returncode, 1)
 
 
+def test_a_new_cluster_restores_the_sets(program):
+    """To a time at which one transfer is prepared, with fewer nodes, and then again from the new cluster's archive."""
+    with ShardedCluster(program, size=0, flags=STEADY) as cluster:
+        archive, key = cluster.directory / "archive", ("--encryption-key-file", cluster.secret("key"))
+        cluster.flags += ("--archive", archive, "--archive-timeout", "200ms", *key)
+
+        def restores(node, *flags):
+            return cluster.run("restore", "--from", archive, "--data", node.data, *key, *flags).returncode == 0
+
+        def mark_time(node):
+            """The number of a new commit."""
+            node.rows("CREATE TABLE IF NOT EXISTS ticks (); INSERT INTO ticks DEFAULT VALUES")
+            wait_for(lambda: node.rows("SELECT lag_seconds = 0 FROM dbaspot.archive") == [["t"]], "the archive")
+            return cluster.run("backup", "log", archive, *key).stdout.splitlines()[-1].split()[0]
+
+        leader, _, _ = (cluster.add() for _ in range(3))
+        cluster.settle()
+        leader.rows("CREATE TABLE bank (k int PRIMARY KEY, balance int, changes int, u int UNIQUE) WITH (shards = 6, replicas = 1);"
+                    "INSERT INTO bank SELECT g, 0, 0, -g FROM generate_series(1, 100) g; CREATE TABLE journal (); CREATE TABLE marks ()")
+        cluster.await_shards()
+        expect_equal(cluster.run("backup", leader.url, "--to", archive).returncode, 0)
+        move = "UPDATE bank SET balance = balance + k % 2 * 2 - 1, changes = changes + 1; INSERT INTO journal SELECT FROM generate_series(1, 50)"
+        leader.rows(move)
+        with cluster.stopped_at(leader, "all-prepared", lambda: leader.rows(move)) as prepared:
+            leader.rows("INSERT INTO marks DEFAULT VALUES")
+            moment = mark_time(leader)
+        prepared.result()
+        leader.rows("DROP TABLE bank")
+        first = cluster.new(member=False)
+        wait_for(lambda: restores(first, "--at", moment, "--keep-shards", "--nodes", "2"), "the sets' archives")
+        cluster.stop()
+
+        cluster.nodes = [first]
+        first.start().ready()
+        wait_for(lambda: any("waits for 2 data nodes" in message for _, message in first.problems()), "the report")
+        expect(not list(first.data.glob("sets/*")), "a set was restored too early")
+        second = cluster.add()
+        cluster.await_shards("count(DISTINCT leader) = 2")
+        cluster.await_health()
+        state = f"{STATE} UNION ALL SELECT sum(changes), 0, 0, 0 FROM bank WHERE u < 0"
+        expect_equal(cluster.rows(state), [["100", "0", "0", "1"], ["100", "0", "0", "0"]])
+        second.rows(f"{move}; REINDEX TABLE bank")
+        merged, moments = cluster.new(member=False), []
+        wait_for(lambda: moments.append(mark_time(cluster.leader())) or restores(merged, "--at", moments[len(moments) // 2]),
+                 "the new sets' first backups, and their logs")
+        expect_equal(merged.launch(*key).ready().rows(state), [["100", "0", "0", "1"], ["200", "0", "0", "0"]])
+        expect_equal(cluster.run("backup", "verify", archive).returncode, 0)
+
+
 def test_moved_replicas_leave_no_gap_in_the_archive(program):
     with ShardedCluster(program, size=0, flags=(*STEADY, "--replication-factor", "1")) as cluster:
         archive = cluster.directory / "archive"

@@ -6,6 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/workload/flags.h"
+#include "cluster/members.h"
 #include "os/clock.h"
 #include "os/host.h"
 
@@ -113,6 +114,8 @@ static Status parse(Ctx *ctx, const BackupCommandSpec *spec, char **arguments, B
         {"--dry-run", .is_given = &into->dry_run},
         {"--allow-partial", .is_given = &into->allows_partial},
         {"--stale-sets", .text = &into->stale_sets},
+        {"--keep-shards", .is_given = &into->keeps_shards},
+        {"--nodes", .number = &into->nodes, .low = 1, .high = MEMBERS_MAX},
     };
     int64_t bytes_per_second = 0;
     size_t count = 0;

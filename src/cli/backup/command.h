@@ -11,8 +11,8 @@ typedef struct BackupCommand {
     Scope *scope;
     const char *url, *location, *dir, *at, *backup_id, *timeline, *rate, *memory_limit;
     const char *key, *key_file, *stale_sets;
-    int64_t keep;
-    bool full, quiet, progress, json, dry_run, allows_partial;
+    int64_t keep, nodes;
+    bool full, quiet, progress, json, dry_run, allows_partial, keeps_shards;
     Repository *repository; /* at `location`, if the command has one */
     Meter meter;
     int64_t started_ns, drawn_ns;

@@ -22,6 +22,9 @@ static const char restore_usage[] =
     "  --timeline ID               Follow this timeline instead of the newest.\n"
     "  --stale-sets ID,...         Restore these sets of a sharded cluster only as far as\n"
     "                              their own archives reach, and the others further.\n"
+    "  --keep-shards               Leave the shards in DEST, for the nodes of a new cluster\n"
+    "                              to restore side by side. DIR founds that cluster.\n"
+    "  --nodes N                   They begin when N data nodes have joined.\n"
     "  --encryption-key URIS       The master keys of an encrypted database and its archive.\n"
     "  --encryption-key-file FILE  A master key in a file.\n"
     "  --memory-limit SIZE         Memory for applying the log.\n"
@@ -44,10 +47,17 @@ static Status restore(Ctx *ctx, BackupCommand *command)
     Status st = OK;
     Settings *settings;
     RestoreOptions options = {.dir = command->dir, .backup_id = command->backup_id};
-    ShardRestore shards = {.warn = warn, .arg = command};
+    ShardRestore shards = {.keeps_shards = command->keeps_shards,
+                           .nodes = (uint32_t)command->nodes,
+                           .warn = warn,
+                           .arg = command};
     RestoreResult result;
     char *end;
 
+    if (command->keeps_shards && command->stale_sets)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "--keep-shards cannot be used with --stale-sets");
+    if (command->nodes && !command->keeps_shards)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "--nodes needs --keep-shards");
     TRY(backup_command_settings(ctx, command, &settings));
     options.settings = settings;
     if (command->memory_limit)
@@ -75,7 +85,7 @@ int restore_main(int argc UNUSED, char **argv)
 {
     static const BackupCommandSpec spec = {
         restore_usage, "--from --data ",
-        "--at --backup --timeline --stale-sets --encryption-key-file "
+        "--at --backup --timeline --stale-sets --keep-shards --nodes --encryption-key-file "
         "--encryption-key --memory-limit --max-rate --progress --quiet ",
         restore};
 

@@ -27,6 +27,10 @@ typedef struct ShardRestore {
     /* These sets are taken as far as their own archives or replicas reach, or left empty, instead
        of holding the others back. */
     bool is_stale[SETS_MAX];
+    /* The sets are left for a new cluster to restore, once it has `nodes` data nodes; 0: as many as
+       led sets. */
+    bool keeps_shards;
+    uint32_t nodes;
     void (*warn)(void *arg, const char *message);
     void *arg;
 } ShardRestore;
@@ -34,8 +38,8 @@ typedef struct ShardRestore {
 /* Reads the value of --stale-sets, which may be NULL. */
 Status shard_restore_parse_sets(Ctx *ctx, const char *text, ShardRestore *out);
 
-/* As backup_restore. The rows of sharded tables are merged into the one directory, which then
-   serves alone or founds a cluster of any size. */
+/* As backup_restore. Unless it keeps the shards, their rows are merged into the one directory,
+ * which then serves alone or founds a cluster of any size. */
 Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options,
                      const ShardRestore *shards, Meter *meter, RestoreResult *out);
 

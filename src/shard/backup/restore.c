@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Restores the home group, then one set at a time beside it, and merges them.
-// See cluster_backup.h.
+// Restores the home group, then one set at a time beside it, and merges them. Or it only makes sure
+// that the sets can be restored (spread.h). See cluster_backup.h.
 #include "backup/commit_time.h"
 #include "backup/parts.h"
 #include "shard/backup/merge.h"
+#include "shard/backup/spread.h"
 
 #include <stdlib.h>
 
@@ -75,13 +76,12 @@ static Status copy_stale_set(Ctx *ctx, const Restoration *self, Merge *merge, Se
     return OK;
 }
 
-/* STATUS_RETRY: the timestamp was lowered to what every set's archive has. */
-static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table,
-                        const bool *is_used)
+/* Opens the used sets' repositories. STATUS_RETRY: the timestamp was lowered to what all of them
+ * have. */
+static Status open_parts(Ctx *ctx, Restoration *self, const SetTable *table, const bool *is_used,
+                         Repository **parts)
 {
     Status st = OK;
-    Restoration *self = arg;
-    Repository *parts[SETS_MAX] = {0};
     Timestamp wanted_ts = self->ts;
 
     for (SetId id = 1; id < SETS_MAX; id++) {
@@ -90,7 +90,7 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
         if (is_used[id])
             TRY(parts_open(ctx, self->repository, table->sets[id].database_id, &parts[id]));
         if (parts[id] && !self->options->at_ts && !self->options->backup_id &&
-            !self->shards->is_stale[id])
+            !self->shards->is_stale[id] && !set_awaits_restore(&table->sets[id]))
             TRY(blame_set(ctx, id, backup_reach(ctx, parts[id], (ReachOptions){0}, &end_ts)));
         if (end_ts < wanted_ts - LAG_TS_USUAL)
             warn(self, scope_printf(self->repository->scope,
@@ -100,15 +100,52 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
                                     commit_time_text(wanted_ts).text));
         self->ts = MIN(self->ts, end_ts);
     }
+    st = self->ts < wanted_ts ? STATUS_RETRY : OK;
+done:
+    return st;
+}
 
-    if (self->ts < wanted_ts)
-        return STATUS_RETRY;
+static Timestamp time_of(const Restoration *self, const SetInfo *set)
+{
+    return set_awaits_restore(set) ? set->restore_ts : self->ts;
+}
+
+static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table,
+                        const bool *is_used)
+{
+    Status st = OK;
+    Restoration *self = arg;
+    Repository *parts[SETS_MAX] = {0};
+
+    TRY(open_parts(ctx, self, table, is_used, parts));
     for (SetId id = 1; id < SETS_MAX; id++) {
         if (parts[id] && self->shards->is_stale[id])
             TRY(copy_stale_set(ctx, self, merge, id, parts[id]));
         else if (parts[id])
-            TRY(blame_set(ctx, id, copy_set(ctx, self, merge, id, parts[id], self->ts)));
+            TRY(blame_set(
+                ctx, id,
+                copy_set(ctx, self, merge, id, parts[id], time_of(self, &table->sets[id]))));
     }
+done:
+    return st;
+}
+
+static Status keep_shards(Ctx *ctx, Restoration *self, Node *node)
+{
+    Status st = OK;
+    SetTable *table = scope_new(self->repository->scope, SetTable);
+    Repository *parts[SETS_MAX] = {0};
+    bool is_used[SETS_MAX];
+
+    TRY(rows_read_sets(ctx, node->storage, table));
+    TRY(rows_find_used_sets(ctx, node->storage, NULL, is_used, NULL));
+    TRY(open_parts(ctx, self, table, is_used, parts));
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        if (parts[id])
+            TRY(backup_check_reach(ctx, parts[id], time_of(self, &table->sets[id])));
+    }
+    TRY(spread_mark_sets(ctx, node, self->repository->store->location, self->ts,
+                         self->shards->nodes));
 done:
     return st;
 }
@@ -118,6 +155,8 @@ static Status finish(Ctx *ctx, void *arg, Node *node, Timestamp ts)
     Restoration *self = arg;
 
     self->ts = ts;
+    if (self->shards->keeps_shards)
+        return keep_shards(ctx, self, node);
     self->set_dir = scope_printf(self->repository->scope, "%s/set", node->dir);
     return merge_shards(ctx, node,
                         &(MergeSource){self, self->meter, copy_sets, self->shards, true});

@@ -200,7 +200,8 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
     for (SetId id = 1; id <= table->last; id++) {
         SetInfo *set = &table->sets[id];
 
-        if (!is_looked_after(&planner, set))
+        if (!is_looked_after(&planner, set) ||
+            (!set->founder && set->restore_ts && nodes->count < table->restore_nodes))
             continue;
         if (!set->founder) {
             set->founder = idlest->id;

@@ -90,8 +90,13 @@ static Status begin_incarnation(Ctx *ctx, void *arg, SetTable *table)
         memset(table->backup, 0, sizeof table->backup);
         memcpy(table->backup, repair->location.ptr, repair->location.len);
     }
-    table->sets[repair->set].phase = SET_REPAIRING;
+    SetInfo *set = &table->sets[repair->set];
+    Timestamp restore_ts =
+        set_awaits_restore(set) && repair->source == REPAIR_FROM_BACKUP ? set->restore_ts : 0;
+    set->phase = SET_REPAIRING;
     set_table_refound(table, repair->set, origins[repair->source], founder);
+    set->restore_ts = restore_ts; /* its backup may go on beyond the rest of the cluster */
+    table->restore_nodes = 0;
 done:
     return st;
 }

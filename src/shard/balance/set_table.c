@@ -5,8 +5,8 @@
 #include "shard/balance/set_table.h"
 
 /* Format 1 has no `splits`. Before format 3, a set is founding or ready, and has one incarnation.
- */
-#define FORMAT 3u
+   Format 4 adds restores. */
+#define FORMAT 4u
 
 bool node_list_has(const NodeList *list, NodeId id)
 {
@@ -49,6 +49,7 @@ void set_table_refound(SetTable *table, SetId id, SetOrigin origin, NodeId found
     set->origin = origin;
     set->founder = founder;
     set->is_founded = false;
+    set->restore_ts = 0;
     set->members = (NodeList){.count = founder != 0, .ids = {founder}};
     table->fence_version = table->version + 1;
 }
@@ -89,9 +90,11 @@ void set_table_encode(StrBuf *out, const SetTable *table)
         bytes_put_u32(out, set->incarnation);
         bytes_put_u8(out, (uint8_t)set->origin);
         bytes_put_u8(out, set->is_founded);
+        bytes_put_u64(out, set->restore_ts);
     }
     bytes_put_u64(out, table->fence_version);
     bytes_put_str(out, str_from(table->backup));
+    bytes_put_u32(out, table->restore_nodes);
 }
 
 void set_table_decode(ByteReader *reader, SetTable *out)
@@ -118,6 +121,7 @@ void set_table_decode(ByteReader *reader, SetTable *out)
             set->origin = (SetOrigin)bytes_take_u8(reader);
             set->is_founded = bytes_take_u8(reader);
         }
+        set->restore_ts = format >= 4 ? bytes_take_u64(reader) : 0;
         reader->bad |= set->members.count > set->policy.replicas || set->phase > SET_REPAIRING ||
                        set->origin > ORIGIN_BACKUP;
     }
@@ -125,6 +129,7 @@ void set_table_decode(ByteReader *reader, SetTable *out)
         out->fence_version = bytes_take_u64(reader);
         bytes_take_text(reader, out->backup, sizeof out->backup);
     }
+    out->restore_nodes = format >= 4 ? bytes_take_u32(reader) : 0;
 }
 
 void set_report_encode(StrBuf *out, const SetReport *report)

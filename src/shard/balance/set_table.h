@@ -51,6 +51,8 @@ typedef struct SetInfo {
     SetOrigin origin;
     NodeId founder;  /* 0: the planner will choose one */
     bool is_founded; /* its founder has reported it */
+    /* Unless 0, it is restored to exactly this time, as part of a whole cluster's restore. */
+    Timestamp restore_ts;
 } SetInfo;
 
 typedef struct SetTable {
@@ -58,6 +60,7 @@ typedef struct SetTable {
     uint64_t fence_version; /* the last one that began an incarnation other than a first */
     bool moves_paused;
     char backup[BACKUP_LOCATION_BYTES]; /* for ORIGIN_BACKUP */
+    uint32_t restore_nodes;             /* such a restore waits for so many data nodes */
     SetId last;
     SetInfo sets[SETS_MAX];
 } SetTable;
@@ -84,6 +87,12 @@ static inline bool set_takes_shards(const SetInfo *set)
 static inline bool set_may_have_rows(const SetInfo *set)
 {
     return set_takes_shards(set) || set->phase == SET_RETIRING;
+}
+
+/* Its rows are still only in the backup, as of restore_ts. */
+static inline bool set_awaits_restore(const SetInfo *set)
+{
+    return set->restore_ts && !set->is_founded;
 }
 
 /* Begins the set's next incarnation, in the table's next version. `founder` may be 0. */

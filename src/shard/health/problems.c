@@ -145,18 +145,26 @@ static void check_set(Finder *finder, SetId id)
     const GroupStanding *group = &finder->standing->groups[id];
     bool is_refounding = set->phase == SET_REPAIRING && !set->is_founded;
 
-    if (is_refounding && !set->founder)
+    if (set_awaits_restore(set) && !set->founder)
+        add(finder, PROBLEM_SET_REPAIRING, 0, id,
+            scope_printf(
+                scope,
+                "the restore of set %u waits for %u data nodes, and for one that its regions allow",
+                id, MAX(finder->standing->facts.table.restore_nodes, 1)));
+    else if (is_refounding && !set->founder)
         add(finder, PROBLEM_REPAIR_FAILING, 0, id,
             scope_printf(scope, "the repair of set %u waits for a live node that its regions allow",
                          id));
     else if (set->phase == SET_REPAIRING)
         add(finder, PROBLEM_SET_REPAIRING, 0, id,
-            scope_printf(scope, "set %u is being repaired", id));
+            scope_printf(scope, "set %u is being %s", id,
+                         set->restore_ts ? "restored" : "repaired"));
     if (group->condition == GROUP_UNAVAILABLE && group->is_used)
         add(finder, PROBLEM_SET_UNAVAILABLE, 0, id,
             scope_printf(scope, "the shards in set %u are unavailable%s", id,
-                         is_refounding ? " until it is repaired"
-                                       : name_missing(scope, group, &group->up)));
+                         set_awaits_restore(set) ? " until it is restored"
+                         : is_refounding         ? " until it is repaired"
+                                                 : name_missing(scope, group, &group->up)));
     else if (group->condition == GROUP_UNAVAILABLE && !is_refounding)
         add(finder, PROBLEM_SET_ABANDONED, 0, id,
             scope_printf(scope, "set %u has no shards and no quorum", id));

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Either way the result is a marked copy, so the set continues its archive on a new timeline.
+// After a repair the result is a marked copy, so the set continues its archive on a new timeline.
 // See refounding.h.
 #include "shard/set/refounding.h"
 
 #include "shard/backup/refill.h"
+#include "shard/backup/spread.h"
 #include "shard/health/events.h"
 
 struct Refounding {
@@ -44,6 +45,9 @@ static Status restore_backup(Ctx *ctx, Scope *scope, const Refounding *self)
 
     TRY(files_remove_tree(ctx, files_os(), self->restored_dir));
     TRY(repository_open(ctx, scope, self->backup, &refill.repository));
+    if (self->set.restore_ts)
+        return spread_restore_set(ctx, refill.repository, &self->set, self->settings,
+                                  self->restored_dir);
     TRY(refill_restore(ctx, &refill, &lacking));
     if (lacking)
         events_add(
