@@ -3,6 +3,8 @@
 // Set-returning functions: in FROM (PLAN_FUNCTION, one run without outer columns) and in a target
 // list (PLAN_PROJECT_SET: all calls of a row step together, the shorter ones padded with NULL).
 #include "exec/set_function.h"
+#include "exec/demand/pace.h"
+#include "sql/plan/routine_call.h"
 
 struct SetCursor {
     Worker *worker;
@@ -18,6 +20,7 @@ struct SetCursor {
     Vector *columns;
     void **memory; /* values of the columns */
     bool done;
+    bool on_demand;
 };
 
 Status set_cursor_new(Worker *worker, const Expr *call, const Visible *visible,
@@ -61,6 +64,7 @@ Status set_cursor_start(SetCursor *cursor, const Batch *in, uint32_t row)
                               .scope = cursor->batch_scope,
                               .func = info,
                               .result_type = cursor->expr->type,
+                              .on_demand = cursor->on_demand,
                               .io = worker->query->env->io,
                               .session = worker->query->env->session,
                               .state_scope = cursor->state_scope};
@@ -183,10 +187,9 @@ static bool is_set(const Expr *expr)
     return expr->kind == EXPR_FUNC && expr->func.info->set;
 }
 
-static Status sets_open(Worker *worker, Stage *stage, void **out)
+static Status set_state_new(Worker *worker, const Plan *plan, SetState **out)
 {
     Status st = OK;
-    const Plan *plan = ((SetStage *)stage)->plan;
     uint32_t count = plan->project_set.exprs.count;
     Visible visible = visible_of(plan->children[0]);
     SetState *state = scope_new(worker->scope, SetState);
@@ -207,6 +210,39 @@ static Status sets_open(Worker *worker, Stage *stage, void **out)
             TRY(eval_compile(worker, expr, &visible, &state->evals[i]));
     }
     *out = state;
+done:
+    return st;
+}
+
+static Status sets_open(Worker *worker, Stage *stage, void **out)
+{
+    return set_state_new(worker, ((SetStage *)stage)->plan, (SetState **)out);
+}
+
+static Status evaluate_others(Worker *worker, SetState *state, uint32_t count, const Batch *in)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (state->evals[i])
+            TRY(eval_run(worker, state->evals[i], in, &state->values[i]));
+    }
+done:
+    return st;
+}
+
+static Status start_row(SetState *state, uint32_t count, const Batch *in, uint32_t row)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (state->cursors[i]) {
+            TRY(set_cursor_start(state->cursors[i], in, row));
+            continue;
+        }
+        Datum datum = datum_from_vector(state->values[i], row);
+        datum_to_vector(&datum, state->scope, &state->out[i]);
+    }
 done:
     return st;
 }
@@ -251,14 +287,7 @@ static Status expand_row(Worker *worker, Stage *stage, SetState *state, const Ba
     const Plan *plan = ((SetStage *)stage)->plan;
     uint32_t count = plan->project_set.exprs.count, rows;
 
-    for (uint32_t i = 0; i < count; i++) {
-        if (state->cursors[i]) {
-            TRY(set_cursor_start(state->cursors[i], in, row));
-            continue;
-        }
-        Datum datum = datum_from_vector(state->values[i], row);
-        datum_to_vector(&datum, state->scope, &state->out[i]);
-    }
+    TRY(start_row(state, count, in, row));
     while (!pipeline_stops(worker->pipeline)) {
         scope_reset(state->output);
         rows = 0;
@@ -289,10 +318,7 @@ static Status sets_push(Worker *worker, Stage *stage, void *arg, const Batch *in
     SetState *state = arg;
     uint32_t count = ((SetStage *)stage)->plan->project_set.exprs.count;
 
-    for (uint32_t i = 0; i < count; i++) {
-        if (state->evals[i])
-            TRY(eval_run(worker, state->evals[i], in, &state->values[i]));
-    }
+    TRY(evaluate_others(worker, state, count, in));
     for (uint32_t row = 0; row < in->rows_count; row++) {
         TRY(ctx_check_cancel(worker->ctx));
         TRY(expand_row(worker, stage, state, in, row));
@@ -305,6 +331,129 @@ done:
 
 static const StageOps sets_ops = {.name = "project set", .open = sets_open, .push = sets_push};
 
+// --- in a target list, on demand ---------------------------------------------------------------
+
+/* A source can pause within one call. It takes its input row by row. */
+typedef struct SetSource {
+    Source source;
+    const Plan *plan;
+    Puller input;
+    SetState *state;
+    uint32_t *taken; /* by output column: rows of the part that have been passed on */
+    bool has_row;
+} SetSource;
+
+static Status paced_begin(Worker *worker, Source *source, uint32_t morsel UNUSED,
+                          void **state UNUSED)
+{
+    Status st = OK;
+    SetSource *self = (SetSource *)source;
+    uint32_t count = self->plan->project_set.exprs.count;
+
+    TRY(set_state_new(worker, self->plan, &self->state));
+    self->taken = scope_new_array(worker->scope, uint32_t, count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (self->state->cursors[i])
+            self->state->cursors[i]->on_demand = true;
+    }
+done:
+    return st;
+}
+
+/* As many rows as all sets that have not ended have at hand. */
+static Status take_rows(Worker *worker, SetSource *self, Batch *out)
+{
+    Status st = OK;
+    SetState *state = self->state;
+    uint32_t count = self->plan->project_set.exprs.count, rows = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (state->cursors[i] && self->taken[i] == state->parts[i].rows_count) {
+            TRY(set_cursor_next(state->cursors[i], &state->parts[i]));
+            self->taken[i] = 0;
+        }
+        uint32_t left = state->parts[i].rows_count - self->taken[i];
+        if (left && (rows == 0 || left < rows))
+            rows = left;
+    }
+    for (uint32_t i = 0; i < count && rows; i++) {
+        Batch part = {0};
+        if (state->cursors[i] == NULL)
+            continue;
+        if (state->parts[i].rows_count)
+            batch_range(&part, worker->batch, &state->parts[i], self->taken[i], rows);
+        self->taken[i] += part.rows_count;
+        pad_part(worker->batch, &part, self->plan->columns[i].type, rows, &state->out[i]);
+    }
+    *out = (Batch){rows, count, state->out};
+done:
+    return st;
+}
+
+static Status pull_row(Worker *worker, SetSource *self)
+{
+    Status st = OK;
+    SetState *state = self->state;
+    uint32_t count = self->plan->project_set.exprs.count;
+    Scope *batch_scope = worker->batch;
+    Batch in;
+
+    scope_reset(state->scope);
+    TRY(ctx_check_cancel(worker->ctx));
+    TRY(puller_next(&self->input, state->scope, 1, 1, &in));
+    self->has_row = in.rows_count > 0;
+    if (!self->has_row)
+        return OK;
+    worker->batch = state->scope; /* the row's values outlive a batch */
+    TRY(evaluate_others(worker, state, count, &in));
+    TRY(start_row(state, count, &in, 0));
+done:
+    worker->batch = batch_scope;
+    return st;
+}
+
+static Status paced_next(Worker *worker, Source *source, void *state UNUSED, Batch *out)
+{
+    Status st = OK;
+    SetSource *self = (SetSource *)source;
+
+    out->rows_count = 0;
+    do {
+        if (self->has_row)
+            TRY(take_rows(worker, self, out));
+        if (out->rows_count == 0)
+            TRY(pull_row(worker, self));
+    } while (out->rows_count == 0 && self->has_row);
+done:
+    return st;
+}
+
+static const SourceOps paced_ops = {
+    .name = "project set", .prepare = source_one_morsel, .begin = paced_begin, .next = paced_next};
+
+/* As in PostgreSQL, only functions in SQL can pause, and only in a target list. */
+static bool calls_sql_function(const Plan *plan)
+{
+    for (uint32_t i = 0; i < plan->project_set.exprs.count; i++) {
+        const Expr *expr = plan->project_set.exprs.data[i];
+        if (is_set(expr) && expr->func.info->is_routine &&
+            ((const RoutineCall *)expr->func.info)->routine->language == LANGUAGE_SQL)
+            return true;
+    }
+    return false;
+}
+
+static Status build_paced(Query *query, const Plan *plan, Stage *to)
+{
+    SetSource *self = scope_new(query->scope, SetSource);
+    Status st = puller_init(query, plan->children[0], &self->input);
+
+    self->source.ops = &paced_ops;
+    self->plan = plan;
+    pipeline_add(query, &self->source, to);
+    return st;
+}
+
 /* SELECT f(...) without FROM, where f returns one column. */
 static bool is_lone_call(const Plan *plan)
 {
@@ -316,6 +465,8 @@ static bool is_lone_call(const Plan *plan)
 
 Status build_project_set(Query *query, const Plan *plan, Stage *to)
 {
+    if ((query->row_by_row || pace_may_end_early(query, to)) && calls_sql_function(plan))
+        return build_paced(query, plan, to);
     if (query->producer && is_lone_call(plan)) { /* a source can pause within one call */
         Plan *function = scope_new(query->scope, Plan);
         *function = (Plan){.kind = PLAN_FUNCTION, .columns = plan->columns, .columns_count = 1};

@@ -114,6 +114,9 @@ struct FuncCall {
     /* The reader looks at the vector for the width of a scaled numeric: one whose type takes 128
        bits may come in 64 where all of its values fit, and a plain numeric as numeric(38,s). */
     bool may_narrow;
+    /* Of a set: the reader may stop at any row. A routine may then give batches that are not full.
+     */
+    bool on_demand;
     const TypeIoContext *io;
     const SessionInfo *session;
     void *state;        /* kept between calls of one expression: compiled patterns, set cursors */

@@ -4,7 +4,6 @@
 // wanted. See pace.h.
 #include "exec/demand/pace.h"
 
-#include "exec/demand/producer.h"
 #include "exec/limit.h"
 #include "sql/plan/row_order.h"
 
@@ -84,12 +83,34 @@ Stage *pace_before(Query *query, const Plan *node, Stage *to)
 
 // --- on demand ----------------------------------------------------------------------------------
 
+Status puller_init(Query *query, const Plan *input, Puller *out)
+{
+    row_store_init(&out->rows, scope_open(query->scope, "pulled rows"),
+                   plan_column_types(query->scope, input), input->columns_count);
+    return producer_new_part(query, query->scope, input, row_store_sink(&out->rows), &out->input);
+}
+
+Status puller_next(Puller *puller, Scope *scope, uint64_t wanted, uint64_t rows_max, Batch *out)
+{
+    Status st = OK;
+    RowStore *rows = &puller->rows;
+
+    store_reader_next(&puller->reader, scope, rows, rows_max, out);
+    if (out->rows_count || wanted == 0)
+        return OK;
+    scope_reset(rows->scope);
+    row_store_init(rows, rows->scope, rows->types, rows->columns_count);
+    puller->reader = (StoreReader){0};
+    TRY(producer_run(puller->input, wanted));
+    store_reader_next(&puller->reader, scope, rows, rows_max, out);
+done:
+    return st;
+}
+
 typedef struct PullSource {
     Source source;
     const Stage *to;
-    Producer *input;
-    RowStore rows; /* that the input gave beyond those that were wanted */
-    StoreReader reader;
+    Puller input;
 } PullSource;
 
 bool pace_pulls(const Query *query, const Plan *node, const Stage *to)
@@ -99,21 +120,10 @@ bool pace_pulls(const Query *query, const Plan *node, const Stage *to)
 
 static Status pull_next(Worker *worker, Source *source, void *state UNUSED, Batch *out)
 {
-    Status st = OK;
     PullSource *self = (PullSource *)source;
-    RowStore *rows = &self->rows;
     uint64_t wanted = pace_rows(worker->query, self->to);
 
-    store_reader_next(&self->reader, worker->batch, rows, wanted, out);
-    if (out->rows_count || wanted == 0)
-        return OK;
-    scope_reset(rows->scope);
-    row_store_init(rows, rows->scope, rows->types, rows->columns_count);
-    self->reader = (StoreReader){0};
-    TRY(producer_run(self->input, wanted));
-    store_reader_next(&self->reader, worker->batch, rows, wanted, out);
-done:
-    return st;
+    return puller_next(&self->input, worker->batch, wanted, wanted, out);
 }
 
 static const SourceOps pull_ops = {
@@ -126,9 +136,7 @@ Status build_pulled(Query *query, const Plan *input, Stage *to)
 
     self->source.ops = &pull_ops;
     self->to = to;
-    row_store_init(&self->rows, scope_open(query->scope, "pulled rows"),
-                   plan_column_types(query->scope, input), input->columns_count);
-    TRY(producer_new_part(query, query->scope, input, row_store_sink(&self->rows), &self->input));
+    TRY(puller_init(query, input, &self->input));
     pipeline_add(query, &self->source, to);
 done:
     return st;

@@ -6,6 +6,7 @@
 #ifndef DBASPOT_EXEC_DEMAND_PACE_H
 #define DBASPOT_EXEC_DEMAND_PACE_H
 
+#include "exec/demand/producer.h"
 #include "exec/exec_int.h"
 
 /* Whether these stages may stop before their input ends. */
@@ -20,5 +21,17 @@ Stage *pace_before(Query *query, const Plan *node, Stage *to);
 /* Whether `node` must fetch its input from a producer, so that its query can pause at any row. */
 bool pace_pulls(const Query *query, const Plan *node, const Stage *to);
 Status build_pulled(Query *query, const Plan *input, Stage *to);
+
+/* The input of a node that asks for its rows, and so can pause at any of them. */
+typedef struct Puller {
+    Producer *input;
+    RowStore rows; /* that the input gave beyond those that were taken */
+    StoreReader reader;
+} Puller;
+
+Status puller_init(Query *query, const Plan *input, Puller *out);
+/* At most `rows_max` rows, valid until the next call; none at the end. Effects happen for at most
+   `wanted` rows. */
+Status puller_next(Puller *puller, Scope *scope, uint64_t wanted, uint64_t rows_max, Batch *out);
 
 #endif

@@ -151,6 +151,18 @@ done:
     return st;
 }
 
+Status window_eval_offsets(Query *query, const WindowStage *self)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        uint32_t frame = self->items[i].frame;
+        TRY(frame_offsets(query, &self->plan->window.frames[frame], self->offsets[frame]));
+    }
+done:
+    return st;
+}
+
 /* The workers' sorters of one part; how many. */
 static uint32_t sorters_of(const Query *query, const WindowStage *self, uint32_t part, Sorter **out)
 {
@@ -192,10 +204,8 @@ static Status window_complete(Query *query, void *arg)
 
     for (uint32_t i = 0; i < self->parts_count && !any; i++)
         any = sorters_of(query, self, i, task.sorters) > 0;
-    for (uint32_t i = 0; i < self->items_count && any; i++) {
-        uint32_t frame = self->items[i].frame;
-        TRY(frame_offsets(query, &self->plan->window.frames[frame], self->offsets[frame]));
-    }
+    if (any)
+        TRY(window_eval_offsets(query, self));
     if (self->parts_count > 1)
         goto done;
     task.count = sorters_of(query, self, 0, task.sorters);
@@ -207,10 +217,60 @@ done:
 
 // --- output ------------------------------------------------------------------------------------
 
+void window_calls_init(Worker *worker, const WindowStage *self, WindowCalls *out)
+{
+    out->run = (Run){.worker = worker, .stage = self, .scope = scope_open(worker->scope, "run")};
+    out->frames = scope_new_array(worker->scope, Frame, self->plan->window.frames_count + 1);
+    out->aggs = scope_new_array(worker->scope, WindowAgg *, self->items_count + 1);
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        const WindowItem *item = &self->items[i];
+        if (out->frames[item->frame].plan == NULL)
+            frame_init(&out->frames[item->frame], worker->scope, self, item->frame);
+        if (item->agg)
+            out->aggs[i] = window_agg_new(worker, item);
+    }
+}
+
+Status window_calls_begin(WindowCalls *calls)
+{
+    Status st = OK;
+    const WindowStage *self = calls->run.stage;
+
+    for (uint32_t i = 0; i < self->plan->window.frames_count; i++) {
+        if (calls->frames[i].plan)
+            TRY(frame_begin(&calls->run, &calls->frames[i]));
+    }
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        if (calls->aggs[i])
+            TRY(window_agg_begin(&calls->run, calls->aggs[i]));
+    }
+done:
+    return st;
+}
+
+Status window_calls_batch(WindowCalls *calls, uint32_t first, uint32_t rows, Vector *out)
+{
+    Status st = OK;
+    const WindowStage *self = calls->run.stage;
+
+    for (uint32_t i = 0; i < self->plan->window.frames_count; i++) {
+        if (calls->frames[i].plan)
+            TRY(frame_batch(&calls->run, &calls->frames[i], first, rows));
+    }
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        const WindowItem *item = &self->items[i];
+        const Frame *frame = &calls->frames[item->frame];
+        if (calls->aggs[i])
+            TRY(window_agg_batch(&calls->run, calls->aggs[i], frame, first, rows, &out[i]));
+        else
+            TRY(window_value(&calls->run, item, frame, first, rows, &out[i]));
+    }
+done:
+    return st;
+}
+
 typedef struct WindowOutput {
-    Run run;
-    Frame *frames;    /* by number; plan NULL: not used */
-    WindowAgg **aggs; /* by item; NULL: a pure window function */
+    WindowCalls calls;
     VectorBuffer *buffers;
     Vector *columns;
     uint32_t next; /* row of the run */
@@ -230,41 +290,20 @@ static Status window_prepare(Query *query UNUSED, Source *source, uint32_t *mors
 static WindowOutput *output_new(Worker *worker, const WindowStage *self)
 {
     WindowOutput *out = scope_new(worker->scope, WindowOutput);
-    uint32_t frames = self->plan->window.frames_count;
 
-    out->run = (Run){.worker = worker, .stage = self, .scope = scope_open(worker->scope, "run")};
+    window_calls_init(worker, self, &out->calls);
     out->part = scope_open(worker->scope, "part");
-    out->frames = scope_new_array(worker->scope, Frame, frames + 1);
-    out->aggs = scope_new_array(worker->scope, WindowAgg *, self->items_count + 1);
     out->columns = scope_new_array(worker->scope, Vector, self->plan->columns_count + 1);
     out->buffers = vector_buffers_new(worker->scope, self->fields_count);
-    for (uint32_t i = 0; i < self->items_count; i++) {
-        const WindowItem *item = &self->items[i];
-        if (out->frames[item->frame].plan == NULL)
-            frame_init(&out->frames[item->frame], worker->scope, self, item->frame);
-        if (item->agg)
-            out->aggs[i] = window_agg_new(worker, item);
-    }
     return out;
 }
 
 static Status begin_run(WindowOutput *out, Tuple *tuples, uint32_t count)
 {
-    Status st = OK;
-    const WindowStage *self = out->run.stage;
+    Status st = run_begin(&out->calls.run, tuples, count);
 
     out->next = 0;
-    TRY(run_begin(&out->run, tuples, count));
-    for (uint32_t i = 0; i < self->plan->window.frames_count; i++) {
-        if (out->frames[i].plan)
-            TRY(frame_begin(&out->run, &out->frames[i]));
-    }
-    for (uint32_t i = 0; i < self->items_count; i++) {
-        if (out->aggs[i])
-            TRY(window_agg_begin(&out->run, out->aggs[i]));
-    }
-done:
-    return st;
+    return st == OK ? window_calls_begin(&out->calls) : st;
 }
 
 /* All of a part that is in memory makes one run. */
@@ -275,7 +314,7 @@ static Status load_memory(Worker *worker, WindowOutput *out, Sorter **sorters, u
     uint64_t rows;
     void *memory;
 
-    if (out->run.stage->parts_count > 1) {
+    if (out->calls.run.stage->parts_count > 1) {
         for (uint32_t i = 0; i < count; i++)
             TRY(sorter_sort(worker->ctx, sorters[i]));
     }
@@ -298,8 +337,8 @@ static Status next_run(Worker *worker, WindowOutput *out)
     Tuple *tuples;
     uint32_t count;
 
-    scope_reset(out->run.scope);
-    out->run.rows_count = out->next = 0;
+    scope_reset(out->calls.run.scope);
+    out->calls.run.rows_count = out->next = 0;
     TRY(part_reader_next(worker, out->reader, &tuples, &count));
     if (count > 0)
         TRY(begin_run(out, tuples, count));
@@ -317,14 +356,14 @@ static Status window_begin(Worker *worker, Source *source, uint32_t morsel, void
 
     if (out == NULL)
         *arg = out = output_new(worker, self);
-    scope_reset(out->run.scope);
+    scope_reset(out->calls.run.scope);
     scope_reset(out->part);
-    out->run.rows_count = out->next = 0;
+    out->calls.run.rows_count = out->next = 0;
     out->reader = NULL;
     uint32_t count = sorters_of(worker->query, self, morsel, sorters);
     if (count == 0)
         goto done;
-    out->run.layout = &sorters[0]->layout;
+    out->calls.run.layout = &sorters[0]->layout;
     for (uint32_t i = 0; i < count; i++)
         spilled |= sorters[i]->runs.count > 0;
     if (!spilled)
@@ -338,7 +377,7 @@ done:
 /* The child's column: whole if a function has read it, else of this batch. */
 static void output_field(WindowOutput *out, uint32_t field, uint32_t rows)
 {
-    const Run *run = &out->run;
+    const Run *run = &out->calls.run;
     Vector *to = &out->columns[field];
 
     if (!run->gathered[field]) {
@@ -361,25 +400,13 @@ static Status window_next(Worker *worker, Source *source, void *arg, Batch *batc
     const Plan *plan = self->plan;
     uint32_t before = plan->columns_count - self->items_count;
 
-    if (out->next == out->run.rows_count && out->reader)
+    if (out->next == out->calls.run.rows_count && out->reader)
         TRY(next_run(worker, out));
-    uint32_t first = out->next, rows = MIN(out->run.rows_count - first, BATCH_ROWS_MAX);
+    uint32_t first = out->next, rows = MIN(out->calls.run.rows_count - first, BATCH_ROWS_MAX);
     *batch = (Batch){rows, plan->columns_count, out->columns};
     if (rows == 0)
         goto done;
-    for (uint32_t i = 0; i < plan->window.frames_count; i++) {
-        if (out->frames[i].plan)
-            TRY(frame_batch(&out->run, &out->frames[i], first, rows));
-    }
-    for (uint32_t i = 0; i < self->items_count; i++) {
-        const WindowItem *item = &self->items[i];
-        const Frame *frame = &out->frames[item->frame];
-        Vector *to = &out->columns[before + i];
-        if (out->aggs[i])
-            TRY(window_agg_batch(&out->run, out->aggs[i], frame, first, rows, to));
-        else
-            TRY(window_value(&out->run, item, frame, first, rows, to));
-    }
+    TRY(window_calls_batch(&out->calls, first, rows, &out->columns[before]));
     for (uint32_t i = 0; i < before; i++)
         output_field(out, i, rows);
     out->next += rows;
@@ -487,6 +514,8 @@ Status build_window(Query *query, const Plan *plan, Stage *to)
         self->key_fields[i] = field_of(query, self, plan->window.keys[i].expr);
     init_items(query, self);
     init_sort(query, self);
+    if (window_stream_suits(query, self, to))
+        return build_window_stream(query, self, to);
     self->parts_count = choose_parts(plan);
     self->source.ops = &source_ops;
     TRY(build_plan(query, plan->children[0],

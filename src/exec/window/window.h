@@ -58,7 +58,8 @@ typedef struct Run {
     const TupleLayout *layout;
     Tuple *tuples; /* in order */
     uint32_t rows_count;
-    Vector *fields; /* whole columns, gathered when asked for */
+    uint32_t capacity; /* rows_count may grow to it: see window_stream.c */
+    Vector *fields;    /* whole columns, gathered when asked for */
     bool *gathered;
     Starts partitions;
     Starts *peers; /* by number of ORDER BY keys; rows NULL: not asked for */
@@ -136,7 +137,27 @@ Status window_value(Run *run, const WindowItem *item, const Frame *frame, uint32
 typedef struct WindowAgg WindowAgg;
 WindowAgg *window_agg_new(Worker *worker, const WindowItem *item);
 Status window_agg_begin(Run *run, WindowAgg *agg);
+/* After the run has got more rows, from `first` on. */
+void window_agg_extend(const Run *run, WindowAgg *agg, uint32_t first);
 Status window_agg_batch(Run *run, WindowAgg *agg, const Frame *frame, uint32_t first, uint32_t rows,
                         Vector *out);
+
+/* window.c: the calls of one worker. */
+typedef struct WindowCalls {
+    Run run;
+    Frame *frames;    /* by number; plan NULL: not used */
+    WindowAgg **aggs; /* by item; NULL: a pure window function */
+} WindowCalls;
+void window_calls_init(Worker *worker, const WindowStage *stage, WindowCalls *out);
+/* After run_begin. */
+Status window_calls_begin(WindowCalls *calls);
+/* One vector for each item, over rows [first, first + rows) of the run. */
+Status window_calls_batch(WindowCalls *calls, uint32_t first, uint32_t rows, Vector *out);
+/* Sets stage->offsets. */
+Status window_eval_offsets(Query *query, const WindowStage *stage);
+
+/* window_stream.c: a window without keys that reads its input only as far as it must. */
+bool window_stream_suits(const Query *query, const WindowStage *stage, const Stage *to);
+Status build_window_stream(Query *query, const WindowStage *stage, Stage *to);
 
 #endif

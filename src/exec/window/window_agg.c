@@ -21,8 +21,10 @@ struct WindowAgg {
     const Vector *args[WINDOW_ARGS_MAX];
     const uint32_t *rows; /* that pass FILTER */
     const uint32_t *rank; /* how many rows before this one pass */
-    Slider front, back;   /* before and behind what EXCLUDE takes out */
-    uint8_t *states;      /* of a batch: one for each distinct frame */
+    const Vector *filter;
+    uint32_t *passed;   /* with FILTER: the memory of `rows` and `rank` */
+    Slider front, back; /* before and behind what EXCLUDE takes out */
+    uint8_t *states;    /* of a batch: one for each distinct frame */
     void **pointers;
     uint32_t *state_at; /* by row */
 };
@@ -43,24 +45,30 @@ WindowAgg *window_agg_new(Worker *worker, const WindowItem *item)
     return agg;
 }
 
+void window_agg_extend(const Run *run, WindowAgg *agg, uint32_t first)
+{
+    if (!agg->item->filtered)
+        return;
+    uint32_t *rows = agg->passed, *rank = rows + run->capacity + 1, count = rank[first];
+
+    for (uint32_t i = first; i < run->rows_count; i++) {
+        rank[i] = count;
+        rows[count] = i;
+        count += eval_bool_at(agg->filter, i) == 1;
+    }
+    rank[run->rows_count] = count;
+}
+
 static Status filter_rows(Run *run, WindowAgg *agg)
 {
     Status st = OK;
-    const Vector *filter;
     void *memory;
-    uint32_t count = 0;
 
-    TRY(run_operand(run, &agg->item->filter, &filter));
-    TRY(run_alloc(run, ((size_t)run->rows_count + 1) * 2 * sizeof(uint32_t), &memory));
-    uint32_t *rows = memory, *rank = rows + run->rows_count + 1;
-    for (uint32_t i = 0; i < run->rows_count; i++) {
-        rank[i] = count;
-        rows[count] = i;
-        count += eval_bool_at(filter, i) == 1;
-    }
-    rank[run->rows_count] = count;
-    agg->rows = rows;
-    agg->rank = rank;
+    TRY(run_operand(run, &agg->item->filter, &agg->filter));
+    TRY(run_alloc(run, ((size_t)run->capacity + 1) * 2 * sizeof(uint32_t), &memory));
+    agg->rows = agg->passed = memory;
+    agg->rank = agg->rows + run->capacity + 1;
+    window_agg_extend(run, agg, 0);
 done:
     return st;
 }

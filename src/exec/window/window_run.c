@@ -22,9 +22,9 @@ Status run_identity(Run *run, const uint32_t **out)
     void *memory;
 
     if (run->identity == NULL) {
-        TRY(run_alloc(run, ((size_t)run->rows_count + 1) * sizeof(uint32_t), &memory));
+        TRY(run_alloc(run, ((size_t)run->capacity + 1) * sizeof(uint32_t), &memory));
         run->identity = memory;
-        for (uint32_t i = 0; i <= run->rows_count; i++)
+        for (uint32_t i = 0; i <= run->capacity; i++)
             run->identity[i] = i;
     }
     *out = run->identity;
@@ -36,9 +36,9 @@ Status run_field(Run *run, uint32_t field, const Vector **out)
 {
     Status st = OK;
     VectorBuffer buffer = {.scope = run->scope};
-    size_t bytes = (size_t)run->rows_count * phys_size[run->layout->fields[field].phys];
 
     if (!run->gathered[field]) {
+        size_t bytes = (size_t)run->rows_count * phys_size[run->layout->fields[field].phys];
         TRY(ctx_check_cancel(run->worker->ctx));
         TRY(scope_charge(run->worker->ctx, run->scope, bytes));
         tuple_gather(run->layout, field, run->tuples, run->rows_count, &buffer,
@@ -136,7 +136,7 @@ Status run_begin(Run *run, Tuple *tuples, uint32_t rows_count)
 
     ASSERT(rows_count > 0);
     run->tuples = tuples;
-    run->rows_count = rows_count;
+    run->rows_count = run->capacity = rows_count;
     run->fields = scope_new_array(run->scope, Vector, run->stage->fields_count + 1);
     run->gathered = scope_new_array(run->scope, bool, run->stage->fields_count + 1);
     run->peers = scope_new_array(run->scope, Starts, plan->keys_count - plan->partition_count + 1);

@@ -81,7 +81,6 @@ typedef enum NestedPace {
 typedef struct NestedResult {
     Scope *scope;                 /* in: holds the result */
     NestedKeep keep;              /* in */
-    uint64_t enough;              /* in: with KEEP_ALL, a query may stop after so many; 0: never */
     NestedPace pace;              /* in; on demand, the AST must live as long as `scope` */
     const struct ExecSink *sink;  /* in: if set, it gets a planned statement's rows instead */
     bool may_commit;              /* in: CALL and DO inherit the frame's transaction control */

@@ -250,9 +250,7 @@ static Status keep_enough(void *arg, Ctx *ctx, const Batch *batch)
 {
     const NestedResult *result = arg;
     Status st = nested_keep_rows(arg, ctx, batch);
-
-    bool has_enough = result->enough ? result->count >= result->enough
-                                     : result->first && result->count > (result->keep == KEEP_ONLY);
+    bool has_enough = result->first && result->count > (result->keep == KEEP_ONLY);
 
     return st == OK && has_enough ? STATUS_ENOUGH : st;
 }
@@ -369,9 +367,8 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
     if (is_paced && open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, NULL, 0, &env);
-    env.wants_first_rows =
-        ast_is(e->query->ast, AST_SELECT) &&
-        (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY || result->enough);
+    env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) &&
+                           (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY);
     /* lock_tables has audited it, since the paths above read the tables too. */
     InternalStatement statement = {.plan = &plan->statement,
                                    .role = INTERNAL_CURRENT_ROLE,

@@ -82,7 +82,8 @@ Status routine_invoke(Session *session, Invocation *invocation, Compiled *compil
 
     invocation->session = session;
     invocation->ctx = &session->ctx;
-    invocation->scope = scope_open(invocation->result_scope, "call");
+    if (!invocation->paused)
+        invocation->scope = scope_open(invocation->result_scope, "call");
     if (compiled == NULL)
         TRY(routine_compiled(invocation,
                              trigger ? trigger->trigger->function : invocation->call->info.oid,
@@ -109,7 +110,9 @@ Status routine_invoke(Session *session, Invocation *invocation, Compiled *compil
         compiled->leader_calls = LEADER_CALLS;
 done:
     session->ctx.error.position = 0; /* it would point into the body, not the client's text */
-    scope_close(invocation->scope);
+    invocation->compiled = compiled;
+    if (!invocation->paused)
+        scope_close(invocation->scope);
     return st;
 }
 
@@ -171,13 +174,18 @@ static Status call_set(FuncCall *call, const Datum *args, uint32_t args_count, B
                        bool *done)
 {
     Status st = OK;
+    Invocation *invocation = call->state;
 
-    if (call->state == NULL) {
-        Invocation invocation = {.result_scope = call->state_scope};
-        TRY(call_once(call, args, args_count, &invocation));
-        call->state = invocation.set;
+    if (invocation == NULL) {
+        call->state = invocation = scope_new(call->state_scope, Invocation);
+        *invocation = (Invocation){.result_scope = call->state_scope, .may_pause = call->on_demand};
+        TRY(call_once(call, args, args_count, invocation));
+    } else if (invocation->paused) {
+        set_result_clear(invocation->set);
+        TRY(routine_invoke(invocation->session, invocation, invocation->compiled));
     }
-    TRY(set_result_read(call->ctx, call->scope, call->state, out, done));
+    TRY(set_result_read(call->ctx, call->scope, invocation->set, out, done));
+    *done = *done && !invocation->paused;
 done:
     return st;
 }

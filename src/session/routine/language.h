@@ -19,6 +19,10 @@ typedef struct Invocation {
     Scope *result_scope;
     Datum result;
     struct SetResult *set;
+    bool may_pause; /* the language may return before the set is complete */
+    /* It has: its state. The scope stays open, and `run` is called again for the next rows. */
+    void *paused;
+    struct Compiled *compiled; /* while it is paused */
 } Invocation;
 
 typedef struct Language {

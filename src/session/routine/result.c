@@ -34,6 +34,13 @@ static Batch last_batch(const SetResult *set)
     return (Batch){set->last.count, 1, column};
 }
 
+void set_result_clear(SetResult *set)
+{
+    scope_reset(set->scope);
+    set->last.count = set->last.cap = 0;
+    set->read_at = 0;
+}
+
 static Status add_to_set(Ctx *ctx, SetResult *set, const Datum *value)
 {
     Status st = OK;
@@ -43,8 +50,7 @@ static Status add_to_set(Ctx *ctx, SetResult *set, const Datum *value)
         return OK;
     Batch batch = last_batch(set);
     TRY(result_store_add(ctx, set->full, &batch, 1));
-    scope_reset(set->scope);
-    set->last.count = set->last.cap = 0;
+    set_result_clear(set);
 done:
     return st;
 }

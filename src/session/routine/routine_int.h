@@ -29,4 +29,7 @@ SetResult *set_result_new(Session *session, Scope *scope, SqlType type);
 /* The next batch; all but the last are full. */
 Status set_result_read(Ctx *ctx, Scope *scope, SetResult *set, Batch *out, bool *done);
 
+/* Forgets the rows that were read. REQUIRES: they did not fill a batch. */
+void set_result_clear(SetResult *set);
+
 #endif

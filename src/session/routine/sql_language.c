@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LANGUAGE sql: runs the body's statements in order as nested statements, and returns the result of
-// the last one.
+// the last one. If that is a query whose reader may stop, its rows are computed on demand.
 #include "catalog/sync/versions.h"
+#include "session/open_query.h"
 #include "session/routine/routine_int.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -12,6 +13,12 @@ typedef struct SqlBody {
     NestedQuery *queries;
     uint32_t count;
 } SqlBody;
+
+/* The last statement of a call. */
+typedef struct SqlResult {
+    NestedResult nested;
+    uint64_t returned; /* rows so far */
+} SqlResult;
 
 /* The values of the row that a SELECT gives; NULL if they are not listed one by one. */
 static AstList *listed_values(AstNode *statement)
@@ -86,26 +93,55 @@ done:
     return st;
 }
 
-static Status return_rows(Invocation *invocation, const NestedResult *result)
+/* Returns those before `end` that have not been returned. */
+static Status return_rows(Invocation *invocation, SqlResult *last, uint64_t end)
 {
     Status st = OK;
+    const NestedResult *result = &last->nested;
     RoutineCall call = *invocation->call;
     Scope *scratch = invocation->set ? scope_open(invocation->scope, "row") : invocation->scope;
     Datum *row = result->first;
     BindEnv env;
 
     call.columns = invocation->columns;
-    session_bind_env(invocation->session, &env, NULL, 0);
-    TRY(routine_check_result(invocation->ctx, scratch, &env, &call, result->shape));
+    if (last->returned == 0) {
+        session_bind_env(invocation->session, &env, NULL, 0);
+        TRY(routine_check_result(invocation->ctx, scratch, &env, &call, result->shape));
+    }
     bool is_column = routine_returns_column(&call, result->shape);
-    for (uint64_t i = 0; i < (invocation->set ? result->count : row != NULL); i++) {
+    for (; last->returned < end; last->returned++) {
         if (invocation->set) {
             scope_reset(scratch);
-            TRY(nested_row(invocation->ctx, scratch, result, i, &row));
+            TRY(nested_row(invocation->ctx, scratch, result, last->returned, &row));
         }
         TRY(is_column ? routine_return_value(invocation, scratch, row[0])
                       : routine_return_row(invocation, scratch, result->shape, row));
     }
+done:
+    if (invocation->set)
+        scope_close(scratch);
+    return st;
+}
+
+static Status in_statement(const Invocation *invocation, const SqlBody *body, uint32_t number,
+                           Status st)
+{
+    if (st != OK)
+        error_add_context(invocation->ctx, "SQL function \"%s\" statement %u",
+                          body->routine->head.object.name.ptr, number);
+    return st;
+}
+
+/* Computes one more row, and returns those that came with it. */
+static Status resume(Invocation *invocation, const SqlBody *body, SqlResult *last)
+{
+    Status st = OK;
+
+    TRY(in_statement(invocation, body, body->count,
+                     open_query_fill(last->nested.query, last->returned + 1)));
+    uint64_t end = MIN(result_store_rows(last->nested.rows), last->returned + BATCH_ROWS_MAX - 1);
+    invocation->paused = end > last->returned ? last : NULL;
+    TRY(return_rows(invocation, last, end));
 done:
     return st;
 }
@@ -115,10 +151,15 @@ static Status run(Invocation *invocation, void *compiled)
     Status st = OK;
     const SqlBody *body = compiled;
     const Routine *routine = body->routine;
+
+    if (invocation->paused)
+        return resume(invocation, body, invocation->paused);
     Datum *values = scope_new_array(invocation->scope, Datum, routine->params_count + 1);
     Arguments args = routine_arguments(routine, values, 0);
-    NestedResult result = {.scope = invocation->scope};
+    SqlResult *last = scope_new(invocation->scope, SqlResult);
+    NestedResult *result = &last->nested;
 
+    result->scope = invocation->scope;
     args.variables.collation = invocation->call->collation;
     for (uint32_t i = 0, at = 0; i < routine->params_count; i++) {
         if (param_is_input(&routine->params[i]))
@@ -127,19 +168,17 @@ static Status run(Invocation *invocation, void *compiled)
     }
     for (uint32_t i = 0; i < body->count; i++) {
         if (i + 1 == body->count && routine->result != OID_VOID) {
-            result.keep = invocation->set ? KEEP_ALL : KEEP_FIRST;
-            result.enough = (uint64_t)invocation->call->info.variant; /* set by limit_sources */
+            result->keep = invocation->set ? KEEP_ALL : KEEP_FIRST;
+            result->pace = invocation->may_pause ? PACE_ON_DEMAND : PACE_AT_ONCE;
         }
-
-        st = nested_run(invocation->session, &body->queries[i], &args.variables, &result);
-        if (st != OK) {
-            error_add_context(invocation->ctx, "SQL function \"%s\" statement %u",
-                              routine->head.object.name.ptr, i + 1);
-            return st;
-        }
+        TRY(in_statement(
+            invocation, body, i + 1,
+            nested_run(invocation->session, &body->queries[i], &args.variables, result)));
     }
+    if (result->query)
+        return resume(invocation, body, last);
     if (routine->result != OID_VOID)
-        TRY(return_rows(invocation, &result));
+        TRY(return_rows(invocation, last, invocation->set ? result->count : result->first != NULL));
 done:
     return st;
 }

@@ -10,6 +10,7 @@
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
+#include "sql/plan/effects.h"
 
 const char *bind_clause_words(Clause clause)
 {
@@ -548,7 +549,9 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
     Expr *shape = call;
     if (call->func.info->columns && call->type.oid == OID_RECORD)
         TRY(return_records(b, call, &shape));
-    for (uint32_t i = 0; i < level->sets.count; i++) {
+    /* Each volatile call of the select list runs. Later clauses refer to them. */
+    bool may_share = level->clause != CLAUSE_TARGETS || !expr_is_volatile(call);
+    for (uint32_t i = 0; may_share && i < level->sets.count; i++) {
         const SetEntry *entry = &level->sets.data[i];
         if (!expr_equal(entry->call, call))
             continue;

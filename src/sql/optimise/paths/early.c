@@ -9,7 +9,6 @@
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/probe.h"
 #include "sql/plan/effects.h"
-#include "sql/plan/routine_call.h"
 
 #include <math.h>
 
@@ -241,9 +240,9 @@ static bool is_plain_count(const Expr *count)
 }
 
 /* LIMIT + OFFSET, without overflow. Negative values are left for the LIMIT itself to refuse. */
-static Expr *rows_needed(Optimiser *o, Expr *limit, Expr *offset)
+static Expr *rows_needed(Optimiser *o, const Plan *limit)
 {
-    Expr *parts[2] = {limit, offset};
+    Expr *parts[2] = {limit->limit.limit, limit->limit.offset};
 
     if (!is_plain_count(parts[0]) || (parts[1] && !is_plain_count(parts[1])))
         return NULL;
@@ -316,92 +315,10 @@ static double improve_below(Optimiser *o, Plan **slot, Goal goal)
     return cost + own;
 }
 
-static int64_t constant_count(const Expr *count)
-{
-    if (count->kind != EXPR_CONST || count->constant.is_null)
-        return -1;
-    return count->type.oid == OID_INT4 ? count->constant.int32 : count->constant.int64;
-}
-
-/* How many rows after the current one a call of a window without keys needs; -1: all. */
-static int64_t rows_ahead(const WindowPlan *window, uint32_t at)
-{
-    const Expr *call = window->calls.data[at];
-    const WindowFrame *frame = &window->frames[window->frame_at[at]];
-    WindowKind kind = call->kind == EXPR_AGG ? WINDOW_LAST_VALUE : call->window->kind;
-
-    if (kind == WINDOW_LAG || kind == WINDOW_LEAD) {
-        int64_t offset = call->args_count > 1 ? constant_count(call->args[1]) : 1;
-        return kind == WINDOW_LAG ? MIN(offset, 0) : offset;
-    }
-    if (kind < WINDOW_FIRST_VALUE)
-        return kind <= WINDOW_DENSE_RANK ? 0 : -1;
-    if (frame->mode != AST_FRAME_ROWS || frame->end == AST_BOUND_UNBOUNDED_FOLLOWING)
-        return -1;
-    int64_t end = frame->end == AST_BOUND_OFFSET_FOLLOWING ? constant_count(frame->end_offset) : 0;
-    if (end < 0 || end == INT64_MAX)
-        return -1;
-    /* PostgreSQL's aggregates read one row past the frame, which a sequence would show. */
-    return end + (call->kind == EXPR_AGG && frame->end >= AST_BOUND_CURRENT_ROW);
-}
-
-static void limit_window(Optimiser *o, Plan *plan, Expr *rows)
-{
-    int64_t ahead = 0;
-
-    for (uint32_t i = 0; i < plan->window.calls.count; i++) {
-        if (rows_ahead(&plan->window, i) < 0)
-            return;
-        ahead = MAX(ahead, rows_ahead(&plan->window, i));
-    }
-    rows = ahead ? rows_needed(o, rows, bigint(o, ahead)) : expr_copy(o->scope, rows);
-    Plan *input = plan->children[0];
-    if (input->kind == PLAN_LIMIT && input->limit.limit && expr_equal(input->limit.limit, rows))
-        return;
-    plan->children[0] = plan_over(o->scope, PLAN_LIMIT, input);
-    plan->children[0]->limit.limit = rows;
-    early_limit(o, plan->children[0]);
-}
-
-/* A routine's variant is the number of rows after which it may stop. */
-static void limit_routines(Optimiser *o, ExprList *exprs, int64_t rows)
-{
-    for (uint32_t i = 0; rows > 0 && rows <= INT16_MAX && i < exprs->count; i++) {
-        const Expr *expr = exprs->data[i];
-        if (expr->kind != EXPR_FUNC || !expr->func.info->set || !expr->func.info->is_routine)
-            continue;
-        RoutineCall *call = scope_new(o->scope, RoutineCall);
-        *call = *(const RoutineCall *)expr->func.info;
-        call->info.variant = (int)rows;
-        exprs->data[i] = expr_copy(o->scope, expr);
-        exprs->data[i]->func.info = &call->info;
-    }
-}
-
-/* Windows and set-returning routines finish before they give a row, so a LIMIT above them does not
-   stop them. They are told of it, since what they read may lock rows or never end. */
-static void limit_sources(Optimiser *o, const Plan *limit)
-{
-    Plan *plan = limit->children[0];
-
-    while (plan->kind == PLAN_PROJECT)
-        plan = plan->children[0];
-    bool is_window = plan->kind == PLAN_WINDOW && plan->window.keys_count == 0;
-    if ((!is_window && plan->kind != PLAN_PROJECT_SET) || limit->limit.with_ties)
-        return;
-    Expr *rows = rows_needed(o, limit->limit.limit, limit->limit.offset);
-    if (rows && is_window)
-        limit_window(o, plan, rows);
-    else if (rows)
-        limit_routines(o, &plan->project_set.exprs, constant_count(rows));
-}
-
 void early_limit(Optimiser *o, Plan *limit)
 {
     const Expr *count = limit->limit.limit;
 
-    if (count)
-        limit_sources(o, limit);
     estimate_node(o, limit);
     /* With a subquery it may be a gate (unnest/guard.c), which passes all rows or none. */
     if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
@@ -409,8 +326,7 @@ void early_limit(Optimiser *o, Plan *limit)
         return;
     Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
                  .needs_ties = limit->limit.with_ties,
-                 .limit = rows_needed(o, limit->limit.limit, limit->limit.offset)};
-
+                 .limit = rows_needed(o, limit)};
     limit->cost = improve_below(o, &limit->children[0], goal);
 }
 
