@@ -552,11 +552,48 @@ static bool process_copy(Conn *conn)
     return work;
 }
 
+/* Whether the portal that was bound last must be opened before this message. It need not be if the
+   message describes, executes or ends it. */
+static bool must_open_before(const Conn *conn, Str portal, char type, Str payload)
+{
+    WireReader reader = {.rest = payload};
+
+    switch (type) {
+    case 'D':
+    case 'X': return false;
+    case 'E': return !str_equal(wire_read_string(&reader), portal);
+    case 'B': return portal.len || wire_read_string(&reader).len;
+    case 'H': return conn->in.len - conn->in_at == 1 + sizeof(int32_t); /* else the next decides */
+    case 'S': return session_transaction_status(conn->session) == 'T';
+    default: return true;
+    }
+}
+
+/* True if it has begun a request. The next message stays in the buffer. */
+static bool open_bound_portal(Conn *conn)
+{
+    Str portal = session_unopened_portal(conn->session), payload;
+    size_t in_at = conn->in_at;
+    char type;
+
+    if (portal.ptr == NULL || conn->skip_to_sync || !conn_next_message(conn, &type, &payload))
+        return false;
+    conn->in_at = in_at;
+    if (!must_open_before(conn, portal, type, payload))
+        return false;
+    session_start_open(conn->session);
+    step_request(conn, CONN_EXECUTE);
+    return true;
+}
+
 /* One step of what the phase asks for; false: nothing can be done now. */
 static bool process_one(Conn *conn)
 {
     char type;
     Str payload;
+
+    if (conn->phase == CONN_IDLE && conn->session && open_bound_portal(conn))
+        return true;
     Gate gate = conn->route ? route_gate(conn) : GATE_PASS;
 
     if (conn->phase == CONN_RELAYED) /* the leader counts it */

@@ -10,6 +10,7 @@
 #include "session/route/route_int.h"
 #include "session/session_txn.h"
 #include "sql/sql.h"
+#include "txn/rows/row_lock.h"
 
 /* The epoch of a plan that must be made again before its next use. */
 #define PLAN_EPOCH_NONE UINT64_MAX
@@ -44,6 +45,7 @@ typedef struct Cursor {
     bool scroll, fetching;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
+    TxnMoment opened;
 } Cursor;
 
 typedef struct Portal {

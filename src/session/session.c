@@ -425,6 +425,7 @@ void session_start_execute(Session *session, Str portal, uint64_t rows_max)
     start(session, REQUEST_EXECUTE);
     session->request.name = str_copy(session->request.scope, portal);
     session->request.rows_max = rows_max;
+    session->unopened = NULL;
 }
 
 void session_start_prepared(Session *session, Prepared *prepared, const Datum *params)
@@ -840,6 +841,7 @@ static bool start_portal(Session *session, Portal *portal)
     run_prepared(session, portal->prepared, portal->params);
     run->portal = portal;
     run->rows_max = session->request.rows_max;
+    run->only_opens = session->request.only_opens;
     return true;
 }
 
@@ -868,8 +870,9 @@ static SessionStep step_execute(Session *session, bool on_pool)
         return STEP_WAIT;
     if (session->ctx.error.status != OK)
         return fail(session);
-    if ((request->run.suspended ? tell_suspended(session) : complete(session, request->run.tag)) !=
-        OK)
+    if (!request->only_opens &&
+        (request->run.suspended ? tell_suspended(session) : complete(session, request->run.tag)) !=
+            OK)
         return fail(session);
     note_end(session);
     free_run(session);

@@ -172,6 +172,11 @@ void session_start_parse(Session *session, Str name, Str text, const Oid *types,
 void session_start_bind(Session *session, Str portal, Str statement, const Str *values,
                         const uint8_t *formats, uint32_t count);
 void session_start_execute(Session *session, Str portal, uint64_t rows_max); /* 0: all */
+/* A query reads the database as of its Bind. Since Execute mostly follows at once, Bind leaves it
+   unopened. The name of that portal; absent if there is none. */
+Str session_unopened_portal(const Session *session);
+/* Locks its tables and takes its snapshot, before a request other than its Execute. */
+void session_start_open(Session *session);
 /* Ends an implicit transaction (Sync). */
 void session_start_sync(Session *session);
 /* `on_pool`: the thread may block and take long. */

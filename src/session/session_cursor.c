@@ -98,6 +98,7 @@ done:
 
 Status session_cursor_ready(Session *session, Run *run)
 {
+    run->declared->cursor->opened = txn_moment(session->txn);
     strmap_put(session->portals, run->declared->name, run->declared);
     run->declared = NULL;
     return OK;

@@ -62,8 +62,9 @@ typedef struct Run {
     bool has_committed; /* see DdlEnv */
     bool want_columns;  /* the simple protocol describes rows by itself */
     struct CopyIn *copy_in;
-    bool suspended; /* the row limit was reached */
-    char tag[96];   /* empty: the command's own */
+    bool suspended;  /* the row limit was reached */
+    bool only_opens; /* see session_start_open */
+    char tag[96];    /* empty: the command's own */
 } Run;
 
 typedef enum RequestKind {
@@ -90,6 +91,7 @@ typedef struct Request {
     Oid *types;
     uint32_t types_count;
     uint64_t rows_max;
+    bool only_opens;
     Prepared *prepared; /* REQUEST_PREPARED: the caller's */
     const Datum *params;
     Run run; /* the last member: all zero unless `running`, so that it is cleared once only */
@@ -142,6 +144,7 @@ struct Session {
     bool read_only, deferrable;
     struct SessionAudit *audit; /* NULL: the node has no audit log */
     StrMap *prepared, *portals;
+    Portal *unopened;     /* see session_unopened_portal; may be NULL */
     StatementTally tally; /* statement_stats.h */
     SessionUsage usage;
     struct SpotReader *spot;

@@ -6,6 +6,7 @@
 #include "session/session_text.h"
 
 #include "base/memory.h"
+#include "exec/demand/stream.h"
 #include "session/audit/audit.h"
 #include "types/cast.h"
 
@@ -183,7 +184,11 @@ void session_close_statement(Session *session, Str name)
 
 void session_close_portal(Session *session, Str name)
 {
-    session_portal_free(strmap_remove(session->portals, name));
+    Portal *portal = strmap_remove(session->portals, name);
+
+    if (portal == session->unopened)
+        session->unopened = NULL;
+    session_portal_free(portal);
 }
 
 void session_close_portals(Session *session, bool all)
@@ -271,6 +276,10 @@ void session_start_bind(Session *session, Str name, Str statement, const Str *va
         TRY(bind_value(session, portal, i, values[i], formats[i]));
     session_close_portal(session, name);
     strmap_put(session->portals, portal->name, portal);
+    /* In a cluster, the unnamed portal is bound again on the node that executes it. */
+    if (prepared->plan.plan && prepared->statement->body->kind == AST_SELECT &&
+        (name.len || !session->routing.context.enabled))
+        session->unopened = portal;
     return;
 done:
     session_portal_free(portal);
@@ -278,6 +287,23 @@ done:
         session_audit_failure(session, prepared->text);
     if (st != OK)
         session_txn_fail(session);
+}
+
+Str session_unopened_portal(const Session *session)
+{
+    return session->unopened ? session->unopened->name : (Str){0};
+}
+
+void session_start_open(Session *session)
+{
+    const Portal *portal = session->unopened;
+
+    if (!exec_stream_fits(&portal->prepared->plan)) { /* what writes starts at its Execute */
+        session->unopened = NULL;
+        return;
+    }
+    session_start_execute(session, portal->name, 1);
+    session->request.only_opens = true;
 }
 
 static AstNode *inner_statement(const AstNode *ast)

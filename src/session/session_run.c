@@ -451,8 +451,9 @@ static bool runs_on_demand(const Session *session, const Run *run)
     if (run->ast->kind != AST_SELECT ||
         (cursor && cursor->hold && session->block != BLOCK_EXPLICIT))
         return false;
-    if (!cursor && (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
-                    !exec_stream_matters(plan)))
+    if (!cursor && !run->only_opens &&
+        (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
+         !exec_stream_matters(plan)))
         return false;
     return session_coordinates(session) ? !plan->is_small : open_query_suits(session, plan);
 }
@@ -513,6 +514,8 @@ static Status execute(Session *session, Run *run)
         }
         if (run->declared) {
             TRY(session_cursor_ready(session, run));
+        } else if (run->only_opens) {
+            run->rows = 0;
         } else if (returns_rows(run)) {
             run->rows = 0;
             TRY(send_kept(session, run, &suspended));

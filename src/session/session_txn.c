@@ -382,6 +382,7 @@ Status session_txn_adopt(Session *session)
 /* A failed block keeps nobody waiting: what it did since the last savepoint is undone at once. */
 void session_txn_fail(Session *session)
 {
+    session->unopened = NULL;
     if (session->block == BLOCK_EXPLICIT || session->block == BLOCK_FAILED) {
         if (session->txn && session->block == BLOCK_EXPLICIT)
             roll_back_to(session, session->savepoints ? session->savepoints->mark : TXN_BEGINNING);

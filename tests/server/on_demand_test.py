@@ -5,11 +5,13 @@
     tests/server/on_demand_test.py DBASPOT [TEST...]
 """
 
+import itertools
 import sys
+
 
 sys.dont_write_bytecode = True
 
-from wire import SYNC, Client, Server, bind, error_of, execute, expect, main, message, parse, query  # noqa: E402
+from wire import SYNC, Client, Server, bind, describe, error_of, execute, expect, main, message, parse, query  # noqa: E402
 
 FREE = "SELECT id FROM job ORDER BY id FOR UPDATE SKIP LOCKED"
 
@@ -31,8 +33,11 @@ def test_a_queue_worker_locks_one_job(server):
             CREATE FUNCTION claim() RETURNS int LANGUAGE plpgsql AS $$ DECLARE c CURSOR FOR {FREE}; j int;
             BEGIN OPEN c; FETCH c INTO j; CLOSE c; RETURN j; END $$;
             CREATE FUNCTION claim_in_loop() RETURNS int LANGUAGE plpgsql AS $$ DECLARE c CURSOR FOR {FREE};
-            BEGIN FOR r IN c LOOP RETURN r.id; END LOOP; END $$""")
+            BEGIN FOR r IN c LOOP RETURN r.id; END LOOP; END $$;
+            CREATE FUNCTION claims() RETURNS SETOF int LANGUAGE sql AS '{FREE}'""")
         for claim in ["SELECT claim()", "SELECT claim_in_loop()", f"DECLARE c CURSOR FOR {FREE}; FETCH c",
+                      "DECLARE c CURSOR FOR SELECT claims(), g FROM generate_series(1, 2) g; FETCH c",
+                      f"DECLARE c CURSOR FOR WITH free AS ({FREE}) SELECT id, row_number() OVER () FROM free; FETCH c",
                       f"WITH free AS ({FREE}) SELECT (SELECT id FROM free LIMIT 1)",
                       f"WITH free AS ({FREE}), one AS MATERIALIZED (TABLE free) TABLE one LIMIT 1",
                       f"WITH free AS ({FREE}) UPDATE job SET taken = true WHERE id = (TABLE free LIMIT 1) RETURNING id"]:
@@ -52,6 +57,41 @@ def test_a_portal_ends_with_its_savepoint(server):
         c.rows("ROLLBACK TO s")
         c.send(execute("p", 1), SYNC)
         expect(error_of(c.until_ready()) == "34000", "the portal has outlived its rows")
+
+
+def test_a_portal_reads_as_of_its_bind(server):
+    with Client(server) as a, Client(server) as b:
+        a.rows("CREATE TABLE dial (id int PRIMARY KEY, v int); INSERT INTO dial VALUES (1, 0); CREATE SEQUENCE turns")
+        for portal, writer, text in [("p", a, "SELECT v FROM dial WHERE id = 1"), ("p", b, "SELECT sum(v) FROM dial"),
+                                     ("", b, "SELECT v, nextval('turns') FROM dial")]:
+            before = a.value("BEGIN; SELECT v FROM dial")
+            a.send(parse(text), bind(portal=portal), SYNC)
+            expect(error_of(a.until_ready()) is None, text)
+            writer.rows("UPDATE dial SET v = v + 1")
+            expect(b.value("SELECT is_called FROM turns") == "f", "Bind has computed a row")
+            expect(error_of(b.run("BEGIN; LOCK dial NOWAIT")) == "55P03", "Bind has not locked the table")
+            b.rows("ROLLBACK")
+            a.send(execute(portal), SYNC)
+            expect(values(a.until_ready()) == [before], f"{text} saw a later write")
+            a.rows("COMMIT")
+        a.rows("BEGIN")
+        a.send(parse("TABLE dial"), bind(portal="p"), describe("P", "missing"), SYNC)
+        expect(error_of(a.until_ready()) == "34000", "a portal that does not exist")
+        a.rows("ROLLBACK")
+
+
+def test_current_of_follows_its_row(server):
+    with Client(server) as a, Client(server) as b:
+        a.rows("""CREATE TABLE seat (id int PRIMARY KEY, v text); CREATE TABLE zone (LIKE seat INCLUDING ALL) PARTITION BY RANGE (id);
+            CREATE TABLE zone_1 PARTITION OF zone DEFAULT""")
+        for table, writer, (change, expected) in itertools.product(["seat", "zone"], [a, b], [
+                ("UPDATE {} SET id = id + 1; UPDATE {} SET id = id + 1", [["3", "old"]]), ("DELETE FROM {}", [])]):
+            a.rows(f"DELETE FROM {table}; INSERT INTO {table} VALUES (1, 'old')")
+            a.rows(f"BEGIN; DECLARE c CURSOR FOR TABLE {table}; FETCH c")
+            writer.rows(f"{change.format(table, table)}; INSERT INTO {table} VALUES (1, 'new')")
+            found = a.rows(f"DELETE FROM {table} WHERE CURRENT OF c RETURNING *")
+            expect(found == expected, f"{change} on {table}: {found}")
+            a.rows("COMMIT")
 
 
 def test_copy_completes_one_row_at_a_time(server):

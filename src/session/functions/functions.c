@@ -2,12 +2,15 @@
 //
 // The small functions of functions.def, about the connection, the transaction and other sessions,
 // and the registration of all of them. See functions.h.
+#include "catalog/class/class.h"
 #include "commands/introspect/describe.h"
 #include "func/datum_kernel.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
+#include "sql/plan/cursor_key.h"
+#include "sql/plan/partition.h"
 
 Status session_server_address(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
@@ -22,19 +25,21 @@ Status session_server_address(Session *session, FuncCall *call, const Datum *arg
     return OK;
 }
 
-/* The key of the table's row on which the cursor stands. */
+/* The key of the table's row on which the cursor stands; absent if that row is gone. */
 static Status current_key(Session *session, FuncCall *call, Str name, const Table *table, Str *out)
 {
     Status st = OK;
     const Portal *portal = strmap_get(session->portals, name);
     uint32_t column = 0, matches = 0;
+    bool is_locked = false;
     Batch batch;
 
     if (portal == NULL)
         FAIL(call->ctx, E_INVALID_CURSOR_NAME, "cursor \"%.*s\" does not exist", STR_ARGS(name));
     const PlannedStatement *plan = &portal->prepared->plan;
     for (uint32_t i = 0; i < plan->cursor_keys.count; i++) {
-        if (plan->cursor_keys.data[i] == table->relation_id) {
+        if (plan->cursor_keys.data[i].relation == table->relation_id) {
+            is_locked = plan->cursor_keys.data[i].is_locked;
             column = plan->result_columns_count + i;
             matches++;
         }
@@ -51,7 +56,19 @@ static Status current_key(Session *session, FuncCall *call, Str name, const Tabl
              STR_ARGS(name));
     uint64_t row = portal->row_at - 1;
     TRY(result_store_row(call->ctx, portal->rows, &row, &batch));
-    *out = vector_str(&batch.columns[column], (uint32_t)row);
+    Str key = vector_str(&batch.columns[column], (uint32_t)row);
+    KeyPlace at = {table->relation_id, key};
+    if (catalog_partition_key(session->catalog, call->scope, table->object.oid))
+        at.relation = partition_split_key(&at.key);
+    size_t prefix_bytes = key.len - at.key.len;
+    *out = (Str){0};
+    if (txn_follow_row(session->txn, call->scope, &portal->cursor->opened, is_locked, &at)) {
+        StrBuf *now = scope_new(call->scope, StrBuf);
+        strbuf_init_in(now, call->scope);
+        strbuf_append(now, key.ptr, prefix_bytes);
+        strbuf_append_str(now, at.key);
+        *out = strbuf_str(now);
+    }
 done:
     return st;
 }
@@ -66,6 +83,8 @@ Status session_cursor_key(void *session_arg, FuncCall *call, const Datum *arg, D
     if (arg[0].is_null)
         FAIL(call->ctx, E_UNDEFINED_OBJECT, "the cursor variable is null");
     TRY(current_key(session, call, strview_str(&arg[0].string), table, &key));
+    if (key.ptr == NULL)
+        return kernel_return_null(out);
     out->string = kernel_string(key);
     for (int32_t i = 0; i <= arg[2].int32; i++)
         TRY(key_decode(call->ctx, call->scope, &table->key_columns[i], &key, out));

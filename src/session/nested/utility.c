@@ -229,7 +229,8 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     *portal->cursor = (Cursor){.statement = prepared->text,
                                .scroll = cursor->scroll,
                                .kept = cursor->pinned,
-                               .created_us = session->info.statement_start_us};
+                               .created_us = session->info.statement_start_us,
+                               .opened = txn_moment(session->txn)};
     strmap_put(session->portals, portal->name, portal);
     cursor->name = portal->name;
     return OK;

@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "sql/bind/access.h"
 #include "sql/bind/security/policies.h"
+#include "sql/plan/cursor_key.h"
 
 static const struct {
     const char *words;
@@ -170,13 +171,13 @@ static void keep_cursor_keys(Binder *b, const Level *level, const AstSelect *ast
     b->cursor_keys.count = 0;
     for (uint32_t i = 0; i < level->items.count; i++) {
         const RangeItem *item = level->items.data[i];
-        bool updatable = level->items.count == 1;
+        bool is_locked = false;
         for (uint32_t k = 0; k < ast->locking.count; k++)
-            updatable |= is_named((const AstLocking *)ast->locking.items[k], item);
-        if (!updatable || item->table == NULL || item->key == 0)
+            is_locked |= is_named((const AstLocking *)ast->locking.items[k], item);
+        if ((!is_locked && level->items.count > 1) || item->table == NULL || item->key == 0)
             continue;
         keep_key(b, item->key, targets);
-        array_push(b->scope, &b->cursor_keys, item->table->relation_id);
+        array_push(b->scope, &b->cursor_keys, ((CursorKey){item->table->relation_id, is_locked}));
     }
 }
 

@@ -233,9 +233,9 @@ struct Plan {
 /* What must be finished for one row before the next begins; see row_order.h. */
 typedef enum RowOrder { ROW_ORDER_NONE, ROW_ORDER_EXPRESSIONS, ROW_ORDER_WRITES } RowOrder;
 
-/* A finished statement: what a plan cache keeps. Lives in its own scope. */
-typedef ARRAY(RelationId) CursorKeys;
+typedef ARRAY(struct CursorKey) CursorKeys; /* cursor_key.h */
 
+/* A finished statement: what a plan cache keeps. Lives in its own scope. */
 typedef struct PlannedStatement {
     Scope *scope;
     Plan *plan;

@@ -136,18 +136,30 @@ void key_changes_publish(KeyChangeLog *log, KeyChanges **changes, Timestamp comm
 }
 
 /* One transaction may move a row several times. */
-static void follow(const KeyChanges *changes, RelationId relation, KeyFate *fate)
+static void follow(const KeyChanges *changes, RelationId relation, WriteMark from, WriteMark to,
+                   KeyFate *fate)
 {
     for (uint32_t i = 0; i < changes->count && fate->kind <= KEY_MOVED; i++) {
         const Record *record = &changes->records[i];
         Str key = {changes->keys.ptr + record->key_at, record->key_bytes};
-        if (record->relation != relation || !str_equal(key, fate->key))
+        if (record->mark < from || record->mark >= to || record->relation != relation ||
+            !str_equal(key, fate->key))
             continue;
         fate->kind = MAX(fate->kind, record->kind);
         if (record->kind == KEY_MOVED)
             fate->key = (Str){key.ptr + key.len, record->new_key_bytes};
     }
     fate->commit_ts = changes->commit_ts;
+}
+
+KeyFate key_changes_follow(const KeyChanges *changes, const KeyPlace *at, WriteMark from,
+                           WriteMark to)
+{
+    KeyFate fate = {.kind = KEY_UNCHANGED, .key = at->key};
+
+    if (changes)
+        follow(changes, at->relation, from, to, &fate);
+    return fate;
 }
 
 KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, Timestamp ts, Scope *scope)
@@ -161,7 +173,7 @@ KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, Timestamp t
         first = one;
     for (; first && is_complete && fate.kind < KEY_MOVED; first = first->newer) {
         is_complete = !(first->incomplete & relation_bit(at->relation));
-        follow(first, at->relation, &fate);
+        follow(first, at->relation, 0, UINT64_MAX, &fate);
     }
     fate.key = scope && fate.kind == KEY_MOVED ? str_copy(scope, fate.key) : (Str){0};
     mutex_unlock(&log->mutex);

@@ -39,6 +39,10 @@ void key_changes_add(KeyChanges **changes, const KeyChange *change, WriteMark ma
 /* Of a transaction whose changes were not kept. */
 KeyChanges *key_changes_unknown(void);
 void key_changes_undo(KeyChanges *changes, WriteMark mark);
+/* What the writes with numbers in [from, to) did to the row that had this key. A new key is valid
+   until the next change. */
+KeyFate key_changes_follow(const KeyChanges *changes, const KeyPlace *at, WriteMark from,
+                           WriteMark to);
 void key_changes_free(KeyChanges *changes);
 
 /* Thread-safe. */

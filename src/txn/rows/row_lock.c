@@ -425,6 +425,32 @@ done:
     return st;
 }
 
+TxnMoment txn_moment(Txn *txn)
+{
+    return (TxnMoment){txn->id, txn->snapshot.read_ts, txn_savepoint(txn).writes};
+}
+
+bool txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_locked, KeyPlace *at)
+{
+    KeyFate fate;
+
+    if (relation_is_sharded(at->relation))
+        return true;
+    for (Timestamp ts = since->read_ts; !is_locked && ts < txn->snapshot.read_ts;
+         ts = fate.commit_ts) {
+        fate = txn_key_fate(txn, at, ts, scope);
+        if (fate.kind < KEY_MOVED || fate.commit_ts > txn->snapshot.read_ts)
+            break;
+        if (fate.kind != KEY_MOVED)
+            return false;
+        at->key = fate.key;
+    }
+    fate = key_changes_follow(txn->key_changes, at, since->txn == txn->id ? since->mark : 0,
+                              txn->statement_mark);
+    at->key = str_copy(scope, fate.key);
+    return fate.kind <= KEY_MOVED;
+}
+
 void txn_newest_open(Txn *txn, Snapshot *out)
 {
     *out = (Snapshot){.own = txn->writes, .remote = txn->snapshot.remote};

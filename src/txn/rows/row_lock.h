@@ -49,6 +49,20 @@ Status txn_row_is_newer(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out);
  */
 Status txn_await_writers(Ctx *ctx, Txn *txn, const KeyPlace *at, TxnVerdict *verdict);
 
+/* What a transaction could see at some time. */
+typedef struct TxnMoment {
+    uint64_t txn;
+    Timestamp read_ts;
+    WriteMark mark;
+} TxnMoment;
+
+/* As of its latest snapshot and its writes so far. */
+TxnMoment txn_moment(Txn *txn);
+/* Sets at->key to the key under which the open statement sees the row that had it `since`. False
+   if the row has left the relation, or another has taken its key. `is_locked`: by this transaction,
+   ever since. Where key_changes.h knows nothing, the key stays. */
+bool txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_locked, KeyPlace *at);
+
 /* A snapshot with all commits so far and the transaction's writes, until txn_newest_close. Unlike
    txn_consequence_begin it leaves alone the statement's snapshot, which other threads may read. */
 void txn_newest_open(Txn *txn, Snapshot *out);

@@ -8,11 +8,19 @@ result does not depend on timing.
 import select
 import time
 
-from wire import Client, Failed, query
+from wire import SYNC, Client, Failed, bind, execute, parse, query
 
 POLL_SECONDS = 0.002
 SETTLE_SECONDS_MAX = 60
 WAITS = "waits"
+
+
+def messages_of(text):
+    """Beside SQL, `BIND query` opens a portal, and `EXECUTE n` fetches n rows from it."""
+    word, _, rest = text.partition(" ")
+    if word == "BIND":
+        return [parse(rest), bind(portal="p"), SYNC]
+    return [execute("p", int(rest)), SYNC] if word == "EXECUTE" else [query(text)]
 
 
 def outcome_of(answer):
@@ -92,7 +100,7 @@ class Connections:
 
     def step(self, name, text):
         """Sends a statement. Returns the outcome of each one that has ended, and WAITS for the others."""
-        self.clients[name].send(query(text))
+        self.clients[name].send(*messages_of(text))
         self.pending.add(name)
         ended = self._settle()
         return {**dict.fromkeys(self.pending, WAITS), **ended}

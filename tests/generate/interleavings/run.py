@@ -76,7 +76,7 @@ class Comparison:
             self.writes_child.add(step.name)
         elif step.text in ("COMMIT", "ROLLBACK"):
             self.writes_child.discard(step.name)
-        if step.text.startswith("DECLARE"):
+        if step.text.startswith(("DECLARE", "BIND")):
             self.has_cursor.add(step.name)
         self._note_keys(step)
 

@@ -209,9 +209,23 @@ def cursors(c):
     ])
 
 
+def current_rows(c):
+    return c.pick([
+        f"DECLARE c NO SCROLL CURSOR FOR SELECT id FROM parent WHERE id = {key(c)}{c.pick(['', ' FOR UPDATE'])}; FETCH c",
+        f"UPDATE parent SET {c.pick([change(c), f'id = {key(c) + 3}'])} WHERE CURRENT OF c RETURNING *",
+        "DELETE FROM parent WHERE CURRENT OF c RETURNING *",
+        f"INSERT INTO parent VALUES ({key(c)}, {key(c) + 5}, 10) ON CONFLICT DO NOTHING",
+    ])
+
+
+def portals(c):
+    select = f"BIND SELECT id, v FROM parent WHERE {rows(c)} ORDER BY id"
+    return c.pick([select, f"{select} FOR {c.pick(STRENGTHS)}", "EXECUTE 1", "EXECUTE 0"])
+
+
 def savepoints(c):
     return c.pick(["SAVEPOINT s", "SAVEPOINT s", "ROLLBACK TO s", "ROLLBACK TO s", "RELEASE s"])
 
 
 FEATURES = [row_locks, updates, foreign_keys, upserts, merges, savepoints, partitions, exclusions, table_locks,
-            advisory_locks, sequences, definitions, cursors]
+            advisory_locks, sequences, definitions, cursors, current_rows, portals]
