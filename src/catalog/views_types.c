@@ -4,10 +4,12 @@
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/routine/routine.h"
 #include "catalog/routine/views.h"
 #include "catalog/types/domain.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
+#include "func/extension/extension.h"
 #include "func/func.h"
 #include "func/index/opclass.h"
 #include "types/cast.h"
@@ -234,6 +236,10 @@ static void write_proc(RowWriter *w, const ProcRow *p)
     writer_int(w, p->oid);
     writer_c(w, p->name);
     writer_extension(w, p->extension, "pronamespace", "proowner");
+    if (p->extension) {
+        writer_int(writer_override(w, "prolang"), LANGUAGE_C);
+        writer_c(writer_override(w, "probin"), extension_library(writer_scope(w), p->extension));
+    }
     writer_real(w, p->cost);
     writer_real(w, p->set ? 1000 : 0);
     writer_int(w, p->variadic);

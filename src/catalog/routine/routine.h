@@ -18,6 +18,7 @@ typedef enum RoutineKind {
 
 typedef enum RoutineLanguage {
     LANGUAGE_INTERNAL = 12,
+    LANGUAGE_C = 13, /* only the functions of extensions */
     LANGUAGE_SQL = 14,
     LANGUAGE_PLPGSQL = 13500,
 } RoutineLanguage;

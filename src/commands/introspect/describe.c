@@ -20,6 +20,7 @@
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "func/datum_kernel.h"
+#include "func/extension/extension.h"
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
@@ -764,12 +765,43 @@ static Status describe_rule(Describe *call)
     return describe_view(call);
 }
 
+/* A built-in function, as pg_proc lists it. */
 static Status describe_function(Describe *call)
 {
-    if (func_by_oid((Oid)call->args[0].int64) == NULL)
+    static const char *const volatilities[] = {
+        [IMMUTABLE] = " IMMUTABLE", [STABLE] = " STABLE", [VOLATILE] = ""};
+    static const char *const parallel[] = {" PARALLEL SAFE", " PARALLEL RESTRICTED", ""};
+    Status st = OK;
+    Oid oid = (Oid)call->args[0].int64;
+    const FuncInfo *func = func_by_oid(oid);
+    StrBuf *out = &call->out;
+
+    if (func == NULL && agg_by_oid(oid))
+        FAIL(call->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is an aggregate function",
+             agg_by_oid(oid)->name);
+    const Object *extension =
+        func && func->extension ? catalog_extension(call->catalog, func->extension) : NULL;
+    if (func == NULL || (func->extension && extension == NULL))
         return OK;
-    return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
-                       "built-in functions have no SQL definition");
+    const Object *schema = extension ? catalog_by_oid(call->catalog, extension->schema) : NULL;
+    strbuf_append_c(out, "CREATE OR REPLACE FUNCTION ");
+    sql_quote_identifier(out, schema ? schema->name : STR("pg_catalog"));
+    strbuf_append_char(out, '.');
+    sql_quote_identifier(out, str_from(func->name));
+    strbuf_append_char(out, '(');
+    TRY(describe_arguments(call));
+    strbuf_append_c(out, ")\n RETURNS ");
+    TRY(describe_result(call));
+    strbuf_printf(out, "\n LANGUAGE %s\n", extension ? "c" : "internal");
+    size_t start = out->len;
+    strbuf_printf(out, "%s%s%s", volatilities[func->volatility], parallel[func->parallel],
+                  func->strict ? " STRICT" : "");
+    strbuf_append_c(out, out->len > start ? "\nAS " : "AS ");
+    if (extension)
+        strbuf_printf(out, "'%s', ", extension_library(call->scope, func->extension));
+    strbuf_printf(out, "$function$%s$function$\n", func->name);
+done:
+    return st;
 }
 
 /* The built-in tablespaces, the only ones, have an empty location. */

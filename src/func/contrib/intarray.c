@@ -186,6 +186,24 @@ done:
     return st;
 }
 
+/* The same elements, each as often, in any order. The variant negates it. */
+DATUM_KERNEL(func_intarray_same)
+{
+    Status st = OK;
+    DatumList lists[2] = {0};
+
+    for (int i = 0; i < 2; i++) {
+        TRY(append(call, &arg[i], &lists[i]));
+        sort(&lists[i], false);
+    }
+    bool is_same = lists[0].count == lists[1].count;
+    for (uint32_t i = 0; is_same && i < lists[0].count; i++)
+        is_same = lists[0].data[i].int32 == lists[1].data[i].int32;
+    out->boolean = is_same != (call->func->variant != 0);
+done:
+    return st;
+}
+
 static Status compile_query(Ctx *ctx, Scope *scope, Str text, void **out)
 {
     WordQuery *query = NULL;

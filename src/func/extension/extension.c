@@ -26,6 +26,13 @@ const ExtensionInfo *extension_find(Str name)
     return info;
 }
 
+const char *extension_library(Scope *scope, const char *name)
+{
+    const ExtensionInfo *info = extension_find(str_from(name));
+
+    return scope_printf(scope, "$libdir/%s", info && info->library ? info->library : name);
+}
+
 Status extension_load(Ctx *ctx, Str library)
 {
     Str name = library;

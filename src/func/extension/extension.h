@@ -14,11 +14,14 @@ typedef struct ExtensionInfo {
     bool is_wrapper;   /* it provides a foreign-data wrapper of the same name */
     /* Its default schema, created with it. Its names are found even off the search path. */
     const char *schema;
+    const char *library; /* what PostgreSQL calls its shared object, if not by its name */
 } ExtensionInfo;
 
 /* NULL behind the last one. */
 const ExtensionInfo *extension_at(uint32_t at);
 const ExtensionInfo *extension_find(Str name);
+/* pg_proc.probin of its functions. */
+const char *extension_library(Scope *scope, const char *name);
 /* LOAD: 0A000 unless the library is a known extension, which needs no loading. */
 Status extension_load(Ctx *ctx, Str library);
 
