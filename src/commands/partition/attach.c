@@ -309,10 +309,14 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
                  wanted->name.ptr);
         const Column *column = &table->columns[at];
         if (!type_equal(column->type, wanted->type) || column->domain != wanted->domain ||
-            column->collation != wanted->collation ||
+
             (column->generated == GENERATED_STORED) != (wanted->generated == GENERATED_STORED))
             FAIL(d->ctx, E_DATATYPE_MISMATCH,
                  "child table \"%s\" has different type for column \"%s\"", name, wanted->name.ptr);
+        if (column->collation != wanted->collation)
+            FAIL(d->ctx, E_COLLATION_MISMATCH,
+                 "child table \"%s\" has different collation for column \"%s\"", name,
+                 wanted->name.ptr);
         if (wanted->not_null && !column->not_null)
             FAIL(d->ctx, E_DATATYPE_MISMATCH,
                  "column \"%s\" in child table must be marked NOT NULL", wanted->name.ptr);

@@ -144,7 +144,12 @@ Status bind_check_collation(Binder *b, const Expr *expr)
 {
     DerivedCollation derived = bind_derive_collation(b, expr);
 
-    return derived.collation == COLLATION_CONFLICT ? conflict(b, derived, expr->location) : OK;
+    if (derived.collation != COLLATION_CONFLICT)
+        return OK;
+    return bind_at(b, expr->location,
+                   error_raise(b->ctx, E_COLLATION_MISMATCH,
+                               "collation mismatch between %s collations",
+                               derived.is_explicit ? "explicit" : "implicit"));
 }
 
 Expr *bind_collation_key(Binder *b, Expr *expr)
@@ -263,7 +268,9 @@ Status bind_collate_aggregate(Binder *b, Expr *agg)
     }
     if (picks_by_order(agg)) {
         Expr **value = &agg->args[agg->args_count - 1];
-        TRY(bind_check_collation(b, *value));
+        DerivedCollation derived = bind_derive_collation(b, *value);
+        if (derived.collation == COLLATION_CONFLICT)
+            return conflict(b, derived, (*value)->location);
         *value = bind_collation_key(b, *value);
     }
 done:
