@@ -8,6 +8,8 @@ Two faults of PostgreSQL are avoided. It caches a table's publications until the
 (`@forget`). Its DROP OWNED leaves the privileges that the current role could not revoke.
 """
 
+from differences import intended
+
 SETUP = """
 CREATE ROLE ann; CREATE ROLE bob; CREATE ROLE team; CREATE SCHEMA other; SET search_path = public, other;
 GRANT ALL ON SCHEMA public, other TO team;
@@ -33,7 +35,8 @@ CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null'
 """
 
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
-NOT_OF_EXTENSION = "oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
+MISSING = intended("extension-functions") and "^(dmetaphone\\x7cquerytree\\x7c_intbig_\\x7cltree_gist_\\x7cfile_fdw\\x7cpostgres_fdw)"
+NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proargtypes)"
 
 TEXT = r"""
 role:
@@ -92,8 +95,9 @@ call:
     SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
     SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
     SELECT {n ### id|n <+> 2|<+> n|m::int|m + 1|abs(m)|sum(m) OVER ()|n OPERATOR(public.###) 1} FROM t
-    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND NOT_OF_EXTENSION
-    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND NOT_OF_EXTENSION
+    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13
+    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND prolang <> 13
+    SELECT oid::regprocedure, prolang, probin, prorettype::regtype, provolatile, proisstrict, proparallel FROM pg_proc WHERE pronamespace OWN AND prolang = 13 AND NOT_MISSING
     SELECT pg_get_triggerdef(oid{|, true}), tgenabled FROM pg_trigger WHERE NOT tgisinternal
     SELECT aggtransfn, aggfinalfn, agginitval FROM pg_aggregate WHERE aggfnoid::oid > 16383
 
@@ -119,9 +123,18 @@ effect:
     SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON x % 2 = 0}{| LIMIT 2| LIMIT 4}
     INSERT INTO u (k, j) SELECT x, to_jsonb(@draw) FROM generate_series(1, 2) g, LATERAL @drawn RETURNING k, j
     {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x{|, @draw} FROM w LIMIT 3
-        {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x, {row_number() OVER ()|lag(x) OVER ()|lead(x) OVER ()|sum(x) OVER (ROWS 1 PRECEDING)} FROM w LIMIT 3{| OFFSET 1}
-    CREATE OR REPLACE FUNCTION draws() RETURNS SETOF bigint LANGUAGE sql AS 'SELECT draw() FROM generate_series(1, 9)'; SELECT draws() LIMIT {1|3}{| OFFSET 2}
+    @lazy {SELECT x, @window FROM w|SELECT x, @window, @draw FROM w|SELECT * FROM (SELECT x, @window AS y FROM w) q WHERE x % 2 = 0} LIMIT {3|(SELECT 2)}{| OFFSET 1}
+    DECLARE c CURSOR FOR @lazy SELECT x, @window FROM w; FETCH {1|3} c; CLOSE c
+    @draws; SELECT {draws()|draws(), draws()|draws(), generate_series(1, 2)|g, draws() FROM generate_series(1, 3) g|* FROM (SELECT draws() x) q WHERE x % 2 = 0} LIMIT {1|3|(SELECT 5)}{| OFFSET 2}
+    @draws; DECLARE c CURSOR FOR SELECT {draws()|g, draws() FROM generate_series(1, 3) g}; FETCH {1|5} c; CLOSE c
     SELECT last_value FROM seq
+lazy:
+    {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)}
+window:
+    {row_number()|lag(x)|lead(x)|lead(x, (x % 3)::int)|first_value(x)} OVER ()
+    {sum(x)|count(*) FILTER (WHERE x % 3 = 0)|last_value(x)} OVER (ROWS {1 PRECEDING|UNBOUNDED PRECEDING|BETWEEN CURRENT ROW AND 2 FOLLOWING})
+draws:
+    CREATE OR REPLACE FUNCTION draws() RETURNS SETOF bigint LANGUAGE sql {|SECURITY DEFINER }AS 'SELECT draw() FROM generate_series(1, {4|9})'
 draw:
     {nextval('seq')|nextval('seq')|draw()}
 drawn:
@@ -161,7 +174,7 @@ integer_query:
     {1|2|-5|!7|(@integer_query) & 2|3 \x7c @integer_query|!(@integer_query)}
 integers:
     SELECT {sort|sort_desc|uniq|icount}(@integer_list), sort(@integer_list, '{asc|DESC|up}'), idx(@integer_list, 2), subarray(@integer_list, @position{|, @position})
-    SELECT @integer_list {{+|-|\x7c|&|&&|\x40>|<\x40} @integer_list|{+|-|\x7c|#} 2|\x40\x40 '@integer_query'::query_int}, '@integer_query'::query_int
+    SELECT _int_same(@integer_list, @integer_list), @integer_list {{+|-|\x7c|&|&&|\x40>|<\x40} @integer_list|{+|-|\x7c|#} 2|\x40\x40 '@integer_query'::query_int}, '@integer_query'::query_int
 spelling:
     {|Kn|Wh|Ae|X|Sch|Th|Gh|Ps|Wr| }{a|ei|o|ough|y|u|-}{cia|ch|ck|dge|gn|ght|mb|ph|tio|tch|x|ss|w|h|sce|gg|chr|thm}{|e|ed|er|s|ia|w|é}
 fuzzy:
@@ -263,10 +276,9 @@ parts:
     UPDATE u SET {tags[{1|3|0|-1}] = '{c|a}'|tags[{1:2|2:|:1|4:5}] = ARRAY['x', 'y']|tags[1] = 'a', tags[2] = NULL|j['{a|b}'] = '{2|[3]}'|j[{0|2}] = 'null'|j['c']['d'] = to_jsonb(id)} WHERE id = {1|2} RETURNING tags, j
     INSERT INTO {t (id, p.a, p.b) VALUES ({4|5}, 7, 'q')|u (id, tags[2], tags[3]) VALUES (3, 'm', 'n')} RETURNING *
     {UPDATE u SET k = k + 1|DELETE FROM u} WHERE ctid {= (SELECT ctid FROM u WHERE id = 2 ORDER BY k LIMIT 1)|IN (SELECT ctid FROM u WHERE id > 1)|= ANY (ARRAY(SELECT ctid FROM u WHERE id = 1))}
-        SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+    SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
     SELECT t.id, {t|u}.tableoid::regclass, {t|u}.{ctid|xmin|xmax} IS NULL FROM t {LEFT|RIGHT|FULL} JOIN u ON t.id = u.id + {0|2}
     {INSERT INTO u (id, k) VALUES (3, 1)|UPDATE u SET k = k + 1|UPDATE t SET n = 2|DELETE FROM u WHERE id = 3} RETURNING {ctid|xmin|xmax|tableoid} IS NULL
-
     CREATE TRIGGER idle BEFORE UPDATE ON u FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()
     UPDATE u SET k = {k|1.5}
     ALTER TYPE pair {ADD ATTRIBUTE c int|RENAME ATTRIBUTE b TO c|DROP ATTRIBUTE IF EXISTS c}
@@ -290,7 +302,7 @@ load:
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
-""".replace("NOT_OF_EXTENSION", NOT_OF_EXTENSION).replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
+""".replace("NOT_MISSING", NOT_MISSING).replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),

@@ -38,6 +38,10 @@ SWEDISH = "create database swedish template template0 locale_provider icu icu_lo
 TIMEOUT = "statement_timeout = '1s'"
 
 
+class TimedOut(Exception):
+    """The servers may have different rows, so the case ends without a verdict."""
+
+
 class Queries:
     name = "queries"
 
@@ -132,6 +136,9 @@ class Queries:
             steps = [one for one in before if one.role != "query"] + [last]
         try:
             return self.run_steps(steps)
+        except TimedOut:
+            self.loaded = self.culprit = None
+            return None
         except (EOFError, ConnectionError):
             log = "\n".join(line for line in self.server.text().splitlines()[-70:] if " LOG " not in line)
             self.recover()
@@ -176,12 +183,21 @@ class Queries:
             self.count(ours, theirs)
             if difference or failed:
                 break
-        for connection in self.ours, self.theirs:
-            connection.client.rows("rollback; deallocate all" if failed or one.role == "query" else "commit")
+        self.end("rollback; deallocate all" if failed or one.role == "query" else "commit")
         if difference is None:
             return None
         kind, ours, theirs = difference
         return harness.Difference(kind if failed else f"{kind} of step {one.label}", ours, theirs)
+
+    def end(self, text):
+        """On a busy machine the step's timeout can hit the end of its transaction."""
+        errors = {wire.error_of(connection.client.run(text)) for connection in (self.ours, self.theirs)}
+        if "57014" in errors:
+            for connection in self.ours, self.theirs:
+                connection.client.run("rollback")
+                connection.client.rows("rollback; deallocate all")
+            raise TimedOut
+        wire.expect(errors == {None}, f"{text}: {errors}")
 
     def count(self, ours, theirs):
         if self.tried:

@@ -10,7 +10,7 @@ from expressions import COMPARISONS, DIRECTIONS, Scope
 from sources import Sources
 from tables import Field, Relation
 from tree import listed, optional, some, sql
-from values import INEXACT, NUMBERS, is_key_type, type_name
+from values import INEXACT, NUMBERS, WITHOUT_ORDER, is_key_type, type_name
 
 Query = collections.namedtuple("Query", "node fields")
 
@@ -21,7 +21,7 @@ RANGE_OFFSETS = {"int2": "1", "int4": "2", "int8": "3", "numeric": "1.5", "float
 
 
 def can_sort(value):
-    return value.exact or is_key_type(value.kind)
+    return (value.exact and value.kind not in WITHOUT_ORDER) or is_key_type(value.kind)
 
 
 class Selects(Sources):

@@ -29,13 +29,10 @@ class Schemas:
     @staticmethod
     def add_arguments(parser):
         parser.add_argument("--sharded", action="store_true", help="shard every table over three nodes")
-        parser.add_argument("--pool", type=int, help="with --cases: let the seed choose among the seeds below this")
         parser.add_argument("--steps", type=int, default=50, help="the length of a history after its schema is filled")
 
     def __init__(self, options):
         self.options = options
-        if options.pool:
-            options.seed %= options.pool - options.cases + 1
         self.ours = self.start()
         self.reference = servers.Reference()
         self.made = None
