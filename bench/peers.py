@@ -132,11 +132,11 @@ class Dbaspot(ServerPeer):
 
     name = "dbaspot"
 
-    def __init__(self, directory, threads, program):
+    def __init__(self, directory, threads, program, before=()):
         super().__init__()
         self.data = os.path.join(directory, "dbaspot")
         self.log = os.path.join(directory, "dbaspot.log")
-        command = [program, "server", "--data", self.data, "--listen", "127.0.0.1:0",
+        command = [*before, program, "server", "--data", self.data, "--listen", "127.0.0.1:0",
                    f"--threads={threads}", f"--max-connections={CONNECTIONS_MAX}"]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
