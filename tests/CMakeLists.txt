@@ -152,11 +152,14 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation exchange health model repair suite tables visit)
+  foreach(test backup balance crash delegation exchange health model placed repair suite tables visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  add_test(NAME "shard/suite_placed" COMMAND tests/shard/suite_test.py $<TARGET_FILE:dbaspot> --placed
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("shard/suite_placed" PROPERTIES LABELS "soak;search" TIMEOUT 1200)
   add_test(NAME "shard/restart" COMMAND tests/shard/restart_test.py $<TARGET_FILE:dbaspot> 10
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("shard/restart" PROPERTIES LABELS "soak;search")
@@ -330,7 +333,7 @@ list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_con
 set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
   APPEND PROPERTY LABELS optimized)
 # These start hundreds of nodes. Under the sanitizers, cluster/operations and shard/crash repair and move shards too.
-set_property(TEST shard/balance shard/repair APPEND PROPERTY LABELS optimized)
+set_property(TEST shard/balance shard/placed shard/repair APPEND PROPERTY LABELS optimized)
 if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
   set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
   set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)

@@ -274,19 +274,25 @@ Status setting_parse_int(Ctx *ctx, const SettingInfo *info, Str text, int64_t *o
     return st;
 }
 
-static Status parse_choice(Ctx *ctx, const SettingInfo *info, Str text, int64_t *out)
+int setting_find_choice(const SettingInfo *info, Str text)
 {
     const char *at = info->choices;
 
-    for (int64_t i = 0; at; i++) {
+    for (int i = 0; at; i++) {
         const char *bar = strchr(at, '|');
         Str choice = {at, bar ? (size_t)(bar - at) : strlen(at)};
-        if (str_equal_nocase(text, choice)) {
-            *out = i;
-            return OK;
-        }
+        if (str_equal_nocase(text, choice))
+            return i;
         at = bar ? bar + 1 : NULL;
     }
+    return -1;
+}
+
+static Status parse_choice(Ctx *ctx, const SettingInfo *info, Str text, int64_t *out)
+{
+    *out = setting_find_choice(info, text);
+    if (*out >= 0)
+        return OK;
     fail_value(ctx, info, text);
     error_hint(ctx, "Available values: %s.", info->choices);
     return E_INVALID_PARAMETER_VALUE;

@@ -51,6 +51,8 @@ typedef struct Settings Settings;
 const SettingInfo *setting_info(SettingId id);
 /* Names are compared without case; - stands for _ and . too (flags). SETTINGS_COUNT if unknown. */
 SettingId setting_find(Str name);
+/* The position of the text among an enum's choices; -1: it is none of them. */
+int setting_find_choice(const SettingInfo *info, Str text);
 
 /* All defaults. */
 Settings *settings_new(void);

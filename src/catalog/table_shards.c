@@ -4,7 +4,9 @@
 // See table_shards.h.
 #include "catalog/table_shards.h"
 
+#include "base/settings.h"
 #include "catalog/codec.h"
+#include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "txn/remote.h"
@@ -167,11 +169,46 @@ static void describe_key(const Table *table, const Index *index, ShardKey *key)
     }
 }
 
+static bool follows_database(const TableLayout *layout)
+{
+    return !layout->shard_key.len && !layout->shards && !layout->is_reference &&
+           !layout->is_incremental;
+}
+
+DatabasePlacement database_placement(const Catalog *catalog, Oid database)
+{
+    const Object *object = catalog_by_oid(catalog, database);
+    const SettingInfo *info = setting_info(SETTING_PLACEMENT);
+    Property setting;
+
+    for (Str rest = object ? object->properties : STR("");
+         property_next(&rest, PROPERTY_OWN_SETTING, &setting);) {
+        if (strcmp(setting.name, info->name) == 0)
+            return (DatabasePlacement)MAX(
+                setting_find_choice(info, str_trim(str_from(setting.value))), 0);
+    }
+    return PLACEMENT_NONE;
+}
+
+DatabasePlacement table_placement(const Catalog *catalog, const Table *table)
+{
+    DatabasePlacement placement = database_placement(catalog, table->object.database);
+
+    if (placement == PLACEMENT_NONE || catalog_is_temp(catalog, &table->object))
+        return PLACEMENT_NONE;
+    TableLayout layout = table_layout(table->options);
+    return follows_database(&layout) && (placement == PLACEMENT_AUTO || !layout.is_sharded)
+               ? placement
+               : PLACEMENT_NONE;
+}
+
 void table_shard_spec(const Table *table, const Index *index, ShardSpec *out)
 {
     TableLayout layout = table_layout(table->options);
 
-    *out = (ShardSpec){.shards = layout.shards, .policy = policy_of(&layout)};
+    *out = (ShardSpec){.shards = layout.shards,
+                       .policy = policy_of(&layout),
+                       .database = follows_database(&layout) ? table->object.database : 0};
     describe_key(table, index, &out->key);
 }
 

@@ -50,4 +50,11 @@ Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
 /* Changing such a column takes a row lock that excludes foreign key checks. */
 bool table_column_is_in_unique_key(const Table *table, uint32_t column_id);
 
+/* The values of dbaspot.placement. */
+typedef enum DatabasePlacement { PLACEMENT_NONE, PLACEMENT_AUTO, PLACEMENT_HOME } DatabasePlacement;
+
+DatabasePlacement database_placement(const Catalog *catalog, Oid database);
+/* That of its database, unless the table's options or kind decide. */
+DatabasePlacement table_placement(const Catalog *catalog, const Table *table);
+
 #endif

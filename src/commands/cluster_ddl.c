@@ -2,6 +2,7 @@
 //
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
+#include "base/settings.h"
 #include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/large/large_ddl.h"
@@ -186,6 +187,9 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
     TRY(ddl_set_database_locale(d, &ast->options, catalog_database(d->catalog, template),
                                 &database));
     database.object.database = 0;
+    if (d->env->placement)
+        property_set(d->scope, &database.object, PROPERTY_OWN_SETTING,
+                     (Property){setting_info(SETTING_PLACEMENT)->name, d->env->placement});
     ddl_permit(d, database.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &database.object));
     const Database *source = catalog_database(d->catalog, template);

@@ -32,7 +32,8 @@ typedef struct DdlEnv {
     bool goes_on;       /* out, only with may_commit: commit, and execute the statement again */
     bool has_committed; /* this is that second execution */
     bool shards_new_tables;
-    Str source; /* the whole text: AST locations point into it */
+    const char *placement; /* of new databases; NULL: none */
+    Str source;            /* the whole text: AST locations point into it */
     /* "relation "t" already exists, skipping": level NOTICE. */
     void (*notice)(void *arg, const char *sqlstate, const char *message);
     void *notice_arg;

@@ -11,6 +11,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
+#include "catalog/table_shards.h"
 #include "commands/options.h"
 #include "session/monitor/events.h"
 #include "session/notify/notify.h"
@@ -56,9 +57,13 @@ void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindE
 {
     static const DdlHooks hooks = {session_run_as, activity_vacate_database, routine_has_deferred};
 
+    const Settings *server = session->node->settings;
+
     session_bind_env(session, bind, NULL, 0);
     bind->text = text;
     *out = (DdlEnv){.bind = bind,
+                    .placement =
+                        settings_int(server, SETTING_PLACEMENT) == PLACEMENT_AUTO ? "auto" : NULL,
                     .hooks = &hooks,
                     .shards_new_tables = settings_bool(session->settings, SETTING_SHARD_NEW_TABLES),
                     .storage = session->node->storage,

@@ -18,6 +18,7 @@
 #define PROPERTY_OPTION         "option." /* of a view, foreign server, foreign table or mapping */
 #define PROPERTY_REVOKED        "revoke." /* of a role: the id of an HTTP token follows */
 #define PROPERTY_SETTING        "set.%u." /* of a role in the database with this oid; else 0 */
+#define PROPERTY_OWN_SETTING    "set.0."  /* the same for 0 */
 /* Its settings are those of ALTER ROLE ALL SET: no session can connect to it. */
 #define GLOBAL_SETTINGS_HOLDER  OID_DATABASE_TEMPLATE0
 

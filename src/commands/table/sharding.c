@@ -176,8 +176,12 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     const Index *primary = table_primary_key(table);
     TableLayout layout = table_layout(table->options);
     bool is_new = !catalog_by_oid(d->catalog, table->object.oid);
-    bool shards = layout.is_sharded || relation_is_sharded(table->relation_id) ||
-                  (is_new && d->env->shards_new_tables && !layout.is_incremental);
+    DatabasePlacement placement = table_placement(d->catalog, table);
+    bool wants_shards = placement == PLACEMENT_NONE
+                            ? d->env->shards_new_tables && !layout.is_incremental
+                            : placement == PLACEMENT_AUTO;
+    bool shards =
+        layout.is_sharded || relation_is_sharded(table->relation_id) || (is_new && wants_shards);
     uint32_t id;
 
     shards = shards && !layout.is_reference && txn_can_shard(d->txn) &&
@@ -201,7 +205,8 @@ Status sharding_cache_serials(Ddl *d, const Table *table)
 {
     Status st = OK;
 
-    if (!relation_is_sharded(table->relation_id) || !table_layout(table->options).is_sharded)
+    if (!relation_is_sharded(table->relation_id) || !table_layout(table->options).is_sharded ||
+        table_placement(d->catalog, table) == PLACEMENT_AUTO)
         return OK;
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
@@ -224,8 +229,10 @@ bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
     TableLayout before = table_layout(from->options), after = table_layout(draft->table.options);
     ShardColumns old_key = table_shard_columns(from), new_key = table_shard_columns(&draft->table);
     bool was_sharded = relation_is_sharded(from->relation_id);
-    bool is_sharded =
-        after.is_sharded || (was_sharded && !before.is_sharded && !after.is_reference);
+    DatabasePlacement placement = table_placement(d->catalog, &draft->table);
+    bool stays_sharded = placement == PLACEMENT_NONE ? !before.is_sharded && !after.is_reference
+                                                     : placement == PLACEMENT_AUTO;
+    bool is_sharded = after.is_sharded || (was_sharded && stays_sharded);
     uint64_t rows, bytes;
 
     storage_relation_size(d->env->storage, from->relation_id, &rows, &bytes);

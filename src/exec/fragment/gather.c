@@ -178,7 +178,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
 
     TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
                           parts->relations.count, &self->shards));
-    if (self->shards.count == 0)
+    if (self->shards.count == 0 || (self->plan->exchange.is_whole && self->shards.count > 1))
         goto done;
     if (parts->scans.count == 0)
         merge_shards(&self->shards);

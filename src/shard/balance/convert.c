@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shards a table of the home group beside its writers: one that has sharding options, or has grown
-// beyond auto_shard_size. The steps are those of a move, but the keys are collected here, and the
-// switch gives the table new relations under ACCESS EXCLUSIVE. The keys themselves do not change.
+// Shards a table of the home group beside its writers: one that has sharding options, is in a
+// placed database, or has grown beyond auto_shard_size. The steps are those of a move, but the keys
+// are collected here, and the switch gives the table new relations under ACCESS EXCLUSIVE. The keys
+// themselves do not change.
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -208,17 +209,20 @@ static bool is_content(void *arg, const Object *object)
     Choice *choice = arg;
     const Table *table = (const Table *)object;
     TableLayout layout = table_layout(table->options);
+    DatabasePlacement placement = table_placement(choice->catalog, table);
     uint64_t rows, bytes = 0;
     ShardSpec spec;
 
-    if (relation_is_sharded(table->relation_id) || layout.is_reference)
+    if (layout.is_reference ||
+        relation_is_sharded(table->relation_id) != (placement == PLACEMENT_HOME))
         return true;
     if (choice->bytes_max)
         storage_relation_size(choice->coordinator->node->storage, table->relation_id, &rows,
                               &bytes);
-    if (!layout.is_sharded && bytes <= choice->bytes_max)
+    bool is_asked = layout.is_sharded || placement != PLACEMENT_NONE;
+    if (!is_asked && bytes <= choice->bytes_max)
         return true;
-    if (!layout.is_sharded && choice->obstacle) {
+    if (!is_asked && choice->obstacle) {
         choice->deferred = table;
         return true;
     }
@@ -230,7 +234,8 @@ static bool is_content(void *arg, const Object *object)
     return !choice->table;
 }
 
-/* A table whose rows need new keys is rewritten online by any change of its options. */
+/* A table whose rows need new keys, or that returns home, is rewritten online by any change of its
+ * options. */
 static Status rewrite(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table)
 {
     OwnSession own;
@@ -299,7 +304,8 @@ Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator)
 
     if (st != OK || !table)
         return st;
-    st = table_keys_suit_shards(table)
+    bool returns = relation_is_sharded(table->relation_id);
+    st = !returns && table_keys_suit_shards(table)
              ? convert(ctx, scope, coordinator, table)
              : rewrite(ctx, coordinator->node, choice.catalog, &table->object);
     if (st != OK && st != STATUS_RETRY && coordinator->is_leading) {
@@ -309,8 +315,8 @@ Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator)
     if (st != OK)
         return st;
     blocks_remove(coordinator->blocks, table->relation_id);
-    events_add(coordinator->service->events, (ClusterEvent){.kind = EVENT_MOVE}, "sharded table %s",
-               table_full_name(choice.catalog, scope, table));
+    events_add(coordinator->service->events, (ClusterEvent){.kind = EVENT_MOVE}, "%s table %s",
+               returns ? "unsharded" : "sharded", table_full_name(choice.catalog, scope, table));
     return OK;
 }
 

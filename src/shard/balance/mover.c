@@ -8,6 +8,7 @@
 #include "shard/balance/blocks.h"
 #include "shard/balance/life_cycle.h"
 #include "shard/balance/move.h"
+#include "shard/balance/placed.h"
 #include "shard/balance/planner.h"
 #include "shard/health/events.h"
 
@@ -19,6 +20,8 @@
 typedef struct Search {
     Coordinator *coordinator;
     const SetTable *table;
+    const Catalog *catalog;
+    bool has_unplaced;   /* relations that are not where they belong */
     Scope *trial, *kept; /* of the map at hand, and of `best` */
     MovePlan best;       /* map NULL: none */
 } Search;
@@ -97,15 +100,18 @@ static Status examine(Ctx *ctx, void *arg, Str key, Str row)
     Scope *scope = search->trial;
     RelationId relation = bytes_take_u32(&(ByteReader){.rest = key});
     ShardMap *map;
+    SetId database_set;
     bool is_placed;
 
     scope_reset(scope);
     TRY(shard_map_decode(ctx, scope, row, &map));
     if (map->origin == MAP_FILLING)
         return convert_clean_up(ctx, scope, search->coordinator, relation);
-    const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec);
+    TRY(placed_find_set(ctx, search->coordinator, search->catalog, &map->spec, &database_set));
+    const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec, database_set);
     MovePlan plan = plan_next(search->coordinator->service, map, wanted, &is_placed);
-    if (is_placed)
+    search->has_unplaced |= !is_placed;
+    if (is_placed && !database_set)
         check_size(search, map);
     if (plan.count == 0 || blocks_has(search->coordinator->blocks, relation, NULL) ||
         (search->best.map && shard_map_first_slot(search->best.map, search->best.first) <=
@@ -145,11 +151,12 @@ static Status move(Ctx *ctx, Scope *scope, Coordinator *self, const MovePlan *pl
     return OK;
 }
 
-static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
+static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self, PlacedMeter *meter)
 {
     Status st = OK;
     Search search = {.coordinator = self,
                      .table = coordinator_table(self, scope),
+                     .catalog = catalog_open(self->node->catalogs, scope, 0, NULL),
                      .trial = scope_open(scope, "shard map"),
                      .kept = scope_open(scope, "shard map")};
 
@@ -159,6 +166,8 @@ static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
     TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP}, examine,
                   &search));
     TRY(search.best.map ? move(ctx, scope, self, &search.best) : convert_next(ctx, scope, self));
+    if (!search.has_unplaced && !self->may_need_moves)
+        TRY(placed_balance(ctx, scope, self, meter));
 done:
     return st;
 }
@@ -168,6 +177,7 @@ void mover_main(void *coordinator)
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "mover");
     LifeCycle life_cycle = {.coordinator = self};
+    PlacedMeter meter = {0};
     uint64_t idle_rounds = 0;
     Ctx ctx;
 
@@ -183,7 +193,7 @@ void mover_main(void *coordinator)
             continue;
         self->may_need_moves = false;
         life_cycle_step(&life_cycle, scope);
-        Status st = move_next(&ctx, scope, self);
+        Status st = move_next(&ctx, scope, self, &meter);
         scope_reset(scope);
         if (st != OK)
             self->may_need_moves = true;
@@ -195,5 +205,6 @@ void mover_main(void *coordinator)
             rest_ns = RETRY_NS;
         }
     }
+    scope_close(meter.scope);
     scope_close(scope);
 }

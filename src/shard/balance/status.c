@@ -5,6 +5,7 @@
 #include "session/monitor/cluster_activity.h"
 #include "shard/balance/blocks.h"
 #include "shard/balance/life_cycle.h"
+#include "shard/balance/placed.h"
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
 
@@ -151,6 +152,7 @@ static Status list_shards(void *arg, Ctx *ctx, Scope *scope, RelationId relation
     Status st = OK;
     Coordinator *self = arg;
     ShardMap *map;
+    SetId placed;
     bool found;
     Str row;
 
@@ -163,7 +165,10 @@ static Status list_shards(void *arg, Ctx *ctx, Scope *scope, RelationId relation
     if (!found)
         goto done;
     TRY(shard_map_decode(ctx, scope, row, &map));
-    const ShardMap *wanted = shard_map_wanted(scope, coordinator_table(self, scope), &map->spec);
+    TRY(placed_find_set(ctx, self, catalog_open(self->node->catalogs, scope, 0, NULL), &map->spec,
+                        &placed));
+    const ShardMap *wanted =
+        shard_map_wanted(scope, coordinator_table(self, scope), &map->spec, placed);
     *out = scope_new_array(scope, ShardRow, map->count);
     for (; *count < map->count; ++*count)
         (*out)[*count] = describe_shard(self, scope, relation, map, *count, wanted);

@@ -3,6 +3,7 @@
 // Creating, changing and dropping the shards of a relation. These are ordinary writes of the
 // statement's transaction: to the shard map here, and to the rows of the pieces in their sets.
 #include "node/piece.h"
+#include "shard/balance/placed.h"
 #include "shard/coord/remote_txn.h"
 #include "txn/lock.h"
 
@@ -79,8 +80,12 @@ static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, cons
         map = *old;
     } else {
         const SetTable *table = coordinator_table(self->coordinator, self->scratch);
+        const Catalog *catalog =
+            catalog_open(self->coordinator->node->catalogs, self->scratch, 0, self->txn);
+        SetId placed;
 
-        map = *shard_map_wanted(self->scratch, table, command->spec);
+        TRY(placed_find_set(ctx, self->coordinator, catalog, command->spec, &placed));
+        map = *shard_map_wanted(self->scratch, table, command->spec, placed);
         ASSERT(map.count > 0); /* SHARD-13 */
         avoid_sets_that_are_down(self->coordinator->service, table, &map);
         remote_new_pieces(self, map.shards, map.count);
@@ -88,6 +93,7 @@ static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, cons
     map.version++;
     map.spec.shards = command->spec->shards;
     map.spec.policy = command->spec->policy;
+    map.spec.database = command->spec->database;
     TRY(maps_put(ctx, self, command->relation, &map));
     piece_row_encode(&row, command->relation, command->table);
     for (uint32_t i = 0; i < map.count && (!old || command->table.len); i++)

@@ -6,7 +6,8 @@
 
 #include "shard/balance/planner.h"
 
-#define FORMAT 1u
+/* Format 2 adds the database. */
+#define FORMAT 2u
 static_assert(sizeof(Shard) == 12, "stored as it is");
 
 void shard_map_encode(StrBuf *out, const ShardMap *map)
@@ -17,13 +18,15 @@ void shard_map_encode(StrBuf *out, const ShardMap *map)
     shard_spec_encode(out, &map->spec);
     bytes_put_u32(out, map->count);
     strbuf_append(out, map->shards, map->count * sizeof *map->shards);
+    bytes_put_u32(out, map->spec.database);
 }
 
 Status shard_map_decode(Ctx *ctx, Scope *scope, Str encoded, ShardMap **out)
 {
     ShardMap *map = *out = scope_new(scope, ShardMap);
     ByteReader reader = {.rest = encoded};
-    bool is_valid = bytes_take_u8(&reader) == FORMAT;
+    uint8_t format = bytes_take_u8(&reader);
+    bool is_valid = format >= 1 && format <= FORMAT;
 
     map->encoded = str_copy(scope, encoded);
     map->version = bytes_take_u64(&reader);
@@ -37,6 +40,7 @@ Status shard_map_decode(Ctx *ctx, Scope *scope, Str encoded, ShardMap **out)
         is_valid = is_valid && set_id_is_valid(shard->set) &&
                    shard->end_slot > shard_map_first_slot(map, i);
     }
+    map->spec.database = format >= 2 ? bytes_take_u32(&reader) : 0;
     if (!is_valid || reader.bad || shard_map_first_slot(map, map->count) != SHARD_SLOTS)
         return error_raise(ctx, E_DATA_CORRUPTED, "a shard map cannot be read");
     return OK;
@@ -62,13 +66,13 @@ const Shard *shard_map_at_key(Scope *scratch, const ShardMap *map, Str key)
                            : shard_map_at_slot(map, shard_key_slot(scratch, &map->spec.key, key));
 }
 
-ShardMap *shard_map_wanted(Scope *scope, const SetTable *table, const ShardSpec *spec)
+ShardMap *shard_map_wanted(Scope *scope, const SetTable *table, const ShardSpec *spec, SetId placed)
 {
     ShardMap *map = scope_new(scope, ShardMap);
-    SetId sets[SHARDS_MAX];
+    SetId sets[SHARDS_MAX] = {placed};
 
     map->spec = *spec;
-    map->count = planner_assign(table, spec, sets);
+    map->count = placed ? 1 : planner_assign(table, spec, sets);
     map->shards = scope_new_array(scope, Shard, map->count + 1);
     for (uint32_t i = 0; i < map->count; i++)
         map->shards[i] = (Shard){.end_slot = (i + 1) * SHARD_SLOTS / map->count, .set = sets[i]};

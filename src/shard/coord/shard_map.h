@@ -33,8 +33,10 @@ Status shard_map_decode(Ctx *ctx, Scope *scope, Str encoded, ShardMap **out);
 Status rows_read_map(Ctx *ctx, Scope *scope, Storage *home, RelationId relation, ShardMap **out);
 const Shard *shard_map_at_slot(const ShardMap *map, uint32_t slot);
 const Shard *shard_map_at_key(Scope *scratch, const ShardMap *map, Str key);
-/* Where its shards belong, without pieces; count 0: no set is ready. */
-ShardMap *shard_map_wanted(Scope *scope, const SetTable *table, const ShardSpec *spec);
+/* Where its shards belong, without pieces; count 0: no set is ready. `placed`: the set of its
+ * database, or 0. */
+ShardMap *shard_map_wanted(Scope *scope, const SetTable *table, const ShardSpec *spec,
+                           SetId placed);
 /* Whether shard `at` of the map is one of the wanted ones. */
 bool shard_map_is_placed(const ShardMap *map, uint32_t at, const ShardMap *wanted);
 

@@ -20,6 +20,7 @@ typedef struct ExchangePlan {
     ExprList keys;
     /* Of a gather: the fragment runs on its shards, even if it scans no table. */
     const Table *table;
+    bool is_whole; /* of a gather: its fragment needs all rows to be in one shard */
     /* On a data node an input has no child, but says where its rows are: once, or for each shard.
      */
     Str *rows;

@@ -43,6 +43,7 @@ typedef struct ShardSpec {
     ShardKey key;
     uint32_t shards; /* 0: as many as the cluster's size asks for */
     ShardPolicy policy;
+    uint32_t database; /* that it follows if that is placed; 0: its options say where it is */
 } ShardSpec;
 
 uint32_t shard_key_slot(Scope *scratch, const ShardKey *spec, Str key);

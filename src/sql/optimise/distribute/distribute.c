@@ -32,8 +32,10 @@ void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread)
     if (!spread->table)
         return;
     *slot = plan_over(o->scope, PLAN_EXCHANGE, *slot);
-    (*slot)->exchange =
-        (ExchangePlan){.kind = EXCHANGE_GATHER, .keys = spread->pinned, .table = spread->table};
+    (*slot)->exchange = (ExchangePlan){.kind = EXCHANGE_GATHER,
+                                       .keys = spread->pinned,
+                                       .table = spread->table,
+                                       .is_whole = spread->is_whole};
 }
 
 // --- scans --------------------------------------------------------------------------------------
@@ -100,6 +102,8 @@ Spread distribute_scan(Optimiser *o, Plan *scan)
         (plan->method == SCAN_INDEX && !table_index_is_local(plan->table, plan->index)) ||
         !distribute_can_ship(scan))
         return (Spread){0};
+    if (table_placement(o->env->catalog, plan->table) == PLACEMENT_AUTO)
+        return (Spread){.table = plan->table, .is_whole = true};
     ShardColumns columns = table_shard_columns(plan->table);
     ColumnId *key = scope_new_array(o->scope, ColumnId, columns.count + 1);
     Spread spread = {.table = plan->table, .key_length = columns.count};

@@ -15,6 +15,7 @@ typedef struct Spread {
     ARRAY(const ColumnId *) keys;
     uint32_t key_length;
     ExprList pinned; /* the one shard key that all rows have; empty: any */
+    bool is_whole;   /* the table is placed with its database, in one shard */
 } Spread;
 
 void distribute(Optimiser *o, Plan **slot);

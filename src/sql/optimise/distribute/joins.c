@@ -80,7 +80,9 @@ ExprList distribute_implied_key(Optimiser *o, const Plan *join, int side)
 /* A side that is filled up with NULLs says nothing about the rows of the result. */
 static Spread joined(Optimiser *o, JoinType type, const Spread sides[2], int stays)
 {
-    Spread spread = {.table = sides[stays].table, .key_length = sides[stays].key_length};
+    Spread spread = {.table = sides[stays].table,
+                     .key_length = sides[stays].key_length,
+                     .is_whole = sides[stays].is_whole};
 
     for (int side = 0; side < 2; side++) {
         if (is_preserved(type, !side))
@@ -93,13 +95,19 @@ static Spread joined(Optimiser *o, JoinType type, const Spread sides[2], int sta
     return spread;
 }
 
+static bool share_a_shard(const Spread sides[2])
+{
+    return sides[0].is_whole && sides[1].is_whole &&
+           table_shards_match(sides[0].table, sides[1].table);
+}
+
 static void offer(JoinPlacement *best, const Plan *join, const Spread sides[2], int stays,
                   ExprList keys)
 {
     const Plan *moved = join->children[!stays];
     double cost = values_of(moved) * (keys.count ? SHUFFLE_COST : BROADCAST_COPIES);
 
-    if (distribute_lies_by(&sides[!stays], sides[stays].table, &keys))
+    if (share_a_shard(sides) || distribute_lies_by(&sides[!stays], sides[stays].table, &keys))
         cost = -1;
     else if ((!sides[!stays].table && values_of(moved) > INPUT_VALUES_MAX) ||
              plan_is_volatile(moved) || (keys.count == 0 && is_preserved(join->join.type, !stays)))
@@ -115,7 +123,7 @@ static void offer_both_shuffled(Optimiser *o, JoinPlacement *best, const Plan *p
     JoinPlacement both = {.cost = SHUFFLE_COST *
                                   (values_of(plan->children[0]) + values_of(plan->children[1]))};
 
-    if (!sides[0].table || !sides[1].table || both.cost >= best->cost ||
+    if (!sides[0].table || !sides[1].table || sides[0].is_whole || both.cost >= best->cost ||
         depends_on_all_rows(join->type))
         return;
     for (uint32_t i = 0; i < join->left_keys.count && both.keys.count < SHARD_KEY_COLUMNS_MAX;
@@ -142,7 +150,8 @@ static JoinPlacement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
     sides[1] = distribute_scan(o, join->children[1]);
     sides[1].pinned = (ExprList){0}; /* its bounds are the other side's columns */
     if (sides[1].table && (sides[0].table || rows >= o->env->planner.fragment_rows))
-        offer(&best, join, sides, 1, distribute_bound_key(o, scan));
+        offer(&best, join, sides, 1,
+              sides[1].is_whole ? (ExprList){0} : distribute_bound_key(o, scan));
     return best;
 }
 
@@ -181,7 +190,8 @@ Spread distribute_join(Optimiser *o, Plan *join)
     if (best.own_keys.count)
         sides[best.stays] = distribute_bring(o, &join->children[best.stays], &sides[best.stays],
                                              sides[best.stays].table, best.own_keys);
-    sides[moves] = distribute_bring(o, &join->children[moves], &sides[moves],
-                                    sides[best.stays].table, best.keys);
+    if (!share_a_shard(sides))
+        sides[moves] = distribute_bring(o, &join->children[moves], &sides[moves],
+                                        sides[best.stays].table, best.keys);
     return joined(o, join->join.type, sides, best.stays);
 }

@@ -11,8 +11,10 @@
 Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
                           const ExprList *exprs)
 {
-    Spread spread = {
-        .table = below->table, .key_length = below->key_length, .pinned = below->pinned};
+    Spread spread = {.table = below->table,
+                     .key_length = below->key_length,
+                     .pinned = below->pinned,
+                     .is_whole = below->is_whole};
 
     for (uint32_t k = 0; k < below->keys.count; k++) {
         ColumnId *key = scope_new_array(o->scope, ColumnId, below->key_length);
@@ -84,7 +86,7 @@ bool distribute_is_grouped(const Spread *spread, const ExprList *exprs)
         if (found == spread->key_length)
             return true;
     }
-    return false;
+    return spread->is_whole;
 }
 
 bool distribute_regroup(Optimiser *o, Plan **slot, Spread *spread, const ExprList *exprs,

@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Whole databases in one set each: placing them online, spreading them, and bringing them home.
+
+    tests/shard/placed_test.py PROGRAM [TEST...]"""
+
+import contextlib
+import itertools
+import threading
+
+from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+
+SCHEMA = """
+    CREATE TABLE customer (id serial PRIMARY KEY, mail text UNIQUE, visits int DEFAULT 0);
+    CREATE TABLE sale (customer int REFERENCES customer, day int, price int) PARTITION BY RANGE (day);
+    CREATE TABLE early PARTITION OF sale FOR VALUES FROM (0) TO (50); CREATE TABLE late PARTITION OF sale DEFAULT;
+    CREATE INDEX ON sale (day);
+    INSERT INTO customer (mail) SELECT 'mail ' || g FROM generate_series(1, 600) g;
+    INSERT INTO sale SELECT 1 + g % 600, g % 100, g FROM generate_series(1, 2000) g;
+    CREATE MATERIALIZED VIEW totals WITH (incremental = on) AS SELECT sum(visits) FROM customer;
+    ANALYZE"""
+REPORT = "SELECT count(DISTINCT mail), sum(price) FROM customer c JOIN late ON customer = c.id WHERE mail LIKE '%7'"
+PLACES = """SELECT count(*), min(set_id), count(DISTINCT set_id) = 1 AND bool_and(state = 'ready') FROM
+    (SELECT set_id, state FROM dbaspot.shards UNION ALL SELECT set_id, state FROM dbaspot.index_shards) shards"""
+
+
+def set_of(cluster, database, relations=1):
+    """None unless so many relations, or more, are ready in one set."""
+    count, found, is_together = cluster.leader().rows(PLACES, database=database)[0]
+    return found if int(count) >= relations and is_together == "t" else None
+
+
+@contextlib.contextmanager
+def visiting(node, database):
+    """No update may fail or be lost meanwhile."""
+    stop = threading.Event()
+
+    def work():
+        with node.connect(database=database) as client:
+            for count in itertools.count():
+                if stop.wait(0.02):
+                    return count
+                client.rows(f"UPDATE customer SET visits = visits + 1 WHERE id = {1 + count % 600}")
+        return None
+    total = "SELECT sum(visits) FROM customer"
+    before = int(node.rows(total, database=database)[0][0])
+    worker = BACKGROUND.submit(work)
+    try:
+        yield
+    finally:
+        stop.set()
+    wanted = [[str(before + worker.result())]]
+    expect_equal(node.rows(f"{total}; TABLE totals", database=database), wanted * 2)
+
+
+def test_a_database_is_placed_and_returns(program):
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows("CREATE ROLE app LOGIN")
+        leader.rows("CREATE DATABASE shop OWNER app")
+        with follower.connect(database="shop", user="app") as client:
+            client.rows(SCHEMA)
+            report = client.rows(REPORT)
+            expect_error(client, "ALTER DATABASE shop SET dbaspot.placement = auto", "42501")
+            with visiting(follower, "shop"):
+                leader.rows("ALTER DATABASE shop SET dbaspot.placement = auto")
+                wait_for(lambda: set_of(cluster, "shop", 7), "the placement")
+            client.rows("CREATE TABLE note (id serial UNIQUE); INSERT INTO note DEFAULT VALUES")
+            expect_equal(client.rows("SELECT count(*), count(DISTINCT set_id) FROM dbaspot.shards WHERE table_name IN ('note', 'customer')"),
+                         [["2", "1"]])
+            expect_equal(client.rows("SELECT cache_size FROM pg_sequences WHERE sequencename = 'note_id_seq'"), [["1"]])
+            expect_equal(client.rows(REPORT), report)
+            plan = str(client.rows(f"EXPLAIN ANALYZE {REPORT}"))
+            expect("Shards: 1" in plan and plan.count("Gather") == 1 and "Shuffle" not in plan and "Broadcast" not in plan, plan)
+            expect_error(client, "INSERT INTO customer (mail) VALUES ('mail 1')", "23505")
+            expect_error(client, "DELETE FROM customer", "23503")
+            with visiting(follower, "shop"):
+                leader.rows("ALTER DATABASE shop SET dbaspot.placement = home")
+                wait_for(lambda: leader.rows(PLACES, database="shop")[0][0] == "0", "the return")
+            expect_equal(client.rows(REPORT), report)
+
+
+def test_databases_spread_over_the_nodes(program):
+    names = [f"tenant{number}" for number in range(4)]
+    with ShardedCluster(program, size=1, flags=(*STEADY, "--dbaspot-placement=auto")) as cluster:
+        first = cluster.leader()
+        for name in names:
+            first.rows(f"CREATE DATABASE {name}")
+            first.rows("CREATE TABLE t (k int PRIMARY KEY, v int UNIQUE) WITH (replicas = 1);"
+                       "INSERT INTO t SELECT g, -g FROM generate_series(1, 100) g", database=name)
+        second = cluster.add()
+
+        def are_spread():
+            sets = [set_of(cluster, name, 2) for name in names]
+            return all(sets) and [sets.count(one) for one in set(sets)] == [2, 2]
+        wait_for(are_spread, "two databases in each set", 120)
+        for name in names:
+            with second.connect(database=name) as client:
+                wait_for(lambda c=client: c.value("SELECT dbaspot_cluster_node() FROM t WHERE k = 1") ==
+                         c.value("SELECT leader FROM dbaspot.shards"), "a visit to the database's node")
+                expect_equal(client.value("SELECT sum(k) FROM t WHERE v < 0"), "5050")
+
+
+if __name__ == "__main__":
+    wire.main()
