@@ -91,6 +91,8 @@ Status eval_args(Worker *worker, Eval *eval, const Batch *in, bool *constant)
     bool all = eval->foldable;
 
     for (uint32_t i = 0; i < eval->args_count; i++) {
+        if (UNLIKELY(i % 1024 == 1023))
+            TRY(ctx_check_cancel(worker->ctx));
         TRY(eval_run_argument(worker, eval->args[i], in, &eval->vectors[i]));
         all &= eval->vectors[i]->form == VECTOR_CONST;
     }

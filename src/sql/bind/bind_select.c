@@ -119,7 +119,7 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
         plan = bind_aggregate_plan(b, &select.grouping, plan);
     TRY(bind_grouping_plan(b, &select.grouping, &plan));
     plan = bind_filter(b, plan, select.having);
-    plan = bind_window_plan(b, level, plan);
+    TRY(bind_window_plan(b, level, &plan));
     TRY(bind_tail_plan(b, level, &select.tail, plan, out));
 done:
     return st;

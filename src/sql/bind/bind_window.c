@@ -349,21 +349,26 @@ static Plan *window_plan(Binder *b, const Level *level, const uint32_t *leaders,
     return window->calls.count ? plan : child;
 }
 
-Plan *bind_window_plan(Binder *b, const Level *level, Plan *child)
+Status bind_window_plan(Binder *b, const Level *level, Plan **plan)
 {
+    Status st = OK;
     uint32_t count = level->windows.count;
 
     if (count == 0)
-        return child;
+        return OK;
     uint32_t *leaders = scope_new_array(b->scope, uint32_t, count);
     bool *is_used = scope_new_array(b->scope, bool, count);
     for (uint32_t i = 0; i < level->window_calls.count; i++)
         is_used[level->window_calls.data[i].window] = true;
-    for (uint32_t i = 0; i < count; i++)
-        leaders[i] = leader_of(level, is_used, i);
     for (uint32_t i = 0; i < count; i++) {
-        if (leaders[i] == i)
-            child = window_plan(b, level, leaders, i, child);
+        TRY(ctx_check_cancel(b->ctx));
+        leaders[i] = leader_of(level, is_used, i);
     }
-    return child;
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(ctx_check_cancel(b->ctx));
+        if (leaders[i] == i)
+            *plan = window_plan(b, level, leaders, i, *plan);
+    }
+done:
+    return st;
 }

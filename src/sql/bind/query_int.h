@@ -147,7 +147,7 @@ Status bind_window_clause(Binder *b, Level *level, const AstList *ast);
 Status bind_windows(Binder *b, Level *level);
 Status bind_regroup_windows(Binder *b, Grouping *grouping);
 /* One node for all windows that one order serves. */
-Plan *bind_window_plan(Binder *b, const Level *level, Plan *child);
+Status bind_window_plan(Binder *b, const Level *level, Plan **plan);
 
 /* A locking clause that covers a subquery in FROM. The subquery outputs its tables' keys, so that
    rows are locked only after the enclosing query's conditions. */

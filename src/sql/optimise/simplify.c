@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "catalog/types/collation.h"
+#include "sql/plan/expr_cancel.h"
 #include "types/array.h"
 
 #define ANY_VALUES_MAX 10000
@@ -86,7 +87,10 @@ static bool flatten(Optimiser *o, const Expr *expr, ExprKind kind, ExprList *out
                 return false;
             continue;
         }
-        list_add_once(o, out, arg);
+        if (ctx_check_cancel(o->ctx) == OK)
+            list_add_once(o, out, arg);
+        else
+            array_push(o->scope, out, arg);
     }
     return true;
 }
@@ -423,5 +427,5 @@ static Expr *simplify_node(void *arg, Expr *expr)
 
 Expr *simplify(Optimiser *o, const Expr *expr)
 {
-    return expr_rewrite(o->scope, expr, simplify_node, o);
+    return expr_rewrite_unless_cancelled(o->ctx, o->scope, expr, simplify_node, o);
 }

@@ -2,6 +2,7 @@
 //
 // Making, copying, comparing and walking expressions. Walks recurse: the binder limits the depth of
 // what it makes. Printing is in expr_print.c. Called by one thread while a statement is planned.
+#include "sql/plan/expr_cancel.h"
 #include "sql/plan/plan.h"
 #include "sql/plan/routine_call.h"
 
@@ -96,20 +97,27 @@ static Expr *copy_node(Scope *scope, const Expr *expr)
     return copy;
 }
 
-Expr *expr_rewrite(Scope *scope, const Expr *expr, Expr *(*rewrite)(void *arg, Expr *expr),
-                   void *arg)
+Expr *expr_rewrite_unless_cancelled(Ctx *ctx, Scope *scope, const Expr *expr,
+                                    Expr *(*rewrite)(void *arg, Expr *expr), void *arg)
 {
+    if (ctx && ctx_check_cancel(ctx) != OK)
+        return (Expr *)expr;
     Expr *copy = copy_node(scope, expr);
-
     for (uint32_t i = 0; i < copy->args_count; i++)
-        copy->args[i] = expr_rewrite(scope, copy->args[i], rewrite, arg);
+        copy->args[i] = expr_rewrite_unless_cancelled(ctx, scope, copy->args[i], rewrite, arg);
     if (copy->kind == EXPR_AGG) {
         if (copy->agg.filter)
             copy->agg.filter = expr_rewrite(scope, copy->agg.filter, rewrite, arg);
         for (uint32_t i = 0; i < copy->agg.order_count; i++)
             copy->agg.order[i].expr = expr_rewrite(scope, copy->agg.order[i].expr, rewrite, arg);
     }
-    return rewrite(arg, copy);
+    return ctx && ctx_check_cancel(ctx) != OK ? copy : rewrite(arg, copy);
+}
+
+Expr *expr_rewrite(Scope *scope, const Expr *expr, Expr *(*rewrite)(void *arg, Expr *expr),
+                   void *arg)
+{
+    return expr_rewrite_unless_cancelled(NULL, scope, expr, rewrite, arg);
 }
 
 static Expr *rewrite_nothing(void *arg UNUSED, Expr *expr)

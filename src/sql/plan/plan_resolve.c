@@ -5,6 +5,7 @@
 // lies in different slots of different operators. Called by one thread.
 #include "base/map.h"
 #include "catalog/row_stamp.h"
+#include "sql/plan/expr_cancel.h"
 #include "sql/plan/plan.h"
 
 /* What an expression may see: up to two lists of columns one behind the other, and, by id only, the
@@ -78,8 +79,6 @@ static Expr *resolve_node(void *arg, Expr *expr)
 {
     Resolver *r = arg;
 
-    if (r->status == OK)
-        r->status = ctx_check_cancel(r->ctx);
     if (r->status != OK)
         return expr;
     if (expr->kind == EXPR_COLUMN) {
@@ -100,7 +99,10 @@ static void resolve_expr(void *arg, Expr **expr)
 {
     Resolver *r = arg;
 
-    *expr = expr_rewrite(r->scope, *expr, resolve_node, r);
+    if (r->status == OK)
+        *expr = expr_rewrite_unless_cancelled(r->ctx, r->scope, *expr, resolve_node, r);
+    if (r->status == OK)
+        r->status = ctx_check_cancel(r->ctx);
 }
 
 static void resolve_list(Resolver *r, ExprList *list, Visible view)
@@ -268,7 +270,7 @@ static void resolve_exprs(Resolver *r, Plan *plan, const Visible *index)
 
 static void resolve_plan(Resolver *r, Plan *plan, const Enclosing *enclosing, const Visible *index)
 {
-    if (u64map_get(r->seen, (uintptr_t)plan))
+    if (r->status != OK || u64map_get(r->seen, (uintptr_t)plan))
         return;
     u64map_put(r->seen, (uintptr_t)plan, plan);
     plan->node_id = r->nodes_count++;

@@ -4,6 +4,7 @@
 // much it lets pass, and of several conditions whether they go together. Conditions with parameters
 // or subqueries, and those over several tables, cannot be tried.
 #include "sql/optimise/optimise_int.h"
+#include "sql/plan/expr_cancel.h"
 
 #define HITS_MIN 4 /* fewer tell little of how rare it is */
 
@@ -48,13 +49,15 @@ static Expr *take_column(void *arg, Expr *expr)
 static const SampleShare *try_condition(Optimiser *o, const Expr *condition)
 {
     SampleShare *share = scope_new(o->scope, SampleShare);
-    Trial trial = {.o = o, .possible = !expr_is_volatile(condition)};
+    Trial trial = {.o = o,
+                   .possible = ctx_check_cancel(o->ctx) == OK && !expr_is_volatile(condition)};
     Vector passes;
 
     if (!trial.possible)
         return share;
-    const Expr *placed = expr_rewrite(o->scope, condition, take_column, &trial);
-    if (!trial.possible || trial.table == NULL)
+    const Expr *placed =
+        expr_rewrite_unless_cancelled(o->ctx, o->scope, condition, take_column, &trial);
+    if (!trial.possible || trial.table == NULL || ctx_check_cancel(o->ctx) != OK)
         return share;
     const TableStatistics *statistics = trial.table->statistics;
     trial.batch.rows_count = statistics->sample_rows;

@@ -419,7 +419,7 @@ double selectivity_of_list(Optimiser *o, const ExprList *conditions)
     ARRAY(Range) ranges = {0};
     double share = 1;
 
-    for (uint32_t i = 0; i < conditions->count; i++) {
+    for (uint32_t i = 0; i < conditions->count && ctx_check_cancel(o->ctx) == OK; i++) {
         Range range;
         uint32_t at = 0;
         if (!as_bound(o, conditions->data[i], &range)) {

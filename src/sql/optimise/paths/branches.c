@@ -65,6 +65,8 @@ static bool add_arms(Split *split, const ExprList *conjuncts, uint32_t at, uint3
     const Expr *any = conjuncts->data[at];
 
     for (uint32_t i = 0; i < any->args_count; i++) {
+        if (ctx_check_cancel(split->search.o->ctx) != OK)
+            return false;
         if (split->search.is_hopeful && bounds_may_use(&split->search, any->args[i])) {
             array_push(scope, &split->path->branches, (ScanBranch){.matches_all = any->args[i]});
             continue;

@@ -273,11 +273,13 @@ static bool unnest_inside(void *arg, Expr *expr)
 {
     NestedVisit *visit = arg;
 
+    if (visit->status == OK)
+        visit->status = ctx_check_cancel(visit->o->ctx);
     if (expr->kind == EXPR_SUBQUERY && visit->status == OK) {
         visit->status = unnest_node(visit->o, &expr->subquery.plan);
         subquery_renew_outer(visit->o, expr);
     }
-    return true;
+    return visit->status == OK;
 }
 
 static void unnest_inside_expr(void *arg, Expr **expr)
@@ -297,16 +299,16 @@ static void unnest_filter(Unnest *u, Plan **slot)
 {
     Plan *plan = *slot;
     IdSet before = idset_of_plan(u->o->scope, plan);
-    ExprList rest = {0}, plain = {0};
+    ExprList rest = {0}, plain = {0}, nested = {0};
 
     for (uint32_t i = 0; i < plan->filter.conditions.count; i++) {
-        if (!expr_has_subquery(plan->filter.conditions.data[i]))
-            array_push(u->o->scope, &plain, plan->filter.conditions.data[i]);
+        ExprList *list = expr_has_subquery(plan->filter.conditions.data[i]) ? &nested : &plain;
+        array_push(u->o->scope, list, plan->filter.conditions.data[i]);
     }
     u->child = plan_filter(u->o->scope, u->child, &plain);
-    for (uint32_t i = 0; i < plan->filter.conditions.count; i++) {
-        Expr *cond = plan->filter.conditions.data[i];
-        if (expr_has_subquery(cond) && !unnest_conjunct(u, cond)) {
+    for (uint32_t i = 0; i < nested.count; i++) {
+        Expr *cond = nested.data[i];
+        if (!unnest_conjunct(u, cond)) {
             cond = unnest_lift(u, cond, (LiftMode){.false_is_null = true});
             array_push(u->o->scope, &rest, cond);
         }
