@@ -190,6 +190,8 @@ static Status search(FuncCall *call, const Vector *const *args, uint32_t i, int3
              "searching for elements in multidimensional arrays is not supported");
     Datum wanted = element_from_vector(args[1], i);
     for (uint32_t k = 0; k < view.count; k++) {
+        if (k % 65536 == 65535)
+            TRY(ctx_charge(call->ctx, 65536));
         Datum element = array_get(&view, k);
         int32_t subscript = view.lower[0] + (int32_t)k;
         if (subscript < from || !datum_equal(&element, &wanted))
@@ -342,8 +344,11 @@ KERNEL_TRY_ROWS(func_array_fill, {
     TRY(scope_alloc_data(call->ctx, call->scope, (size_t)MAX(count, 1) * sizeof(Datum), &elements));
     builder.elements.data = elements;
     Datum value = element_from_vector(args[0], i);
-    for (int64_t k = 0; k < count; k++)
+    for (int64_t k = 0; k < count; k++) {
+        if (k % 65536 == 65535)
+            TRY(ctx_charge(call->ctx, 65536));
         builder.elements.data[k] = value;
+    }
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
 })
 

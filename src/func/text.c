@@ -202,8 +202,11 @@ static Status pad(FuncCall *call, Str text, int64_t length, Padding padding, Vec
     char *at = left ? bytes : bytes + text.len;
     if (text.len)
         memcpy(left ? bytes + fill_bytes : bytes, text.ptr, text.len);
-    for (int64_t k = 0; k < whole; k++, at += fill.len)
+    for (int64_t k = 0; k < whole; k++, at += fill.len) {
+        if (k % 65536 == 65535)
+            KERNEL_CHARGE(65536);
         memcpy(at, fill.ptr, fill.len);
+    }
     memcpy(at, fill.ptr, part);
     set_string(out, row, bytes, fill_bytes + text.len);
     return OK;

@@ -20,14 +20,40 @@ static const EVP_MD *algorithm(DigestKind kind)
     }
 }
 
+#define DIGEST_PIECE_BYTES ((size_t)8 << 20)
+
+/* In pieces, between which it can be cancelled. */
+static bool digest_large(Ctx *ctx, const EVP_MD *kind, Str bytes, uint8_t *out, unsigned *length)
+{
+    EVP_MD_CTX *state = EVP_MD_CTX_new();
+    bool is_good = state && EVP_DigestInit_ex(state, kind, NULL) == 1;
+
+    for (size_t at = 0; is_good && at < bytes.len; at += DIGEST_PIECE_BYTES)
+        is_good =
+            ctx_check_cancel(ctx) == OK &&
+            EVP_DigestUpdate(state, bytes.ptr + at, MIN(bytes.len - at, DIGEST_PIECE_BYTES)) == 1;
+    is_good = is_good && EVP_DigestFinal_ex(state, out, length) == 1;
+    EVP_MD_CTX_free(state);
+    return is_good;
+}
+
+static bool digest(Ctx *ctx, const EVP_MD *kind, Str bytes, uint8_t *out, unsigned *length)
+{
+    if (bytes.len > DIGEST_PIECE_BYTES)
+        return digest_large(ctx, kind, bytes, out, length);
+    return EVP_Digest(bytes.ptr ? bytes.ptr : "", bytes.len, out, length, kind, NULL) == 1;
+}
+
 Status crypto_digest(Ctx *ctx, DigestKind kind, Str bytes, uint8_t out[DIGEST_BYTES_MAX],
                      size_t *out_bytes)
 {
     unsigned int length = 0;
     static_assert(EVP_MAX_MD_SIZE <= DIGEST_BYTES_MAX, "a digest fits");
 
-    if (EVP_Digest(bytes.ptr ? bytes.ptr : "", bytes.len, out, &length, algorithm(kind), NULL) != 1)
-        return error_raise(ctx, E_INTERNAL, "could not compute a digest: unsupported");
+    if (!digest(ctx, algorithm(kind), bytes, out, &length))
+        return ctx_check_cancel(ctx) != OK
+                   ? E_QUERY_CANCELED
+                   : error_raise(ctx, E_INTERNAL, "could not compute a digest: unsupported");
     *out_bytes = length;
     return OK;
 }
@@ -39,12 +65,14 @@ Status crypto_named_digest(Ctx *ctx, const char *name, const Str *key, Str bytes
     unsigned int length = 0;
     bool made = kind && (key ? HMAC(kind, key->ptr, (int)key->len, (const unsigned char *)bytes.ptr,
                                     bytes.len, to, &length) != NULL
-                             : EVP_Digest(bytes.ptr, bytes.len, to, &length, kind, NULL) == 1);
+                             : digest(ctx, kind, bytes, to, &length));
 
     out->len += length;
     if (made)
         return OK;
     ERR_clear_error(); /* TLS connections of this thread read the same queue */
+    if (ctx_check_cancel(ctx) != OK)
+        return E_QUERY_CANCELED;
     return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "Cannot use \"%s\": No such hash algorithm",
                        name);
 }

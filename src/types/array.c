@@ -256,6 +256,8 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
     size_t bytes = HEADER_BYTES + 8 * (size_t)shape->dimensions;
     bytes += width ? count * width : (count + 1) * 4;
     for (uint64_t i = 0; i < count; i++) {
+        if (i % 65536 == 65535)
+            TRY(ctx_check_cancel(ctx));
         nulls |= elements[i].is_null;
         if (width == 0 && !elements[i].is_null)
             bytes += variable_bytes(&elements[i]).len;

@@ -283,8 +283,8 @@ bool jsonb_contains(Ctx *ctx, Str a, Str b)
 static void break_line(StrBuf *out, uint32_t depth)
 {
     strbuf_append_char(out, '\n');
-    for (uint32_t i = 0; i < 4 * depth; i++)
-        strbuf_append_char(out, ' ');
+    memset(strbuf_reserve(out, 4 * (size_t)depth), ' ', 4 * (size_t)depth);
+    out->len += 4 * (size_t)depth;
 }
 
 static void print_value(StrBuf *out, Str value, bool pretty, uint32_t depth)

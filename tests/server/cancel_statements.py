@@ -125,6 +125,14 @@ COMMANDS = {
     "analyze": "SET LOCAL default_statistics_target = 10000; ANALYZE big",
     "cursor": "DECLARE c SCROLL CURSOR FOR TABLE big; MOVE ALL c",
 }
+# Much work for small arguments.
+FUNCTIONS = {
+    "password hash": "SELECT crypt('a', '$2a$13$abcdefghijklmnopqrstuv')",
+    "extended DES": "SELECT crypt('a', '_zzzEabcd')",
+    "padding": "SELECT length(lpad('', 400000000, 'ab'))",
+    "filled array": "SELECT cardinality(array_positions(array_fill(1, ARRAY[10000000]), 1))",
+    "digest": "SELECT sha512(repeat(repeat('ab', 1000), 100000)::bytea)",
+}
 OPERATORS = {name: f"SELECT count(q) FROM ({text}) q" for name, text in QUERIES.items()}
 OPERATORS |= {name + " that spills": "SET LOCAL work_mem = '4MB'; " + OPERATORS[name] for name in ("sort", "group", "hash join", "ranking windows")}
-OPERATORS |= COMMANDS
+OPERATORS |= COMMANDS | FUNCTIONS

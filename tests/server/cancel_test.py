@@ -85,7 +85,7 @@ def test_operators(server):
     with Client(server) as client:
         if SOAK:
             client.rows(SETUP)
-        expect(not late(server, client, OPERATORS.items(), 4 if SOAK else 0.5, "^sort of one key$"), "operators are late")
+        expect(not late(server, client, OPERATORS.items(), 4 if SOAK else 0.5, "^(sort of one key|password hash|padding)$"), "operators are late")
 
 
 def calls(client, rows):

@@ -7,6 +7,7 @@
 
 #include "exec/pool.h"
 #include "os/clock.h"
+#include "os/helper/helper.h"
 #include "os/host.h"
 #include "os/sysinfo.h"
 
@@ -162,7 +163,7 @@ static void charge(int64_t now_ns)
 {
     CpuAccount *account = meter.account;
     /* An event loop does not block, and cannot afford a system call for each statement. */
-    int64_t thread_ns = pool_has_this_thread() ? clock_thread_ns() : now_ns;
+    int64_t thread_ns = pool_has_this_thread() ? clock_thread_ns() + helper_used_ns() : now_ns;
     int64_t used_ns = thread_ns - meter.thread_ns;
 
     meter.thread_ns = thread_ns;

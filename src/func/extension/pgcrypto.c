@@ -4,17 +4,22 @@
 // is loaded on first use.
 #include "func/datum_kernel.h"
 #include "os/crypto.h"
+#include "os/helper/helper.h"
 #include "os/host.h"
 #include "os/random.h"
 #include "os/thread.h"
 
 #include <stdlib.h>
 
-#define LIBRARY          "libcrypt.so.1"
-#define CRYPT_DATA_BYTES 32768
-#define RANDOM_BYTES_MAX 1024
-/* One hash cannot be interrupted, and at this cost it takes seconds. */
-#define BCRYPT_COST_MAX  16
+#define LIBRARY            "libcrypt.so.1"
+#define CRYPT_DATA_BYTES   32768
+#define RANDOM_BYTES_MAX   1024
+/* A hash goes on after a cancel, and at this cost it takes seconds. */
+#define BCRYPT_COST_MAX    16
+/* Up to this cost it takes some milliseconds, and is not worth a thread. */
+#define BCRYPT_COST_QUICK  8
+#define PASSWORD_BYTES_MAX 511
+#define HASH_BYTES_MAX     383
 
 static char *(*crypt_hash)(const char *password, const char *setting, void *data, int bytes);
 static char *(*crypt_salt)(const char *prefix, unsigned long count, const char *entropy,
@@ -64,24 +69,48 @@ DATUM_KERNEL(func_gen_random_bytes)
     return st == OK ? kernel_return(str_make(bytes, (size_t)arg[0].int32), out) : st;
 }
 
+typedef struct PasswordHash {
+    char password[PASSWORD_BYTES_MAX + 1], setting[HASH_BYTES_MAX + 1];
+    char hash[HASH_BYTES_MAX + 1]; /* empty: it failed */
+    char work[CRYPT_DATA_BYTES];
+} PasswordHash;
+
+static void hash_password(void *data)
+{
+    PasswordHash *self = data;
+    const char *hash = crypt_hash(self->password, self->setting, self->work, CRYPT_DATA_BYTES);
+
+    if (hash)
+        memcpy(self->hash, hash, MIN(strlen(hash), HASH_BYTES_MAX));
+}
+
 DATUM_KERNEL(func_crypt)
 {
     Status st = OK;
-    const char *setting = text_of(call, &arg[1]), *hash = NULL;
+    const char *setting = text_of(call, &arg[1]);
+    Str password = strview_str(&arg[0].string);
     bool is_bcrypt = strlen(setting) > 4 && strncmp(setting, "$2", 2) == 0;
+    long cost = is_bcrypt ? strtol(setting + 4, NULL, 10) : 0;
+    PasswordHash *job = scope_new(call->scope, PasswordHash);
 
     TRY(need_library(call->ctx));
     TRY(ctx_charge(call->ctx, UINT32_MAX)); /* too slow for constant folding on an event loop */
-    if (is_bcrypt && strtol(setting + 4, NULL, 10) > BCRYPT_COST_MAX)
+    if (cost > BCRYPT_COST_MAX)
         FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED, "the cost of a bcrypt hash can be at most %d",
              BCRYPT_COST_MAX);
-    if (is_bcrypt || *setting != '$' || strncmp(setting, "$1$", 3) == 0)
-        hash = crypt_hash(text_of(call, &arg[0]), setting,
-                          scope_alloc(call->scope, CRYPT_DATA_BYTES), CRYPT_DATA_BYTES);
-    if (hash == NULL)
+    if (password.len <= PASSWORD_BYTES_MAX &&
+        (is_bcrypt || *setting != '$' || strncmp(setting, "$1$", 3) == 0)) {
+        memcpy(job->password, password.ptr, password.len);
+        memcpy(job->setting, setting, MIN(strlen(setting), HASH_BYTES_MAX));
+        if (cost > BCRYPT_COST_QUICK || *setting == '_') /* extended DES has a number of rounds */
+            TRY(helper_run(call->ctx, hash_password, job, sizeof *job));
+        else
+            hash_password(job);
+    }
+    if (job->hash[0] == '\0')
         FAIL(call->ctx, E_INVALID_PARAMETER_VALUE,
              "invalid salt, or a password of more than 511 bytes");
-    TRY(kernel_return(str_from(hash), out));
+    TRY(kernel_return(str_from(job->hash), out));
 done:
     return st;
 }
