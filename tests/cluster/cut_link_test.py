@@ -60,6 +60,7 @@ def test_without_such_a_voter_every_node_reports_it(program):
         with cut(leader, other):
             for node in cluster.nodes:
                 wait_for(lambda n=node: "leader_cut_off" in kinds(n), f"the report of {node}")
+                wait_for(lambda n=node: n.local("SELECT count(*) FROM dbaspot.sets WHERE state = 'cut_off'") == [["1"]], "its set")
             for _ in range(30):
                 leader.rows("INSERT INTO plain VALUES (1)")
             wait_for(lambda: other.local("SELECT lag >= 30 FROM dbaspot.nodes WHERE is_local") == [["t"]], "the lag")

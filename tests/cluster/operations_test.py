@@ -222,7 +222,7 @@ class Operator:
 
     def lacks_only_indexes(self):
         return self.attempt("SELECT bool_and(index_name IS NOT NULL) FROM dbaspot.set_contents WHERE set_id IN "
-                            "(SELECT id FROM dbaspot.sets WHERE state = 'unavailable')") == [["t"]]
+                            "(SELECT id FROM dbaspot.sets WHERE state IN ('unavailable', 'cut_off'))") == [["t"]]
 
     def follow_advice(self):
         """One step of the manual for each problem that the cluster reports. True if there was none."""

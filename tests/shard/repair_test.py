@@ -273,6 +273,30 @@ def test_a_backup_that_is_older_than_the_shards(program):
         expect_equal(cluster.rows(returned), [])
 
 
+def test_a_commit_in_doubt_leaves_a_partial_backup(program):
+    """The anchor loses its quorum while the other sets are prepared."""
+    flags = ("--cluster-election-timeout", "2s", "--cluster-timeout", "4s", "--autovacuum=off", "--replication-factor", "1")
+    with ShardedCluster(program, size=0, flags=flags) as cluster:
+        home, backups = cluster.add("--role", "coordinator"), cluster.directory / "backups"
+        for _ in range(4):
+            cluster.add()
+        cluster.settle(voters=1)
+        cluster.rows("CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, v int) WITH (shards = 4); CREATE TABLE IF NOT EXISTS plain AS SELECT 7")
+        cluster.await_shards("count(DISTINCT set_id) = 4")
+        cluster.rows("INSERT INTO t SELECT generate_series(1, 100), 0 ON CONFLICT DO NOTHING")
+        cluster.await_health()
+        members = cluster.value("SELECT replicas FROM dbaspot.sets WHERE id = 1").strip("{}").split(",")
+        anchor = cluster.leader_of("dbaspot.sets WHERE id = 1")
+        other = next(node for node in cluster.nodes if node is not anchor and node.id() in members)
+        kept = cluster.value(f"SELECT coalesce(sum(rows), 0) FROM dbaspot.shards WHERE NOT replicas @> '{{{anchor.id()},{other.id()}}}'")
+        with home.connect() as client, cluster.stopped_at(anchor, "commit-received", lambda: client.run("UPDATE t SET v = 1")):
+            anchor.kill()
+            other.kill()
+        said = succeed(cluster, "backup", home.url, "--to", backups, "--allow-partial")
+        expect("--stale-sets 1,2,3,4" in said, said)
+        expect_equal(restored_count(cluster, backups, "t WHERE v = 0", "--stale-sets", "1,2,3,4")[0], int(kept))
+
+
 def test_an_archive_with_a_gap(program):
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
         archive = cluster.directory / "archive"

@@ -128,8 +128,8 @@ static Status run_missing(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args 
         return OK;
     size_t start = wire_begin(out, 'd');
     strbuf_printf(out,
-                  "The sets %s have no leader. They have shards of %s. To restore this backup, "
-                  "give --stale-sets %s.",
+                  "The sets %s have no leader, or wait for such a set. They have shards of %s. To "
+                  "restore this backup, give --stale-sets %s.",
                   parts->missing_sets, parts->missing_tables, parts->missing_sets);
     wire_end(out, start);
     return OK;

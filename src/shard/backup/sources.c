@@ -16,6 +16,7 @@ typedef struct SetSource {
     Call call;
     SetId set;
     uint32_t incarnation;
+    Timestamp opened_ts; /* the end of its checkpoint before the cut */
 } SetSource;
 
 typedef struct Opening {
@@ -111,8 +112,8 @@ static Status open_set(Ctx *ctx, SetSource *self, int64_t deadline_ns, Timestamp
             TRY(check_link(ctx, service, self->set));
         shard_sleep(RETRY_NS);
     }
-    Timestamp end_ts = bytes_take_u64(&self->call.reply);
-    *newest_ts = MAX(*newest_ts, end_ts);
+    self->opened_ts = bytes_take_u64(&self->call.reply);
+    *newest_ts = MAX(*newest_ts, self->opened_ts);
 done:
     return st;
 }
@@ -198,6 +199,37 @@ done:
     return st;
 }
 
+static Status cut_set(Ctx *ctx, Scope *scope, SetSource *set, Timestamp ts)
+{
+    begin(set, CALL_CUT, ts);
+    Status st = run(ctx, set, set->call.node);
+
+    if (st != OK)
+        return st;
+    set->call.reply.bad |=
+        !backup_manifest_decode(scope, set->call.reply.rest, &set->source.manifest);
+    return call_check(ctx, &set->call.reply);
+}
+
+/* A set cannot pass a prepared transaction whose anchor is down. A partial backup then has it as
+   far as it has come. */
+static Status cut_sets(Ctx *ctx, Scope *scope, Opening *opening, const BackupSources *sources)
+{
+    Status st = OK;
+
+    for (uint32_t i = 1; st == OK && i < sources->all.count; i++) {
+        SetSource *set = (SetSource *)sources->all.data[i];
+
+        st = cut_set(ctx, scope, set, sources->all.data[0]->manifest.checkpoint.end_ts);
+        if (st == E_CANNOT_CONNECT_NOW && set->call.is_open && opening->may_be_partial) {
+            error_clear(ctx);
+            opening->is_missing[set->set] = true;
+            st = cut_set(ctx, scope, set, set->opened_ts);
+        }
+    }
+    return st;
+}
+
 static Status open_sources(Ctx *ctx, Scope *scope, Opening opening, BackupSources *out)
 {
     Status st = OK;
@@ -212,16 +244,8 @@ static Status open_sources(Ctx *ctx, Scope *scope, Opening opening, BackupSource
     TRY(open_sets(ctx, scope, &opening, table, out));
     TRY(await_home(ctx, opening.service, home, opening.newest_ts));
     TRY(backup_source_open(ctx, scope, home, &out->all.data[0]));
+    TRY(cut_sets(ctx, scope, &opening, out));
     TRY(check_sets(ctx, scope, &opening, table, out));
-    for (uint32_t i = 1; i < out->all.count; i++) {
-        SetSource *set = (SetSource *)out->all.data[i];
-
-        begin(set, CALL_CUT, out->all.data[0]->manifest.checkpoint.end_ts);
-        TRY(run(ctx, set, set->call.node));
-        set->call.reply.bad |=
-            !backup_manifest_decode(scope, set->call.reply.rest, &set->source.manifest);
-        TRY(call_check(ctx, &set->call.reply));
-    }
 done:
     return st;
 }

@@ -99,6 +99,8 @@ static void describe_sets(const Standing *standing, Scope *scope, ClusterHealth 
     for (SetId id = 1; id <= standing->facts.table.last; id++) {
         const SetInfo *set = &standing->facts.table.sets[id];
         const GroupStanding *group = &standing->groups[id];
+        NodeId home = standing->groups[0].leader;
+        bool is_cut_off = home && group->leader && health_is_cut(standing, home, group->leader);
         uint64_t lag = 0;
 
         if (set->phase == SET_RETIRED)
@@ -108,7 +110,7 @@ static void describe_sets(const Standing *standing, Scope *scope, ClusterHealth 
         out->sets[out->sets_count++] = (ClusterSetRow){
             .id = id,
             .leader = group->leader,
-            .state = state_of(set, group),
+            .state = is_cut_off ? "cut_off" : state_of(set, group),
             .regions = set->policy.regions,
             .replicas = {group->voters.ids, group->voters.count},
             .healthy = {group->healthy.ids, group->healthy.count},
@@ -117,7 +119,8 @@ static void describe_sets(const Standing *standing, Scope *scope, ClusterHealth 
             .has_shards = group->is_used,
             .survivor = group->survivor,
             .survivor_us = (int64_t)(group->survivor_last.commit_ts >> TIMESTAMP_COUNTER_BITS)};
-        out->unavailable_count += group->is_used && group->condition == GROUP_UNAVAILABLE;
+        out->unavailable_count +=
+            group->is_used && (group->condition == GROUP_UNAVAILABLE || is_cut_off);
         out->degraded_count += group->is_used && group->condition == GROUP_DEGRADED;
         out->repairing_count += set->phase == SET_REPAIRING;
     }
