@@ -41,7 +41,8 @@ SKIPPED_PART = re.compile(r"^ *skipped: ", re.M)
 # What ended a program, and what a test says of a case that failed.
 FATAL_LINE = re.compile(r"SUMMARY: \w+Sanitizer|: runtime error: |broken invariant|panicked at")
 CASE_LINE = re.compile(
-    r"^(FAIL\b|\[ +(ERROR|LINE) +\] |\[  FAILED  \] (?!.*test\(s\))|--- (?!seed \d+, /|node at \S+ \(-?[09]\))"
+    r"^(FAIL\b|\[ +(ERROR|LINE) +\] |\[  FAILED  \] (?!.*test\(s\))"
+    r"|--- (?!seed \d+, /|node at \S+ \(-?[09]\))"
     r"|\S+\.(slt|spec):(\d+:)? |\S+:\d+:(\d+:)? error"
     r"|[\w.]*(Error|Exception|Failed|Refused|Expired)(: |$)| *skipped: )")
 # The line after one of these has the details.

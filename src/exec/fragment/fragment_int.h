@@ -65,7 +65,8 @@ Stage *routes_stage_new(Query *query, const Plan *plan, const Routes *routes, Ro
 
 /* outbox.c. It lives in `scope`, and so outlasts the query that fills it. */
 FragmentOutbox *fragment_outbox_new(Scope *scope, uint32_t lists_count);
-Status fragment_outbox_put(Worker *worker, void *outbox, uint32_t list, Str batch, uint32_t rows);
+/* A RoutePut, whose `arg` is the outbox. */
+Status fragment_outbox_put(Worker *worker, void *arg, uint32_t list, Str batch, uint32_t rows);
 /* After the last row. Appends the rest of OUTPUT_OUTBOX after the id. */
 Status fragment_outbox_finish(Worker *worker, FragmentOutbox *outbox, StrBuf *out);
 

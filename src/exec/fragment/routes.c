@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Splitting rows by the shard that they go to, on the coordinator and on a data node.
+// Splitting rows by the shard that they go to, on the coordinator and on a data node. A row's
+// list follows from the same hash as a stored row's shard, so shuffled rows meet their partners.
 #include "exec/eval/eval.h"
 #include "exec/fragment/fragment_int.h"
 #include "storage/sharded/shard_key.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where rows are, and the exchanges that put them elsewhere. See distribute.h.
+// Where rows are, and the exchanges that put them elsewhere. A node needs no exchange if the
+// columns that chose its rows' shards are among its keys. See distribute.h.
 #include "sql/optimise/distribute/distribute.h"
 
 /* Fewer groups than so many times dbaspot.fragment_rows are cheaper to finish on the coordinator.
