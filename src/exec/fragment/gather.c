@@ -10,6 +10,7 @@
 #include "exec/eval/eval.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/scan.h"
+#include "os/clock.h"
 #include "sql/plan/counters.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/sharded/shard_key.h"
@@ -344,6 +345,7 @@ static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at,
     Gather *self = gather_new(query, input->children[0], counter_of(query, input->children[0]));
     ExecCounter *counter = counter_of(query, input);
     Scope *consumed = scope_open(scope, "inputs");
+    int64_t begin_ns = clock_mono_ns();
 
     self->routes = routes_of_input(input, &consumer->shards);
     self->exchanges = true;
@@ -357,6 +359,7 @@ static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at,
         TRY(await_outbox(query, self, &self->tasks[i], &consumer->inputs[at]));
     if (counter) {
         counter->loops++;
+        counter->remote_ns += (uint64_t)(clock_mono_ns() - begin_ns);
         counter->rows = self->counter->rows;
     }
 done:

@@ -14,9 +14,6 @@ static const struct {
     {AGG_BIT_AND, "bit_and"}, {AGG_BIT_OR, "bit_or"},     {AGG_BIT_XOR, "bit_xor"},
 };
 
-/* With fewer rows in a group, a partial aggregate is not worth its hash table. */
-#define GROUP_ROWS_MIN 4.0
-
 typedef struct Split {
     Optimiser *o;
     Plan *partial, *final, *result;
@@ -176,13 +173,13 @@ bool distribute_aggregate(Optimiser *o, Plan **slot, Spread *spread)
     Expr *distinct;
     Split split;
     bool can_split = find_distinct_argument(whole, &distinct) && split_aggregate(o, plan, &split);
-    bool prefers_split = can_split && !distinct && whole->groups_estimate * GROUP_ROWS_MIN <= rows;
 
-    /* What cannot be split would send all its rows to the coordinator, however few groups it has.
-     */
+    /* A partial aggregate comes first whenever it can, since groups are often overestimated. What
+     * cannot be split would send all its rows to the coordinator, however few groups it has. */
     if (distribute_is_grouped(spread, &whole->groups) ||
-        (!prefers_split && distribute_regroup(o, &plan->children[0], spread, &whole->groups,
-                                              can_split ? whole->groups_estimate : rows))) {
+        ((!can_split || distinct) &&
+         distribute_regroup(o, &plan->children[0], spread, &whole->groups,
+                            can_split ? whole->groups_estimate : rows))) {
         *spread = distribute_renamed(o, spread, plan, &whole->groups);
         return true;
     }
