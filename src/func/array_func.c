@@ -69,10 +69,27 @@ typedef struct Builder {
     ArrayShape shape;
 } Builder;
 
-static void add_all(Builder *builder, const ArrayView *view)
+/* With room for `more` elements, so that a long array is not copied again. */
+static Status add_all(Ctx *ctx, Builder *builder, const ArrayView *view, uint32_t more)
 {
-    for (uint32_t k = 0; k < view->count; k++)
+    Status st = OK;
+    uint32_t count = builder->elements.count, wanted = count + view->count + more;
+    void *room;
+
+    if (wanted > builder->elements.cap) {
+        TRY(scope_alloc_data(ctx, builder->scope, wanted * sizeof(Datum), &room));
+        if (count)
+            memcpy(room, builder->elements.data, count * sizeof(Datum));
+        builder->elements.data = room;
+        builder->elements.cap = wanted;
+    }
+    for (uint32_t k = 0; k < view->count; k++) {
+        if (k % 65536 == 65535)
+            TRY(ctx_check_cancel(ctx));
         array_push(builder->scope, &builder->elements, array_get(view, k));
+    }
+done:
+    return st;
 }
 
 static Status finish(FuncCall *call, const Builder *builder, StrView *out)
@@ -95,7 +112,7 @@ static Status add_element(FuncCall *call, const Vector *array, const Vector *ele
         FAIL(call->ctx, E_DATA_EXCEPTION, "argument must be empty or one-dimensional array");
     if (before)
         array_push(call->scope, &builder.elements, element_from_vector(element, row));
-    add_all(&builder, &view);
+    TRY(add_all(call->ctx, &builder, &view, 1));
     if (!before)
         array_push(call->scope, &builder.elements, element_from_vector(element, row));
     builder.shape.dimensions = 1;
@@ -170,8 +187,8 @@ KERNEL_TRY_ROWS(func_array_cat, {
         continue;
     }
     TRY(joined_shape(call->ctx, &a, &b, &builder.shape));
-    add_all(&builder, &a);
-    add_all(&builder, &b);
+    TRY(add_all(call->ctx, &builder, &a, b.count));
+    TRY(add_all(call->ctx, &builder, &b, 0));
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
 })
 

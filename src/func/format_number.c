@@ -395,6 +395,8 @@ static Status write_all(Ctx *ctx, NumberWriter *w)
     w->next = w->number;
     start(w);
     for (const FormatNode *node = w->p.nodes; node->kind != NODE_END; node++) {
+        if ((node - w->p.nodes) % 65536 == 65535 && ctx_check_cancel(ctx) != OK)
+            return E_QUERY_CANCELED;
         if (node->kind == NODE_ACTION)
             write_action(w, node->keyword);
         else

@@ -95,8 +95,12 @@ static void take_quoted(Scope *scope, FormatNodes *nodes, Str format, size_t *at
 Status format_parse(Ctx *ctx, Scope *scope, Str format, const FormatKeyword *keywords, size_t count,
                     bool modifiers, FormatNode **out)
 {
-    FormatNodes nodes = {0};
+    void *room;
 
+    /* At most a node for each byte, so a long format is never copied while it grows. */
+    if (scope_alloc_data(ctx, scope, (format.len + 1) * sizeof(FormatNode), &room) != OK)
+        return ctx->error.status;
+    FormatNodes nodes = {.data = room, .cap = (uint32_t)format.len + 1};
     for (size_t at = 0; at < format.len;) {
         FormatNode node = {.kind = NODE_ACTION};
         if (ctx_check_cancel(ctx) != OK)

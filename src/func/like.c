@@ -39,12 +39,14 @@ static LikePattern *compile(Scope *scope, Str pattern)
     like->pattern = str_copy(scope, pattern);
     pattern = like->pattern;
     like->shape = LIKE_GENERAL;
+    size_t pieces_max = 1;
     for (size_t i = 0; i < pattern.len; i++) {
         if (pattern.ptr[i] == '_' || pattern.ptr[i] == '\\')
             return like;
+        pieces_max += pattern.ptr[i] == '%';
     }
     like->shape = LIKE_CHAIN;
-    like->pieces = scope_new_array(scope, Str, pattern.len + 1);
+    like->pieces = scope_new_array(scope, Str, pieces_max);
     like->open_start = pattern.len && pattern.ptr[0] == '%';
     like->open_end = pattern.len && pattern.ptr[pattern.len - 1] == '%';
     for (size_t i = 0; i <= pattern.len; i++) {

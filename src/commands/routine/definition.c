@@ -56,7 +56,7 @@ Status definition_find(Ctx *ctx, Scope *scope, BindEnv *env, Oid type, Str text,
     *out = 0;
     if (sql_parse(ctx, scope, sql, &parsed) != OK || parsed.count != 1) {
         error_clear(ctx);
-        return OK;
+        return ctx_check_cancel(ctx);
     }
     const AstObject *name =
         (const AstObject *)((const AstDrop *)((AstStatement *)parsed.items[0])->body)

@@ -57,6 +57,7 @@ DATUM_KERNEL(func_to_json_pretty)
 
     json_append_datum(plain, kernel_io(call), arg);
     for (Str rest = strbuf_str(plain); rest.len;) {
+        KERNEL_CHECK_CANCEL();
         Str token = json_token(rest);
         size_t used = (size_t)(token.ptr + token.len - rest.ptr);
         strbuf_append(pretty, rest.ptr, used);
