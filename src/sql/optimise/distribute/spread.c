@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where rows are, and the exchanges that put them elsewhere. See distribute.h.
+// Where rows are, and the exchanges that put them elsewhere. A node needs no exchange if the
+// columns that chose its rows' shards are among its keys. See distribute.h.
 #include "sql/optimise/distribute/distribute.h"
 
 /* Fewer groups than so many times dbaspot.fragment_rows are cheaper to finish on the coordinator.
@@ -11,8 +12,10 @@
 Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
                           const ExprList *exprs)
 {
-    Spread spread = {
-        .table = below->table, .key_length = below->key_length, .pinned = below->pinned};
+    Spread spread = {.table = below->table,
+                     .key_length = below->key_length,
+                     .pinned = below->pinned,
+                     .is_whole = below->is_whole};
 
     for (uint32_t k = 0; k < below->keys.count; k++) {
         ColumnId *key = scope_new_array(o->scope, ColumnId, below->key_length);
@@ -84,7 +87,7 @@ bool distribute_is_grouped(const Spread *spread, const ExprList *exprs)
         if (found == spread->key_length)
             return true;
     }
-    return false;
+    return spread->is_whole;
 }
 
 bool distribute_regroup(Optimiser *o, Plan **slot, Spread *spread, const ExprList *exprs,
