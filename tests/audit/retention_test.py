@@ -288,6 +288,36 @@ def test_a_hold_covers_the_code_that_its_condition_reaches(site):
 
 
 @case
+def test_the_names_in_a_holds_code_keep_their_meaning(site):
+    with Client(site.start("a")) as client:
+        client.rows("""create schema m; create schema n; create schema p; create schema q; create schema free; create domain small as int;
+            create function m.k(int) returns bool return $1 = 7; create function n.k(int) returns bool return false;
+            create function p.j(int) returns bool return true; create function p.j(int8) returns bool return false;
+            create function near(int, int) returns bool return true; create operator ~~~ (function = near, leftarg = int, rightarg = int);
+            create function held(int) returns bool language plpgsql set search_path = p, public
+                as 'begin return m.k($1::small) and j($1) and $1 ~~~ 7; end';
+            create table t as select 7 c;""" + HOLD.format("h", "t", "when (held(old.c))"))
+        for change in ("alter schema m rename to x", "alter schema p rename to x", "drop schema m cascade", "drop function p.j(int)",
+                       "alter function p.j(int) rename to x", "alter function p.j(int) set schema q", "alter domain small rename to x",
+                       "create domain p.small as int", "create operator p.~~~ (function = int4ne, leftarg = int, rightarg = int)",
+                       "drop operator ~~~ (int, int)", "create or replace function near(int, int) returns bool return false", "delete from t"):
+            same((change, code(client, change)), (change, "55000"))
+        client.rows("alter schema free rename to other; create domain large as int; alter function held rename to kept")
+
+
+@case
+def test_held_rows_stay_in_their_partitioned_table(site):
+    with Client(site.start("a")) as client:
+        for number, held in enumerate(("top", "middle", "leaf")):
+            client.rows(f"""create schema s{number}; set search_path = s{number}; create table top (id int) partition by range (id);
+                create table middle partition of top for values from (0) to (9) partition by list (id);
+                create table leaf partition of middle for values in (1); insert into top values (1);""" + HOLD.format("h", held, ""))
+            for how in ("", "concurrently"):
+                same((held, how, code(client, f"alter table top detach partition middle {how}")), (held, how, "55000"))
+            same(client.rows("insert into top values (1); select count(*) from top"), [["2"]])
+
+
+@case
 def test_a_slow_trigger_delays_only_its_tenant(site):
     server = site.start("a", *FAST)
     table = f"create table t (at date) {POLICY};"

@@ -4,6 +4,7 @@
 // hold_code.h.
 #include "commands/retention/hold_code.h"
 
+#include "base/find.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/routine/routine.h"
 #include "sql/lex/lexer.h"
@@ -30,8 +31,9 @@ bool hold_reads_type(Ddl *d, const Trigger *hold, Oid type)
 typedef struct CallSearch {
     Ddl *d;
     const Trigger *hold;
-    Oid routine;
-    Str name;
+    Oid routine;         /* that is looked for; or */
+    const Object *named; /* whose name is */
+    Str body;            /* that is being read */
     ARRAY(const Object *) reached;
     bool is_found;
 } CallSearch;
@@ -55,19 +57,45 @@ static void reach_dependencies(CallSearch *self, const ClassObject *object)
         reach(self, catalog_by_oid(self->d->catalog, object->depends[i].oid));
 }
 
+/* An unqualified name finds the object through its schema's place in a search path. */
+static void reach_by_name(CallSearch *self, const Object *object)
+{
+    self->is_found |= self->named && self->named->oid == object->schema;
+    reach(self, object);
+}
+
+static bool reach_operator(void *arg, const Object *object)
+{
+    CallSearch *self = arg;
+
+    if (str_find(self->body, object->name))
+        reach_by_name(self, object);
+    return true;
+}
+
 static void reach_callees(CallSearch *self, const Routine *routine)
 {
+    const Object *named = self->named;
     Lexer lexer = {.text = routine->body};
 
-    for (Token name = {0}, token; (token = lexer_next(&lexer)).kind > TOKEN_INVALID; name = token) {
-        if (!token_is(token, "(") || (name.kind != TOKEN_WORD && name.kind != TOKEN_QUOTED))
+    self->body = routine->body;
+    self->is_found |= named && named->kind == OBJECT_OPERATOR && str_find(self->body, named->name);
+    catalog_each(self->d->catalog, OBJECT_OPERATOR, reach_operator, self);
+    for (Token word = {0}, next = {.kind = TOKEN_SYMBOL}; next.kind > TOKEN_INVALID; word = next) {
+        next = lexer_next(&lexer);
+        if (word.kind != TOKEN_WORD && word.kind != TOKEN_QUOTED)
             continue;
-        Str callee = token_name(self->d->scope, name);
-        ClassObjects named =
-            catalog_named(self->d->catalog, self->d->scope, OBJECT_ROUTINE, callee);
-        self->is_found |= str_equal(callee, self->name);
-        for (uint32_t i = 0; i < named.count; i++)
-            reach(self, &named.data[i]->object);
+        Str name = token_name(self->d->scope, word);
+        bool is_call = token_is(next, "(");
+        if (named && str_equal(name, named->name))
+            self->is_found |= named->kind == OBJECT_ROUTINE  ? is_call
+                              : named->kind == OBJECT_SCHEMA ? token_is(next, ".")
+                                                             : true;
+        ClassObjects callees = {0};
+        if (is_call)
+            callees = catalog_named(self->d->catalog, self->d->scope, OBJECT_ROUTINE, name);
+        for (uint32_t i = 0; i < callees.count; i++)
+            reach_by_name(self, &callees.data[i]->object);
     }
 }
 
@@ -82,17 +110,25 @@ static bool reach_cast(void *arg, const Object *object)
     return true;
 }
 
-bool hold_may_call(Ddl *d, const Trigger *hold, Oid routine, Str name)
+static bool search_code(CallSearch *self)
 {
-    CallSearch search = {.d = d, .hold = hold, .routine = routine, .name = name};
-
-    reach_dependencies(&search, &hold->head);
-    catalog_each(d->catalog, OBJECT_CAST, reach_cast, &search);
-    for (uint32_t i = 0; i < search.reached.count && !search.is_found; i++) {
-        const Object *object = search.reached.data[i];
-        reach_dependencies(&search, (const ClassObject *)object);
+    reach_dependencies(self, &self->hold->head);
+    catalog_each(self->d->catalog, OBJECT_CAST, reach_cast, self);
+    for (uint32_t i = 0; i < self->reached.count && !self->is_found; i++) {
+        const Object *object = self->reached.data[i];
+        reach_dependencies(self, (const ClassObject *)object);
         if (object->kind == OBJECT_ROUTINE)
-            reach_callees(&search, (const Routine *)object);
+            reach_callees(self, (const Routine *)object);
     }
-    return search.is_found;
+    return self->is_found;
+}
+
+bool hold_may_call(Ddl *d, const Trigger *hold, Oid routine)
+{
+    return search_code(&(CallSearch){.d = d, .hold = hold, .routine = routine});
+}
+
+bool hold_may_name(Ddl *d, const Trigger *hold, const Object *object)
+{
+    return search_code(&(CallSearch){.d = d, .hold = hold, .named = object});
 }

@@ -11,9 +11,10 @@
 /* Whether the condition reads stored values of the type whole. It may then cast them, or depend on
    the names and the number of their fields, as with to_jsonb(old). */
 bool hold_reads_type(Ddl *d, const Trigger *hold, Oid type);
-/* Whether the condition may call the routine, also through operators, casts and other routines.
-   Bodies name their callees as text, so a routine that they name counts whether it exists or not.
-   `routine` 0 asks for the name alone. */
-bool hold_may_call(Ddl *d, const Trigger *hold, Oid routine, Str name);
+/* Whether the condition may call the routine, also through operators, casts and other routines. */
+bool hold_may_call(Ddl *d, const Trigger *hold, Oid routine);
+/* Whether a name in the body of such a routine may stand for the object: a routine, operator, type
+   or schema. Bodies are text, so a name means something else when such an object comes or goes. */
+bool hold_may_name(Ddl *d, const Trigger *hold, const Object *object);
 
 #endif

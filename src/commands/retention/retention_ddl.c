@@ -4,6 +4,7 @@
 // DDL. See retention_ddl.h.
 #include "commands/retention/retention_ddl.h"
 
+#include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
@@ -145,10 +146,10 @@ static Status check_held_table(Ddl *d, const Table *before, const Table *after)
 /* Looks for a hold that needs an object to stay as it is. */
 typedef struct HoldSearch {
     Ddl *d;
-    Oid type;    /* of values in the held table; 0: none */
-    Oid needed;  /* a type that the hold's condition names; 0: none */
-    Oid routine; /* that the condition may call; 0: none */
-    Str name;    /* of a routine that the condition's code may name; empty: none */
+    Oid type;            /* of values in the held table; 0: none */
+    Oid needed;          /* a type that the hold's condition names; 0: none */
+    Oid routine;         /* that the condition may call; 0: none */
+    const Object *named; /* whose name that code may use; may be NULL */
 
     Oid shape; /* a type whose values the condition reads whole; 0: none */
     const Trigger *found;
@@ -170,7 +171,8 @@ static bool find_hold(void *arg, const Object *object)
         if (hold->head.depends[i].oid == search->needed)
             search->found = hold;
     }
-    if (search->name.len && hold_may_call(search->d, hold, search->routine, search->name))
+    if ((search->routine && hold_may_call(search->d, hold, search->routine)) ||
+        (search->named && hold_may_name(search->d, hold, search->named)))
         search->found = hold;
     return search->found == NULL;
 }
@@ -240,11 +242,45 @@ static bool changes_result(const Routine *before, const Routine *after)
     return changes;
 }
 
-/* Such a routine may take another's place in a body. One that only goes away makes the condition
-   fail, which releases nothing. */
-static bool has_new_name(const Object *before, const Object *after)
+/* An object that gets or loses a name may take another's place in a body, or leave it its own. */
+static Status check_names(Ddl *d, const Object *before, const Object *after)
 {
-    return !before || !str_equal(before->name, after->name) || before->schema != after->schema;
+    ObjectKind kind = (after ? after : before)->kind;
+    HoldSearch search = {.d = d};
+
+    if (kind != OBJECT_ROUTINE && kind != OBJECT_OPERATOR && kind != OBJECT_TYPE &&
+        kind != OBJECT_SCHEMA)
+        return OK;
+    if (before && after && str_equal(before->name, after->name) && before->schema == after->schema)
+        return OK;
+    for (int i = 0; i < 2 && !search.found; i++) {
+        search.named = i == 0 ? before : after;
+        if (search.named)
+            catalog_each(d->catalog, OBJECT_TRIGGER, find_hold, &search);
+    }
+    return search.found ? refuse(d, search.found) : OK;
+}
+
+static Status check_no_holds(Ddl *d, Oid table)
+{
+    Status st = OK;
+    ClassObjects holds = retention_holds(d->catalog, d->scope, table);
+    ClassObjects partitions = catalog_all_partitions(d->catalog, d->scope, table);
+
+    if (holds.count)
+        return refuse(d, (const Trigger *)holds.data[0]);
+    for (uint32_t i = 0; i < partitions.count; i++)
+        TRY(check_no_holds(d, ((const Partition *)partitions.data[i])->table));
+done:
+    return st;
+}
+
+/* DETACH CONCURRENTLY hides the rows in its first transaction, so that one must fail. */
+static Status check_detach(Ddl *d, const Partition *before, const Partition *after)
+{
+    return !partition_is_pending(before) && (!after || partition_is_pending(after))
+               ? check_no_holds(d, before->table)
+               : OK;
 }
 
 /* Held values also depend on their types, and the choice of rows on the condition's code. */
@@ -260,9 +296,7 @@ static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *a
         search.needed = cast->target;
     else if (any->kind == OBJECT_ROUTINE && before && after &&
              changes_result((const Routine *)before, (const Routine *)after))
-        search = (HoldSearch){d, .routine = after->oid, .name = after->name};
-    else if (any->kind == OBJECT_ROUTINE && after && has_new_name(before, after))
-        search.name = after->name;
+        search.routine = after->oid;
     else if (before && after && changes_type(before, after))
         search = (HoldSearch){d, .type = catalog_object_type(before), .needed = before->oid};
     else if (before && after && changes_fields(before, after))
@@ -285,8 +319,12 @@ Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
              "a legal hold must be a BEFORE DELETE trigger FOR EACH ROW");
     if (before && before->kind == OBJECT_TABLE)
         TRY(check_held_table(d, (const Table *)before, (const Table *)after));
-    if (before || after)
+    if (before && before->kind == OBJECT_PARTITION)
+        TRY(check_detach(d, (const Partition *)before, (const Partition *)after));
+    if (before || after) {
+        TRY(check_names(d, before, after));
         TRY(check_needed_by_hold(d, before, after));
+    }
     if (after && after->kind == OBJECT_TABLE)
         TRY(check_policy(d, (const Table *)after));
 done:
