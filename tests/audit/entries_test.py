@@ -164,6 +164,22 @@ def test_logins_http_and_secrets(site):
 
 
 @case
+def test_unlisted_columns_are_redacted(site):
+    server = start(site)
+    with Client(server) as client:
+        sql(server, "create schema s", "create table s.u (id int, note text, password text)", "create table u (id int, a text, b text)",
+            "create view v as table s.u")
+        for text in ("insert into s.u values (1, 'shown1', 'hidden')", "insert into u values (1, '', 'shown2')",
+                     "insert into v select 1, 'shown3', 'hidden'", "do $$begin insert into s.u values (1, 'shown4', 'hidden'); end$$",
+                     "merge into s.u using v on false when not matched then insert values (1, 'shown5', 'hidden')",
+                     "set search_path = s", "insert into u values (1, 'shown6', 'hidden')"):
+            client.rows(text)
+    server.stop()
+    found = str(entries(site))
+    same(([number for number in range(1, 7) if f"shown{number}" not in found], "hidden" in found), ([], False))
+
+
+@case
 def test_sql_cannot_change_it(site):
     server, directory = start(site), site.root / "a-audit"
     (site.root / "link").symlink_to(directory)

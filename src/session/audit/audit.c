@@ -96,12 +96,18 @@ void session_audit_begin(Session *session)
                              settings_string(session->settings, SETTING_APPLICATION_NAME));
 }
 
+static const Object *find_relation(void *arg, const AstName *name)
+{
+    return session_find_relation(arg, name);
+}
+
 static void add_redacted(Session *session, AuditItem item)
 {
-    bool keeps_literals = settings_bool(session->node->settings, SETTING_AUDIT_LITERALS);
+    RedactOptions options = {settings_bool(session->node->settings, SETTING_AUDIT_LITERALS),
+                             session->ctx.cancel, find_relation, session};
     StrBuf scratch = {0};
 
-    item.text = audit_redact(item.text, keeps_literals, session->ctx.cancel, &scratch);
+    item.text = audit_redact(item.text, &options, &scratch);
     audit_trail_add(session->audit->trail, item);
     strbuf_free(&scratch);
 }
@@ -138,6 +144,7 @@ void session_audit_statement(Session *session)
     if (!session->audit)
         return;
     session->audit->has_statement = session->audit->has_error = false;
+    catalog_refresh(session->catalog); /* redaction looks up tables */
     ensure_statement(session);
 }
 

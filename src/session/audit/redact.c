@@ -14,7 +14,7 @@
 typedef struct Redaction {
     Ctx *ctx;
     Scope *scope;
-    bool keeps_literals;
+    const RedactOptions *options;
     bool shortens; /* the text is too long: padding must not push the rest out */
     uint32_t depth;
 } Redaction;
@@ -76,12 +76,14 @@ static bool holds_secret(Str token)
 /* Without literals, only SQL between dollar quotes is shown. */
 static void append_string(Redaction *self, Str token, const Mark *mark, StrBuf *out)
 {
-    bool shows_code = mark && mark->kind != MARK_SECRET && self->depth < BODY_DEPTH_MAX &&
-                      (self->keeps_literals || (token.ptr[0] == '$' && mark->kind != MARK_CYPHER));
+    bool shows_code =
+        mark && mark->kind != MARK_SECRET && self->depth < BODY_DEPTH_MAX &&
+        (self->options->keeps_literals || (token.ptr[0] == '$' && mark->kind != MARK_CYPHER));
 
     if (shows_code)
         append_code(self, token, mark, out);
-    else if (!self->keeps_literals || (mark && mark->kind == MARK_SECRET) || holds_secret(token))
+    else if (!self->options->keeps_literals || (mark && mark->kind == MARK_SECRET) ||
+             holds_secret(token))
         strbuf_append_c(out, "'***'");
     else
         append_token(self, token, out);
@@ -96,7 +98,7 @@ static void find_marks(const Redaction *self, Marks *marks, MarkKind language)
 
     for (Token token; count <= AUDIT_TEXT_BYTES_MAX && (token = lexer_next(&lexer)).kind; count++) {
         if (token.kind == TOKEN_STRING)
-            needs_tree |= self->keeps_literals || token.text.ptr[0] == '$';
+            needs_tree |= self->options->keeps_literals || token.text.ptr[0] == '$';
         needs_tree |= token.kind == TOKEN_INVALID || token_is(token, "password");
     }
     if (count > AUDIT_TEXT_BYTES_MAX)
@@ -109,7 +111,7 @@ static void find_marks(const Redaction *self, Marks *marks, MarkKind language)
 
 static void redact_text(Redaction *self, Str text, MarkKind language, StrBuf *out)
 {
-    Marks marks = {self->ctx, self->scope, text, u64map_new(self->scope)};
+    Marks marks = {self->ctx, self->scope, self->options, text, u64map_new(self->scope)};
     Lexer lexer = {.text = text};
     Token previous = {.text = {text.ptr, 0}};
 
@@ -126,24 +128,25 @@ static void redact_text(Redaction *self, Str text, MarkKind language, StrBuf *ou
                            token.text.ptr == end && (*end | 0x20) == 'e';
         if (mark || token.kind == TOKEN_STRING || token.kind == TOKEN_INVALID)
             append_string(self, token.text, mark, out);
-        else if (!self->keeps_literals && token.kind == TOKEN_NUMBER)
+        else if (!self->options->keeps_literals && token.kind == TOKEN_NUMBER)
             strbuf_append_char(out, '?');
-        else if (self->keeps_literals || !is_exponent)
+        else if (self->options->keeps_literals || !is_exponent)
             append_token(self, token.text, out);
         previous = token;
     }
 }
 
-Str audit_redact(Str text, bool keeps_literals, _Atomic bool *cancel, StrBuf *scratch)
+Str audit_redact(Str text, const RedactOptions *options, StrBuf *scratch)
 {
     bool is_long = text.len > AUDIT_TEXT_BYTES_MAX;
     Ctx ctx;
 
-    if (text.len == 0 || (keeps_literals && !is_long && !secret_is_suggested(text)))
+    if (text.len == 0 || (options->keeps_literals && !is_long && !secret_is_suggested(text) &&
+                          !secret_columns_are_implied(options, text)))
         return text;
     ctx_init(&ctx);
-    ctx.cancel = cancel;
-    Redaction self = {&ctx, scope_open(NULL, "redaction"), keeps_literals, is_long, 0};
+    ctx.cancel = options->cancel;
+    Redaction self = {&ctx, scope_open(NULL, "redaction"), options, is_long, 0};
     strbuf_clear(scratch);
     redact_text(&self, text, MARK_SQL, scratch);
     scope_close(self.scope);

@@ -5,15 +5,23 @@
 #ifndef DBASPOT_SESSION_AUDIT_REDACT_H
 #define DBASPOT_SESSION_AUDIT_REDACT_H
 
-#include "base/str.h"
+#include "catalog/object.h"
+#include "sql/ast_node.h"
+
+typedef struct RedactOptions {
+    bool keeps_literals;
+    _Atomic bool *cancel; /* may be NULL; once set, a long text counts as one that does not parse */
+    /* Finds the target of an INSERT that lists no columns, or returns NULL. May be NULL. */
+    const Object *(*find_relation)(void *arg, const AstName *name);
+    void *arg;
+} RedactOptions;
 
 /* If the text has a word that suggests a secret, the result has '***' for each secret (secrets.h)
    and no comments. Without `keeps_literals` every string of every text is one, and numbers become
    ?. A text above AUDIT_TEXT_BYTES_MAX loses its comments and the middle of long strings. If that
    is not enough it is cut, and ends in a comment that says so.
 
-   The result is `text` itself, or lies in `scratch`. `cancel` may be NULL; once it is set, a long
-   text counts as one that does not parse. */
-Str audit_redact(Str text, bool keeps_literals, _Atomic bool *cancel, StrBuf *scratch);
+   The result is `text` itself, or lies in `scratch`. */
+Str audit_redact(Str text, const RedactOptions *options, StrBuf *scratch);
 
 #endif

@@ -22,7 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
                       frames[i][0]);
         strbuf_append_str(&text, input);
         strbuf_append_c(&text, frames[i][1]);
-        ASSERT(!str_find(audit_redact(strbuf_str(&text), count & 1, NULL, &scratch), password));
+        ASSERT(!str_find(audit_redact(strbuf_str(&text),
+                                      &(RedactOptions){.keeps_literals = count & 1}, &scratch),
+                         password));
     }
     strbuf_free(&text);
     strbuf_free(&scratch);

@@ -14,7 +14,9 @@ static void check(const char *text, bool keeps_literals, const char *expected)
 {
     StrBuf scratch = {0}, result = {0};
 
-    strbuf_append_str(&result, audit_redact(str_from(text), keeps_literals, NULL, &scratch));
+    strbuf_append_str(
+        &result,
+        audit_redact(str_from(text), &(RedactOptions){.keeps_literals = keeps_literals}, &scratch));
     assert_string_equal(strbuf_c(&result), expected ? expected : text);
     strbuf_free(&scratch);
     strbuf_free(&result);
@@ -151,7 +153,8 @@ static void expect_recorded(const char *before, const char *filler, size_t count
     for (size_t i = 0; i < count; i++)
         strbuf_append_c(&text, filler);
     strbuf_append_c(&text, after);
-    Str recorded = audit_redact(strbuf_str(&text), true, NULL, &scratch);
+    Str recorded =
+        audit_redact(strbuf_str(&text), &(RedactOptions){.keeps_literals = true}, &scratch);
     assert_non_null(memmem(recorded.ptr, recorded.len, "7654321", 7));
     strbuf_free(&text);
     strbuf_free(&scratch);
@@ -184,12 +187,14 @@ static void cuts_long_texts(void **state UNUSED)
     strbuf_append_c(&text, "SELECT /**/'x'");
     while (text.len <= AUDIT_TEXT_BYTES_MAX + 10)
         strbuf_append_c(&text, ", 12345");
-    assert_in_range(audit_redact(strbuf_str(&text), true, NULL, &scratch).len, AUDIT_TEXT_BYTES_MAX,
-                    AUDIT_TEXT_BYTES_MAX + 40);
+    assert_in_range(
+        audit_redact(strbuf_str(&text), &(RedactOptions){.keeps_literals = true}, &scratch).len,
+        AUDIT_TEXT_BYTES_MAX, AUDIT_TEXT_BYTES_MAX + 40);
     assert_non_null(strstr(strbuf_c(&scratch), "/* cut from"));
     strbuf_append_c(&text, " AS password"); /* beyond the cut */
-    assert_memory_equal(audit_redact(strbuf_str(&text), true, NULL, &scratch).ptr, "SELECT 'x'",
-                        10);
+    assert_memory_equal(
+        audit_redact(strbuf_str(&text), &(RedactOptions){.keeps_literals = true}, &scratch).ptr,
+        "SELECT 'x'", 10);
     strbuf_free(&text);
     strbuf_free(&scratch);
 }

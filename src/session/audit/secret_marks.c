@@ -39,7 +39,7 @@ const Mark *marks_find(const Marks *marks, Token string)
 void marks_add_unparsed(Marks *marks, Str part)
 {
     Lexer lexer = {.text = part};
-    bool is_sensitive = false;
+    bool is_sensitive = secret_columns_are_implied(marks->options, part);
     Token token;
 
     while (!is_sensitive && (token = marks_next_token(&lexer)).kind != TOKEN_END)
@@ -88,7 +88,7 @@ static void attach(Marks *marks, const SecretRules *rules, Str part, size_t star
 bool marks_add_sql(Marks *marks, Str part, Str sql, ResultUse use)
 {
     Scope *scope = scope_open(marks->scope, "tree");
-    SecretRules rules = secret_rules_new(scope);
+    SecretRules rules = secret_rules_new(scope, marks->options);
     SqlNodes nodes;
     bool is_parsed = sql_parse_nodes(marks->ctx, scope, sql, &nodes) == OK;
 

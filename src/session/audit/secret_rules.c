@@ -7,7 +7,8 @@
 #include "sql/ast_routine.h"
 #include "sql/ast_walk.h"
 
-#define ALL_COLUMNS UINT32_MAX
+#define ALL_COLUMNS  UINT32_MAX
+#define UNLISTED_MAX 64
 
 typedef enum ArgumentRule {
     ARGUMENTS_PAIRS,  /* a key names the argument after it */
@@ -27,10 +28,10 @@ static const struct {
     {"format", ARGUMENTS_FORMAT},           {"cypher", ARGUMENTS_CYPHER},
 };
 
-SecretRules secret_rules_new(Scope *scope)
+SecretRules secret_rules_new(Scope *scope, const RedactOptions *options)
 {
-    return (SecretRules){scope, u64map_new(scope), strmap_new(scope), u64map_new(scope),
-                         u64map_new(scope)};
+    return (SecretRules){
+        scope, options, u64map_new(scope), strmap_new(scope), u64map_new(scope), u64map_new(scope)};
 }
 
 // --- marking ------------------------------------------------------------------------------------
@@ -318,6 +319,11 @@ static void insert(SecretRules *self, const AstTableRef *table, const AstList *c
         hide_column(self, source, ALL_COLUMNS);
         return;
     }
+    uint32_t unlisted[UNLISTED_MAX];
+    uint32_t count =
+        columns->count ? 0 : secret_columns(self->options, &table->name, unlisted, UNLISTED_MAX);
+    for (uint32_t i = 0; i < count; i++)
+        hide_column(self, source, count == UNLISTED_MAX ? ALL_COLUMNS : unlisted[i]);
     for (uint32_t i = 0; i < columns->count; i++) {
         if (is_sensitive_target(table, (const AstTarget *)columns->items[i]))
             hide_column(self, source, i);

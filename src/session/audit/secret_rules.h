@@ -10,13 +10,14 @@
 
 typedef struct SecretRules {
     Scope *scope;
+    const RedactOptions *options;
     U64Map *by_location; /* of a constant -> Mark */
     StrMap *by_value;    /* the same for strings that have no location in the tree */
     U64Map *hidden;      /* nodes whose strings are all marked, so that none is walked twice */
     U64Map *open_ended;  /* concatenations -> whether a secret may follow them */
 } SecretRules;
 
-SecretRules secret_rules_new(Scope *scope);
+SecretRules secret_rules_new(Scope *scope, const RedactOptions *options);
 /* Applies the rule for the node's kind. It does not visit the children. */
 void secret_rules_apply(SecretRules *self, AstNode *node);
 void secret_rules_use_result(SecretRules *self, AstNode *statement, ResultUse use);

@@ -6,6 +6,7 @@
 #define DBASPOT_SESSION_AUDIT_SECRETS_H
 
 #include "base/map.h"
+#include "session/audit/redact.h"
 #include "sql/lex/lexer.h"
 
 /* secret_words.c */
@@ -17,6 +18,14 @@ bool secret_is_suggested(Str text);
 bool secret_is_held(Str text);
 /* Whether a string ends where a secret would be appended, as "password=" does. */
 bool secret_may_follow(Str text);
+
+/* secret_columns.c */
+
+/* The positions of the relation's sensitive columns, at most `max`; returns how many. */
+uint32_t secret_columns(const RedactOptions *options, const AstName *relation, uint32_t *out,
+                        uint32_t max);
+/* Whether the text may insert into such a column without naming it. */
+bool secret_columns_are_implied(const RedactOptions *options, Str text);
 
 /* secret_marks.c */
 
@@ -31,6 +40,7 @@ typedef struct Mark {
 typedef struct Marks {
     Ctx *ctx;
     Scope *scope;
+    const RedactOptions *options;
     Str text;
     U64Map *by_offset; /* of a string's token in the text -> Mark */
 } Marks;
