@@ -153,6 +153,9 @@ def test_growth_breaks_no_standby_and_no_prepared_transaction(program):
             wait_for(lambda: any(reason in message for _, message in node.problems()), reason)
             expect_equal(node.rows("TABLE dbaspot.shards"), [])
 
+        node.rows(f"BEGIN; {grow.format('source')}; CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT count(*) FROM source; COMMIT")
+        await_reason("incremental view")
+        node.rows("DROP TABLE source CASCADE")
         standby = cluster.new(member=False).launch("--standby-of", node.url).ready()
         node.rows(grow.format("t"))
         await_reason("standby")

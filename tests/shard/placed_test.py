@@ -17,8 +17,8 @@ SCHEMA = """
     CREATE INDEX ON sale (day);
     INSERT INTO customer (mail) SELECT 'mail ' || g FROM generate_series(1, 600) g;
     INSERT INTO sale SELECT 1 + g % 600, g % 100, g FROM generate_series(1, 2000) g;
-    CREATE MATERIALIZED VIEW totals WITH (incremental = on) AS SELECT sum(visits) FROM customer;
     ANALYZE"""
+TOTALS = "CREATE MATERIALIZED VIEW totals WITH (incremental = on) AS SELECT sum(visits) FROM customer"
 REPORT = "SELECT count(DISTINCT mail), sum(price) FROM customer c JOIN late ON customer = c.id WHERE mail LIKE '%7'"
 PLACES = """SELECT count(*), min(set_id), count(DISTINCT set_id) = 1 AND bool_and(state = 'ready') FROM
     (SELECT set_id, state FROM dbaspot.shards UNION ALL SELECT set_id, state FROM dbaspot.index_shards) shards"""
@@ -50,7 +50,7 @@ def visiting(node, database):
     finally:
         stop.set()
     wanted = [[str(before + worker.result())]]
-    expect_equal(node.rows(f"{total}; TABLE totals", database=database), wanted * 2)
+    expect_equal(node.rows(total, database=database), wanted)
 
 
 def test_a_database_is_placed_and_returns(program):
@@ -62,8 +62,13 @@ def test_a_database_is_placed_and_returns(program):
             client.rows(SCHEMA)
             report = client.rows(REPORT)
             expect_error(client, "ALTER DATABASE shop SET dbaspot.placement = auto", "42501")
+            client.rows(TOTALS)
+            with leader.connect() as admin:
+                expect_error(admin, "ALTER DATABASE shop SET dbaspot.placement = auto", "0A000")
+            client.rows("DROP MATERIALIZED VIEW totals")
             with visiting(follower, "shop"):
                 leader.rows("ALTER DATABASE shop SET dbaspot.placement = auto")
+                expect_error(client, TOTALS, "0A000")
                 wait_for(lambda: set_of(cluster, "shop", 7), "the placement")
             client.rows("CREATE TABLE note (id serial UNIQUE); INSERT INTO note DEFAULT VALUES")
             expect_equal(client.rows("SELECT count(*), count(DISTINCT set_id) FROM dbaspot.shards WHERE table_name IN ('note', 'customer')"),
@@ -77,6 +82,7 @@ def test_a_database_is_placed_and_returns(program):
             with visiting(follower, "shop"):
                 leader.rows("ALTER DATABASE shop SET dbaspot.placement = home")
                 wait_for(lambda: leader.rows(PLACES, database="shop")[0][0] == "0", "the return")
+            client.rows(TOTALS)
             expect_equal(client.rows(REPORT), report)
 
 
@@ -88,6 +94,10 @@ def test_databases_spread_over_the_nodes(program):
             first.rows(f"CREATE DATABASE {name}")
             first.rows("CREATE TABLE t (k int PRIMARY KEY, v int UNIQUE) WITH (replicas = 1);"
                        "INSERT INTO t SELECT g, -g FROM generate_series(1, 100) g", database=name)
+        first.rows("CREATE TABLE kept (k int);"
+                   "CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT count(*) FROM kept")
+        first.rows("CREATE DATABASE unplaced TEMPLATE postgres")
+        expect_equal(first.rows("INSERT INTO kept VALUES (1); TABLE v; TABLE dbaspot.shards", database="unplaced"), [["1"]])
         second = cluster.add()
 
         def are_spread():

@@ -112,7 +112,7 @@ const char *contents_name_tables(Scope *scope, const Catalog *catalog, const Tab
 Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
 {
     bool has_work = table_is_stale(table);
-    OwnSession own;
+    OwnSession own = {.caller_cancel = ctx->cancel};
 
     for (uint32_t i = 0; i < table->indexes_count; i++)
         has_work |= !table->indexes[i]->clustered;
@@ -123,7 +123,6 @@ Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, con
                                  STR("repair"), &(SessionSink){0}, &own);
     if (st != OK)
         return st;
-    own.caller_cancel = ctx->cancel;
     TRY(session_parameter(ctx, own.session, STR("lock_timeout"), STR("5s")));
     st = own_session_run(&own, "REINDEX (REPAIR) TABLE",
                          catalog_by_oid(catalog, table->object.schema), &table->object);

@@ -4,6 +4,7 @@
 // placed database, or has grown beyond auto_shard_size. The steps are those of a move, but the keys
 // are collected here, and the switch gives the table new relations under ACCESS EXCLUSIVE. The keys
 // themselves do not change.
+#include "catalog/incremental/incremental.h"
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -47,7 +48,7 @@ static Status refresh(Ctx *ctx, ShardConversion *self, Catalog **catalog)
 
     *catalog = catalog_open(step->coordinator->node->catalogs, step->scope, 0, step->txn);
     const Table *now = (const Table *)catalog_by_oid(*catalog, self->table->object.oid);
-    return st != OK || (now &&
+    return st != OK || (now && !incremental_is_source(now) &&
                         str_equal(shape_of(step->scope, now), shape_of(step->scope, self->table)))
                ? st
                : STATUS_RETRY;
@@ -186,6 +187,7 @@ typedef struct Choice {
     const Catalog *catalog;
     const char *obstacle; /* to sharding any table that has not asked for it; NULL: none */
     const Table *table, *deferred;
+    const char *deferred_for;
 } Choice;
 
 /* Some features do not work on sharded tables, and growth must not break them. */
@@ -222,8 +224,13 @@ static bool is_content(void *arg, const Object *object)
     bool is_asked = layout.is_sharded || placement != PLACEMENT_NONE;
     if (!is_asked && bytes <= choice->bytes_max)
         return true;
-    if (!is_asked && choice->obstacle) {
+    const char *obstacle = layout.is_incremental          ? "it is an incremental view"
+                           : incremental_is_source(table) ? "an incremental view reads it"
+                           : is_asked                     ? NULL
+                                                          : choice->obstacle;
+    if (obstacle) {
         choice->deferred = table;
+        choice->deferred_for = obstacle;
         return true;
     }
     if (blocks_has(choice->coordinator->blocks, table->relation_id, NULL))
@@ -238,7 +245,7 @@ static bool is_content(void *arg, const Object *object)
  * options. */
 static Status rewrite(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table)
 {
-    OwnSession own;
+    OwnSession own = {.caller_cancel = ctx->cancel};
     Status st = own_session_open(ctx, node, own_session_role(catalog),
                                  catalog_by_oid(catalog, table->database)->name, STR("sharding"),
                                  &(SessionSink){0}, &own);
@@ -267,7 +274,7 @@ static Status choose(Ctx *ctx, Scope *scope, Choice *choice)
                          scope_printf(
                              scope,
                              "a table has outgrown auto_shard_size and stays unsharded, because %s",
-                             choice->obstacle),
+                             choice->deferred_for),
                          scope_printf(scope, "table %s",
                                       table_full_name(choice->catalog, scope, choice->deferred))});
     else if (!choice->table)

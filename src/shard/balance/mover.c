@@ -107,6 +107,8 @@ static Status examine(Ctx *ctx, void *arg, Str key, Str row)
     TRY(shard_map_decode(ctx, scope, row, &map));
     if (map->origin == MAP_FILLING)
         return convert_clean_up(ctx, scope, search->coordinator, relation);
+    if (database_placement(search->catalog, map->spec.database) == PLACEMENT_HOME)
+        goto done; /* its tables are being unsharded */
     TRY(placed_find_set(ctx, search->coordinator, search->catalog, &map->spec, &database_set));
     const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec, database_set);
     MovePlan plan = plan_next(search->coordinator->service, map, wanted, &is_placed);

@@ -77,11 +77,9 @@ static bool is_in_key(const Table *table, uint32_t column_id)
 static bool is_plain_update(const ModifyPlan *modify)
 {
     const Table *table = modify->table;
-    Str properties = table->object.properties;
-    Oid view;
 
     if (modify->kind != MODIFY_UPDATE || !modify->updated || modify->triggers || modify->routing ||
-        modify->published || (properties.len && incremental_next_view(&properties, &view)))
+        modify->published || incremental_is_source(table))
         return false;
     for (uint32_t i = 0; i < table->key_columns_count; i++) {
         if (modify->updated[table->key_column_at[i]])
