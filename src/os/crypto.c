@@ -20,7 +20,8 @@ static const EVP_MD *algorithm(DigestKind kind)
     }
 }
 
-#define DIGEST_PIECE_BYTES ((size_t)8 << 20)
+#define DIGEST_NAME_BYTES_MAX 100
+#define DIGEST_PIECE_BYTES    ((size_t)8 << 20)
 
 /* In pieces, between which it can be cancelled. */
 static bool digest_large(Ctx *ctx, const EVP_MD *kind, Str bytes, uint8_t *out, unsigned *length)
@@ -60,6 +61,7 @@ Status crypto_digest(Ctx *ctx, DigestKind kind, Str bytes, uint8_t out[DIGEST_BY
 
 Status crypto_named_digest(Ctx *ctx, const char *name, const Str *key, Str bytes, StrBuf *out)
 {
+    name = strnlen(name, DIGEST_NAME_BYTES_MAX) < DIGEST_NAME_BYTES_MAX ? name : "...";
     const EVP_MD *kind = EVP_get_digestbyname(name);
     unsigned char *to = (unsigned char *)strbuf_reserve(out, EVP_MAX_MD_SIZE);
     unsigned int length = 0;

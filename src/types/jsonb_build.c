@@ -28,7 +28,7 @@ struct JsonbBuilder {
     StrBuf out, keys, spare;
     StrBuf items, frames, text;
     Scope *scope;
-    Ctx *ctx; /* during jsonb_put_text, which then fails if a sort of keys does */
+    Ctx *ctx; /* during jsonb_close_cancellable */
     bool too_deep;
 };
 
@@ -214,6 +214,14 @@ void jsonb_put_close(JsonbBuilder *b)
     end_value(b, frame.start, depth);
 }
 
+Status jsonb_close_cancellable(Ctx *ctx, JsonbBuilder *b)
+{
+    b->ctx = ctx;
+    jsonb_put_close(b);
+    b->ctx = NULL;
+    return ctx->error.status;
+}
+
 Status jsonb_take(Ctx *ctx, JsonbBuilder *b, Scope *scope, StrView *out)
 {
     Status st = OK;
@@ -290,10 +298,7 @@ Status jsonb_put_text(Ctx *ctx, JsonbBuilder *b, Str text)
             break;
         case '}':
         case ']':
-            b->ctx = ctx;
-            jsonb_put_close(b);
-            b->ctx = NULL;
-            TRY(ctx->error.status);
+            TRY(jsonb_close_cancellable(ctx, b));
             wants_key = false;
             break;
         case ',': wants_key = top(b)->object; break;

@@ -27,4 +27,7 @@ static inline int jsonb_key_order(Str a, Str b)
     return a.len ? memcmp(a.ptr, b.ptr, a.len) : 0;
 }
 
+/* jsonb_put_close, with a sort of the keys that can be cancelled. */
+Status jsonb_close_cancellable(Ctx *ctx, JsonbBuilder *b);
+
 #endif

@@ -46,15 +46,18 @@ Status definition_find(Ctx *ctx, Scope *scope, BindEnv *env, Oid type, Str text,
     Status st = OK;
     bool is_operator = type == OID_REGOPER || type == OID_REGOPERATOR,
          with_types = type == OID_REGPROCEDURE || type == OID_REGOPERATOR;
-    Str sql = str_from(scope_printf(scope, "DROP %s %.*s%s", is_operator ? "OPERATOR" : "ROUTINE",
-                                    STR_ARGS(text), type == OID_REGOPER ? " (int, int)" : ""));
+    StrBuf *sql = scope_new(scope, StrBuf);
     Ddl d = {.ctx = ctx, .scope = scope, .bind = env};
     ClassObjects all;
     AstList parsed;
     OidList types;
 
     *out = 0;
-    if (sql_parse(ctx, scope, sql, &parsed) != OK || parsed.count != 1) {
+    strbuf_init_in(sql, scope);
+    strbuf_append_c(sql, is_operator ? "DROP OPERATOR " : "DROP ROUTINE ");
+    strbuf_append_str(sql, text);
+    strbuf_append_c(sql, type == OID_REGOPER ? " (int, int)" : "");
+    if (sql_parse(ctx, scope, strbuf_str(sql), &parsed) != OK || parsed.count != 1) {
         error_clear(ctx);
         return ctx_check_cancel(ctx);
     }

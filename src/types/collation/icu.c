@@ -27,10 +27,15 @@ static void close_collator(void *collator)
     ucasemap_close(((Collator *)collator)->cases);
 }
 
+#define LOCALE_BYTES_MAX 1024
+#define CASE_PIECE_BYTES ((size_t)256 << 10)
+
 Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out)
 {
     UErrorCode code = U_ZERO_ERROR;
 
+    if (strnlen(locale, LOCALE_BYTES_MAX + 1) > LOCALE_BYTES_MAX)
+        return check(ctx, U_ILLEGAL_ARGUMENT_ERROR);
     *out = scope_new(scope, Collator);
     (*out)->order = ucol_open(locale, &code);
     (*out)->cases = ucasemap_open(locale, 0, &code);
@@ -101,7 +106,7 @@ const char *collator_version(Scope *scope, const Collator *collator)
     return scope_strdup(scope, text);
 }
 
-Status collator_map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mapping, StrBuf *out)
+static Status map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mapping, StrBuf *out)
 {
     UErrorCode code = U_ZERO_ERROR;
     int32_t room = (int32_t)MIN(3 * text.len + 1, INT32_MAX), length = (int32_t)text.len, written;
@@ -115,6 +120,24 @@ Status collator_map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping map
         written = ucasemap_utf8ToLower(collator->cases, to, room, text.ptr, length, &code);
     out->len += U_SUCCESS(code) ? (size_t)written : 0;
     return check(ctx, code);
+}
+
+/* A long text is cut between a space and an ASCII character, where no mapping has a context. */
+Status collator_map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mapping, StrBuf *out)
+{
+    Status st = OK;
+
+    for (size_t at = CASE_PIECE_BYTES; at < text.len; at++) {
+        if (text.ptr[at - 1] != ' ' || (text.ptr[at] & 0x80))
+            continue;
+        TRY(map_case(ctx, collator, str_make(text.ptr, at), mapping, out));
+        TRY(ctx_check_cancel(ctx));
+        text = str_make(text.ptr + at, text.len - at);
+        at = CASE_PIECE_BYTES;
+    }
+    st = map_case(ctx, collator, text, mapping, out);
+done:
+    return st;
 }
 
 const char *icu_locale_at(Scope *scope, uint32_t at)

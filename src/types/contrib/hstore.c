@@ -8,6 +8,7 @@
 #include "types/cast_int.h"
 #include "types/io_int.h"
 #include "types/jsonb.h"
+#include "types/jsonb_int.h"
 #include "types/wire_reader.h"
 
 #include <ctype.h>
@@ -22,6 +23,7 @@ Status hstore_make(Ctx *ctx, Scope *scope, const Datum *texts, uint32_t count, D
 
     jsonb_put_open(builder, true);
     for (uint32_t end = count; end > 0; end -= 2) { /* the builder keeps the last of equal keys */
+        TRY(ctx_check_cancel(ctx));
         if (texts[end - 2].is_null)
             FAIL(ctx, E_NULL_VALUE_NOT_ALLOWED, "null value not allowed for hstore key");
         jsonb_put_key(builder, datum_str(&texts[end - 2]));
@@ -30,7 +32,7 @@ Status hstore_make(Ctx *ctx, Scope *scope, const Datum *texts, uint32_t count, D
         else
             jsonb_put_string(builder, datum_str(&texts[end - 1]));
     }
-    jsonb_put_close(builder);
+    TRY(jsonb_close_cancellable(ctx, builder));
     TRY(jsonb_take(ctx, builder, scope, &out->string));
 done:
     scope_close(scratch);

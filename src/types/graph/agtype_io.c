@@ -192,18 +192,18 @@ static bool put_entity(StrBuf *out, AgKind kind, Str map)
     return true;
 }
 
-static bool parse_value(Str *rest, StrBuf *out, unsigned depth);
+static bool parse_value(Ctx *ctx, Str *rest, StrBuf *out, unsigned depth);
 
-static bool parse_container(Str *rest, StrBuf *out, unsigned depth, bool is_map)
+static bool parse_container(Ctx *ctx, Str *rest, StrBuf *out, unsigned depth, bool is_map)
 {
     const char *end = is_map ? "}" : "]";
     StrBuf items = {0}, map = {0};
     bool ok = depth < AG_DEPTH_MAX;
 
     while (ok && !take(rest, end)) {
-        ok = items.len == 0 || take(rest, ",");
+        ok = ctx_check_cancel(ctx) == OK && (items.len == 0 || take(rest, ","));
         ok = ok && (!is_map || (take(rest, "\"") && parse_string(rest, &items) && take(rest, ":")));
-        ok = ok && parse_value(rest, &items, depth + 1);
+        ok = ok && parse_value(ctx, rest, &items, depth + 1);
     }
     if (ok && is_map) {
         AgKind kind = take(rest, "::vertex") ? AG_VERTEX : take(rest, "::edge") ? AG_EDGE : AG_MAP;
@@ -219,13 +219,13 @@ static bool parse_container(Str *rest, StrBuf *out, unsigned depth, bool is_map)
     return ok;
 }
 
-static bool parse_value(Str *rest, StrBuf *out, unsigned depth)
+static bool parse_value(Ctx *ctx, Str *rest, StrBuf *out, unsigned depth)
 {
     bool is_map = take(rest, "{"), is_true;
     size_t length = 0;
 
     if (is_map || take(rest, "["))
-        return parse_container(rest, out, depth, is_map);
+        return parse_container(ctx, rest, out, depth, is_map);
     if (take(rest, "\""))
         return parse_string(rest, out);
     if (take(rest, "null")) {
@@ -250,9 +250,11 @@ Status ag_parse(Ctx *ctx, Str text, StrBuf *out)
 
     if (text.len > AG_BYTES_MAX)
         return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "agtype text is too long");
-    if (parse_value(&text, out, 0) && take(&text, "") && text.len == 0 &&
+    if (parse_value(ctx, &text, out, 0) && take(&text, "") && text.len == 0 &&
         ag_is_valid(str_make(out->ptr + start, out->len - start)))
         return OK;
+    if (ctx_check_cancel(ctx) != OK)
+        return E_QUERY_CANCELED;
     error_raise(ctx, E_INVALID_TEXT, "invalid input syntax for type agtype");
     error_hint(ctx, "Write JSON, nested at most %d levels deep. Strings need double quotes.",
                AG_DEPTH_MAX);
