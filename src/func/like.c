@@ -6,6 +6,7 @@
 #include "func/func_int.h"
 
 #include "base/find.h"
+#include "func/padded.h"
 #include "types/unicode.h"
 
 /* Backtracking over no more of the pattern keeps matching linear. */
@@ -151,21 +152,6 @@ static Status match(FuncCall *call, const LikePattern *like, Str text, bool *out
     return general_matches(call->ctx, text, like->pattern, out);
 }
 
-/* char(n) is held without its blanks, but a pattern sees them. */
-static Str padded(Scope *scope, Str text, int32_t typmod)
-{
-    size_t length = str_utf8_length(text);
-    size_t wanted = typmod < 4 ? 0 : (size_t)typmod - 4;
-
-    if (length >= wanted)
-        return text;
-    char *bytes = scope_alloc(scope, text.len + wanted - length);
-    if (text.len)
-        memcpy(bytes, text.ptr, text.len);
-    memset(bytes + text.len, ' ', wanted - length);
-    return (Str){bytes, text.len + wanted - length};
-}
-
 /* `like` if it is the pattern's, else a new one, which is kept if the pattern is constant. */
 static const LikePattern *like_of(FuncCall *call, const LikePattern *like, Str pattern, bool keep)
 {
@@ -189,9 +175,7 @@ static Status like_rows(FuncCall *call, const Vector *const *args, uint32_t rows
         if (!kernel_row_valid(out, i))
             continue;
         TRY(kernel_check_cancel(call));
-        Str text = KERNEL_STR(0);
-        if (args[0]->type.oid == OID_BPCHAR)
-            text = padded(call->scope, text, args[0]->type.typmod);
+        Str text = padded_text(call->scope, KERNEL_STR(0), args[0]->type);
         if (nocase)
             text = lower(call->scope, text);
         if (!known) {

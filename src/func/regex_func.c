@@ -4,6 +4,7 @@
 // kept as regex_walk.h says.
 #include "base/array.h"
 #include "func/elements.h"
+#include "func/padded.h"
 #include "func/regex_walk.h"
 #include "func/rows.h"
 
@@ -23,7 +24,8 @@ static Status test_rows(FuncCall *call, const Vector *const *args, uint32_t rows
         TRY(kernel_check_cancel(call));
         if (regex == NULL || !constant)
             TRY(regex_find(call, KERNEL_STR(1), flags, &regex));
-        TRY(regex_test(call->ctx, regex, KERNEL_STR(0), &matches));
+        TRY(regex_test(call->ctx, regex, padded_text(call->scope, KERNEL_STR(0), args[0]->type),
+                       &matches));
         KERNEL_RESULT(uint8_t) = matches != negated;
     }
 done:
