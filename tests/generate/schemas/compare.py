@@ -131,6 +131,10 @@ def is_excused(step, ours, theirs):
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
         return True
+    # Another: a view gives a generated column the default of its domain, so that no row can be inserted through it.
+    generated = re.fullmatch(r'cannot insert a non-DEFAULT value into column "(\w+)"', message)
+    if generated and re.search(r"INSERT INTO v\d", str(step)) and not re.search(rf"\b{generated[1]}\b", str(step)):
+        return True
     # Another: the partitions get one ALTER TABLE's actions in another order than their parent.
     if re.search(r'column "\w+" of relation "p\d+" does not exist', message) and ours.outcome.tag == "ALTER TABLE":
         return True
