@@ -17,6 +17,7 @@ import runpy
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
+from typing import Any
 
 import common
 import peers
@@ -26,13 +27,17 @@ BENCH = pathlib.Path(common.ROOT, "bench")
 TRANSACTIONS = 2000
 USERS = 3000
 RUNS = 12  # of each everyday statement
+FLAGS = ["--autovacuum=off"]  # it would run at times of its own
 
 Case = tuple[str, Callable[[], object]]
 
 
-def pgbench(server: peers.Dbaspot, _program: str) -> Iterator[Case]:
+def load_pgbench(server: peers.Dbaspot, _program: str) -> None:
     short.pgbench(server, "-i", "-q", "-s", "1")
     server.settle()
+
+
+def pgbench(server: peers.Dbaspot) -> Iterator[Case]:
     for script in ("select-only", "tpcb-like"):
         for protocol in ("simple", "prepared"):
             flags = ["-n", "--random-seed=1", "-b", script, "-M", protocol, "-t"]
@@ -41,55 +46,73 @@ def pgbench(server: peers.Dbaspot, _program: str) -> Iterator[Case]:
                    functools.partial(short.pgbench, server, *flags, str(TRANSACTIONS)))
 
 
-def tpch(server: peers.Dbaspot, program: str) -> Iterator[Case]:
+def load_tpch(server: peers.Dbaspot, program: str) -> None:
+    subprocess.run([program, "workload", "tpch", "--scale", "0.05", "--load", server.url],
+                   check=True, capture_output=True)
+    server.settle()
+
+
+def tpch(server: peers.Dbaspot) -> Iterator[Case]:
     def run() -> None:
         for path in sorted(BENCH.glob("tpch/queries/q*.sql")):
             server.query(path.read_text())
 
-    subprocess.run([program, "workload", "tpch", "--scale", "0.1", "--load", server.url],
-                   check=True, capture_output=True)
-    server.settle()
     run()
-    yield "22 queries, scale 0.1", run
+    yield "22 queries, scale 0.05", run
 
 
-def everyday(server: peers.Dbaspot, _program: str) -> Iterator[Case]:
-    bench = runpy.run_path(str(BENCH / "everyday" / "run"))
-    bench["measure"].__globals__["SHAPE_SECONDS"] = float("inf")
-    shapes = bench["read_shapes"]("")
+def read_everyday() -> dict[str, Any]:
+    """The names of that program, without its limit on the time for a statement."""
+    names: dict[str, Any] = runpy.run_path(str(BENCH / "everyday" / "run"))["measure"].__globals__
+    names["SHAPE_SECONDS"] = float("inf")
+    return names
+
+
+def load_everyday(server: peers.Dbaspot, _program: str) -> None:
+    bench = read_everyday()
+    bench["load"](server, USERS)
+    bench["enter_tier"](server, "columns", USERS)
+
+
+def everyday(server: peers.Dbaspot) -> Iterator[Case]:
+    bench = read_everyday()
 
     def run(mode: str, reads_share: bool) -> None:
-        for name, shape in shapes.items():
+        for name, shape in bench["read_shapes"]("").items():
             if name.endswith("*") == reads_share:
                 bench["measure"]({server: USERS}, shape, mode, RUNS - bench["WARM_UP"])
 
-    bench["load"](server, USERS)
-    for tier in ("memory", "columns"):
-        bench["enter_tier"](server, tier, USERS)
-        for mode in bench["MODES"]:
-            yield f"everyday look-ups, {tier}, {mode}", functools.partial(run, mode, False)
-        yield f"everyday scans, {tier}", functools.partial(run, "literal", True)
+    for mode in bench["MODES"]:
+        yield f"everyday look-ups, {mode}", functools.partial(run, mode, False)
+    yield "everyday scans, literal", functools.partial(run, "literal", True)
 
 
-def count(program: str, workload: Callable[[peers.Dbaspot, str], Iterator[Case]],
-          profiles: pathlib.Path | None) -> dict[str, int]:
-    """By case. The preparations between the cases run without instrumentation."""
+WORKLOADS = {"pgbench": (load_pgbench, pgbench), "tpch": (load_tpch, tpch),
+             "everyday": (load_everyday, everyday)}
+
+
+def count(program: str, workload: str, profiles: pathlib.Path | None) -> dict[str, int]:
+    """By case. The data is loaded without callgrind."""
+    load, cases = WORKLOADS[workload]
     counts = {}
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        loader = peers.Dbaspot(directory, 1, program, flags=FLAGS)
+        stack.callback(loader.stop)
+        load(loader, program)
+        stack.close()
         out = pathlib.Path(directory, "profile")
-        server = peers.Dbaspot(directory, 1, program, before=[
-            "valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={out}"])
+        server = peers.Dbaspot(directory, 1, program, flags=FLAGS, before=[
+            "valgrind", "--tool=callgrind", f"--callgrind-out-file={out}"])
         stack.callback(server.stop)
 
         def control(option: str) -> None:
             subprocess.run(["callgrind_control", option, str(server.pid())], check=True,
                            capture_output=True)
 
-        for number, (name, run) in enumerate(workload(server, program), 1):
-            control("--instr=on")
+        for number, (name, run) in enumerate(cases(server), 1):
+            control("--zero")
             run()
             control("--dump")
-            control("--instr=off")
             profile = pathlib.Path(f"{out}.{number}").read_text()
             counts[name] = int(re.findall(r"^totals: (\d+)", profile, re.M)[-1])
             if profiles:
@@ -100,16 +123,15 @@ def count(program: str, workload: Callable[[peers.Dbaspot, str], Iterator[Case]]
 
 def main() -> None:
     common.enter_venv("psycopg")
-    workloads = {workload.__name__: workload for workload in (pgbench, tpch, everyday)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("old")
     parser.add_argument("new", nargs="?", default=common.PROGRAM)
-    parser.add_argument("--only", nargs="+", choices=workloads, default=list(workloads))
+    parser.add_argument("--only", nargs="+", choices=WORKLOADS, default=list(WORKLOADS))
     parser.add_argument("--profiles", type=pathlib.Path, help="keep them for callgrind_annotate")
     args = parser.parse_args()
     for workload in args.only:
-        old, new = (count(getattr(args, side), workloads[workload],
-                          args.profiles and args.profiles / side) for side in ("old", "new"))
+        old, new = (count(getattr(args, side), workload, args.profiles and args.profiles / side)
+                    for side in ("old", "new"))
         for name, before in old.items():
             after = new[name]
             print(f"{name:40}{before:>16,}{after:>16,}{after / before - 1:>+8.1%}", flush=True)

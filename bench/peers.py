@@ -132,12 +132,12 @@ class Dbaspot(ServerPeer):
 
     name = "dbaspot"
 
-    def __init__(self, directory, threads, program, before=()):
+    def __init__(self, directory, threads, program, before=(), flags=()):
         super().__init__()
         self.data = os.path.join(directory, "dbaspot")
         self.log = os.path.join(directory, "dbaspot.log")
         command = [*before, program, "server", "--data", self.data, "--listen", "127.0.0.1:0",
-                   f"--threads={threads}", f"--max-connections={CONNECTIONS_MAX}"]
+                   f"--threads={threads}", f"--max-connections={CONNECTIONS_MAX}", *flags]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
                 command + ["--auth", "trust"], stdin=subprocess.DEVNULL, stdout=log, stderr=log
