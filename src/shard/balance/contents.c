@@ -112,7 +112,7 @@ const char *contents_name_tables(Scope *scope, const Catalog *catalog, const Tab
 Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
 {
     bool has_work = table_is_stale(table);
-    OwnSession own;
+    OwnSession own = {0};
 
     for (uint32_t i = 0; i < table->indexes_count; i++)
         has_work |= !table->indexes[i]->clustered;

@@ -233,7 +233,7 @@ static bool is_content(void *arg, const Object *object)
 /* A table whose rows need new keys is rewritten online by any change of its options. */
 static Status rewrite(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table)
 {
-    OwnSession own;
+    OwnSession own = {0};
     Status st = own_session_open(ctx, node, own_session_role(catalog),
                                  catalog_by_oid(catalog, table->database)->name, STR("sharding"),
                                  &(SessionSink){0}, &own);
