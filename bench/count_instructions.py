@@ -24,9 +24,9 @@ import peers
 import short
 
 BENCH = pathlib.Path(common.ROOT, "bench")
-TRANSACTIONS = 2000
+TRANSACTIONS = 500
 USERS = 3000
-RUNS = 12  # of each everyday statement
+RUNS = 9  # of each everyday statement
 FLAGS = ["--autovacuum=off"]  # it would run at times of its own
 
 Case = tuple[str, Callable[[], object]]
@@ -41,7 +41,7 @@ def pgbench(server: peers.Dbaspot) -> Iterator[Case]:
     for script in ("select-only", "tpcb-like"):
         for protocol in ("simple", "prepared"):
             flags = ["-n", "--random-seed=1", "-b", script, "-M", protocol, "-t"]
-            short.pgbench(server, *flags, "100")
+            short.pgbench(server, *flags, "50")
             yield (f"pgbench {script}, {protocol}",
                    functools.partial(short.pgbench, server, *flags, str(TRANSACTIONS)))
 
