@@ -119,7 +119,7 @@ class Comparison:
             return intended("exclusion-claim")
         if any(theirs[name] == "ERROR 23505" and "IF NOT EXISTS" in self.last[name] for name in theirs):
             return intended("concurrent-creation")
-        if other == "ERROR 55006" and step.name in self.has_cursor:
+        if any(theirs.get(name) == "ERROR 55006" for name in self.has_cursor):
             return intended("alter-with-cursor")
         if own != other and step.name in self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
