@@ -28,6 +28,8 @@ TRANSACTIONS = 500
 USERS = 3000
 RUNS = 9  # of each everyday statement
 FLAGS = ["--autovacuum=off"]  # it would run at times of its own
+# Metrics are sampled each second, so their share would grow with callgrind's slowness.
+WITHOUT_TIMER = ["--toggle-collect=metrics_sample", "--collect-atstart=yes"]
 
 Case = tuple[str, Callable[[], object]]
 
@@ -102,7 +104,7 @@ def count(program: str, workload: str, profiles: pathlib.Path | None) -> dict[st
         stack.close()
         out = pathlib.Path(directory, "profile")
         server = peers.Dbaspot(directory, 1, program, flags=FLAGS, before=[
-            "valgrind", "--tool=callgrind", f"--callgrind-out-file={out}"])
+            "valgrind", "--tool=callgrind", f"--callgrind-out-file={out}", *WITHOUT_TIMER])
         stack.callback(server.stop)
 
         def control(option: str) -> None:
