@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/sync/versions.h"
+#include "func/quote.h"
 #include "sql/bind/access.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
@@ -95,7 +96,14 @@ Status bind_table_column(Binder *b, const Table *table, Str name, int32_t locati
 RangeItem *bind_row_item(Binder *b, Level *level, const Table *table, Str name, const ColumnId *ids)
 {
     RangeItem *item = bind_add_item(b, level, name, table->columns_count);
+    StrBuf label = {0};
 
+    /* As bind_qualified_name, which would look the table's name up among the keywords each time. */
+    if (name.len) {
+        sql_quote_identifier(&label, name);
+        strbuf_append_char(&label, '.');
+    }
+    size_t prefix_bytes = label.len;
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
         ColumnInfo *info = bind_column_info(b, ids[i]);
@@ -105,10 +113,13 @@ RangeItem *bind_row_item(Binder *b, Level *level, const Table *table, Str name, 
         info->domain = column->domain;
         bind_set_collation(b, ids[i], column->collation);
         item->columns[i].name = column->name;
-        item->columns[i].expr =
-            expr_column(b->scope, ids[i], column->type, bind_qualified_name(b, name, column->name));
+        label.len = prefix_bytes;
+        sql_quote_identifier(&label, column->name);
+        item->columns[i].expr = expr_column(b->scope, ids[i], column->type,
+                                            scope_strndup(b->scope, label.ptr, label.len));
         item->columns[i].expr->column.declared = true;
     }
+    strbuf_free(&label);
     const Object *schema = table->object.schema && str_equal(name, table->object.name)
                                ? catalog_by_oid(b->env->catalog, table->object.schema)
                                : NULL;
