@@ -116,12 +116,22 @@ static NodeSet find_cut_off(Cluster *home)
     return cut_off;
 }
 
+static uint64_t hash_archive(const ShardService *service)
+{
+    Str location = settings_string(service->settings, SETTING_ARCHIVE);
+
+    while (location.len > 1 && location.ptr[location.len - 1] == '/')
+        location.len--;
+    return location.len ? hash_xxh64(location.ptr, location.len) | 1 : 0;
+}
+
 static void publish(Monitor *self, Scope *scope)
 {
     ShardService *service = self->service;
     NodeReport report = {.disk = resources_disk_space(
                              settings_string(service->settings, SETTING_DATA_DIRECTORY).ptr),
                          .has_standby = self->has_standby,
+                         .archive_hash = hash_archive(service),
                          .cut_off = find_cut_off(*service->home)};
     bool is_unfit = false;
     StrBuf *encoded = scope_new(scope, StrBuf);
@@ -182,10 +192,14 @@ static void watch(Monitor *self, const Standing *standing)
     }
     self->facts.has_caught_up |= has_caught_up(self, standing);
     self->unfit.count = 0;
+    bool has_cut_link = false;
     for (uint32_t i = 0; i < standing->nodes_count; i++) {
+        has_cut_link |=
+            standing->nodes[i].received.is_current && standing->nodes[i].report.cut_off.count;
         if (health_unfit_ms(standing, standing->nodes[i].id))
             self->unfit.ids[self->unfit.count++] = standing->nodes[i].id;
     }
+    self->service->has_cut_link = has_cut_link;
     mutex_unlock(&self->mutex);
 }
 
