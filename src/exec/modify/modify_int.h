@@ -26,6 +26,7 @@ Status returning_add(const RowWriter *writer, Returning *returning, const Batch 
 typedef struct Applied {
     Returning *returning; /* NULL: none */
     uint64_t count;       /* grows by the rows that no trigger skipped */
+    Batch last;           /* the rows that were written last, as the triggers left them */
 } Applied;
 
 /* Inserts, updates or deletes rows, as the writer's plan says, with checks and row triggers. */

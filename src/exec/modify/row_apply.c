@@ -125,6 +125,7 @@ Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied)
     if (writer->table->object.kind == OBJECT_TABLE) /* else INSTEAD OF triggers did the work */
         TRY(store_rows(writer, rows));
     applied->count += rows->rows_count;
+    applied->last = *rows;
     if (applied->returning)
         TRY(returning_add(writer, applied->returning, rows));
 done:

@@ -5,6 +5,7 @@
 #include "catalog/acl.h"
 #include "exec/eval/scalar.h"
 #include "exec/modify/modify_int.h"
+#include "exec/trigger/trigger.h"
 #include "func/hash/partition_hash.h"
 #include "sql/plan/partition.h"
 #include "txn/rows/row_lock.h"
@@ -209,6 +210,7 @@ static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const
                        : (kind == MODIFY_UPDATE ? row_writer_write : row_writer_apply)(
                              open->writers[kind], &mapped, &own));
     applied->count += own.count;
+    applied->last = own.last;
 done:
     return st;
 }
@@ -221,20 +223,30 @@ static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *
 {
     Status st = OK;
     uint32_t count = root->table->columns_count;
-    Applied deleted = {0};
+    Applied deleted = {0}, inserted = {.returning = applied->returning};
 
     TRY(write_to_leaf(root, route.from, MODIFY_DELETE,
                       &(Batch){1, row->columns_count - count, row->columns + count}, &deleted));
     if (deleted.count == 0)
         return OK;
-    TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, applied));
+    TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, &inserted));
+    applied->count += inserted.count;
+    /* The BEFORE INSERT triggers of the new leaf may have changed the row, or skipped it. */
+    Batch moved = rows_reorder(root->worker->batch, row, NULL, 0, 0);
+    for (uint32_t i = 0; inserted.count && i < count; i++)
+        moved.columns[i] =
+            inserted.last.columns[root->plan->routing->leaves.data[route.to].to_root[i]];
     txn_note_move(root->txn,
                   &(KeyPlace){root->plan->routing->leaves.data[route.from].table->relation_id,
                               strview_str(&vector_at(&row->columns[2 * count], StrView, 0))},
                   NULL);
     if (root->referential)
-        TRY(referential_removed(root->referential, &(Batch){1, count, row->columns + count}, row));
-    TRY(row_writer_after(root, MODIFY_UPDATE, row));
+        TRY(referential_removed(root->referential, &(Batch){1, count, row->columns + count},
+                                &moved));
+    if (inserted.count)
+        TRY(row_writer_after(root, MODIFY_UPDATE, &moved));
+    else if (root->triggers)
+        TRY(triggers_after_lost_rows(root->triggers, row));
 done:
     return st;
 }

@@ -383,6 +383,14 @@ done:
     return st;
 }
 
+Status triggers_after_lost_rows(Triggers *triggers, const Batch *rows)
+{
+    Batch old = side_of(triggers, TRIGGER_UPDATE, TRIGGER_OLD_ROW, rows);
+
+    return row_store_append(triggers->env.ctx,
+                            &target_of(triggers, TRIGGER_UPDATE)->rows[TRIGGER_OLD_ROW], &old);
+}
+
 static Datum *stored_row(const AfterEvent *event, int side)
 {
     TriggerTarget *target = event->target;

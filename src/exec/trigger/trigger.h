@@ -33,6 +33,9 @@ void trigger_queue_rewind(TriggerQueue *queue, const TriggerQueue *before);
 Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Batch *row);
 /* Queues AFTER ROW events and fills the transition tables. */
 Status triggers_after_rows(Triggers *triggers, uint32_t event, const Batch *rows);
+/* For updated rows that have left their partition and that no other has taken: only the OLD TABLE
+ * gets them. REQUIRES: the triggers are those of a partitioned table. */
+Status triggers_after_lost_rows(Triggers *triggers, const Batch *rows);
 /* Fires the AFTER ROW events in order, then the AFTER STATEMENT triggers. */
 Status trigger_queue_run(TriggerQueue *queue);
 

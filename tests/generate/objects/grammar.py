@@ -285,6 +285,13 @@ parts:
     CREATE VIEW fields AS SELECT (p).a, {(p).*|p} FROM t
     TABLE {t|u|fields}
 
+movement:
+    CREATE TABLE whole (id int, d int, note text, PRIMARY KEY (id, d)) PARTITION BY LIST (d); CREATE TABLE one PARTITION OF whole FOR VALUES IN (1); CREATE TABLE two (note text, id int NOT NULL, d int NOT NULL); ALTER TABLE whole ATTACH PARTITION two FOR VALUES IN (2); INSERT INTO whole VALUES (1, 1, 'a'), (2, 1, 'b'), (1, 2, 'c'); CREATE TABLE seen (side text, r text); CREATE TABLE kid (id int, d int{|, FOREIGN KEY (id, d) REFERENCES whole ON UPDATE {CASCADE|SET NULL}}); INSERT INTO kid VALUES (1, 1)
+    CREATE OR REPLACE FUNCTION arrive() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {NEW.id = NEW.id + 100|NEW.note = NEW.note \x7c\x7c NEW.d|IF NEW.id = 2 THEN RETURN NULL; END IF}; RETURN NEW; END'; CREATE OR REPLACE TRIGGER arrive BEFORE INSERT ON {one|two|two} FOR EACH ROW EXECUTE FUNCTION arrive()
+    CREATE OR REPLACE FUNCTION watch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen SELECT ''old'', o::text FROM o UNION ALL SELECT ''new'', n::text FROM n; RETURN NULL; END'; CREATE OR REPLACE TRIGGER watch AFTER UPDATE ON whole REFERENCING OLD TABLE o NEW TABLE n FOR EACH STATEMENT EXECUTE FUNCTION watch()
+    UPDATE whole SET d = 3 - d WHERE note LIKE '{a|b|c}%' RETURNING *
+    TABLE {whole|kid|seen}
+
 search:
     CREATE TABLE doc AS SELECT i AS id, ARRAY[i % 7, i % 11] AS numbers, jsonb_build_object('k' || i % 5, i % 3) AS j, to_tsvector('simple', 'w' || i % 13 || ' v' || i % 4) AS words, int4range(i, i + i % 4) AS span FROM generate_series(1, 400) i; ANALYZE doc
     CREATE INDEX ON doc USING {gin ({numbers|j|j jsonb_path_ops|words})|gist ({span|words})}
@@ -308,7 +315,7 @@ TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privileg
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
           "loads": ("load", "parts", "search", "call"),
           "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
-          "extensions": ("extension",)}
+          "extensions": ("extension",), "movements": ("movement",)}
 
 
 def read_rules(text):

@@ -82,7 +82,8 @@ def is_excused(steps, ours, theirs):
     statement = steps[-1]
     if not ours.error and theirs.error == "42P07" and "ALTER TYPE pair RENAME TO renamed" in steps:
         return "renamed" in theirs.message and intended("shared-type-names")
-    if statement.startswith("UPDATE") and (ours.message or "").startswith("value for domain") and not theirs.error:
+    may_update = statement.startswith(("UPDATE", "SELECT early(", "SELECT cell(", "SELECT (cell(", "CALL pr("))
+    if may_update and (ours.message or "").startswith("value for domain") and not theirs.error:
         return intended("domain-after-trigger")
     if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
         return intended("aliases-after-renaming")
