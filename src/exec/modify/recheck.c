@@ -177,7 +177,8 @@ static bool note_changes(void *arg, Expr *expr)
 static bool needs_evaluation(Run *run, const RecheckStep *step)
 {
     run->has_changes = step->value->kind == EXPR_CONST ||
-                       (step->kind == RECHECK_ASSIGN && !expr_has_subquery(step->value));
+                       ((step->kind == RECHECK_ASSIGN || step->kind == RECHECK_MATCH) &&
+                        !expr_has_subquery(step->value));
     expr_walk(step->value, note_changes, run);
     return run->has_changes;
 }

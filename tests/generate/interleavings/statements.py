@@ -223,9 +223,18 @@ def portals(c):
     return c.pick([select, f"{select} FOR {c.pick(STRENGTHS)}", "EXECUTE 1", "EXECUTE 0"])
 
 
+def laterals(c):
+    inner = c.pick(["SELECT p.v - 15 AS w", "SELECT p.v - 15 AS w WHERE p.v <= 20", "VALUES (p.v - 15)",
+                    "SELECT p.v + c.v FROM child c WHERE c.v = p.v AND c.id = p.id",
+                    "SELECT max(c.v) + p.v FROM child c WHERE c.v <= p.v"])
+    join = c.pick([f"CROSS JOIN LATERAL ({inner}) l (w)", f"LEFT JOIN LATERAL ({inner}) l (w) ON {c.pick(['true', 'w > 0', 'p.id = 1'])}"])
+    return (f"SELECT p.v, l.w FROM parent p {join} WHERE p.id = {key(c)}{c.pick(['', '', ' AND w < 10'])} "
+            f"FOR {c.pick(STRENGTHS)} OF p")
+
+
 def savepoints(c):
     return c.pick(["SAVEPOINT s", "SAVEPOINT s", "ROLLBACK TO s", "ROLLBACK TO s", "RELEASE s"])
 
 
 FEATURES = [row_locks, updates, foreign_keys, upserts, merges, savepoints, partitions, exclusions, table_locks,
-            advisory_locks, sequences, definitions, cursors, current_rows, portals]
+            advisory_locks, sequences, definitions, cursors, current_rows, portals, laterals]

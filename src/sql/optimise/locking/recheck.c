@@ -6,6 +6,7 @@
 #include "sql/optimise/locking/locking.h"
 
 #include "sql/plan/ctid.h"
+#include "sql/plan/effects.h"
 
 typedef struct Deriver {
     Optimiser *o;
@@ -150,13 +151,17 @@ static void add_tests(Deriver *d, const ExprList *conditions)
     }
 }
 
-static void add_outer_join(Deriver *d, const Plan *join)
+/* `inner`: the conditions of a LATERAL subquery on the nullable side, if any of it was repeated. */
+static void add_outer_join(Deriver *d, const Plan *join, const ExprList *inner)
 {
     const Plan *nullable = join->children[join->join.type == JOIN_LEFT];
-    Expr *condition =
-        expr_and(d->o->scope, join->join.conditions.data, join->join.conditions.count);
+    ExprList all = {0};
 
-    if (condition == NULL || !is_affected(d, condition))
+    list_append(d->o->scope, &all, &join->join.conditions);
+    if (inner)
+        list_append(d->o->scope, &all, inner);
+    Expr *condition = expr_and(d->o->scope, all.data, all.count);
+    if (condition == NULL || (!inner && !is_affected(d, condition)))
         return;
     add_step(d, (RecheckStep){.kind = RECHECK_MATCH, .value = condition}, NULL);
     for (uint32_t i = 0; i < nullable->columns_count; i++)
@@ -173,6 +178,48 @@ static void add_projection(Deriver *d, const Plan *project)
             add_step(d, (RecheckStep){.kind = RECHECK_ASSIGN, .value = value},
                      &project->columns[i]);
     }
+}
+
+/* PostgreSQL merges such a subquery into its parent, and so evaluates it again. Of any other it
+   keeps the row. */
+static bool is_merged(const Plan *plan)
+{
+    switch (plan->kind) {
+    case PLAN_VALUES: return plan->values.rows_count == 1;
+    case PLAN_PROJECT:
+    case PLAN_FILTER: return true;
+    case PLAN_JOIN: return plan->join.type == JOIN_INNER;
+    default: return false;
+    }
+}
+
+/* Repeats what a LATERAL subquery without locked tables computes from the changed columns, and
+   lists its conditions. */
+static void add_lateral(Deriver *d, const Plan *plan, ExprList *conditions)
+{
+    if (!is_merged(plan))
+        return;
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        add_lateral(d, plan->children[i], conditions);
+    if (plan->kind == PLAN_PROJECT)
+        add_projection(d, plan);
+    else if (plan->kind != PLAN_VALUES)
+        list_append(d->o->scope, conditions,
+                    plan->kind == PLAN_JOIN ? &plan->join.conditions : &plan->filter.conditions);
+    for (uint32_t i = 0; plan->kind == PLAN_VALUES && i < plan->columns_count; i++) {
+        Expr *value = plan->values.rows[0].data[i];
+        if (is_affected(d, value))
+            add_step(d, (RecheckStep){.kind = RECHECK_ASSIGN, .value = value}, &plan->columns[i]);
+    }
+}
+
+static bool any_is_affected(const Deriver *d, const ExprList *exprs)
+{
+    for (uint32_t i = 0; i < exprs->count; i++) {
+        if (is_affected(d, exprs->data[i]))
+            return true;
+    }
+    return false;
 }
 
 /* The keys as the child knows them. False if it has none of them. */
@@ -196,6 +243,8 @@ static bool keys_below(Deriver *d, const Plan *plan, const Plan *child, const Ke
 static void derive(Deriver *d, const Plan *plan, const Keys *keys)
 {
     Keys below;
+    ExprList inner = {0};
+    bool repeats_lateral = false;
 
     for (uint32_t i = 0; i < keys->count; i++) {
         uint32_t key_at =
@@ -207,9 +256,16 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
     }
     d->failed |= !works_by_row(plan);
     for (int i = 0; i < 2 && !d->failed; i++) {
-        if (plan->children[i] && keys_below(d, plan, plan->children[i], keys, &below))
+        if (plan->children[i] && keys_below(d, plan, plan->children[i], keys, &below)) {
             derive(d, plan->children[i], &below);
+        } else if (i == 1 && plan->kind == PLAN_JOIN && !plan_is_volatile(plan->children[1])) {
+            uint32_t steps = d->all.steps.count;
+            add_lateral(d, plan->children[1], &inner);
+            repeats_lateral = d->all.steps.count > steps || any_is_affected(d, &inner);
+        }
     }
+    if (plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER)
+        add_tests(d, &inner);
     if (plan->kind == PLAN_PROJECT)
         add_projection(d, plan);
     else if (plan->kind == PLAN_FILTER)
@@ -217,7 +273,7 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
     else if (plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER)
         add_tests(d, &plan->join.conditions);
     else if (plan->kind == PLAN_JOIN)
-        add_outer_join(d, plan);
+        add_outer_join(d, plan, repeats_lateral ? &inner : NULL);
 }
 
 // --- their columns ------------------------------------------------------------------------------
