@@ -125,6 +125,7 @@ def count(program: str, workload: str, profiles: pathlib.Path | None) -> dict[st
 
 def main() -> None:
     common.enter_venv("psycopg")
+    peers.START_SECONDS_MAX = 600  # callgrind is slow
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("old")
     parser.add_argument("new", nargs="?", default=common.PROGRAM)
