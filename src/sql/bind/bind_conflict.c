@@ -205,14 +205,10 @@ static Status generated_value(Binder *b, SetList *set, uint32_t at)
 {
     Status st = OK;
 
-    for (uint32_t i = 0; i < set->table->columns_count; i++) {
-        if (set->updated[i] && expr_is_volatile(set->new_row[i]))
-            TRY(bind_unsupported(
-                b, set->new_row[i]->location,
-                "volatile values in ON CONFLICT DO UPDATE of a table with generated "
-                "columns are"));
-    }
     TRY(bind_generated_value(b, set->table, at, set->new_row, &set->new_row[at]));
+    if (expr_is_volatile(set->new_row[at]))
+        TRY(bind_unsupported(b, -1,
+                             "volatile inputs of a generated column in ON CONFLICT DO UPDATE are"));
 done:
     return st;
 }
