@@ -135,6 +135,9 @@ INTENDED = {
     "aliases-after-renaming": Intended(
         "The stored query keeps its words, and only its tables are looked up anew.",
         "compatibility.md", "A table that was renamed after a view was created has its old name as an alias"),
+    "referenced-partitions": Intended(
+        "PostgreSQL needs these rows for its triggers. Here one constraint serves all referenced partitions.",
+        "partitioning.md", "has no further rows in `pg_constraint` for the referenced partitions"),
     "extension-functions": Intended(
         "Indexes and wrappers are built in, and need no such functions. The manual lists the others that are missing.",
         "extensions.md", "The support functions of indexes and wrappers are not in `pg_proc`"),

@@ -37,6 +37,7 @@ CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null'
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
 MISSING = intended("extension-functions") and "^(dmetaphone\\x7cquerytree\\x7c_intbig_\\x7cltree_gist_\\x7cfile_fdw\\x7cpostgres_fdw)"
 NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proargtypes)"
+NOT_A_COPY = intended("referenced-partitions") and "(contype <> 'f' OR conparentid = 0)"
 
 TEXT = r"""
 role:
@@ -240,7 +241,7 @@ check:
 description:
     SELECT relname, relnamespace::regnamespace, relkind, relpersistence, relreplident, reloptions, obj_description(oid, 'pg_class') FROM pg_class WHERE relnamespace OWN
     SELECT attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attidentity, pg_get_expr(adbin, adrelid), col_description(attrelid, attnum) FROM pg_attribute JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum) WHERE relnamespace OWN AND relkind IN ('r', 'v', 'f') AND attnum > 0 AND NOT attisdropped
-    SELECT conname, pg_get_constraintdef(oid{|, true}), obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE connamespace OWN
+    SELECT conname, pg_get_constraintdef(oid{|, true}), obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE connamespace OWN AND NOT_A_COPY
     SELECT pg_get_indexdef(indexrelid{|, 1, true}), indisclustered, pg_get_expr(indpred, indrelid) FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE relnamespace OWN
     SELECT pg_get_viewdef('{v|mv}'::regclass{|, true})
     SELECT sequencename, data_type, start_value, min_value, max_value, increment_by, cycle FROM pg_sequences
@@ -309,7 +310,8 @@ load:
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
-""".replace("NOT_MISSING", NOT_MISSING).replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
+""".replace("NOT_MISSING", NOT_MISSING).replace("NOT_A_COPY", NOT_A_COPY)
+TEXT = TEXT.replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
