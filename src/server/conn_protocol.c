@@ -553,13 +553,12 @@ static bool process_copy(Conn *conn)
 }
 
 /* Whether the portal that was bound last must be opened before this message. It need not be if the
-   message describes, executes or ends it. */
+   message executes or ends it. */
 static bool must_open_before(const Conn *conn, Str portal, char type, Str payload)
 {
     WireReader reader = {.rest = payload};
 
     switch (type) {
-    case 'D':
     case 'X': return false;
     case 'E': return !str_equal(wire_read_string(&reader), portal);
     case 'B': return portal.len || wire_read_string(&reader).len;
@@ -569,6 +568,17 @@ static bool must_open_before(const Conn *conn, Str portal, char type, Str payloa
     }
 }
 
+/* Describe, and the Execute of the unnamed portal, are told by their first bytes, since nearly
+   every Bind is followed by them. */
+static bool next_uses_portal(const Conn *conn, Str portal)
+{
+    const size_t name_at = 1 + sizeof(int32_t);
+    const char *next = conn->in.ptr + conn->in_at;
+
+    return conn->in.len - conn->in_at > name_at &&
+           (next[0] == 'D' || (next[0] == 'E' && portal.len == 0 && next[name_at] == '\0'));
+}
+
 /* True if it has begun a request. The next message stays in the buffer. */
 static bool open_bound_portal(Conn *conn)
 {
@@ -576,7 +586,8 @@ static bool open_bound_portal(Conn *conn)
     size_t in_at = conn->in_at;
     char type;
 
-    if (portal.ptr == NULL || conn->skip_to_sync || !conn_next_message(conn, &type, &payload))
+    if (portal.ptr == NULL || conn->skip_to_sync || next_uses_portal(conn, portal) ||
+        !conn_next_message(conn, &type, &payload))
         return false;
     conn->in_at = in_at;
     if (!must_open_before(conn, portal, type, payload))
