@@ -102,6 +102,9 @@ INTENDED = {
     "early-deadlock": Intended(
         "PostgreSQL waits for the holders of a shared row lock one by one, and finds the same cycle later.",
         "transactions.md", "A request waits for all holders of a row at once"),
+    "unused-portal": Intended(
+        "Nothing can read from it, so its locks and its snapshot would serve nobody.",
+        "values.md", "A portal that ends without an Execute outside a transaction block takes no locks"),
     "serializable-validation": Intended(
         "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
         "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),

@@ -201,7 +201,9 @@ class Interleavings:
                 snapshot = "; SELECT 1" if level != "READ COMMITTED" and intended("snapshot-after-locks") else ""
                 steps.append(Step(name, f"BEGIN ISOLATION LEVEL {level}{snapshot}"))
                 is_open.add(name)
-            steps.append(Step(name, c.pick(features)(c)))
+            text = c.pick(features)(c)
+            if name in is_open or not text.startswith("BIND") or not intended("unused-portal"):
+                steps.append(Step(name, text))
         return steps
 
     def _check_once(self, steps):
