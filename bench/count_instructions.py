@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Instructions that the servers of two builds execute outside the kernel, counted by callgrind.
+"""Instructions that two builds spend on statements outside the kernel, counted by callgrind.
 
     bench/count_instructions.py OLD_PROGRAM [NEW_PROGRAM]
 
@@ -28,8 +28,8 @@ TRANSACTIONS = 500
 USERS = 3000
 RUNS = 9  # of each everyday statement
 FLAGS = ["--autovacuum=off"]  # it would run at times of its own
-# Metrics are sampled each second, so their share would grow with callgrind's slowness.
-WITHOUT_TIMER = ["--toggle-collect=metrics_sample", "--collect-atstart=yes"]
+# Statements run below these. Timers and compaction would add more the slower callgrind is.
+COUNTED = ["--toggle-collect=conn_process", "--toggle-collect=run_on_pool"]
 
 Case = tuple[str, Callable[[], object]]
 
@@ -104,7 +104,7 @@ def count(program: str, workload: str, profiles: pathlib.Path | None) -> dict[st
         stack.close()
         out = pathlib.Path(directory, "profile")
         server = peers.Dbaspot(directory, 1, program, flags=FLAGS, before=[
-            "valgrind", "--tool=callgrind", f"--callgrind-out-file={out}", *WITHOUT_TIMER])
+            "valgrind", "--tool=callgrind", f"--callgrind-out-file={out}", *COUNTED])
         stack.callback(server.stop)
 
         def control(option: str) -> None:
