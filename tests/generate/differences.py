@@ -102,6 +102,9 @@ INTENDED = {
     "early-deadlock": Intended(
         "PostgreSQL waits for the holders of a shared row lock one by one, and finds the same cycle later.",
         "transactions.md", "A request waits for all holders of a row at once"),
+    "unused-portal": Intended(
+        "Nothing can read from it, so its locks and its snapshot would serve nobody.",
+        "values.md", "A portal that ends without an Execute outside a transaction block takes no locks"),
     "serializable-validation": Intended(
         "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
         "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),
@@ -135,6 +138,9 @@ INTENDED = {
     "aliases-after-renaming": Intended(
         "The stored query keeps its words, and only its tables are looked up anew.",
         "compatibility.md", "A table that was renamed after a view was created has its old name as an alias"),
+    "referenced-partitions": Intended(
+        "PostgreSQL needs these rows for its triggers. Here one constraint serves all referenced partitions.",
+        "partitioning.md", "has no further rows in `pg_constraint` for the referenced partitions"),
     "extension-functions": Intended(
         "Indexes and wrappers are built in, and need no such functions. The manual lists the others that are missing.",
         "extensions.md", "The support functions of indexes and wrappers are not in `pg_proc`"),

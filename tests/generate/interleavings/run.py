@@ -119,7 +119,7 @@ class Comparison:
             return intended("exclusion-claim")
         if any(theirs[name] == "ERROR 23505" and "IF NOT EXISTS" in self.last[name] for name in theirs):
             return intended("concurrent-creation")
-        if other == "ERROR 55006" and step.name in self.has_cursor:
+        if any(theirs.get(name) == "ERROR 55006" for name in self.has_cursor):
             return intended("alter-with-cursor")
         if own != other and step.name in self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
@@ -201,7 +201,9 @@ class Interleavings:
                 snapshot = "; SELECT 1" if level != "READ COMMITTED" and intended("snapshot-after-locks") else ""
                 steps.append(Step(name, f"BEGIN ISOLATION LEVEL {level}{snapshot}"))
                 is_open.add(name)
-            steps.append(Step(name, c.pick(features)(c)))
+            text = c.pick(features)(c)
+            if name in is_open or not text.startswith("BIND") or not intended("unused-portal"):
+                steps.append(Step(name, text))
         return steps
 
     def _check_once(self, steps):

@@ -37,6 +37,7 @@ CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null'
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
 MISSING = intended("extension-functions") and "^(dmetaphone\\x7cquerytree\\x7c_intbig_\\x7cltree_gist_\\x7cfile_fdw\\x7cpostgres_fdw)"
 NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proargtypes)"
+NOT_A_COPY = intended("referenced-partitions") and "(contype <> 'f' OR conparentid = 0)"
 
 TEXT = r"""
 role:
@@ -240,7 +241,7 @@ check:
 description:
     SELECT relname, relnamespace::regnamespace, relkind, relpersistence, relreplident, reloptions, obj_description(oid, 'pg_class') FROM pg_class WHERE relnamespace OWN
     SELECT attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attidentity, pg_get_expr(adbin, adrelid), col_description(attrelid, attnum) FROM pg_attribute JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum) WHERE relnamespace OWN AND relkind IN ('r', 'v', 'f') AND attnum > 0 AND NOT attisdropped
-    SELECT conname, pg_get_constraintdef(oid{|, true}), obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE connamespace OWN
+    SELECT conname, pg_get_constraintdef(oid{|, true}), obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE connamespace OWN AND NOT_A_COPY
     SELECT pg_get_indexdef(indexrelid{|, 1, true}), indisclustered, pg_get_expr(indpred, indrelid) FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE relnamespace OWN
     SELECT pg_get_viewdef('{v|mv}'::regclass{|, true})
     SELECT sequencename, data_type, start_value, min_value, max_value, increment_by, cycle FROM pg_sequences
@@ -285,6 +286,13 @@ parts:
     CREATE VIEW fields AS SELECT (p).a, {(p).*|p} FROM t
     TABLE {t|u|fields}
 
+movement:
+    CREATE TABLE whole (id int, d int, note text, PRIMARY KEY (id, d)) PARTITION BY LIST (d); CREATE TABLE one PARTITION OF whole FOR VALUES IN (1); CREATE TABLE two (note text, id int NOT NULL, d int NOT NULL); ALTER TABLE whole ATTACH PARTITION two FOR VALUES IN (2); INSERT INTO whole VALUES (1, 1, 'a'), (2, 1, 'b'), (1, 2, 'c'); CREATE TABLE seen (side text, r text); CREATE TABLE kid (id int, d int{|, FOREIGN KEY (id, d) REFERENCES whole ON UPDATE {CASCADE|SET NULL}}); INSERT INTO kid VALUES (1, 1)
+    CREATE OR REPLACE FUNCTION arrive() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {NEW.id = NEW.id + 100|NEW.note = NEW.note \x7c\x7c NEW.d|IF NEW.id = 2 THEN RETURN NULL; END IF}; RETURN NEW; END'; CREATE OR REPLACE TRIGGER arrive BEFORE INSERT ON {one|two|two} FOR EACH ROW EXECUTE FUNCTION arrive()
+    CREATE OR REPLACE FUNCTION watch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen SELECT ''old'', o::text FROM o UNION ALL SELECT ''new'', n::text FROM n; RETURN NULL; END'; CREATE OR REPLACE TRIGGER watch AFTER UPDATE ON whole REFERENCING OLD TABLE o NEW TABLE n FOR EACH STATEMENT EXECUTE FUNCTION watch()
+    UPDATE whole SET d = 3 - d WHERE note LIKE '{a|b|c}%' RETURNING *
+    TABLE {whole|kid|seen}
+
 search:
     CREATE TABLE doc AS SELECT i AS id, ARRAY[i % 7, i % 11] AS numbers, jsonb_build_object('k' || i % 5, i % 3) AS j, to_tsvector('simple', 'w' || i % 13 || ' v' || i % 4) AS words, int4range(i, i + i % 4) AS span FROM generate_series(1, 400) i; ANALYZE doc
     CREATE INDEX ON doc USING {gin ({numbers|j|j jsonb_path_ops|words})|gist ({span|words})}
@@ -302,13 +310,14 @@ load:
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
-""".replace("NOT_MISSING", NOT_MISSING).replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
+""".replace("NOT_MISSING", NOT_MISSING).replace("NOT_A_COPY", NOT_A_COPY)
+TEXT = TEXT.replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
           "loads": ("load", "parts", "search", "call"),
           "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
-          "extensions": ("extension",)}
+          "extensions": ("extension",), "movements": ("movement",)}
 
 
 def read_rules(text):
