@@ -180,6 +180,18 @@ static void add_projection(Deriver *d, const Plan *project)
     }
 }
 
+/* Whether the node is the select list or the HAVING of a query that groups, has windows or sorts.
+ */
+static bool follows_summary(const Plan *plan)
+{
+    const Plan *below = plan->children[0];
+
+    if (below->kind == PLAN_FILTER)
+        below = below->children[0];
+    return below->kind == PLAN_AGGREGATE || below->kind == PLAN_WINDOW ||
+           below->kind == PLAN_SORT || below->kind == PLAN_PROJECT_SET;
+}
+
 /* PostgreSQL merges such a subquery into its parent, and so evaluates it again. Of any other it
    keeps the row. */
 static bool is_merged(const Plan *plan)
@@ -187,7 +199,7 @@ static bool is_merged(const Plan *plan)
     switch (plan->kind) {
     case PLAN_VALUES: return plan->values.rows_count == 1;
     case PLAN_PROJECT:
-    case PLAN_FILTER: return true;
+    case PLAN_FILTER: return !follows_summary(plan);
     case PLAN_JOIN: return plan->join.type == JOIN_INNER;
     default: return false;
     }
