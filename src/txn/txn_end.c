@@ -141,6 +141,7 @@ void txn_restart(Txn *txn)
     txn->late_count = 0;
     txn->hidden = (HiddenVersions){0};
     txn->is_optimist = false;
+    txn->is_restarted = true;
 }
 
 void txn_abort(Txn *txn)

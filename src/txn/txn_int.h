@@ -134,6 +134,7 @@ struct Txn {
     KeyChanges *key_changes; /* NULL: none */
     uint32_t waits_in_place; /* see txn_wait_in_place */
     uint32_t claims_count;   /* see claim.h */
+    bool is_restarted;       /* by txn_restart */
     bool is_parked_on_row;   /* the statement runs again after a wait for a row lock */
     bool locks_for_update;   /* it has locked a row FOR UPDATE without writing it */
     bool is_branch;          /* see branch.h */

@@ -128,7 +128,8 @@ def test_many_at_one_row(server):
             client.send(query("UPDATE t SET v = v + 1 WHERE id = 1"))
     for client in clients:
         for _ in range(21):
-            expect(error_of(client.until_ready()) is None, "somebody has lost")
+            error = error_of(client.until_ready())
+            expect(error is None, f"somebody has lost: {error}")
     expect(clients[0].value("SELECT v FROM t WHERE id = 1") == str(10 + 12 * 20), "lost updates")
     for client in clients:
         client.close()

@@ -206,7 +206,9 @@ Status txn_lock_current(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, Tx
     txn->locks_for_update |= mode == ROW_UPDATE;
     TRY(txn_try_key(ctx, txn, at, mode, &is_granted));
     if (!is_granted) {
-        TRY(check_before_wait(ctx, txn, at, mode));
+        /* A restart keeps the lock. Without it, every attempt could lose the row anew. */
+        if (!txn->is_restarted)
+            TRY(check_before_wait(ctx, txn, at, mode));
         TRY(txn_lock_key_as(ctx, txn, at, mode, verdict));
     }
     if (*verdict == TXN_GRANTED)
