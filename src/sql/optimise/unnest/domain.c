@@ -113,8 +113,8 @@ static void group_by(Optimiser *o, Plan *aggregate, const Plan *domain)
     uint32_t groups = domain->columns_count, aggs = aggregate->columns_count;
     PlanColumn *columns = scope_new_array(o->scope, PlanColumn, groups + aggs);
 
-    memcpy(columns, domain->columns, groups * sizeof *columns);
-    memcpy(columns + groups, aggregate->columns, aggs * sizeof *columns);
+    for (uint32_t i = 0; i < groups + aggs; i++)
+        columns[i] = i < groups ? domain->columns[i] : aggregate->columns[i - groups];
     aggregate->columns = columns;
     aggregate->columns_count = groups + aggs;
     for (uint32_t i = 0; i < groups; i++)
