@@ -49,7 +49,7 @@ def test_rates_and_connection_limits(program):
         statuses = [api.call("POST /v1/login", {"user": "nobody", "password": ""})[0] for _ in range(13)]
         equal((statuses[:10], statuses[-1]), ([401] * 10, 429))
         api = Api(server)
-        wait_for(lambda: api.call("POST /v1/sql", {"sql": ""})[0] == 429, "the rate limit")
+        wait_for(lambda: any(api.call("POST /v1/sql", {"sql": ""})[0] == 429 for _ in range(100)), "the rate limit")
         api.ok("GET /readyz")
         record = next(r for r in map(json.loads, server.text().splitlines()) if r.get("error.code") == "28P01")
         equal((record["client.address"], record["log.level"]), ("127.0.0.1", "FATAL"))
