@@ -403,7 +403,11 @@ static void on_turn(uv_prepare_t *turn)
 static void run_loop(void *arg)
 {
     Loop *loop = arg;
-    uv_run(&loop->uv, UV_RUN_DEFAULT);
+
+    /* uv_stop lets the iteration finish, which may take another socket. */
+    do
+        uv_run(&loop->uv, UV_RUN_DEFAULT);
+    while (loop->conns || loop->holds);
 }
 
 static void loop_open(Server *server, Loop *loop)
