@@ -111,5 +111,15 @@ def test_databases_spread_over_the_nodes(program):
                 expect_equal(client.value("SELECT sum(k) FROM t WHERE v < 0"), "5050")
 
 
+def test_a_table_that_stays_sharded_at_home_still_moves(program):
+    with ShardedCluster(program, size=1, flags=STEADY) as cluster:
+        first = cluster.leader()
+        first.rows("ALTER DATABASE postgres SET dbaspot.placement = home")
+        first.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (replicas = 1); INSERT INTO t SELECT generate_series(1, 100)")
+        second = cluster.add()
+        cluster.await_shards("count(DISTINCT set_id) = 2")
+        expect_equal(second.rows("SELECT sum(k) FROM t"), [["5050"]])
+
+
 if __name__ == "__main__":
     wire.main()

@@ -93,6 +93,17 @@ static void check_size(const Search *search, const ShardMap *map)
             planner_splits(search->table, &map->spec.policy) + 1;
 }
 
+/* Its table is about to be unsharded, so spreading it would be wasted. */
+static bool returns_home(const Catalog *catalog, Scope *scope, const ShardMap *map,
+                         RelationId relation)
+{
+    const Table *table = database_placement(catalog, map->spec.database) == PLACEMENT_HOME
+                             ? table_of_relation(catalog, scope, relation)
+                             : NULL;
+
+    return table && table_placement(catalog, table) == PLACEMENT_HOME;
+}
+
 static Status examine(Ctx *ctx, void *arg, Str key, Str row)
 {
     Status st = OK;
@@ -107,8 +118,8 @@ static Status examine(Ctx *ctx, void *arg, Str key, Str row)
     TRY(shard_map_decode(ctx, scope, row, &map));
     if (map->origin == MAP_FILLING)
         return convert_clean_up(ctx, scope, search->coordinator, relation);
-    if (database_placement(search->catalog, map->spec.database) == PLACEMENT_HOME)
-        goto done; /* its tables are being unsharded */
+    if (returns_home(search->catalog, scope, map, relation))
+        goto done;
     TRY(placed_find_set(ctx, search->coordinator, search->catalog, &map->spec, &database_set));
     const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec, database_set);
     MovePlan plan = plan_next(search->coordinator->service, map, wanted, &is_placed);
