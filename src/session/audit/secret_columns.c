@@ -2,6 +2,7 @@
 //
 // An INSERT without a list of columns does not show which of its values are secrets, so its table
 // is looked up. See secrets.h.
+#include "catalog/routine/shape.h"
 #include "session/audit/secrets.h"
 
 uint32_t secret_columns(const RedactOptions *options, const AstName *relation, uint32_t *out,
@@ -9,18 +10,13 @@ uint32_t secret_columns(const RedactOptions *options, const AstName *relation, u
 {
     const Object *object =
         options->find_relation ? options->find_relation(options->arg, relation) : NULL;
-    const Column *columns = NULL;
-    uint32_t count = 0, found = 0;
+    uint32_t found = 0;
 
-    if (object && object->kind == OBJECT_TABLE) {
-        columns = ((const Table *)object)->columns;
-        count = ((const Table *)object)->columns_count;
-    } else if (object && object->kind == OBJECT_VIEW) {
-        columns = ((const View *)object)->columns;
-        count = ((const View *)object)->columns_count;
-    }
-    for (uint32_t i = 0; i < count && found < max; i++) {
-        if (secret_is_suggested(columns[i].name))
+    if (!object || (object->kind != OBJECT_TABLE && object->kind != OBJECT_VIEW))
+        return 0;
+    RowShape shape = row_shape_of_relation(object);
+    for (uint32_t i = 0; i < shape.count && found < max; i++) {
+        if (secret_is_suggested(shape.columns[i].name))
             out[found++] = i;
     }
     return found;
