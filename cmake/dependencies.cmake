@@ -39,54 +39,27 @@ if(NOT STEMMER_LIBRARY)
   list(APPEND DBASPOT_MISSING libstemmer)
 endif()
 
-# libpg_query has no pkg-config file. The static library is linked and its symbols are hidden: they are PostgreSQL's own
-# names (palloc, equal, errcode ...), which no embedding program may see.
-set(grammar "${CMAKE_SOURCE_DIR}/build/pg15") # from tools/fetch-grammar
-find_library(PG_QUERY_LIBRARY NAMES libpg_query.a HINTS "${grammar}/lib/${CMAKE_LIBRARY_ARCHITECTURE}" "${grammar}/lib")
-find_path(PG_QUERY_INCLUDE pg_query.h HINTS "${grammar}/include")
-if(NOT PG_QUERY_LIBRARY OR NOT PG_QUERY_INCLUDE)
-  list(APPEND DBASPOT_MISSING libpg_query)
-else()
-  # Its parse nodes are read with the struct layouts of PostgreSQL 15's headers.
-  file(STRINGS "${PG_QUERY_INCLUDE}/pg_query.h" pg_query_version REGEX "define PG_MAJORVERSION ")
-  if(NOT pg_query_version MATCHES "\"15\"")
-    unset(PG_QUERY_LIBRARY CACHE)
-    unset(PG_QUERY_INCLUDE CACHE)
-    message(FATAL_ERROR "libpg_query 15 is required, but pg_query.h has: ${pg_query_version}\nRun tools/setup.")
-  endif()
-endif()
-
-if(NOT PG_QUERY_INCLUDE IN_LIST CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES)
-  set(PG_QUERY_OPTIONS "-isystem${PG_QUERY_INCLUDE}")
-endif()
-
-# PostgreSQL 15's parse nodes, for sql/parse/ alone.
-find_path(PG_SERVER_INCLUDE postgres.h HINTS "${grammar}/include/postgresql/15/server"
-  PATHS /usr/include/postgresql/15/server /usr/lib/postgresql/15/include/server NO_DEFAULT_PATH)
-if(NOT PG_SERVER_INCLUDE)
-  find_program(PG_CONFIG pg_config PATHS /usr/lib/postgresql/15/bin)
-  if(PG_CONFIG)
-    execute_process(COMMAND ${PG_CONFIG} --version OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE)
-    execute_process(COMMAND ${PG_CONFIG} --includedir-server OUTPUT_VARIABLE directory
-      OUTPUT_STRIP_TRAILING_WHITESPACE)
-    if(version MATCHES "PostgreSQL 15" AND EXISTS "${directory}/postgres.h")
-      set(PG_SERVER_INCLUDE "${directory}" CACHE PATH "headers of PostgreSQL 15's server" FORCE)
-    endif()
-  endif()
-endif()
-if(NOT PG_SERVER_INCLUDE)
-  list(APPEND DBASPOT_MISSING "postgresql-server-dev-15 (headers)")
-else()
-  file(STRINGS "${PG_SERVER_INCLUDE}/pg_config.h" headers_version REGEX "define PG_MAJORVERSION ")
-  if(NOT headers_version MATCHES "\"15\"")
-    message(FATAL_ERROR "PostgreSQL 15's headers are required, but ${PG_SERVER_INCLUDE} has: ${headers_version}")
-  endif()
-endif()
-
 if(DBASPOT_MISSING)
   string(REPLACE ";" ", " missing "${DBASPOT_MISSING}")
   message(FATAL_ERROR "Not found: ${missing}.\nRun tools/setup, which installs what the build needs.")
 endif()
+
+# libpg_query, with PostgreSQL's headers, is compiled from source once for all presets. Its symbols are hidden: they are
+# PostgreSQL's own names (palloc, equal, errcode ...), which no embedding program may see.
+execute_process(COMMAND "${CMAKE_SOURCE_DIR}/tools/fetch-grammar" COMMAND_ERROR_IS_FATAL ANY)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tools/fetch-grammar)
+execute_process(COMMAND "${CMAKE_C_COMPILER}" -dumpmachine OUTPUT_VARIABLE machine OUTPUT_STRIP_TRAILING_WHITESPACE)
+set(grammar "${CMAKE_SOURCE_DIR}/build/grammar")
+set(PG_QUERY_LIBRARY "${grammar}/${machine}/libpg_query.a")
+set(PG_QUERY_OPTIONS "-isystem${grammar}" "-isystem${grammar}/src/postgres/include")
+add_custom_command(OUTPUT "${PG_QUERY_LIBRARY}"
+  COMMAND tools/build-grammar ${machine} ${CMAKE_C_COMPILER_LAUNCHER} "${CMAKE_C_COMPILER}"
+  DEPENDS tools/build-grammar "${grammar}/pin"
+  WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}" VERBATIM COMMENT "Building PostgreSQL's parser")
+add_custom_target(dbaspot_grammar_build DEPENDS "${PG_QUERY_LIBRARY}")
+add_library(dbaspot_grammar STATIC IMPORTED GLOBAL)
+set_target_properties(dbaspot_grammar PROPERTIES IMPORTED_LOCATION "${PG_QUERY_LIBRARY}")
+add_dependencies(dbaspot_grammar dbaspot_grammar_build)
 
 # The library needs only libpq's headers: it loads libpq when a remote table is first read.
 set_property(SOURCE src/foreign/connection.c APPEND PROPERTY INCLUDE_DIRECTORIES ${LIBPQ_INCLUDE_DIRS})
@@ -101,7 +74,7 @@ endif()
 # What the engine needs of the system; a program that links it statically must name them, too.
 set(DBASPOT_ENGINE_LIBRARIES ROCKSDB LIBUV OPENSSL ZSTD LZ4 SNAPPY ZLIB ICU PCRE2)
 add_library(dbaspot_engine_deps INTERFACE)
-target_link_libraries(dbaspot_engine_deps INTERFACE ${PG_QUERY_LIBRARY} ${STEMMER_LIBRARY} Threads::Threads m dl)
+target_link_libraries(dbaspot_engine_deps INTERFACE dbaspot_grammar ${STEMMER_LIBRARY} Threads::Threads m dl)
 foreach(prefix ${DBASPOT_ENGINE_LIBRARIES})
   target_link_libraries(dbaspot_engine_deps INTERFACE PkgConfig::${prefix})
 endforeach()

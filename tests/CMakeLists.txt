@@ -213,6 +213,8 @@ if(TARGET dbaspot)
   add_test(NAME "integration/postgresql18" COMMAND tests/stream/publisher_test.py $<TARGET_FILE:dbaspot> --version-18
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/postgresql18" PROPERTIES LABELS integration TIMEOUT 300)
+  add_test(NAME "integration/sql18" COMMAND tests/tools/slt-verify --version-18 WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/sql18" PROPERTIES LABELS integration TIMEOUT 300)
   foreach(test kafka spark)
     add_test(NAME "integration/${test}" COMMAND env build/spark/venv/bin/python tests/stream/${test}_test.py
       $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

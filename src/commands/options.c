@@ -156,7 +156,7 @@ Status options_check_compression(Ctx *ctx, Str name)
 
 Status options_check_storage(Ctx *ctx, Str name)
 {
-    static const char *const known[] = {"plain", "external", "extended", "main"};
+    static const char *const known[] = {"plain", "external", "extended", "main", "default"};
     bool found = name.ptr == NULL;
 
     for (size_t i = 0; i < ARRAY_COUNT(known) && !found; i++)

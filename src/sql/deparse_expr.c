@@ -557,6 +557,8 @@ static bool deparse_sql_syntax(StrBuf *buf, const AstFuncCall *call)
         deparse_extract(buf, args);
     else if (str_is(name, "timezone") && args->count == 2)
         deparse_infix(buf, args->items[1], " AT TIME ZONE ", args->items[0]);
+    else if (str_is(name, "timezone") && args->count == 1)
+        deparse_postfix(buf, args->items[0], " AT LOCAL");
     else if (str_is(name, "position") && args->count == 2) {
         deparse_wrapped(buf, "POSITION(", args->items[1]);
         deparse_wrapped(buf, " IN ", args->items[0]);

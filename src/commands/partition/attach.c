@@ -74,10 +74,6 @@ static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
         .columns = columns,
         .columns_count = ast->columns.count};
 
-    if (!str_is(ast->strategy, "range") && !str_is(ast->strategy, "list") &&
-        !str_is(ast->strategy, "hash"))
-        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "unrecognized partitioning strategy \"%s\"",
-             ast->strategy.ptr);
     if (key.strategy == PARTITION_LIST && key.columns_count > 1)
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
              "cannot use \"list\" partition strategy with more than one column");

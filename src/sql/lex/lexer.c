@@ -121,6 +121,19 @@ static TokenKind scan_dollar(Lexer *lexer)
     return TOKEN_INVALID;
 }
 
+static TokenKind scan_number(Lexer *lexer)
+{
+    char prefix = (char)(peek(lexer, 0) == '0' ? peek(lexer, 1) | 32 : 0);
+    bool has_base = prefix == 'x' || prefix == 'o' || prefix == 'b';
+
+    for (;; advance(lexer, 1)) {
+        char c = peek(lexer, 0);
+        bool is_point = c == '.' && peek(lexer, 1) != '.';
+        if (!is_digit(c) && c != '_' && !(has_base ? is_letter(c) : is_point))
+            return TOKEN_NUMBER;
+    }
+}
+
 static TokenKind scan(Lexer *lexer)
 {
     static const char *const pairs[] = {":=", "=>", "..", "::", "<<", ">>"};
@@ -141,11 +154,8 @@ static TokenKind scan(Lexer *lexer)
             advance(lexer, 1);
         return TOKEN_WORD;
     }
-    if (is_digit(c)) {
-        while (is_digit(peek(lexer, 0)) || (peek(lexer, 0) == '.' && peek(lexer, 1) != '.'))
-            advance(lexer, 1);
-        return TOKEN_NUMBER;
-    }
+    if (is_digit(c))
+        return scan_number(lexer);
     for (size_t i = 0; i < ARRAY_COUNT(pairs); i++) {
         if (take(lexer, (Str){pairs[i], 2}))
             return TOKEN_SYMBOL;

@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 
 #include <pg_query.h>
+#include <signal.h>
 #include <stdarg.h>
 
 extern __thread sig_atomic_t pg_query_initialized;
@@ -124,35 +125,22 @@ static Status raise_library_error(Ctx *ctx, const ErrorData *error)
 
 // --- the grammar -------------------------------------------------------------------------------
 
-/* The grammar has no hook for interrupts, but it allocates for nearly every token, and may fail
- * then. */
-typedef struct Interruptible {
-    MemoryContextMethods methods; /* first: the context points to them */
-    const MemoryContextMethods *own;
-    Ctx *ctx;
-} Interruptible;
-
-static void *allocate_unless_cancelled(MemoryContext context, Size bytes)
-{
-    const Interruptible *self = (const Interruptible *)context->methods;
-
-    if (ctx_check_cancel(self->ctx) == OK)
-        return self->own->alloc(context, bytes);
-    context->methods = self->own;
-    ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED));
-}
+/* One reading of a text. */
+typedef struct Attempt {
+    List *parsed;
+    ErrorData *error;
+    ParseWords as_names;
+    ParseWords seen;
+} Attempt;
 
 /* Runs the grammar in the current memory context. */
-static Status run_grammar(Ctx *ctx, Str text, RawParseMode mode, List **out)
+static Attempt attempt(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_names)
 {
     MemoryContext context = CurrentMemoryContext;
     List *volatile parsed = NIL;
     ErrorData *volatile error = NULL;
-    Interruptible hook = {*context->methods, context->methods, ctx};
 
-    hook.methods.alloc = allocate_unless_cancelled;
-    if (text.len >= LONG_TEXT_BYTES)
-        context->methods = &hook.methods;
+    parse_set_scanner(text.len >= LONG_TEXT_BYTES ? ctx : NULL, as_names);
     PG_TRY();
     {
         char *terminated = palloc(text.len + 1);
@@ -163,17 +151,53 @@ static Status run_grammar(Ctx *ctx, Str text, RawParseMode mode, List **out)
     }
     PG_CATCH();
     {
-        context->methods = hook.own;
         MemoryContextSwitchTo(context);
         error = CopyErrorData();
         FlushErrorState();
     }
     PG_END_TRY();
-    context->methods = hook.own;
-    *out = parsed;
-    if (error && error->sqlerrcode == ERRCODE_QUERY_CANCELED)
+    return (Attempt){parsed, error, as_names, parse_words_seen()};
+}
+
+/* Keeps in `best` the reading that gets furthest. */
+static void try_reading(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_names, Attempt *best)
+{
+    if (best->error == NULL || best->error->sqlerrcode == ERRCODE_QUERY_CANCELED)
+        return;
+    MemoryContext outer = CurrentMemoryContext;
+    MemoryContext own = AllocSetContextCreate(outer, "reading", ALLOCSET_DEFAULT_SIZES);
+    MemoryContextSwitchTo(own);
+    Attempt next = attempt(ctx, text, mode, as_names);
+    MemoryContextSwitchTo(outer);
+    next.seen |= best->seen;
+    best->seen = next.seen;
+    if (next.error == NULL || next.error->sqlerrcode == ERRCODE_QUERY_CANCELED ||
+        (best->error->cursorpos > 0 && next.error->cursorpos > best->error->cursorpos))
+        *best = next;
+    else
+        MemoryContextDelete(own);
+}
+
+/* PARSE-4: a text that version 18 refuses is read again with the words of version 15, and then, for
+   texts that mix the two, with one word at a time as a name. */
+static Status run_grammar(Ctx *ctx, Str text, RawParseMode mode, List **out)
+{
+    const ParseWords new_words = PARSE_WORD_WITHOUT - 1;
+    Attempt best = attempt(ctx, text, mode, 0);
+
+    if (best.seen & new_words)
+        try_reading(ctx, text, mode, new_words, &best);
+    if (best.seen & PARSE_WORD_WITHOUT)
+        try_reading(ctx, text, mode, new_words | PARSE_WORD_WITHOUT, &best);
+    for (ParseWords word = 1; best.error && word <= PARSE_WORD_WITHOUT; word <<= 1) {
+        if (best.seen & word)
+            try_reading(ctx, text, mode, word, &best);
+    }
+    parse_set_scanner(NULL, best.as_names);
+    *out = best.parsed;
+    if (best.error && best.error->sqlerrcode == ERRCODE_QUERY_CANCELED)
         return E_QUERY_CANCELED;
-    return error == NULL ? OK : raise_library_error(ctx, error);
+    return best.error == NULL ? OK : raise_library_error(ctx, best.error);
 }
 
 static Status check_text(Ctx *ctx, Str text)

@@ -32,7 +32,7 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
     switch (nodeTag(node)) {
     case T_String: out->name.name = parse_str(p, strVal(node)); break;
     case T_Integer: out->name.name = str_from(scope_printf(p->scope, "%d", intVal(node))); break;
-    case T_Float: out->name.name = parse_str(p, ((const Float *)node)->fval); break;
+    case T_Float: out->name.name = parse_number(p, ((const Float *)node)->fval, -1); break;
     case T_List:
         if (type == OBJECT_CAST)
             out->args = parse_list(p, (const List *)node, convert_arg_type);
@@ -41,7 +41,10 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
         else
             out->name = parse_name(p, (const List *)node, -1);
         break;
-    case T_TypeName: out->name = parse_name(p, ((const TypeName *)node)->names, -1); break;
+    case T_TypeName:
+        out->name = parse_written_name(p, ((const TypeName *)node)->names,
+                                       ((const TypeName *)node)->location);
+        break;
     case T_ObjectWithArgs: {
         const ObjectWithArgs *function = (const ObjectWithArgs *)node;
         out->name = parse_name(p, function->objname, -1);
@@ -189,6 +192,7 @@ static const struct {
     {AT_SetNotNull, AST_ALTER_SET_NOT_NULL, NULL},
     {AT_DropNotNull, AST_ALTER_DROP_NOT_NULL, NULL},
     {AT_DropExpression, AST_ALTER_DROP_EXPRESSION, NULL},
+    {AT_SetExpression, AST_ALTER_UNSUPPORTED, "SET EXPRESSION"},
     {AT_AddIdentity, AST_ALTER_ADD_IDENTITY, NULL},
     {AT_SetIdentity, AST_ALTER_SET_IDENTITY, NULL},
     {AT_DropIdentity, AST_ALTER_DROP_IDENTITY, NULL},
@@ -254,6 +258,21 @@ static void convert_alter_kind(Parse *p, const AlterTableCmd *command, AstAlterC
         out->kind = AST_ALTER_DROP_DEFAULT;
 }
 
+static AstConstraint *convert_alter_constraint(Parse *p, const ATAlterConstraint *alter)
+{
+    AstConstraint *out = PARSE_NEW(p, AST_CONSTRAINT, AstConstraint, -1);
+
+    if (alter->alterEnforceability)
+        parse_unsupported(p, -1, "ALTER CONSTRAINT ... [NOT] ENFORCED");
+    if (alter->alterInheritability)
+        parse_unsupported(p, -1, "ALTER CONSTRAINT ... [NO] INHERIT");
+    out->kind = AST_CONSTR_FOREIGN_KEY;
+    out->name = parse_str(p, alter->conname);
+    out->deferrable = alter->deferrable;
+    out->initially_deferred = alter->initdeferred;
+    return out;
+}
+
 /* What the command carries besides its names. */
 static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
 {
@@ -266,8 +285,10 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
     case AST_ALTER_SET_DEFAULT: out->expr = parse_expr(p, def); break;
     case AST_ALTER_ADD_IDENTITY:
     case AST_ALTER_ADD_CONSTRAINT:
-    case AST_ALTER_ALTER_CONSTRAINT:
         out->constraint = (AstConstraint *)parse_constraint(p, def);
+        break;
+    case AST_ALTER_ALTER_CONSTRAINT:
+        out->constraint = convert_alter_constraint(p, castNode(ATAlterConstraint, def));
         break;
     case AST_ALTER_SET_IDENTITY:
     case AST_ALTER_SET_COLUMN_OPTIONS:
@@ -285,7 +306,7 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
         out->number = ((const ReplicaIdentityStmt *)def)->identity_type;
         out->name = parse_str(p, ((const ReplicaIdentityStmt *)def)->name);
         break;
-    case AST_ALTER_SET_STATISTICS: out->number = intVal(def); break;
+    case AST_ALTER_SET_STATISTICS: out->number = def ? intVal(def) : -1; break;
     case AST_ALTER_SET_STORAGE:
     case AST_ALTER_SET_COMPRESSION: out->value = parse_str(p, strVal(def)); break;
     default: break;
@@ -371,7 +392,12 @@ static AstNode *convert_grant_role(Parse *p, const GrantRoleStmt *grant)
         out->roles.items[out->roles.count++] = parse_str(p, role->priv_name);
     }
     out->grantees = parse_list(p, grant->grantee_roles, convert_grantee);
-    out->admin_option = grant->admin_opt;
+    foreach(cell, grant->opt) {
+        const DefElem *option = lfirst_node(DefElem, cell);
+        if (strcmp(option->defname, "admin") != 0 || boolVal(option->arg) != grant->is_grant)
+            parse_unsupported(p, option->location, "this option of a role membership");
+        out->admin_option = true;
+    }
     out->grantor = parse_role(p, grant->grantor);
     out->cascade = grant->behavior == DROP_CASCADE;
     return &out->node;

@@ -4,6 +4,15 @@
 // for the sticky status.
 #include "sql/parse/parse_int.h"
 
+AstList parse_returning(Parse *p, const ReturningClause *clause)
+{
+    if (clause == NULL)
+        return (AstList){0};
+    if (clause->options != NIL)
+        parse_unsupported(p, -1, "RETURNING WITH");
+    return parse_list(p, clause->exprs, parse_target);
+}
+
 static AstOnConflict *convert_on_conflict(Parse *p, const OnConflictClause *clause)
 {
     if (clause == NULL)
@@ -38,7 +47,7 @@ AstNode *parse_insert(Parse *p, const InsertStmt *insert)
         out->source = parse_select(p, castNode(SelectStmt, insert->selectStmt));
     out->overriding = overriding[insert->override];
     out->on_conflict = convert_on_conflict(p, insert->onConflictClause);
-    out->returning = parse_list(p, insert->returningList, parse_target);
+    out->returning = parse_returning(p, insert->returningClause);
     return &out->node;
 }
 
@@ -51,7 +60,7 @@ AstNode *parse_update(Parse *p, const UpdateStmt *update)
     out->set = parse_list(p, update->targetList, parse_target);
     out->from = parse_list(p, update->fromClause, parse_from_item);
     out->where = parse_expr(p, update->whereClause);
-    out->returning = parse_list(p, update->returningList, parse_target);
+    out->returning = parse_returning(p, update->returningClause);
     return &out->node;
 }
 
@@ -63,7 +72,7 @@ AstNode *parse_delete(Parse *p, const DeleteStmt *deletion)
     out->table = parse_table_ref(p, deletion->relation);
     out->from = parse_list(p, deletion->usingClause, parse_from_item);
     out->where = parse_expr(p, deletion->whereClause);
-    out->returning = parse_list(p, deletion->returningList, parse_target);
+    out->returning = parse_returning(p, deletion->returningClause);
     return &out->node;
 }
 

@@ -33,7 +33,7 @@ static AstNode *convert_const(Parse *p, const A_Const *constant)
         break;
     case T_Float:
         out->kind = AST_CONST_FLOAT;
-        out->text = parse_str(p, constant->val.fval.fval);
+        out->text = parse_number(p, constant->val.fval.fval, constant->location);
         break;
     case T_Boolean:
         out->kind = AST_CONST_BOOL;
@@ -305,7 +305,7 @@ static AstNode *convert_func_call(Parse *p, const FuncCall *call)
     AstFuncCall *out = PARSE_NEW(p, AST_FUNC_CALL, AstFuncCall, call->location);
     const Node *first = call->args ? linitial(call->args) : NULL;
 
-    out->name = parse_name(p, call->funcname, call->location);
+    out->name = parse_written_name(p, call->funcname, call->location);
     out->sql_syntax = call->funcformat == COERCE_SQL_SYNTAX;
     if (out->sql_syntax && first != NULL && IsA(first, ParamRef) &&
         str_is(out->name.name, "extract"))
@@ -514,7 +514,7 @@ static AstNode *convert_expr(Parse *p, const Node *node)
     case T_XmlSerialize:
         parse_unsupported(p, ((const XmlSerialize *)node)->location, "XML");
         return NULL;
-    default: parse_unsupported(p, -1, "this expression"); return NULL;
+    default: return parse_json_expr(p, node);
     }
 }
 

@@ -2,13 +2,10 @@
 //
 // Inside the adapter: the only place that sees PostgreSQL's headers. A Parse is one call of
 // sql_parse on one thread. Its status is sticky: the converters return what they have (NULL, an
-// empty list) once it is set, so they need no check of their own, and sql_parse returns it. The
-// library's globals are thread-local, which PostgreSQL's own headers do not say: hence PGDLLIMPORT.
+// empty list) once it is set, so they need no check of their own,  and sql_parse returns it.
 #ifndef DBASPOT_SQL_PARSE_PARSE_INT_H
 #define DBASPOT_SQL_PARSE_PARSE_INT_H
 
-#include <signal.h>
-#define PGDLLIMPORT __thread
 #include "postgres.h"
 
 #include "nodes/parsenodes.h"
@@ -31,16 +28,14 @@ typedef struct Parse {
     SqlNodes *nodes; /* gets each new node; may be NULL */
 } Parse;
 
-/* LimitOption as the library numbers it; PostgreSQL 15's header says otherwise. */
-enum { LIBRARY_LIMIT_DEFAULT = 0, LIBRARY_LIMIT_COUNT = 1, LIBRARY_LIMIT_WITH_TIES = 2 };
-
 #define PARSE_NEW(p, kind, T, location) ((T *)parse_new((p), kind, (location), sizeof(T)))
 
 /* parse.c */
 AstNode *parse_new(Parse *p, AstKind kind, int32_t location, size_t bytes);
 /* Sets the library up for the calling thread, once. */
 void parse_prepare_thread(void);
-/* What sql_parse refuses, and what is too deep for the library's own recursive walks. */
+/* What sql_parse refuses, and what is too deep for the library's own recursive walks. The thread's
+   next call of the library reads keywords as this one did. */
 Status parse_check_depth(Ctx *ctx, Scope *scope, Str text);
 void parse_fail(Parse *p, Status status, int location, const char *format, ...) PRINTF_LIKE(4, 5);
 /* 0A000: "<feature> is not supported". */
@@ -52,11 +47,25 @@ static inline void parse_leave(Parse *p)
     p->depth--;
 }
 
+/* parse_token.c: a set of the keywords that were names in PostgreSQL 15, a bit for each. */
+typedef uint32_t ParseWords;
+/* The only one that was a keyword too, as in "time without time zone". It is the last. */
+#define PARSE_WORD_WITHOUT ((ParseWords)1 << 13)
+/* Until the next call, the thread's scanner gives `as_names` as identifiers, and stops when `ctx`,
+   which may be NULL, is cancelled. */
+void parse_set_scanner(Ctx *ctx, ParseWords as_names);
+/* The words that it has read since. */
+ParseWords parse_words_seen(void);
+
 /* parse_name.c: strings, names, types, options, roles, aliases. */
 Str parse_str(Parse *p, const char *text);
 AstNames parse_names(Parse *p, const List *list);
 /* [[catalog.]schema.]name; more parts are 42601 at `location`. */
 AstName parse_name(Parse *p, const List *list, int location);
+/* The same, without the pg_catalog that the grammar puts before json and json_object. */
+AstName parse_written_name(Parse *p, const List *list, int location);
+/* A number that does not fit 32 bits, in plain decimal notation. */
+Str parse_number(Parse *p, const char *text, int location);
 /* "t.c" of a longer name: the last part in *member, what is before it as the result. */
 AstName parse_member_name(Parse *p, const List *list, Str *member);
 AstTypeName *parse_type_name(Parse *p, const TypeName *type);
@@ -79,6 +88,9 @@ AstList parse_indirection_steps(Parse *p, const List *steps);
 AstNode *parse_sort_key(Parse *p, const Node *node);
 AstNode *parse_window(Parse *p, const Node *node);
 
+/* parse_json.c: any other node is 0A000. */
+AstNode *parse_json_expr(Parse *p, const Node *node);
+
 /* parse_select.c */
 AstNode *parse_select(Parse *p, const SelectStmt *select);
 AstNode *parse_from_item(Parse *p, const Node *node);
@@ -86,6 +98,7 @@ AstNode *parse_target(Parse *p, const Node *node);
 AstWith *parse_with(Parse *p, const WithClause *with);
 
 /* parse_dml.c */
+AstList parse_returning(Parse *p, const ReturningClause *clause);
 AstNode *parse_insert(Parse *p, const InsertStmt *insert);
 AstNode *parse_update(Parse *p, const UpdateStmt *update);
 AstNode *parse_delete(Parse *p, const DeleteStmt *deletion);

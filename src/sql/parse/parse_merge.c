@@ -14,7 +14,9 @@ static AstNode *convert_when(Parse *p, const Node *node)
     const MergeWhenClause *when = castNode(MergeWhenClause, node);
     AstMergeWhen *out = PARSE_NEW(p, AST_MERGE_WHEN, AstMergeWhen, -1);
 
-    out->matched = when->matched;
+    if (when->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE)
+        parse_unsupported(p, -1, "WHEN NOT MATCHED BY SOURCE");
+    out->matched = when->matchKind == MERGE_WHEN_MATCHED;
     out->condition = parse_expr(p, when->condition);
     out->overriding = overriding[when->override];
     out->targets = parse_list(p, when->targetList, parse_target);
@@ -35,6 +37,8 @@ AstNode *parse_merge(Parse *p, const MergeStmt *merge)
 {
     AstMerge *out = PARSE_NEW(p, AST_MERGE, AstMerge, -1);
 
+    if (merge->returningClause)
+        parse_unsupported(p, -1, "RETURNING in MERGE");
     out->with = parse_with(p, merge->withClause);
     out->table = parse_table_ref(p, merge->relation);
     out->source = parse_from_item(p, merge->sourceRelation);

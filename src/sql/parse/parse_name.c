@@ -3,6 +3,7 @@
 // Conversion of what every statement is made of: strings, names, type names, options, roles,
 // aliases, table references. Part of one sql_parse call; see parse_int.h for the sticky status.
 #include "sql/parse/parse_int.h"
+#include "types/number_text.h"
 
 Str parse_str(Parse *p, const char *text)
 {
@@ -10,6 +11,20 @@ Str parse_str(Parse *p, const char *text)
         return (Str){NULL, 0};
     size_t length = strlen(text);
     return str_make(scope_strndup(p->scope, text, length), length);
+}
+
+Str parse_number(Parse *p, const char *text, int location)
+{
+    StrBuf decimal;
+
+    if (strpbrk(text, "_xXoObB") == NULL)
+        return parse_str(p, text);
+    strbuf_init(&decimal);
+    if (!number_text_to_decimal(str_from(text), &decimal))
+        parse_fail(p, E_NUMERIC_OUT_OF_RANGE, location, "value overflows numeric format");
+    Str out = parse_str(p, strbuf_c(&decimal));
+    strbuf_free(&decimal);
+    return out;
 }
 
 AstList parse_list(Parse *p, const List *list, ParseConvert convert)
@@ -85,6 +100,17 @@ AstName parse_name(Parse *p, const List *list, int location)
     return name_of_parts(p, list, count);
 }
 
+AstName parse_written_name(Parse *p, const List *list, int location)
+{
+    AstName name = parse_name(p, list, location);
+
+    if (location >= 0 && str_is(name.schema, "pg_catalog") && name.catalog.ptr == NULL &&
+        p->text.len - (size_t)location >= 4 &&
+        str_equal_nocase(str_make(p->text.ptr + location, 4), STR("json")))
+        name.schema = (Str){0};
+    return name;
+}
+
 AstName parse_member_name(Parse *p, const List *list, Str *member)
 {
     int count = list_length(list);
@@ -117,7 +143,9 @@ AstTypeName *parse_type_name(Parse *p, const TypeName *type)
     if (type->pct_type)
         out->type_path = parse_names(p, type->names);
     else
-        out->name = parse_name(p, type->names, -1);
+        out->name = list_length(type->names) == 2
+                        ? parse_written_name(p, type->names, type->location)
+                        : parse_name(p, type->names, -1);
     out->typmods = parse_exprs(p, type->typmods);
     out->bounds = parse_list(p, type->arrayBounds, convert_bound);
     out->setof = type->setof;
@@ -148,7 +176,7 @@ static AstNode *convert_const(Parse *p, AstConstKind kind, const char *text)
     AstConst *value = PARSE_NEW(p, AST_CONST, AstConst, -1);
 
     value->kind = kind;
-    value->text = parse_str(p, text);
+    value->text = kind == AST_CONST_FLOAT ? parse_number(p, text, -1) : parse_str(p, text);
     return &value->node;
 }
 

@@ -24,7 +24,9 @@ AstPartitionKey *parse_partition_key(Parse *p, const PartitionSpec *spec)
     if (spec == NULL)
         return NULL;
     AstPartitionKey *out = PARSE_NEW(p, AST_PARTITION_KEY, AstPartitionKey, spec->location);
-    out->strategy = parse_str(p, spec->strategy);
+    out->strategy = spec->strategy == PARTITION_STRATEGY_LIST    ? STR("list")
+                    : spec->strategy == PARTITION_STRATEGY_RANGE ? STR("range")
+                                                                 : STR("hash");
     out->columns = parse_list(p, spec->partParams, convert_column);
     return out;
 }

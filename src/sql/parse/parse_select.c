@@ -100,6 +100,9 @@ AstNode *parse_from_item(Parse *p, const Node *node)
     case T_RangeFunction: out = convert_range_function(p, (const RangeFunction *)node); break;
     case T_RangeTableSample: out = convert_table_sample(p, (const RangeTableSample *)node); break;
     case T_JoinExpr: out = convert_join(p, (const JoinExpr *)node); break;
+    case T_JsonTable:
+        parse_unsupported(p, ((const JsonTable *)node)->location, "JSON_TABLE");
+        break;
     case T_RangeTableFunc:
         parse_unsupported(p, ((const RangeTableFunc *)node)->location, "XMLTABLE");
         break;
@@ -136,6 +139,8 @@ static AstNode *convert_cte(Parse *p, const Node *node)
     out->name = parse_str(p, cte->ctename);
     out->columns = parse_names(p, cte->aliascolnames);
     out->materialize = materialize[cte->ctematerialized];
+    if (IsA(cte->ctequery, MergeStmt))
+        parse_fail(p, E_FEATURE_NOT_SUPPORTED, cte->location, "MERGE not supported in WITH query");
     if (IsA(cte->ctequery, SelectStmt))
         out->query = parse_select(p, (const SelectStmt *)cte->ctequery);
     else
@@ -282,7 +287,7 @@ AstNode *parse_select(Parse *p, const SelectStmt *select)
     out->order = parse_list(p, select->sortClause, parse_sort_key);
     out->limit = parse_expr(p, select->limitCount);
     out->offset = parse_expr(p, select->limitOffset);
-    out->with_ties = (int)select->limitOption == LIBRARY_LIMIT_WITH_TIES;
+    out->with_ties = select->limitOption == LIMIT_OPTION_WITH_TIES;
     out->locking = parse_list(p, select->lockingClause, convert_locking);
     parse_leave(p);
     return &out->node;

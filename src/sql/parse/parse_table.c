@@ -56,6 +56,24 @@ static bool constraint_kind(ConstrType type, AstConstraintKind *out)
     }
 }
 
+static void refuse_newer_clauses(Parse *p, const Constraint *raw)
+{
+    bool can_be_unenforced = raw->contype == CONSTR_CHECK || raw->contype == CONSTR_FOREIGN;
+
+    if (can_be_unenforced && !raw->is_enforced)
+        parse_unsupported(p, raw->location, "NOT ENFORCED");
+    if (raw->without_overlaps)
+        parse_unsupported(p, raw->location, "WITHOUT OVERLAPS");
+    if (raw->fk_with_period || raw->pk_with_period)
+        parse_unsupported(p, raw->location, "PERIOD");
+    if (raw->contype == CONSTR_GENERATED && raw->generated_kind != 's')
+        parse_unsupported(p, raw->location, "a virtual generated column");
+    if (raw->contype == CONSTR_NOTNULL && raw->is_no_inherit)
+        parse_unsupported(p, raw->location, "NOT NULL NO INHERIT");
+    if (raw->contype == CONSTR_NOTNULL && raw->keys != NIL)
+        parse_unsupported(p, raw->location, "NOT NULL as a constraint of its own");
+}
+
 AstNode *parse_constraint(Parse *p, const Node *node)
 {
     const Constraint *raw = castNode(Constraint, node);
@@ -65,6 +83,7 @@ AstNode *parse_constraint(Parse *p, const Node *node)
 
     if (!constraint_kind(raw->contype, &out->kind))
         parse_unsupported(p, raw->location, "this constraint");
+    refuse_newer_clauses(p, raw);
     out->name = parse_str(p, raw->conname);
     out->expr = parse_expr(p, raw->raw_expr);
     out->deferrable = raw->deferrable;
@@ -152,6 +171,10 @@ static AstList convert_column_constraints(Parse *p, const List *list)
         case CONSTR_ATTR_NOT_DEFERRABLE: fold_deferrable(p, &at, raw); break;
         case CONSTR_ATTR_DEFERRED:
         case CONSTR_ATTR_IMMEDIATE: fold_initially(p, &at, raw); break;
+        case CONSTR_ATTR_ENFORCED:
+        case CONSTR_ATTR_NOT_ENFORCED:
+            parse_unsupported(p, raw->location, "[NOT] ENFORCED of a column's constraint");
+            break;
         default:
             at = (Deferral){.last = (AstConstraint *)parse_constraint(p, (const Node *)raw)};
             out.items[out.count++] = &at.last->node;
@@ -170,6 +193,8 @@ AstNode *parse_column_def(Parse *p, const Node *node)
 
     if (column->fdwoptions != NIL)
         parse_unsupported(p, column->location, "OPTIONS of a column");
+    if (column->storage_name != NULL)
+        parse_unsupported(p, column->location, "STORAGE in a column's definition");
     out->name = parse_str(p, column->colname);
     out->type = parse_type_name(p, column->typeName);
     if (column->collClause != NULL)

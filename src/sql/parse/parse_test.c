@@ -260,7 +260,7 @@ static const struct {
      "constraint declared INITIALLY DEFERRED must be DEFERRABLE", 50},
     {"create table x (a int unique deferrable not deferrable)", "42601",
      "multiple DEFERRABLE/NOT DEFERRABLE clauses not allowed", 41},
-    {"create assertion a check (true)", "0A000", "CREATE ASSERTION is not yet implemented", 0},
+    {"create assertion a check (true)", "0A000", "CREATE ASSERTION is not yet implemented", 1},
     {"select rank() over (rows between unbounded following and current row)", "42P20",
      "frame start cannot be UNBOUNDED FOLLOWING", 34},
     {"select * from (select 1 into x) y", "42601", "SELECT ... INTO is not allowed here", 30},
@@ -315,6 +315,14 @@ static void clauses_without_a_node_are_refused(void **state)
                 "XMLTABLE is not supported", 15);
     check_error(*state, "alter table t alter column 1 set statistics 3", "0A000",
                 "ALTER COLUMN by number is not supported", 0);
+    check_error(*state, "create table t (a int, check (a > 0) not enforced)", "0A000",
+                "NOT ENFORCED is not supported", 24);
+    check_error(*state, "create table t (a int, b daterange, unique (a, b without overlaps))",
+                "0A000", "WITHOUT OVERLAPS is not supported", 37);
+    check_error(*state, "create table t (a int, foreign key (a, period b) references u)", "0A000",
+                "PERIOD is not supported", 24);
+    check_error(*state, "grant a to b with inherit false", "0A000",
+                "this option of a role membership is not supported", 19);
 }
 
 static void bad_utf8_is_refused(void **state)
@@ -327,9 +335,7 @@ static void bad_utf8_is_refused(void **state)
 
 // --- trees -------------------------------------------------------------------------------------
 
-/* The library numbers LimitOption as DEFAULT 0, COUNT 1, WITH_TIES 2; PostgreSQL's header does not.
- */
-static void limit_option_is_read_as_the_library_numbers_it(void **state)
+static void with_ties_is_read(void **state)
 {
     assert_false(parse_query(*state, "select 1")->with_ties);
     assert_false(parse_query(*state, "select 1 limit 1")->with_ties);
@@ -609,6 +615,9 @@ static void constants_are_normalized(void **state)
                                    STR("select a, 'x', 5 from t where b = 'y' limit 10"), &text),
                      OK);
     assert_str(text, "select a, $1, $2 from t where b = $3 limit $4");
+    assert_int_equal(
+        sql_normalize(&fixture->ctx, fixture->scope, STR("select json_table('x')"), &text), OK);
+    assert_str(text, "select json_table($1)");
     assert_int_equal(sql_fingerprint(&fixture->ctx, STR("select a from t where b = 1"), &a), OK);
     assert_int_equal(sql_fingerprint(&fixture->ctx, STR("SELECT a  FROM t WHERE b = 22"), &b), OK);
     assert_true(a == b);
@@ -753,7 +762,7 @@ int main(void)
         TEST(hints_arrive),
         TEST(clauses_without_a_node_are_refused),
         TEST(bad_utf8_is_refused),
-        TEST(limit_option_is_read_as_the_library_numbers_it),
+        TEST(with_ties_is_read),
         TEST(constants_have_their_kinds),
         TEST(locations_are_bytes),
         TEST(and_or_are_flat),

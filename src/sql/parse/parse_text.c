@@ -4,9 +4,6 @@
 // text is parsed by ourselves first, which refuses what would exhaust the library's stack.
 #include "sql/parse/parse_int.h"
 
-/* Unlike the library's variables, its tables of keywords are shared by all threads. */
-#undef PGDLLIMPORT
-#define PGDLLIMPORT
 #include "common/keywords.h"
 
 #include <pg_query.h>

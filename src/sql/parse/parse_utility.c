@@ -139,6 +139,8 @@ static AstNode *convert_copy(Parse *p, const CopyStmt *copy)
         out->query = parse_statement(p, copy->query);
     if (ast_is(out->query, AST_CREATE_TABLE_AS))
         parse_fail(p, E_FEATURE_NOT_SUPPORTED, -1, "COPY (SELECT INTO) is not supported");
+    if (ast_is(out->query, AST_MERGE))
+        parse_fail(p, E_FEATURE_NOT_SUPPORTED, -1, "MERGE not supported in COPY");
     out->is_from = copy->is_from;
     out->is_program = copy->is_program;
     out->filename = parse_str(p, copy->filename);
@@ -251,6 +253,8 @@ static AstNode *convert_vacuum_table(Parse *p, const Node *node)
     AstVacuumTable *out = PARSE_NEW(p, AST_VACUUM_TABLE, AstVacuumTable, -1);
 
     out->table = parse_table_ref(p, relation->relation);
+    if (out->table->only)
+        parse_unsupported(p, out->table->node.location, "ONLY in VACUUM and ANALYZE");
     out->columns = parse_names(p, relation->va_cols);
     return &out->node;
 }

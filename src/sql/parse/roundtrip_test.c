@@ -119,7 +119,9 @@ static const char *const queries[] = {
 /* The grammar's tree of a text, without the numbers that depend on where things stand. */
 static char *tree_of(const char *sql)
 {
-    static const char *const dropped[] = {"\"location\":", "\"stmt_len\":", "\"stmt_location\":"};
+    static const char *const dropped[] = {
+        "\"rexpr_list_start\":", "\"rexpr_list_end\":", "\"list_start\":", "\"list_end\":",
+        "\"name_location\":",    "\"location\":",       "\"stmt_len\":",   "\"stmt_location\":"};
     PgQueryParseResult result = pg_query_parse(sql);
 
     if (result.error != NULL)
