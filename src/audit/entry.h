@@ -37,6 +37,9 @@ typedef enum AuditItemKind {
     AUDIT_ITEMS_END
 } AuditItemKind;
 
+/* In place of a statement's start: the text continues that of the trail's previous statement. */
+#define AUDIT_CONTINUED 0u
+
 typedef enum AuditAccess {
     AUDIT_READ,
     AUDIT_LOCK,

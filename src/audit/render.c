@@ -131,10 +131,14 @@ static void append_statement(StrBuf *out, const AuditItem *statement, Str user, 
         is_first = false;
     }
     strbuf_append_char(out, ']');
-    if (statement) {
+    if (statement && statement->number == AUDIT_CONTINUED) {
+        strbuf_append_c(out, ",\"continued\":true");
+    } else if (statement) {
         strbuf_append_c(out, ",\"time\":\"");
         append_time(out, (int64_t)statement->number);
         strbuf_append_char(out, '"');
+    }
+    if (statement) {
         append_field(out, "role", statement->name.len ? statement->name : user);
         strbuf_append_c(out, ",\"text\":");
         append_string(out, statement->text);
@@ -330,7 +334,9 @@ static void append_item_line(StrBuf *out, const AuditItem *item)
         [AUDIT_NOTE] = "\n    ",
     };
 
-    strbuf_append_c(out, openings[item->kind]);
+    bool is_continued = item->kind == AUDIT_STATEMENT && item->number == AUDIT_CONTINUED;
+
+    strbuf_append_c(out, is_continued ? "\n    + " : openings[item->kind]);
     if (item->kind == AUDIT_GRANT)
         strbuf_printf(out, "%s of ", access_names[item->number]);
     if (item->kind == AUDIT_RESULT && item->name.len == 0)

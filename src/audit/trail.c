@@ -94,27 +94,51 @@ static AuditEntry entry_of(const AuditTrail *trail, AuditOutcome outcome, size_t
     return entry;
 }
 
-void audit_trail_add(AuditTrail *trail, AuditItem item)
+static void add_item(AuditTrail *trail, const AuditItem *item)
 {
-    if (item.kind != AUDIT_RESULT && str_equal(item.name, trail->entry.source.user))
-        item.name = (Str){0};
-    if (item.kind != AUDIT_STATEMENT && (item.kind != AUDIT_GRANT || item.number != AUDIT_RUN))
-        item.text.len = MIN(item.text.len, DETAIL_BYTES);
     mutex_lock(&trail->mutex);
     /* A statement stays with its decisions and its result, unless those alone are too many. */
     if (trail->items.len >=
         ITEMS_BYTES_MAX +
-            (item.kind == AUDIT_STATEMENT ? 0 : ITEMS_BYTES_MAX + AUDIT_TEXT_BYTES_MAX)) {
+            (item->kind == AUDIT_STATEMENT ? 0 : ITEMS_BYTES_MAX + AUDIT_TEXT_BYTES_MAX)) {
         AuditEntry part = entry_of(trail, AUDIT_OPEN, 0);
         trail->ticket = audit_log_add(trail->log, &part);
         trail->ticket = trail->ticket ? trail->ticket : AUDIT_EVERYTHING;
         trail->items.len = trail->reported_bytes = 0;
         trail->statement_at = SIZE_MAX;
     }
-    if (item.kind == AUDIT_STATEMENT)
+    if (item->kind == AUDIT_STATEMENT && item->number != AUDIT_CONTINUED)
         trail->statement_at = trail->items.len;
-    audit_item_encode(&trail->items, &item);
+    audit_item_encode(&trail->items, item);
     mutex_unlock(&trail->mutex);
+}
+
+/* The length of the text's first piece, which ends between two characters. */
+static size_t piece_bytes(Str text)
+{
+    size_t bytes = MIN(text.len, AUDIT_TEXT_BYTES_MAX);
+
+    for (int i = 0; i < 3 && bytes < text.len && (text.ptr[bytes] & 0xc0) == 0x80; i++)
+        bytes--;
+    return bytes;
+}
+
+void audit_trail_add(AuditTrail *trail, AuditItem item)
+{
+    if (item.kind != AUDIT_RESULT && str_equal(item.name, trail->entry.source.user))
+        item.name = (Str){0};
+    if (item.kind != AUDIT_STATEMENT && (item.kind != AUDIT_GRANT || item.number != AUDIT_RUN))
+        item.text.len = MIN(item.text.len, DETAIL_BYTES);
+    while (item.text.len > AUDIT_TEXT_BYTES_MAX) {
+        AuditItem piece = item;
+
+        piece.text.len = piece_bytes(item.text);
+        add_item(trail, &piece);
+        item.text = str_make(item.text.ptr + piece.text.len, item.text.len - piece.text.len);
+        if (item.kind == AUDIT_STATEMENT)
+            item.number = AUDIT_CONTINUED;
+    }
+    add_item(trail, &item);
 }
 
 void audit_trail_retract(AuditTrail *trail)

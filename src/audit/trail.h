@@ -8,7 +8,7 @@
 
 #include "audit/log.h"
 
-/* The longest text of a statement, without the comment that says that it was cut. */
+/* The longest text of an item. A longer statement takes several. */
 #define AUDIT_TEXT_BYTES_MAX ((size_t)1 << 20)
 
 typedef struct AuditTrail AuditTrail;

@@ -18,8 +18,7 @@ typedef struct RedactOptions {
 
 /* If the text has a word that suggests a secret, the result has '***' for each secret (secrets.h)
    and no comments. Without `keeps_literals` every string of every text is one, and numbers become
-   ?. A text above AUDIT_TEXT_BYTES_MAX loses its comments and the middle of long strings. If that
-   is not enough it is cut, and ends in a comment that says so.
+   ?.
 
    The result is `text` itself, or lies in `scratch`. */
 Str audit_redact(Str text, const RedactOptions *options, StrBuf *scratch);

@@ -180,30 +180,27 @@ static void a_user_cannot_hide_a_constant(void **state UNUSED)
           "DO LANGUAGE \"plpgsql\" $$ EXECUTE '***' || '***'; f('7'); $$");
 }
 
-static void cuts_long_texts(void **state UNUSED)
+static void redacts_long_texts_whole(void **state UNUSED)
 {
-    StrBuf text = {0}, scratch = {0};
+    StrBuf text = {0}, expected = {0};
 
-    strbuf_append_c(&text, "SELECT /**/'x'");
-    while (text.len <= AUDIT_TEXT_BYTES_MAX + 10)
-        strbuf_append_c(&text, ", 12345");
-    assert_in_range(
-        audit_redact(strbuf_str(&text), &(RedactOptions){.keeps_literals = true}, &scratch).len,
-        AUDIT_TEXT_BYTES_MAX, AUDIT_TEXT_BYTES_MAX + 40);
-    assert_non_null(strstr(strbuf_c(&scratch), "/* cut from"));
-    strbuf_append_c(&text, " AS password"); /* beyond the cut */
-    assert_memory_equal(
-        audit_redact(strbuf_str(&text), &(RedactOptions){.keeps_literals = true}, &scratch).ptr,
-        "SELECT 'x'", 10);
+    strbuf_append_c(&text, "UPDATE a SET n = left('");
+    while (text.len <= AUDIT_TEXT_BYTES_MAX)
+        strbuf_append_c(&text, "12345 ");
+    strbuf_append_c(&text, "', 0), b = '7', pwd = ");
+    strbuf_printf(&expected, "%s'***'", strbuf_c(&text));
+    strbuf_append_c(&text, "'x'");
+    check(strbuf_c(&text), true, strbuf_c(&expected));
     strbuf_free(&text);
-    strbuf_free(&scratch);
+    strbuf_free(&expected);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(redacts_secrets), cmocka_unit_test(redacts_only_where_secrets_stand),
-        cmocka_unit_test(a_user_cannot_hide_a_constant), cmocka_unit_test(cuts_long_texts)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(redacts_secrets),
+                                       cmocka_unit_test(redacts_only_where_secrets_stand),
+                                       cmocka_unit_test(a_user_cannot_hide_a_constant),
+                                       cmocka_unit_test(redacts_long_texts_whole)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
