@@ -5,6 +5,7 @@
 #include "retention/erase_copies.h"
 
 #include "catalog/incremental/incremental.h"
+#include "catalog/sync/versions.h"
 #include "commands/retention/purge.h"
 #include "commands/stored/stored.h"
 #include "retention/retention_int.h"
@@ -114,7 +115,7 @@ static Copy copy_in(const Copies *self, const Catalog *catalog, const Table *tab
 /* A table that cannot be renewed now is reported, and does not keep the rest from being erased. */
 static Status renew_table(Copies *self, OwnSession *own, const Catalog *catalog, const Table *table)
 {
-    bool has_dropped = table_keeps_dropped_columns(catalog, self->scope, table);
+    bool needs_purge = table_needs_purge(catalog, self->scope, table);
     const Object *schema = catalog_by_oid(catalog, table->object.schema);
     const char *why = NULL;
 
@@ -128,21 +129,24 @@ static Status renew_table(Copies *self, OwnSession *own, const Catalog *catalog,
         array_push(self->scope, &self->all, copy);
         return OK;
     }
-    if (!table->definition && !has_dropped)
+    if (!table->definition && !needs_purge)
         return OK;
     if (own_session_run(own,
-                        has_dropped ? "VACUUM (FULL)" : "REFRESH MATERIALIZED VIEW CONCURRENTLY",
+                        needs_purge ? "VACUUM (FULL)" : "REFRESH MATERIALIZED VIEW CONCURRENTLY",
                         schema, &table->object) != OK)
         why = session_ctx(own->session)->error.message;
     catalog_refresh(session_catalog(own->session));
     const Table *now =
         (const Table *)catalog_by_oid(session_catalog(own->session), table->object.oid);
-    if (now && has_dropped && table_keeps_dropped_columns(catalog, self->scope, now))
-        array_push(self->scope, &self->all,
-                   copy_in(self, catalog, table, "table",
-                           scope_printf(self->scope, "values of dropped columns remain: %s",
-                                        why ? why : "it cannot be rewritten")));
-    else if (now && why && !has_dropped)
+    if (now && needs_purge && table_needs_purge(catalog, self->scope, now))
+        array_push(
+            self->scope, &self->all,
+            copy_in(self, catalog, table, "table",
+                    scope_printf(self->scope, "%s remain: %s",
+                                 table_keeps_versions(&now->object) ? "kept versions"
+                                                                    : "values of dropped columns",
+                                 why ? why : "it cannot be rewritten")));
+    else if (now && why && !needs_purge)
         array_push(self->scope, &self->all,
                    copy_in(self, catalog, table, VIEW_KIND,
                            scope_printf(self->scope, "REFRESH failed with SQLSTATE %s",

@@ -219,8 +219,10 @@ SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write,
 {
     Sibling visible = sync_record_visible(scope, old, rules.by_column);
     uint64_t counter = counter_of(old, write.dot.site);
-    bool is_fill = visible.count && write.count && rules.fill != FILL_NEVER &&
-                   (rules.fill == FILL_ALWAYS || sets_only_unset(&visible, &write));
+    bool is_fill = rules.fill == FILL_ALWAYS
+                       ? old->siblings.count && (visible.count > 0) == (write.count > 0)
+                       : rules.fill == FILL_IF_ONLY_UNSET && visible.count && write.count &&
+                             sets_only_unset(&visible, &write);
 
     write.dot.counter = MAX(write.dot.counter, MIN(counter + 1, NUMBER_MAX));
     write.time_us =
@@ -238,4 +240,18 @@ SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write,
     SyncRecord out = merge_clocks(scope, old, &(SyncRecord){.clock = {&write.dot, 1, 1}});
     add_sibling(scope, &out, write);
     return out;
+}
+
+bool sync_record_is_only(const SyncRecord *record, const Sibling *write, const bool *is_counter)
+{
+    const Sibling *only = record->siblings.data;
+    bool is_same = record->siblings.count == 1 && only->count <= write->count &&
+                   (only->count > 0) == (write->count > 0);
+
+    for (uint32_t i = 0; is_same && i < write->count; i++) {
+        SyncValue value = sibling_value(only, i);
+        is_same = is_same_text(value.text, write->values[i].text) &&
+                  (value.shares.len > 0) == is_counter[i];
+    }
+    return is_same;
 }

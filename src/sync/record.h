@@ -59,6 +59,9 @@ SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write,
    not set; `by_column`: of all columns. */
 Sibling sync_record_visible(Scope *scope, const SyncRecord *record, bool by_column);
 
+/* Whether the record has one sibling, with the values of `write`. */
+bool sync_record_is_only(const SyncRecord *record, const Sibling *write, const bool *is_counter);
+
 static inline bool sync_record_is_live(const SyncRecord *record)
 {
     return record->siblings.count && array_last(&record->siblings).count;

@@ -169,6 +169,35 @@ def test_new_columns_keep_offline_work(program):
             expect_equal(node.rows("SELECT count(*) FROM pg_attribute WHERE attname = 'tag' AND attnotnull"), [["3"]])
 
 
+def test_resetting_the_option_undoes_no_offline_work(program):
+    policies = {"last": "last_writer", "cols": "columns, counter_columns = a", "func": "function, conflict_function = newer"}
+    with lone_node(program) as centre:
+        for table, policy in policies.items():
+            centre.rows(f"CREATE TABLE {table} (k int PRIMARY KEY, a int NOT NULL, b text) WITH (multi_writer = {policy});"
+                        f"INSERT INTO {table} SELECT generate_series(1, 6), 10, 'old'")
+        centre.rows("CREATE FUNCTION newer(o func, n func) RETURNS func IMMUTABLE LANGUAGE sql AS 'SELECT n.*';" + GRANT)
+        edge = new_edge(centre)
+        edge.rows("".join(f"UPDATE {table} SET b = 'sent' WHERE k > 2;" for table in policies))
+        offline(sync(edge))
+        for table in policies:
+            centre.rows(f"UPDATE {table} SET b = 'centre' WHERE k = 6")
+            edge.rows(f"UPDATE {table} SET b = 'edge' WHERE k = 6")
+        offline(sync(online(edge, centre)))  # row 6 has two versions now
+        for table, policy in policies.items():
+            edge.rows(f"UPDATE {table} SET a = a - 3 WHERE k IN (1, 6); DELETE FROM {table} WHERE k = 2")
+            centre.rows(f"ALTER TABLE {table} RESET (multi_writer, counter_columns, conflict_function)")
+            centre.rows(f"UPDATE {table} SET b = 'reset' WHERE k = 3; DELETE FROM {table} WHERE k = 4; INSERT INTO {table} VALUES (7, 0)")
+            centre.rows(f"ALTER TABLE {table} SET (multi_writer = {policy})")
+        sync(online(edge, centre))
+        for node in (centre, edge):
+            expect_equal([shown(node, table) for table in policies], ["(1,7,old)(3,10,reset)(5,10,sent)(6,7,edge)(7,0,)"] * 3)
+        offline(edge)
+        centre.rows("INSERT INTO last VALUES (8, 0, 'to be erased'); ALTER TABLE last RESET (multi_writer); DELETE FROM last WHERE k = 8")
+        centre.rows("VACUUM (ERASE)")
+        centre.kill()
+        expect_equal([path for path in centre.data.rglob("*") if path.is_file() and b"to be erased" in path.read_bytes()], [])
+
+
 def test_tables_fail_alone(program):
     status = "SELECT state, last_error FROM dbaspot.edge"
     with lone_node(program) as centre:

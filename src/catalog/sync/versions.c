@@ -72,6 +72,11 @@ bool table_is_versioned(const Object *object)
     return object && object->kind == OBJECT_TABLE && property_is_true(object, PROPERTY_VERSIONED);
 }
 
+bool table_keeps_versions(const Object *object)
+{
+    return object && object->kind == OBJECT_TABLE && property_get(object, PROPERTY_KEPT_KEY);
+}
+
 const Index *versioned_key(const Table *table)
 {
     for (uint32_t i = 0; i < table->indexes_count; i++) {
@@ -252,7 +257,10 @@ static Status write_key(const Versions *self, SyncFill fill, Str key, const Vect
             FAIL(self->ctx, E_INVALID_PARAMETER_VALUE, "counter column \"%s\" must be a number",
                  self->table->columns[i].name.ptr);
     }
-    rules.fill = fill;
+    if (self->resumes && sync_record_is_only(&record, &write, rules.is_counter))
+        return OK;
+    /* A row that stands for resolved conflicts keeps their time. */
+    rules.fill = self->resumes && record.siblings.count > 1 ? FILL_ALWAYS : fill;
     record = sync_record_write(scope, &record, write, rules);
     item.record = sync_record_encode(scope, &record);
     if (item.record.len > SYNC_RECORD_BYTES_MAX / 4) /* leaves room for siblings */
@@ -269,16 +277,33 @@ Status versions_fill(const Versions *self, Str key, const Vector *row)
     return write_key(self, FILL_ALWAYS, key, row, 0);
 }
 
+static Status find_fill(const Versions *self, SyncFill *out)
+{
+    KeyPlace link = {RELATION_SYNC, sync_row_key(self->scratch, SYNC_ROW_LINK,
+                                                 self->table->object.database, STR(""))};
+    Str cursors = {0};
+    Status st = txn_get_newest(self->ctx, self->scratch, self->txn, &link, &cursors);
+
+    *out = cursors.len ? FILL_NEVER : FILL_IF_ONLY_UNSET;
+    return st;
+}
+
+Status versions_delete(const Versions *self, Str key)
+{
+    SyncFill fill;
+
+    scope_reset(self->scratch);
+    Status st = find_fill(self, &fill);
+    return st == OK ? write_key(self, fill, key, NULL, 0) : st;
+}
+
 /* Deletions come first, since one row may take the key that another gives up. */
 Status versions_write(const Versions *self, const Vector *old, const Vector *new, uint32_t rows)
 {
     Status st = OK;
-    KeyPlace link = {RELATION_SYNC, sync_row_key(self->scratch, SYNC_ROW_LINK,
-                                                 self->table->object.database, STR(""))};
-    Str cursors;
+    SyncFill fill;
 
-    TRY(txn_get_newest(self->ctx, self->scratch, self->txn, &link, &cursors));
-    SyncFill fill = cursors.len ? FILL_NEVER : FILL_IF_ONLY_UNSET;
+    TRY(find_fill(self, &fill));
     for (uint32_t row = 0; old && row < rows; row++, scope_reset(self->scratch)) {
         Str key = versions_key(self, self->scratch, old, row);
         if (!new || !str_equal(key, versions_key(self, self->scratch, new, row)))

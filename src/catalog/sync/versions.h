@@ -18,6 +18,8 @@
 #define SYNC_TAG_NO_HINT   UINT64_MAX
 /* Of a table whose writes get versions: it has the option multi_writer and a primary key. */
 #define PROPERTY_VERSIONED "versioned"
+/* Of a table that has kept its versions after RESET (multi_writer): describes their key. */
+#define PROPERTY_KEPT_KEY  "kept_key"
 /* Of a trigger whose creator cannot become the owner of its function. */
 #define PROPERTY_BORROWED  "borrowed"
 /* Starts the comment of a check that an edge has copied. The centre's definition follows. */
@@ -49,6 +51,8 @@ Status sync_rows_scan(Ctx *ctx, const Snapshot *snapshot, RelationId relation, K
                       SyncRowVisitor visit, void *arg);
 
 bool table_is_versioned(const Object *object);
+/* Whether it is no longer versioned, but still has the versions of that time. */
+bool table_keeps_versions(const Object *object);
 /* NULL if there is none. */
 const Index *versioned_key(const Table *table);
 /* Whether the option counter_columns names the column. */
@@ -65,6 +69,7 @@ typedef struct Versions {
     SyncRules rules;
     uint32_t key_count, *key_at;
     bool *is_stored; /* by column: neither in the key nor generated */
+    bool resumes;    /* the records were kept from earlier: a write that matches one is left out */
     Scope *scratch;
 } Versions;
 
@@ -77,5 +82,8 @@ Status versions_put(const Versions *self, Scope *scope, const SyncItem *item, ui
 Status versions_fill(const Versions *self, Str key, const Vector *row);
 /* Records local writes. `old` is NULL for inserts, `new` for deletes. May be STATUS_LOCK_WAIT. */
 Status versions_write(const Versions *self, const Vector *old, const Vector *new, uint32_t rows);
+
+/* Records the deletion of a key at the centre or an edge. */
+Status versions_delete(const Versions *self, Str key);
 
 #endif

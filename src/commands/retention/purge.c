@@ -9,9 +9,10 @@
 #include "catalog/row_stamp.h"
 #include "catalog/sync/versions.h"
 #include "commands/ddl_int.h"
+#include "commands/stream/stream_ddl.h"
 #include "commands/table/rewrite.h"
 
-bool table_keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Table *table)
+static bool keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Table *table)
 {
     const Relation *relation = &table->relation;
     bool found = false;
@@ -31,6 +32,11 @@ bool table_keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Tab
            !catalog_is_temp(catalog, &table->object);
 }
 
+bool table_needs_purge(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    return table_keeps_versions(&table->object) || keeps_dropped_columns(catalog, scope, table);
+}
+
 static Status purge(Ddl *d, Oid oid)
 {
     Status st = OK;
@@ -42,12 +48,15 @@ static Status purge(Ddl *d, Oid oid)
         TRY(purge(d, ((const Partition *)partitions.data[i])->table));
     /* The sites of a multi-writer table may identify a row by its hidden id. */
     if (!table || !acl_has_role(d->catalog, d->bind->role, table->object.owner) ||
-        table_is_versioned(&table->object) ||
-        !table_keeps_dropped_columns(d->catalog, d->scope, table))
+        table_is_versioned(&table->object) || !table_needs_purge(d->catalog, d->scope, table))
         return OK;
     TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
     table = (const Table *)catalog_by_oid(d->catalog, oid);
-    if (!table)
+    if (table && table_keeps_versions(&table->object))
+        TRY(ddl_drop_kept_versions(d, *table));
+    table = (const Table *)catalog_by_oid(d->catalog, oid);
+    if (!table || table_is_versioned(&table->object) ||
+        !keeps_dropped_columns(d->catalog, d->scope, table))
         return OK;
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);

@@ -9,9 +9,10 @@
 
 struct Ddl;
 
-/* Whether the table's own files may have values of a dropped column. */
-bool table_keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Table *table);
-/* Rewrites those of the statement's tables, and of their partitions, that do. Skips tables of other
+/* Whether the table's own files may have values of a dropped column, or it keeps the versions of a
+   multi-writer table. */
+bool table_needs_purge(const Catalog *catalog, Scope *scope, const Table *table);
+/* Purges those of the statement's tables, and of their partitions, that do. Skips tables of other
    owners and multi-writer tables. */
 Status ddl_vacuum_full(struct Ddl *d, const AstVacuum *ast);
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Schema changes of multi-writer tables. A table's rows get their first versions when it has both
-// the option and a primary key; a dump adds the key last. See stream_ddl.h.
+// the option and a primary key; a dump adds the key last. RESET keeps the versions, so that after
+// another SET an unchanged row does not conflict with offline writes. See stream_ddl.h.
+#include "base/map.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
 #include "catalog/routine/routine.h"
@@ -64,6 +66,14 @@ static Status check_change(Ddl *d, const Table *old, const Table *table)
     return keeps_columns ? OK : refuse(d, old, "drop, rename or redefine a column");
 }
 
+static Snapshot own_snapshot(Ddl *d)
+{
+    Snapshot snapshot = *ddl_fresh_snapshot(d);
+
+    snapshot.own_mark = txn_savepoint(d->txn).writes;
+    return snapshot;
+}
+
 static Status delete_row(void *arg, Str key, Str row UNUSED)
 {
     const Ddl *d = arg;
@@ -71,19 +81,32 @@ static Status delete_row(void *arg, Str key, Str row UNUSED)
     return txn_delete_unlocked(d->ctx, d->txn, RELATION_SYNC, key);
 }
 
+static Status delete_rows(Ddl *d, SyncRowKind kind, Oid table)
+{
+    Snapshot snapshot = own_snapshot(d);
+
+    return sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC, sync_row_range(d->scope, kind, table),
+                          delete_row, d);
+}
+
 static Status forget(Ddl *d, Oid table)
 {
     static const SyncRowKind kinds[] = {SYNC_ROW_RECORD, SYNC_ROW_CONFLICT, SYNC_ROW_UNDONE,
                                         SYNC_ROW_SHOWN};
     Status st = OK;
-    Snapshot snapshot = *ddl_fresh_snapshot(d);
 
-    snapshot.own_mark = txn_savepoint(d->txn).writes;
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        TRY(sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC,
-                           sync_row_range(d->scope, kinds[i], table), delete_row, d));
-done:
+    for (size_t i = 0; st == OK && i < ARRAY_COUNT(kinds); i++)
+        st = delete_rows(d, kinds[i], table);
     return st;
+}
+
+Status ddl_drop_kept_versions(Ddl *d, Table table)
+{
+    Status st = forget(d, table.object.oid);
+
+    property_set(d->scope, &table.object, "", (Property){PROPERTY_KEPT_KEY, NULL});
+    ddl_permit(d, table.object.oid);
+    return st == OK ? catalog_put(d->ctx, d->catalog, &table.object) : st;
 }
 
 static uint32_t count_copies(const Table *table, const CheckConstraint *check)
@@ -177,14 +200,17 @@ Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
         table = catalog_by_oid(d->catalog, ((const Index *)table)->table);
     if (opts_in(table) || table_is_versioned(table))
         array_push(d->scope, &d->multi_writers, table->oid);
+    if (!after && table_keeps_versions(before))
+        return forget(d, before->oid);
     if (!table_is_versioned(before))
         return d->bind->is_edge_user ? check_other_at_edge(d, before, after) : OK;
     if (d->bind->is_edge_user &&
         !keeps_centres_definition((const Table *)before, (const Table *)after) &&
         refuse_if_synced(d, (const Table *)before, "be redefined or dropped at an edge") != OK)
         return d->ctx->error.status;
-    return table_is_versioned(after) ? check_change(d, (const Table *)before, (const Table *)after)
-                                     : forget(d, before->oid);
+    if (table_is_versioned(after))
+        return check_change(d, (const Table *)before, (const Table *)after);
+    return after ? delete_rows(d, SYNC_ROW_CONFLICT, before->oid) : forget(d, before->oid);
 }
 
 /* Equal keys must have equal text. */
@@ -261,15 +287,49 @@ static const char *find_obstacle(Ddl *d, const Table *table)
     return NULL;
 }
 
+/* Kept versions are of use only under the same key. NULL without a key. */
+static const char *describe_key(Ddl *d, const Table *table)
+{
+    const Index *key = versioned_key(table);
+    const char *text = NULL;
+
+    for (uint32_t i = 0; key && i < key->columns_count; i++) {
+        uint32_t at = ddl_column_by_id(table, key->columns[i].column);
+        SqlType type = table->columns[at].type;
+        text = scope_printf(d->scope, "%s%u:%u:%d;", text ? text : "", at, type.oid, type.typmod);
+    }
+    return text;
+}
+
+typedef struct Filling {
+    Versions *versions;
+    StrMap *keys; /* of the table's rows, if it resumes */
+} Filling;
+
+static Status delete_if_gone(void *arg, Str key, Str row UNUSED)
+{
+    const Filling *self = arg;
+    Str own = str_make(key.ptr + SYNC_KEY_HEAD, key.len - SYNC_KEY_HEAD);
+
+    return strmap_get(self->keys, own) ? OK : versions_delete(self->versions, own);
+}
+
 static Status fill(Ddl *d, const Table *table)
 {
     Status st = OK;
+    const char *kept = property_get(&table->object, PROPERTY_KEPT_KEY);
     Versions *versions = versions_open(d->ctx, d->scope, d->txn, table, d->env->exec.io);
+    Filling self = {versions, strmap_new(d->scope)};
     uint32_t *all = scope_new_array(d->scope, uint32_t, table->columns_count);
     TableScan *scan;
     Batch batch;
 
-    versions->rules.resets_counters = true; /* edges may hold the shares of a dump's totals */
+    versions->resumes = kept && strcmp(kept, describe_key(d, table)) == 0;
+    /* Edges may hold the shares of a dump's totals. */
+    versions->rules.resets_counters = !versions->resumes;
+    if (kept && !versions->resumes)
+        TRY(forget(d, table->object.oid));
+    Snapshot before = own_snapshot(d);
     for (uint32_t i = 0; i < table->columns_count; i++)
         all[i] = i;
     TRY(table_scan_open(d->ctx, d->scope, ddl_fresh_snapshot(d),
@@ -281,7 +341,13 @@ static Status fill(Ddl *d, const Table *table)
         TRY(ctx_check_cancel(d->ctx));
         TRY(table_scan_next(d->ctx, scan, &batch));
         TRY(versions_write(versions, NULL, batch.columns, batch.rows_count));
+        for (uint32_t row = 0; versions->resumes && row < batch.rows_count; row++)
+            strmap_put(self.keys, versions_key(versions, d->scope, batch.columns, row), versions);
     } while (batch.rows_count);
+    if (versions->resumes)
+        TRY(sync_rows_scan(d->ctx, &before, RELATION_SYNC,
+                           sync_row_range(d->scope, SYNC_ROW_RECORD, table->object.oid),
+                           delete_if_gone, &self));
 done:
     return st;
 }
@@ -303,6 +369,12 @@ static Status finish_table(Ddl *d, Table table)
         TRY(wants ? fill(d, &table) : OK);
         property_set(d->scope, &table.object, "",
                      (Property){PROPERTY_VERSIONED, wants ? "true" : NULL});
+        /* A statement that also drops the key leaves versions that no key matches. */
+        const char *key = describe_key(d, &table);
+        property_set(d->scope, &table.object, "",
+                     (Property){PROPERTY_KEPT_KEY, wants ? NULL
+                                                   : key ? key
+                                                         : "none"});
         ddl_permit(d, table.object.oid);
         TRY(catalog_put(d->ctx, d->catalog, &table.object));
     }

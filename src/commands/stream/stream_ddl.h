@@ -27,6 +27,8 @@ Status ddl_check_unsubscribed(Ddl *d, const Object *database);
 Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after);
 Status ddl_check_multi_writer_action(Ddl *d, Oid oid, const AstAlterCommand *command);
 Status ddl_finish_multi_writers(Ddl *d);
+/* Deletes the versions that the table has kept since RESET (multi_writer). */
+Status ddl_drop_kept_versions(Ddl *d, Table table);
 /* 0A000 "... cannot `what`" for a multi-writer table. */
 Status ddl_refuse_multi_writer(Ddl *d, const Table *table, const char *what);
 

@@ -155,8 +155,9 @@ static bool add_table(void *arg, const Object *table)
         return true;
     if (add_relations(m, (const Table *)table) != OK)
         return false;
-    m->has_versions |= table_is_versioned(table);
-    for (size_t i = 0; table_is_versioned(table) && i < ARRAY_COUNT(kinds); i++) {
+    bool has_versions = table_is_versioned(table) || table_keeps_versions(table);
+    m->has_versions |= has_versions;
+    for (size_t i = 0; has_versions && i < ARRAY_COUNT(kinds); i++) {
         if (add_sync_rows(m, kinds[i], table->oid) != OK)
             return false;
     }
