@@ -265,6 +265,49 @@ def test_a_holds_condition_keeps_its_meaning(site):
 
 
 @case
+def test_a_hold_means_the_same_in_every_session(site):
+    """Each condition holds row 1 and not row 2 under the first setting. Under the second it would do the opposite, or fail."""
+    cases = (("public.outer_sql(old.id)", "search_path = a", "search_path = b"), ("public.outer_pl(old.id)", "search_path = a", "search_path = ''"),
+             ("public.listed(old.id)", "search_path = a", "search_path = pg_temp, b"),
+             ("public.day(old.at) = 1", "timezone = 'Asia/Tokyo'", "timezone = 'America/Lima'"),
+             ("old.at < '2020-01-02 00:00'", "timezone = 'Asia/Tokyo'", "timezone = 'America/Lima'"),
+             ("to_tsvector(old.s) @@ 'run'::tsquery", "default_text_search_config = english", "default_text_search_config = simple"),
+             ("old.s operator(public.%) 'runs'", "pg_trgm.similarity_threshold = 0.2", "pg_trgm.similarity_threshold = 0.9"),
+             ("(old.id / 3::float8)::text like '0.3333333333333333'", "extra_float_digits = 1", "extra_float_digits = -5"),
+             ("old.s::bytea::text = 'running'", "bytea_output = escape", "bytea_output = hex"))
+    server, restored = site.start("a", *FAST), site.start("b")
+    with Client(server) as client:
+        client.rows("""create extension pg_trgm; create schema a; create schema b; set check_function_bodies = off;
+            create function a.k(int) returns bool return $1 = 1; create function b.k(int) returns bool return $1 = 2;
+            create table a.list as select 1 id; create table b.list as select 2 id;
+            create function outer_sql(int) returns bool immutable language sql as 'select k($1)';
+            create function outer_pl(int) returns bool language plpgsql as 'begin return k($1); end';
+            create function listed(int) returns bool language sql as 'select $1 in (table list)';
+            create function day(timestamptz) returns int language plpgsql as 'begin return extract(day from $1); end'""")
+        for number, (condition, own, _) in enumerate(cases):
+            client.rows(f"""create table t{number} (id int, at timestamptz, s text); insert into t{number} values
+                (1, '2020-01-01 01:00+00', 'running'), (2, '2020-01-01 20:00+00', 'other'); set {own};""" +
+                        HOLD.format("h", f"public.t{number}", f"when ({condition})") + "; reset all")
+    dump = subprocess.check_output(["pg_dump", url(server)])
+    subprocess.run(["psql", "-qv", "ON_ERROR_STOP=1", url(restored)], input=dump, check=True, capture_output=True)
+    with Client(restored) as client:
+        client.rows("create temp table list as select 2 id")
+        for number, (condition, _, other) in enumerate(cases):
+            client.rows(f"set {other}")
+            found = [code(client, f"delete from public.t{number} where id = {row}") for row in (1, 2)]
+            same((condition, found), (condition, ["55000", None]))
+            client.rows("reset all")
+        client.rows("create role app; grant all on t1, t3 to app; grant usage on schema b to app; set role app")
+        same([code(client, f"delete from {table}") for table in ("t1", "t3")], ["42501", "55000"])
+        ask = "select dbaspot_is_held((select oid from pg_trigger where tgrelid = 't3'::regclass), r) from {} r"
+        same([client.rows(ask.format("t3")), code(client, ask.format("t1"))], [[["t"]], "42804"])
+    sql(server, *(f"alter table t{number} set (expire_column = at, expire_after = '1 day')" for number in range(len(cases))))
+    left = " union all ".join(f"select id from t{number}" for number in range(len(cases)))
+    with Client(server) as client:
+        wait_for(lambda: client.rows(left) == [["1"]] * len(cases), "the expiry of the other rows")
+
+
+@case
 def test_a_hold_covers_the_code_that_its_condition_reaches(site):
     with Client(site.start("a")) as client:
         client.rows("""create type mood as enum ('sad'); create type side as enum ('left'); create type free as enum ('one');

@@ -5,9 +5,7 @@
 #include "catalog/retention/policy.h"
 
 #include "catalog/partition/partition.h"
-#include "catalog/property/property.h"
 #include "catalog/table_layout.h"
-#include "types/timezone.h"
 
 RetentionPolicy retention_policy(const Table *table)
 {
@@ -99,29 +97,4 @@ Str retention_shown_options(const Catalog *catalog, Scope *scope, const Table *t
     return str_from(scope_printf(scope, "%.*s%s" RETENTION_AWAITS "=%u%.*s", (int)at, text,
                                  at && at == options.len ? "," : "", guards,
                                  (int)(options.len - end), text + end));
-}
-
-/* A digit for each style, then the zone's name. */
-const char *retention_formats_text(Scope *scope, const TypeIoContext *io)
-{
-    return scope_printf(scope, "%c%c%c%c%c%s", '0' + io->date_style, '0' + io->date_order,
-                        '0' + io->interval_style, '0' + io->bytea_escape, '0' + io->float_shorter,
-                        io->zone ? timezone_name(io->zone) : "UTC");
-}
-
-bool retention_use_formats(const Trigger *hold, TypeIoContext *io)
-{
-    const char *text = property_get(&hold->head.object, PROPERTY_HOLD_FORMATS);
-    TypeIoContext before = *io;
-
-    text = text ? text : "00000UTC";
-    io->date_style = (uint8_t)(text[0] - '0');
-    io->date_order = (uint8_t)(text[1] - '0');
-    io->interval_style = (uint8_t)(text[2] - '0');
-    io->bytea_escape = text[3] != '0';
-    io->float_shorter = (uint8_t)(text[4] - '0');
-    io->zone = timezone_find(str_from(text + 5));
-    return io->zone != before.zone || io->date_style != before.date_style ||
-           io->date_order != before.date_order || io->interval_style != before.interval_style ||
-           io->bytea_escape != before.bytea_escape || io->float_shorter != before.float_shorter;
 }

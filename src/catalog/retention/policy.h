@@ -25,14 +25,6 @@ static inline bool object_is_legal_hold(const Object *object)
            ((const Trigger *)object)->function == OID_FUNCTION_LEGAL_HOLD;
 }
 
-/* A hold records the time zone and the formats of the session that places it, so that another
-   session cannot make its condition false. */
-#define PROPERTY_HOLD_FORMATS "formats"
-const char *retention_formats_text(Scope *scope, const TypeIoContext *io);
-/* Puts them into `io`; the defaults for a hold of an earlier release. False if it has them already.
- */
-bool retention_use_formats(const Trigger *hold, TypeIoContext *io);
-
 /* Triggers; a partition has copies of its ancestors'. */
 ClassObjects retention_holds(const Catalog *catalog, Scope *scope, Oid table);
 

@@ -91,6 +91,9 @@ static void reach_callees(CallSearch *self, const Routine *routine)
             self->is_found |= named->kind == OBJECT_ROUTINE  ? is_call
                               : named->kind == OBJECT_SCHEMA ? token_is(next, ".")
                                                              : true;
+        if (named && named->kind == OBJECT_SCHEMA)
+            self->is_found |= catalog_relation(self->d->catalog, named->oid, name) ||
+                              catalog_type(self->d->catalog, named->oid, name);
         ClassObjects callees = {0};
         if (is_call)
             callees = catalog_named(self->d->catalog, self->d->scope, OBJECT_ROUTINE, name);

@@ -334,8 +334,15 @@ done:
 Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Str *out)
 {
     Status st = OK;
+    BoundTrigger bound = {.trigger = hold};
     AstNode *when;
 
+    TRY(trigger_bind_condition(ctx, scope, env, &bound, NULL));
+    if (bound.reads_settings) {
+        *out = str_from(
+            scope_printf(scope, "pg_catalog.dbaspot_is_held('%u', old.*)", hold->head.object.oid));
+        return OK;
+    }
     TRY(trigger_named_condition(ctx, scope, env->catalog, hold, &when));
     ddl_display_tree(env, scope, &when);
     *out = trigger_show_condition(scope, env, hold, stored_text(scope, when), false);

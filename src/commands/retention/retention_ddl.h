@@ -12,7 +12,7 @@
 Status retention_stored_value(Ddl *d, const TableDraft *draft, Str name, Str *value);
 /* For each change of the catalog; either object may be NULL. */
 Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after);
-/* A trigger's WHEN condition, as pg_get_triggerdef shows it. */
+/* An SQL expression over the row `old` with the value of the hold's WHEN condition. */
 Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Str *out);
 
 #endif

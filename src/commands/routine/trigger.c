@@ -8,6 +8,7 @@
 #include "catalog/sync/versions.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/retention/hold_settings.h"
 #include "commands/routine/routine_ddl.h"
 #include "sql/stored/stored.h"
 
@@ -125,6 +126,8 @@ static Status set_condition(Ddl *d, const Object *relation, const AstNode *when,
             depend_on_column(d, trigger, &shape.columns[ref->field_at]);
     }
     ddl_depend_on_text(d, &trigger->head, trigger->when_sql);
+    if (bound.reads_settings && !trigger->inherited_from)
+        TRY(hold_record_settings(d, trigger));
 done:
     return st;
 }
@@ -142,10 +145,6 @@ static void note_creator(Ddl *d, Trigger *trigger)
         return;
     if (function && !acl_is_member(d->catalog, ddl_current_role(d)->object.oid, function->owner))
         property_set(d->scope, object, "", (Property){PROPERTY_BORROWED, "true"});
-    if (object_is_legal_hold(object) && trigger->when_sql.len)
-        property_set(
-            d->scope, object, "",
-            (Property){PROPERTY_HOLD_FORMATS, retention_formats_text(d->scope, d->bind->io)});
 }
 
 /* `trigger` has its function; the rest comes from the statement. */

@@ -4,7 +4,6 @@
 // columnar store per relation and event, which also is the transition table.
 #include "exec/trigger/trigger.h"
 
-#include "catalog/retention/policy.h"
 #include "catalog/routine/builtin.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
@@ -30,20 +29,13 @@ typedef struct AfterEvent {
     uint64_t row;
 } AfterEvent;
 
-/* A legal hold's condition under the settings that it was placed with, where the session's differ.
- */
-typedef struct HeldCondition {
-    TypeIoContext io;
-    Scalar *condition;
-} HeldCondition;
-
 struct Triggers {
     const TriggerSet *set;
     TriggerQueue *queue;
-    ScalarEnv env;        /* its scope lasts for one row */
-    Scalar **conditions;  /* by trigger */
-    HeldCondition **held; /* by trigger; mostly NULL */
-    Scalar **generated;   /* by column */
+    ScalarEnv env;       /* its scope lasts for one row */
+    Scalar **conditions; /* by trigger */
+    HoldTest *holds;     /* by trigger */
+    Scalar **generated;  /* by column */
     bool has_generated;
 };
 
@@ -98,18 +90,13 @@ static bool is_due(const Triggers *self, uint32_t at, uint32_t event, uint32_t t
            session->routines->is_enabled(session->session, bound->trigger);
 }
 
-static Status condition_holds(const Triggers *self, uint32_t at, const TriggerFiring *firing,
-                              bool *out)
+Status trigger_test_condition(ScalarEnv env, Scalar *condition, const VariableRefs *refs,
+                              const TriggerFiring *firing, bool *out)
 {
     Status st = OK;
-    const VariableRefs *refs = &self->set->triggers.data[at].refs;
-    ScalarEnv env = self->env;
+    const Datum **params = scope_new_array(env.scope, const Datum *, refs->count + 1);
     Datum whole[2], result;
 
-    *out = true;
-    if (self->conditions[at] == NULL)
-        return OK;
-    const Datum **params = scope_new_array(env.scope, const Datum *, refs->count + 1);
     for (uint32_t i = 0; i < refs->count; i++) {
         const VariableRef *ref = &refs->data[i];
         if (ref->field.len == 0)
@@ -119,15 +106,25 @@ static Status condition_holds(const Triggers *self, uint32_t at, const TriggerFi
     }
     env.params = params;
     env.params_count = refs->count;
-    TRY(scalar_run(&env, self->conditions[at], &result));
-    *out = !result.is_null && result.boolean;
-    if (*out || self->held[at] == NULL)
-        return OK;
-    env.io = &self->held[at]->io;
-    TRY(scalar_run(&env, self->held[at]->condition, &result));
+    TRY(scalar_run(&env, condition, &result));
     *out = !result.is_null && result.boolean;
 done:
     return st;
+}
+
+static Status condition_holds(const Triggers *self, uint32_t at, const TriggerFiring *firing,
+                              bool *out)
+{
+    const BoundTrigger *bound = &self->set->triggers.data[at];
+    const SessionInfo *session = self->env.session;
+
+    *out = true;
+    if (bound->reads_settings)
+        return session->routines->is_held(session->session, &self->holds[at],
+                                          firing->rows[TRIGGER_OLD_ROW], out);
+    return self->conditions[at]
+               ? trigger_test_condition(self->env, self->conditions[at], &bound->refs, firing, out)
+               : OK;
 }
 
 static Status fire(const Triggers *self, const Trigger *trigger, const TriggerTarget *target,
@@ -182,19 +179,6 @@ static TriggerTarget *target_of(const Triggers *self, uint32_t event)
     return target;
 }
 
-static HeldCondition *compile_held(Scope *scope, const BoundTrigger *bound, const TypeIoContext *io)
-{
-    HeldCondition held = {0};
-
-    if (!bound->when || !object_is_legal_hold(&bound->trigger->head.object))
-        return NULL;
-    held.io = *io;
-    if (!retention_use_formats(bound->trigger, &held.io))
-        return NULL;
-    held.condition = scalar_compile(scope, bound->when);
-    return memcpy(scope_new(scope, HeldCondition), &held, sizeof held);
-}
-
 Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool rows_only,
                      Triggers **out)
 {
@@ -211,12 +195,12 @@ Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool r
                                .io = env->io,
                                .session = env->session},
                        .conditions = scope_new_array(scope, Scalar *, set->triggers.count + 1),
-                       .held = scope_new_array(scope, HeldCondition *, set->triggers.count + 1),
+                       .holds = scope_new_array(scope, HoldTest, set->triggers.count + 1),
                        .generated = scope_new_array(scope, Scalar *, set->shape.count + 1)};
     for (uint32_t i = 0; i < set->triggers.count; i++) {
         if (set->triggers.data[i].when)
             self->conditions[i] = scalar_compile(scope, set->triggers.data[i].when);
-        self->held[i] = compile_held(scope, &set->triggers.data[i], env->io);
+        self->holds[i] = (HoldTest){.scope = scope, .hold = set->triggers.data[i].trigger};
     }
     for (uint32_t i = 0; set->generated && i < set->shape.count; i++) {
         if (set->generated[i])

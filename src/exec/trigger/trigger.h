@@ -39,6 +39,9 @@ Status triggers_after_lost_rows(Triggers *triggers, const Batch *rows);
 /* Fires the AFTER ROW events in order, then the AFTER STATEMENT triggers. */
 Status trigger_queue_run(TriggerQueue *queue);
 
+/* Evaluates a WHEN condition on the firing's rows; NULL counts as false. */
+Status trigger_test_condition(ScalarEnv env, Scalar *condition, const VariableRefs *refs,
+                              const TriggerFiring *firing, bool *out);
 /* Runs a trigger function of pg_catalog. The result is in env->scope. */
 Status trigger_fire_built_in(const ScalarEnv *env, TriggerFiring *firing);
 

@@ -8,6 +8,7 @@
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
 #include "session/route/move.h"
+#include "session/routine/hold.h"
 #include "session/routine/routine_int.h"
 
 #define LEADER_CALLS 16u
@@ -283,6 +284,11 @@ static Status as_role(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg
     return st;
 }
 
+static Status is_held(void *session, HoldTest *test, const Datum *row, bool *out)
+{
+    return session_test_hold(session, test, row, out);
+}
+
 const RoutineHooks routine_hooks = {
     .call = call_scalar,
     .call_set = call_set,
@@ -290,6 +296,7 @@ const RoutineHooks routine_hooks = {
     .aggregate = &agg_routine_kernels,
     .fire = routine_fire,
     .is_enabled = is_enabled,
+    .is_held = is_held,
     .validate = validate,
     .enter = enter,
     .leave = leave,

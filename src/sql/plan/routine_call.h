@@ -60,9 +60,10 @@ enum { TRIGGER_NEW_ROW, TRIGGER_OLD_ROW };
 
 typedef struct BoundTrigger {
     const Trigger *trigger;
-    uint32_t events;   /* those of its events that this statement can cause */
-    Expr *when;        /* NULL: always */
-    VariableRefs refs; /* of `when`: the slots are TRIGGER_NEW_ROW and TRIGGER_OLD_ROW */
+    uint32_t events;     /* those of its events that this statement can cause */
+    Expr *when;          /* NULL: always */
+    VariableRefs refs;   /* of `when`: the slots are TRIGGER_NEW_ROW and TRIGGER_OLD_ROW */
+    bool reads_settings; /* it is a legal hold, and settings may change the value of `when` */
 } BoundTrigger;
 
 typedef struct TriggerSet {
@@ -84,6 +85,13 @@ typedef struct TriggerFiring {
     Datum *result; /* out, unless it fires afterwards: the returned row or NULL */
 } TriggerFiring;
 
+/* Kept between the rows that are tested against one legal hold. */
+typedef struct HoldTest {
+    Scope *scope;
+    const Trigger *hold;
+    struct HoldState *state; /* NULL at first */
+} HoldTest;
+
 typedef struct ActiveStatement {
     struct ActiveStatement *outer;
     const PlannedStatement *statement;
@@ -96,6 +104,8 @@ typedef struct RoutineHooks {
     /* Runs the trigger's function, or queues it if its constraint is deferred. */
     Status (*fire)(void *session, Scope *scope, TriggerFiring *firing);
     bool (*is_enabled)(void *session, const Trigger *trigger);
+    /* Tests the condition of a legal hold that reads settings. */
+    Status (*is_held)(void *session, HoldTest *test, const Datum *row, bool *out);
     /* Compiles a body in a procedural language. */
     Status (*validate)(void *session, const Routine *routine);
     /* Around the execution of a plan that has runs_routines. */

@@ -8,6 +8,8 @@
 #include "sql/plan/routine_call.h"
 #include "sql/sql.h"
 
+#define INLINE_DEPTH_MAX 4
+
 #define STR_ARGS(text) (int)(text).len, (text).ptr
 
 /* What a name means that is both a variable and a column. */

@@ -5,7 +5,6 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 
-#define INLINE_DEPTH_MAX 4
 #define INLINE_NODES_MAX 500
 
 Status routine_parse_body(Ctx *ctx, Scope *scope, const Routine *routine, Str *text, AstList *out)

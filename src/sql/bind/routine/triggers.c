@@ -3,6 +3,7 @@
 // Attaches triggers to a modification. A stored WHEN condition names columns by id, as in new."#3",
 // so that renaming a column does not change it.
 #include "catalog/partition/partition.h"
+#include "catalog/retention/policy.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
@@ -77,6 +78,17 @@ Str trigger_show_condition(Scope *scope, const BindEnv *env, const Trigger *trig
     return show_expr(scope, &own, &(Table){0}, sql, pretty);
 }
 
+/* Immutable functions print floats and binary strings by settings too, also inside other values. */
+static bool find_reader_of_settings(void *found, Expr *expr)
+{
+    Oid type = expr->type.oid;
+
+    *(bool *)found |= (expr->kind == EXPR_FUNC && expr->func.info->is_routine) ||
+                      (expr->kind == EXPR_PARAM && strchr("ACGPR", type_info(type)->category)) ||
+                      type == OID_FLOAT4 || type == OID_FLOAT8 || type == OID_BYTEA;
+    return true;
+}
+
 Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundTrigger *bound,
                               Str *resolved)
 {
@@ -84,13 +96,19 @@ Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundT
     static const Table no_columns;
     TriggerRows rows = rows_of(scope, env->catalog, bound->trigger);
     BindEnv own = *env;
+    bool is_hold = object_is_legal_hold(&bound->trigger->head.object);
     AstNode *ast;
 
+    if (is_hold) /* the names in a body are resolved under the hold's own search path */
+        own.inline_depth = INLINE_DEPTH_MAX;
     own.stored = resolved == NULL;
     own.text = (Str){0};
     routine_use_variables(&own, &rows.variables, &bound->refs);
     TRY(trigger_named_condition(ctx, scope, env->catalog, bound->trigger, &ast));
     TRY(sql_bind_expr(ctx, scope, &own, ast, &no_columns, sql_type(OID_BOOL), &bound->when));
+    bound->reads_settings = is_hold && !expr_is_immutable(bound->when);
+    if (is_hold)
+        expr_walk(bound->when, find_reader_of_settings, &bound->reads_settings);
     if (resolved == NULL)
         return OK;
     *resolved = stored_text(scope, ast);
