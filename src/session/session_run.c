@@ -24,6 +24,7 @@
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
+#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -424,6 +425,8 @@ static Status execute_once(Session *session, Run *run)
     /* The whole transaction will be undone, which is much faster than undoing a part of it. */
     if (st == E_QUERY_CANCELED && !session->savepoints && !txn_is_distributed(session->txn))
         txn_undo_writes(session->txn, TXN_BEGINNING);
+    else if (st == E_QUERY_CANCELED && !txn_is_distributed(session->txn))
+        txn_defer_undo(session->txn);
     if (st == OK)
         txn_statement_end(session->txn);
     else

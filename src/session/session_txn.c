@@ -26,6 +26,7 @@
 #include "txn/read_only.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
+#include "txn/undo.h"
 
 /* A session's own thread waits for no slower disk. */
 #define LEAD_NS_MAX 1000000
@@ -363,10 +364,10 @@ void session_txn_abort(Session *session)
     back_to_defaults(session);
 }
 
-static void roll_back_to(Session *session, TxnSavepoint mark)
+static void roll_back_to(Session *session, TxnSavepoint mark, void (*undo)(Txn *, TxnSavepoint))
 {
     txn_cancel_wait(session->txn);
-    txn_rollback_to(session->txn, mark);
+    undo(session->txn, mark);
     catalog_refresh(session->catalog);
 }
 
@@ -384,8 +385,10 @@ void session_txn_fail(Session *session)
 {
     session->unopened = NULL;
     if (session->block == BLOCK_EXPLICIT || session->block == BLOCK_FAILED) {
-        if (session->txn && session->block == BLOCK_EXPLICIT)
-            roll_back_to(session, session->savepoints ? session->savepoints->mark : TXN_BEGINNING);
+        if (session->txn && session->block == BLOCK_EXPLICIT && session->savepoints)
+            roll_back_to(session, session->savepoints->mark, txn_fail_to);
+        else if (session->txn && session->block == BLOCK_EXPLICIT)
+            roll_back_to(session, TXN_BEGINNING, txn_rollback_to);
         session->block = BLOCK_FAILED;
         return;
     }
@@ -512,7 +515,7 @@ static RunAnswer savepoint_statement(Session *session, const AstTransaction *sta
     }
     session_close_cursors_since(session, savepoint);
     session_settings_rollback(session, savepoint);
-    roll_back_to(session, savepoint->mark);
+    roll_back_to(session, savepoint->mark, txn_rollback_to);
     session->savepoints = savepoint;
     session->block = BLOCK_EXPLICIT;
     return RUN_OK;

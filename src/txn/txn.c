@@ -10,6 +10,7 @@
 #include "storage/write/load.h"
 #include "txn/frame.h"
 #include "txn/rows/row_lock.h"
+#include "txn/undo.h"
 
 /* The lock table's call: whoever blocks on this transaction's wait, and the session, hear of it.
    The transaction may end as soon as the mutex is free. */
@@ -174,11 +175,25 @@ static void mark_statement(Txn *txn)
         txn->statement_locks = txn->owner.held_count;
 }
 
+void txn_defer_undo(Txn *txn)
+{
+    if (txn->writes && !txn->undo_mark)
+        txn->undo_mark = writeset_mark(txn->writes);
+}
+
+void txn_finish_undo(Txn *txn)
+{
+    if (UNLIKELY(txn->undo_mark))
+        writeset_rollback(txn->writes, txn->undo_mark);
+    txn->undo_mark = 0;
+}
+
 Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot **snapshot)
 {
     TxnManager *manager = txn->manager;
     bool was_stale = txn->is_stale;
 
+    txn_finish_undo(txn);
     if (txn->owner.granted)
         lock_collect(manager->locks, &txn->owner);
     if (UNLIKELY(txn->is_parked_on_row) && txn_settle_row_wait(ctx, txn) != OK)
@@ -286,7 +301,9 @@ void txn_undo_hooks(Txn *txn, uint32_t keep)
 static void undo_since(Txn *txn, WriteMark mark, bool releases_locks)
 {
     txn_undo_remote(txn, mark, releases_locks);
-    if (txn->writes)
+    if (UNLIKELY(txn->undo_mark))
+        txn->undo_mark = MIN(txn->undo_mark, mark);
+    else if (txn->writes)
         writeset_rollback(txn->writes, mark);
     key_changes_undo(txn->key_changes, mark);
     txn_undo_charges(txn, mark);
@@ -468,7 +485,7 @@ TxnSavepoint txn_savepoint(Txn *txn)
                           .hooks = txn->hooks_count};
 }
 
-void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
+void txn_fail_to(Txn *txn, TxnSavepoint savepoint)
 {
     undo_since(txn, savepoint.writes, true);
     txn_undo_hooks(txn, (uint32_t)savepoint.hooks);
@@ -482,6 +499,12 @@ void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
     }
     lock_release(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
     bulk_trim(txn, (uint32_t)savepoint.locks);
+}
+
+void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
+{
+    txn_fail_to(txn, savepoint);
+    txn_finish_undo(txn);
 }
 
 void txn_undo_writes(Txn *txn, TxnSavepoint savepoint)

@@ -78,6 +78,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
     Timestamp commit_ts = 0;
 
     *durable_ts = txn->read_from_ts;
+    txn_finish_undo(txn);
     txn_drop_view(txn);
     if (txn->doom != OK)
         FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
@@ -130,6 +131,7 @@ void txn_restart(Txn *txn)
     if (txn->writes)
         writeset_free(txn->writes);
     txn->writes = NULL;
+    txn->undo_mark = 0;
     key_changes_free(txn->key_changes);
     txn->key_changes = NULL;
     drawn_forget(&txn->drawn);

@@ -142,6 +142,7 @@ struct Txn {
     uint32_t hooks_count;
     uint32_t hooks_cap;
     WriteMark statement_mark;
+    WriteMark undo_mark; /* the writes from here on are still to be undone (undo.h); 0: none */
     struct StorageQuota *quota; /* NULL: none */
     uint32_t statement_hooks;
     uint32_t statement_locks; /* held before the outermost statement; UINT32_MAX: none runs */
@@ -195,6 +196,8 @@ Status txn_newer_row(Ctx *ctx, bool live);
 /* rows/row_lock.c: releases the lock that a restarted statement waited for if its row is gone. */
 Status txn_settle_row_wait(Ctx *ctx, Txn *txn);
 void txn_open_writes(Txn *txn);
+/* Undoes what txn_defer_undo has left. */
+void txn_finish_undo(Txn *txn);
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation);
 void txn_drop_view(Txn *txn);
 /* Tells all hooks but the first `keep` of an abort, and removes them. */

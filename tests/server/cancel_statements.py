@@ -114,6 +114,9 @@ COMMANDS = {
     "insert after a savepoint": "INSERT INTO target VALUES (0); SAVEPOINT s; INSERT INTO target SELECT -id, n, s FROM big",
     "insert in a routine": "DO $$BEGIN INSERT INTO target VALUES (0); INSERT INTO target SELECT -id, n, s FROM big; END$$",
     "update after an update": "UPDATE target SET s = s || 'x'; UPDATE target SET s = s || 'y'",
+    "update after updates and a savepoint": "UPDATE target SET s = s || 'x'; SAVEPOINT s; UPDATE target SET s = s || 'y'",
+    "update in a block with a handler": "DO $$BEGIN UPDATE target SET s = s || 'x'; BEGIN UPDATE target SET s = s || 'y'; "
+                                        "EXCEPTION WHEN OTHERS THEN END; END$$",
     "delete": "DELETE FROM target",
     "merge": "MERGE INTO target t USING big b ON t.id = b.id WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (b.id)",
     "create table": "CREATE TEMP TABLE copy AS TABLE big",

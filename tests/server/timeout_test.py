@@ -51,6 +51,21 @@ def test_cancel_query(server):
             expect(c.value("SELECT 1") == "1", "not alive")
 
 
+def test_a_cancelled_statement_leaves_no_writes(server):
+    """Its writes are undone only by the rollback that follows, but its locks go at once."""
+    update = "UPDATE undone SET n = n + 10; WITH u AS (UPDATE undone SET n = 7 RETURNING 1) SELECT pg_cancel_backend(pg_backend_pid()), pg_sleep(600) FROM u"
+    block = "DO $$BEGIN BEGIN INSERT INTO undone VALUES (3, 3); BEGIN " + update + " INTO r, r; EXCEPTION WHEN OTHERS THEN END; {} END; END$$"
+    block = block.replace("$$BEGIN", "$$DECLARE r text; BEGIN")
+    with Client(server) as client, Client(server) as other:
+        client.rows("CREATE TABLE undone (id int PRIMARY KEY, n int); INSERT INTO undone VALUES (1, 1)")
+        for text in (update, block.format("")):
+            client.rows("BEGIN; INSERT INTO undone VALUES (2, 2); SAVEPOINT s")
+            expect(error_of(client.run(text)) == "57014", "it is not cancelled")
+            other.rows("SELECT FROM undone FOR UPDATE NOWAIT")
+            client.rows("ROLLBACK TO s; COMMIT")
+            expect(other.rows("DELETE FROM undone WHERE id > 1 RETURNING *; TABLE undone") == [["2", "2"], ["1", "1"]], "writes are left")
+
+
 def test_planning_has_a_time_limit(server):
     """Of a short text and a long one, in both protocols."""
     hops = "SELECT * FROM cypher('hops', $$MATCH ()" + "-->()" * 120 + " RETURN 1$$) AS (a agtype)"

@@ -215,7 +215,9 @@ Status pl_run_guarded(PlRun *r, const PlStatement *block)
     Status st = pl_run_statements(r, &block->body);
     if (st != OK)
         pl_add_context(r);
-    nested_release(r->session, &savepoint, st != OK && st != STATUS_MOVE); /* all is undone then */
     const PlBranch *handler = st == OK ? NULL : find_handler(block, &r->ctx->error);
+    /* After these, an outer rollback undoes the block's work too. */
+    bool is_left = st == STATUS_MOVE || (st == E_QUERY_CANCELED && !handler);
+    nested_release(r->session, &savepoint, st != OK && !is_left);
     return handler ? run_handler(r, block, handler) : st;
 }

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A cancelled statement must end soon, however much it has written. Its transaction can only be
+// rolled back then, so its writes stay in the write set until that happens. The transaction's
+// thread.
+#ifndef DBASPOT_TXN_UNDO_H
+#define DBASPOT_TXN_UNDO_H
+
+#include "txn/txn.h"
+
+/* From now on, undoing leaves the write set as it is, until txn_rollback_to. */
+void txn_defer_undo(Txn *txn);
+/* As txn_rollback_to, for a transaction that runs nothing before its next rollback. */
+void txn_fail_to(Txn *txn, TxnSavepoint savepoint);
+
+#endif
