@@ -8,6 +8,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TEXT_BYTES_MAX (1 << 20)
 
 typedef struct ErrorRow {
     const char *sqlstate;
@@ -45,10 +49,21 @@ void ctx_free(Ctx *ctx)
 
 static void set_format(char **slot, const char *format, va_list args) PRINTF_LIKE(2, 0);
 
+/* A message may quote a value of any size. Measuring a long text with vsnprintf is slow. */
 static void set_format(char **slot, const char *format, va_list args)
 {
+    char *whole = NULL;
+    int length = vasprintf(&whole, format, args);
+
+    ASSERT(length >= 0);
+    int kept = MIN(length, TEXT_BYTES_MAX);
+    while (kept > 0 && (whole[kept] & 0xc0) == 0x80)
+        kept--;
     mem_free(*slot);
-    *slot = mem_vprintf(format, args);
+    *slot = mem_alloc((size_t)kept + sizeof "...");
+    memcpy(*slot, whole, (size_t)kept);
+    memcpy(*slot + kept, kept < length ? "..." : "\0\0\0", sizeof "...");
+    free(whole);
 }
 
 int error_raise(Ctx *ctx, Status status, const char *format, ...)

@@ -19,6 +19,18 @@ bool quote_is_plain(Str name)
     return name.len > 0 && !quote_is_reserved(name);
 }
 
+static void append_doubling(StrBuf *out, Str text, char one, char other)
+{
+    char *start = strbuf_reserve(out, 2 * text.len), *to = start;
+
+    for (size_t i = 0; i < text.len; i++) {
+        char c = text.ptr[i];
+        to[0] = to[1] = c;
+        to += 1 + (c == one || c == other);
+    }
+    out->len += (size_t)(to - start);
+}
+
 void sql_quote_identifier(StrBuf *out, Str name)
 {
     if (quote_is_plain(name)) {
@@ -26,11 +38,7 @@ void sql_quote_identifier(StrBuf *out, Str name)
         return;
     }
     strbuf_append_char(out, '"');
-    for (size_t i = 0; i < name.len; i++) {
-        if (name.ptr[i] == '"')
-            strbuf_append_char(out, '"');
-        strbuf_append_char(out, name.ptr[i]);
-    }
+    append_doubling(out, name, '"', '"');
     strbuf_append_char(out, '"');
 }
 
@@ -39,11 +47,7 @@ void sql_quote_literal(StrBuf *out, Str text)
     if (text.len && memchr(text.ptr, '\\', text.len))
         strbuf_append_char(out, 'E');
     strbuf_append_char(out, '\'');
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] == '\'' || text.ptr[i] == '\\')
-            strbuf_append_char(out, text.ptr[i]);
-        strbuf_append_char(out, text.ptr[i]);
-    }
+    append_doubling(out, text, '\'', '\\');
     strbuf_append_char(out, '\'');
 }
 

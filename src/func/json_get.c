@@ -194,7 +194,8 @@ KERNEL_ROWS(func_json_typeof, {
     kernel_share_text(out, i, str_from(names[json_kind(value_at(args[0], i))]));
 })
 
-KERNEL_TEXT_ROWS(func_jsonb_pretty, { jsonb_print(&buf, KERNEL_STR(0), true); })
+KERNEL_TEXT_ROWS(func_jsonb_pretty,
+                 { TRY(jsonb_print_cancellable(call->ctx, &buf, KERNEL_STR(0), true)); })
 
 #define COMPARE(name, op) \
     KERNEL_ROWS(name, KERNEL_RESULT(uint8_t) = jsonb_compare(KERNEL_STR(0), KERNEL_STR(1)) op 0;)

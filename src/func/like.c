@@ -25,11 +25,11 @@ typedef struct LikePattern {
     bool open_end;
 } LikePattern;
 
-static Str lower(Scope *scope, Str text)
+static Status lower(FuncCall *call, Str *text)
 {
-    char *bytes = scope_alloc(scope, UNICODE_CASE_BYTES(text.len));
+    char *bytes = scope_alloc(call->scope, UNICODE_CASE_BYTES(text->len));
 
-    return (Str){bytes, unicode_to_case(bytes, text, UNICODE_LOWER)};
+    return unicode_change_case(call->ctx, bytes, *text, UNICODE_LOWER, text);
 }
 
 static LikePattern *compile(Scope *scope, Str pattern)
@@ -179,9 +179,11 @@ static Status like_rows(FuncCall *call, const Vector *const *args, uint32_t rows
         TRY(kernel_check_cancel(call));
         Str text = padded_text(call->scope, KERNEL_STR(0), args[0]->type);
         if (nocase)
-            text = lower(call->scope, text);
+            TRY(lower(call, &text));
         if (!known) {
-            Str pattern = nocase ? lower(call->scope, KERNEL_STR(1)) : KERNEL_STR(1);
+            Str pattern = KERNEL_STR(1);
+            if (nocase)
+                TRY(lower(call, &pattern));
             like = like_of(call, like, pattern, constant && call->state_scope);
             known = constant;
         }

@@ -81,7 +81,9 @@ KERNEL_ROWS(func_bpchar_octet_length, {
     KERNEL_ROWS(name, {                                                                \
         Str text = KERNEL_STR(0);                                                      \
         RESULT_BYTES(bytes, is_ascii(text) ? text.len : UNICODE_CASE_BYTES(text.len)); \
-        set_string(out, i, bytes, unicode_to_case(bytes, text, to));                   \
+        if (unicode_change_case(call->ctx, bytes, text, to, &text) != OK)              \
+            return E_QUERY_CANCELED;                                                   \
+        set_string(out, i, text.ptr, text.len);                                        \
     })
 
 CASE_KERNEL(func_lower, UNICODE_LOWER)

@@ -85,7 +85,10 @@ Status cast_jsonb_json(const CastCall *call, const Vector *in, uint32_t rows, Ve
         if (!cast_row_valid(in, row))
             continue;
         strbuf_clear(&text);
-        jsonb_print(&text, strview_str((const StrView *)in->values + row), false);
+        st = jsonb_print_cancellable(call->ctx, &text,
+                                     strview_str((const StrView *)in->values + row), false);
+        if (st != OK)
+            break;
         ((StrView *)out->values)[row] = io_keep_string(call->scope, strbuf_str(&text));
     }
     strbuf_free(&text);

@@ -287,7 +287,8 @@ static void break_line(StrBuf *out, uint32_t depth)
     out->len += 4 * (size_t)depth;
 }
 
-static void print_value(StrBuf *out, Str value, bool pretty, uint32_t depth)
+/* It ends early if `ctx`, which may be NULL, is cancelled. */
+static void print_value(Ctx *ctx, StrBuf *out, Str value, bool pretty, uint32_t depth)
 {
     JsonKind kind = jsonb_kind(value);
     Numeric number;
@@ -306,6 +307,8 @@ static void print_value(StrBuf *out, Str value, bool pretty, uint32_t depth)
     Container c = open_container(value);
     strbuf_append_char(out, kind == JSON_OBJECT ? '{' : '[');
     for (uint32_t i = 0; i < c.count; i++) {
+        if (ctx && ctx_check_cancel(ctx) != OK)
+            return;
         if (i)
             strbuf_append_c(out, pretty ? "," : ", ");
         if (pretty)
@@ -314,7 +317,7 @@ static void print_value(StrBuf *out, Str value, bool pretty, uint32_t depth)
             json_append_string(out, part(&c, i));
             strbuf_append_c(out, ": ");
         }
-        print_value(out, part(&c, kind == JSON_OBJECT ? c.count + i : i), pretty, depth + 1);
+        print_value(ctx, out, part(&c, kind == JSON_OBJECT ? c.count + i : i), pretty, depth + 1);
     }
     if (pretty)
         break_line(out, depth);
@@ -323,5 +326,11 @@ static void print_value(StrBuf *out, Str value, bool pretty, uint32_t depth)
 
 void jsonb_print(StrBuf *out, Str value, bool pretty)
 {
-    print_value(out, value, pretty, 0);
+    print_value(NULL, out, value, pretty, 0);
+}
+
+Status jsonb_print_cancellable(Ctx *ctx, StrBuf *out, Str value, bool pretty)
+{
+    print_value(ctx, out, value, pretty, 0);
+    return ctx_check_cancel(ctx);
 }

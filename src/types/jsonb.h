@@ -51,6 +51,7 @@ bool jsonb_contains(Ctx *ctx, Str a, Str b); /* leaves an error in `ctx` if canc
 
 /* Appends the text: {"a": 1, "b": [true, null]}; with `pretty` over lines. */
 void jsonb_print(StrBuf *out, Str value, bool pretty);
+Status jsonb_print_cancellable(Ctx *ctx, StrBuf *out, Str value, bool pretty);
 
 /* Makes one value after the other; its memory goes with its scope. Containers are opened, filled
    and closed; in an object each value comes after its key. The last one of equal keys counts. */

@@ -138,9 +138,9 @@ static void ascii_to_case(char *out, Str text, char first)
         out[i] = (char)(text.ptr[i] ^ ((unsigned char)(text.ptr[i] - first) < 26 ? 32 : 0));
 }
 
-size_t unicode_to_case(char *out, Str text, UnicodeCase to)
+/* `in_word` says whether a letter or digit precedes the text, and then whether one ends it. */
+static size_t piece_to_case(char *out, Str text, UnicodeCase to, bool *in_word)
 {
-    bool in_word = false;
     int64_t length = 0;
 
     if (to != UNICODE_INITCAP && is_ascii(text)) {
@@ -150,12 +150,38 @@ size_t unicode_to_case(char *out, Str text, UnicodeCase to)
     for (int64_t i = 0; i < (int64_t)text.len;) {
         UChar32 c;
         U8_NEXT(text.ptr, i, (int64_t)text.len, c);
-        bool upper = to == UNICODE_UPPER || (to == UNICODE_INITCAP && !in_word);
-        in_word = to == UNICODE_INITCAP && u_isalnum(c) && is_assigned(c);
+        bool upper = to == UNICODE_UPPER || (to == UNICODE_INITCAP && !*in_word);
+        *in_word = to == UNICODE_INITCAP && u_isalnum(c) && is_assigned(c);
         c = (UChar32)(upper ? unicode_upper((uint32_t)c) : unicode_lower((uint32_t)c));
         U8_APPEND_UNSAFE((uint8_t *)out, length, c);
     }
     return (size_t)length;
+}
+
+size_t unicode_to_case(char *out, Str text, UnicodeCase to)
+{
+    return piece_to_case(out, text, to, &(bool){false});
+}
+
+#define CASE_PIECE_BYTES ((size_t)65536)
+
+Status unicode_change_case(Ctx *ctx, char *room, Str text, UnicodeCase to, Str *out)
+{
+    Status st = OK;
+    bool in_word = false;
+    size_t length = 0;
+
+    while (text.len > CASE_PIECE_BYTES) {
+        size_t bytes = CASE_PIECE_BYTES;
+        while (bytes < text.len && U8_IS_TRAIL(text.ptr[bytes]))
+            bytes++;
+        length += piece_to_case(room + length, str_make(text.ptr, bytes), to, &in_word);
+        text = str_make(text.ptr + bytes, text.len - bytes);
+        TRY(ctx_check_cancel(ctx));
+    }
+    *out = str_make(room, length + piece_to_case(room + length, text, to, &in_word));
+done:
+    return st;
 }
 
 /* Normalized at once: bounds the buffers, and the quadratic reordering of combining marks. */

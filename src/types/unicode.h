@@ -25,6 +25,8 @@ typedef enum UnicodeCase { UNICODE_LOWER, UNICODE_UPPER, UNICODE_INITCAP } Unico
    or digit of each word upper, the others lower. A character becomes one character or stays (upper
    'ß' is 'ß'), whatever the language, as in PostgreSQL without ICU collations. */
 size_t unicode_to_case(char *out, Str text, UnicodeCase to);
+/* The same for a text of any length, as it can be cancelled. */
+Status unicode_change_case(Ctx *ctx, char *room, Str text, UnicodeCase to, Str *out);
 /* One character's other cases; itself if it has none. */
 uint32_t unicode_lower(uint32_t code);
 uint32_t unicode_upper(uint32_t code);

@@ -41,11 +41,13 @@ Status cypher_eval_recase(const CypherCall *c)
     Str text = ag_string(c->arg[0]);
     StrBuf changed = {0};
 
-    changed.len = unicode_to_case(strbuf_reserve(&changed, UNICODE_CASE_BYTES(text.len)), text,
-                                  c->op == CY_LOWER ? UNICODE_LOWER : UNICODE_UPPER);
-    ag_put_string(c->out, strbuf_str(&changed));
+    Status st = unicode_change_case(c->ctx, strbuf_reserve(&changed, UNICODE_CASE_BYTES(text.len)),
+                                    text, c->op == CY_LOWER ? UNICODE_LOWER : UNICODE_UPPER, &text);
+
+    if (st == OK)
+        ag_put_string(c->out, text);
     strbuf_free(&changed);
-    return OK;
+    return st;
 }
 
 Status cypher_eval_trim(const CypherCall *c)
