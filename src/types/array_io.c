@@ -287,10 +287,6 @@ static bool needs_quotes(Str text)
 
 static void append_quoted(StrBuf *out, Str text)
 {
-    if (!needs_quotes(text)) {
-        strbuf_append_str(out, text);
-        return;
-    }
     strbuf_append_char(out, '"');
     for (size_t i = 0; i < text.len; i++) {
         if (text.ptr[i] == '"' || text.ptr[i] == '\\')
@@ -300,19 +296,24 @@ static void append_quoted(StrBuf *out, Str text)
     strbuf_append_char(out, '"');
 }
 
+/* Most elements need no quotes, so they are printed in place. */
 static void append_element(StrBuf *out, const Datum *element, SqlType type, const TypeIoContext *io)
 {
-    StrBuf text;
+    size_t start = out->len;
+    Datum typed = *element;
+    StrBuf text = {0};
 
     if (element->is_null) {
         strbuf_append_c(out, "NULL");
         return;
     }
-    strbuf_init(&text);
-    Datum typed = *element;
     typed.type = type;
-    type_output_datum(&text, &typed, io);
-    append_quoted(out, text.len ? strbuf_str(&text) : STR(""));
+    type_output_datum(out, &typed, io);
+    if (!needs_quotes(str_make(out->ptr + start, out->len - start)))
+        return;
+    strbuf_append(&text, out->ptr + start, out->len - start);
+    out->len = start;
+    append_quoted(out, strbuf_str(&text));
     strbuf_free(&text);
 }
 

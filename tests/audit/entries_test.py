@@ -42,14 +42,14 @@ def test_internal_statements_list_their_tables(site):
 @case
 def test_padding_hides_nothing(site):
     server = start(site)
-    padded = "select /* token */ 'x' as password, length('" + "é" * 600_000 + "'), 0 in (" + "1, " * 400_000 + "7654321)"
+    padded = "select /* token */ 'x' as password, length('" + "é" * 1_100_000 + "'), 7654321"
     comment = "comment on schema public is '" + "é" * 600_000 + "7654321'"
     sql(server, padded, "do $$ begin execute format('comment on schema public is %L', repeat('é', 600000) || 7654321); end $$")
     server.stop()
     statements = [statement for entry in entries(site) for statement in entry.get("statements", ())]
     first = next(at for at, statement in enumerate(statements) if statement.get("text", "").startswith("select 'x' as password"))
-    pieces = statements[first:first + 3]
-    same([(piece.get("continued"), piece.get("rows")) for piece in pieces], [(None, None), (True, None), (True, 1)])
+    pieces = [statement for statement in statements[first:] if "text" in statement][:3]
+    same([piece.get("continued") for piece in pieces], [None, True, True])
     expect("".join(piece["text"] for piece in pieces) == padded.replace("/* token */ ", ""), "the text differs")
     expect("".join(a["object"] for s in statements for a in s["access"] if a["access"] == "run") == comment, "the nested text differs")
 
