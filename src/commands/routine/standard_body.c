@@ -290,6 +290,32 @@ done:
     return st;
 }
 
+Status ddl_body_follow_attribute(Ddl *d, const AttributeChange *change, Routine *routine)
+{
+    Status st = OK;
+    BindEnv env = *d->bind;
+    VariableRefs refs = {0};
+    bool is_edited = false;
+    AstList body;
+
+    if (!is_resolved(routine))
+        return OK;
+    Arguments args =
+        routine_null_arguments(d->scope, routine_plain_call(d->catalog, d->scope, routine));
+    routine_use_variables(&env, &args.variables, &refs);
+    env.role = routine->head.object.owner;
+    env.defines = true;
+    env.named = NULL;
+    env.named_column = NULL;
+    TRY(routine_parse_body(d->ctx, d->scope, routine, &env.text, &body));
+    for (uint32_t i = 0; i < body.count; i++)
+        TRY(stored_follow_in_statement(d->ctx, d->scope, &env, change, &body.items[i], &is_edited));
+    if (is_edited)
+        routine->body = body_text(d->scope, routine, &body);
+done:
+    return st;
+}
+
 typedef struct Renaming {
     Ddl *d;
     Str from, to; /* `to` is SQL text */

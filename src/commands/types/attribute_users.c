@@ -11,6 +11,7 @@
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/routine/routine_ddl.h"
 #include "types/numeric.h"
 
 typedef struct Search {
@@ -161,6 +162,22 @@ done:
     return st;
 }
 
+/* Renamed attributes are followed in standard_body.c. */
+static Status follow_routine(Search *search, Routine *routine)
+{
+    AttributeAction action = search->change->action;
+    Str before = routine->body;
+
+    if ((action != ATTRIBUTE_ADD && action != ATTRIBUTE_DROP) || !may_use(search, before))
+        return OK;
+    if (ddl_body_follow_attribute(search->d, search->change, routine) != OK) {
+        error_clear(search->d->ctx);
+        return ctx_check_cancel(search->d->ctx);
+    }
+    search->is_edited = !str_equal(before, routine->body);
+    return OK;
+}
+
 static Status follow_partition_key(Search *search, const Object *object, PartitionKey *key)
 {
     Status st = OK;
@@ -202,6 +219,8 @@ static Status follow_object(Search *search, Oid oid, const Object **out)
             TRY(follow_policy(search, object, (Policy *)copy));
         else if (object->kind == OBJECT_TRIGGER)
             TRY(follow_trigger(search, object, (Trigger *)copy));
+        else if (object->kind == OBJECT_ROUTINE)
+            TRY(follow_routine(search, (Routine *)copy));
         else if (object->kind == OBJECT_PARTITION_KEY)
             TRY(follow_partition_key(search, object, (PartitionKey *)copy));
         *out = &copy->object;
@@ -255,7 +274,9 @@ static Oid lock_target(const Object *object)
 {
     if (object->kind == OBJECT_INDEX)
         return ((const Index *)object)->table;
-    return object_class(object->kind) ? ((const ClassObject *)object)->parent : object->oid;
+    Oid parent = object_class(object->kind) ? ((const ClassObject *)object)->parent : 0;
+
+    return parent ? parent : object->oid;
 }
 
 /* A table holds copies of its indexes, so the indexes are put last. */

@@ -219,17 +219,22 @@ static bool visit(void *arg, AstNode **node)
     return true;
 }
 
+static void start_trace(Follower *f)
+{
+    stored_trace_init(f->scope, &f->trace, &f->env);
+    f->trace.nodes = u64map_new(f->scope);
+    f->trace.columns = u64map_new(f->scope);
+    f->trace.ignores_usage = true;
+    f->env.stored = true;
+}
+
 static Status bind_traced(Follower *f, const StoredDefinition *definition)
 {
     Status st = OK;
     PlannedStatement query;
     Expr *expr;
 
-    stored_trace_init(f->scope, &f->trace, &f->env);
-    f->trace.nodes = u64map_new(f->scope);
-    f->trace.columns = u64map_new(f->scope);
-    f->trace.ignores_usage = true;
-    f->env.stored = true;
+    start_trace(f);
     f->env.view = definition->view;
     if (definition->view) {
         TRY(stored_parse_query(f->ctx, f->scope, definition->sql, &f->root));
@@ -263,4 +268,24 @@ done:
     *is_used = f.is_used;
     scope_close(f.scope);
     return st;
+}
+
+Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
+                                  const AttributeChange *change, AstNode **statement,
+                                  bool *is_edited)
+{
+    Follower f = {.ctx = ctx,
+                  .scope = scope,
+                  .env = *env,
+                  .change = change,
+                  .row = catalog_row_type(env->catalog, change->type),
+                  .root = *statement};
+    PlannedStatement bound;
+
+    start_trace(&f);
+    f.status = sql_bind(ctx, scope, &f.env, f.root, &bound);
+    ast_walk(&f.root, visit, &f);
+    *statement = f.root;
+    *is_edited |= f.is_edited;
+    return f.status;
 }

@@ -37,6 +37,11 @@ typedef struct StoredDefinition {
 Status stored_follow_attribute(Ctx *ctx, Scope *scope, const BindEnv *env,
                                const AttributeChange *change, StoredDefinition *definition,
                                bool *is_used);
+/* The same for a parsed statement of a routine's body, whose variables `env` has. It sets
+ *is_edited if the tree has changed. */
+Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
+                                  const AttributeChange *change, AstNode **statement,
+                                  bool *is_edited);
 /* A call that gives `value` after an attribute has been added or dropped, at any depth. */
 AstNode *stored_reshape_call(Scope *scope, const AttributeChange *change, AstNode *value);
 

@@ -70,7 +70,9 @@ routine:
     CREATE {|OR REPLACE }FUNCTION cell(x t.id%TYPE) RETURNS {t.s%TYPE LANGUAGE sql AS 'SELECT s FROM t WHERE id = x'|t LANGUAGE sql AS 'SELECT * FROM t WHERE id = x'|void LANGUAGE sql AS 'UPDATE t SET n = 9 WHERE id = x'}
     CREATE {|OR REPLACE }PROCEDURE pr({INOUT x int|x int, OUT y int}) {LANGUAGE sql AS 'UPDATE t SET n = x WHERE id = 1 RETURNING n'|BEGIN ATOMIC DELETE FROM u WHERE id = x; INSERT INTO u (id) VALUES (x) RETURNING id; END|LANGUAGE plpgsql AS 'BEGIN NULL; END'}
     CREATE {|OR REPLACE }FUNCTION described(r t) RETURNS text RETURN r.s
+    CREATE {|OR REPLACE }FUNCTION paired() RETURNS pair RETURN {ROW(1, 'a')|'(1,a)'}::pair
     ALTER {FUNCTION|ROUTINE} @function {@option|RESET ALL|RESET search_path|SET search_path FROM CURRENT|ROWS 5}
+    ALTER {TYPE pair ADD ATTRIBUTE|TABLE t ADD} z int
     CREATE {|OR REPLACE }AGGREGATE {agg|total}(int) (SFUNC = plus, STYPE = int{|, INITCOND = '5'|, FINALFUNC = f|, MSFUNC = plus, MINVFUNC = minus, MSTYPE = int}{|, COMBINEFUNC = plus}{|, PARALLEL = SAFE})
     CREATE {|OR REPLACE }AGGREGATE total({text|anycompatible}) (SFUNC = {textcat, STYPE = text|array_append, STYPE = anycompatiblearray})
     CREATE OPERATOR {###|<+>} (FUNCTION = {plus, LEFTARG = int|minus, LEFTARG = int|f}, RIGHTARG = int)
@@ -91,6 +93,7 @@ call:
     SELECT many({1|1, 2|VARIADIC ARRAY[1, 2, 3]|1, 2.5}), same({1, 2|NULL, 'a'::text|1, 2.5})
     SELECT same({n, id|s, s|m, m|n, 2.5}) FROM t
     SELECT {t.described FROM t|(t).described FROM t|x.described FROM u x}
+    SELECT paired()
     SELECT {* FROM split(2)|split(1)|* FROM split(2) AS (a int, b text)|cell(1)|(cell(2)).s|* FROM t, LATERAL split(id)}
     CALL pr({3|x => 1|2, NULL})
     SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t

@@ -27,6 +27,7 @@ ONLY_THEY_REFUSE = {
     "cannot use column list for relation|cannot add schema to publication": intended("mixed-publications"),
     'type "renamed" already exists': intended("shared-type-names"),
     "has pending trigger events": intended("pending-events"),
+    "cannot alter (type|table) .* because function .* uses": intended("stored-types-change"),
     "unsafe use of new value": intended("new-enum-label"),
     "forward and inverse transition functions": intended("moving-aggregates"),
     "operator is not unique: mood": intended("user-casts-last"),
