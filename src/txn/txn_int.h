@@ -138,6 +138,7 @@ struct Txn {
     bool is_parked_on_row;   /* the statement runs again after a wait for a row lock */
     bool locks_for_update;   /* it has locked a row FOR UPDATE without writing it */
     bool is_branch;          /* see branch.h */
+    bool has_cursors;        /* it has opened one, so its changes to sharded keys are noted */
     EndHook *hooks;
     uint32_t hooks_count;
     uint32_t hooks_cap;

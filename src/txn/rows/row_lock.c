@@ -429,6 +429,7 @@ done:
 
 TxnMoment txn_moment(Txn *txn)
 {
+    txn->has_cursors = true;
     return (TxnMoment){txn->id, txn->snapshot.read_ts, txn_savepoint(txn).writes};
 }
 
@@ -436,9 +437,9 @@ bool txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_lock
 {
     KeyFate fate;
 
-    if (relation_is_sharded(at->relation))
-        return true;
-    for (Timestamp ts = since->read_ts; !is_locked && ts < txn->snapshot.read_ts;
+    /* This node does not know what other transactions have done to a sharded table's keys. */
+    bool asks_log = !is_locked && !relation_is_sharded(at->relation);
+    for (Timestamp ts = since->read_ts; asks_log && ts < txn->snapshot.read_ts;
          ts = fate.commit_ts) {
         fate = txn_key_fate(txn, at, ts, scope);
         if (fate.kind < KEY_MOVED || fate.commit_ts > txn->snapshot.read_ts)

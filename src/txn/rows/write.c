@@ -47,7 +47,8 @@ static Status write_row(Ctx *ctx, Txn *txn, OverflowWrite write)
 
 static void note_change(Txn *txn, KeyChangeKind kind, const KeyPlace *at, Str new_key)
 {
-    if (at->relation >= RELATION_ID_USER_MIN && !txn->is_branch)
+    if (at->relation >= RELATION_ID_USER_MIN && !txn->is_branch &&
+        (txn->has_cursors || !relation_is_sharded(at->relation)))
         key_changes_add(&txn->key_changes, &(KeyChange){kind, *at, new_key},
                         writeset_mark(txn->writes) - 1);
 }
@@ -66,12 +67,23 @@ static Status meet_duplicate(Ctx *ctx, Txn *txn, const KeyPlace *at, Timestamp n
     return OK;
 }
 
+/* Only the shard knows whether the key had a row before, so each insert counts as a reuse. */
+static Status insert_remote(Ctx *ctx, Txn *txn, const KeyPlace *at, Str row, bool *exists,
+                            TxnVerdict *verdict)
+{
+    Status st = txn_remote_row(ctx, txn, &(RowOp){ROW_OP_INSERT, 0, at->relation, at->key, row},
+                               exists, verdict);
+
+    if (st == OK && *verdict == TXN_GRANTED && !*exists)
+        note_change(txn, KEY_REUSED, at, (Str){0});
+    return st;
+}
+
 Status txn_insert(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, bool *exists,
                   TxnVerdict *verdict)
 {
     if (relation_is_sharded(relation))
-        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_INSERT, 0, relation, key, row}, exists,
-                              verdict);
+        return insert_remote(ctx, txn, &(KeyPlace){relation, key}, row, exists, verdict);
     Status st = OK;
     KeyPlace at = {relation, key};
     Timestamp newest = 0;
@@ -204,8 +216,7 @@ done:
 
 void txn_note_move(Txn *txn, const KeyPlace *from, const Str *to)
 {
-    if (!relation_is_sharded(from->relation))
-        note_change(txn, to ? KEY_MOVED : KEY_LEFT_RELATION, from, to ? *to : (Str){0});
+    note_change(txn, to ? KEY_MOVED : KEY_LEFT_RELATION, from, to ? *to : (Str){0});
 }
 
 Status txn_lock_key(Ctx *ctx, Txn *txn, const KeyPlace *place, TxnVerdict *verdict)
