@@ -164,6 +164,8 @@ INTENDED = {
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
+    "unordered-types": Intended(
+        "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json` and `point`"),
     "abbreviated-networks": Intended(
         "PostgreSQL has a second way to shorten IPv6 addresses.", "types.md",
         "`abbrev` shortens an IPv6 `cidr` as it is printed"),
