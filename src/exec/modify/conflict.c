@@ -140,13 +140,38 @@ done:
     return st;
 }
 
+/* Whether a routine that the statement has called has written the row. */
+static Status is_written_inside(const Conflict *self, Str key, bool *out)
+{
+    Status st = OK;
+    Worker *worker = self->writer->worker;
+    const Snapshot *written = query_written(worker->query), *before = worker->query->env->snapshot;
+    RelationId relation = self->writer->table->relation_id;
+    Snapshot without = *written;
+    Str now, then;
+    bool found;
+
+    *out = false;
+    if (!query_runs_routines(worker->query))
+        return OK;
+    without.own_mark = before->own ? before->own_mark : TXN_BEGINNING.writes;
+    TRY(table_get(worker->ctx, worker->batch, written, relation, key, &now, &found));
+    now = str_copy(worker->batch, found ? now : STR(""));
+    TRY(table_get(worker->ctx, worker->batch, &without, relation, key, &then, &found));
+    *out = !str_equal(now, found ? then : STR(""));
+done:
+    return st;
+}
+
 /* A row that was only locked, because WHERE or a trigger skipped it, may be met again. */
 static Status check_untouched(Conflict *self, Str key)
 {
     Ctx *ctx = self->writer->worker->ctx;
+    bool is_touched = strmap_get(self->seen, key) != NULL;
+    Status st = is_touched ? OK : is_written_inside(self, key, &is_touched);
 
-    if (strmap_get(self->seen, key) == NULL)
-        return OK;
+    if (st != OK || !is_touched)
+        return st;
     error_raise(ctx, E_CARDINALITY_VIOLATION,
                 "ON CONFLICT DO UPDATE command cannot affect row a second time");
     error_hint(ctx, "Ensure that no rows proposed for insertion within the same command have "
@@ -189,6 +214,28 @@ done:
     return st;
 }
 
+/* Computes the new row from `in`, the existing and the proposed one. Generated columns come last,
+   and find the new values in the place of the existing ones. */
+static Status compute_row(const Conflict *self, const Batch *in, Vector *out)
+{
+    Status st = OK;
+    const Table *table = self->writer->table;
+    const Vector *v;
+
+    for (int is_late = 0; is_late < 2; is_late++) {
+        for (uint32_t i = 0; i < table->columns_count; i++) {
+            if ((table->columns[i].generated == GENERATED_STORED) == is_late) {
+                TRY(eval_run(self->writer->worker, self->new_row[i], in, &v));
+                out[i] = *v;
+            }
+        }
+        for (uint32_t i = 0; !is_late && i < table->columns_count; i++)
+            in->columns[i] = out[i];
+    }
+done:
+    return st;
+}
+
 /* DO UPDATE of the existing row; `excluded` is the row proposed. */
 static Status update_existing(Conflict *self, const Batch *existing, Str key, const Batch *excluded,
                               uint64_t *written)
@@ -211,11 +258,8 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
         if (eval_bool_at(v, 0) != 1)
             goto done;
     }
-    for (uint32_t i = 0; i < columns; i++) {
-        TRY(eval_run(worker, self->new_row[i], &in, &v));
-        update[i] = *v;
-        update[columns + i] = existing->columns[i];
-    }
+    TRY(compute_row(self, &in, update));
+    memcpy(update + columns, existing->columns, columns * sizeof *update);
     key_vector(worker, key, &update[2 * columns]);
     TRY(row_writer_before(self->writer, MODIFY_UPDATE, &row));
     if (row.rows_count == 0)

@@ -199,20 +199,6 @@ static ColumnId *new_ids(Binder *b, Level *level, uint32_t count)
     return ids;
 }
 
-/* The generated column of the row as it will be: the new values stand in its expression, so they
-   must be the same each time they are computed. */
-static Status generated_value(Binder *b, SetList *set, uint32_t at)
-{
-    Status st = OK;
-
-    TRY(bind_generated_value(b, set->table, at, set->new_row, &set->new_row[at]));
-    if (expr_is_volatile(set->new_row[at]))
-        TRY(bind_unsupported(b, -1,
-                             "volatile inputs of a generated column in ON CONFLICT DO UPDATE are"));
-done:
-    return st;
-}
-
 static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inference *in,
                              ConflictPlan *plan)
 {
@@ -238,10 +224,13 @@ static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inferenc
     plan->updated = set.updated = scope_new_array(b->scope, bool, count + 1);
     for (uint32_t i = 0; i < count; i++)
         set.new_row[i] = bind_range_ref(b, &existing->columns[i], -1);
+    /* Generated columns are computed afterwards, when the new row has replaced the existing one. */
+    Expr **stored = memcpy(scope_new_array(b->scope, Expr *, count + 1), set.new_row,
+                           count * sizeof *set.new_row);
     TRY(bind_set_list(b, &set, &ast->set));
     for (uint32_t i = 0; i < count; i++) {
         if (table->columns[i].generated == GENERATED_STORED)
-            TRY(generated_value(b, &set, i));
+            TRY(bind_generated_value(b, table, i, stored, &set.new_row[i]));
     }
     for (uint32_t i = 0; i < count; i++)
         array_push(b->scope, &plan->new_row, set.new_row[i]);
