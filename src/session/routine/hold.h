@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tests rows against a legal hold whose condition depends on settings. The session's thread.
+// Tests rows against a legal hold whose condition depends on settings, for its trigger and for
+// dbaspot_is_held. The session's thread.
 #ifndef DBASPOT_SESSION_ROUTINE_HOLD_H
 #define DBASPOT_SESSION_ROUTINE_HOLD_H
 
