@@ -22,6 +22,7 @@ from wire import Client, Server, cancel, error_of, expect, main, query  # noqa: 
 BOUND_SECONDS, SANITIZER_FACTOR = 0.2, 10
 SOAK = bool(os.environ.get("SOAK"))
 ATTEMPTS = 3  # background work counts as the server's time too
+SETUP_SECONDS_MAX = 600  # the large tables take minutes on a busy machine
 VALUE_BYTES, BATCH_VALUE_BYTES, BATCH_ROWS = 16 << 20, 256 << 10, 2048
 SIGNATURES = """SELECT format('%I.%I', nspname, proname), array_to_string(proargtypes::oid[]::regtype[], '|'), proretset, provariadic <> 0
     FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE provolatile <> 'v' AND prokind IN ('f', 'a') ORDER BY p.oid"""
@@ -84,6 +85,7 @@ def test_planning(server):
 def test_operators(server):
     with Client(server) as client:
         if SOAK:
+            client.socket.settimeout(SETUP_SECONDS_MAX)
             client.rows(SETUP)
         expect(not late(server, client, OPERATORS.items(), 4 if SOAK else 0.5, "^(sort of one key|password hash|padding)$"), "operators are late")
 
@@ -112,6 +114,7 @@ def calls(client, rows):
 def late_functions(server, size, rows, last_point, sample):
     kinds = LARGE if SOAK or "ONLY" in os.environ else {"text": LARGE["text"]}
     with Client(server) as client:
+        client.socket.settimeout(SETUP_SECONDS_MAX)
         client.rows("CREATE TEMP TABLE large AS SELECT " + ", ".join(
             f"({value})::text t{number}, {value} c{number}" for number, kind in enumerate(LARGE) if kind in kinds
             for value in [LARGE[kind].format(bytes=size)]))
