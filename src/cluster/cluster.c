@@ -246,8 +246,8 @@ Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
                     const ClusterHost *host, Cluster **out)
 {
     *out = cluster_new(settings, host);
-    (*out)->budget = storage_budget_new();
-    return start(ctx, *out, address);
+    Status st = node_commons_open(ctx, settings, &(*out)->commons);
+    return st == OK ? start(ctx, *out, address) : st;
 }
 
 Status cluster_open_set(Ctx *ctx, Cluster *home, const SetOpening *opening,
@@ -255,7 +255,7 @@ Status cluster_open_set(Ctx *ctx, Cluster *home, const SetOpening *opening,
 {
     *out = cluster_new(settings, host);
     (*out)->home = home;
-    (*out)->budget = home->budget;
+    (*out)->commons = home->commons;
     (*out)->opening = *opening;
     return start(ctx, *out, "");
 }
@@ -287,7 +287,7 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
         sets_leave(cluster);
     engine_free(cluster->engine);
     if (!cluster->home)
-        storage_budget_free(cluster->budget);
+        node_commons_close(&cluster->commons);
     consensus_free(cluster->consensus);
     gossip_free(cluster->gossip);
     raftlog_cursor_close(&cluster->cursor);

@@ -137,7 +137,7 @@ struct Cluster {
     _Atomic uint64_t term;
     _Atomic bool retiring, stopping, failed, removed;
     _Atomic bool is_unfit, has_new_report;
-    StorageBudget *budget; /* the home group's, for all engines of the process */
+    NodeCommons commons; /* the home group's, for all engines of the process */
     ClusterShared shared;
     Waker waker;
     RaftLog *log;

@@ -5,6 +5,7 @@
 // the node discards them.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
+#include "exec/pool.h"
 #include "os/clock.h"
 #include "retention/retention.h"
 #include "session/node_state.h"
@@ -201,11 +202,11 @@ done:
 }
 
 Status engine_open_node(Ctx *ctx, const Settings *settings, const char *dir, RaftLog *log,
-                        StorageBudget *budget, Node **out)
+                        NodeCommons commons, Node **out)
 {
     Status st = OK;
     NodeOptions options = {
-        .dir = dir, .settings = settings, .replica = true, .clustered = true, .budget = budget};
+        .dir = dir, .settings = settings, .replica = true, .clustered = true, .commons = commons};
 
     *out = NULL;
     TRY(install_snapshot(ctx, dir));
@@ -246,6 +247,8 @@ static void close_node_locked(Engine *engine, bool flushes)
     mutex_unlock(&engine->mutex);
     if (node)
         host->detach(host->arg);
+    if (node && !engine->cluster->home) /* its sessions' tasks are about to return */
+        pool_await_submitted(node_pool(node));
     if (flushes)
         node_close(node);
     else
@@ -263,7 +266,7 @@ static Status reopen_locked(Ctx *ctx, Engine *engine)
     close_node_locked(engine, false);
     mutex_unlock(&engine->mutex);
     Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log,
-                                 cluster->budget, &node);
+                                 cluster->commons, &node);
     if (st == OK && node)
         st = cluster->host.attach(cluster->host.arg, ctx, node);
     if (st == OK && node)

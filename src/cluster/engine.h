@@ -44,7 +44,7 @@ void engine_return(Engine *engine);
 
 /* Opens a member's database as a replica, after installing a snapshot that waits. */
 Status engine_open_node(Ctx *ctx, const Settings *settings, const char *dir, RaftLog *log,
-                        struct StorageBudget *budget, Node **out);
+                        NodeCommons commons, Node **out);
 Status engine_apply_entry(Ctx *ctx, Node *node, const RaftEntry *entry);
 
 #endif

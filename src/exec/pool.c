@@ -42,8 +42,10 @@ typedef struct PoolThread {
 static _Thread_local PoolThread *pool_self;
 
 struct WorkerPool {
-    _Atomic int64_t short_ns;    /* when a short statement has run, about */
-    _Atomic uint32_t busy_count; /* threads with a task */
+    _Atomic uint32_t references;
+    _Atomic uint32_t submitted_count; /* queued or running */
+    _Atomic int64_t short_ns;         /* when a short statement has run, about */
+    _Atomic uint32_t busy_count;      /* threads with a task */
     Mutex lock;
     Condition work;
     Condition late; /* wakes the watch: tasks may have to wait */
@@ -154,7 +156,9 @@ static void pool_thread(void *arg)
         task->fn(task->arg);
         crash_statement = NULL;
         cpu_share_switch(NULL);
-        if (!detached)
+        if (detached)
+            atomic_fetch_sub(&pool_self->pool->submitted_count, 1);
+        else
             event_set(&task->done);
     }
 }
@@ -261,6 +265,7 @@ Status exec_pool_open(Ctx *ctx, uint32_t threads, WorkerPool **out)
     Status st = OK;
     WorkerPool *pool = mem_alloc_zero(sizeof *pool);
 
+    pool->references = 1;
     pool->end = &pool->first;
     pool->threads_wanted = MAX(threads, 1);
     mutex_init(&pool->lock);
@@ -280,9 +285,21 @@ done:
     return st;
 }
 
+WorkerPool *pool_share(WorkerPool *pool)
+{
+    atomic_fetch_add(&pool->references, 1);
+    return pool;
+}
+
+void pool_await_submitted(WorkerPool *pool)
+{
+    while (pool->submitted_count)
+        thread_yield();
+}
+
 void exec_pool_close(WorkerPool *pool)
 {
-    if (pool == NULL)
+    if (pool == NULL || atomic_fetch_sub(&pool->references, 1) > 1)
         return;
     mutex_lock(&pool->lock);
     pool->closing = true;
@@ -398,6 +415,7 @@ void exec_pool_submit(WorkerPool *pool, void (*fn)(void *arg), void *arg)
     submitted->task.fn = run_submitted;
     submitted->task.arg = submitted;
     submitted->task.detached = true;
+    atomic_fetch_add(&pool->submitted_count, 1);
     enqueue(pool, &submitted->task);
 }
 

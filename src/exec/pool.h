@@ -31,4 +31,9 @@ void pool_set_waiting(bool waits);
 /* Takes the task back if it has not begun, else waits for its end. */
 void pool_task_finish(WorkerPool *pool, PoolTask *task);
 
+/* Another reference, which exec_pool_close gives up. */
+WorkerPool *pool_share(WorkerPool *pool);
+/* Returns when no task of exec_pool_submit is queued or running. */
+void pool_await_submitted(WorkerPool *pool);
+
 #endif

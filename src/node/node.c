@@ -9,6 +9,7 @@
 #include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
+#include "exec/pool.h"
 #include "func/extension/extension.h"
 #include "func/model/runtime.h"
 #include "gpu/gpu.h"
@@ -74,7 +75,7 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
     StorageOptions storage = {
         .dir = node->dir,
         .memory_limit = node_memory_limit(node->settings),
-        .budget = options->budget,
+        .budget = options->commons.budget,
         .cache_limit = (size_t)settings_int(node->settings, SETTING_CACHE_LIMIT),
         .generation_bytes = (size_t)settings_int(node->settings, SETTING_DELTA_GENERATION_SIZE),
         .segment_bytes = (size_t)settings_int(node->settings, SETTING_LOG_SEGMENT_SIZE),
@@ -148,21 +149,38 @@ Status node_start_jobs(Ctx *ctx, Node *node)
     return start_jobs(ctx, node, node->has_writers && !storage_is_replica(node->storage));
 }
 
+static uint32_t count_threads(const Settings *settings)
+{
+    int64_t threads = settings_int(settings, SETTING_THREADS);
+
+    return threads ? (uint32_t)threads : sysinfo_cores();
+}
+
+Status node_commons_open(Ctx *ctx, const Settings *settings, NodeCommons *out)
+{
+    out->budget = storage_budget_new();
+    return exec_pool_open(ctx, count_threads(settings), &out->pool);
+}
+
+void node_commons_close(NodeCommons *commons)
+{
+    exec_pool_close(commons->pool);
+    storage_budget_free(commons->budget);
+}
+
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
 {
     Status st = OK;
     Node *node = mem_alloc_zero(sizeof *node);
     TxnManager *txns = NULL;
     CatalogManager *catalogs = NULL;
-    int64_t threads;
 
     rwlock_init(&node->catalogs_lock);
     node->scope = scope_open(NULL, "node");
     mutex_init(&node->settings_mutex);
     node->replaced_settings = scope_open(NULL, "replaced settings");
     node->settings = options->settings ? settings_copy(options->settings) : settings_new();
-    threads = settings_int(node->settings, SETTING_THREADS);
-    node->threads = threads ? (uint32_t)threads : sysinfo_cores();
+    node->threads = count_threads(node->settings);
     node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->notify = notify_hub_new(node->scope);
@@ -193,7 +211,10 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     rwlock_lock_write(&node->catalogs_lock);
     node->catalogs = catalogs;
     rwlock_unlock(&node->catalogs_lock);
-    TRY(exec_pool_open(ctx, node->threads, &node->pool));
+    if (options->commons.pool)
+        node->pool = pool_share(options->commons.pool);
+    else
+        TRY(exec_pool_open(ctx, node->threads, &node->pool));
     TRY(audit_upkeep_open_log(ctx, node, options));
     if (!options->read_only && !options->replica)
         TRY(audit_upkeep_prepare(ctx, node));

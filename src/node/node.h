@@ -8,15 +8,25 @@
 #include "session/session.h"
 #include "storage/replica/outbox.h"
 
+/* What the nodes of one process share. */
+typedef struct NodeCommons {
+    struct StorageBudget *budget; /* memory_limit */
+    struct WorkerPool *pool;
+} NodeCommons;
+
+/* Close them after an error too, and after the nodes. */
+Status node_commons_open(Ctx *ctx, const Settings *settings, NodeCommons *out);
+void node_commons_close(NodeCommons *commons);
+
 typedef struct NodeOptions {
     const char *dir;          /* NULL: in memory */
     const Settings *settings; /* node-wide values (memory_limit, threads …); copied */
     bool read_only;           /* the directory stays as it is, changes live in memory */
     bool replica;             /* sessions only read; changes come through node_apply */
-    bool clustered; /* the cluster opens it; nobody else may change a member's directory */
-    bool embedded;  /* an application opens it, not a server or a tool */
-    bool served;    /* a lone server opens it */
-    struct StorageBudget *budget; /* shares memory_limit with other nodes; NULL: it does not */
+    bool clustered;      /* the cluster opens it; nobody else may change a member's directory */
+    bool embedded;       /* an application opens it, not a server or a tool */
+    bool served;         /* a lone server opens it */
+    NodeCommons commons; /* zeros: it has its own */
 } NodeOptions;
 
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);

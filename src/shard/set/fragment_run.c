@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A query fragment at a set's leader. It runs on a thread of its own and the set's worker pool, and
-// pauses while its output waits to be fetched. It ends with its branch, and so does its outbox.
+// A query fragment at a set's leader. It runs on a thread of its own and the node's worker pool,
+// and pauses while its output waits to be fetched. It ends with its branch, and so does its outbox.
 #include "exec/fragment/fragment.h"
 #include "shard/set/outboxes.h"
 #include "shard/set/participant.h"
