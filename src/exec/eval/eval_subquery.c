@@ -8,6 +8,7 @@
 #include "exec/eval/value_set.h"
 #include "exec/row_store.h"
 
+#include "exec/join/look_ahead.h"
 #include "func/datum_kernel.h"
 #include "sql/plan/effects.h"
 #include "types/array.h"
@@ -34,6 +35,7 @@ typedef struct SubqueryState {
     uint32_t *slots; /* of the outputs in the plan's columns */
     FuncCall *calls; /* ANY, ALL: one operator a column */
     ValueSet *set;   /* of a shared IN; NULL: not hashed */
+    LookAhead look_ahead;
 } SubqueryState;
 
 /* --- the shared ones ---------------------------------------------------------------------------
@@ -397,6 +399,8 @@ static Status run_correlated(Worker *worker, Eval *eval, const Batch *in, const 
     for (uint32_t row = 0; row < in->rows_count; row++) {
         frame.row = row;
         row_store_init(&rows, run.scope, state->types, plan->columns_count);
+        if (!eval->expr->subquery.reads_present)
+            TRY(look_ahead_prepare(worker, &state->look_ahead, &run));
         TRY(run_subquery(worker, eval, &run, &rows));
         TRY(one_result(worker, eval, &rows, row, &datum));
         set_row(worker, eval, row, &datum);

@@ -7,6 +7,7 @@
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
 #include "exec/join/join.h"
+#include "exec/join/look_ahead.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
 
@@ -27,6 +28,7 @@ typedef struct DependentState {
     Vector *nulls;
     uint8_t *matched;
     uint32_t *kept;
+    LookAhead look_ahead;
 } DependentState;
 
 static Status dependent_open(Worker *worker, Stage *stage, void **out)
@@ -124,7 +126,9 @@ static Status meet_all(DependentState *state, const OuterFrame *frame)
     RowStore rows;
 
     row_store_init(&rows, state->scope, state->types, right->columns_count);
-    Status st = query_run_nested(state->worker, &run, &rows);
+    Status st = look_ahead_prepare(state->worker, &state->look_ahead, &run);
+    if (st == OK)
+        st = query_run_nested(state->worker, &run, &rows);
 
     return st == OK ? meet_stored(state, frame->batch, frame->row, &rows) : st;
 }

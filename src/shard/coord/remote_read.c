@@ -4,8 +4,11 @@
 // one, and fetches growing chunks, so a LIMIT stays cheap.
 #include "shard/coord/remote_txn.h"
 
-#define FIRST_CHUNK_ROWS 32u
-#define CHUNK_ROWS_MAX   2048u
+#define FIRST_CHUNK_ROWS  32u
+#define CHUNK_ROWS_MAX    2048u
+/* Of each shard, when many scans start together. */
+#define START_ROWS_MIN    4u
+#define START_CURSORS_MAX 4096u
 
 typedef struct ShardCursor {
     Shard shard;
@@ -147,7 +150,7 @@ static bool is_starved(const ShardCursor *cursor)
     return cursor->has_more && !cursor->is_in_heap;
 }
 
-static void request_chunk(MergedScan *scan, const ShardCursor *cursor)
+static void request_chunk(MergedScan *scan, const ShardCursor *cursor, uint32_t rows)
 {
     KeyRange rest = scan->range;
     bool is_new;
@@ -157,7 +160,7 @@ static void request_chunk(MergedScan *scan, const ShardCursor *cursor)
     if (is_new) {
         bytes_put_u64(out, scan->own_mark);
         bytes_put_u8(out, scan->descending);
-        bytes_put_u32(out, (uint32_t)MIN(FIRST_CHUNK_ROWS + 4 * scan->rows_count, CHUNK_ROWS_MAX));
+        bytes_put_u32(out, rows);
     }
     if (cursor->is_started && scan->descending)
         rest = (KeyRange){rest.low, cursor->key, true};
@@ -167,22 +170,10 @@ static void request_chunk(MergedScan *scan, const ShardCursor *cursor)
     key_range_encode(out, rest);
 }
 
-static Status refill(Ctx *ctx, MergedScan *scan)
+static Status take_chunks(Ctx *ctx, MergedScan *scan)
 {
     Status st = OK;
 
-    TRY(remote_enter_briefly(ctx, scan->remote));
-    TRY(remote_settle_batch(ctx, scan->remote));
-    if (scan->count == 1)
-        TRY(remote_steer(ctx, scan->remote, scan->cursors->shard.set));
-    TRY(read_time_prepare(ctx, scan->remote, scan->count == 1 ? READ_ONE_SET : READ_SEVERAL_SETS,
-                          scan->read_ts));
-    for (uint32_t i = 0; i < scan->count; i++) {
-        if (is_starved(&scan->cursors[i]))
-            request_chunk(scan, &scan->cursors[i]);
-    }
-    TRY(remote_exchange(ctx, scan->remote));
-    TRY(read_time_accept(ctx, scan->remote));
     for (ShardCursor *cursor = scan->cursors; cursor < scan->cursors + scan->count; cursor++) {
         if (!is_starved(cursor))
             continue;
@@ -199,29 +190,65 @@ static Status refill(Ctx *ctx, MergedScan *scan)
     for (uint32_t i = scan->heap_count / 2; i-- > 0;)
         sift_down(scan, i);
 done:
-    return remote_leave(scan->remote, st);
+    return st;
+}
+
+/* For scans with the same snapshot and direction; `rows` of each shard. */
+static Status refill(Ctx *ctx, MergedScan **scans, uint32_t count, uint32_t rows)
+{
+    Status st = OK;
+    RemoteTxn *self = scans[0]->remote;
+    bool is_one_set = count == 1 && scans[0]->count == 1;
+
+    TRY(remote_enter_briefly(ctx, self));
+    TRY(remote_settle_batch(ctx, self));
+    if (is_one_set)
+        TRY(remote_steer(ctx, self, scans[0]->cursors->shard.set));
+    TRY(read_time_prepare(ctx, self, is_one_set ? READ_ONE_SET : READ_SEVERAL_SETS,
+                          scans[0]->read_ts));
+    for (uint32_t k = 0; k < count; k++) {
+        for (uint32_t i = 0; i < scans[k]->count; i++) {
+            if (is_starved(&scans[k]->cursors[i]))
+                request_chunk(scans[k], &scans[k]->cursors[i], rows);
+        }
+    }
+    TRY(remote_exchange(ctx, self));
+    TRY(read_time_accept(ctx, self));
+    for (uint32_t k = 0; k < count; k++)
+        TRY(take_chunks(ctx, scans[k]));
+done:
+    return remote_leave(self, st);
+}
+
+/* Stops where a shard's chunk ends; *has_more then says so. */
+static uint32_t merge_rows(MergedScan *scan, Str *keys, Str *values, uint32_t max, bool *has_more)
+{
+    uint32_t count = 0;
+    bool starves = false;
+
+    while (count < max && scan->heap_count && !starves) {
+        ShardCursor *first = scan->heap[0];
+        keys[count] = first->key;
+        values[count++] = first->row;
+        if (!step(first))
+            scan->heap[0] = scan->heap[--scan->heap_count];
+        sift_down(scan, 0);
+        starves = is_starved(first);
+    }
+    scan->rows_count += count;
+    *has_more = starves || scan->heap_count;
+    return count;
 }
 
 static Status scan_next(Ctx *ctx, RemoteScan *base, Str *keys, Str *values, uint32_t max,
                         uint32_t *count)
 {
-    Status st = OK;
     MergedScan *scan = (MergedScan *)base;
+    Status st = refill(ctx, &scan, 1,
+                       (uint32_t)MIN(FIRST_CHUNK_ROWS + 4 * scan->rows_count, CHUNK_ROWS_MAX));
+    bool has_more;
 
-    *count = 0;
-    TRY(refill(ctx, scan));
-    while (*count < max && scan->heap_count) {
-        ShardCursor *first = scan->heap[0];
-        keys[*count] = first->key;
-        values[(*count)++] = first->row;
-        if (!step(first))
-            scan->heap[0] = scan->heap[--scan->heap_count];
-        sift_down(scan, 0);
-        if (is_starved(first))
-            break;
-    }
-    scan->rows_count += *count;
-done:
+    *count = st == OK ? merge_rows(scan, keys, values, max, &has_more) : 0;
     return st;
 }
 
@@ -263,6 +290,52 @@ Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out)
         *out = remote_scan_of(request, shard_map_at_slot(map, slot), 1);
     else
         *out = remote_scan_of(request, map->shards, map->count);
+done:
+    return remote_leave(self, st);
+}
+
+Status remote_start_scans(Ctx *ctx, const RemoteRead *request, const KeyRange *ranges,
+                          uint32_t count, uint32_t rows, ScanStart *out)
+{
+    Status st = OK;
+    MergedScan **scans = scope_new_array(request->scope, MergedScan *, count);
+    RemoteRead each = *request;
+
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        uint32_t cursors = 0;
+
+        for (; end < count && cursors < START_CURSORS_MAX; end++) {
+            RemoteScan *scan;
+
+            each.range = ranges[end];
+            TRY(remote_scan(ctx, &each, &scan));
+            scans[end] = (MergedScan *)scan;
+            cursors += scans[end]->count;
+        }
+        TRY(refill(ctx, scans + first, end - first,
+                   MAX(rows / scans[first]->count, START_ROWS_MIN)));
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        out[i].keys = scope_new_array(request->scope, Str, rows);
+        out[i].values = scope_new_array(request->scope, Str, rows);
+        out[i].count = merge_rows(scans[i], out[i].keys, out[i].values, rows, &out[i].has_more);
+    }
+done:
+    return st;
+}
+
+Status remote_is_far(Ctx *ctx, const RemoteRead *request, bool *out)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(request->snapshot);
+    NodeId node = shard_home_view(self->coordinator->service).self;
+    const ShardMap *map = NULL;
+
+    *out = false;
+    TRY(remote_enter_briefly(ctx, self));
+    TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
+    for (uint32_t i = 0; i < map->count; i++)
+        *out |= self->coordinator->leaders[map->shards[i].set] != node;
 done:
     return remote_leave(self, st);
 }

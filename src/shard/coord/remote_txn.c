@@ -53,6 +53,8 @@ static bool is_spread(const RemoteTxn *self)
 const RemoteOps remote_txn_ops = {
     .reads = {.get = remote_get,
               .scan = remote_scan,
+              .start_scans = remote_start_scans,
+              .is_far = remote_is_far,
               .split = remote_split,
               .changes = remote_changes,
               .scan_sets = remote_scan_sets,

@@ -140,6 +140,9 @@ void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks);
 /* remote_read.c. The last two read the given shards, whatever the request's relation. */
 Status remote_get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
 Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
+Status remote_start_scans(Ctx *ctx, const RemoteRead *request, const KeyRange *ranges,
+                          uint32_t count, uint32_t rows, ScanStart *out);
+Status remote_is_far(Ctx *ctx, const RemoteRead *request, bool *out);
 Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
                     uint32_t *count);
 Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map, Str *rows,

@@ -24,10 +24,22 @@ struct RemoteScan {
                    uint32_t *count);
 };
 
+/* The first rows of a scan. */
+typedef struct ScanStart {
+    Str *keys, *values;
+    uint32_t count;
+    bool has_more;
+} ScanStart;
+
 typedef struct RemoteReadOps {
     /* With `rows` NULL, found[i] is table_is_rewritten of the key. */
     Status (*get)(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
     Status (*scan)(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
+    /* About `rows` rows of each range, in one round of calls; one at least if `has_more`. */
+    Status (*start_scans)(Ctx *ctx, const RemoteRead *request, const KeyRange *ranges,
+                          uint32_t count, uint32_t rows, ScanStart *out);
+    /* Whether another node leads any of the relation's shards. */
+    Status (*is_far)(Ctx *ctx, const RemoteRead *request, bool *out);
     Status (*split)(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
                     uint32_t *count);
     /* As table_changed_keys, but in no order. REQUIRES: SHARD_HOLD before the snapshot at `since`.

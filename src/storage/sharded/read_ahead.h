@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A cache of look-ups and short scans of sharded relations, for work that makes many of them in
+// turn. The work is first rehearsed: whatever the cache lacks is noted and appears to be empty. One
+// fetch then gets all of it, in a few rounds of calls. One thread at a time.
+#ifndef DBASPOT_STORAGE_SHARDED_READ_AHEAD_H
+#define DBASPOT_STORAGE_SHARDED_READ_AHEAD_H
+
+#include "storage/sharded/remote_table.h"
+
+typedef struct ReadAhead ReadAhead;
+
+/* It fetches no more once it has about `bytes_max`. REQUIRES: the snapshot has a `remote`. */
+ReadAhead *read_ahead_new(Scope *scope, const Snapshot *snapshot, size_t bytes_max);
+bool read_ahead_serves(const Snapshot *snapshot);
+/* A snapshot that reads through the cache. It serves look-ups and scans, but no fragments. Unless
+   it is for a rehearsal, it asks the shards for what is missing. */
+const Snapshot *read_ahead_snapshot(ReadAhead *self, bool rehearses);
+/* How many reads the cache could not serve since the last fetch. */
+uint64_t read_ahead_misses(const ReadAhead *self);
+Status read_ahead_fetch(Ctx *ctx, ReadAhead *self);
+
+#endif
