@@ -3,7 +3,6 @@
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
 #include "base/settings.h"
-#include "catalog/incremental/incremental.h"
 #include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/large/large_ddl.h"
@@ -188,12 +187,12 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
     TRY(ddl_set_database_locale(d, &ast->options, catalog_database(d->catalog, template),
                                 &database));
     database.object.database = 0;
-    const Database *source = catalog_database(d->catalog, template);
-    if (d->env->placement && !(source && incremental_view_of(d->catalog, source->object.oid)))
+    if (d->env->placement)
         property_set(d->scope, &database.object, PROPERTY_OWN_SETTING,
                      (Property){setting_info(SETTING_PLACEMENT)->name, d->env->placement});
     ddl_permit(d, database.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &database.object));
+    const Database *source = catalog_database(d->catalog, template);
     if (source && source->object.oid != database.object.oid)
         TRY(ddl_copy_database(d, &source->object, &database.object, &copied));
     if (copied)

@@ -68,7 +68,7 @@ def test_a_database_is_placed_and_returns(program):
             client.rows("DROP MATERIALIZED VIEW totals")
             with visiting(follower, "shop"):
                 leader.rows("ALTER DATABASE shop SET dbaspot.placement = auto")
-                expect_error(client, TOTALS, "0A000")
+                client.rows(TOTALS)
                 wait_for(lambda: set_of(cluster, "shop", 7), "the placement")
             client.rows("CREATE TABLE note (id serial UNIQUE); INSERT INTO note DEFAULT VALUES")
             expect_equal(client.rows("SELECT count(*), count(DISTINCT set_id) FROM dbaspot.shards WHERE table_name IN ('note', 'customer')"),
@@ -82,7 +82,7 @@ def test_a_database_is_placed_and_returns(program):
             with visiting(follower, "shop"):
                 leader.rows("ALTER DATABASE shop SET dbaspot.placement = home")
                 wait_for(lambda: leader.rows(PLACES, database="shop")[0][0] == "0", "the return")
-            client.rows(TOTALS)
+            expect_equal(client.rows("TABLE totals"), client.rows("SELECT sum(visits) FROM customer"))
             expect_equal(client.rows(REPORT), report)
 
 
@@ -94,10 +94,6 @@ def test_databases_spread_over_the_nodes(program):
             first.rows(f"CREATE DATABASE {name}")
             first.rows("CREATE TABLE t (k int PRIMARY KEY, v int UNIQUE) WITH (replicas = 1);"
                        "INSERT INTO t SELECT g, -g FROM generate_series(1, 100) g", database=name)
-        first.rows("CREATE TABLE kept (k int);"
-                   "CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT count(*) FROM kept")
-        first.rows("CREATE DATABASE unplaced TEMPLATE postgres")
-        expect_equal(first.rows("INSERT INTO kept VALUES (1); TABLE v; TABLE dbaspot.shards", database="unplaced"), [["1"]])
         second = cluster.add()
 
         def are_spread():

@@ -34,7 +34,6 @@ def test_options_are_checked_and_shown(server):
         expect_error(client, "ALTER TABLE b DROP COLUMN t", "42P16")
         expect_error(client, "ALTER TABLE a ADD PRIMARY KEY (k)", "42P16")
         expect_error(client, "ALTER TABLE a ALTER k DROP NOT NULL", "42P16")
-        expect_error(client, "BEGIN; INSERT INTO b VALUES ('', 1); PREPARE TRANSACTION 'p'", "0A000")
 
 
 def test_keys_hold_off_the_shard_key(server):
@@ -123,6 +122,48 @@ def test_fragments_give_the_rows_of_unsharded_tables(server):
         expect_equal(client.rows(f"SET dbaspot.fragment_rows = 0; {text.format('parted')}"), client.rows(text.format("whole")))
         client.rows("SET statement_timeout = 300")
         expect_error(client, "SELECT sum(length(md5(repeat(o::text, 1000000)))) FROM items", "57014")
+
+
+def test_correlated_lookups_give_the_rows_of_unsharded_tables(server):
+    queries = ("SELECT (SELECT total FROM sale WHERE buyer = b.id ORDER BY day DESC, id LIMIT 1) FROM buyer b",
+               "SELECT id, ARRAY(SELECT id FROM sale WHERE buyer = b.id ORDER BY day, id) FROM buyer b",
+               "SELECT b.id, s.* FROM buyer b LEFT JOIN LATERAL (SELECT total FROM sale WHERE id < b.id * 9 ORDER BY id DESC LIMIT 40) s ON true",
+               "SELECT (SELECT (SELECT divisor FROM buyer WHERE id = s.buyer LIMIT 1) FROM sale s WHERE id = b.id LIMIT 1) FROM buyer b",
+               # On the empty answers of a rehearsal this divides by zero.
+               "SELECT (SELECT 1000 / count(*) FROM (SELECT FROM sale WHERE id >= b.id ORDER BY id LIMIT 5) s) FROM buyer b",
+               "UPDATE buyer b SET divisor = (SELECT divisor FROM buyer WHERE id > b.id ORDER BY id LIMIT 1) RETURNING divisor")
+    answers = []
+    with connect(server) as client:
+        for schema, options in (("near", ""), ("far", "WITH (shards = 6)")):
+            client.rows(f"CREATE SCHEMA {schema}; SET search_path = {schema};"
+                        f"CREATE TABLE buyer (id int PRIMARY KEY, divisor int) {options}; INSERT INTO buyer SELECT g, g FROM generate_series(1, 150) g;"
+                        f"CREATE TABLE sale (id int PRIMARY KEY, buyer int, day int, total int) {options}; CREATE INDEX ON sale (buyer, day);"
+                        "INSERT INTO sale SELECT g, CASE WHEN g > 600 THEN 77 ELSE g % 140 END, g * 7 % 31, g FROM generate_series(1, 1200) g; ANALYZE buyer, sale")
+            client.rows("BEGIN; DELETE FROM sale WHERE id % 10 = 3; INSERT INTO sale VALUES (0, 100, 99, -1)")
+            answers.append([sorted(client.rows(query), key=repr) for query in queries])
+            expect_error(client, "SELECT (SELECT total FROM sale WHERE id IN (b.id, 100 + b.id / 50) LIMIT 2) FROM buyer b WHERE id > 140", "21000")
+            client.rows("ROLLBACK")
+    expect_equal(*answers)
+
+
+def test_an_incremental_view_reads_shards(server):
+    query = "SELECT region, count(*), sum(amount), max(amount) FROM shop JOIN payment ON shop = shop.id GROUP BY region"
+    with connect(server) as client, connect(server) as other:
+        client.rows("CREATE TABLE shop (id int PRIMARY KEY, region int) WITH (shards = 3); INSERT INTO shop SELECT g, g % 4 FROM generate_series(1, 20) g;"
+                    "CREATE TABLE payment (id serial PRIMARY KEY, shop int, amount int) WITH (shards = 6);"
+                    f"CREATE MATERIALIZED VIEW takings WITH (incremental = on) AS {query}")
+        expect_error(client, "ALTER MATERIALIZED VIEW takings SET (shards = 2)", "0A000")
+        other.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE takings")
+        for change in ("INSERT INTO payment (shop, amount) SELECT g % 21, g FROM generate_series(1, 500) g",
+                       "UPDATE payment SET amount = 0 WHERE id = 500", "UPDATE shop SET region = 9 WHERE id = 3",
+                       "BEGIN; DELETE FROM payment WHERE id % 3 = 0; SAVEPOINT s; DELETE FROM shop; ROLLBACK TO s", "COMMIT",
+                       "REFRESH MATERIALIZED VIEW takings", "INSERT INTO payment (shop, amount) VALUES (1, 1000)"):
+            client.rows(change)
+            expect_equal(client.rows("TABLE takings ORDER BY 1"), client.rows(f"{query} ORDER BY 1"))
+            if change.startswith("INSERT INTO payment (shop, amount) SELECT"):
+                expect_equal(other.rows("TABLE takings; COMMIT"), [])
+        client.rows("ALTER TABLE payment SET (shard_key = 'shop'); DELETE FROM payment WHERE shop = 2")
+        expect_equal(client.rows("TABLE takings ORDER BY 1"), client.rows(f"{query} ORDER BY 1"))
 
 
 def test_fragments_avoid_a_busy_node(server):

@@ -41,24 +41,6 @@ bool incremental_is_source(const Table *table)
     return rest.len && incremental_next_view(&rest, &view);
 }
 
-static bool find_view(void *arg, const Object *object)
-{
-    if (!incremental_state_relation(object))
-        return true;
-    *(const Object **)arg = object;
-    return false;
-}
-
-const Object *incremental_view_of(Catalog *catalog, Oid database)
-{
-    const Object *view = NULL;
-    Oid before = catalog_look_at(catalog, database);
-
-    catalog_each(catalog, OBJECT_TABLE, find_view, (void *)&view);
-    catalog_look_at(catalog, before);
-    return view;
-}
-
 void incremental_subscribe(Scope *scope, Object *table, Oid view, bool subscribed)
 {
     property_set(scope, table, PROPERTY_VIEW,

@@ -15,8 +15,7 @@ void incremental_set_state_relation(Scope *scope, Object *view, RelationId relat
    properties. */
 bool incremental_next_view(Str *rest, Oid *view);
 bool incremental_is_source(const Table *table);
-/* Any incremental view of the database, or NULL. */
-const Object *incremental_view_of(Catalog *catalog, Oid database);
+
 void incremental_subscribe(Scope *scope, Object *table, Oid view, bool subscribed);
 
 /* Whether the view's query reads this column of a source table. */

@@ -7,11 +7,11 @@
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
-#include "catalog/table_shards.h"
+
 #include "commands/acl/privilege.h"
 #include "commands/table/alter_int.h"
 #include "exec/incremental/incremental.h"
-#include "txn/remote.h"
+
 #include "txn/spot/append.h"
 
 static bool is_sharded(const Table *table)
@@ -51,10 +51,7 @@ static Status check_source(Ddl *d, Oid oid)
         return incremental_refuse(d->ctx, "sources other than tables");
     if (catalog_partition_key(d->catalog, d->scope, oid))
         return incremental_refuse(d->ctx, "partitioned tables");
-    if (database_placement(d->catalog, object->database) == PLACEMENT_AUTO && txn_can_shard(d->txn))
-        return incremental_refuse(d->ctx, "placed databases");
-    if (is_sharded((const Table *)object))
-        return incremental_refuse(d->ctx, "sharded tables");
+
     return ddl_check_privilege(d, object, ACL_TRIGGER);
 }
 
@@ -156,8 +153,8 @@ static Status guard_table(Ddl *d, const Table *before, const Table *table)
         !(before && str_equal(before->options, table->options)))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "the option \"incremental\" can only be set by CREATE MATERIALIZED VIEW");
-    if (is_sharded(table) && (is_incremental || incremental_is_source(table)))
-        TRY(incremental_refuse(d->ctx, "sharded tables"));
+    if (is_sharded(table) && is_incremental)
+        TRY(incremental_refuse(d->ctx, "sharding options"));
     if (is_incremental && before &&
         (before->columns_count != table->columns_count ||
          before->next_column_id != table->next_column_id || table->key_columns_count))

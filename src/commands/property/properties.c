@@ -6,11 +6,8 @@
 
 #include "base/settings.h"
 #include "catalog/external/external.h"
-#include "catalog/incremental/incremental.h"
-#include "catalog/table_shards.h"
 #include "commands/acl/privilege.h"
 #include "os/clock.h"
-#include "txn/remote.h"
 #include "types/timezone.h"
 #include <stdlib.h>
 
@@ -161,20 +158,6 @@ done:
     return st;
 }
 
-/* The sources of an incremental view cannot be sharded. */
-static Status check_placement(Ddl *d, Oid database)
-{
-    const Object *view = database_placement(d->catalog, database) == PLACEMENT_AUTO
-                             ? incremental_view_of(d->catalog, database)
-                             : NULL;
-
-    return view && txn_can_shard(d->txn)
-               ? error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                             "cannot place a database that has the incremental view \"%.*s\"",
-                             STR_ARGS(view->name))
-               : OK;
-}
-
 Status ddl_alter_defaults(Ddl *d, const AstRole *role, Str database, const AstSet *set)
 {
     Status st = OK;
@@ -212,8 +195,7 @@ Status ddl_alter_defaults(Ddl *d, const AstRole *role, Str database, const AstSe
             property_set(d->scope, &head, prefix, (Property){.name = setting.name});
     }
     TRY(ddl_put_head(d, object, &head));
-    if (object->kind == OBJECT_DATABASE)
-        TRY(check_placement(d, head.oid));
+
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // its routines are checked in the same way when they are reached (move.h). See delegation.h.
 #include "session/route/delegation.h"
 
+#include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
 #include "catalog/replica.h"
 #include "catalog/sync/versions.h"
@@ -108,11 +109,12 @@ static bool is_readable(const Table *table)
            (relation_is_sharded(table->relation_id) || table_layout(table->options).is_reference);
 }
 
-/* Checks that run further statements, or at the commit, stay with the leader. */
+/* Checks that run further statements, or at the commit, stay with the leader. So do change logs,
+ which are in the home group. */
 static bool constraints_suit(const Survey *survey, const Table *table)
 {
     bool suit = (!survey->removes_keys || table->referrers_count == 0) &&
-                !table_is_versioned(&table->object);
+                !table_is_versioned(&table->object) && !incremental_is_source(table);
 
     for (uint32_t i = 0; suit && i < table->indexes_count; i++)
         suit = !index_is_checked_later(table->indexes[i]);

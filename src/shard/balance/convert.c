@@ -4,7 +4,6 @@
 // placed database, or has grown beyond auto_shard_size. The steps are those of a move, but the keys
 // are collected here, and the switch gives the table new relations under ACCESS EXCLUSIVE. The keys
 // themselves do not change.
-#include "catalog/incremental/incremental.h"
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -48,7 +47,7 @@ static Status refresh(Ctx *ctx, ShardConversion *self, Catalog **catalog)
 
     *catalog = catalog_open(step->coordinator->node->catalogs, step->scope, 0, step->txn);
     const Table *now = (const Table *)catalog_by_oid(*catalog, self->table->object.oid);
-    return st != OK || (now && !incremental_is_source(now) &&
+    return st != OK || (now &&
                         str_equal(shape_of(step->scope, now), shape_of(step->scope, self->table)))
                ? st
                : STATUS_RETRY;
@@ -224,10 +223,9 @@ static bool is_content(void *arg, const Object *object)
     bool is_asked = layout.is_sharded || placement != PLACEMENT_NONE;
     if (!is_asked && bytes <= choice->bytes_max)
         return true;
-    const char *obstacle = layout.is_incremental          ? "it is an incremental view"
-                           : incremental_is_source(table) ? "an incremental view reads it"
-                           : is_asked                     ? NULL
-                                                          : choice->obstacle;
+    const char *obstacle = layout.is_incremental ? "it is an incremental view"
+                           : is_asked            ? NULL
+                                                 : choice->obstacle;
     if (obstacle) {
         choice->deferred = table;
         choice->deferred_for = obstacle;

@@ -377,7 +377,7 @@ class Definitions(Expressions):
         return [Step(f"CREATE MATERIALIZED VIEW {self.name('m')} AS {query}{self.maybe(20, ' WITH NO DATA')}")]
 
     def incremental_view(self):
-        name, query = self.name("iv"), self.query([] if self.options.sharded else self.catalog.of_kind("r"))
+        name, query = self.name("iv"), self.query(self.catalog.of_kind("r"))
         if "pure" in query:
             raise NothingToPick
         return [Step(f"CREATE MATERIALIZED VIEW {name} WITH (incremental = on) AS {query}",
