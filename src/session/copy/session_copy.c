@@ -10,6 +10,7 @@
 #include "os/file.h"
 #include "session/audit/audit.h"
 #include "session/copy/copy_target.h"
+#include "session/route/delegation.h"
 #include "sql/ident.h"
 #include "sql/plan/row_order.h"
 #include "txn/read_only.h"
@@ -43,8 +44,9 @@ typedef struct CopyIn {
     Batch pending;   /* complete, not yet inserted: a lock was met */
     bool has_pending;
     bool client_done;
-    Str fail_reason; /* CopyFail; ptr NULL: none */
-    Ctx late;        /* an error behind rows that are not written yet */
+    bool has_statement; /* txn_statement_begin was called */
+    Str fail_reason;    /* CopyFail; ptr NULL: none */
+    Ctx late;           /* an error behind rows that are not written yet */
 } CopyIn;
 
 static bool named(const AstNames *names, Str name)
@@ -471,6 +473,15 @@ static bool must_go_row_by_row(const CopyIn *copy)
     return modify_row_order(copy->target.plan, exprs, count + 1) != ROW_ORDER_NONE;
 }
 
+static bool has_volatile_defaults(const CopyIn *copy)
+{
+    for (uint32_t i = 0; i < copy->table->columns_count; i++) {
+        if (copy->defaults[i] && expr_is_volatile(copy->defaults[i]))
+            return true;
+    }
+    return false;
+}
+
 static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
 {
     Status st = OK;
@@ -496,9 +507,10 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &copy->target));
     TRY(check_no_policies(session, &copy->target));
     session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
-    TxnVerdict verdict;
-    TRY(txn_lock_table(&session->ctx, session->txn, copy->table->object.oid, TABLE_ROW_EXCLUSIVE,
-                       false, &verdict));
+    TxnVerdict verdict = TXN_GRANTED;
+    if (!session_coordinates(session))
+        TRY(txn_lock_table(&session->ctx, session->txn, copy->table->object.oid,
+                           TABLE_ROW_EXCLUSIVE, false, &verdict));
     if (verdict != TXN_GRANTED) {
         st = STATUS_LOCK_WAIT;
         goto done;
@@ -507,6 +519,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
                           &copy->columns_count));
     copy->column_at = column_at;
     TRY(bind_defaults(session, copy));
+    TRY(delegation_admit_copy(session, &copy->target, has_volatile_defaults(copy)));
     if (ast->where) {
         session_bind_env(session, &env, NULL, 0);
         env.text = run->text;
@@ -515,6 +528,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     }
     copy->row_by_row = must_go_row_by_row(copy);
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    copy->has_statement = true;
+    TRY(delegation_begin_copy(session, &copy->target));
     session_exec_env(session, snapshot, NULL, 0, &copy->env);
     TRY(inserter_open(&session->ctx, scope, &copy->env, &copy->target.plan->modify,
                       &copy->inserter));
@@ -544,7 +559,7 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
         return session_answer(session, status);
     }
     if (status != OK) {
-        if (copy->inserter)
+        if (copy->has_statement)
             txn_statement_abort(session->txn);
         session_copy_free(run);
         return session_answer(session, status);
@@ -653,6 +668,8 @@ static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
     CopyOptions options;
 
     TRY(session_txn_ensure(session));
+    if (session->routing.context.enabled && !session->nested.frame)
+        TRY(delegation_enter_unplanned(session));
     if (txn_read_only(session->txn)) {
         const Table *table;
         TRY(copy_find_table(session, ast, &table));
@@ -675,6 +692,7 @@ static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
     TRY(sink->copy_in(sink->arg, &session->ctx, run->copy_in->options.format == COPY_BINARY,
                       run->copy_in->columns_count));
     run->phase = RUN_COPY;
+    run->rows_sent = true; /* it can be neither moved nor run again */
     return RUN_COPY_IN;
 done:
     if (run->copy_in)

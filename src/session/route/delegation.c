@@ -321,20 +321,11 @@ static void describe(Session *session, const PlannedStatement *plan)
         txn_expect_row(session->txn, expected_row(plan));
 }
 
-Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan)
+static Status begin_statement(Session *session, Scope *scope, const PlannedStatement *plan,
+                              bool can_retry)
 {
-    Scope *scope = run->scope;
     ARRAY(RelationId) relations = {0};
 
-    describe(session, plan);
-    if (session->nested.frame)
-        return OK;
-    move_offer(session, run, plan);
-    if (!session_coordinates(session))
-        return OK;
-    if (plan->catalog_version != session->routing.admitted_version &&
-        !delegation_suits_plan(session, plan))
-        return move_to_leader(session, &session->ctx);
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         const Table *table = find_table(session->catalog, plan->tables[i]);
         RelationId *ids = NULL;
@@ -348,25 +339,68 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
         &session->ctx, session->txn,
         &(DelegatedStatement){.relations = relations.data,
                               .relations_count = relations.count,
-                              .can_retry = delegation_holds_rows(session, plan),
+                              .can_retry = can_retry,
                               .runs_routines = plan->runs_routines});
+}
+
+Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan)
+{
+    describe(session, plan);
+    if (session->nested.frame)
+        return OK;
+    move_offer(session, run, plan);
+    if (!session_coordinates(session))
+        return OK;
+    if (plan->catalog_version != session->routing.admitted_version &&
+        !delegation_suits_plan(session, plan))
+        return move_to_leader(session, &session->ctx);
+    return begin_statement(session, run->scope, plan, delegation_holds_rows(session, plan));
+}
+
+Status delegation_enter_unplanned(Session *session)
+{
+    move_note_start(session);
+    if (!txn_is_pinned(session->txn))
+        return enter_unpinned(session);
+    return delegate(session) ? delegation_validate(session, NULL) : OK;
 }
 
 Status delegation_begin_call(Session *session)
 {
     Status st = OK;
 
-    move_note_start(session);
-    if (!txn_is_pinned(session->txn))
-        TRY(enter_unpinned(session));
-    else if (delegate(session))
-        TRY(delegation_validate(session, NULL));
+    TRY(delegation_enter_unplanned(session));
     move_offer(session, &session->request.run, NULL);
     if (session_coordinates(session))
         TRY(txn_begin_delegated_statement(&session->ctx, session->txn,
                                           &(DelegatedStatement){.runs_routines = true}));
 done:
     return st;
+}
+
+Status delegation_admit_copy(Session *session, const PlannedStatement *insert,
+                             bool has_volatile_defaults)
+{
+    Status st = OK;
+
+    if (!session_coordinates(session))
+        return OK;
+    if (has_volatile_defaults || insert->runs_routines || !delegation_suits_plan(session, insert))
+        return move_to_leader(session, &session->ctx);
+    TRY(session_lock_tables(session, insert));
+    TRY(delegation_validate(session, NULL));
+    catalog_refresh(session->catalog);
+    if (insert->catalog_version != catalog_version(session->catalog))
+        TRY(move_to_leader(session, &session->ctx));
+done:
+    return st;
+}
+
+Status delegation_begin_copy(Session *session, const PlannedStatement *insert)
+{
+    return session_coordinates(session)
+               ? begin_statement(session, session->request.scope, insert, false)
+               : OK;
 }
 
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan)

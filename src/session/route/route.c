@@ -32,7 +32,7 @@ typedef struct Routed {
     Str text;
     const Prepared *prepared;
     bool names_portal;
-    bool is_direct; /* a query, modification or CALL by itself */
+    bool is_direct; /* a query, modification, CALL or COPY FROM STDIN by itself */
     bool is_parse;
 } Routed;
 
@@ -236,8 +236,9 @@ static bool coordinates_here(Session *session, const Routed *routed)
 {
     if (!routed->is_direct || !delegation_suits_session(session))
         return false;
-    if (routed->ast->kind == AST_CALL ? !delegation_admits_call(session)
-                                      : !test_plan(session, routed, is_for_delegation, false))
+    if (statement_is_planned(routed->ast->kind)
+            ? !test_plan(session, routed, is_for_delegation, false)
+            : !delegation_admits_call(session))
         return false;
     if (!routed->is_parse) {
         session->routing.delegates = true;
@@ -295,10 +296,18 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
                : ROUTE_HERE;
 }
 
+static bool is_direct(const AstNode *ast)
+{
+    const AstCopy *copy = ast_is(ast, AST_COPY) ? (const AstCopy *)ast : NULL;
+
+    if (copy)
+        return copy->is_from && !copy->filename.ptr && !copy->where;
+    return ast && (statement_is_planned(ast->kind) || ast->kind == AST_CALL);
+}
+
 static Route route(Session *session, Routed routed)
 {
-    routed.is_direct =
-        routed.ast && (statement_is_planned(routed.ast->kind) || routed.ast->kind == AST_CALL);
+    routed.is_direct = is_direct(routed.ast);
     Need need = need_of(session, &routed);
 
     if (session->block == BLOCK_FAILED)
