@@ -21,8 +21,9 @@ typedef struct OpenCheckpoint {
     Manifest *manifest;
     LogPosition end;
     ARRAY(CheckpointFile) files;
-    ARRAY(const char *) sources; /* where each file is read from */
-    uint32_t first_segment;      /* index in `files` */
+    ARRAY(const char *) sources;        /* where each file is read from */
+    uint32_t first_load, first_segment; /* indexes in `files` */
+    StrMap *column_files;               /* the sources of those in the manifest */
 } OpenCheckpoint;
 
 /* `source` NULL: it is at `path` in the data directory. */
@@ -59,24 +60,46 @@ done:
     return st;
 }
 
+static Status add_table(Ctx *ctx, OpenCheckpoint *open, const RosTable *table, StrMap *added)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < table->segments_count; i++) {
+        RosFile *file = table->segments[i].file;
+
+        if (!file)
+            continue;
+        const char *source = ros_file_path(open->scope, file->store, file->relation, file->id);
+        if (strmap_get(open->column_files, str_from(source)) || strmap_get(added, str_from(source)))
+            continue;
+        TRY(add_file(ctx, open, source + strlen(open->storage->dir) + 1, source));
+        strmap_put(added, str_from(source), file);
+    }
+done:
+    return st;
+}
+
 static Status add_column_store(Ctx *ctx, OpenCheckpoint *open)
+{
+    Status st = OK;
+
+    open->column_files = strmap_new(open->scope);
+    for (uint32_t i = 0; st == OK && i < open->manifest->tables_count; i++)
+        st = add_table(ctx, open, open->manifest->tables[i], open->column_files);
+    open->first_load = open->files.count;
+    return st;
+}
+
+/* Those that the extended log names. */
+static Status add_later_loads(Ctx *ctx, OpenCheckpoint *open, Timestamp ts)
 {
     Status st = OK;
     StrMap *added = strmap_new(open->scope);
 
-    for (uint32_t i = 0; i < open->manifest->tables_count; i++) {
-        const RosTable *table = open->manifest->tables[i];
-
-        for (uint32_t j = 0; j < table->segments_count; j++) {
-            RosFile *file = table->segments[j].file;
-
-            if (!file)
-                continue;
-            const char *source = ros_file_path(open->scope, file->store, file->relation, file->id);
-            if (!strmap_get(added, str_from(source)))
-                TRY(add_file(ctx, open, source + strlen(open->storage->dir) + 1, source));
-            strmap_put(added, str_from(source), file);
-        }
+    for (const PinnedLoad *load = retention_pinned_loads(open->storage, &open->pin); load;
+         load = load->next) {
+        if (load->commit_ts <= ts)
+            TRY(add_table(ctx, open, load->table, added));
     }
 done:
     return st;
@@ -176,7 +199,8 @@ Status checkpoint_extend(Ctx *ctx, Checkpoint *checkpoint, Timestamp ts)
         TRY(wal_read(ctx, reader, open->end, limit, &record, &found));
     }
     checkpoint->end_ts = ts;
-    open->files.count = open->sources.count = open->first_segment;
+    open->files.count = open->sources.count = open->first_load;
+    TRY(add_later_loads(ctx, open, ts));
     TRY(add_log(ctx, open));
 done:
     wal_reader_free(reader);

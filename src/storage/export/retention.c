@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/map.h"
+#include "base/memory.h"
 #include "storage/storage_core.h"
 #include "storage/wal/record.h"
 
@@ -259,6 +260,12 @@ void retention_note_load(Storage *storage, const RosTable *loaded, Timestamp com
         return;
     Scope *scope = scope_open(NULL, "retain load");
     mutex_lock(&retention->mutex);
+    for (RetentionPin *pin = retention->pins; pin; pin = pin->next) {
+        PinnedLoad *load = mem_alloc(sizeof *load);
+
+        *load = (PinnedLoad){pin->loads, ros_table_ref((RosTable *)loaded), commit_ts};
+        pin->loads = load;
+    }
     bool kept = retention->slots.count > 0;
     for (uint32_t i = 0; kept && i < loaded->segments_count; i++) {
         const RosFile *file = loaded->segments[i].file;
@@ -472,7 +479,8 @@ Status retention_pin(Ctx *ctx, Scope *scope, Storage *storage, RetentionPin *pin
     TRY(make_dir_locked(ctx, retention));
     *pin = (RetentionPin){retention->pins, first_record(&array_last(&retention->points)),
                           scope_printf(scope, "%s/checkpoint-%llu", retention->dir,
-                                       (unsigned long long)++retention->pins_made)};
+                                       (unsigned long long)++retention->pins_made),
+                          NULL};
     retention->pins = pin;
 done:
     mutex_unlock(&retention->mutex);
@@ -490,6 +498,21 @@ void retention_unpin(Storage *storage, RetentionPin *pin)
     *at = pin->next;
     trim_locked(retention, false);
     mutex_unlock(&retention->mutex);
+    while (pin->loads) {
+        PinnedLoad *load = pin->loads;
+
+        pin->loads = load->next;
+        ros_table_unref(load->table);
+        mem_free(load);
+    }
+}
+
+const PinnedLoad *retention_pinned_loads(Storage *storage, const RetentionPin *pin)
+{
+    mutex_lock(&storage->retention->mutex);
+    const PinnedLoad *loads = pin->loads;
+    mutex_unlock(&storage->retention->mutex);
+    return loads;
 }
 
 Status retention_seek(Ctx *ctx, Storage *storage, Timestamp ts, LogPosition *out)

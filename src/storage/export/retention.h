@@ -51,10 +51,19 @@ void retention_note_load(Storage *storage, const RosTable *loaded, Timestamp com
 typedef struct RetentionPin {
     struct RetentionPin *next;
     LogPosition position;
-    const char *scratch_dir; /* an unused path, removed at the next start if it still exists */
+    const char *scratch_dir;  /* an unused path, removed at the next start if it still exists */
+    struct PinnedLoad *loads; /* committed since, newest first; see retention_pinned_loads */
 } RetentionPin;
 Status retention_pin(Ctx *ctx, Scope *scope, Storage *storage, RetentionPin *pin);
 void retention_unpin(Storage *storage, RetentionPin *pin);
+
+/* Its files stay as long as the pin. */
+typedef struct PinnedLoad {
+    struct PinnedLoad *next;
+    RosTable *table;
+    Timestamp commit_ts;
+} PinnedLoad;
+const PinnedLoad *retention_pinned_loads(Storage *storage, const RetentionPin *pin);
 
 /* A position before all records of the commits after `ts`. E_SNAPSHOT_TOO_OLD: they are gone. */
 Status retention_seek(Ctx *ctx, Storage *storage, Timestamp ts, LogPosition *out);

@@ -6,8 +6,8 @@
 #include "base/array.h"
 #include "base/memory.h"
 #include "storage/storage_core.h"
-#include "storage/write/gap.h"
 #include "storage/write/load.h"
+#include "storage/write/load_image.h"
 
 typedef struct SpooledFile {
     uint64_t source_id;
@@ -128,8 +128,6 @@ done:
     return st;
 }
 
-/* Clears *fits if this node still has versions in a loaded key range. The primary had collected
-   them, but an older snapshot here may need them (LOAD-1). */
 static Status adopt_load(Ctx *ctx, Receiver *receiver, const DeltaVersion *note, bool *fits)
 {
     Status st = OK;
@@ -138,17 +136,10 @@ static Status adopt_load(Ctx *ctx, Receiver *receiver, const DeltaVersion *note,
     TRY(storage_read_load_note(ctx, receiver->storage, note, &table));
     writeset_adopt_load(receiver->large, table);
     for (uint32_t i = 0; i < table->segments_count; i++) {
-        KeyPlace from = {table->relation, table->segments[i].low};
-        Str high, next;
-        bool found;
-
-        if (!table->segments[i].file)
-            continue;
-        TRY(adopt_file(ctx, receiver, table->segments[i].file));
-        TRY(gap_end(ctx, receiver->scope, receiver->storage, NULL, &from, &next, &found));
-        if (found && (!ros_table_high(table, i, &high) || str_compare(next, high) < 0))
-            *fits = false;
+        if (table->segments[i].file)
+            TRY(adopt_file(ctx, receiver, table->segments[i].file));
     }
+    TRY(load_check_room(ctx, receiver->scope, receiver->storage, table, fits));
 done:
     return st;
 }

@@ -486,6 +486,11 @@ const RosTable *load_table(const TableLoad *load)
     return load->loaded;
 }
 
+const TableLoad *writeset_first_load(const WriteSet *set)
+{
+    return set->loads;
+}
+
 const TableLoad *load_next(const TableLoad *load)
 {
     return load->next;

@@ -43,6 +43,8 @@ void snapshot_drop_loads(Snapshot *snapshot);
 Status writeset_has_loaded(Ctx *ctx, const WriteSet *set, RelationId relation, Str key,
                            bool *found);
 bool writeset_has_load(const WriteSet *set, RelationId relation);
+/* NULL: it has none. */
+const TableLoad *writeset_first_load(const WriteSet *set);
 /* Its loads become writes as if they had never been loaded. */
 Status writeset_unload(Ctx *ctx, WriteSet *set);
 

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each load is its relation, its table as in the manifest, and the contents of its files in order.
+// Relation 0 ends the list. See load_image.h.
+#include "storage/write/load_image.h"
+
+#include "storage/storage_core.h"
+#include "storage/write/gap.h"
+#include "storage/write/load.h"
+
+static Status put_file(Ctx *ctx, Scope *scope, const RosFile *loaded, StrBuf *out)
+{
+    Status st = OK;
+    File *file = NULL;
+
+    TRY(ctx_check_cancel(ctx));
+    TRY(file_open(ctx, loaded->store->files,
+                  ros_file_path(scope, loaded->store, loaded->relation, loaded->id), FILE_READ,
+                  &file));
+    TRY(file_read(ctx, file, strbuf_reserve(out, loaded->bytes), loaded->bytes, 0));
+    out->len += loaded->bytes;
+done:
+    file_close(file);
+    return st;
+}
+
+Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "image of loads");
+    StrBuf encoded;
+
+    strbuf_init_in(&encoded, scope);
+    for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
+        const RosTable *table = load_table(load);
+
+        if (!table)
+            continue;
+        strbuf_clear(&encoded);
+        ros_table_encode(&encoded, table);
+        bytes_put_u32(out, table->relation);
+        bytes_put_str(out, strbuf_str(&encoded));
+        for (uint32_t i = 0; i < table->segments_count; i++) {
+            if (table->segments[i].file)
+                TRY(put_file(ctx, scope, table->segments[i].file, out));
+        }
+    }
+    bytes_put_u32(out, 0);
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status malformed(Ctx *ctx)
+{
+    return error_raise(ctx, E_DATA_CORRUPTED,
+                       "the loaded files of a prepared transaction cannot be read");
+}
+
+/* A crash leaves it to the sweep at the next start. */
+static Status take_file(Ctx *ctx, Scope *scope, ByteReader *reader, RosFile *loaded)
+{
+    Status st = OK;
+    Str contents = bytes_take(reader, loaded->bytes);
+    File *file = NULL;
+
+    if (reader->bad)
+        return malformed(ctx);
+    loaded->id = atomic_fetch_add(&loaded->store->next_id, 1);
+    atomic_store(&loaded->obsolete, true); /* until the commit publishes it */
+    TRY(file_open(ctx, loaded->store->files,
+                  ros_file_path(scope, loaded->store, loaded->relation, loaded->id),
+                  FILE_WRITE | FILE_CREATE, &file));
+    TRY(file_write(ctx, file, contents.ptr, contents.len, 0));
+    TRY(file_sync(ctx, file));
+done:
+    file_close(file);
+    return st;
+}
+
+Status load_check_room(Ctx *ctx, Scope *scope, Storage *storage, const RosTable *table, bool *fits)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < table->segments_count; i++) {
+        KeyPlace from = {table->relation, table->segments[i].low};
+        Str high, next;
+        bool found;
+
+        if (!table->segments[i].file)
+            continue;
+        TRY(gap_end(ctx, scope, storage, NULL, &from, &next, &found));
+        if (found && (!ros_table_high(table, i, &high) || str_compare(next, high) < 0))
+            *fits = false;
+    }
+done:
+    return st;
+}
+
+Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSet *set)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "image of loads");
+    bool fits = true;
+
+    for (RelationId relation; (relation = bytes_take_u32(reader)) != 0;) {
+        RosTable *table;
+
+        TRY(ros_table_decode(ctx, &storage->ros, relation, bytes_take_str(reader), &table));
+        writeset_adopt_load(set, table);
+        for (uint32_t i = 0; i < table->segments_count; i++) {
+            if (table->segments[i].file)
+                TRY(take_file(ctx, scope, reader, table->segments[i].file));
+        }
+        TRY(load_check_room(ctx, scope, storage, table, &fits));
+    }
+    if (reader->bad)
+        TRY(malformed(ctx));
+    TRY(fits ? files_sync_dir(ctx, storage->ros.files, storage->ros.dir)
+             : writeset_unload(ctx, set));
+done:
+    scope_close(scope);
+    return st;
+}

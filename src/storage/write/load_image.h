@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The finished loads of a write set as bytes, for a prepared transaction that another replica may
+// have to commit. One thread at a time.
+#ifndef DBASPOT_STORAGE_WRITE_LOAD_IMAGE_H
+#define DBASPOT_STORAGE_WRITE_LOAD_IMAGE_H
+
+#include "base/bytes.h"
+#include "storage/ros/manifest.h"
+#include "storage/storage.h"
+#include "storage/write/writeset.h"
+
+Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out);
+/* Writes the files into this storage, and adds the loads to the set, which has its other writes. */
+Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSet *set);
+/* Clears *fits if this storage has versions among the keys of a load that another one made. That
+   one had collected them, but an older snapshot here may need them (LOAD-1). */
+Status load_check_room(Ctx *ctx, Scope *scope, Storage *storage, const RosTable *table, bool *fits);
+
+#endif
