@@ -555,6 +555,13 @@ static RunAnswer replication_command(Session *session, Run *run)
     return answer == RUN_OK && session_is_streaming(session) ? RUN_COPY_IN : answer;
 }
 
+/* These wait for the sets of a cluster. */
+static bool is_two_phase(const AstTransaction *ast)
+{
+    return ast->kind == AST_TX_PREPARE || ast->kind == AST_TX_COMMIT_PREPARED ||
+           ast->kind == AST_TX_ROLLBACK_PREPARED;
+}
+
 static bool needs_pool(const AstNode *statement)
 {
     switch (statement->kind) {

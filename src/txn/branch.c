@@ -9,6 +9,7 @@
 void txn_manager_follow_horizon(TxnManager *manager, const _Atomic Timestamp *horizon)
 {
     atomic_store(&manager->remote.horizon, horizon);
+    serial_ring_keep(manager->serial, horizon);
 }
 
 /* read_ts stays at or below installed_ts: a prepared transaction may still be installed at or below
@@ -92,6 +93,35 @@ Status txn_branch_validate(Ctx *ctx, Txn *txn)
     Status st = txn_lock_writes(ctx, txn);
     txn_branch_unpin(txn);
     return st;
+}
+
+Status txn_branch_take_reads(Ctx *ctx, Txn *txn, Timestamp read_ts, Str reads)
+{
+    Status st = txn_vouch_for_reads(ctx, txn, read_ts, reads);
+
+    return st == OK ? serial_prepare(ctx, txn->serial, txn->writes) : st;
+}
+
+Status txn_branch_promise(Ctx *ctx, Txn *txn)
+{
+    txn->owner.pid = 0;
+    return txn->serial ? serial_promise(ctx, txn->serial) : OK;
+}
+
+Status txn_branch_decide(Ctx *ctx, Txn *txn, Timestamp ts)
+{
+    Status st = txn->serial ? serial_commit(ctx, txn->serial, ts) : OK;
+
+    if (st == OK) {
+        serial_end(txn->serial);
+        txn->serial = NULL;
+    }
+    return st;
+}
+
+void txn_manager_begin_term(TxnManager *manager)
+{
+    serial_ring_raise_floor(manager->serial, storage_installed_ts(manager->storage));
 }
 
 void txn_branch_set_wake_arg(Txn *txn, void *arg)

@@ -19,11 +19,26 @@ void txn_branch_skip_to(Txn *txn, WriteMark mark);
 Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict);
 /* NULL before its first operation. */
 WriteSet *txn_branch_writes(Txn *txn);
-/* Takes the locks that were deferred; after OK its commit cannot conflict. No wake call follows. */
+/* Takes the locks that were deferred. No wake call follows. */
 Status txn_branch_validate(Ctx *ctx, Txn *txn);
+/* Next, for a SERIALIZABLE transaction: checks what it has read here at `read_ts`
+   (key_ranges_write). One of the two functions below must follow. */
+Status txn_branch_take_reads(Ctx *ctx, Txn *txn, Timestamp read_ts, Str reads);
+/* It is being prepared: after OK its commit cannot conflict, and it belongs to no session. */
+Status txn_branch_promise(Ctx *ctx, Txn *txn);
+/* Just before its writes are logged at `ts`, in the order of the commits. Only a branch without a
+   promise can fail. */
+Status txn_branch_decide(Ctx *ctx, Txn *txn, Timestamp ts);
+/* A new leader knows nothing of the SERIALIZABLE commits so far. */
+void txn_manager_begin_term(TxnManager *manager);
+
+/* branch_load.c: moves a validated branch's large runs of new rows into column files, where the
+   piece has nothing among their keys and no other transaction is writing to it. */
+typedef bool (*DescribePiece)(Storage *storage, Scope *scope, RelationId piece, StorageTable *out);
+Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe);
 
 /* prepared.c: a validated branch with its locks and writes, as bytes and back. */
-void txn_branch_encode(StrBuf *out, const Txn *txn);
+Status txn_branch_encode(Ctx *ctx, const Txn *txn, StrBuf *out);
 Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out);
 
 /* REQUIRES: it is not waiting for a lock. */

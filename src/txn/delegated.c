@@ -114,6 +114,17 @@ static bool resume_snapshot(Txn *txn, Timestamp ts)
     return txn->has_snapshot;
 }
 
+static void resume_reads(Txn *txn, ByteReader *state)
+{
+    Str reads = bytes_take_str(state);
+
+    if (reads.len == 0 || !txn->remote.arrived_ts)
+        return;
+    txn->serial = serial_restore(txn->manager->serial, txn->remote.arrived_ts, &reads);
+    txn->snapshot.observer = serial_observer(txn->serial);
+    state->bad |= txn->serial == NULL;
+}
+
 void txn_arrive(Txn *txn, ByteReader *state)
 {
     RemoteState *remote = &txn->remote;
@@ -125,6 +136,7 @@ void txn_arrive(Txn *txn, ByteReader *state)
     remote->has_arrived = true;
     ops_of(txn->manager)->arrive(txn_remote(txn), state);
     remote->arrived_ts = bytes_take_u64(state);
+    resume_reads(txn, state);
     if (remote->arrived_ts && !txn->is_pinned)
         remote->has_lost_snapshot = !resume_snapshot(txn, remote->arrived_ts);
     txn->has_read = true;
@@ -184,8 +196,7 @@ void txn_start_over(Txn *txn)
 
 void txn_delegate(Txn *txn)
 {
-    ASSERT(txn->is_pinned && txn->options.isolation != ISOLATION_SERIALIZABLE &&
-           !txn_has_read_snapshot(txn));
+    ASSERT(txn->is_pinned && !txn_has_read_snapshot(txn));
     txn_end_remote(txn); /* it has only read, from any replica */
     txn->remote.is_delegated = true;
     txn->releases++; /* table locks must be taken from now on */
@@ -261,12 +272,17 @@ Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t ca
 RemoteTxn *txn_depart(Txn *txn, StrBuf *out)
 {
     RemoteTxn *departed = txn_remote(txn);
+    StrBuf reads = {0};
 
     bytes_put_u64(out, txn_savepoint(txn).writes);
     bytes_put_u64(out, txn->remote.mark);
     bytes_put_u64(out, txn->remote.first_write);
     Timestamp ts = ops_of(txn->manager)->depart(departed, out);
     bytes_put_u64(out, txn->remote.has_arrived ? txn->remote.arrived_ts : ts);
+    if (txn->serial)
+        serial_write(txn->serial, &reads);
+    bytes_put_str(out, strbuf_str(&reads));
+    strbuf_free(&reads);
     if (txn->remote.has_arrived)
         return NULL;
     txn->remote.txn = NULL;

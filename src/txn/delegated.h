@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transactions that a follower of the home group coordinates. Such a transaction is READ COMMITTED
-// or REPEATABLE READ, has its catalog and snapshot pinned like any on a replica, and writes only
-// sharded relations. Its locks in the home group are kept by the shard layer (shard/delegate/).
+// Transactions that a follower of the home group coordinates. Such a transaction has its catalog
+// and snapshot pinned like any on a replica, and writes only sharded relations.
+// Its locks in the home group are kept by the shard layer (shard/delegate/).
 // A statement that finds that it belongs on another node raises STATUS_MOVE, and is undone.
 #ifndef DBASPOT_TXN_DELEGATED_H
 #define DBASPOT_TXN_DELEGATED_H
@@ -72,7 +72,7 @@ void txn_manager_observe(TxnManager *manager, Timestamp ts);
 /* Waits until no follower has a delegation; none is granted before the transaction ends. */
 Status txn_recall_delegations(Ctx *ctx, Txn *txn);
 
-/* REQUIRES: it is pinned, not SERIALIZABLE, and has no snapshot that it must keep. */
+/* REQUIRES: it is pinned, and has no snapshot that it must keep. */
 void txn_delegate(Txn *txn);
 bool txn_is_delegated(const Txn *txn);
 /* After a statement's table locks. *is_valid false: the pin may have been out of date, and the node

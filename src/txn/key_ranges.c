@@ -263,6 +263,12 @@ uint32_t key_ranges_count(const KeyRanges *set)
     return set->ranges.count;
 }
 
+KeyRange key_ranges_at(const KeyRanges *set, uint32_t at, RelationId *relation)
+{
+    *relation = set->ranges.data[at].relation;
+    return set->ranges.data[at].keys;
+}
+
 /* --- as bytes -------------------------------------------------------------------------------- */
 
 /* A range's beginning; its keys' bytes follow. */

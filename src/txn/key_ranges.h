@@ -30,6 +30,7 @@ bool key_ranges_meet_settled(const KeyRanges *set, const KeyRanges *settled);
 /* O(set); it need not be settled. */
 bool key_ranges_contain(const KeyRanges *set, RelationId relation, Str key);
 uint32_t key_ranges_count(const KeyRanges *set);
+KeyRange key_ranges_at(const KeyRanges *set, uint32_t at, RelationId *relation);
 size_t key_ranges_bytes(const KeyRanges *set);
 
 /* A settled set as bytes, and back: false if they make no sense. What was read is taken off `from`.

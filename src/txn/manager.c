@@ -18,6 +18,7 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     manager->snapshots = snapshot_registry_new();
     manager->row_ids = row_ids_new(storage);
     manager->serial = serial_ring_new(storage);
+    serial_ring_keep(manager->serial, &manager->remote.held_ts);
     manager->key_changes = key_change_log_new();
     mutex_init(&manager->escalations.mutex);
     /* Ids stamp rows, so the nodes of a cluster must not count from the same commit. */

@@ -8,10 +8,13 @@
 #include "base/memory.h"
 #include "storage/write/appenders.h"
 #include "storage/write/load.h"
+#include "storage/write/load_image.h"
 #include "txn/branch.h"
 #include "txn/journal/audit.h"
 #include "txn/rows/rows_int.h"
 
+#define FORMAT_WITH_LOADS            5u /* of a branch: the length and image of its loads, then its row */
+#define FORMAT_WITH_BRANCHES         4u /* only for those that have some */
 #define FORMAT                       3u
 #define FORMAT_WITHOUT_WRITTEN_MODES 2u
 #define FORMAT_WITHOUT_READS         1u
@@ -19,12 +22,13 @@
 typedef struct PreparedTxn {
     struct PreparedTxn *next;
     Txn *txn;
-    PreparedInfo info; /* the name's bytes follow */
-    char name[];
+    PreparedInfo info;
+    HeldBranches branches;
+    char bytes[]; /* of the name and the branches */
 } PreparedTxn;
 
-/* The row's beginning; locks_count LockImages follow, each with its key, then whether it is
-   SERIALIZABLE (a byte) and has read what (serial_write), then the writes. */
+/* The row's beginning. After any branches, locks_count LockImages follow, each with its key, then
+   whether it is SERIALIZABLE (a byte) and has read what (serial_write), then the writes. */
 typedef struct RowHeader {
     uint32_t format;
     uint32_t owner;
@@ -62,9 +66,40 @@ static void append_writes(StrBuf *row, const WriteSet *writes)
     scope_close(scope);
 }
 
-static void make_row(StrBuf *row, const Txn *txn, const PreparedInfo *info)
+/* With the counters of hidden row ids, since no scan shows those that the branches have used. */
+static void append_branches(StrBuf *row, const Txn *txn, const HeldBranches *branches)
 {
-    RowHeader header = {.format = FORMAT,
+    bytes_put_str(row, branches->key);
+    bytes_put_str(row, branches->sets);
+    for (uint32_t i = 0; i < txn->owner.held_count; i++) {
+        LockTag tag;
+        uint8_t mode;
+
+        lock_held_at(&txn->owner, i, &tag, &mode);
+        if (tag.kind == LOCK_BULK && relation_is_sharded(tag.object)) {
+            bytes_put_u32(row, tag.object);
+            bytes_put_u64(row, row_ids_peek(txn->manager->row_ids, tag.object));
+        }
+    }
+    bytes_put_u32(row, 0);
+}
+
+static bool take_branches(TxnManager *manager, Str *row, HeldBranches *out)
+{
+    ByteReader reader = {.rest = *row};
+
+    out->key = bytes_take_str(&reader);
+    out->sets = bytes_take_str(&reader);
+    for (RelationId relation; (relation = bytes_take_u32(&reader)) != 0;)
+        row_ids_reserve_sharded(manager->row_ids, relation, bytes_take_u64(&reader));
+    *row = reader.rest;
+    return !reader.bad;
+}
+
+static void make_row(StrBuf *row, const Txn *txn, const PreparedInfo *info,
+                     const HeldBranches *branches)
+{
+    RowHeader header = {.format = branches->key.len ? FORMAT_WITH_BRANCHES : FORMAT,
                         .owner = info->owner,
                         .database = info->database,
                         .locks_count = txn->owner.held_count,
@@ -72,6 +107,8 @@ static void make_row(StrBuf *row, const Txn *txn, const PreparedInfo *info)
                         .prepared_us = info->prepared_us};
 
     strbuf_append(row, &header, sizeof header);
+    if (branches->key.len)
+        append_branches(row, txn, branches);
     for (uint32_t i = 0; i < txn->owner.held_count; i++) {
         LockTag tag;
         uint8_t mode;
@@ -168,15 +205,30 @@ done:
 
 /* --- the list -------------------------------------------------------------------------------- */
 
-static void add(TxnManager *manager, Txn *txn, const PreparedInfo *info)
+static Str keep_bytes(char **to, Str bytes)
 {
-    PreparedTxn *prepared = mem_alloc_zero(sizeof *prepared + info->name.len);
+    Str kept = {*to, bytes.len};
 
-    memcpy(prepared->name, info->name.ptr, info->name.len);
+    if (bytes.len)
+        memcpy(*to, bytes.ptr, bytes.len);
+    *to += bytes.len;
+    return kept;
+}
+
+static void add(TxnManager *manager, Txn *txn, const PreparedInfo *info,
+                const HeldBranches *branches)
+{
+    PreparedTxn *prepared =
+        mem_alloc_zero(sizeof *prepared + info->name.len + branches->key.len + branches->sets.len);
+    char *bytes = prepared->bytes;
+
     prepared->txn = txn;
     prepared->info = *info;
-    prepared->info.name.ptr = prepared->name;
+    prepared->info.name = keep_bytes(&bytes, info->name);
     prepared->info.audit_entry = (Str){0};
+    prepared->info.has_branches = branches->key.len > 0;
+    prepared->branches.key = keep_bytes(&bytes, branches->key);
+    prepared->branches.sets = keep_bytes(&bytes, branches->sets);
     mutex_lock(&manager->prepared_mutex);
     prepared->next = manager->prepared;
     manager->prepared = prepared;
@@ -222,14 +274,24 @@ static Status store_audit(Ctx *ctx, Txn *txn, Str entry)
     return entry.len ? txn_audit_store(ctx, txn, entry, &is_stored) : OK;
 }
 
+static Status delete_rows(Ctx *ctx, Txn *txn, Str name, const HeldBranches *branches)
+{
+    Status st = txn_delete_unlocked(ctx, txn, RELATION_PREPARED, name);
+
+    return st == OK && branches->key.len
+               ? txn_delete_unlocked(ctx, txn, RELATION_SHARD_STATE, branches->key)
+               : st;
+}
+
 /* Commits the row (NULL: its deletion) in a transaction of its own. */
-static Status store(Ctx *ctx, TxnManager *manager, Str name, const StrBuf *row, Str audit_entry,
-                    Timestamp *durable_ts)
+static Status store(Ctx *ctx, TxnManager *manager, const PreparedInfo *info, const StrBuf *row,
+                    const HeldBranches *branches, Timestamp *durable_ts)
 {
     Status st = OK;
     const Snapshot *snapshot;
     TxnVerdict verdict;
     bool exists = false;
+    Str name = info->name;
     Txn *txn = NULL;
 
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, &txn));
@@ -238,31 +300,21 @@ static Status store(Ctx *ctx, TxnManager *manager, Str name, const StrBuf *row, 
         TRY(txn_insert(ctx, txn, RELATION_PREPARED, name, str_make(row->ptr, row->len), &exists,
                        &verdict));
     else
-        TRY(txn_delete_unlocked(ctx, txn, RELATION_PREPARED, name));
+        TRY(delete_rows(ctx, txn, name, branches));
     if (exists)
         FAIL(ctx, E_DUPLICATE_OBJECT, "transaction identifier \"%.*s\" is already in use",
              (int)name.len, name.ptr);
-    if (row && !manager->has_prepared)
-        TRY(txn_put_unlocked(ctx, txn, RELATION_SHARD_STATE, PREPARED_MARK_KEY, STR("")));
+    if (row && branches->key.len)
+        TRY(txn_put_unlocked(ctx, txn, RELATION_SHARD_STATE, branches->key, STR("")));
     txn_statement_end(txn);
-    TRY(store_audit(ctx, txn, audit_entry));
+    TRY(store_audit(ctx, txn, info->audit_entry));
     st = txn_commit(ctx, txn, durable_ts);
     txn = NULL;
-    if (st == OK && row)
-        manager->has_prepared = true;
+
 done:
     if (txn)
         txn_abort(txn);
     return st;
-}
-
-static Status check_kept(Ctx *ctx, const Txn *txn)
-{
-    if (txn->remote.mark)
-        return error_raise(
-            ctx, E_FEATURE_NOT_SUPPORTED,
-            "cannot PREPARE a transaction that has changed or locked rows of a sharded table");
-    return OK;
 }
 
 /* Nothing that comes later can make its commit fail. */
@@ -299,17 +351,23 @@ static void leave_session(Txn *txn)
 Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *durable_ts)
 {
     Status st = OK;
+    HeldBranches branches = {0};
     StrBuf row;
 
     txn->quota = NULL; /* it is the session's */
     strbuf_init(&row);
-    TRY(check_kept(ctx, txn));
+
     TRY(promise(ctx, txn));
     ASSERT(txn->late_count == 0 || !txn_has_written(txn)); /* TXN-6 */
-    make_row(&row, txn, info);
-    TRY(store(ctx, txn->manager, info->name, &row, info->audit_entry, durable_ts));
+    if (txn->remote.txn)
+        TRY(txn->manager->remote.ops->hold(ctx, txn->remote.txn, &branches));
+    make_row(&row, txn, info, &branches);
+    TRY(store(ctx, txn->manager, info, &row, &branches, durable_ts));
+    Scope *scope = scope_open(NULL, "held branches"); /* their bytes are the RemoteTxn's */
+    branches = (HeldBranches){str_copy(scope, branches.key), str_copy(scope, branches.sets)};
     leave_session(txn);
-    add(txn->manager, txn, info);
+    add(txn->manager, txn, info, &branches);
+    scope_close(scope);
 done:
     strbuf_free(&row);
     if (st != OK)
@@ -324,6 +382,29 @@ uint32_t txn_prepared_database(Str row)
     return take(&row, &header, sizeof header) ? header.database : 0;
 }
 
+static Status resume_branches(Ctx *ctx, const PreparedTxn *prepared)
+{
+    Txn *txn = prepared->txn;
+
+    if (!prepared->info.has_branches)
+        return OK;
+    return txn_can_shard(txn)
+               ? txn->manager->remote.ops->resume(ctx, txn_remote(txn), &prepared->branches)
+               : remote_table_unreachable(ctx);
+}
+
+/* A set that is not told finds out by itself. */
+static void release_branches(Ctx *ctx, const PreparedTxn *prepared, Timestamp rollback_ts)
+{
+    Txn *txn = prepared->txn;
+
+    if (!prepared->info.has_branches || !txn_can_shard(txn))
+        return;
+    if (storage_wait_durable(ctx, txn->manager->storage, rollback_ts) == OK)
+        txn->manager->remote.ops->release(txn_remote(txn), &prepared->branches);
+    error_clear(ctx);
+}
+
 Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const PreparedEnd *end,
                            Timestamp *durable_ts)
 {
@@ -335,54 +416,75 @@ Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const Prepar
                            "prepared transaction with identifier \"%.*s\" does not exist",
                            (int)name.len, name.ptr);
     if (end->commits) {
-        TRY(txn_delete_unlocked(ctx, prepared->txn, RELATION_PREPARED, name));
+        TRY(resume_branches(ctx, prepared));
+        TRY(delete_rows(ctx, prepared->txn, name, &prepared->branches));
         TRY(store_audit(ctx, prepared->txn, end->audit_entry));
         TRY(end->before_commit(end->arg, ctx, prepared->txn, prepared->txn->writes));
         ASSERT(writeset_has_relation(prepared->txn->writes, RELATION_PREPARED)); /* TXN-5 */
         st = txn_commit(ctx, prepared->txn, durable_ts);
     } else {
-        TRY(store(ctx, manager, name, NULL, end->audit_entry, durable_ts));
+        TRY(store(ctx, manager, &(PreparedInfo){.name = name, .audit_entry = end->audit_entry},
+                  NULL, &prepared->branches, durable_ts));
+        release_branches(ctx, prepared, *durable_ts);
         txn_abort(prepared->txn);
     }
     mem_free(prepared);
     return st;
 done: /* nothing has happened */
-    add(manager, prepared->txn, &prepared->info);
+    txn_end_remote(prepared->txn);
+    add(manager, prepared->txn, &prepared->info, &prepared->branches);
     mem_free(prepared);
     return st;
 }
 
 /* --- a node's start and end ------------------------------------------------------------------ */
 
+/* Everything after the header and the branches. */
+static Status take_state(Ctx *ctx, Txn *txn, Str name, const RowHeader *header, Str row)
+{
+    Status st = OK;
+    uint8_t is_serial = 0;
+
+    TRY(take_locks(ctx, txn, name, header, &row));
+    if (header->format != FORMAT_WITHOUT_READS && !take(&row, &is_serial, sizeof is_serial))
+        TRY(malformed(ctx, name));
+    if (is_serial) {
+        txn->serial = serial_restore(txn->manager->serial, 0, &row);
+        TRY(txn->serial ? OK : malformed(ctx, name));
+    }
+    TRY(take_writes(ctx, txn, row));
+    if (is_serial) {
+        TRY(serial_prepare(ctx, txn->serial, txn->writes));
+        TRY(serial_promise(ctx, txn->serial));
+    }
+done:
+    return st;
+}
+
 static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
 {
     Status st = OK;
     RowHeader header;
-    bool is_serial = false;
+    HeldBranches branches = {0};
     Txn *txn = NULL;
 
-    if (!take(&row, &header, sizeof header) || header.format == 0 || header.format > FORMAT)
+    if (!take(&row, &header, sizeof header) || header.format == 0 ||
+        header.format > FORMAT_WITH_BRANCHES ||
+        (header.format == FORMAT_WITH_BRANCHES && !take_branches(manager, &row, &branches)))
         return malformed(ctx, name);
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, &txn));
-    TRY(take_locks(ctx, txn, name, &header, &row));
+    TRY(take_state(ctx, txn, name, &header, row));
     txn->key_changes = key_changes_unknown();
-    if (header.format != FORMAT_WITHOUT_READS && !take(&row, &is_serial, sizeof is_serial))
-        TRY(malformed(ctx, name));
-    if (is_serial) {
-        txn->serial = serial_restore(manager->serial, &row);
-        TRY(txn->serial ? OK : malformed(ctx, name));
-    }
-    TRY(take_writes(ctx, txn, row));
     appenders_join(manager->storage, txn->writes, true);
     txn->writes_rows = true;
-    if (is_serial)
-        TRY(promise(ctx, txn));
+
     add(manager, txn,
         &(PreparedInfo){.name = name,
                         .owner = header.owner,
                         .database = header.database,
                         .transaction = header.transaction,
-                        .prepared_us = header.prepared_us});
+                        .prepared_us = header.prepared_us},
+        &branches);
 done:
     if (st != OK && txn)
         txn_abort(txn);
@@ -423,27 +525,50 @@ void txn_forget_prepared(TxnManager *manager)
 
 /* --- branches of distributed transactions ---------------------------------------------------- */
 
-void txn_branch_encode(StrBuf *out, const Txn *txn)
+Status txn_branch_encode(Ctx *ctx, const Txn *txn, StrBuf *out)
 {
-    make_row(out, txn, &(PreparedInfo){0});
+    Status st = OK;
+    uint64_t bytes = 0;
+
+    if (writeset_first_load(txn->writes)) {
+        bytes_put_u32(out, FORMAT_WITH_LOADS);
+        bytes_put_u64(out, bytes);
+        size_t start = out->len;
+        st = load_image_encode(ctx, txn->writes, out);
+        bytes = out->len - start;
+        memcpy(out->ptr + start - sizeof bytes, &bytes, sizeof bytes);
+    }
+    make_row(out, txn, &(PreparedInfo){0}, &(HeldBranches){0});
+    return st;
+}
+
+/* Empty if the image has none. */
+static Str take_loads(Str *image)
+{
+    ByteReader reader = {.rest = *image};
+
+    if (bytes_take_u32(&reader) != FORMAT_WITH_LOADS)
+        return STR("");
+    Str loads = bytes_take(&reader, bytes_take_u64(&reader));
+    *image = reader.bad ? STR("") : reader.rest;
+    return loads;
 }
 
 Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out)
 {
     Status st = OK;
     Str name = STR("of a shard");
+    ByteReader loads = {.rest = take_loads(&image)};
     RowHeader header;
-    uint8_t is_serial;
 
     if (!take(&image, &header, sizeof header) || header.format < FORMAT_WITHOUT_WRITTEN_MODES ||
         header.format > FORMAT)
         return malformed(ctx, name);
     *out = NULL;
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, out));
-    TRY(take_locks(ctx, *out, name, &header, &image));
-    if (!take(&image, &is_serial, sizeof is_serial) || is_serial)
-        TRY(malformed(ctx, name));
-    TRY(take_writes(ctx, *out, image));
+    TRY(take_state(ctx, *out, name, &header, image));
+    if (loads.rest.len)
+        TRY(load_image_decode(ctx, manager->storage, &loads, (*out)->writes));
 done:
     if (st != OK && *out)
         txn_abort(*out);

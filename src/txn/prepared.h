@@ -19,6 +19,7 @@ typedef struct PreparedInfo {
     uint64_t transaction;
     int64_t prepared_us; /* since 1970 */
     Str audit_entry;     /* for txn_prepare to store with it; may be empty */
+    bool has_branches;   /* in sets; from txn_list_prepared */
 } PreparedInfo;
 
 /* Takes the transaction over, also on failure: then it is aborted. 42710 if the name is taken,
@@ -42,8 +43,5 @@ uint32_t txn_prepared_database(Str row);
 void txn_forget_prepared(TxnManager *manager);
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);
-
-/* A row of RELATION_SHARD_STATE that says that this database has prepared a transaction. */
-#define PREPARED_MARK_KEY STR("prepared")
 
 #endif

@@ -155,6 +155,8 @@ void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks)
 
 TxnProfile txn_profile(const Txn *txn)
 {
+    bool validates_here = !txn->remote.is_delegated && serial_has_read_any(txn->serial, false);
+
     return (TxnProfile){
         .pid = txn->options.pid,
         .late_max = txn->late_max,
@@ -166,7 +168,8 @@ TxnProfile txn_profile(const Txn *txn)
         .is_small = txn->remote.is_small,
         .is_batching = txn->remote.batch == BATCH_QUEUES,
         .commits_locally = txn_has_local_writes(txn) ||
-                           (txn->remote.first_write && (txn->serial || txn->hooks_count)),
+                           (txn->remote.first_write && (txn->hooks_count || validates_here)),
+        .serial = txn->serial,
     };
 }
 
@@ -213,8 +216,7 @@ Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
         txn->remote.first_write = txn->remote.mark;
     if (writes && is_flagged && observer)
         observer->note(observer, op->relation, NULL, &op->key);
-    else if (writes && txn->serial)
-        serial_note_remote_write(txn->serial, op->relation, op->key);
+
     if (flag)
         *flag = is_flagged;
     if (verdict)
@@ -240,11 +242,19 @@ Status txn_take_sharded_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_
     if (txn->remote.is_delegated)
         return txn->manager->remote.ops->delegation->take_row_ids(ctx, txn_remote(txn), relation,
                                                                   count, first);
-    if (!row_ids_knows(ids, relation)) {
+    if (!row_ids_peek(ids, relation)) {
         txn_advance_snapshot(txn, &newest);
         st = row_ids_recover_sharded(ctx, ids, newest, relation);
     }
     return st == OK ? row_ids_take(ctx, ids, relation, count, first) : st;
+}
+
+Status txn_vouch_for_reads(Ctx *ctx, Txn *txn, Timestamp read_ts, Str reads)
+{
+    serial_end(txn->serial);
+    txn->serial = serial_restore(txn->manager->serial, read_ts, &reads);
+    return txn->serial ? OK
+                       : error_raise(ctx, E_PROTOCOL_VIOLATION, "malformed reads of another node");
 }
 
 // --- batches ------------------------------------------------------------------------------------

@@ -56,6 +56,12 @@ typedef struct ShardCommand {
     Str table; /* its encoded definition; empty for an index */
 } ShardCommand;
 
+/* The branches of a prepared transaction. */
+typedef struct HeldBranches {
+    Str key;  /* in RELATION_SHARD_STATE; empty: it has none */
+    Str sets; /* a byte for each */
+} HeldBranches;
+
 typedef struct RemoteOps {
     RemoteReadOps reads;
     const struct DelegationOps *delegation;
@@ -74,6 +80,12 @@ typedef struct RemoteOps {
     Status (*prepare)(Ctx *ctx, RemoteTxn *remote);
     /* After the local commit. */
     Status (*complete)(Ctx *ctx, RemoteTxn *remote, Timestamp commit_ts);
+    /* PREPARE TRANSACTION. `hold` prepares the branches, which then outlive the RemoteTxn for as
+       long as the key in *out has a row. Later, `resume` comes before the commit, and `release`
+       after the key's deletion by a rollback is durable. */
+    Status (*hold)(Ctx *ctx, RemoteTxn *remote, HeldBranches *out);
+    Status (*resume)(Ctx *ctx, RemoteTxn *remote, const HeldBranches *branches);
+    void (*release)(RemoteTxn *remote, const HeldBranches *branches);
     /* As lock_blockers, for a session that waits in a shard. */
     uint32_t (*blockers)(void *arg, int32_t pid, int32_t *out, uint32_t max);
     /* See journal/journal.h. */
@@ -136,7 +148,8 @@ typedef struct TxnProfile {
     int64_t lock_timeout_ms;
     const Snapshot *snapshot;
     const WriteSet *writes;
-    WriteMark mark; /* of the operation at hand */
+    const struct SerialReads *serial; /* NULL: its reads need no validation */
+    WriteMark mark;                   /* of the operation at hand */
     DurableWaiter *waiter;
     bool is_batching, is_small;
     bool commits_locally; /* it cannot commit in one shard alone */
@@ -154,5 +167,9 @@ void txn_catch_up(Txn *txn);
 RowOp txn_take_expected_row(Txn *txn);
 /* Uses up a write number and returns it. */
 WriteMark txn_take_mark(Txn *txn);
+
+/* For another node's SERIALIZABLE transaction: the commit of this one fails if rows of this group
+   among `reads` (key_ranges_write) have changed since `read_ts`. */
+Status txn_vouch_for_reads(Ctx *ctx, Txn *txn, Timestamp read_ts, Str reads);
 
 #endif

@@ -15,6 +15,7 @@ struct RowIds {
     Scope *scope;
     Mutex lock;
     U64Map *counters; /* relation -> uint64_t, the next id */
+    U64Map *floors;   /* likewise, for the counters that are yet to be recovered */
 };
 
 RowIds *row_ids_new(Storage *storage)
@@ -24,6 +25,7 @@ RowIds *row_ids_new(Storage *storage)
     ids->storage = storage;
     ids->scope = scope_open(NULL, "row ids");
     ids->counters = u64map_new(ids->scope);
+    ids->floors = u64map_new(ids->scope);
     mutex_init(&ids->lock);
     return ids;
 }
@@ -119,12 +121,32 @@ done:
     return st;
 }
 
-bool row_ids_knows(RowIds *ids, RelationId relation)
+uint64_t row_ids_peek(RowIds *ids, RelationId relation)
 {
     mutex_lock(&ids->lock);
-    bool knows = u64map_get(ids->counters, relation) != NULL;
+    const uint64_t *counter = u64map_get(ids->counters, relation);
+    uint64_t next = counter ? *counter : 0;
     mutex_unlock(&ids->lock);
-    return knows;
+    return next;
+}
+
+static uint64_t *floor_locked(RowIds *ids, RelationId relation)
+{
+    uint64_t *floor = u64map_get(ids->floors, relation);
+
+    if (!floor) {
+        floor = scope_new(ids->scope, uint64_t);
+        u64map_put(ids->floors, relation, floor);
+    }
+    return floor;
+}
+
+void row_ids_reserve_sharded(RowIds *ids, RelationId relation, uint64_t next)
+{
+    mutex_lock(&ids->lock);
+    uint64_t *floor = floor_locked(ids, relation);
+    *floor = MAX(*floor, next);
+    mutex_unlock(&ids->lock);
 }
 
 Status row_ids_recover_sharded(Ctx *ctx, RowIds *ids, Snapshot snapshot, RelationId relation)
@@ -136,8 +158,8 @@ Status row_ids_recover_sharded(Ctx *ctx, RowIds *ids, Snapshot snapshot, Relatio
     scope_close(scope);
     mutex_lock(&ids->lock);
     if (st == OK && !u64map_get(ids->counters, relation)) {
-        uint64_t *counter = scope_new(ids->scope, uint64_t);
-        *counter = (next >> SHARD_SLOT_BITS) + 1;
+        uint64_t *counter = floor_locked(ids, relation);
+        *counter = MAX(*counter, (next >> SHARD_SLOT_BITS) + 1);
         u64map_put(ids->counters, relation, counter);
     }
     mutex_unlock(&ids->lock);

@@ -19,7 +19,11 @@ Status row_ids_keep(Ctx *ctx, RowIds *ids, RelationId relation, Str key);
 
 /* The counter of a sharded relation is recovered beforehand, since that waits for the network. Its
    keys are the ids shifted left by SHARD_SLOT_BITS. `snapshot` is the newest, without a view. */
-bool row_ids_knows(RowIds *ids, RelationId relation);
+
 Status row_ids_recover_sharded(Ctx *ctx, RowIds *ids, Snapshot snapshot, RelationId relation);
+
+/* The next id, or 0 if the counter is not known; and a bound for its recovery. */
+uint64_t row_ids_peek(RowIds *ids, RelationId relation);
+void row_ids_reserve_sharded(RowIds *ids, RelationId relation, uint64_t next);
 
 #endif

@@ -31,9 +31,10 @@ struct SerialRing {
     RecentCommit *oldest;
     RecentCommit *newest;
     size_t bytes;
-    uint32_t commits_count; /* since the last look */
-    uint32_t walkers_count; /* who reads the list without the mutex: nothing may go */
-    Timestamp floor_ts;     /* newest commit that went although somebody might need it */
+    uint32_t commits_count;           /* since the last look */
+    uint32_t walkers_count;           /* who reads the list without the mutex: nothing may go */
+    Timestamp floor_ts;               /* newest commit that has gone */
+    const _Atomic Timestamp *kept_ts; /* see serial_ring_keep; may be NULL */
     SerialReads *open;
     _Atomic Timestamp other_ts; /* newest commit that is not in the list: not SERIALIZABLE */
 };
@@ -45,7 +46,7 @@ struct SerialReads {
     Timestamp read_ts;
     Mutex mutex; /* of `reads`: parallel workers */
     KeyRanges *reads;
-    KeyRanges *remote_writes; /* to sharded relations; may be NULL */
+    _Atomic bool has_read[2]; /* by whether the relation is sharded */
     RecentCommit *own;        /* after serial_prepare; NULL again when it is in the list */
     Timestamp checked_ts;     /* commits up to here do not matter */
     bool is_promised;         /* guarded by the ring's mutex */
@@ -91,6 +92,20 @@ void serial_ring_free(SerialRing *ring)
     mem_free(ring);
 }
 
+void serial_ring_keep(SerialRing *ring, const _Atomic Timestamp *ts)
+{
+    mutex_lock(&ring->mutex);
+    ring->kept_ts = ts;
+    mutex_unlock(&ring->mutex);
+}
+
+void serial_ring_raise_floor(SerialRing *ring, Timestamp ts)
+{
+    mutex_lock(&ring->mutex);
+    ring->floor_ts = MAX(ring->floor_ts, ts);
+    mutex_unlock(&ring->mutex);
+}
+
 /* A snapshot that is still to be taken is at or behind durable_ts. */
 static void prune_locked(SerialRing *ring)
 {
@@ -101,10 +116,10 @@ static void prune_locked(SerialRing *ring)
     ring->commits_count = 0;
     for (const SerialReads *reads = ring->open; reads; reads = reads->next)
         needed = reads->is_promised ? needed : MIN(needed, reads->read_ts);
-    while (ring->oldest && ring->oldest->commit_ts <= needed)
-        drop_oldest_locked(ring);
-    while (ring->oldest && ring->bytes > RECENT_BYTES_MAX) {
-        ring->floor_ts = ring->oldest->commit_ts;
+    Timestamp kept_ts = ring->kept_ts ? *ring->kept_ts : TIMESTAMP_MAX;
+    needed = MIN(needed, kept_ts);
+    while (ring->oldest && (ring->oldest->commit_ts <= needed || ring->bytes > RECENT_BYTES_MAX)) {
+        ring->floor_ts = MAX(ring->floor_ts, ring->oldest->commit_ts);
         drop_oldest_locked(ring);
     }
 }
@@ -116,6 +131,8 @@ static void note_read(ReadObserver *observer, RelationId relation, const KeyRang
 
     if (relation < RELATION_ID_USER_MIN)
         return;
+    atomic_store_explicit(&reads->has_read[relation_is_sharded(relation)], true,
+                          memory_order_relaxed);
     mutex_lock(&reads->mutex);
     if (key)
         key_ranges_add_key(reads->reads, relation, *key);
@@ -157,6 +174,17 @@ SerialReads *serial_begin(SerialRing *ring, SnapshotRegistry *registry, Snapshot
     return reads;
 }
 
+SerialReads *serial_join(SerialRing *ring, Timestamp read_ts)
+{
+    SerialReads *reads = reads_new(ring);
+
+    reads->read_ts = reads->checked_ts = read_ts;
+    mutex_lock(&ring->mutex);
+    open_locked(ring, reads);
+    mutex_unlock(&ring->mutex);
+    return reads;
+}
+
 void serial_end(SerialReads *reads)
 {
     SerialRing *ring;
@@ -175,8 +203,7 @@ void serial_end(SerialReads *reads)
         prune_locked(ring);
     mutex_unlock(&ring->mutex);
     free_commit(reads->own);
-    if (reads->remote_writes)
-        key_ranges_free(reads->remote_writes);
+
     key_ranges_free(reads->reads);
     mutex_free(&reads->mutex);
     mem_free(reads);
@@ -222,6 +249,16 @@ bool serial_has_read(SerialReads *reads, RelationId relation, Str key)
     bool found = key_ranges_contain(reads->reads, relation, key);
     mutex_unlock(&reads->mutex);
     return found;
+}
+
+bool serial_has_read_any(const SerialReads *reads, bool sharded)
+{
+    return reads && atomic_load_explicit(&reads->has_read[sharded], memory_order_relaxed);
+}
+
+const KeyRanges *serial_ranges(const SerialReads *reads)
+{
+    return reads->reads;
 }
 
 /* TXN-4: the commits up to `newest` that have not been looked at, against what was read. */
@@ -287,25 +324,18 @@ bool serial_refresh(SerialReads *reads, SnapshotSlot *slot, Timestamp *read_ts)
     return fresh;
 }
 
-void serial_note_remote_write(SerialReads *reads, RelationId relation, Str key)
-{
-    if (!reads->remote_writes)
-        reads->remote_writes = key_ranges_new();
-    key_ranges_add_key(reads->remote_writes, relation, key);
-}
-
 static void take_writes(SerialReads *reads, const WriteSet *writes)
 {
     Scope *scope = scope_open(NULL, "serializable writes");
     WriteIter *iter = writeset_iter_new(scope, writes);
-    KeyRanges *keys = reads->remote_writes ? reads->remote_writes : key_ranges_new();
+    KeyRanges *keys = key_ranges_new();
     WriteItem item;
 
     while (writeset_iter_next(iter, &item)) {
         if (item.relation >= RELATION_ID_USER_MIN)
             key_ranges_add_key(keys, item.relation, item.key);
     }
-    reads->remote_writes = NULL;
+
     key_ranges_settle(keys);
     reads->own = mem_alloc_zero(sizeof *reads->own);
     reads->own->writes = key_ranges_pack(keys);
@@ -347,8 +377,9 @@ static Status check_locked(Ctx *ctx, SerialReads *reads)
 {
     Status st = OK;
 
-    if (reads->read_ts < reads->ring->floor_ts)
-        return conflict(ctx, "Too much was written since this transaction began.");
+    if (reads->read_ts < reads->ring->floor_ts && serial_has_read_any(reads, false))
+        return conflict(ctx, "Too much was written since this transaction began, or a shard has "
+                             "changed its leader.");
     TRY(check(ctx, reads, reads->ring->newest));
     TRY(check_promises_locked(ctx, reads));
 done:
@@ -381,17 +412,20 @@ void serial_write(const SerialReads *reads, StrBuf *to)
     key_ranges_write(reads->reads, to);
 }
 
-SerialReads *serial_restore(SerialRing *ring, Str *from)
+SerialReads *serial_restore(SerialRing *ring, Timestamp read_ts, Str *from)
 {
-    SerialReads *reads = reads_new(ring);
+    SerialReads *reads = serial_join(ring, read_ts);
+    RelationId relation;
 
-    mutex_lock(&ring->mutex);
-    open_locked(ring, reads);
-    mutex_unlock(&ring->mutex);
-    if (key_ranges_read(reads->reads, from))
-        return reads;
-    serial_end(reads);
-    return NULL;
+    if (!key_ranges_read(reads->reads, from)) {
+        serial_end(reads);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < key_ranges_count(reads->reads); i++) {
+        key_ranges_at(reads->reads, i, &relation);
+        reads->has_read[relation_is_sharded(relation)] = true;
+    }
+    return reads;
 }
 
 Status serial_commit(Ctx *ctx, SerialReads *reads, Timestamp commit_ts)

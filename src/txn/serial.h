@@ -5,11 +5,12 @@
 // written into them. So each one is as if it had run in an instant, at its commit; and who writes
 // nothing, at its snapshot, which is a state between two commits: it needs no check, and DEFERRABLE
 // has nothing to wait for. As in PostgreSQL, the promise holds among SERIALIZABLE transactions;
-// others pay nothing.
+// others pay nothing. In a cluster, each group validates the reads of its own rows.
 #ifndef DBASPOT_TXN_SERIAL_H
 #define DBASPOT_TXN_SERIAL_H
 
 #include "storage/table/table.h"
+#include "txn/key_ranges.h"
 #include "txn/snapshot.h"
 
 /* The writes of recent commits. Thread-safe. */
@@ -20,10 +21,16 @@ typedef struct SerialReads SerialReads;
 SerialRing *serial_ring_new(Storage *storage);
 /* No transaction may be open. */
 void serial_ring_free(SerialRing *ring);
+/* It also keeps the commits above *ts, for snapshots that were taken on other nodes. */
+void serial_ring_keep(SerialRing *ring, const _Atomic Timestamp *ts);
+/* The commits up to `ts` are not known, so older reads cannot be validated. */
+void serial_ring_raise_floor(SerialRing *ring, Timestamp ts);
 
 /* Takes the transaction's snapshot, as snapshot_publish, and keeps later commits until the end. */
 SerialReads *serial_begin(SerialRing *ring, SnapshotRegistry *registry, SnapshotSlot *slot,
                           bool durable, Timestamp *read_ts);
+/* For a snapshot that was taken elsewhere. */
+SerialReads *serial_join(SerialRing *ring, Timestamp read_ts);
 void serial_end(SerialReads *reads);
 /* For the transaction's snapshots; called from all threads that read for it. */
 ReadObserver *serial_observer(SerialReads *reads);
@@ -39,6 +46,10 @@ bool serial_refresh(SerialReads *reads, SnapshotSlot *slot, Timestamp *read_ts);
    success promises nothing. */
 Status serial_check_early(Ctx *ctx, SerialReads *reads);
 bool serial_has_read(SerialReads *reads, RelationId relation, Str key);
+/* Whether it has read any sharded relation, or with false any other. */
+bool serial_has_read_any(const SerialReads *reads, bool sharded);
+/* Between statements. */
+const KeyRanges *serial_ranges(const SerialReads *reads);
 /* Somebody else commits, not SERIALIZABLE: inside the commit's critical section. */
 void serial_note_other(SerialRing *ring, Timestamp commit_ts);
 
@@ -50,11 +61,8 @@ Status serial_promise(Ctx *ctx, SerialReads *reads);
 /* What it has read, for the row that outlives the node, and back: to be prepared and promised anew.
    NULL if the bytes, which are taken off `from`, make no sense. */
 void serial_write(const SerialReads *reads, StrBuf *to);
-SerialReads *serial_restore(SerialRing *ring, Str *from);
+SerialReads *serial_restore(SerialRing *ring, Timestamp read_ts, Str *from);
 /* Inside it: checks what came since; after OK the writes are known to all others. */
 Status serial_commit(Ctx *ctx, SerialReads *reads, Timestamp commit_ts);
-
-/* A write to a sharded relation, which the write set lacks. It counts even if it is undone. */
-void serial_note_remote_write(SerialReads *reads, RelationId relation, Str key);
 
 #endif

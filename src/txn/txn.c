@@ -135,6 +135,11 @@ void txn_drop_view(Txn *txn)
     txn->snapshot.view = NULL;
 }
 
+static bool notes_reads(const Txn *txn)
+{
+    return txn->options.isolation == ISOLATION_SERIALIZABLE && !txn->options.read_only;
+}
+
 /* Publishes the timestamp that the statement reads at. */
 static void take_snapshot(Txn *txn, bool durable)
 {
@@ -147,7 +152,7 @@ static void take_snapshot(Txn *txn, bool durable)
     }
     Timestamp published_ts = txn_published_ts(manager);
     durable = durable && atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
-    if (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn->options.read_only)
+    if (notes_reads(txn))
         txn->serial = serial_begin(manager->serial, manager->snapshots, txn->slot, durable,
                                    &txn->snapshot.read_ts);
     else
@@ -197,6 +202,10 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     }
     if (!txn->has_snapshot || !(txn_has_one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
+    if (UNLIKELY(txn->remote.is_delegated) && !txn->has_read && notes_reads(txn)) {
+        txn->serial = serial_join(manager->serial, txn->snapshot.read_ts);
+        txn->snapshot.observer = serial_observer(txn->serial);
+    }
     if (UNLIKELY(txn->remote.runs_routines))
         txn_stamp_delegated(txn, &txn->snapshot);
     ASSERT(snapshot_protects(txn->slot, txn->snapshot.read_ts)); /* TXN-2 */

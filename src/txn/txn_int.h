@@ -74,7 +74,7 @@ struct TxnManager {
     KeyWatch watch;
     _Atomic uint64_t site; /* 0 until txn_site has found it */
     Mutex prepared_mutex;
-    _Atomic bool has_prepared;    /* PREPARED_MARK_KEY is known to be stored */
+
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
     _Atomic uint64_t next_id;

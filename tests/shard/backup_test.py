@@ -121,6 +121,8 @@ def test_a_new_cluster_restores_the_sets(program):
         expect_equal(cluster.run("backup", leader.url, "--to", archive).returncode, 0)
         move = "UPDATE bank SET balance = balance + k % 2 * 2 - 1, changes = changes + 1; INSERT INTO journal SELECT FROM generate_series(1, 50)"
         leader.rows(move)
+        leader.rows("CREATE TABLE held (k int) WITH (shards = 3, replicas = 1)")
+        leader.rows("BEGIN; INSERT INTO held SELECT generate_series(1, 30); PREPARE TRANSACTION 'held'")
         with cluster.stopped_at(leader, "all-prepared", lambda: leader.rows(move)) as prepared:
             leader.rows("INSERT INTO marks DEFAULT VALUES")
             moment = mark_time(leader)
@@ -129,6 +131,11 @@ def test_a_new_cluster_restores_the_sets(program):
         first = cluster.new(member=False)
         wait_for(lambda: restores(first, "--at", moment, "--keep-shards", "--nodes", "2"), "the sets' archives")
         cluster.stop()
+        single = cluster.new(member=False)
+        result = cluster.run("restore", "--from", archive, "--data", single.data, *key, "--at", moment)
+        expect('"held" has used sharded tables, and is rolled back' in result.stderr, result.stderr)
+        expect_equal(single.launch(*key).ready().rows("SELECT gid FROM pg_prepared_xacts UNION ALL SELECT k::text FROM held"), [])
+        single.stop()
 
         cluster.nodes = [first]
         first.start().ready()
@@ -139,6 +146,8 @@ def test_a_new_cluster_restores_the_sets(program):
         cluster.await_health()
         state = f"{STATE} UNION ALL SELECT sum(changes), 0, 0, 0 FROM bank WHERE u < 0"
         expect_equal(cluster.rows(state), [["100", "0", "0", "1"], ["100", "0", "0", "0"]])
+        second.rows("COMMIT PREPARED 'held'")
+        expect_equal(cluster.value("SELECT count(*) FROM held"), "30")
         second.rows(f"{move}; REINDEX TABLE bank")
         merged, moments = cluster.new(member=False), []
         wait_for(lambda: moments.append(mark_time(cluster.leader())) or restores(merged, "--at", moments[len(moments) // 2]),

@@ -154,7 +154,8 @@ def test_growth_breaks_no_standby_and_no_prepared_transaction(program):
             expect_equal(node.rows("TABLE dbaspot.shards"), [])
 
         node.rows(f"BEGIN; {grow.format('source')}; CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT count(*) FROM source; COMMIT")
-        await_reason("incremental view")
+        wait_for(lambda: node.rows("TABLE dbaspot.shards"), "the table's shards")
+        expect_equal(node.rows("DELETE FROM source WHERE k <= 10; TABLE v"), [["29990"]])
         node.rows("DROP TABLE source CASCADE")
         standby = cluster.new(member=False).launch("--standby-of", node.url).ready()
         node.rows(grow.format("t"))
@@ -164,7 +165,6 @@ def test_growth_breaks_no_standby_and_no_prepared_transaction(program):
         wait_for(lambda: standby.local("SELECT count(*) FROM t") == [["29999"]], "the standby")
         standby.stop()
         cluster.restart(node)
-        await_reason("PREPARE")
         node.rows("ALTER TABLE t SET (shard_key = 'k')")
         cluster.await_shards()
         await_problems(node)

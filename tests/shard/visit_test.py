@@ -9,7 +9,7 @@ import itertools
 
 from sharded import BACKGROUND, ShardedServer, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
 
-LEVELS = ("READ COMMITTED", "REPEATABLE READ")
+LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
 
 class Table:
@@ -158,7 +158,7 @@ def test_a_visit_continues_on_the_leader(server):
             expect(client.value("ROLLBACK TO s; SHOW work_mem") != "77MB", "the setting outlives its savepoint")
             client.rows("INSERT INTO plain VALUES (2); COMMIT")
         expect_equal(table.value(target), before + 1)
-    expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "12"]])
+    expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "18"]])
 
 
 def test_an_undone_statement_leaves_currval_alone(server):
@@ -188,6 +188,63 @@ def test_a_snapshot_spans_the_sets(server):
                 table.nodes[other].rows(table.touch(other))
             expect_equal(client.rows(";".join(f"SELECT v FROM repeated {table.where(o)}" for o in others)), before)
             expect_error(client, table.touch(others[0]), "40001")
+
+
+def test_write_skew_is_refused_wherever_the_transactions_run(server):
+    table = Table(server, "skewed")
+    table.nodes[table.home].rows("SET dbaspot.shard_new_tables = off; CREATE TABLE unsharded ()")
+    # With the tail, the first one takes its reads to the leader.
+    for (one, other), tail in itertools.product(itertools.permutations(table.nodes, 2), ("", "TABLE unsharded")):
+        with table.visit(table.first, one, "SERIALIZABLE") as first, table.visit(table.second, other, "SERIALIZABLE") as second:
+            first.rows(f"SELECT v FROM skewed {table.where(other)}; {tail}")
+            second.rows(f"SELECT v FROM skewed {table.where(one)}; COMMIT")
+            expect_error(first, "COMMIT", "40001")
+    for one, other in itertools.permutations(table.nodes, 2):  # a phantom, and no conflict with other keys
+        with table.visit(one, one, "SERIALIZABLE") as first, table.visit(other, other, "SERIALIZABLE") as second:
+            first.rows("SELECT count(*) FROM skewed WHERE k BETWEEN 100 AND 199")
+            second.rows("INSERT INTO skewed VALUES (200); COMMIT")
+            first.rows("COMMIT")
+        with table.visit(one, one, "SERIALIZABLE") as first, table.visit(other, other, "SERIALIZABLE") as second:
+            first.rows("SELECT count(*) FROM skewed WHERE k BETWEEN 100 AND 199")
+            second.rows("UPDATE skewed SET k = 150 WHERE k = 200; COMMIT")
+            expect_error(first, "COMMIT", "40001")
+            first.rows("DELETE FROM skewed WHERE k = 150")
+
+
+def test_a_serializable_read_of_a_reference_table_is_validated(server):
+    table = Table(server, "priced")
+    table.nodes[table.home].rows("CREATE TABLE prices (p int) WITH (reference); INSERT INTO prices VALUES (1)")
+    for changes in (False, True):
+        def read_locally():
+            with table.visit(table.first, table.first, "SERIALIZABLE") as client:
+                return client.value("SELECT dbaspot_cluster_node() FROM prices") == table.first
+        wait_for(read_locally, "a delegation that covers the table")
+        with table.visit(table.first, table.first, "SERIALIZABLE") as client:
+            client.rows("TABLE prices")
+            if changes:
+                table.nodes[table.home].rows("BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE prices SET p = p + 1; COMMIT")
+            expect_error(client, "COMMIT", "40001" if changes else None)
+
+
+def test_copy_stays_unless_it_may_need_the_leader(server):
+    table = Table(server, "loaded")
+    table.nodes[table.home].rows("CREATE TABLE child (k int REFERENCES loaded, n serial, node int DEFAULT 7) WITH (shards = 3);"
+                                 "SET dbaspot.shard_new_tables = off; CREATE TABLE at_home (k int)")
+
+    def copy(client, target, lines):
+        client.send(wire.query(f"COPY {target} FROM STDIN"), wire.message("d", "".join(f"{line}\n" for line in lines).encode()), wire.message("c"))
+        return wire.error_of(client.until_ready())
+
+    for level in LEVELS:
+        for target, lines, node in (("child (k, n)", ["1\t1", "2\t2"], table.second), ("child (k)", [1, 2], table.home), ("at_home", [1, 2], table.home)):
+            with table.visit(table.first, table.second, level) as client:
+                expect_equal((copy(client, target, lines), client.value("SELECT dbaspot_cluster_node()")), (None, node))
+                expect_equal(client.value(f"SELECT sum(k) FROM {target.split()[0]}"), "3")
+    with table.nodes[table.first].connect() as client:
+        expect_equal(copy(client, "child (k, n)", ["1\t1", "9999\t2"]), "23503")
+        expect_equal(copy(client, "loaded (k)", [*range(100, 5000), 1]), "23505")
+        expect_equal((copy(client, "loaded (k)", range(100, 5000)), copy(client, "at_home", [1])), (None, None))
+        expect_equal(client.rows("SELECT count(*), (SELECT count(*) FROM child), (TABLE at_home) FROM loaded"), [["4916", "0", "1"]])
 
 
 def test_a_slow_client_delays_nobody(server):

@@ -187,7 +187,8 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
     if (st == OK && self->end_shard == self->first_shard + 1)
         TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
                              &is_near));
-    if (is_near)
+    /* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
+    if (is_near || (query->env->snapshot->observer && self->plan->exchange.keys.count))
         goto done;
     if (st == OK)
         st = encode_common(query, self);
@@ -256,6 +257,7 @@ static void count_tasks(const Gather *self)
 static Status start(Query *query, Scope *scope, Gather *self)
 {
     Status st = OK;
+    ReadObserver *observer = query->env->snapshot->observer;
 
     self->tasks = scope_new_array(scope, FragmentTask, self->shards.count);
     for (uint32_t i = 0; i < self->shards.count; i++)
@@ -263,6 +265,8 @@ static Status start(Query *query, Scope *scope, Gather *self)
                                         .exchanges = self->exchanges};
     for (uint32_t shard = self->first_shard; shard < self->end_shard; shard++)
         add_shard(scope, self, shard);
+    for (uint32_t i = 0; observer && i < self->parts.relations.count; i++)
+        observer->note(observer, self->parts.relations.data[i], &(KeyRange){0}, NULL);
     TRY(self->ops->start(query->ctx, scope, query->env->snapshot, self->tasks, self->tasks_count));
     if (self->counter)
         count_tasks(self);

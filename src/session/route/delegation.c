@@ -157,7 +157,7 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 bool delegation_suits_session(const Session *session)
 {
     return txn_manager_has_shards(session->node->txns) &&
-           session->isolation != ISOLATION_SERIALIZABLE &&
+
            settings_bool(session->settings, SETTING_COORDINATE_LOCALLY) &&
            route_consistency(session) != LINEARIZABLE && !concurrency_is_optimistic(session) &&
            settings_string(session->settings, SETTING_READ_TIMESTAMP).len == 0;
@@ -241,8 +241,7 @@ static bool delegate(Session *session)
     Txn *txn = session->txn;
 
     if (!txn_is_delegated(txn)) {
-        if (!session->routing.delegates || txn_isolation(txn) == ISOLATION_SERIALIZABLE ||
-            txn_has_read_snapshot(txn))
+        if (!session->routing.delegates || txn_has_read_snapshot(txn))
             return false;
         txn_delegate(txn);
     }

@@ -10,6 +10,7 @@
 #include "shard/balance/contents.h"
 #include "shard/coord/shard_map.h"
 #include "shard/shard_int.h"
+#include "txn/prepared.h"
 
 #define COMMIT_BYTES ((size_t)4 << 20)
 
@@ -190,6 +191,31 @@ static Status repair_indexes(Ctx *ctx, Merge *merge, const TableList *lacking,
                                 storage_installed_ts(merge->node->storage));
 }
 
+/* Their branches are not merged. */
+static Status roll_back_held(Ctx *ctx, const Merge *merge)
+{
+    Status st = OK;
+    const ShardRestore *shards = merge->source->shards;
+    PreparedInfo *all;
+    uint32_t count;
+    Timestamp ts;
+
+    txn_list_prepared(merge->node->txns, merge->scope, &all, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!all[i].has_branches)
+            continue;
+        TRY(txn_finish_prepared(ctx, merge->node->txns, all[i].name, &(PreparedEnd){0}, &ts));
+        shards->warn(
+            shards->arg,
+            scope_printf(
+                merge->scope,
+                "prepared transaction \"%.*s\" has used sharded tables, and is rolled back",
+                (int)all[i].name.len, all[i].name.ptr));
+    }
+done:
+    return st;
+}
+
 Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
 {
     Status st = OK;
@@ -207,6 +233,7 @@ Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
     if (node_is_replica(node))
         TRY(node_promote(ctx, node));
     TRY(node_quiesce(ctx, node));
+    TRY(roll_back_held(ctx, &merge));
     TRY(find_suspects(ctx, &merge, &lacking, &doubted));
     TRY(merge_all(ctx, &merge, table));
     TRY(repair_indexes(ctx, &merge, &lacking, &doubted));

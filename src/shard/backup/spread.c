@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The new cluster counts its terms from the start, so the names of the old one's transactions must
-// not survive. Each set also becomes a database of its own, so that the backups of the two clusters
+// not survive, except for held ones, which have no term.
+// Each set also becomes a database of its own, so that the backups of the two clusters
 // can never supply each other's rows. See spread.h.
 #include "shard/backup/spread.h"
 
 #include "backup/parts.h"
+#include "shard/rpc/protocol.h"
 #include "shard/shard_int.h"
 
 typedef struct Clearing {
@@ -16,6 +18,10 @@ typedef struct Clearing {
 static Status delete_row(Ctx *ctx, void *arg, Str key, Str row UNUSED)
 {
     Clearing *clearing = arg;
+
+    if (clearing->relation == RELATION_SHARD_PREPARES &&
+        txn_name_is_held(txn_name_decode(&(ByteReader){.rest = key})))
+        return OK;
 
     return writeset_delete(ctx, clearing->deletions, clearing->relation, key, TIMESTAMP_MAX);
 }

@@ -16,7 +16,6 @@
 #include "shard/health/notes.h"
 #include "txn/key_watch.h"
 #include "txn/lock.h"
-#include "txn/prepared.h"
 
 typedef struct ShardConversion {
     MoveStep step; /* first */
@@ -189,20 +188,12 @@ typedef struct Choice {
     const char *deferred_for;
 } Choice;
 
-/* Some features do not work on sharded tables, and growth must not break them. */
-static Status find_obstacle(Ctx *ctx, Scope *scope, Choice *choice)
+/* A standby cannot follow sharded tables, and growth must not break it. */
+static const char *find_obstacle(Coordinator *coordinator, Scope *scope)
 {
-    Coordinator *coordinator = choice->coordinator;
-    bool found = false;
-    Str row;
-    Status st = rows_get(ctx, scope, coordinator->node->storage,
-                         &(KeyPlace){RELATION_SHARD_STATE, PREPARED_MARK_KEY}, &row, &found);
-
-    if (found)
-        choice->obstacle = "PREPARE TRANSACTION has been used";
-    else if (health_may_have_standby(health_assess(coordinator->service, scope)))
-        choice->obstacle = "a standby may follow the cluster";
-    return st;
+    return health_may_have_standby(health_assess(coordinator->service, scope))
+               ? "a standby may follow the cluster"
+               : NULL;
 }
 
 static bool is_content(void *arg, const Object *object)
@@ -259,13 +250,12 @@ done:
     return st;
 }
 
-static Status choose(Ctx *ctx, Scope *scope, Choice *choice)
+static void choose(Scope *scope, Choice *choice)
 {
     Notes *notes = choice->coordinator->service->notes;
-    Status st = find_obstacle(ctx, scope, choice);
 
-    if (st == OK)
-        catalog_each(choice->catalog, OBJECT_TABLE, is_content, choice);
+    choice->obstacle = find_obstacle(choice->coordinator, scope);
+    catalog_each(choice->catalog, OBJECT_TABLE, is_content, choice);
     if (choice->deferred)
         notes_put(notes,
                   (Note){PROBLEM_SHARDING_DEFERRED, 0,
@@ -277,7 +267,6 @@ static Status choose(Ctx *ctx, Scope *scope, Choice *choice)
                                       table_full_name(choice->catalog, scope, choice->deferred))});
     else if (!choice->table)
         notes_clear(notes, PROBLEM_SHARDING_DEFERRED, 0);
-    return st;
 }
 
 static Status convert(Ctx *ctx, Scope *scope, Coordinator *coordinator, const Table *table)
@@ -304,15 +293,16 @@ Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator)
                      .bytes_max =
                          (uint64_t)coordinator_setting(coordinator, SETTING_AUTO_SHARD_SIZE),
                      .catalog = catalog_open(coordinator->node->catalogs, scope, 0, NULL)};
-    Status st = choose(ctx, scope, &choice);
+
+    choose(scope, &choice);
     const Table *table = choice.table;
 
-    if (st != OK || !table)
-        return st;
+    if (!table)
+        return OK;
     bool returns = relation_is_sharded(table->relation_id);
-    st = !returns && table_keys_suit_shards(table)
-             ? convert(ctx, scope, coordinator, table)
-             : rewrite(ctx, coordinator->node, choice.catalog, &table->object);
+    Status st = !returns && table_keys_suit_shards(table)
+                    ? convert(ctx, scope, coordinator, table)
+                    : rewrite(ctx, coordinator->node, choice.catalog, &table->object);
     if (st != OK && st != STATUS_RETRY && coordinator->is_leading) {
         blocks_add_failure(coordinator->blocks, table->relation_id, &ctx->error);
         return STATUS_RETRY;

@@ -74,7 +74,8 @@ done:
     return st;
 }
 
-/* Leaves the keys in the call's reply. Later snapshots see their writes. */
+/* Leaves the keys in the call's reply. Later snapshots see their writes. After a load, which lists
+ no keys, the move starts again. */
 static Status drain_watch(Ctx *ctx, Move *move, uint32_t at)
 {
     TxnManager *txns = move->step.coordinator->node->txns;
@@ -84,9 +85,10 @@ static Status drain_watch(Ctx *ctx, Move *move, uint32_t at)
         set_call_begin(call, CALL_WATCH, (SetHeader){.read_ts = txn_manager_cluster_ts(txns)}),
         move->sources[at].piece);
     Status st = set_call_run(ctx, call);
-    if (st == OK)
-        txn_manager_publish(txns, bytes_take_u64(&call->call.reply));
-    return st;
+    if (st != OK)
+        return st;
+    txn_manager_publish(txns, bytes_take_u64(&call->call.reply));
+    return bytes_take_u8(&call->call.reply) ? STATUS_RETRY : OK;
 }
 
 static Status copy_keys(Ctx *ctx, Move *move, ByteReader *list)

@@ -83,6 +83,7 @@ struct Coordinator {
     bool wants_pause;
     uint64_t commits_count;
     OpenCommit *commits;
+    bool has_opened_held; /* since records were last collected */
     RemoteWait *waits;
     struct KnownNodes *nodes; /* see director.c */
     MoveProgress move;
@@ -142,6 +143,14 @@ Status set_call_run(Ctx *ctx, SetCall *self);
 
 /* outcomes.c */
 void outcomes_open(Coordinator *self, OpenCommit *commit);
+/* The same for PREPARE TRANSACTION, and again for its commit. */
+void outcomes_open_held(Coordinator *self, OpenCommit *commit, TxnName name);
+/* The key in RELATION_SHARD_STATE whose row says that the transaction is held. */
+typedef struct HeldKey {
+    char prefix[8];
+    TxnName name;
+} HeldKey;
+Str outcomes_held_key(HeldKey *key, TxnName name);
 /* From now on it is aborted unless its record is installed. May be repeated. */
 void outcomes_close(Coordinator *self, const OpenCommit *commit);
 /* Adds the record to the transaction, which will commit above `bound_ts`. `participants` is a byte

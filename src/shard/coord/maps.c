@@ -77,6 +77,12 @@ done:
     return st;
 }
 
+Status maps_of_reads(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out)
+{
+    *out = maps_entry(self, relation)->seen;
+    return *out ? OK : load(ctx, self, relation, txn_profile(self->txn).snapshot->read_ts, out);
+}
+
 Status maps_lock(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out)
 {
     Status st = OK;

@@ -2,7 +2,7 @@
 //
 // Commit records. A distributed transaction has committed if and only if its record is durable in
 // the home group or its anchor, and the record's timestamp is its commit timestamp (SHARD-6). One
-// that is neither open nor recorded is presumed aborted.
+// that is neither open, held nor recorded is presumed aborted.
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 
@@ -16,6 +16,21 @@ void outcomes_open(Coordinator *self, OpenCommit *commit)
         (OpenCommit){.next = self->commits, .name = txn_name(self->term, ++self->commits_count)};
     self->commits = commit;
     mutex_unlock(&self->mutex);
+}
+
+void outcomes_open_held(Coordinator *self, OpenCommit *commit, TxnName name)
+{
+    mutex_lock(&self->mutex);
+    *commit = (OpenCommit){.next = self->commits, .name = name};
+    self->commits = commit;
+    self->has_opened_held = true;
+    mutex_unlock(&self->mutex);
+}
+
+Str outcomes_held_key(HeldKey *key, TxnName name)
+{
+    *key = (HeldKey){"held", name};
+    return str_make((const char *)key, sizeof *key);
 }
 
 void outcomes_close(Coordinator *self, const OpenCommit *commit)
@@ -76,6 +91,9 @@ void outcomes_put_news(Coordinator *self, StrBuf *out)
     for (const OpenCommit *commit = self->commits; commit && count++ < NEWS_MAX;
          commit = commit->next) {
         Timestamp ts = commit->ts;
+        if (txn_name_is_held(
+                commit->name)) /* a later leader may commit it below this one's bound */
+            continue;
         strbuf_append_str(out, txn_name_key(&commit->name));
         bytes_put_u8(out, ts && ts <= durable_ts ? OUTCOME_COMMITTED : OUTCOME_OPEN);
         bytes_put_u64(out, ts ? ts : bound_ts);
@@ -115,18 +133,35 @@ static bool is_open(Coordinator *self, TxnName name)
     return commit != NULL;
 }
 
-/* REQUIRES: later commits are at or above `bound_ts`, and earlier ones installed. */
-static Status answer(Ctx *ctx, Coordinator *self, Served *call, Timestamp wanted_ts,
-                     Timestamp bound_ts)
+/* Until its rollback is durable. */
+static Status look_for_hold(Ctx *ctx, Storage *storage, TxnName name, Outcome *outcome)
 {
-    TxnName name = txn_name_decode(&call->body);
-    /* Looked at before the record, which is installed before the commit is closed. */
+    Timestamp ts = 0;
+    bool is_live = false;
+    HeldKey key;
+    Status st = storage_newest(ctx, storage, RELATION_SHARD_STATE, outcomes_held_key(&key, name),
+                               &ts, &is_live);
+
+    *outcome = is_live || ts > storage_durable_ts(storage) ? OUTCOME_HELD : OUTCOME_ABORTED;
+    return st;
+}
+
+/* REQUIRES: later commits are at or above `bound_ts`, and earlier ones installed. */
+static Status answer(Ctx *ctx, Coordinator *self, TxnName name, Timestamp wanted_ts,
+                     Timestamp bound_ts, StrBuf *out)
+{
+    Status st = OK;
+    /* Looked at before the rows, which are installed before the commit is closed. */
     Outcome outcome = is_open(self, name) ? OUTCOME_OPEN : OUTCOME_ABORTED;
 
     if (!txn_name_is_before(name, txn_name(self->term + 1, 0)))
         return storage_leader_changed(ctx);
-    return outcomes_answer(ctx, self->node->storage, txn_name_key(&name),
-                           (PushAnswer){outcome, bound_ts}, wanted_ts, call->reply);
+    if (outcome == OUTCOME_ABORTED && txn_name_is_held(name))
+        TRY(look_for_hold(ctx, self->node->storage, name, &outcome));
+    TRY(outcomes_answer(ctx, self->node->storage, txn_name_key(&name),
+                        (PushAnswer){outcome, bound_ts}, wanted_ts, out));
+done:
+    return st;
 }
 
 Status outcomes_serve_push(Ctx *ctx, Served *call)
@@ -135,12 +170,18 @@ Status outcomes_serve_push(Ctx *ctx, Served *call)
     Coordinator *self = call->coordinator;
     Timestamp wanted_ts = bytes_take_u64(&call->body), seen_ts = bytes_take_u64(&call->body);
     Timestamp bound_ts = raise_bound(self, MAX(wanted_ts, seen_ts));
+    bool has_held = false;
 
     bytes_put_u64(call->reply, self->term);
     bytes_put_u64(call->reply, bound_ts - ORDER_ROOM);
-    while (st == OK && call->body.rest.len >= sizeof(TxnName))
-        st = answer(ctx, self, call, wanted_ts, bound_ts);
-    return st;
+    while (st == OK && call->body.rest.len >= sizeof(TxnName)) {
+        TxnName name = txn_name_decode(&call->body);
+
+        has_held |= txn_name_is_held(name);
+        st = answer(ctx, self, name, wanted_ts, bound_ts, call->reply);
+    }
+    /* Such a name does not show whether a later leader has dealt with it (SHARD-15). */
+    return st == OK && has_held && !coordinator_confirm(self) ? storage_leader_changed(ctx) : st;
 }
 
 // --- collecting ---------------------------------------------------------------------------------
@@ -193,7 +234,10 @@ Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from)
     mutex_lock(&self->mutex);
     TxnName kept = txn_name(self->term, self->commits_count + 1);
     for (const OpenCommit *commit = self->commits; commit; commit = commit->next)
-        kept = commit->name; /* the oldest is last */
+        kept = txn_name_is_before(commit->name, kept) ? commit->name : kept;
+    if (self->has_opened_held) /* those names come first */
+        *from = (TxnName){0};
+    self->has_opened_held = false;
     mutex_unlock(&self->mutex);
     Status st =
         outcomes_find_obsolete(ctx, self->service, self->node->storage, from, &kept, deletions);

@@ -7,11 +7,7 @@
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
 #include "shard/set/participant.h"
-
-typedef struct SetList {
-    uint32_t count;
-    uint8_t ids[SETS_MAX];
-} SetList;
+#include "txn/serial.h"
 
 static void failpoint(const RemoteTxn *self, const char *name)
 {
@@ -28,12 +24,13 @@ static void end_branches(RemoteTxn *self, Timestamp commit_ts, Str news)
     ctx_init(&ctx);
     for (SetId set = 1; set <= self->last_set; set++) {
         RemoteBranch *branch = self->branches[set];
-        if (!branch || shard_on_event_loop() ||
+        if (!branch || shard_on_event_loop() || (self->is_held && !commit_ts) ||
             !(branch->is_prepared || branch->call->call.is_open))
             continue;
         StrBuf *body = set_call_begin(branch->call, branch->is_prepared ? CALL_DECIDE : CALL_END,
                                       (SetHeader){0});
         strbuf_append_str(body, txn_name_key(&branch->name));
+        ASSERT(!branch->is_prepared || branch->name.parts[1] != 0);
         bytes_put_u64(body, commit_ts);
         strbuf_append_str(body, news);
         remote_block(self);
@@ -48,7 +45,8 @@ static void end_branches(RemoteTxn *self, Timestamp commit_ts, Str news)
         call_close(&branch->call->call);
         branch->call->is_pending = false;
         strbuf_clear(&branch->ops);
-        *branch = (RemoteBranch){.call = branch->call, .ops = branch->ops};
+        strbuf_clear(&branch->reads);
+        *branch = (RemoteBranch){.call = branch->call, .ops = branch->ops, .reads = branch->reads};
     }
     ctx_free(&ctx);
     if (commit_ts && !is_known &&
@@ -81,6 +79,17 @@ static Status open_window(Ctx *ctx, Coordinator *coordinator, CommitWindow *wind
     return leads && coordinator_confirm(coordinator) ? OK : storage_leader_changed(ctx);
 }
 
+/* A call that validates the branch. */
+static void request_end(RemoteTxn *self, SetId set, CallKind kind, Str head)
+{
+    const RemoteBranch *branch = self->branches[set];
+    StrBuf *body = remote_request(
+        self, set, kind, branch->has_reads ? txn_profile(self->txn).snapshot->cluster_ts : 0, NULL);
+
+    strbuf_append_str(body, head);
+    strbuf_append_str(body, strbuf_str(&branch->reads));
+}
+
 static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_committed)
 {
     Status st = OK;
@@ -96,7 +105,7 @@ static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_commi
     window.floor_ts = MAX(window.floor_ts, self->bound_ts);
     window.anchor = self->bound_ts ? set : 0;
     static_assert(sizeof window == 4 * sizeof(uint64_t), "sent as it is");
-    strbuf_append(remote_request(self, set, CALL_COMMIT, 0, NULL), &window, sizeof window);
+    request_end(self, set, CALL_COMMIT, str_make((const char *)&window, sizeof window));
     Branch *local = self->branches[set]->call->call.local;
     if (local)
         local->waiter = txn_profile(self->txn).waiter;
@@ -128,8 +137,7 @@ static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnNam
 {
     self->phase = COMMIT_PREPARING;
     for (uint32_t i = 0; i < sets->count; i++)
-        strbuf_append_str(remote_request(self, sets->ids[i], CALL_PREPARE, 0, NULL),
-                          txn_name_key(&name));
+        request_end(self, sets->ids[i], CALL_PREPARE, txn_name_key(&name));
     Status st = remote_exchange(ctx, self);
     for (uint32_t i = 0; i < sets->count; i++) {
         RemoteBranch *branch = self->branches[sets->ids[i]];
@@ -195,15 +203,38 @@ static Status open_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, bool
     return call_check(ctx, &first->call->call.reply);
 }
 
+Status remote_prepare_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnName name)
+{
+    Status st = open_branches(ctx, self, sets, false);
+
+    return st == OK ? prepare_all(ctx, self, sets, name) : st;
+}
+
+static Status add_record(Ctx *ctx, RemoteTxn *self, const SetList *sets)
+{
+    return outcomes_record(ctx, self->coordinator, self->txn, &self->commit, self->bound_ts,
+                           str_make((const char *)sets->ids, sets->count));
+}
+
 /* The transaction's local commit logs the record, and remote_complete follows. */
 static Status prepare_on_leader(Ctx *ctx, RemoteTxn *self, const SetList *sets)
 {
     outcomes_open(self->coordinator, &self->commit);
     Status st = prepare_all(ctx, self, sets, self->commit.name);
-    return st != OK
-               ? st
-               : outcomes_record(ctx, self->coordinator, self->txn, &self->commit, self->bound_ts,
-                                 str_make((const char *)sets->ids, sets->count));
+    return st == OK ? add_record(ctx, self, sets) : st;
+}
+
+/* Of reference tables. An epoch would keep them unchanged, but a proxy does not. */
+static void put_home_reads(const RemoteTxn *self, StrBuf *out)
+{
+    const SerialReads *serial = txn_profile(self->txn).serial;
+    StrBuf reads = {0};
+
+    if (serial_has_read_any(serial, false))
+        serial_write(serial, &reads);
+    bytes_put_u64(out, self->delegated.read_ts);
+    bytes_put_str(out, strbuf_str(&reads));
+    strbuf_free(&reads);
 }
 
 static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
@@ -222,9 +253,10 @@ static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     StrBuf *request = delegated_request(self, CALL_RECORD);
     strbuf_append_str(request, txn_name_key(&self->commit.name));
     bytes_put_u64(request, self->bound_ts);
+    put_home_reads(self, request);
     strbuf_append(request, sets->ids, sets->count);
     st = delegated_call(ctx, self, &result);
-    if (result == CALL_REFUSED)
+    if (result == CALL_REFUSED || (result == CALL_FAILED && st == E_SERIALIZATION_FAILURE))
         goto done;
     self->phase = COMMIT_RECORDED;
     ts = st == OK ? bytes_take_u64(reply) : 0;
@@ -243,23 +275,52 @@ done:
     return st;
 }
 
+static void list_participants(const RemoteTxn *self, SetList *out)
+{
+    out->count = 0;
+    for (SetId set = 1; set <= self->last_set; set++) {
+        const RemoteBranch *branch = self->branches[set];
+        if (branch && (branch->first_write || branch->call->call.is_open || branch->has_reads ||
+                       (self->is_held && branch->is_prepared)))
+            out->ids[out->count++] = (uint8_t)set;
+    }
+}
+
+static bool has_written(const RemoteTxn *self)
+{
+    bool has_written = txn_profile(self->txn).commits_locally;
+
+    for (SetId set = 1; !has_written && set <= self->last_set; set++)
+        has_written = self->branches[set] && self->branches[set]->first_write;
+    return has_written;
+}
+
+Status remote_find_participants(Ctx *ctx, RemoteTxn *self, SetList *out)
+{
+    Status st =
+        txn_profile(self->txn).serial && has_written(self) ? remote_share_reads(ctx, self) : OK;
+
+    list_participants(self, out);
+    return st;
+}
+
 Status remote_prepare(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
-    bool commits_locally = txn_profile(self->txn).commits_locally;
-    bool has_written = commits_locally, has_committed = false;
-    SetList sets = {0};
+    bool commits_locally = txn_profile(self->txn).commits_locally, has_committed = false;
+    SetList sets;
 
-    for (SetId set = 1; set <= self->last_set; set++) {
-        const RemoteBranch *branch = self->branches[set];
-        if (branch && (branch->first_write || branch->call->call.is_open)) {
-            sets.ids[sets.count++] = (uint8_t)set;
-            has_written |= branch->first_write != 0;
-        }
-    }
-    if (!self->has_lost_branch && (!has_written || sets.count == 0))
+    list_participants(self, &sets);
+    if (self->is_held)
+        return add_record(ctx, self, &sets);
+    if (!self->has_lost_branch &&
+        (!has_written(self) ||
+         (sets.count == 0 && !serial_has_read_any(txn_profile(self->txn).serial, true))))
         return OK;
     TRY(remote_enter_briefly(ctx, self));
+    TRY(remote_find_participants(ctx, self, &sets));
+    if (sets.count == 0)
+        goto done;
     if (shard_on_event_loop() &&
         (sets.count > 1 || commits_locally || !txn_profile(self->txn).waiter))
         TRY(shard_to_pool(ctx));

@@ -43,8 +43,7 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
         }
     }
     out->can_exchange = !self->coordinator->service->has_cut_link;
-    for (uint32_t i = 0; snapshot->observer && i < count; i++)
-        snapshot->observer->note(snapshot->observer, relations[i], &(KeyRange){0}, NULL);
+
 done:
     return remote_leave(self, st);
 }

@@ -69,6 +69,9 @@ const RemoteOps remote_txn_ops = {
     .undo = remote_undo,
     .prepare = remote_prepare,
     .complete = remote_complete,
+    .hold = remote_hold,
+    .resume = remote_resume,
+    .release = remote_release,
     .journal = remote_journal,
     .trim_journals = remote_trim_journals,
     .store_audit = remote_store_audit,
@@ -157,6 +160,7 @@ RemoteBranch *remote_branch(RemoteTxn *self, SetId set)
         RemoteBranch *branch = self->branches[set] = scope_new(self->scope, RemoteBranch);
         branch->call = set_call_new(self->scope, self->coordinator, set);
         strbuf_init_in(&branch->ops, self->scope);
+        strbuf_init_in(&branch->reads, self->scope);
         self->last_set = MAX(self->last_set, set);
     }
     return self->branches[set];

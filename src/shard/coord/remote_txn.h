@@ -16,6 +16,8 @@ typedef struct RemoteBranch {
     size_t certain_bytes;           /* of those, the leading ones that cannot be refused */
     WriteMark first_write, last_op; /* 0: none */
     bool is_prepared;
+    StrBuf reads; /* what a SERIALIZABLE commit has it validate; empty: not such a commit */
+    bool has_reads;
     TxnName name;     /* that it is prepared under; until then its own, or zeros */
     bool has_replied; /* in the last exchange */
     /* The last snapshot that it was not ahead of (read_time.c). */
@@ -77,6 +79,7 @@ struct RemoteTxn {
     Timestamp bound_ts; /* the greatest of its prepared branches */
     OpenCommit commit;
     enum { COMMIT_NONE, COMMIT_PREPARING, COMMIT_RECORDED } phase;
+    bool is_held; /* its branches are those of a prepared transaction, and do not end with it */
 };
 
 extern const RemoteOps remote_txn_ops;
@@ -121,6 +124,8 @@ Status maps_at_snapshot(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, Rel
 /* The newest, which no move changes before the transaction ends (SHARD-7). *out NULL: none. */
 Status maps_lock(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out);
 void maps_forget(RemoteTxn *self);
+/* The map that its reads have used; *out NULL: the relation is younger than its snapshot. */
+Status maps_of_reads(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out);
 Status maps_put(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap *map);
 /* STATUS_RETRY, or 40001 above READ COMMITTED. */
 Status maps_moved(Ctx *ctx, const RemoteTxn *self);
@@ -167,6 +172,23 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self);
 Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts);
 /* Ends all branches that have not committed. */
 void remote_abort(RemoteTxn *self);
+
+/* For remote_hold.c: the sets in which it has a branch, and preparing those. */
+typedef struct SetList {
+    uint32_t count;
+    uint8_t ids[SETS_MAX];
+} SetList;
+Status remote_find_participants(Ctx *ctx, RemoteTxn *self, SetList *out);
+Status remote_prepare_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnName name);
+
+/* remote_hold.c */
+Status remote_hold(Ctx *ctx, RemoteTxn *self, HeldBranches *out);
+Status remote_resume(Ctx *ctx, RemoteTxn *self, const HeldBranches *branches);
+void remote_release(RemoteTxn *self, const HeldBranches *branches);
+
+/* remote_serial.c: gives the branches their `reads`, and makes a branch in every set that was read.
+ */
+Status remote_share_reads(Ctx *ctx, RemoteTxn *self);
 
 /* remote_ddl.c */
 Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command);

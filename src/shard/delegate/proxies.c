@@ -227,18 +227,24 @@ static Status record(Ctx *ctx, Served *call, Proxy *proxy)
     Coordinator *self = call->coordinator;
     TxnName name = txn_name_decode(&call->body);
     Timestamp ts = bytes_take_u64(&call->body);
+    Timestamp read_ts = bytes_take_u64(&call->body);
+    Str reads = bytes_take_str(&call->body);
     Txn *txn;
 
     if (call->body.bad || call->body.rest.len >= SETS_MAX ||
         memcmp(&name, &proxy->commit.name, sizeof name) != 0)
         return storage_leader_changed(ctx); /* it has been presumed aborted */
     TRY(txn_begin(ctx, self->node->txns, &(TxnOptions){0}, &txn));
-    st = outcomes_record(ctx, self, txn, &proxy->commit, ts, call->body.rest);
+    st = reads.len ? txn_vouch_for_reads(ctx, txn, read_ts, reads) : OK;
+    if (st == OK)
+        st = outcomes_record(ctx, self, txn, &proxy->commit, ts, call->body.rest);
     if (st != OK)
         txn_abort(txn);
     TRY(st);
-    if (txn_commit(ctx, txn, &ts) != OK ||
-        storage_wait_durable(ctx, self->node->storage, ts) != OK) {
+    st = txn_commit(ctx, txn, &ts);
+    if (st == E_SERIALIZATION_FAILURE)
+        goto done;
+    if (st != OK || storage_wait_durable(ctx, self->node->storage, ts) != OK) {
         error_clear(ctx);
         return outbox_outcome_unknown(ctx);
     }

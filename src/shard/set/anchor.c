@@ -118,7 +118,7 @@ Status anchor_collect_locked(Ctx *ctx, Participant *self, TxnName *from)
     Status st =
         outcomes_find_obsolete(ctx, self->service, self->node->storage, from, &kept, deletions);
     if (st == OK && !writeset_is_empty(deletions))
-        st = participant_write(ctx, self, deletions, NULL, NULL, &ts);
+        st = participant_write(ctx, self, deletions, NULL, &ts);
     if (st == OK)
         *from = kept;
     writeset_free(deletions);

@@ -351,11 +351,18 @@ Status branch_serve_blockers(Ctx *ctx UNUSED, Served *call)
 
 // --- ending -------------------------------------------------------------------------------------
 
+/* The rest of the body is empty unless the transaction is SERIALIZABLE. */
 static Status validate(Ctx *ctx, Served *call)
 {
+    Status st = OK;
+
     call->body.bad |= !call->branch->number;
-    Status st = call_check(ctx, &call->body);
-    return st == OK ? txn_branch_validate(ctx, call->branch->txn) : st;
+    TRY(call_check(ctx, &call->body));
+    TRY(txn_branch_validate(ctx, call->branch->txn));
+    if (call->body.rest.len)
+        TRY(txn_branch_take_reads(ctx, call->branch->txn, call->header.read_ts, call->body.rest));
+done:
+    return st;
 }
 
 static bool commit_would_block(const Served *call)
@@ -398,7 +405,8 @@ Status branch_serve_commit(Ctx *ctx, Served *call)
     shard_failpoint(self->service, "commit-received", &self->is_serving);
     WriteSet *writes = txn_branch_writes(call->branch->txn);
     if (!stage_is_worthwhile(writes)) /* otherwise it is prepared, as after its window */
-        TRY(participant_write(ctx, self, writes, &window, window.anchor ? &name : NULL, &ts));
+        TRY(participant_commit(ctx, self, call->branch->txn, &window, window.anchor ? &name : NULL,
+                               &ts));
     bytes_put_u64(call->reply, ts);
     if (ts == 0)
         goto done;
@@ -420,6 +428,7 @@ Status branch_serve_prepare(Ctx *ctx, Served *call)
 
     call->body.bad |= txn_name_anchor(name) >= call->participant->set; /* SHARD-10 */
     TRY(validate(ctx, call));
+    TRY(txn_branch_promise(ctx, txn));
     call->branch->txn = NULL;
     st = prepares_add(ctx, call->participant, name, txn, &bound_ts);
     branch_reset(call->branch);

@@ -21,11 +21,16 @@ Timestamp order_next_ts(const CommitOrder *order, const CommitWindow *window)
     return ts <= window->limit_ts ? ts : 0; /* SHARD-3 */
 }
 
+static bool may_commit(const OrderEntry *entry)
+{
+    return entry->outcome == OUTCOME_OPEN || entry->outcome == OUTCOME_COMMITTED;
+}
+
 OrderEntry *order_blocker(const CommitOrder *order, const OrderEntry *from, Timestamp ts)
 {
     OrderEntry *entry = from ? from->next : order->entries;
 
-    while (entry && (entry->outcome == OUTCOME_ABORTED || entry->ts > ts))
+    while (entry && (!may_commit(entry) || entry->ts > ts))
         entry = entry->next;
     return entry;
 }
@@ -36,19 +41,22 @@ OrderEntry *order_ready(const CommitOrder *order)
 
     /* Commit timestamps are unique, so an open entry with an equal bound comes later. */
     for (OrderEntry *entry = order->entries; entry; entry = entry->next) {
-        if (entry->outcome != OUTCOME_ABORTED &&
-            (!first || entry->ts < first->ts ||
-             (entry->ts == first->ts && entry->outcome == OUTCOME_COMMITTED)))
+        if (may_commit(entry) && (!first || entry->ts < first->ts ||
+                                  (entry->ts == first->ts && entry->outcome == OUTCOME_COMMITTED)))
             first = entry;
     }
     return first && first->outcome == OUTCOME_COMMITTED ? first : NULL;
 }
 
+static Timestamp next_bound(const CommitOrder *order)
+{
+    return MAX(order->last_ts, order->read_ts) + ORDER_ROOM;
+}
+
 void order_add(CommitOrder *order, OrderEntry *entry, bool is_inherited)
 {
     entry->outcome = OUTCOME_OPEN;
-    entry->ts =
-        is_inherited ? order->last_ts + 1 : MAX(order->last_ts, order->read_ts) + ORDER_ROOM;
+    entry->ts = is_inherited ? order->last_ts + 1 : next_bound(order);
     entry->next = order->entries;
     order->entries = entry;
 }
@@ -74,12 +82,28 @@ OrderEntry *order_find(const CommitOrder *order, TxnName name)
 void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts)
 {
     OrderEntry *entry = order_find(order, name);
+    bool is_final = outcome == OUTCOME_COMMITTED || outcome == OUTCOME_ABORTED;
 
-    if (!entry || entry->outcome != OUTCOME_OPEN)
+    if (!entry ||
+        !(entry->outcome == OUTCOME_OPEN || (entry->outcome == OUTCOME_HELD && is_final)) ||
+        (entry->is_resumed && !is_final))
         return;
-    ASSERT(outcome != OUTCOME_COMMITTED || ts >= entry->ts || order->is_refounded); /* SHARD-1 */
+    ASSERT(outcome != OUTCOME_COMMITTED || (entry->outcome == OUTCOME_OPEN && ts >= entry->ts) ||
+           order->is_refounded); /* SHARD-1, SHARD-15 */
     entry->outcome = outcome;
     entry->ts = MAX(entry->ts, ts);
+}
+
+Timestamp order_resume(const CommitOrder *order, OrderEntry *entry)
+{
+    Timestamp bound_ts = MAX(entry->ts, next_bound(order));
+
+    if (entry->outcome == OUTCOME_HELD) {
+        entry->outcome = OUTCOME_OPEN;
+        entry->ts = bound_ts;
+    }
+    entry->is_resumed = true;
+    return bound_ts;
 }
 
 void order_learn_rest(CommitOrder *order, uint32_t anchor, Timestamp after_ts, Timestamp ts)

@@ -43,13 +43,31 @@ static inline bool txn_name_is_before(TxnName a, TxnName b)
     return memcmp(&a, &b, sizeof a) < 0;
 }
 
-typedef enum Outcome { OUTCOME_OPEN = 0, OUTCOME_COMMITTED = 1, OUTCOME_ABORTED = 2 } Outcome;
+/* PREPARE TRANSACTION names its branches by a random number, so the name outlives terms and
+ * clusters. */
+static inline TxnName txn_name_held(uint64_t random)
+{
+    return txn_name(0, random | 1);
+}
+
+static inline bool txn_name_is_held(TxnName name)
+{
+    return name.parts[0] == 0;
+}
+
+typedef enum Outcome {
+    OUTCOME_OPEN = 0,
+    OUTCOME_COMMITTED = 1,
+    OUTCOME_ABORTED = 2,
+    OUTCOME_HELD = 3, /* it has no bound, since it cannot commit before order_resume (SHARD-15) */
+} Outcome;
 
 typedef struct OrderEntry {
     struct OrderEntry *next;
     TxnName name;
     Outcome outcome;
-    Timestamp ts; /* the commit timestamp, or while it is open a lower bound */
+    Timestamp ts;    /* the commit timestamp, or while it is open a lower bound */
+    bool is_resumed; /* since the last question about it was sent */
 } OrderEntry;
 
 typedef struct CommitOrder {
@@ -83,6 +101,9 @@ void order_remove(CommitOrder *order, const OrderEntry *entry);
 OrderEntry *order_find(const CommitOrder *order, TxnName name);
 /* Takes in what the coordinator says; repeated, late and unknown answers are harmless. */
 void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts);
+
+/* COMMIT PREPARED has begun; returns the least commit timestamp. */
+Timestamp order_resume(const CommitOrder *order, OrderEntry *entry);
 
 /* After order_learn of everything that the anchor has decided above `after_ts` and up to `ts`, one
    of its commits: its other transactions come later. */

@@ -6,6 +6,7 @@
 #include "shard/set/participant.h"
 #include "storage/replica/replica.h"
 #include "storage/sharded/shard_storage.h"
+#include "storage/write/load.h"
 
 #define RETRY_NS (20 * SHARD_MS_NS)
 
@@ -45,6 +46,7 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
     self->outcomes_after_ts = self->order.last_ts;
     memset(self->outcomes, 0, sizeof self->outcomes);
     TRY(prepares_restore(ctx, self));
+    txn_manager_begin_term(node->txns);
     self->is_serving = true;
     TRY(thread_start(ctx, &self->resolver, "shard-resolver", prepares_resolver_main, self));
 done:
@@ -114,8 +116,10 @@ static Status install_locked(Ctx *ctx, Participant *self, Prepare *prepare)
         prepare->entry.ts = MAX(prepare->entry.ts, self->order.last_ts + 1);
     if (writeset_has_relation(writes, RELATION_SHARD_OUTCOMES))
         anchor_note_locked(self, NULL, prepare->entry.ts);
+    Status st = txn_branch_decide(ctx, prepare->txn, prepare->entry.ts);
+    ASSERT(st == OK); /* TXN-4: it has a promise */
     /* Lazily: its prepare and its record are durable already. */
-    Status st = write_locked(ctx, self, writes, prepare->entry.ts, true, true);
+    st = write_locked(ctx, self, writes, prepare->entry.ts, true, true);
 
     if (st == OK) {
         order_remove(&self->order, &prepare->entry);
@@ -155,23 +159,53 @@ Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int
     return OK;
 }
 
-Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
-                         const TxnName *recorded, Timestamp *out)
+/* *out 0: the window has passed. */
+static Status await_turn_locked(Ctx *ctx, Participant *self, const CommitWindow *window,
+                                Timestamp *out)
 {
     Status st = OK;
     int64_t deadline_ns = 0;
 
-    mutex_lock(&self->mutex);
-    while ((*out = order_next_ts(&self->order, window)) != 0 &&
+    while (st == OK && (*out = order_next_ts(&self->order, window)) != 0 &&
            (self->is_writing || order_blocker(&self->order, NULL, *out)))
-        TRY(participant_advance_locked(ctx, self, *out, &deadline_ns));
+        st = participant_advance_locked(ctx, self, *out, &deadline_ns);
+    return st;
+}
+
+static Status write_in_turn_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp ts,
+                                   bool has_rows)
+{
+    Status st = write_locked(ctx, self, set, ts, has_rows, false);
+
+    if (st == OK && has_rows)
+        self->recent[self->recent_count++ % RECENT_COMMITS] = ts;
+    return st;
+}
+
+Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
+                         Timestamp *out)
+{
+    mutex_lock(&self->mutex);
+    Status st = await_turn_locked(ctx, self, window, out);
+    if (st == OK && *out)
+        st = write_in_turn_locked(ctx, self, set, *out, window != NULL);
+    mutex_unlock(&self->mutex);
+    return st;
+}
+
+Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWindow *window,
+                          const TxnName *recorded, Timestamp *out)
+{
+    Status st = OK;
+
+    mutex_lock(&self->mutex);
+    TRY(await_turn_locked(ctx, self, window, out));
     if (*out == 0)
         goto done;
-    TRY(write_locked(ctx, self, set, *out, window != NULL, false));
+    TRY(txn_branch_decide(ctx, txn, *out));
+    TRY(write_in_turn_locked(ctx, self, txn_branch_writes(txn), *out, true));
     if (recorded)
         anchor_note_locked(self, recorded, *out);
-    if (window)
-        self->recent[self->recent_count++ % RECENT_COMMITS] = *out;
 done:
     mutex_unlock(&self->mutex);
     return st;
@@ -183,6 +217,8 @@ static bool writes_into(const Prepare *prepare, const KeyPlace *places, uint32_t
     Str row;
 
     for (uint32_t i = 0; i < count; i++) {
+        if (writeset_has_load(writes, places[i].relation))
+            return true;
         if (places[i].key.ptr
                 ? writeset_get(writes, places[i].relation, places[i].key, &row) != WRITE_ABSENT
                 : writeset_has_relation(writes, places[i].relation))

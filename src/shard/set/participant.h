@@ -50,6 +50,7 @@ typedef struct Participant {
     Branch *branches;
     CommitOrder order;
     bool is_writing, is_pushing;
+    uint32_t held_asked;     /* how many held transactions the next question skips */
     bool writes_much;        /* an event loop must not wait for the write that is under way */
     Timestamp installing_ts; /* of rows that are being written; 0: none */
     Stage stage;
@@ -100,10 +101,12 @@ void participant_free(Participant *self);
 Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node);
 /* Returns when nothing uses the node any more. */
 void participant_stop(Participant *self);
-/* Logs the set as its turn comes; see order_next_ts. Does not wait until it is durable.
-   `recorded`: the commit record that it has, or NULL. */
+/* Logs the set as its turn comes; see order_next_ts. Does not wait until it is durable. */
 Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
-                         const TxnName *recorded, Timestamp *out);
+                         Timestamp *out);
+/* The same for a validated branch. `recorded`: the commit record that it has, or NULL. */
+Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWindow *window,
+                          const TxnName *recorded, Timestamp *out);
 /* Whether a transaction that writes into the places may yet be installed at or below `ts`. */
 bool participant_is_pending_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
                                    uint32_t count);
@@ -141,6 +144,8 @@ void stage_clear_locked(Participant *self);
 
 /* push.c. About open blockers of `ts`; releases the mutex meanwhile. False: no answer. */
 bool push_locked(Participant *self, Timestamp ts);
+/* The same about held transactions, in case the news of a rollback was lost. */
+void push_held_locked(Participant *self);
 
 /* anchor.c */
 TxnName anchor_name(const Participant *self, uint64_t branch_number);
@@ -170,6 +175,8 @@ void reads_choose_timestamp(Served *call);
 /* watch.c */
 void watch_note_locked(Participant *self, const WriteSet *set);
 void watch_end_locked(Branch *branch);
+/* Whether any piece is being copied. */
+bool watch_is_active(Participant *self);
 
 /* fragment_run.c */
 void fragment_run_end(Branch *branch);

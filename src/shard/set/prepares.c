@@ -3,6 +3,7 @@
 // Prepared transactions of a set. One is logged as rows of RELATION_SHARD_PREPARES, each in its own
 // commit so that a large one does not hold up the log. Its writes and the deletion of these rows
 // are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
+#include "node/piece.h"
 #include "shard/set/participant.h"
 
 #define FORMAT               1u
@@ -67,7 +68,9 @@ static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp 
     StrBuf image = {0}, row = {0};
     RowKey key;
 
-    txn_branch_encode(&image, prepare->txn);
+    if (!watch_is_active(self)) /* a load would make the move start again */
+        TRY(txn_branch_load(ctx, prepare->txn, piece_describe));
+    TRY(txn_branch_encode(ctx, prepare->txn, &image));
     for (ByteReader unlogged = {.rest = strbuf_str(&image)}; unlogged.rest.len;) {
         Str part = bytes_take(&unlogged, MIN(unlogged.rest.len, ROW_BYTES));
         strbuf_clear(&row);
@@ -77,7 +80,7 @@ static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp 
         TRY(writeset_put(ctx, set, RELATION_SHARD_PREPARES,
                          row_key(prepare, prepare->rows_count++, &key), strbuf_str(&row),
                          TIMESTAMP_MAX));
-        TRY(participant_write(ctx, self, set, NULL, NULL, ts));
+        TRY(participant_write(ctx, self, set, NULL, ts));
         if (prepare->rows_count % UNCONFIRMED_ROWS_MAX == 0)
             TRY(await_rows(ctx, self, *ts));
     }
@@ -174,7 +177,7 @@ static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
     mutex_unlock(&self->mutex);
     Status st = delete_rows(ctx, prepare, set);
     if (st == OK)
-        st = participant_write(ctx, self, set, NULL, NULL, &ts);
+        st = participant_write(ctx, self, set, NULL, &ts);
     writeset_free(set);
     mutex_lock(&self->mutex);
     if (st == OK) {
@@ -186,14 +189,18 @@ static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
     return st;
 }
 
+static bool is_decided(const OrderEntry *entry)
+{
+    return entry->outcome == OUTCOME_COMMITTED || entry->outcome == OUTCOME_ABORTED;
+}
+
 static Status finish_locked(Ctx *ctx, Participant *self, TxnName name)
 {
     Status st = OK;
     int64_t deadline_ns = 0;
     OrderEntry *entry;
 
-    while (st == OK && (entry = order_find(&self->order, name)) != NULL &&
-           entry->outcome != OUTCOME_OPEN)
+    while (st == OK && (entry = order_find(&self->order, name)) != NULL && is_decided(entry))
         st = entry->outcome == OUTCOME_ABORTED
                  ? discard_locked(ctx, self, (Prepare *)entry)
                  : participant_advance_locked(ctx, self, entry->ts, &deadline_ns);
@@ -230,6 +237,33 @@ done:
     return st;
 }
 
+/* A later leader inherits the transaction as open, so the bound holds once this one is confirmed.
+ */
+Status prepares_serve_resume(Ctx *ctx, Served *call)
+{
+    Participant *self = call->participant;
+    TxnName name = txn_name_decode(&call->body);
+
+    mutex_lock(&self->mutex);
+    OrderEntry *entry = order_find(&self->order, name);
+    bytes_put_u64(call->reply, entry && !is_decided(entry) ? order_resume(&self->order, entry) : 0);
+    mutex_unlock(&self->mutex);
+    return shard_confirm_leadership(self->service, self->group) ? call_check(ctx, &call->body)
+                                                                : storage_leader_changed(ctx);
+}
+
+/* An unfinished transaction in the commit stream would keep the log from being cut. */
+static void unstage_held_locked(Participant *self)
+{
+    const OrderEntry *entry = self->order.entries;
+
+    while (entry && (entry->outcome != OUTCOME_HELD ||
+                     txn_branch_writes(((const Prepare *)entry)->txn) != self->stage.writes))
+        entry = entry->next;
+    if (entry)
+        stage_clear_locked(self);
+}
+
 static Status resolve_locked(Ctx *ctx, Participant *self)
 {
     Status st = OK;
@@ -243,7 +277,7 @@ static Status resolve_locked(Ctx *ctx, Participant *self)
     if (ts && !self->is_pushing)
         push_locked(self, ts);
     for (const OrderEntry *entry = self->order.entries; entry;) {
-        if (entry->outcome == OUTCOME_OPEN) {
+        if (!is_decided(entry)) {
             entry = entry->next;
             continue;
         }
@@ -266,7 +300,7 @@ static Status tick_locked(Ctx *ctx, Participant *self)
         return OK;
     mutex_unlock(&self->mutex);
     WriteSet *nothing = writeset_new();
-    Status st = participant_write(ctx, self, nothing, &window, NULL, &ts);
+    Status st = participant_write(ctx, self, nothing, &window, &ts);
     writeset_free(nothing);
     mutex_lock(&self->mutex);
     return st;
@@ -281,6 +315,9 @@ void prepares_resolver_main(void *participant)
     ctx_init(&ctx);
     mutex_lock(&self->mutex);
     for (uint64_t round = 1; self->is_serving; round++) {
+        unstage_held_locked(self);
+        if (round % COLLECT_ROUNDS == 0 && !self->is_pushing)
+            push_held_locked(self);
         if (resolve_locked(&ctx, self) != OK ||
             (round % COLLECT_ROUNDS == 0 && anchor_collect_locked(&ctx, self, &collected) != OK) ||
             tick_locked(&ctx, self) != OK)

@@ -75,7 +75,7 @@ static void take_answers_locked(Push *push)
     for (uint32_t i = 0; i < push->count; i++) {
         Outcome outcome = (Outcome)bytes_take_u8(reply);
         Timestamp ts = bytes_take_u64(reply);
-        if (!reply->bad && outcome <= OUTCOME_ABORTED)
+        if (!reply->bad && outcome <= OUTCOME_HELD)
             order_learn(&self->order, push->names[i], outcome, ts);
     }
     condition_broadcast(&self->changed);
@@ -93,27 +93,60 @@ static SetId first_anchor(const CommitOrder *order, Timestamp ts)
     return first ? txn_name_anchor(first->name) : 0;
 }
 
-bool push_locked(Participant *self, Timestamp ts)
+static Push push_new(Participant *self, SetId anchor, Timestamp ts)
 {
-    Push push = {.participant = self,
-                 .anchor = first_anchor(&self->order, ts),
-                 .ts = ts,
-                 .seen_ts = MAX(self->order.last_ts, self->order.read_ts),
-                 .call = {.service = self->service, .active = &self->is_serving}};
+    return (Push){.participant = self,
+                  .anchor = anchor,
+                  .ts = ts,
+                  .seen_ts = MAX(self->order.last_ts, self->order.read_ts),
+                  .call = {.service = self->service, .active = &self->is_serving}};
+}
 
-    for (const OrderEntry *entry = NULL;
-         push.count < NAMES_MAX && (entry = order_blocker(&self->order, entry, ts)) != NULL;) {
-        if (entry->outcome == OUTCOME_OPEN && txn_name_anchor(entry->name) == push.anchor)
-            push.names[push.count++] = entry->name;
-    }
-    ASSERT(!self->is_pushing && push.anchor < self->set); /* SHARD-10 */
+static void add_name(Push *push, OrderEntry *entry)
+{
+    entry->is_resumed = false;
+    push->names[push->count++] = entry->name;
+}
+
+static bool ask_locked(Push *push)
+{
+    Participant *self = push->participant;
+
+    ASSERT(!self->is_pushing && push->anchor < self->set); /* SHARD-10 */
     self->is_pushing = true;
     mutex_unlock(&self->mutex);
-    bool is_answered = push.anchor ? ask_anchor(&push) : ask_home(&push);
+    bool is_answered = push->anchor ? ask_anchor(push) : ask_home(push);
     mutex_lock(&self->mutex);
     self->is_pushing = false;
     if (is_answered)
-        take_answers_locked(&push);
-    call_close(&push.call);
+        take_answers_locked(push);
+    call_close(&push->call);
     return is_answered;
+}
+
+bool push_locked(Participant *self, Timestamp ts)
+{
+    Push push = push_new(self, first_anchor(&self->order, ts), ts);
+
+    for (OrderEntry *entry = NULL;
+         push.count < NAMES_MAX && (entry = order_blocker(&self->order, entry, ts)) != NULL;) {
+        if (entry->outcome == OUTCOME_OPEN && txn_name_anchor(entry->name) == push.anchor)
+            add_name(&push, entry);
+    }
+    return ask_locked(&push);
+}
+
+void push_held_locked(Participant *self)
+{
+    Push push = push_new(self, 0, 0);
+    uint32_t seen = 0;
+
+    for (OrderEntry *entry = self->order.entries; entry && push.count < NAMES_MAX;
+         entry = entry->next) {
+        if (entry->outcome == OUTCOME_HELD && seen++ >= self->held_asked)
+            add_name(&push, entry);
+    }
+    self->held_asked = push.count == NAMES_MAX ? seen : 0;
+    if (push.count)
+        ask_locked(&push);
 }

@@ -91,7 +91,7 @@ static Status trim(Ctx *ctx, Served *call, bool is_of_audit)
     ctx->cancel = &self->is_stopping;
     while ((st = journal_trim(ctx, self->node->storage, meter, floor_ts, deletions)) == OK &&
            !writeset_is_empty(deletions))
-        TRY(participant_write(ctx, self, deletions, NULL, NULL, &ts));
+        TRY(participant_write(ctx, self, deletions, NULL, &ts));
 done:
     if (st != OK)
         *meter = (JournalMeter){0};
@@ -122,7 +122,7 @@ Status upkeep_serve_erase(Ctx *ctx, Served *call)
     ctx->cancel = &self->is_stopping;
     TRY(call_check(ctx, &call->body));
     TRY(erase_put_request(ctx, self->node->storage, (EraseRequest){.ts = erase_ts}, set));
-    TRY(participant_write(ctx, self, set, NULL, NULL, &ts));
+    TRY(participant_write(ctx, self, set, NULL, &ts));
     TRY(storage_wait_durable(ctx, self->node->storage, ts));
 done:
     writeset_free(set);

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Collects the keys that commits write into a piece while it is being copied. The list is only in
-// the leader's memory: if it is lost or overflows, the move starts again.
+// the leader's memory: if it is lost, overflows or would need a load, the move starts again.
 #include "shard/set/participant.h"
+#include "storage/write/load.h"
 
 #define KEYS_BYTES_MAX ((size_t)64 << 20)
 
 typedef struct Watch {
     RelationId piece;
     StrBuf keys;
+    bool has_missed_load;
 } Watch;
 
 void watch_note_locked(Participant *self, const WriteSet *set)
@@ -17,6 +19,8 @@ void watch_note_locked(Participant *self, const WriteSet *set)
 
     for (const Branch *branch = self->branches; branch; branch = branch->next) {
         Watch *watch = branch->watch;
+        if (watch && writeset_has_load(set, watch->piece))
+            watch->has_missed_load = true;
         if (!watch || !writeset_has_relation(set, watch->piece))
             continue;
         Scope *scope = scope_open(NULL, "watched keys");
@@ -28,6 +32,16 @@ void watch_note_locked(Participant *self, const WriteSet *set)
         }
         scope_close(scope);
     }
+}
+
+bool watch_is_active(Participant *self)
+{
+    mutex_lock(&self->mutex);
+    const Branch *branch = self->branches;
+    while (branch && !branch->watch)
+        branch = branch->next;
+    mutex_unlock(&self->mutex);
+    return branch != NULL;
 }
 
 void watch_end_locked(Branch *branch)
@@ -52,6 +66,7 @@ Status watch_serve(Ctx *ctx, Served *call)
     Watch *watch = call->branch->watch;
     watch->piece = piece.relation;
     bytes_put_u64(call->reply, self->order.last_ts);
+    bytes_put_u8(call->reply, watch->has_missed_load);
     strbuf_append_str(call->reply, strbuf_str(&watch->keys));
     if (watch->keys.len > KEYS_BYTES_MAX)
         st = error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED,

@@ -68,7 +68,7 @@ class History(Writes):
         name = self.pick(self.savepoints) if self.savepoints else None
         text = self.weighted({"COMMIT": 5, "ROLLBACK": 2, "SAVEPOINT": 3, f"ROLLBACK TO {name}": 3 * bool(name),
                               f"RELEASE {name}": bool(name), "SET CONSTRAINTS ALL DEFERRED": 2,
-                              "SET CONSTRAINTS ALL IMMEDIATE": 1, "PREPARE": not self.options.sharded})
+                              "SET CONSTRAINTS ALL IMMEDIATE": 1, "PREPARE": 1})
         if text == "SAVEPOINT":
             return self.savepoint()
         if text == "PREPARE":

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Large inserts into sharded tables become column files, also across failovers, backups and moves.
+
+    tests/shard/load_test.py PROGRAM [TEST...]"""
+
+from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+
+ROWS = 24000
+SUMMARY = "SELECT count(*), count(*) FILTER (WHERE v = repeat(md5(k::text), 12)), count(DISTINCT xmin::text) FROM t"
+
+
+def insert(block):
+    """In no order, so that the sets must sort."""
+    return (f"INSERT INTO t SELECT k, repeat(md5(k::text), 12) FROM generate_series(0, {ROWS - 1}) g, "
+            f"LATERAL (SELECT {block * ROWS} + g * 7919 % {ROWS}) keys (k)")
+
+
+def summary(blocks):
+    return [[str(blocks * ROWS), str(blocks * ROWS), str(blocks)]]
+
+
+def column_files(node):
+    return set(node.data.glob("sets/*/ros/*.parquet"))
+
+
+def test_a_prepared_load_outlasts_its_leader(program):
+    with ShardedCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
+        leader = cluster.leader()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 2); CREATE INDEX ON t (length(v), k)")
+        cluster.await_shards()
+        leader.rows(f"BEGIN; {insert(0)}; PREPARE TRANSACTION 'undone'")
+        expect(any(map(column_files, cluster.nodes)), "the rows were not written as files")
+        leader.rows("ROLLBACK PREPARED 'undone'")
+        wait_for(lambda: not any(map(column_files, cluster.nodes)), "the files to go")
+
+        leader.rows(f"BEGIN; {insert(0)}; DELETE FROM t WHERE k = 5; INSERT INTO t VALUES (5, repeat(md5('5'), 12)); PREPARE TRANSACTION 'load'")
+        with leader.connect() as client:
+            expect_error(client, "SET lock_timeout = 50; INSERT INTO t VALUES (77)", "55P03")
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            node.start()
+        cluster.await_shards()
+        expect_equal(cluster.value("SELECT count(*) FROM t"), "0")
+        cluster.leader().rows("COMMIT PREPARED 'load'")
+        expect_equal(cluster.rows(SUMMARY), summary(1))
+        with cluster.leader().connect() as client:
+            expect_error(client, "INSERT INTO t VALUES (77)", "23505")
+            expect_equal(client.rows("SELECT k FROM t WHERE length(v) = 384 AND k = 78; REINDEX TABLE t"), [["78"]])
+        cluster.await_health()
+        cluster.leader_of("dbaspot.shards").kill()
+        expect_equal(cluster.rows(SUMMARY), summary(1))
+
+
+def test_a_backup_and_a_move_have_a_load(program):
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        leader, archive = cluster.leader(), cluster.directory / "archive"
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, replicas = 1)")
+        cluster.await_shards()
+        with cluster.stopped_at(leader, "sets-opened", lambda: cluster.run("backup", leader.url, "--to", archive)) as backup:
+            leader.rows(insert(0))
+            leader.rows("VACUUM t")
+        expect_equal(backup.result().returncode, 0)
+        copy = cluster.directory / "copy"
+        expect_equal(cluster.run("restore", "--from", archive, "--data", copy).returncode, 0)
+        expect_equal(cluster.run("shell", copy, "-Atc", SUMMARY).stdout, f"{ROWS}|{ROWS}|1\n")
+
+        # The move begins to copy after the files are written, and before they count.
+        leader.rows("SELECT dbaspot_rebalance_pause(); ALTER TABLE t SET (shards = 2)")
+        leader.rows(f"BEGIN; {insert(1)}; PREPARE TRANSACTION 'load'")
+        with cluster.stopped_at(leader, "move-copied", lambda: leader.rows("SELECT dbaspot_rebalance_resume()")):
+            leader.rows("COMMIT PREPARED 'load'")
+        cluster.await_shards("count(*) = 2")
+        expect_equal(cluster.rows(SUMMARY), summary(2))
+
+
+if __name__ == "__main__":
+    wire.main()
