@@ -12,9 +12,13 @@ With CI set, such a test fails, as does one that prints `skipped: REASON` for a 
 Output is shown for tests that fail, and their most telling lines are repeated at the end. The last
 line printed is `N passed, N failed` over all cases, and the exit status is 1 when anything failed
 or nothing ran.
+
+Unless TMPDIR is set, the tests' temporary files go to /dev/shm if that has 8 GB free. The unit tests
+of the file and storage layers still use /tmp, and so do make soak and make integration.
 """
 
 import argparse
+import contextlib
 import json
 import os
 import re
@@ -24,12 +28,15 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 DEFAULT_TIMEOUT_S = 300
 BUILD_TIMEOUT_S = 3600
 # Linux shares the CPU among sessions first, so the session needs the low priority too.
 IN_IDLE_TIME = '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 sh -c "$0"'
+MEMORY_DIR = "/dev/shm"
+MEMORY_DIR_BYTES_MIN = 8 << 30
 SHOWN_BYTES_MAX = 60_000
 SUMMARY_LINES_MAX = 26  # CI shows the last 30 lines
 SUMMARY_WIDTH_MAX = 240
@@ -238,6 +245,30 @@ def build_in_idle_time(command: str, report: Report) -> bool:
     return not result.failed
 
 
+def has_room_in_memory() -> bool:
+    """Some tests compile programs in their directories, and run them."""
+    if not os.access(MEMORY_DIR, os.W_OK):
+        return False
+    status = os.statvfs(MEMORY_DIR)
+    is_large = status.f_bavail * status.f_frsize >= MEMORY_DIR_BYTES_MIN
+    return is_large and not status.f_flag & os.ST_NOEXEC
+
+
+@contextlib.contextmanager
+def temporary_files_in_memory() -> Iterator[None]:
+    """On a disk, the servers of the tests spend much of their time in the file system."""
+    if "TMPDIR" in os.environ or not has_room_in_memory():
+        yield
+        return
+    with tempfile.TemporaryDirectory(dir=MEMORY_DIR, ignore_cleanup_errors=True) as directory:
+        os.chmod(directory, 0o1777)  # PostgreSQL runs as another user
+        os.environ["TMPDIR"] = directory
+        try:
+            yield
+        finally:
+            del os.environ["TMPDIR"]
+
+
 def select(tests, arguments):
     chosen = [t for t in tests if not t.disabled]
     if arguments.label:
@@ -303,4 +334,5 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with temporary_files_in_memory():
+        sys.exit(main())
