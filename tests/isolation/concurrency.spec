@@ -227,18 +227,6 @@ dbaspot serializable
     b1 ERROR 40001
     bc ROLLBACK
     check 1 0 | 2 20
-sharded serializable
-    b0 SET
-    b1 UPDATE 1
-    bc COMMIT
-    c2 UPDATE 1
-    bb BEGIN
-    b4 0
-    b1 UPDATE 1
-    c2 UPDATE 1
-    b1 UPDATE 1
-    bc ERROR 40001
-    check 1 0 | 2 20
 sharded read committed
     b0 SET
     b1 UPDATE 1
@@ -250,6 +238,18 @@ sharded read committed
     c2 UPDATE 1
     b1 ERROR 40001
     bc ROLLBACK
+    check 1 0 | 2 20
+sharded serializable
+    b0 SET
+    b1 UPDATE 1
+    bc COMMIT
+    c2 UPDATE 1
+    bb BEGIN
+    b4 0
+    b1 UPDATE 1
+    c2 UPDATE 1
+    b1 UPDATE 1
+    bc ERROR 40001
     check 1 0 | 2 20
 
 run a1 c2 ac

@@ -154,3 +154,10 @@ serializable
     b1 ERROR 40001
     bc ROLLBACK
     check 1,2 10>1,20>2
+sharded serializable
+    b0 1
+    a1 INSERT 0 1
+    ac COMMIT
+    b1 DELETE 1
+    bc ERROR 23503
+    check 1,2 10>1,20>2

@@ -89,6 +89,13 @@ optimistic serializable
     b2 ERROR 40001
     bc ROLLBACK
     check 1 11 | 2 20
+sharded serializable
+    a1 UPDATE 1
+    b1 UPDATE 1
+    ac COMMIT
+    b2 UPDATE 1
+    bc ERROR 40001
+    check 1 11 | 2 20
 
 run a1 b2 a2 b1 ac bc
 read committed, repeatable read, serializable

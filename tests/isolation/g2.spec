@@ -55,6 +55,14 @@ serializable
     b2 ERROR 40001
     bc ROLLBACK
     check 1 10 | 2 20 | 3 30
+sharded serializable
+    a1 no rows
+    b1 no rows
+    a2 INSERT 0 1
+    ac COMMIT
+    b2 INSERT 0 1
+    bc ERROR 40001
+    check 1 10 | 2 20 | 3 30
 
 run a3 b3 bc c1 cc a4 ac
 read committed, repeatable read
@@ -74,4 +82,13 @@ serializable
     cc COMMIT
     a4 ERROR 40001
     ac ROLLBACK
+    check 1 10 | 2 25
+sharded serializable
+    a3 1 10 | 2 20
+    b3 UPDATE 1
+    bc COMMIT
+    c1 1 10 | 2 25
+    cc COMMIT
+    a4 UPDATE 1
+    ac ERROR 40001
     check 1 10 | 2 25

@@ -48,6 +48,14 @@ serializable
     b2 ERROR 40001
     bc ROLLBACK
     check 1 11 | 2 20
+sharded serializable
+    a1 1 10 | 2 20
+    b1 1 10 | 2 20
+    a2 UPDATE 1
+    ac COMMIT
+    b2 UPDATE 1
+    bc ERROR 40001
+    check 1 11 | 2 20
 
 run a1 a2 ac b1 b2 bc
 read committed, repeatable read, serializable

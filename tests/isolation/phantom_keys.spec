@@ -44,6 +44,14 @@ serializable
     ai ERROR 40001
     ac ROLLBACK
     check 31 0
+sharded serializable
+    a1 no rows
+    b1 0
+    b2 INSERT 0 1
+    bc COMMIT
+    ai INSERT 0 1
+    ac ERROR 40001
+    check 31 0
 
 run a2 b1 b3 bc ai ac
 read committed, repeatable read
@@ -61,6 +69,14 @@ serializable
     bc COMMIT
     ai ERROR 40001
     ac ROLLBACK
+    check 31 0
+sharded serializable
+    a2 no rows
+    b1 0
+    b3 INSERT 0 1
+    bc COMMIT
+    ai INSERT 0 1
+    ac ERROR 40001
     check 31 0
 
 run a3 b1 b4 bc ai ac
@@ -80,6 +96,14 @@ serializable
     ai ERROR 40001
     ac ROLLBACK
     check 31 0
+sharded serializable
+    a3 50 50
+    b1 0
+    b4 INSERT 0 1
+    bc COMMIT
+    ai INSERT 0 1
+    ac ERROR 40001
+    check 31 0
 
 run a4 b1 b5 bc ai ac
 read committed, repeatable read
@@ -97,6 +121,14 @@ serializable
     bc COMMIT
     ai ERROR 40001
     ac ROLLBACK
+    check 31 0
+sharded serializable
+    a4 null
+    b1 0
+    b5 INSERT 0 1
+    bc COMMIT
+    ai INSERT 0 1
+    ac ERROR 40001
     check 31 0
 
 run a1 a2 a3 b1 b6 bc ai ac
@@ -145,6 +177,6 @@ sharded serializable
     b1 0
     b2 INSERT 0 1
     bc COMMIT
-    ai ERROR 40001
-    ac ROLLBACK
+    ai INSERT 0 1
+    ac ERROR 40001
     check 31 0

@@ -74,6 +74,13 @@ sharded read committed
     b3 no rows
     bc COMMIT
     check 2 30
+sharded serializable
+    a3 UPDATE 2
+    b2 DELETE 1
+    ac COMMIT
+    b3 no rows
+    bc ERROR 40001
+    check 1 20 | 2 30
 
 run a3 b3 b2 ac b3 bc
 read committed
@@ -119,6 +126,14 @@ sharded read committed
     b3 no rows
     bc COMMIT
     check 2 30
+sharded serializable
+    a3 UPDATE 2
+    b3 2 20
+    b2 DELETE 1
+    ac COMMIT
+    b3 no rows
+    bc ERROR 40001
+    check 1 20 | 2 30
 
 run c1 a3 b3 b2 ac b3 bc
 read committed
@@ -169,3 +184,12 @@ sharded read committed
     b3 no rows
     bc COMMIT
     check 2 30
+sharded serializable
+    c1 CREATE VIEW
+    a3 UPDATE 2
+    b3 2 20
+    b2 DELETE 1
+    ac COMMIT
+    b3 no rows
+    bc ERROR 40001
+    check 1 20 | 2 30

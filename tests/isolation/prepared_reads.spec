@@ -76,6 +76,15 @@ serializable
     b2 ERROR 40001
     bc ROLLBACK
     check 1 11 | 2 20
+sharded serializable
+    a1 30
+    b1 30
+    a2 UPDATE 1
+    ap PREPARE TRANSACTION
+    ac COMMIT PREPARED
+    b2 UPDATE 1
+    bc ERROR 40001
+    check 1 11 | 2 20
 
 run a1 b1 a2 b2 ap bp br ac
 read committed, repeatable read

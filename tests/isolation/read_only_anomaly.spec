@@ -40,6 +40,16 @@ serializable
     a2 ERROR 40001
     ac ROLLBACK
     check 1 0 | 2 20
+sharded serializable
+    a1 1 0 | 2 0
+    b1 2 0
+    b2 UPDATE 1
+    bc COMMIT
+    c1 1 0 | 2 20
+    cc COMMIT
+    a2 UPDATE 1
+    ac ERROR 40001
+    check 1 0 | 2 20
 
 run a1 b1 b2 bc c0 c1 cc a2 ac
 read committed, repeatable read
@@ -64,6 +74,17 @@ serializable
     a2 ERROR 40001
     ac ROLLBACK
     check 1 0 | 2 20
+sharded serializable
+    a1 1 0 | 2 0
+    b1 2 0
+    b2 UPDATE 1
+    bc COMMIT
+    c0 SET
+    c1 1 0 | 2 20
+    cc COMMIT
+    a2 UPDATE 1
+    ac ERROR 40001
+    check 1 0 | 2 20
 
 run a1 b1 b2 bc a2 ac c1 cc
 read committed, repeatable read, serializable
@@ -83,6 +104,16 @@ dbaspot serializable
     bc COMMIT
     a2 ERROR 40001
     ac ROLLBACK
+    c1 1 0 | 2 20
+    cc COMMIT
+    check 1 0 | 2 20
+sharded serializable
+    a1 1 0 | 2 0
+    b1 2 0
+    b2 UPDATE 1
+    bc COMMIT
+    a2 UPDATE 1
+    ac ERROR 40001
     c1 1 0 | 2 20
     cc COMMIT
     check 1 0 | 2 20

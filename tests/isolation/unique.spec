@@ -172,3 +172,10 @@ serializable
     b3 ERROR 40001
     bc ROLLBACK
     check no rows
+sharded serializable
+    b0 1
+    a2 DELETE 1
+    ac COMMIT
+    b3 INSERT 0 1
+    bc ERROR 40001
+    check no rows
