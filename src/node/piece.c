@@ -35,8 +35,14 @@ RelationId piece_row_relation(Str row)
 
 bool piece_describe(Storage *storage, Scope *scope, RelationId piece, StorageTable *out)
 {
+    return piece_describe_own(storage, NULL, scope, piece, out);
+}
+
+bool piece_describe_own(Storage *storage, const WriteSet *own, Scope *scope, RelationId piece,
+                        StorageTable *out)
+{
     Status st = OK;
-    Snapshot snapshot = {.read_ts = TIMESTAMP_MAX, .view = storage_view_pin(storage)};
+    Snapshot snapshot = {.read_ts = TIMESTAMP_MAX, .view = storage_view_pin(storage), .own = own};
     Str key = {(const char *)&piece, sizeof piece};
     ByteReader row = {0};
     bool found = false;
@@ -49,7 +55,9 @@ bool piece_describe(Storage *storage, Scope *scope, RelationId piece, StorageTab
     if (!found)
         goto done;
     TRY(catalog_decode(&ctx, scope, row.rest, &object));
-    TRY(storage_newest(&ctx, storage, RELATION_SHARD_PIECES, key, &object->version, &found));
+    bool is_committed;
+    TRY(storage_newest(&ctx, storage, RELATION_SHARD_PIECES, key, &object->version, &is_committed));
+    found = is_committed || own;
     ((Table *)object)->relation.id = piece;
     *out = table_in_columns(scope, (const Table *)object);
     out->since = object->version; /* the times in its statistics are those of another storage */

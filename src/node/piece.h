@@ -7,6 +7,7 @@
 
 #include "node/check.h"
 #include "storage/storage.h"
+#include "storage/write/writeset.h"
 
 /* `table` is the encoded definition; empty for an index. */
 void piece_row_encode(StrBuf *out, RelationId relation, Str table);
@@ -14,6 +15,9 @@ void piece_row_encode(StrBuf *out, RelationId relation, Str table);
 RelationId piece_row_relation(Str row);
 /* As StorageOptions.describe. */
 bool piece_describe(Storage *storage, Scope *scope, RelationId piece, StorageTable *out);
+/* The same for a transaction, which may have defined the piece itself; `own` may be NULL. */
+bool piece_describe_own(Storage *storage, const WriteSet *own, Scope *scope, RelationId piece,
+                        StorageTable *out);
 
 /* Reads every row of every piece, and adds to the counts. */
 Status pieces_check(Ctx *ctx, Storage *storage, CheckCounts *counts);

@@ -34,7 +34,8 @@ void txn_manager_begin_term(TxnManager *manager);
 
 /* branch_load.c: moves a validated branch's large runs of new rows into column files, where the
    piece has nothing among their keys and no other transaction is writing to it. */
-typedef bool (*DescribePiece)(Storage *storage, Scope *scope, RelationId piece, StorageTable *out);
+typedef bool (*DescribePiece)(Storage *storage, const WriteSet *own, Scope *scope, RelationId piece,
+                              StorageTable *out);
 Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe);
 
 /* prepared.c: a validated branch with its locks and writes, as bytes and back. */

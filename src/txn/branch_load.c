@@ -14,32 +14,30 @@
 /* The writes to one relation, on their way into the new write set. */
 typedef struct Conversion {
     Txn *txn;
+    const WriteSet *rows; /* the old one */
+    DescribePiece describe;
     Scope *batch;
     RelationId relation;
     TableLoad *load; /* NULL: they stay rows */
     RowCodec *codec;
+    bool is_new; /* the transaction has created the piece, so no other can write to it */
     uint32_t count;
     WriteItem items[BATCH_ROWS_MAX];
 } Conversion;
 
-/* Files have neither deletions nor values outside their rows. A piece that the transaction defines
-   is not described yet. */
+/* Files have neither deletions nor values outside their rows.  */
 static U64Map *find_candidates(Scope *scope, const WriteSet *writes)
 {
     U64Map *candidates = u64map_new(scope);
     WriteIter *iter = writeset_iter_new(scope, writes);
     WriteItem item, last = {0};
     uint64_t count = 0;
-    Str row;
 
     for (; writeset_iter_next(iter, &item); last = item) {
-        Str key = {(const char *)&item.relation, sizeof item.relation};
-
         count = item.relation == last.relation ? count + !item.tombstone : !item.tombstone;
         if (count == LOAD_ROWS_MIN && item.relation >= RELATION_ID_USER_MIN &&
             item.relation < RELATION_OVERFLOW_BIT &&
-            !writeset_has_relation(writes, item.relation | RELATION_OVERFLOW_BIT) &&
-            writeset_get(writes, RELATION_SHARD_PIECES, key, &row) == WRITE_ABSENT)
+            !writeset_has_relation(writes, item.relation | RELATION_OVERFLOW_BIT))
             u64map_put(candidates, item.relation, candidates);
     }
     return candidates;
@@ -84,9 +82,9 @@ static Status flush(Ctx *ctx, Conversion *self)
         vector_flat(&keys, StrView)[i] =
             strview_make(self->items[i].key.ptr, self->items[i].key.len);
     TRY(table_load_fits(ctx, self->load, &keys, self->count, NULL, &fit));
-    bool is_loaded =
-        fit == LOAD_FITS && txn_lock_loaded(self->txn, self->relation, self->items[0].key,
-                                            self->items[self->count - 1].key);
+    bool is_loaded = fit == LOAD_FITS &&
+                     (self->is_new || txn_lock_loaded(self->txn, self->relation, self->items[0].key,
+                                                      self->items[self->count - 1].key));
     if (is_loaded)
         TRY(add_to_load(ctx, self, &keys));
     for (uint32_t i = 0; !is_loaded && i < self->count; i++)
@@ -97,18 +95,20 @@ done:
     return st;
 }
 
-static Status begin_load(Ctx *ctx, Scope *scope, Conversion *self, DescribePiece describe)
+static Status begin_load(Ctx *ctx, Scope *scope, Conversion *self)
 {
+    Storage *storage = self->txn->manager->storage;
     StorageTable *table = scope_new(scope, StorageTable);
 
-    if (!describe(self->txn->manager->storage, scope, self->relation, table))
+    self->is_new = !self->describe(storage, NULL, scope, self->relation, table);
+    if (!self->describe(storage, self->rows, scope, self->relation, table))
         return OK;
     uint32_t count = relation_schema(table->relation)->columns_count;
     uint32_t *columns = scope_new_array(scope, uint32_t, count + 1);
     for (uint32_t i = 0; i < count; i++)
         columns[i] = i;
     self->codec = row_codec_new(scope, table->relation, columns, count);
-    return txn_load(ctx, self->txn, table, true, &self->load);
+    return txn_load(ctx, self->txn, table, !self->is_new, &self->load);
 }
 
 static Status end_load(Ctx *ctx, Conversion *self)
@@ -135,6 +135,8 @@ Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe)
     }
     Conversion *self = scope_new(scope, Conversion);
     self->txn = txn;
+    self->rows = rows;
+    self->describe = describe;
     self->batch = scope_open(scope, "batch");
     txn->writes = NULL;
     txn_open_writes(txn);
@@ -144,7 +146,7 @@ Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe)
             TRY(end_load(ctx, self));
             self->relation = item.relation;
             if (u64map_get(candidates, item.relation))
-                TRY(begin_load(ctx, scope, self, describe));
+                TRY(begin_load(ctx, scope, self));
         }
         if (!self->load || item.tombstone)
             TRY(keep_write(ctx, txn, &item));

@@ -53,6 +53,18 @@ def test_a_prepared_load_outlasts_its_leader(program):
         expect_equal(cluster.rows(SUMMARY), summary(1))
 
 
+def test_new_tables_are_loaded(program):
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        leader = cluster.leader()
+        leader.rows(f"BEGIN; CREATE TABLE t (k int, v text) WITH (shards = 2); {insert(0)}; ALTER TABLE t ADD n int DEFAULT 3; PREPARE TRANSACTION 'new'")
+        expect(any(map(column_files, cluster.nodes)), "the rows were not written as files")
+        leader.rows("COMMIT PREPARED 'new'")
+        leader.rows(f"{insert(1)}; UPDATE t SET n = 4 WHERE k = 7")
+        expect_equal(leader.rows(f"{SUMMARY}; SELECT sum(n) FROM t"), [*summary(2), [str(6 * ROWS + 1)]])
+        cluster.stop()
+        expect_equal({cluster.run("check", node.data).returncode for node in cluster.nodes}, {0})
+
+
 def test_a_backup_and_a_move_have_a_load(program):
     with ShardedCluster(program, flags=STEADY) as cluster:
         leader, archive = cluster.leader(), cluster.directory / "archive"

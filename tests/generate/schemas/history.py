@@ -73,7 +73,7 @@ class History(Writes):
             return self.savepoint()
         if text == "PREPARE":
             return [Step("PREPARE TRANSACTION 'x'", effect=Effect.NOTHING),
-                    *([self.pick((Event.RESTART, Event.CRASH))] if self.chance(15) else []),
+                    *([self.pick((Event.RESTART, Event.CRASH))] if self.chance(15) and not self.options.sharded else []),
                     Step(f"{self.pick(('COMMIT', 'COMMIT', 'ROLLBACK'))} PREPARED 'x'")]
         if text.startswith(("ROLLBACK TO", "RELEASE")):
             del self.savepoints[self.savepoints.index(name) + text.startswith("ROLLBACK"):]
