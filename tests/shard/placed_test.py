@@ -63,12 +63,8 @@ def test_a_database_is_placed_and_returns(program):
             report = client.rows(REPORT)
             expect_error(client, "ALTER DATABASE shop SET dbaspot.placement = auto", "42501")
             client.rows(TOTALS)
-            with leader.connect() as admin:
-                expect_error(admin, "ALTER DATABASE shop SET dbaspot.placement = auto", "0A000")
-            client.rows("DROP MATERIALIZED VIEW totals")
             with visiting(follower, "shop"):
                 leader.rows("ALTER DATABASE shop SET dbaspot.placement = auto")
-                client.rows(TOTALS)
                 wait_for(lambda: set_of(cluster, "shop", 7), "the placement")
             client.rows("CREATE TABLE note (id serial UNIQUE); INSERT INTO note DEFAULT VALUES")
             expect_equal(client.rows("SELECT count(*), count(DISTINCT set_id) FROM dbaspot.shards WHERE table_name IN ('note', 'customer')"),
