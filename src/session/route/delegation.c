@@ -4,6 +4,7 @@
 // its routines are checked in the same way when they are reached (move.h). See delegation.h.
 #include "session/route/delegation.h"
 
+#include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
 #include "catalog/replica.h"
 #include "catalog/sync/versions.h"
@@ -108,11 +109,12 @@ static bool is_readable(const Table *table)
            (relation_is_sharded(table->relation_id) || table_layout(table->options).is_reference);
 }
 
-/* Checks that run further statements, or at the commit, stay with the leader. */
+/* Checks that run further statements, or at the commit, stay with the leader. So do change logs,
+ which are in the home group. */
 static bool constraints_suit(const Survey *survey, const Table *table)
 {
     bool suit = (!survey->removes_keys || table->referrers_count == 0) &&
-                !table_is_versioned(&table->object);
+                !table_is_versioned(&table->object) && !incremental_is_source(table);
 
     for (uint32_t i = 0; suit && i < table->indexes_count; i++)
         suit = !index_is_checked_later(table->indexes[i]);
@@ -155,7 +157,7 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 bool delegation_suits_session(const Session *session)
 {
     return txn_manager_has_shards(session->node->txns) &&
-           session->isolation != ISOLATION_SERIALIZABLE &&
+
            settings_bool(session->settings, SETTING_COORDINATE_LOCALLY) &&
            route_consistency(session) != LINEARIZABLE && !concurrency_is_optimistic(session) &&
            settings_string(session->settings, SETTING_READ_TIMESTAMP).len == 0;
@@ -239,8 +241,7 @@ static bool delegate(Session *session)
     Txn *txn = session->txn;
 
     if (!txn_is_delegated(txn)) {
-        if (!session->routing.delegates || txn_isolation(txn) == ISOLATION_SERIALIZABLE ||
-            txn_has_read_snapshot(txn))
+        if (!session->routing.delegates || txn_has_read_snapshot(txn))
             return false;
         txn_delegate(txn);
     }
@@ -319,20 +320,11 @@ static void describe(Session *session, const PlannedStatement *plan)
         txn_expect_row(session->txn, expected_row(plan));
 }
 
-Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan)
+static Status begin_statement(Session *session, Scope *scope, const PlannedStatement *plan,
+                              bool can_retry)
 {
-    Scope *scope = run->scope;
     ARRAY(RelationId) relations = {0};
 
-    describe(session, plan);
-    if (session->nested.frame)
-        return OK;
-    move_offer(session, run, plan);
-    if (!session_coordinates(session))
-        return OK;
-    if (plan->catalog_version != session->routing.admitted_version &&
-        !delegation_suits_plan(session, plan))
-        return move_to_leader(session, &session->ctx);
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         const Table *table = find_table(session->catalog, plan->tables[i]);
         RelationId *ids = NULL;
@@ -346,25 +338,68 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
         &session->ctx, session->txn,
         &(DelegatedStatement){.relations = relations.data,
                               .relations_count = relations.count,
-                              .can_retry = delegation_holds_rows(session, plan),
+                              .can_retry = can_retry,
                               .runs_routines = plan->runs_routines});
+}
+
+Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan)
+{
+    describe(session, plan);
+    if (session->nested.frame)
+        return OK;
+    move_offer(session, run, plan);
+    if (!session_coordinates(session))
+        return OK;
+    if (plan->catalog_version != session->routing.admitted_version &&
+        !delegation_suits_plan(session, plan))
+        return move_to_leader(session, &session->ctx);
+    return begin_statement(session, run->scope, plan, delegation_holds_rows(session, plan));
+}
+
+Status delegation_enter_unplanned(Session *session)
+{
+    move_note_start(session);
+    if (!txn_is_pinned(session->txn))
+        return enter_unpinned(session);
+    return delegate(session) ? delegation_validate(session, NULL) : OK;
 }
 
 Status delegation_begin_call(Session *session)
 {
     Status st = OK;
 
-    move_note_start(session);
-    if (!txn_is_pinned(session->txn))
-        TRY(enter_unpinned(session));
-    else if (delegate(session))
-        TRY(delegation_validate(session, NULL));
+    TRY(delegation_enter_unplanned(session));
     move_offer(session, &session->request.run, NULL);
     if (session_coordinates(session))
         TRY(txn_begin_delegated_statement(&session->ctx, session->txn,
                                           &(DelegatedStatement){.runs_routines = true}));
 done:
     return st;
+}
+
+Status delegation_admit_copy(Session *session, const PlannedStatement *insert,
+                             bool has_volatile_defaults)
+{
+    Status st = OK;
+
+    if (!session_coordinates(session))
+        return OK;
+    if (has_volatile_defaults || insert->runs_routines || !delegation_suits_plan(session, insert))
+        return move_to_leader(session, &session->ctx);
+    TRY(session_lock_tables(session, insert));
+    TRY(delegation_validate(session, NULL));
+    catalog_refresh(session->catalog);
+    if (insert->catalog_version != catalog_version(session->catalog))
+        TRY(move_to_leader(session, &session->ctx));
+done:
+    return st;
+}
+
+Status delegation_begin_copy(Session *session, const PlannedStatement *insert)
+{
+    return session_coordinates(session)
+               ? begin_statement(session, session->request.scope, insert, false)
+               : OK;
 }
 
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan)
