@@ -5,6 +5,7 @@
 #include "sql/stored/show.h"
 
 #include "catalog/external/external.h"
+#include "catalog/types/row_type.h"
 #include "sql/ast_routine.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/routine/routine.h"
@@ -420,6 +421,30 @@ static void mark_whole_row(const Show *s, AstColumnRef *ref, const AstNode *pare
         ref->star |= ast_is(parent, AST_FUNC_CALL) || ast_is(parent, AST_CAST);
 }
 
+/* Shows a row constructor with its keyword, and the conversions of its fields to a named type. */
+static void label_row(Show *s, AstRow *row, const NodeTrace *fields, Oid type)
+{
+    RowType declared = type ? catalog_row_type(s->env.catalog, type) : (RowType){0};
+
+    row->row_word = true;
+    for (uint32_t i = 0; declared.count == row->args.count && i < declared.count; i++) {
+        const Column *column = &declared.columns[i];
+
+        if (!column->domain && fields[i].expr && fields[i].type != column->type.oid)
+            row->args.items[i] = cast_to(s, row->args.items[i], column->type.oid);
+    }
+}
+
+/* Taken before the nodes are replaced by their annotated forms. */
+static const NodeTrace *traced_list(const Show *s, const AstList *nodes)
+{
+    NodeTrace *all = scope_new_array(s->scope, NodeTrace, nodes->count + 1);
+
+    for (uint32_t i = 0; i < nodes->count; i++)
+        all[i] = traced(s, nodes->items[i]);
+    return all;
+}
+
 static bool annotate(void *arg, AstNode **slot)
 {
     Show *s = arg;
@@ -430,6 +455,8 @@ static bool annotate(void *arg, AstNode **slot)
         return true;
     bool saw_tables = s->sees_tables;
     Oid case_domain = s->case_domain;
+    const NodeTrace *fields =
+        node->kind == AST_ROW ? traced_list(s, &((AstRow *)node)->args) : NULL;
 
     s->parent = node;
     s->sees_tables |= has_tables(node);
@@ -442,6 +469,8 @@ static bool annotate(void *arg, AstNode **slot)
         expand_keys(s, (AstSelect *)node);
     if (node->kind == AST_PARAM)
         *slot = name_parameter(s, (AstParam *)node);
+    if (fields && (value.expr || ast_is(parent, AST_OP) || ast_is(parent, AST_NULL_TEST)))
+        label_row(s, (AstRow *)node, fields, value.row_type);
     if (value.expr == NULL)
         return false;
     if (node->kind == AST_COLUMN_REF && value.expr->kind == EXPR_PARAM) {

@@ -139,8 +139,8 @@ static void print_cast(ShowStyle style, AstCast *cast, StrBuf *out)
         strbuf_append_char(out, '\'');
     } else {
         Str text = print_operand(style, cast->arg, &cast->node);
-        bool bare =
-            (style.pretty && text.ptr[0] != '-') || str_is(text, "NULL") || str_is(text, "ARRAY[]");
+        bool bare = (style.pretty && text.ptr[0] != '-') || cast->arg->kind == AST_ROW ||
+                    str_is(text, "NULL") || str_is(text, "ARRAY[]");
 
         strbuf_append_str(out, bare ? text : parenthesize(style, text));
     }
