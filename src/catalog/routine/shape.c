@@ -29,9 +29,14 @@ bool routine_type_is_polymorphic(Oid type)
 
 Oid routine_variadic_element(Oid array)
 {
-    return array == OID_ANYARRAY             ? OID_ANYELEMENT
-           : array == OID_ANYCOMPATIBLEARRAY ? OID_ANYCOMPATIBLE
-                                             : type_info(array)->element;
+    if (array == OID_ANYARRAY)
+        return OID_ANYELEMENT;
+    if (array == OID_ANYCOMPATIBLEARRAY)
+        return OID_ANYCOMPATIBLE;
+    if (domain_is_array(array))
+        return domain_without_array(array);
+    const TypeInfo *info = type_info(array);
+    return info ? info->element : OID_INVALID;
 }
 
 const RowShape *row_shape_of_type(const Catalog *catalog, Scope *scope, Oid type)

@@ -19,8 +19,7 @@ static Status check_param(Ddl *d, const Routine *routine, const RoutineParam *pa
     if (info && info->category == 'P' && param->type != OID_RECORD &&
         !routine_type_is_polymorphic(param->type))
         return INVALID(d, "functions cannot have arguments of type %s", info->sql_name);
-    if (param->mode == PARAM_VARIADIC && !(info && info->element) && param->type != OID_ANYARRAY &&
-        param->type != OID_ANYCOMPATIBLEARRAY)
+    if (param->mode == PARAM_VARIADIC && !routine_variadic_element(param->type))
         return INVALID(d, "VARIADIC parameter must be an array");
     if (param->default_sql.len && !param_is_input(param))
         return INVALID(d, "only input parameters can have default values");

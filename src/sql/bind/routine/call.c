@@ -3,6 +3,7 @@
 // Turns a chosen routine and its arguments into a call expression: arguments in parameter order,
 // defaults filled in, types resolved and the EXECUTE privilege checked.
 #include "catalog/acl.h"
+#include "catalog/types/domain.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/named_args.h"
 #include "sql/bind/routine/routine_int.h"
@@ -105,15 +106,17 @@ done:
 
 /* The trailing arguments, as an array. */
 static Status gather_variadic(Binder *b, const CallSite *site, const RoutineMatch *match,
-                              SqlType type, Expr **out)
+                              DeclaredType type, Expr **out)
 {
     Status st = OK;
-    DeclaredType element = {.base = sql_type(type_info(type.oid)->element)};
+    DeclaredType element = {.base = sql_type(type_info(type.base.oid)->element)};
     uint32_t first = 0;
 
+    if (domain_is_array(type.domain))
+        element = catalog_declared_type(b->env->catalog, domain_without_array(type.domain));
     while (match->param_of[first] != match->param_of[site->args_count - 1])
         first++;
-    *out = expr_new(b->scope, EXPR_ARRAY, type, site->args_count - first);
+    *out = expr_new(b->scope, EXPR_ARRAY, type.base, site->args_count - first);
     for (uint32_t i = first; i < site->args_count; i++) {
         TRY(coerce_arg(b, element, &site->args[i]));
         (*out)->args[i - first] = site->args[i];
@@ -178,7 +181,7 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
         if (!param_is_input(param))
             type.domain = 0;
         if (param->mode == PARAM_VARIADIC && match->spreads)
-            TRY(gather_variadic(b, site, match, type.base, &args[i]));
+            TRY(gather_variadic(b, site, match, type, &args[i]));
         else
             TRY(coerce_arg(b, type, &args[i]));
         /* The padding of char(n) is not stored, so the parameter needs the argument's length. */
