@@ -111,6 +111,29 @@ def test_columns_are_detected_or_declared(server):
         gives(c, f"SELECT * FROM read_csv('{server.directory}/part*')", ["1", "x"], ["2.5", "y"])
 
 
+def test_declared_columns_have_their_domains_and_collations(server):
+    with Client(server) as c:
+        c.rows("""CREATE EXTENSION IF NOT EXISTS file_fdw; CREATE SERVER declared FOREIGN DATA WRAPPER file_fdw;
+            CREATE DOMAIN positive AS int NOT NULL CHECK (VALUE > 0); CREATE TYPE pair AS (a positive);
+            CREATE DOMAIN german AS text COLLATE "de-x-icu";""")
+
+        def sources(content, kind):
+            path = write(server, content)
+            c.rows(f"CREATE FOREIGN TABLE declared (id int, v {kind}) SERVER declared OPTIONS (filename {path}, format 'csv')")
+            yield from ("declared", f"read_csv({path}, header => false) t(id int, v {kind})")
+            c.rows("DROP FOREIGN TABLE declared CASCADE")
+
+        for value, kind, words in (("-3", "positive", "23514"), ("", "positive", "23502"), ("(0)", "pair", "23514"), ("{0}", "positive[]", "23514")):
+            for source in sources(f"1,{value}\n", kind):
+                fails(c, f"SELECT * FROM {source}", words)
+        for source in sources("1,2\n", "positive"):
+            gives(c, f"SELECT v, pg_typeof(v) FROM {source}", ["2", "positive"])
+        for kind in ('text COLLATE "de-x-icu"', "german"):
+            for source in sources("1,Z\n2,ä\n3,b\n", kind):
+                gives(c, f"SELECT v FROM {source} WHERE v < 'c' ORDER BY v", ["ä"], ["b"])
+        c.rows("DROP EXTENSION file_fdw CASCADE")
+
+
 def test_headers_and_conventions_are_not_guessed(server):
     western = "São Paulo;Müllerstraße;cœur;España;Århus;Søren;città;où;Camões;m³;£5;¿Qué?;1º".split(";")
     with Client(server) as c:

@@ -5,6 +5,8 @@
 #include "catalog/acl.h"
 #include "foreign/foreign.h"
 #include "sql/bind/derived/derived.h"
+#include "sql/bind/expr/expr_int.h"
+#include "sql/bind/external/bind_external.h"
 #include "sql/ident.h"
 #include "types/array.h"
 
@@ -148,6 +150,37 @@ done:
     return st;
 }
 
+/* Reads the column definition list. `*out` has each column's domain and collation. */
+static Status declare_columns(Binder *b, const AstList *definitions, ForeignSource *source,
+                              Column **out)
+{
+    Status st = OK;
+
+    if (definitions->count > FOREIGN_COLUMNS_MAX)
+        FAIL(b->ctx, E_TOO_MANY_COLUMNS, "column definition lists can have at most %d entries",
+             FOREIGN_COLUMNS_MAX);
+    *out = scope_new_array(b->scope, Column, definitions->count + 1);
+    for (uint32_t i = 0; i < definitions->count; i++) {
+        const AstColumnDef *def = (const AstColumnDef *)definitions->items[i];
+        ForeignColumn column = {.name = str_copy(b->scope, def->name)};
+        Column *declared = &(*out)[i];
+        const UserType *domain;
+        TRY(bind_type_domain(b, def->type, &column.type, &domain));
+        if (type_info(column.type.oid)->category == 'P')
+            FAIL(b->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has a pseudo-type",
+                 STR_ARGS(def->name));
+        TRY(sql_bind_collation(b->ctx, b->scope, b->env, &def->collation, column.type.oid,
+                               &declared->collation));
+        if (domain)
+            declared->domain = domain->object.oid;
+        if (domain && declared->collation == OID_INVALID)
+            declared->collation = domain->collation;
+        array_push(b->scope, &source->columns, column);
+    }
+done:
+    return st;
+}
+
 Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, const AstNode *call,
                           Plan **out)
 {
@@ -156,6 +189,7 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
     ForeignSource *source = scope_new(b->scope, ForeignSource);
     const ForeignReader *reader = source->reader = find_reader(call);
     BoundQuery query;
+    Column *declared;
 
     if (reader->reads_files ? !acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES)
                             : !acl_is_superuser(b->env->catalog, b->role))
@@ -171,19 +205,10 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
     }
     if (source->locations.count == 0 && reader->reads_files)
         FAIL(b->ctx, E_UNDEFINED_FUNCTION, "%s needs the name of a file", reader->name);
-    if (ast->column_defs.count > FOREIGN_COLUMNS_MAX)
-        FAIL(b->ctx, E_TOO_MANY_COLUMNS, "column definition lists can have at most %d entries",
-             FOREIGN_COLUMNS_MAX);
-    for (uint32_t i = 0; i < ast->column_defs.count; i++) {
-        const AstColumnDef *def = (const AstColumnDef *)ast->column_defs.items[i];
-        ForeignColumn column = {.name = str_copy(b->scope, def->name)};
-        TRY(bind_type(b, def->type, &column.type));
-        if (type_info(column.type.oid)->category == 'P')
-            FAIL(b->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has a pseudo-type",
-                 STR_ARGS(def->name));
-        array_push(b->scope, &source->columns, column);
-    }
+    TRY(declare_columns(b, &ast->column_defs, source, &declared));
     TRY(bind_foreign_source(b, level, source, &query));
+    if (source->is_declared)
+        TRY(bind_declared_columns(b, level, declared, &query));
     RangeItem *item = bind_add_query_item(
         b, level, ast->alias ? ast->alias->name : str_from(reader->name), &query);
     item->is_subquery = false;

@@ -119,7 +119,12 @@ static AstNode *typed_column(const Builder *build, AstNode *value, const AstColu
                     ? castable_items(build, value, array_element_type(sql_type(type)).oid)
                     : castable(build, value, type);
     cast->type = definition->type;
-    return &cast->node;
+    if (definition->collation.name.ptr == NULL)
+        return &cast->node;
+    AstCollate *collate = BUILD(build, AST_COLLATE, AstCollate);
+    collate->arg = &cast->node;
+    collate->collation = definition->collation;
+    return &collate->node;
 }
 
 /* SELECT the typed columns FROM the parameters, the query. */
