@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parsing, checking and printing of settings; see settings.h. Strings are owned by the set.
-// The contract, and which thread may call, stands in the header.
+// Parsing, checking and printing of settings; see settings.h. Strings that were set are owned by
+// the set. The contract, and which thread may call, stands in the header.
 #include "base/settings.h"
 
 #include "base/bytes.h"
@@ -13,7 +13,7 @@
 typedef struct SettingValue {
     int64_t number; /* BOOL, INT, ENUM */
     double real;
-    char *text; /* STRING */
+    const char *text; /* STRING; the row's own unless was_set */
 } SettingValue;
 
 typedef struct CustomSetting {
@@ -91,6 +91,28 @@ static bool same_name(Str name, const char *row)
     return true;
 }
 
+const char *setting_bare_unit(const SettingInfo *info, int64_t *factor)
+{
+    const char *unit = info->bare_unit                    ? info->bare_unit
+                       : info->unit == SETTING_UNIT_BYTES ? "kB"
+                       : info->unit == SETTING_UNIT_MS    ? "ms"
+                                                          : NULL;
+    char *name = NULL;
+
+    *factor = unit ? MAX(strtol(unit, &name, 10), 1) : 1; /* as in "8kB" */
+    for (uint32_t i = 0; unit && i < ARRAY_COUNT(unit_names); i++) {
+        if (strcmp(name, unit_names[i].name) == 0)
+            *factor *= unit_names[i].factor;
+    }
+    return unit;
+}
+
+static void free_text(Settings *settings, int id)
+{
+    if (settings->was_set[id])
+        mem_free((char *)settings->values[id].text);
+}
+
 SettingId setting_find(Str name)
 {
     const uint8_t *end = name_lengths + SETTINGS_COUNT;
@@ -110,7 +132,12 @@ Settings *settings_new(void)
 
     ctx_init(&ctx);
     for (int id = 0; id < SETTINGS_COUNT; id++) {
-        Status st = settings_set(&ctx, settings, (SettingId)id, str_from(setting_rows[id].initial));
+        const SettingInfo *info = &setting_rows[id];
+        if (info->kind == SETTING_STRING) {
+            settings->values[id].text = info->initial;
+            continue;
+        }
+        Status st = settings_set(&ctx, settings, (SettingId)id, str_from(info->initial));
         ASSERT(st == OK);
         settings->was_set[id] = false;
     }
@@ -119,10 +146,14 @@ Settings *settings_new(void)
 
 Settings *settings_copy(const Settings *from)
 {
-    Settings *settings = mem_alloc_zero(sizeof *settings);
+    Settings *settings = mem_alloc(sizeof *settings);
 
-    for (int id = 0; id < SETTINGS_COUNT; id++)
-        settings_reset(settings, from, (SettingId)id);
+    *settings = *from;
+    settings->custom = NULL;
+    for (int id = 0; id < SETTINGS_COUNT; id++) {
+        if (from->was_set[id] && from->values[id].text)
+            settings->values[id].text = mem_strdup(from->values[id].text);
+    }
     for (const CustomSetting *at = from->custom; at; at = at->next)
         settings_set_custom(settings, str_from(at->name), str_from(at->value));
     return settings;
@@ -133,7 +164,7 @@ void settings_free(Settings *settings)
     if (settings == NULL)
         return;
     for (int id = 0; id < SETTINGS_COUNT; id++)
-        mem_free(settings->values[id].text);
+        free_text(settings, id);
     while (settings->custom) {
         CustomSetting *custom = settings->custom;
         settings->custom = custom->next;
@@ -195,11 +226,11 @@ void settings_reset(Settings *settings, const Settings *from, SettingId id)
 {
     SettingValue *value = &settings->values[id];
 
-    mem_free(value->text);
+    free_text(settings, id);
     *value = from->values[id];
     settings->was_set[id] = from->was_set[id];
 
-    if (value->text)
+    if (value->text && from->was_set[id])
         value->text = mem_strdup(value->text);
 }
 
@@ -214,8 +245,10 @@ static bool parse_bool(Str text, int64_t *out)
 {
     static const char *const words[] = {"off", "on", "false", "true", "no", "yes", "0", "1"};
 
+    if (text.len == 0 || str_equal_nocase(text, STR("o"))) /* any other prefix is unique */
+        return false;
     for (uint32_t i = 0; i < ARRAY_COUNT(words); i++) {
-        if (str_equal_nocase(text, str_from(words[i]))) {
+        if (str_equal_nocase(text, (Str){words[i], MIN(strlen(words[i]), text.len)})) {
             *out = i % 2;
             return true;
         }
@@ -227,7 +260,9 @@ static Status parse_number(Ctx *ctx, const SettingInfo *info, Str text, SettingV
 {
     char digits[64];
     char *end = digits;
-    int64_t factor = info->unit == SETTING_UNIT_BYTES ? 1 << 10 : 1;
+    int64_t factor;
+
+    setting_bare_unit(info, &factor);
 
     if (text.len == 0 || text.len >= sizeof digits)
         return fail_value(ctx, info, text);
@@ -298,6 +333,21 @@ static Status parse_choice(Ctx *ctx, const SettingInfo *info, Str text, int64_t 
     return E_INVALID_PARAMETER_VALUE;
 }
 
+static Str show_value(Scope *scope, const SettingInfo *info, const SettingValue *value);
+
+static Status check_supported(Ctx *ctx, const SettingInfo *info, const SettingValue *value)
+{
+    Scope *scope = scope_open(NULL, "setting");
+    Str shown = show_value(scope, info, value);
+    Status st = setting_find_choice(&(SettingInfo){.choices = info->supported}, shown) >= 0
+                    ? OK
+                    : error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "%s = %.*s is not supported",
+                                  info->name, (int)shown.len, shown.ptr);
+
+    scope_close(scope);
+    return st;
+}
+
 Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text)
 {
     Status st = OK;
@@ -318,7 +368,13 @@ Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text)
     case SETTING_ENUM: TRY(parse_choice(ctx, info, trimmed, &value.number)); break;
     case SETTING_STRING: value.text = copy_text(text); break;
     }
-    mem_free(settings->values[id].text);
+    if (info->supported && !str_is(text, info->initial))
+        st = check_supported(ctx, info, &value);
+    if (st != OK) {
+        mem_free((char *)value.text);
+        goto done;
+    }
+    free_text(settings, id);
     settings->values[id] = value;
     settings->was_set[id] = true;
 
@@ -346,6 +402,11 @@ Str settings_string(const Settings *settings, SettingId id)
 
 static Str show_number(Scope *scope, const SettingInfo *info, int64_t number)
 {
+    int64_t bare;
+
+    setting_bare_unit(info, &bare);
+    if (number < 0)
+        number /= bare;
     for (uint32_t i = 0; i < ARRAY_COUNT(unit_names) && number > 0; i++) {
         if (unit_names[i].unit == info->unit && number % unit_names[i].factor == 0)
             return str_from(scope_printf(
@@ -354,18 +415,16 @@ static Str show_number(Scope *scope, const SettingInfo *info, int64_t number)
     return str_from(scope_printf(scope, "%lld", (long long)number));
 }
 
-Str settings_show(const Settings *settings, Scope *scope, SettingId id)
+static Str show_value(Scope *scope, const SettingInfo *info, const SettingValue *value)
 {
-    const SettingInfo *info = setting_info(id);
-    const SettingValue *value = &settings->values[id];
     const char *at = info->choices;
 
-    if ((id == SETTING_STANDBY_OF || id == SETTING_EDGE_OF) && settings_string(settings, id).len)
-        return STR("********");
     switch (info->kind) {
     case SETTING_BOOL: return value->number ? STR("on") : STR("off");
     case SETTING_INT: return show_number(scope, info, value->number);
-    case SETTING_REAL: return str_from(scope_printf(scope, "%g", value->real));
+    case SETTING_REAL:
+        return str_from(scope_printf(scope, "%g%s", value->real,
+                                     info->unit == SETTING_UNIT_MS && value->real > 0 ? "ms" : ""));
     case SETTING_STRING: return str_copy(scope, str_from(value->text)); /* which SET would free */
     case SETTING_ENUM:
         for (int64_t i = 0; i < value->number; i++)
@@ -375,16 +434,25 @@ Str settings_show(const Settings *settings, Scope *scope, SettingId id)
     return STR("");
 }
 
+Str settings_show(const Settings *settings, Scope *scope, SettingId id)
+{
+    if ((id == SETTING_STANDBY_OF || id == SETTING_EDGE_OF) && settings_string(settings, id).len)
+        return STR("********");
+    return show_value(scope, setting_info(id), &settings->values[id]);
+}
+
 Str settings_plain(const Settings *settings, Scope *scope, SettingId id)
 {
     const SettingInfo *info = setting_info(id);
-    int64_t number = settings->values[id].number;
+    const SettingValue *value = &settings->values[id];
+    int64_t bare;
 
+    setting_bare_unit(info, &bare);
+    if (info->kind == SETTING_REAL)
+        return str_from(scope_printf(scope, "%g", value->real));
     if (info->kind != SETTING_INT)
         return settings_show(settings, scope, id);
-    if (info->unit == SETTING_UNIT_BYTES)
-        number >>= 10;
-    return str_from(scope_printf(scope, "%lld", (long long)number));
+    return str_from(scope_printf(scope, "%lld", (long long)(value->number / bare)));
 }
 
 static bool same_value(const SettingValue *a, const SettingValue *b)

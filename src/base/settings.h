@@ -40,10 +40,13 @@ typedef struct SettingInfo {
     int64_t high;
     const char *choices;
     const char *help;
-    bool reported;   /* clients get ParameterStatus when it changes */
-    bool secret;     /* shown only to pg_read_all_settings */
-    bool privileged; /* only superusers may SET it */
-    bool no_effect;  /* accepted for compatibility with PostgreSQL */
+    bool reported;         /* clients get ParameterStatus when it changes */
+    bool secret;           /* shown only to pg_read_all_settings */
+    bool privileged;       /* only superusers may SET it */
+    bool no_effect;        /* accepted for compatibility with PostgreSQL */
+    const char *bare_unit; /* of a number without one, if that is not kB or ms */
+    const char
+        *supported; /* the values, "a|b" as SHOW prints them, that are not 0A000; NULL: all */
 } SettingInfo;
 
 typedef struct Settings Settings;
@@ -53,6 +56,8 @@ const SettingInfo *setting_info(SettingId id);
 SettingId setting_find(Str name);
 /* The position of the text among an enum's choices; -1: it is none of them. */
 int setting_find_choice(const SettingInfo *info, Str text);
+/* The unit of a number that is written without one, and its bytes or milliseconds. NULL: none. */
+const char *setting_bare_unit(const SettingInfo *info, int64_t *factor);
 
 /* All defaults. */
 Settings *settings_new(void);
@@ -72,7 +77,7 @@ int64_t settings_int(const Settings *settings, SettingId id);
 Str settings_string(const Settings *settings, SettingId id);
 /* As SHOW prints it: "256MB", "on". */
 Str settings_show(const Settings *settings, Scope *scope, SettingId id);
-/* As pg_settings prints it: numbers without their unit, which is kB or ms. */
+/* As pg_settings prints it: numbers without their bare unit. */
 Str settings_plain(const Settings *settings, Scope *scope, SettingId id);
 
 /* Settings of the users' own: any name with a dot in it, any text. They are looked at by name. */

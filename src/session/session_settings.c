@@ -76,12 +76,7 @@ static Status check_value(Session *session, SettingId id, Str value)
                            "invalid value for parameter \"TimeZone\": \"%.*s\"", (int)value.len,
                            value.ptr);
     case SETTING_CLIENT_ENCODING: return check_encoding(session, value);
-    case SETTING_STANDARD_CONFORMING_STRINGS:
-        if (str_equal_nocase(value, STR("on")) || str_equal_nocase(value, STR("true")) ||
-            str_is(value, "1"))
-            return OK;
-        return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                           "standard_conforming_strings = off is not supported");
+
     case SETTING_ROLE:
     case SETTING_SESSION_AUTHORIZATION: return session_check_role(session, id, value);
     default: return OK;
@@ -338,6 +333,14 @@ const char *session_setting(Session *session, Scope *scope, Str name)
     return custom.ptr ? str_to_c(scope, custom) : NULL;
 }
 
+static const char *listen_host(const Session *session, Scope *scope)
+{
+    const char *address = str_to_c(scope, settings_string(session->settings, SETTING_LISTEN));
+    const char *colon = strrchr(address, ':');
+
+    return colon ? scope_strndup(scope, address, (size_t)(colon - address)) : address;
+}
+
 const char *session_setting_value(Session *session, Scope *scope, SettingId id)
 {
     switch (id) {
@@ -352,6 +355,14 @@ const char *session_setting_value(Session *session, Scope *scope, SettingId id)
                    : "off";
     case SETTING_IN_HOT_STANDBY: return session_in_recovery(session) ? "on" : "off";
     case SETTING_TRANSACTION_DEFERRABLE: return session->deferrable ? "on" : "off";
+    case SETTING_PORT: return scope_printf(scope, "%d", session->options.server_port);
+    case SETTING_LISTEN_ADDRESSES: return listen_host(session, scope);
+    case SETTING_UNIX_SOCKET_DIRECTORIES:
+        return session_setting_value(session, scope, SETTING_SOCKET);
+    case SETTING_SSL:
+        return settings_string(session->settings, SETTING_SSL_CERT_FILE).len ? "on" : "off";
+    case SETTING_ARCHIVE_MODE:
+        return settings_string(session->settings, SETTING_ARCHIVE).len ? "on" : "off";
     case SETTING_IS_SUPERUSER:
         return acl_is_superuser(session->catalog, session->role) ? "on" : "off";
     default: return str_to_c(scope, settings_show(session->settings, scope, id));

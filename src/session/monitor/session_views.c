@@ -46,8 +46,10 @@ static void write_choices(RowWriter *writer, Ctx *ctx, const SettingInfo *info)
 
 static void write_limit(RowWriter *writer, const SettingInfo *info, int64_t limit)
 {
-    if (info->unit == SETTING_UNIT_BYTES)
-        limit >>= 10;
+    int64_t bare;
+
+    setting_bare_unit(info, &bare);
+    limit /= bare;
     if (info->kind == SETTING_INT || info->kind == SETTING_REAL)
         writer_c(writer, scope_printf(writer_scope(writer), "%lld", (long long)limit));
     else
@@ -75,15 +77,14 @@ static void write_setting(Session *session, Ctx *ctx, RowWriter *writer, Setting
     Str value = settings_plain(session->settings, scope, id);
     Str reset = settings_plain(session_initial_settings(session), scope, id);
     Str boot = settings_plain(defaults, scope, id);
+    const char *unit = setting_bare_unit(info, &(int64_t){0});
 
     writer_c(writer, info->name);
-    writer_text(writer, info->kind == SETTING_INT
-                            ? value
-                            : str_from(session_setting(session, scope, str_from(info->name))));
-    if (info->unit == SETTING_UNIT_NONE)
-        writer_null(writer);
+    writer_text(writer, unit ? value : str_from(session_setting_value(session, scope, id)));
+    if (unit)
+        writer_c(writer, unit);
     else
-        writer_c(writer, info->unit == SETTING_UNIT_BYTES ? "kB" : "ms");
+        writer_null(writer);
     writer_c(writer, category(info));
     writer_c(writer, info->help);
     writer_null(writer);
