@@ -9,6 +9,7 @@
 #include "types/contrib/ltree.h"
 #include "types/ops.h"
 #include "types/scalar/lsn.h"
+#include "types/xml/xml.h"
 
 const uint8_t phys_size[PHYS_COUNT] = {
     [PHYS_BOOL] = 1,    [PHYS_INT16] = 2,    [PHYS_INT32] = 4,   [PHYS_INT64] = 8,

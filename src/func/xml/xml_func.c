@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The functions of xml.def.
+// See datum_kernel.h.
+#include "func/datum_kernel.h"
+#include "types/xml/xml.h"
+
+DATUM_KERNEL(func_xml_is_well_formed)
+{
+    Status st = OK;
+    Str option = call->func->variant == 'd' ? STR("document") : STR("content");
+    bool is_good;
+
+    if (call->func->variant == 0)
+        TRY(kernel_setting(call, "xmloption", "content", &option));
+    TRY(xml_is_well_formed(call->ctx, call->scope, datum_str(arg), str_is(option, "document"),
+                           &is_good));
+    out->boolean = is_good;
+done:
+    return st;
+}
+
+DATUM_KERNEL(func_xml_comment)
+{
+    Str text = datum_str(arg);
+    StrBuf *comment = kernel_buffer(call);
+
+    if (text.len && (memmem(text.ptr, text.len, "--", 2) || text.ptr[text.len - 1] == '-'))
+        return xml_raise(call->ctx, "2200S", "invalid XML comment");
+    strbuf_printf(comment, "<!--%.*s-->", (int)text.len, text.ptr);
+    return kernel_return(strbuf_str(comment), out);
+}
+
+/* The result declares what both parts do. */
+DATUM_KERNEL(func_xml_concat)
+{
+    if (arg[0].is_null || arg[1].is_null) {
+        *out = arg[arg[0].is_null];
+        return OK;
+    }
+    Str a = datum_str(&arg[0]), b = datum_str(&arg[1]);
+    XmlDeclaration first = xml_declaration(a), second = xml_declaration(b), both = {0};
+    StrBuf *text = kernel_buffer(call);
+
+    if (first.bytes && second.bytes && str_equal(first.version, second.version))
+        both.version = first.version;
+    if (first.standalone.ptr && second.standalone.ptr)
+        both.standalone = str_is(first.standalone, "no") ? first.standalone : second.standalone;
+    xml_append_declaration(text, both);
+    strbuf_append_str(text, (Str){a.ptr + first.bytes, a.len - first.bytes});
+    strbuf_append_str(text, (Str){b.ptr + second.bytes, b.len - second.bytes});
+    return kernel_return(strbuf_str(text), out);
+}
+
+static Status read_prefixes(FuncCall *call, const Datum *pairs, XmlQuery *query)
+{
+    Status st = OK;
+    DatumList items = {0};
+    ArrayView view;
+
+    array_view(datum_str(pairs), &view);
+    if (view.count && (view.dimensions != 2 || view.lengths[1] != 2))
+        FAIL(call->ctx, E_DATA_EXCEPTION, "invalid array for XML namespace mapping");
+    TRY(kernel_elements(call, pairs, &items));
+    XmlPrefix *prefixes = scope_new_array(call->scope, XmlPrefix, items.count / 2 + 1);
+    query->prefixes = prefixes;
+    for (const Datum *at = items.data; query->prefixes_count < items.count / 2; at += 2) {
+        if (at[0].is_null || at[1].is_null)
+            FAIL(call->ctx, E_NULL_VALUE_NOT_ALLOWED, "neither namespace name nor URI may be null");
+        prefixes[query->prefixes_count++] = (XmlPrefix){str_to_c(call->scope, datum_str(&at[0])),
+                                                        str_to_c(call->scope, datum_str(&at[1]))};
+    }
+done:
+    return st;
+}
+
+/* The values found, or whether there are any. */
+DATUM_KERNEL(func_xml_path)
+{
+    Status st = OK;
+    XmlQuery query = {.path = datum_str(&arg[0])};
+    XmlValues found = {0};
+    DatumList values = {0};
+
+    if (call->args_count > 2)
+        TRY(read_prefixes(call, &arg[2], &query));
+    TRY(xml_find(call->ctx, call->scope, datum_str(&arg[1]), &query, &found));
+    if (out->type.oid == OID_BOOL) {
+        out->boolean = found.count > 0;
+        return OK;
+    }
+    for (uint32_t i = 0; i < found.count; i++)
+        TRY(kernel_push(call, &values, datum_string(OID_XML, found.data[i])));
+    TRY(kernel_return_array(call, &values, out));
+done:
+    return st;
+}
