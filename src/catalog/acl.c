@@ -24,6 +24,7 @@ uint32_t acl_all(ObjectKind kind)
                ACL_TRIGGER;
     case OBJECT_SEQUENCE: return ACL_SELECT | ACL_UPDATE | ACL_USAGE;
     case OBJECT_SCHEMA: return ACL_USAGE | ACL_CREATE;
+    case OBJECT_TYPE: return ACL_USAGE;
     case OBJECT_DATABASE: return ACL_CREATE | ACL_TEMPORARY | ACL_CONNECT;
     default: return object_class(kind) ? object_class(kind)->privileges : 0;
     }
@@ -73,6 +74,8 @@ const AclItem *acl_items(const Object *object, AclItem defaults[ACL_DEFAULTS_MAX
     if (class && class->public_privileges)
         defaults[(*count)++] =
             (AclItem){.grantor = object->owner, .privileges = class->public_privileges};
+    if (object->kind == OBJECT_TYPE)
+        defaults[(*count)++] = (AclItem){.grantor = object->owner, .privileges = ACL_USAGE};
     if (object->kind == OBJECT_DATABASE)
         defaults[(*count)++] =
             (AclItem){.grantor = object->owner, .privileges = ACL_TEMPORARY | ACL_CONNECT};

@@ -17,6 +17,7 @@ static int type_letter(ObjectKind kind)
     case OBJECT_VIEW: return 'r';
     case OBJECT_SEQUENCE: return 'S';
     case OBJECT_SCHEMA: return 'n';
+    case OBJECT_TYPE: return 'T';
     default: return acl_all(kind) == ACL_EXECUTE ? 'f' : 0;
     }
 }
@@ -86,8 +87,8 @@ static bool same_acl(const Object *a, const Object *b)
 
 Status ddl_prune_default_acl(Ddl *d, Oid oid)
 {
-    static const ObjectKind kinds[] = {OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA,
-                                       OBJECT_ROUTINE};
+    static const ObjectKind kinds[] = {OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA, OBJECT_ROUTINE,
+                                       OBJECT_TYPE};
     const Object *entry = catalog_by_oid(d->catalog, oid);
 
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {

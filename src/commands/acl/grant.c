@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GRANT and REVOKE on tables, views, sequences, schemas and databases: edits an object's list of
-// privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer give on
-// is revoked from those he gave it to, with CASCADE, or refused. One thread.
+// GRANT and REVOKE on tables, views, sequences, types, schemas and databases: edits an object's
+// list of privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer
+// give on is revoked from those he gave it to, with CASCADE, or refused. One thread.
 #include "catalog/acl/column_acl.h"
 #include "catalog/routine/shape.h"
 #include "catalog/system_views.h"
+#include "catalog/types/row_type.h"
 #include "commands/acl/owned.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/type_ddl.h"
 
 typedef ARRAY(AclItem) AclList;
 
@@ -132,6 +134,8 @@ static const char *kind_name(AstObjectType type)
     case AST_OBJ_SEQUENCE: return "sequence";
     case AST_OBJ_SCHEMA: return "schema";
     case AST_OBJ_DATABASE: return "database";
+    case AST_OBJ_TYPE: return "type";
+    case AST_OBJ_DOMAIN: return "domain";
     default: return ddl_class_kind(type) ? ddl_kind_words(ddl_class_kind(type)) : "relation";
     }
 }
@@ -140,6 +144,8 @@ ObjectKind ddl_grant_kind(AstObjectType type)
 {
     if (ddl_class_kind(type))
         return ddl_class_kind(type);
+    if (type == AST_OBJ_TYPE || type == AST_OBJ_DOMAIN)
+        return OBJECT_TYPE;
     return type == AST_OBJ_SEQUENCE   ? OBJECT_SEQUENCE
            : type == AST_OBJ_SCHEMA   ? OBJECT_SCHEMA
            : type == AST_OBJ_DATABASE ? OBJECT_DATABASE
@@ -387,6 +393,30 @@ done:
     return st;
 }
 
+static Status edit_type(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
+{
+    Status st = OK;
+    const UserType *type;
+    const Object *relation = NULL;
+
+    TRY(ddl_find_type(d, name, true, &type));
+    if (type == NULL)
+        TRY(ddl_open(d, name,
+                     (OpenSpec){.lock = TABLE_ACCESS_SHARE, .anybody = true, .missing_ok = true},
+                     &relation));
+    if (type == NULL && (catalog_object_type(relation) || type_by_name(name->name)))
+        return ddl_unsupported(
+            d, -1, "privileges on built-in types and the row types of tables are", NULL);
+    if (type)
+        TRY(ddl_lock(d, type->object.oid, TABLE_SHARE_UPDATE_EXCLUSIVE));
+    TRY(ddl_find_type(d, name, false, &type));
+    if (ast->type == AST_OBJ_DOMAIN && !type->is_domain)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a domain", STR_ARGS(name->name));
+    TRY(edit_object(d, ast, &type->object, privileges));
+done:
+    return st;
+}
+
 static Status edit_named(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
 {
     Status st = OK;
@@ -398,6 +428,8 @@ static Status edit_named(Ddl *d, const AstGrant *ast, const AstName *name, uint3
     switch (ast->type) {
     case AST_OBJ_TABLE:
     case AST_OBJ_SEQUENCE: return edit_relation(d, ast, name, privileges);
+    case AST_OBJ_TYPE:
+    case AST_OBJ_DOMAIN: return edit_type(d, ast, name, privileges);
     case AST_OBJ_SCHEMA:
         TRY(ddl_find_schema(d, name->name, &schema));
         return edit_object(d, ast, &schema->object, privileges);
@@ -419,7 +451,7 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
 
     if (ast->type != AST_OBJ_TABLE && ast->type != AST_OBJ_SEQUENCE &&
         ast->type != AST_OBJ_SCHEMA && ast->type != AST_OBJ_DATABASE &&
-        !acl_all(ddl_class_kind(ast->type)))
+        ddl_grant_kind(ast->type) != OBJECT_TYPE && !acl_all(ddl_class_kind(ast->type)))
         return ddl_unsupported(d, -1,
                                scope_printf(d->scope, "%s ON %s is",
                                             ast->grant ? "GRANT" : "REVOKE",

@@ -5,6 +5,9 @@
 #include "commands/acl/privilege.h"
 #include "catalog/class/class.h"
 #include "catalog/routine/builtin.h"
+#include "catalog/routine/routine.h"
+#include "catalog/types/row_type.h"
+#include "catalog/types/standard_domains.h"
 
 Status ddl_check_owner(Ddl *d, const Object *object)
 {
@@ -182,14 +185,86 @@ static Status check_creation(Ddl *d, const Object *object)
                        ddl_kind_words(object->kind));
 }
 
+static void add_column_types(Ddl *d, const Column *columns, uint32_t count, OidList *out)
+{
+    for (uint32_t i = 0; i < count; i++)
+        array_push(d->scope, out, columns[i].domain ? columns[i].domain : columns[i].type.oid);
+}
+
+/* The types that an object's definition names. */
+static OidList declared_types(Ddl *d, const Object *object)
+{
+    const UserType *type = (const UserType *)object;
+    const Routine *routine = (const Routine *)object;
+    OidList found = {0};
+
+    switch (object ? object->kind : OBJECT_SCHEMA) {
+    case OBJECT_TABLE:
+        add_column_types(d, ((const Table *)object)->columns,
+                         ((const Table *)object)->columns_count, &found);
+        break;
+    case OBJECT_VIEW:
+        add_column_types(d, ((const View *)object)->columns, ((const View *)object)->columns_count,
+                         &found);
+        break;
+    case OBJECT_TYPE:
+        add_column_types(d, type->columns, type->columns_count, &found);
+        array_push(d->scope, &found, type->base_domain ? type->base_domain : type->base.oid);
+        break;
+    case OBJECT_ROUTINE:
+        for (uint32_t i = 0; i < routine->params_count; i++)
+            array_push(d->scope, &found, routine->params[i].type);
+        array_push(d->scope, &found, routine->result);
+        break;
+    case OBJECT_OPERATOR:
+        array_push(d->scope, &found, ((const UserOperator *)object)->left);
+        array_push(d->scope, &found, ((const UserOperator *)object)->right);
+        break;
+    case OBJECT_CAST:
+        array_push(d->scope, &found, ((const UserCast *)object)->source);
+        array_push(d->scope, &found, ((const UserCast *)object)->target);
+        break;
+    default: break;
+    }
+    return found;
+}
+
+static uint32_t uses_of(const OidList *types, Oid type)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < types->count; i++)
+        count += types->data[i] == type;
+    return count;
+}
+
+/* Each new use of a type needs USAGE on it. Existing uses stay when that is revoked. */
+static Status check_type_usage(Ddl *d, const Object *before, const Object *after)
+{
+    Status st = OK;
+    OidList wanted = declared_types(d, after), present = declared_types(d, before);
+
+    for (uint32_t i = 0; i < wanted.count && after->database == d->bind->database; i++) {
+        Oid oid = wanted.data[i];
+        const Object *type = oid >= OID_USER_MIN ? catalog_type_object(d->catalog, oid) : NULL;
+        if (type && type->kind == OBJECT_TYPE && type->acl &&
+            uses_of(&wanted, oid) > uses_of(&present, oid))
+            TRY(ddl_check_privilege(d, type, ACL_USAGE));
+    }
+done:
+    return st;
+}
+
 Status ddl_guard_catalog(void *arg, const Object *before, const Object *after)
 {
     Ddl *d = arg;
 
+    if (check_type_usage(d, before, after) != OK)
+        return d->ctx->error.status;
     if (before == NULL)
         return after ? check_creation(d, after) : OK;
-    if (builtin_routine_by_oid(before->oid))
-        return ddl_unsupported(d, -1, "changing a built-in function is", NULL);
+    if (builtin_routine_by_oid(before->oid) || standard_domain_by_oid(before->oid))
+        return ddl_unsupported(d, -1, "changing a built-in function or type is", NULL);
     if (predefined_role_by_oid(before->oid))
         return error_raise(d->ctx, E_RESERVED_NAME, "role name \"%.*s\" is reserved",
                            STR_ARGS(before->name));

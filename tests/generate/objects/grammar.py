@@ -202,14 +202,14 @@ privileges:
     {SELECT|INSERT, UPDATE|ALL|SELECT (id), UPDATE (id)|DELETE, TRUNCATE|REFERENCES, TRIGGER} ON @relation
     {{USAGE|SELECT, UPDATE|ALL} ON SEQUENCE seq|EXECUTE ON {FUNCTION @function|PROCEDURE pr}|{USAGE|CREATE} ON SCHEMA other}
     {SELECT ON ALL TABLES|USAGE ON ALL SEQUENCES|EXECUTE ON ALL PROCEDURES} IN SCHEMA public
-    {{CONNECT|TEMP|CREATE} ON DATABASE postgres|USAGE ON FOREIGN SERVER srv}
+    {{CONNECT|TEMP|CREATE} ON DATABASE postgres|USAGE ON FOREIGN SERVER srv|USAGE ON {TYPE mood|TYPE pair|DOMAIN dom}}
 defaults:
-    {SELECT ON TABLES|ALL ON SEQUENCES|EXECUTE ON FUNCTIONS|USAGE ON SCHEMAS}
+    {SELECT ON TABLES|ALL ON SEQUENCES|EXECUTE ON FUNCTIONS|USAGE ON SCHEMAS|USAGE ON TYPES}
 access:
     {SELECT {id|*} FROM @relation|UPDATE {t|v} SET n = 5 WHERE id = 2|DELETE FROM u|SELECT f(1)|CALL pr(1)|LOCK u|SELECT FROM t FOR UPDATE}
     SELECT has_table_privilege('@role', '@relation', '{SELECT|UPDATE, DELETE|SELECT WITH GRANT OPTION}'), has_any_column_privilege('@role', 't', 'UPDATE'), has_column_privilege('@role', 'u', {'id'|1::int2}, 'SELECT')
     SELECT has_sequence_privilege('@role', 'seq', 'USAGE'), has_function_privilege('@role', 'f(int)', 'EXECUTE'), has_schema_privilege('@role', 'other', '{USAGE|CREATE}')
-    SELECT has_database_privilege('@role', 'postgres', '{CREATE|TEMP}'), has_server_privilege('@role', 'srv', 'USAGE'), pg_has_role('@role', '@role', '{MEMBER|USAGE}'), row_security_active('t')
+    SELECT has_database_privilege('@role', 'postgres', '{CREATE|TEMP}'), has_server_privilege('@role', 'srv', 'USAGE'), has_type_privilege('@role', 'mood', 'USAGE'), pg_has_role('@role', '@role', '{MEMBER|USAGE}'), row_security_active('t')
     SELECT relname, relowner::regrole, grantor::regrole, grantee::regrole, privilege_type, is_grantable FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner))) WHERE relnamespace OWN AND relkind IN ('r', 'v')
     SELECT defaclrole::regrole, defaclobjtype, unnest(defaclacl)::text FROM pg_default_acl
     SELECT rolname, rolinherit, rolcreaterole, rolcanlogin, rolconnlimit, rolvaliduntil, rolconfig FROM pg_roles WHERE oid > 16383
