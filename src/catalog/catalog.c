@@ -21,6 +21,7 @@
 #include "catalog/security/tenant.h"
 #include "catalog/statistics.h"
 #include "catalog/temporary.h"
+#include "catalog/types/standard_domains.h"
 #include "catalog/version_int.h"
 #include "storage/replica/replica.h"
 #include "txn/replica.h"
@@ -269,6 +270,11 @@ uint64_t catalog_version(const Catalog *catalog)
                           : catalog->base->id;
 }
 
+uint32_t catalog_objects_count(const Catalog *catalog)
+{
+    return u64map_count(catalog->base->by_oid);
+}
+
 Oid catalog_database_oid(const Catalog *catalog)
 {
     return catalog->database;
@@ -326,9 +332,10 @@ const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
         entry = u64map_get(catalog->base->by_oid, oid);
     if (entry && visible(catalog, entry->object))
         return entry->object;
-    const Object *role = predefined_role_by_oid(oid);
+    const Object *fixed = predefined_role_by_oid(oid);
 
-    return role ? role : builtin_routine_by_oid(oid);
+    fixed = fixed ? fixed : standard_domain_by_oid(oid);
+    return fixed ? fixed : builtin_routine_by_oid(oid);
 }
 
 static bool has_key(const Object *object, ObjectKind kind, Oid database, Oid schema, Str name)
@@ -379,6 +386,8 @@ const Object *catalog_relation(const Catalog *catalog, Oid schema, Str name)
 
 const UserType *catalog_type(const Catalog *catalog, Oid schema, Str name)
 {
+    if (schema == OID_SCHEMA_INFORMATION && standard_domain_by_name(name))
+        return standard_domain_by_name(name);
     return (const UserType *)find_named(catalog, OBJECT_TYPE, catalog->database, schema, name);
 }
 
@@ -460,13 +469,9 @@ static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind 
 ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name)
 {
     ClassObjects found = find_group(catalog, scope, kind, 0, name);
-    uint32_t count;
-    const Routine *builtin = builtin_routines(&count);
 
-    for (uint32_t i = 0; kind == OBJECT_ROUTINE && i < count; i++) {
-        if (str_equal(builtin[i].head.object.name, name))
-            array_push(scope, &found, &builtin[i].head);
-    }
+    if (kind == OBJECT_ROUTINE)
+        builtin_routines_named(scope, name, &found);
     return found;
 }
 

@@ -43,6 +43,8 @@ Oid catalog_look_at(Catalog *catalog, Oid database);
  */
 uint64_t catalog_version(const Catalog *catalog);
 
+/* Of all databases, for estimates. */
+uint32_t catalog_objects_count(const Catalog *catalog);
 /* The database this handle sees. */
 Oid catalog_database_oid(const Catalog *catalog);
 /* Whose handle it is, for views that only the session can write; NULL: nobody's. */

@@ -9,8 +9,10 @@
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
+#include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"
+#include "catalog/types/standard_domains.h"
 #include "catalog/view_int.h"
 #include "os/thread.h"
 #include "types/io.h"
@@ -51,6 +53,20 @@ static Oid column_type(Str name)
     return name.ptr[0] == '_' ? info->array : info->oid;
 }
 
+/* In information_schema a type stands for the first domain over it. */
+static const UserType *column_domain(const SystemView *view, Str type)
+{
+    const UserType *domain = standard_domain_by_name(type);
+
+    if (domain || strcmp(view->schema, "information_schema") != 0)
+        return domain;
+    for (uint32_t i = 0; (domain = standard_domain_at(i)); i++) {
+        if (domain->base.oid == column_type(type))
+            break;
+    }
+    return domain;
+}
+
 /* What stands after '=': nothing for NULL, '' for no text. */
 static Datum fixed_value(Oid type, Str text)
 {
@@ -77,9 +93,12 @@ static void parse_columns(const char *text, SystemView *out)
         size_t name = strcspn(text, ":");
         size_t type = strcspn(text, "= ");
         size_t end = strcspn(text, " ");
+        Str type_name = {text + name + 1, type - name - 1};
+        const UserType *domain = column_domain(out, type_name);
         SystemViewColumn column = {
             .name = scope_strndup(tables.scope, text, name),
-            .type = column_type((Str){text + name + 1, type - name - 1}),
+            .type = domain ? domain->base.oid : column_type(type_name),
+            .domain = domain ? domain->object.oid : OID_INVALID,
             .fixed = text[type] == '=',
         };
         if (column.fixed)
@@ -91,32 +110,40 @@ static void parse_columns(const char *text, SystemView *out)
     out->columns_count = columns.count;
 }
 
-/* The query's columns are named and cast as system_views.def declares them; tableoid follows. */
-static const View *make_query(const SystemView *view, const char *query)
+static View *make_relation(const SystemView *view, Oid schema)
 {
     View *out = scope_new(tables.scope, View);
     Column *columns = scope_new_array(tables.scope, Column, view->columns_count);
-    StrBuf text, names;
 
-    strbuf_init(&text);
-    strbuf_init(&names);
-    for (uint32_t i = 0; i < view->columns_count; i++) {
-        const char *name = view->columns[i].name;
-        columns[i] =
-            (Column){.id = i, .name = str_from(name), .type = sql_type(view->columns[i].type)};
-        strbuf_printf(&names, "%s\"%s\"", i ? ", " : "", name);
-        strbuf_printf(&text, "%s\"%s\"::%s", i ? ", " : "SELECT ", name,
-                      type_format(tables.scope, columns[i].type));
-    }
-    strbuf_printf(&text, ", %u::oid FROM (%s) AS q(%s)", view->oid, query, strbuf_c(&names));
+    for (uint32_t i = 0; i < view->columns_count; i++)
+        columns[i] = (Column){.id = i,
+                              .name = str_from(view->columns[i].name),
+                              .type = sql_type(view->columns[i].type),
+                              .domain = view->columns[i].domain};
     *out = (View){.object = {.kind = OBJECT_VIEW,
                              .oid = view->oid,
-                             .schema = OID_SCHEMA_PG_CATALOG,
+                             .schema = schema,
                              .owner = OID_ROLE_POSTGRES,
                              .name = str_from(view->name)},
-                  .query_sql = str_copy(tables.scope, strbuf_str(&text)),
                   .columns_count = view->columns_count,
                   .columns = columns};
+    return out;
+}
+
+/* The query's columns are named and cast as system_views.def declares them; tableoid follows. */
+static const View *make_query(const SystemView *view, const char *query)
+{
+    View *out = make_relation(view, OID_SCHEMA_PG_CATALOG);
+    StrBuf text = {0}, names = {0};
+
+    for (uint32_t i = 0; i < view->columns_count; i++) {
+        const char *name = view->columns[i].name;
+        strbuf_printf(&names, "%s\"%s\"", i ? ", " : "", name);
+        strbuf_printf(&text, "%s\"%s\"::%s", i ? ", " : "SELECT ", name,
+                      type_format(tables.scope, out->columns[i].type));
+    }
+    strbuf_printf(&text, ", %u::oid FROM (%s) AS q(%s)", view->oid, query, strbuf_c(&names));
+    out->query_sql = str_copy(tables.scope, strbuf_str(&text));
     strbuf_free(&text);
     strbuf_free(&names);
     return out;
@@ -131,6 +158,10 @@ static void add(const SystemView *row)
     parse_columns(row->columns_text, view);
     if (row->query_text)
         view->query = make_query(view, row->query_text);
+    if (strcmp(row->schema, "information_schema") == 0)
+        view->row_type = make_relation(view, OID_SCHEMA_INFORMATION);
+    else if (strcmp(row->schema, "pg_catalog") == 0 && row->extension == NULL)
+        view->row_type = make_relation(view, OID_SCHEMA_PG_CATALOG);
     /* No schema's name is empty, so only system_view_of_graphs finds these. */
     const char *schema = strcmp(row->schema, GRAPH_VIEWS_SCHEMA) == 0 ? "" : row->schema;
     strmap_put(tables.by_name, str_from(scope_printf(tables.scope, "%s.%s", schema, row->name)),
@@ -156,6 +187,15 @@ void system_view_register(const SystemView *row)
 bool system_view_allows(const SystemView *view, const Catalog *catalog, Oid role)
 {
     return view->is_empty_if_denied || acl_has_privilege(catalog, role, view->privilege);
+}
+
+double system_view_estimate(const SystemView *view, const Catalog *catalog)
+{
+    enum { ROWS_UNKNOWN = 100 };
+
+    return view->rows
+               ? view->rows + view->rows_per_object * (catalog ? catalog_objects_count(catalog) : 0)
+               : ROWS_UNKNOWN;
 }
 
 const SystemView *system_view_find(Str schema, Str name)
@@ -205,6 +245,8 @@ struct RowWriter {
     uint32_t row;      /* in the last batch */
     uint32_t column;
     const char *override; /* see writer_override */
+    uint32_t xmin_at;     /* as vector_at */
+    uint32_t xmin;
 };
 
 Status view_unsupported(Ctx *ctx, RowWriter *writer, const Catalog *catalog UNUSED)
@@ -223,6 +265,23 @@ const SystemViewScan *writer_scan(const RowWriter *writer)
     return writer->scan;
 }
 
+void writer_set_object(RowWriter *writer, const Object *object)
+{
+    writer->xmin = MAX(object ? (uint32_t)object->version : 0, ROW_STAMP_FROZEN);
+}
+
+bool writer_wants(const RowWriter *writer, const char *column)
+{
+    const SystemViewScan *scan = writer->scan;
+
+    for (uint32_t i = 0; i < scan->columns_count; i++) {
+        if (scan->column_at[i] < scan->view->columns_count &&
+            strcmp(scan->view->columns[scan->column_at[i]].name, column) == 0)
+            return true;
+    }
+    return false;
+}
+
 Scope *writer_scope(RowWriter *writer)
 {
     return writer->scope;
@@ -239,6 +298,10 @@ static void begin_batch(RowWriter *writer)
         int64_t oid = scan->view->oid;
         if (scan->column_at[i] == SYSTEM_VIEW_TABLEOID) {
             vector_init_const(&batch.columns[i], writer->scope, sql_type(OID_OID), &oid);
+            continue;
+        }
+        if (scan->column_at[i] == SYSTEM_VIEW_XMIN) {
+            vector_init_flat(&batch.columns[i], writer->scope, sql_type(OID_XID), writer->capacity);
             continue;
         }
         const SystemViewColumn *column = &scan->view->columns[scan->column_at[i]];
@@ -452,6 +515,9 @@ void writer_end(RowWriter *writer)
     while (writer->column < view->columns_count && view->columns[writer->column].fixed)
         writer->column++;
     ASSERT(writer->column == view->columns_count);
+    if (writer->xmin_at != UINT32_MAX)
+        vector_flat(&array_last(&writer->batches).columns[writer->xmin_at], int64_t)[writer->row] =
+            writer->xmin;
     writer->column = 0;
     writer->row++;
     array_last(&writer->batches).rows_count = writer->row;
@@ -477,12 +543,19 @@ Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
 {
     Status st = OK;
     uint32_t columns_count = scan->view->columns_count;
-    RowWriter writer = {.ctx = ctx, .scope = scope, .catalog = catalog, .scan = scan};
+    RowWriter writer = {.ctx = ctx,
+                        .scope = scope,
+                        .catalog = catalog,
+                        .scan = scan,
+                        .xmin_at = UINT32_MAX,
+                        .xmin = ROW_STAMP_FROZEN};
 
     writer.vector_at = scope_new_array(scope, uint32_t, columns_count);
     memset(writer.vector_at, 0xff, columns_count * sizeof *writer.vector_at);
     for (uint32_t i = 0; i < scan->columns_count; i++) {
-        if (scan->column_at[i] != SYSTEM_VIEW_TABLEOID)
+        if (scan->column_at[i] == SYSTEM_VIEW_XMIN)
+            writer.xmin_at = i;
+        else if (scan->column_at[i] != SYSTEM_VIEW_TABLEOID)
             writer.vector_at[scan->column_at[i]] = i;
     }
     TRY(write_rows(ctx, &writer, catalog));

@@ -14,6 +14,7 @@ typedef struct SystemViewColumn {
     const char *name;
     Oid type;
     bool fixed; /* the same in every row */
+    Oid domain; /* of information_schema; 0: none */
     Datum value;
 } SystemViewColumn;
 
@@ -25,13 +26,14 @@ typedef enum ViewKeyKind {
     VIEW_KEY_OID,   /* of the object, or of a composite type's relation */
     VIEW_KEY_PART,  /* of the object, or of some part of one, such as a constraint */
     VIEW_KEY_TYPE,  /* the object's type, or the array of it */
-    VIEW_KEY_TABLE, /* of an index */
+    VIEW_KEY_TABLE, /* of an index, trigger or other part */
     VIEW_KEY_NAME,
 } ViewKeyKind;
 
 typedef struct ViewKey {
     const char *column;
     ViewKeyKind kind;
+    uint8_t rows; /* that one value has, roughly; 0: one */
 } ViewKey;
 
 #define VIEW_KEYS(...)        \
@@ -58,7 +60,10 @@ typedef struct SystemView {
     /* Of a view in the schema dbaspot: it shows only the current database, or filters its rows. The
        others are empty for tenants. */
     bool for_tenants;
-    bool is_table;         /* in PostgreSQL, although its oid is that of a view */
+    bool is_table;  /* in PostgreSQL, although its oid is that of a view */
+    bool is_shared; /* pg_class.relisshared */
+    /* For the planner: its rows in an empty database, and how many each catalog object adds. */
+    float rows, rows_per_object;
     const char *extension; /* pg_class lists it only if that is installed */
     const ViewKey *keys;   /* ends with a zeroed element; may be NULL */
     const char *help;      /* one sentence, which obj_description() shows; may be NULL */
@@ -66,6 +71,7 @@ typedef struct SystemView {
     uint32_t columns_count;
     const SystemViewColumn *columns;
     const View *query;
+    const View *row_type; /* NULL for the views that PostgreSQL lacks */
 } SystemView;
 
 /* Adds a view of a layer above. REQUIRES: no other thread uses the table yet. */
@@ -81,8 +87,18 @@ const SystemView *system_view_of_graphs(const Catalog *catalog, Oid schema, Str 
 const SystemView *system_view_by_oid(Oid oid);
 /* All of them; pg_class shows them too. */
 const SystemView *system_view_rows(uint32_t *count);
-/* The position of the system column "tableoid". */
+/* A table in PostgreSQL, not a view. */
+static inline bool system_view_is_table(const SystemView *view)
+{
+    return view->oid < 12000 || view->is_table;
+}
+
+/* The positions of two system columns. A row's xmin follows the version of its object. */
 #define SYSTEM_VIEW_TABLEOID UINT32_MAX
+#define SYSTEM_VIEW_XMIN     (UINT32_MAX - 1)
+
+/* The oid of a row of pg_attrdef is its table's, followed by this many bits of the column's id. */
+#define DEFAULT_OID_COLUMN_BITS 11
 
 /* The columns of a view to read, by their positions. */
 typedef struct SystemViewScan {
@@ -94,8 +110,9 @@ typedef struct SystemViewScan {
     uint32_t key_at;
 } SystemViewScan;
 
-/* True if the view finds its rows by this column without going through the whole catalog. */
-bool system_view_has_key(const SystemView *view, uint32_t column);
+/* Not NULL if the view finds its rows by this column without going through the whole catalog. */
+const ViewKey *system_view_key(const SystemView *view, uint32_t column);
+double system_view_estimate(const SystemView *view, const Catalog *catalog);
 
 /* All rows of a view with a function, in batches that lie in `scope`. */
 Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
@@ -121,6 +138,10 @@ void writer_acl(RowWriter *writer, const Object *object);
 RowWriter *writer_override(RowWriter *writer, const char *column);
 void writer_column_acl(RowWriter *writer, Oid table, int attnum);
 void writer_end(RowWriter *writer);
+/* The object that the following rows describe; NULL: they are built in. */
+void writer_set_object(RowWriter *writer, const Object *object);
+/* Whether the scan reads the column. */
+bool writer_wants(const RowWriter *writer, const char *column);
 const SystemViewScan *writer_scan(const RowWriter *writer);
 Scope *writer_scope(RowWriter *writer);
 const Catalog *writer_catalog(RowWriter *writer);

@@ -21,8 +21,6 @@ typedef struct ViewWalk {
     const Catalog *catalog;
 } ViewWalk;
 
-/* A table in PostgreSQL, not a view. */
-bool view_is_table(const SystemView *view);
 /* The classes of pg_depend and pg_description. */
 enum {
     CLASS_RELATION = 1259,

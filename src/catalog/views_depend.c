@@ -132,8 +132,9 @@ static void write_in_schema(RowWriter *w, const Object *object)
 
 Oid view_default_oid(const Table *table, const Column *column)
 {
-    static_assert(COLUMNS_MAX < 1 << 11, "a column's number has 11 bits");
-    return table->object.oid << 11 | (column->id & 0x7ff);
+    static_assert(COLUMNS_MAX < 1 << DEFAULT_OID_COLUMN_BITS, "a column's number fits");
+    return table->object.oid << DEFAULT_OID_COLUMN_BITS |
+           column->id % (1 << DEFAULT_OID_COLUMN_BITS);
 }
 
 static void write_edge(const ViewWalk *walk, Part self, Dependency edge);
@@ -164,9 +165,16 @@ static void write_default_depends(RowWriter *w, const Table *table, const Column
 {
     Part self = {CLASS_DEFAULT, view_default_oid(table, column), 0};
     Str sql = column->default_sql;
+    bool is_generated = column->generated == GENERATED_STORED;
+    int64_t *used =
+        is_generated ? scope_new_array(writer_scope(w), int64_t, table->columns_count) : NULL;
     Oid sequence;
 
-    write_depend(w, self, (Part){CLASS_RELATION, table->object.oid, view_attnum(column->id)}, "a");
+    write_depend(w, self, (Part){CLASS_RELATION, table->object.oid, view_attnum(column->id)},
+                 is_generated ? "i" : "a");
+    for (uint32_t i = 0, count = is_generated ? view_text_columns(table, sql, used) : 0; i < count;
+         i++)
+        write_depend(w, self, (Part){CLASS_RELATION, table->object.oid, (int)used[i]}, "n");
     while ((sequence = next_sequence(&sql)) != 0)
         write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
 }
@@ -241,7 +249,7 @@ static bool write_table_depends(void *arg, const Object *object)
     write_expression_depends(arg, table);
     write_partition_depends(arg, object);
     for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (table->columns[i].default_sql.len && table->columns[i].generated == GENERATED_NONE)
+        if (table->columns[i].default_sql.len && !column_is_identity(&table->columns[i]))
             write_default_depends(w, table, &table->columns[i]);
     }
     for (uint32_t i = 0; i < table->indexes_count; i++)
@@ -373,13 +381,13 @@ static void write_extension_types(RowWriter *w, const Catalog *catalog)
     }
 }
 
-/* Membership keeps these out of dumps. A function that only has a name is not in pg_proc. */
+/* Membership keeps these out of dumps. */
 static void write_member_depends(void *arg, const Member *member)
 {
     const ViewWalk *walk = arg;
     const Object *extension = catalog_extension(walk->catalog, member->extension);
 
-    if (extension && (member->class != MEMBER_FUNCTION || func_by_oid(member->oid)))
+    if (extension)
         write_depend(walk->writer, (Part){member->class, member->oid, 0}, part_of(extension), "e");
 }
 
@@ -397,9 +405,11 @@ static bool write_type_depends(void *arg, const Object *object)
         write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
     write_collation_depend(arg, self, type->collation);
     write_text_depends(arg, self, type->default_sql);
-    for (uint32_t i = 0; i < type->checks_count; i++)
-        write_text_depends(arg, (Part){CLASS_CONSTRAINT, type->checks[i].oid, 0},
-                           type->checks[i].expr_sql);
+    for (uint32_t i = 0; i < type->checks_count; i++) {
+        Part check = {CLASS_CONSTRAINT, type->checks[i].oid, 0};
+        write_depend(w, check, self, "a");
+        write_text_depends(arg, check, type->checks[i].expr_sql);
+    }
     Str sql = type->default_sql;
     for (Oid sequence; sql.len > 0 && (sequence = next_sequence(&sql)) != 0;)
         write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
@@ -569,8 +579,9 @@ const char *text_search_comment(Scope *scope, Oid oid)
 
 static void write_search_description(RowWriter *w, Oid class, Oid oid)
 {
-    write_description(w, (Part){.class = class, .oid = oid},
-                      str_from(text_search_comment(writer_scope(w), oid)));
+    if (view_wants(w, oid, ""))
+        write_description(w, (Part){.class = class, .oid = oid},
+                          str_from(text_search_comment(writer_scope(w), oid)));
 }
 
 /* The built-in objects that psql lists by default. */

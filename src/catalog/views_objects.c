@@ -76,6 +76,8 @@ typedef struct ClassRow {
     double tuples;
     bool has_index;
     bool shared;
+    bool lacks_type;
+    RelationId storage; /* 0: it has no pages, or they have not been counted */
     char kind;
     uint32_t columns;
     uint32_t checks;
@@ -151,6 +153,16 @@ static void write_options(RowWriter *w, const Table *table, Str options)
         writer_null(w);
 }
 
+/* In PostgreSQL's pages, so that it agrees with pg_relation_size. */
+static int64_t pages_of(const Catalog *catalog, RelationId relation)
+{
+    enum { PAGE_BYTES = 8192 };
+    uint64_t rows, bytes = 0;
+
+    storage_relation_size(catalog_storage(catalog), relation, &rows, &bytes);
+    return (int64_t)MIN((bytes + PAGE_BYTES - 1) / PAGE_BYTES, INT32_MAX);
+}
+
 static void write_class_row(const ViewWalk *walk, const ClassRow *row)
 {
     RowWriter *w = walk->writer;
@@ -158,12 +170,14 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_int(w, row->object->oid);
     writer_text(w, row->object->name);
     writer_int(w, row->object->schema);
-    writer_int(w, row->object->oid >= OID_USER_MIN && !strchr("iS", row->kind)
-                      ? type_of_relation(row->object->oid)
-                      : 0);
+    writer_int(w,
+               row->lacks_type || strchr("iS", row->kind) ? 0 : type_of_relation(row->object->oid));
     writer_int(w, row->object->owner);
     writer_int(w, row->am);
     writer_int(w, row->kind == 'v' || row->kind == 'c' ? 0 : row->object->oid);
+    writer_int(w, row->storage && writer_wants(w, "relpages")
+                      ? pages_of(walk->catalog, row->storage)
+                      : row->kind == 'S');
     writer_real(w, row->tuples);
     writer_bool(w, row->has_index);
     writer_bool(w, row->shared);
@@ -199,6 +213,7 @@ static bool write_table_class(void *arg, const Object *object)
         arg, &(ClassRow){.object = object,
                          .am = 2,
                          .tuples = table->rows_estimate,
+                         .storage = table->rows_estimate > 0 ? table->relation_id : 0,
                          .has_index = table->indexes_count > 0,
                          .has_triggers = table->foreign_keys_count + table->referrers_count > 0,
                          .kind = table->definition ? 'm' : 'r',
@@ -212,12 +227,17 @@ static bool write_table_class(void *arg, const Object *object)
 static bool write_index_class(void *arg, const Object *object)
 {
     const Index *index = (const Index *)object;
+    const Table *table = (const Table *)catalog_by_oid(((ViewWalk *)arg)->catalog, index->table);
+    double rows = table ? MAX(table->rows_estimate, 0) : 0;
 
-    write_class_row(arg, &(ClassRow){.object = object,
-                                     .am = index_methods[index->method].oid,
-                                     .options = index->options,
-                                     .kind = 'i',
-                                     .columns = index->columns_count});
+    write_class_row(arg,
+                    &(ClassRow){.object = object,
+                                .tuples = rows,
+                                .storage = rows > 0 && !index->clustered ? index->relation_id : 0,
+                                .am = index_methods[index->method].oid,
+                                .options = index->options,
+                                .kind = 'i',
+                                .columns = index->columns_count + index->included_count});
     return true;
 }
 
@@ -273,11 +293,6 @@ static bool write_composite_class(void *arg, const Object *object)
     return true;
 }
 
-bool view_is_table(const SystemView *view)
-{
-    return view->oid < 12000 || view->is_table;
-}
-
 /* Views that PostgreSQL lacks always work, but are listed only with their extension: migration
    tools would take them for the application's. */
 static bool is_hidden(const Catalog *catalog, const SystemView *view)
@@ -310,9 +325,11 @@ Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                          .schema = schema_of(&views[i]),
                          .owner = OID_ROLE_POSTGRES,
                          .name = str_from(views[i].name)};
-        bool table = view_is_table(&views[i]);
+        bool table = system_view_is_table(&views[i]);
         write_class_row(&self, &(ClassRow){.object = &object,
                                            .am = table ? 2 : 0,
+                                           .shared = views[i].is_shared,
+                                           .lacks_type = views[i].row_type == NULL,
                                            .kind = table ? 'r' : 'v',
                                            .tuples = -1,
                                            .columns = views[i].columns_count});
@@ -338,6 +355,7 @@ typedef struct AttributeRow {
     bool dropped;
     Oid domain;
     Oid collation;
+    bool is_uncollated; /* although its type has a collation */
 } AttributeRow;
 
 static void write_tuning(RowWriter *w, const AttributeRow *row)
@@ -374,10 +392,16 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     writer_text(w, (Str){&row->identity, row->identity != 0});
     writer_c(w, row->generated ? "s" : "");
     writer_bool(w, row->dropped);
-    writer_int(w, row->collation ? row->collation : info ? view_type_collation(info) : 0);
-    write_tuning(w, row);
-    view_partition_attribute(w, row->relation);
-    writer_column_acl(w, row->relation, row->number);
+    writer_int(w, row->collation                ? row->collation
+                  : info && !row->is_uncollated ? view_type_collation(info)
+                                                : 0);
+    if (row->relation >= OID_USER_MIN && row->number > 0) {
+        write_tuning(w, row);
+        view_partition_attribute(w, row->relation);
+        writer_column_acl(w, row->relation, row->number);
+    } else {
+        writer_null(w);
+    }
     writer_end(w);
 }
 
@@ -426,6 +450,34 @@ static void write_dropped_columns(RowWriter *w, const Table *table)
     }
 }
 
+static void write_system_columns(RowWriter *w, Oid relation)
+{
+    static const struct {
+        const char *name;
+        Oid type;
+    } columns[] = {{"ctid", OID_TID}, {"xmin", OID_XID}, {"cmin", OID_CID},
+                   {"xmax", OID_XID}, {"cmax", OID_CID}, {"tableoid", OID_OID}};
+
+    for (int i = 0; i < (int)ARRAY_COUNT(columns); i++)
+        write_attribute_row(w, &(AttributeRow){.relation = relation,
+                                               .name = str_from(columns[i].name),
+                                               .type = sql_type(columns[i].type),
+                                               .number = -1 - i,
+                                               .not_null = true});
+}
+
+static bool write_sequence_attributes(void *arg, const Object *object)
+{
+    RowWriter *w = ((ViewWalk *)arg)->writer;
+    const Column columns[] = {{0, STR("last_value"), {OID_INT8, -1}, .not_null = true},
+                              {1, STR("log_cnt"), {OID_INT8, -1}, .not_null = true},
+                              {2, STR("is_called"), {OID_BOOL, -1}, .not_null = true}};
+
+    write_columns(w, object->oid, columns, ARRAY_COUNT(columns));
+    write_system_columns(w, object->oid);
+    return true;
+}
+
 static bool write_table_attributes(void *arg, const Object *object)
 {
     const Table *table = (const Table *)object;
@@ -433,6 +485,7 @@ static bool write_table_attributes(void *arg, const Object *object)
 
     write_columns(w, object->oid, table->columns, table->columns_count);
     write_dropped_columns(w, table);
+    write_system_columns(w, object->oid);
     return true;
 }
 
@@ -514,6 +567,11 @@ static bool write_index_attributes(void *arg, const Object *object)
                             .name = names[i],
                             .type = stored && stored != type.oid ? (SqlType){stored, -1} : type,
                             .domain = column && !stored ? column->domain : 0,
+                            .collation = i < keys && index->columns[i].collation
+                                             ? index->columns[i].collation
+                                         : column && i < keys ? column->collation
+                                                              : 0,
+                            .is_uncollated = view_type_collation(type_info(type.oid)) == 0,
                             .number = (int)i + 1});
     }
     return true;
@@ -532,10 +590,14 @@ Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
             write_attribute_row(writer, &(AttributeRow){.relation = views[i].oid,
                                                         .name = str_from(views[i].columns[k].name),
                                                         .type = sql_type(views[i].columns[k].type),
+                                                        .domain = views[i].columns[k].domain,
                                                         .number = (int)k + 1});
+        if (system_view_is_table(&views[i]))
+            write_system_columns(writer, views[i].oid);
     }
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_table_attributes));
     TRY(walk(ctx, writer, catalog, OBJECT_INDEX, write_index_attributes));
+    TRY(walk(ctx, writer, catalog, OBJECT_SEQUENCE, write_sequence_attributes));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_view_attributes));
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_composite_attributes));
 done:

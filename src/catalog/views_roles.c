@@ -4,6 +4,7 @@
 // PostgreSQL 15, chapters 53 and 54. Any thread.
 #include "catalog/property/property.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 
 static const char hidden[] = "********";
 
@@ -12,7 +13,7 @@ static Status walk(Ctx *ctx, RowWriter *writer, const Catalog *catalog,
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, OBJECT_ROLE, visit, &walk);
+    view_each(writer, OBJECT_ROLE, visit, &walk);
     return ctx->error.status;
 }
 

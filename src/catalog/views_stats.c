@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What ANALYZE knows, as pg_stats shows it: values are printed as arrays of their type. Called for
-// system_views.c; any thread that may read the catalog handle.
+// What ANALYZE knows, as pg_stats and pg_statistic show it: values are printed as arrays of their
+// type. Called for system_views.c; any thread that may read the catalog handle.
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/security/policy.h"
 #include "catalog/statistics.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 #include "types/io.h"
 
 /* An anyarray: the text of an array. */
@@ -49,44 +50,108 @@ static double distinct_shown(const TableStatistics *table, const ColumnStatistic
                                                                    : column->distinct;
 }
 
+static void write_stats_row(const ViewWalk *walk, const Table *table, const Column *column,
+                            const ColumnStatistics *s)
+{
+    RowWriter *w = walk->writer;
+    const Object *schema = catalog_by_oid(walk->catalog, table->object.schema);
+
+    writer_text(w, schema ? schema->name : STR(""));
+    writer_text(w, table->object.name);
+    writer_text(w, column->name);
+    writer_real(w, s->null_fraction);
+    writer_int(w, (int64_t)s->width);
+    writer_real(w, distinct_shown(table->statistics, s));
+    write_values(walk, column->type, s->common, s->common_count);
+    write_fractions(walk, s->common_fraction, s->common_count);
+    write_values(walk, column->type, s->bounds, s->bounds_count);
+    writer_real(w, s->correlation);
+    writer_end(w);
+}
+
+/* What a slot of pg_statistic holds. */
+typedef struct Slot {
+    enum { SLOT_EMPTY, SLOT_COMMON, SLOT_HISTOGRAM, SLOT_CORRELATION } kind;
+    const double *numbers;
+    uint32_t numbers_count;
+    const Datum *values;
+    uint32_t values_count;
+} Slot;
+
+static void write_statistic_row(const ViewWalk *walk, const Table *table, const Column *column,
+                                const ColumnStatistics *s)
+{
+    enum { SLOTS = 5 };
+    RowWriter *w = walk->writer;
+    Oid type = column->type.oid == OID_VARCHAR ? OID_TEXT : column->type.oid;
+    Slot slots[SLOTS] = {0}, *next = slots;
+
+    if (s->common_count)
+        *next++ =
+            (Slot){SLOT_COMMON, s->common_fraction, s->common_count, s->common, s->common_count};
+    if (s->bounds_count)
+        *next++ = (Slot){SLOT_HISTOGRAM, .values = s->bounds, .values_count = s->bounds_count};
+    *next = (Slot){SLOT_CORRELATION, &s->correlation, .numbers_count = 1};
+    writer_int(w, table->object.oid);
+    writer_int(w, view_attnum(column->id));
+    writer_real(w, s->null_fraction);
+    writer_int(w, (int64_t)s->width);
+    writer_real(w, distinct_shown(table->statistics, s));
+    for (int i = 0; i < SLOTS; i++)
+        writer_int(w, slots[i].kind);
+    for (int i = 0; i < SLOTS; i++) {
+        const OperatorInfo *op =
+            operator_exact(slots[i].kind == SLOT_COMMON ? "=" : "<", type, type);
+        writer_int(w, slots[i].kind && op ? op->oid : 0);
+    }
+    for (int i = 0; i < SLOTS; i++)
+        writer_int(w, !slots[i].kind      ? 0
+                      : column->collation ? column->collation
+                                          : view_type_collation(type_info(type)));
+    for (int i = 0; i < SLOTS; i++)
+        write_fractions(walk, slots[i].numbers, slots[i].numbers_count);
+    for (int i = 0; i < SLOTS; i++)
+        write_values(walk, column->type, slots[i].values, slots[i].values_count);
+    writer_end(w);
+}
+
+typedef struct StatsWalk {
+    ViewWalk view;
+    void (*write)(const ViewWalk *, const Table *, const Column *, const ColumnStatistics *);
+} StatsWalk;
+
+/* Only the columns whose values the session may read. */
 static bool write_table_stats(void *arg, const Object *object)
 {
-    const ViewWalk *walk = arg;
-    RowWriter *w = walk->writer;
+    const StatsWalk *walk = arg;
+    const Catalog *catalog = walk->view.catalog;
     const Table *table = (const Table *)object;
-    const Object *schema = catalog_by_oid(walk->catalog, object->schema);
 
-    if (row_security_binds_session(walk->catalog, object))
+    if (row_security_binds_session(catalog, object))
         return true;
-    bool reads_all = acl_session_may_read(walk->catalog, object);
+    bool reads_all = acl_session_may_read(catalog, object);
 
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
         const ColumnStatistics *s = statistics_column(table->statistics, column->id);
-        if (s == NULL ||
-            !(reads_all || column_acl_held(walk->catalog, catalog_session(walk->catalog)->role,
-                                           object->oid, view_attnum(column->id), false) &
-                               ACL_SELECT))
-            continue;
-        writer_text(w, schema ? schema->name : STR(""));
-        writer_text(w, object->name);
-        writer_text(w, column->name);
-        writer_real(w, s->null_fraction);
-        writer_int(w, (int64_t)s->width);
-        writer_real(w, distinct_shown(table->statistics, s));
-        write_values(walk, column->type, s->common, s->common_count);
-        write_fractions(walk, s->common_fraction, s->common_count);
-        write_values(walk, column->type, s->bounds, s->bounds_count);
-        writer_real(w, s->correlation);
-        writer_end(w);
+        if (s && (reads_all || column_acl_held(catalog, catalog_session(catalog)->role, object->oid,
+                                               view_attnum(column->id), false) &
+                                   ACL_SELECT))
+            walk->write(&walk->view, table, column, s);
     }
-    return walk->ctx->error.status == OK;
+    return walk->view.ctx->error.status == OK;
 }
 
 Status view_pg_stats(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    ViewWalk walk = {ctx, writer, catalog};
+    view_each(writer, OBJECT_TABLE, write_table_stats,
+              &(StatsWalk){{ctx, writer, catalog}, write_stats_row});
+    return ctx->error.status;
+}
 
-    catalog_each(catalog, OBJECT_TABLE, write_table_stats, &walk);
+Status view_pg_statistic(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    view_each(writer, OBJECT_TABLE, write_table_stats,
+              &(StatsWalk){{ctx, writer, catalog}, write_statistic_row});
     return ctx->error.status;
 }

@@ -4,6 +4,7 @@
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/routine/builtin.h"
 #include "catalog/routine/routine.h"
 #include "catalog/routine/views.h"
 #include "catalog/types/domain.h"
@@ -12,6 +13,7 @@
 #include "func/extension/extension.h"
 #include "func/func.h"
 #include "func/index/opclass.h"
+#include "func/param_names.h"
 #include "types/cast.h"
 #include "types/range/range.h"
 
@@ -66,7 +68,10 @@ const Object *view_type_extension(const Catalog *catalog, const TypeInfo *type)
 /* The function that reads or writes the type: its name ends in `what`, maybe with an underscore. */
 static Oid io_function(const TypeInfo *type, const char *what)
 {
-    const char *name = type->subtype ? (type_info(type->subtype)->subtype ? "multirange" : "range")
+    const char *name = type->category == 'C'   ? "record"
+                       : type->category == 'E' ? "enum"
+                       : type->subtype
+                           ? (type_info(type->subtype)->subtype ? "multirange" : "range")
                        : type->category == 'A' && type->length == -1 &&
                                type->oid != OID_INT2VECTOR && type->oid != OID_OIDVECTOR
                            ? "array"
@@ -101,6 +106,18 @@ static Str shown_default(RowWriter *w, Str sql)
         sql = str_copy(call.scope, datum_str(&shown));
     ctx_free(&ctx);
     return sql;
+}
+
+static void write_io_functions(RowWriter *w, const TypeInfo *type, bool is_domain)
+{
+    writer_int(w, is_domain                     ? FUNC_DOMAIN_IN
+                  : writer_wants(w, "typinput") ? io_function(type, "in")
+                                                : 0);
+    writer_int(w, writer_wants(w, "typoutput") ? io_function(type, "out") : 0);
+    writer_int(w, is_domain                       ? FUNC_DOMAIN_RECV
+                  : writer_wants(w, "typreceive") ? io_function(type, "recv")
+                                                  : 0);
+    writer_int(w, writer_wants(w, "typsend") ? io_function(type, "send") : 0);
 }
 
 static void write_domain_part(RowWriter *w, const UserType *domain)
@@ -139,10 +156,7 @@ void view_write_type(RowWriter *w, const TypeRow *row)
                   : domain_is_array(row->oid) ? domain_without_array(row->oid)
                                               : t->element);
     writer_int(w, kind == 'd' && t->array ? row->oid | DOMAIN_ARRAY_BIT : t->array);
-    writer_int(w, kind == 'd' ? FUNC_DOMAIN_IN : io_function(t, "in"));
-    writer_int(w, io_function(t, "out"));
-    writer_int(w, kind == 'd' ? FUNC_DOMAIN_RECV : io_function(t, "recv"));
-    writer_int(w, io_function(t, "send"));
+    write_io_functions(w, t, kind == 'd');
     writer_c(w, view_type_alignment(t));
     writer_c(w, view_type_storage(t));
     write_domain_part(w, domain);
@@ -153,6 +167,8 @@ void view_write_type(RowWriter *w, const TypeRow *row)
         else
             writer_null(w);
     }
+    if (row->user && row->user->kind == OBJECT_TYPE && row->user->oid == row->oid && row->user->acl)
+        writer_acl(writer_override(w, "typacl"), row->user);
     writer_end(w);
 }
 
@@ -225,14 +241,20 @@ typedef struct ProcRow {
     Oid result;
     double cost;
     const char *extension;
+    const FuncInfo *func; /* NULL: it has neither names nor a VARIADIC parameter */
 } ProcRow;
 
 static void write_proc(RowWriter *w, const ProcRow *p)
 {
-    int64_t args[FUNC_ARGS_MAX];
+    int64_t args[FUNC_ARGS_MAX + 1];
+    uint32_t count = p->args_count;
 
-    for (uint32_t i = 0; i < p->args_count; i++)
+    if (!view_wants(w, p->oid, p->name))
+        return;
+    for (uint32_t i = 0; i < count; i++)
         args[i] = p->args[i];
+    if (p->variadic)
+        args[count++] = func_variadic_array(p->func);
     writer_int(w, p->oid);
     writer_c(w, p->name);
     writer_extension(w, p->extension, "pronamespace", "proowner");
@@ -248,11 +270,16 @@ static void write_proc(RowWriter *w, const ProcRow *p)
     writer_bool(w, p->set);
     writer_text(w, (Str){&p->volatility, 1});
     writer_text(writer_override(w, "proparallel"), (Str){&"sru"[p->parallel], 1});
-    writer_int(w, p->args_count);
+    writer_int(w, count);
     writer_int(w, p->defaults_count);
     writer_int(w, p->result);
-    writer_oids(w, OID_OID, args, p->args_count);
+    writer_oids(w, OID_OID, args, count);
     writer_c(w, p->name);
+    if (p->func && (writer_wants(w, "proargnames") || writer_wants(w, "proargmodes") ||
+                    writer_wants(w, "proallargtypes") || writer_wants(w, "proargdefaults"))) {
+        const RoutineParam *params = builtin_function_params(writer_scope(w), p->func, &count);
+        view_write_params(w, params, count);
+    }
     writer_end(w);
 }
 
@@ -262,6 +289,26 @@ static bool is_listed(const Catalog *catalog, Oid type)
     return type_info(type)->extension == NULL || view_type_extension(catalog, type_info(type));
 }
 
+static void write_handlers(RowWriter *writer, const Catalog *catalog)
+{
+    uint32_t count;
+    const Member *rows = member_rows(&count);
+
+    for (const Member *m = rows; m < rows + count; m++) {
+        if (m->result && (m->extension == NULL || catalog_extension(catalog, m->extension)))
+            write_proc(writer, &(ProcRow){.oid = m->oid,
+                                          .name = m->name,
+                                          .kind = 'f',
+                                          .strict = true,
+                                          .volatility = 'v',
+                                          .args_count = member_args_count(m),
+                                          .args = m->args,
+                                          .result = m->result,
+                                          .cost = 1,
+                                          .extension = m->extension});
+    }
+}
+
 Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     uint32_t count;
@@ -269,7 +316,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = funcs[i];
-        if ((f->extension && !catalog_extension(catalog, f->extension)) ||
+        if (!view_wants(writer, f->oid, f->name) ||
+            (f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
         write_proc(writer, &(ProcRow){.oid = f->oid,
@@ -285,7 +333,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                                       .args = f->args,
                                       .result = f->result,
                                       .cost = f->cost,
-                                      .extension = f->extension});
+                                      .extension = f->extension,
+                                      .func = f});
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
@@ -309,6 +358,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                                       .args = windows[i].args,
                                       .result = windows[i].result,
                                       .cost = 1});
+    write_handlers(writer, catalog);
     return view_user_routines(ctx, writer, catalog);
 }
 

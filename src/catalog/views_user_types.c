@@ -5,6 +5,7 @@
 // views_types.c's.
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/standard_domains.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 
@@ -25,10 +26,31 @@ static bool write_user_type(void *arg, const Object *object)
     return true;
 }
 
+static void write_built_in_type(ViewWalk *walk, const Object *object)
+{
+    const SystemViewScan *scan = writer_scan(walk->writer);
+    Oid oid = catalog_object_type(object);
+
+    if (view_wants(walk->writer, oid, object->name.ptr) ||
+        (scan->view->columns[scan->key_at].type == OID_NAME
+             ? datum_str(scan->key).len == object->name.len + 1 &&
+                   datum_str(scan->key).ptr[0] == '_'
+             : view_wants(walk->writer, type_is_user(oid) ? oid + 1 : oid | DOMAIN_ARRAY_BIT, "")))
+        write_user_type(walk, object);
+}
+
 Status view_user_types(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     ViewWalk walk = {ctx, writer, catalog};
+    uint32_t count;
+    const SystemView *views = system_view_rows(&count);
 
+    for (uint32_t i = 0; standard_domain_at(i); i++)
+        write_built_in_type(&walk, &standard_domain_at(i)->object);
+    for (uint32_t i = 0; i < count; i++) {
+        if (views[i].row_type)
+            write_built_in_type(&walk, &views[i].row_type->object);
+    }
     view_each(writer, OBJECT_TYPE, write_user_type, &walk);
     view_each(writer, OBJECT_TABLE, write_user_type, &walk);
     view_each(writer, OBJECT_VIEW, write_user_type, &walk);
@@ -54,7 +76,7 @@ Status view_pg_enum(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, OBJECT_TYPE, write_labels, &walk);
+    view_each(writer, OBJECT_TYPE, write_labels, &walk);
     return ctx->error.status;
 }
 
@@ -90,6 +112,8 @@ Status view_domain_checks(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, OBJECT_TYPE, write_checks, &walk);
+    for (uint32_t i = 0; standard_domain_at(i); i++)
+        write_checks(&walk, &standard_domain_at(i)->object);
+    view_each(writer, OBJECT_TYPE, write_checks, &walk);
     return ctx->error.status;
 }

@@ -174,33 +174,3 @@ KERNEL_ROWS(func_name_letter, {
     else
         kernel_share_text(out, i, (size_t)at < name.len ? (Str){name.ptr + at, 1} : STR(""));
 })
-
-/* "(element,place)" for each, the first place being 1: JDBC's way to the columns of an index. */
-Status set_expandarray(FuncCall *call, const Datum *args, UNUSED uint32_t args_count, Batch *out,
-                       bool *done)
-{
-    ListCursor *at = cursor_of(call);
-    ArrayView view;
-
-    array_view(strview_str(&args[0].string), &view);
-    for (; at->item < view.count && out->rows_count < BATCH_ROWS_MAX; at->item++) {
-        char *text =
-            scope_printf(call->scope, "(%d,%u)", array_get(&view, at->item).int16, at->item + 1);
-        vector_flat(&out->columns[0], StrView)[out->rows_count++] =
-            strview_make(text, strlen(text));
-    }
-    *done = at->item == view.count;
-    return OK;
-}
-
-/* A number of such a text, which set_expandarray has written: the first, or the one behind the
-   comma. */
-static int32_t place_part(FuncCall *call, Str text, bool second)
-{
-    const char *start = str_to_c(call->scope, text) + 1;
-
-    return (int32_t)strtol(second ? strchr(start, ',') + 1 : start, NULL, 10);
-}
-
-KERNEL_ROWS(func_place_x, KERNEL_RESULT(int16_t) = (int16_t)place_part(call, KERNEL_STR(0), false);)
-KERNEL_ROWS(func_place_n, KERNEL_RESULT(int32_t) = place_part(call, KERNEL_STR(0), true);)

@@ -5,6 +5,7 @@
 #include "session/session_int.h"
 #include "session/session_types.h"
 
+#include "func/param_names.h"
 #include "sql/ident.h"
 
 /* "int4, text" -> oids; false if a type does not exist or there are too many. */
@@ -30,6 +31,14 @@ static bool same_types(const Oid *a, uint32_t a_count, const Oid *b, uint32_t b_
     return a_count == b_count && memcmp(a, b, a_count * sizeof *a) == 0;
 }
 
+/* With the VARIADIC parameter. Returns their number. */
+static uint32_t declared_types(const FuncInfo *func, Oid out[FUNC_ARGS_MAX + 1])
+{
+    memcpy(out, func->args, sizeof func->args);
+    out[func->args_count] = func->variadic ? func_variadic_array(func) : OID_INVALID;
+    return func->args_count + (func->variadic != OID_INVALID);
+}
+
 /* 'lower(text)'::regprocedure */
 static Status input_procedure(Ctx *ctx, Scope *scope, Str text, int64_t *out)
 {
@@ -47,7 +56,8 @@ static Status input_procedure(Ctx *ctx, Scope *scope, Str text, int64_t *out)
     if (parse_types(list, args, &args_count)) {
         const FuncInfo *const *funcs = func_overloads(name.name, &count);
         for (uint32_t i = 0; i < count; i++) {
-            if (same_types(funcs[i]->args, funcs[i]->args_count, args, args_count))
+            Oid types[FUNC_ARGS_MAX + 1];
+            if (same_types(types, declared_types(funcs[i], types), args, args_count))
                 *out = funcs[i]->oid;
         }
         const AggInfo *const *aggs = agg_overloads(name.name, &count);
@@ -123,8 +133,10 @@ static bool append_procedure(StrBuf *out, Oid oid, bool with_types)
     if (func == NULL && agg == NULL)
         return false;
     strbuf_append_c(out, func ? func->name : agg->name);
+    Oid types[FUNC_ARGS_MAX + 1];
     if (with_types)
-        append_types(out, func ? func->args : agg->args, func ? func->args_count : agg->args_count);
+        append_types(out, func ? types : agg->args,
+                     func ? declared_types(func, types) : agg->args_count);
     return true;
 }
 

@@ -339,10 +339,27 @@ static const SystemView *find_system_view(const AstName *name)
     return system_view_find(name->schema.len ? name->schema : STR("pg_catalog"), name->name);
 }
 
+/* A relation, or a composite type, which has a row in pg_class too. */
+static const Object *find_class(Session *session, const AstName *name)
+{
+    const Object *found = session_find_relation(session, name);
+    const Schema *schema = name->schema.len ? catalog_schema(session->catalog, name->schema) : NULL;
+    BindEnv env;
+
+    if (found)
+        return found;
+    session_bind_env(session, &env, NULL, 0);
+    if (schema)
+        found = (const Object *)catalog_type(env.catalog, schema->object.oid, name->name);
+    for (uint32_t i = 0; !name->schema.len && !found && i < env.search_path_count; i++)
+        found = (const Object *)catalog_type(env.catalog, env.search_path[i], name->name);
+    return found && type_is_composite(found->oid) ? found : NULL;
+}
+
 static Status input_class(Session *session, Ctx *ctx, const AstName *name, int64_t *out)
 {
     const SystemView *view = find_system_view(name);
-    const Object *object = view ? NULL : session_find_relation(session, name);
+    const Object *object = view ? NULL : find_class(session, name);
     const Schema *schema = name->schema.len ? catalog_schema(session->catalog, name->schema) : NULL;
 
     if (view == NULL && object == NULL && schema)
@@ -355,7 +372,9 @@ static Status input_class(Session *session, Ctx *ctx, const AstName *name, int64
                            (int)name->schema.len, name->schema.len ? name->schema.ptr : "",
                            name->schema.len ? "." : "", (int)name->name.len, name->name.ptr);
     }
-    *out = view ? view->oid : object->oid;
+    *out = view                          ? view->oid
+           : object->kind == OBJECT_TYPE ? type_relation(object->oid)
+                                         : object->oid;
     return OK;
 }
 
@@ -439,7 +458,7 @@ static void append_class(Session *session, const Object *object, StrBuf *out)
     AstName name = {.name = object->name};
     const Object *schema = catalog_by_oid(session->catalog, object->schema);
 
-    if (schema && session_find_relation(session, &name) != object) {
+    if (schema && find_class(session, &name) != object) {
         sql_quote_identifier(out, schema->name);
         strbuf_append_char(out, '.');
     }
@@ -515,6 +534,8 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
     }
     if (names_code(type))
         return session_function_output(type, (Oid)value, out);
+    if (object == NULL && type == OID_REGCLASS && session->catalog) /* of a composite type */
+        object = catalog_by_oid(session->catalog, type_of_relation((Oid)value));
     if (object == NULL)
         return type == OID_REGCLASS && append_system_view((Oid)value, out);
     if (type == OID_REGCLASS)

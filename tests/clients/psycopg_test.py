@@ -267,10 +267,8 @@ def test_types_are_looked_up():
 
 def test_every_system_relation_can_be_read():
     """Except those that would misreport if they were empty, which are refused."""
-    refused = {"pg_statistic", "pg_backend_memory_contexts", "pg_config", "pg_file_settings",
-               "pg_hba_file_rules", "pg_stat_progress_analyze", "pg_stat_progress_basebackup",
-               "pg_stat_progress_copy", "pg_stat_progress_create_index", "pg_stat_progress_vacuum",
-               "sql_features", "sql_implementation_info", "sql_parts", "sql_sizing", "column_column_usage"}
+    refused = {"pg_backend_memory_contexts", "pg_config", "pg_file_settings", "pg_hba_file_rules",
+               "pg_stat_progress_basebackup", "sql_features", "sql_implementation_info", "sql_parts", "sql_sizing"}
     with connect() as conn:
         names = conn.execute("SELECT c.oid::regclass::text FROM pg_class c WHERE relkind IN ('r', 'v') "
                              "AND relnamespace IN ('pg_catalog'::regnamespace, "

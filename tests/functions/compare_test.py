@@ -19,7 +19,7 @@ sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / name) for name in ("s
 
 from exceptions import is_known_difference, is_not_compared  # noqa: E402
 from postgres import Postgres  # noqa: E402
-from samples import EDGES, literal  # noqa: E402
+from samples import EDGES, RARE, literal  # noqa: E402
 from wire import Client, Server, error_of, query  # noqa: E402
 
 SETUP = [
@@ -29,7 +29,8 @@ SETUP = [
 ]
 CATALOG = """
 SELECT CASE WHEN proretset THEN 's' ELSE coalesce(nullif(aggkind, 'n'), prokind)::text END,
-       proname::text, concat_ws(' ', proargtypes, nullif(provariadic, 0)), provariadic <> 0
+       proname::text, CASE provariadic WHEN 0 THEN proargtypes::text
+       ELSE regexp_replace(proargtypes::text, '[0-9]+$', provariadic::text) END, provariadic <> 0
 FROM pg_proc LEFT JOIN pg_aggregate ON aggfnoid::oid = pg_proc.oid
 UNION ALL SELECT 'op', oprname::text, concat_ws(' ', nullif(oprleft, 0), oprright), false FROM pg_operator
 UNION ALL SELECT 'cast', typname::text, castsource::text, false FROM pg_cast JOIN pg_type t ON t.oid = casttarget
@@ -80,6 +81,8 @@ class Routine:
         if self.kind == "o":
             return f"{self.name}({', '.join(args[:-1])}) WITHIN GROUP (ORDER BY {args[-1]})"
         listed = ", ".join(args) or "*" * (self.kind == "a")
+        if re.search(r"cmp(_|$)", self.name):  # only the sign is defined
+            return f'sign("{self.name}"({listed}))'
         return f'"{self.name}"({listed})' + " OVER (ORDER BY n)" * (self.kind == "w")
 
     def on_constants(self, args):
@@ -129,7 +132,7 @@ def compare(clients, routine, rng, rounds):
 
     for _ in range(rounds):
         types = routine.concrete_types(rng)
-        if missing := [t for t in types if t not in EDGES and t != "record"]:
+        if missing := [t for t in types if t not in EDGES | RARE and t != "record"]:
             return [f"samples.py has no values of type {missing[0]}"]
         rows = [[literal(rng, str(routine), i, t) for i, t in enumerate(types)] for _ in range(8)]
         if routine.kind in ("a", "o", "w"):

@@ -18,6 +18,7 @@ NOT_COMPARED = {
     "VARIADIC in PostgreSQL; compared as the operator -": r"jsonb_delete\(jsonb,_text",
     "the order is arbitrary, and not PostgreSQL's": r"(ts\w+_[lg][te]|[<>]=?)\(ts(vector|query)",
     "operands come out in another order (tests/sql/types/text_search.slt)": r"ts_rewrite",
+    "handlers, which only have a name": r"\w+handler\(|\w+_validator\(",
     "only runs as a trigger (tests/sql/routine)": r"\w+_trigger(_column)?\(",
     "needs a partitioned table (tests/sql/partition)": r"satisfies_hash_partition",
     "differs from call to call": r"random|setseed|gen_random_uuid|now|timeofday|\w+_timestamp\(\)",
@@ -47,6 +48,7 @@ KNOWN_DIFFERENCES = [
     ("PostgreSQL 15 returns invalid UTF-8", r"351'::\"char\"::\"bpchar\"", "value value"),
     ("the date is not converted to a timestamp", r'"date_part".*5874897', "value 22008"),
     ("a series is computed a batch ahead of LIMIT", r'"generate_series".*timestamp', "22008 value"),
+    ("the namespaces are checked before the document", r'"xpath.*"_text"', "2200[04] 2200M"),
     ("ntile reads its argument once for each partition", r'"ntile".*\(0, NULL', "value .*"),
     (
         "invalid arguments are checked in another order",

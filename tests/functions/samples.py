@@ -93,6 +93,11 @@ EDGES |= {
     "tsvector": words("|a|a b|a:1 b:2|a:1A,3 ab:2B c:9C|b:1 a:2,7 c:3"),
     "tsquery": ["", "a", "!a", "a:*", "a:A | b", "a & b", "a <-> b", "c & !(a <2> a)", "!b <-> a"],
 }
+# Used only where a signature names the type.
+RARE = {
+    "cid": words("0|3"),
+    "xml": words('|a &amp; b|<a/><b/>|<?xml version="1.1" standalone="no"?><a/>|<!DOCTYPE a><a/>|<a b="1">x<b>é</b><b/><!--c--></a>'),
+}
 ROWS = ["ROW(1, 'a'::text)", "ROW(1, NULL::text)", "ROW(2, 'a b'::text)", "ROW(NULL::int, ''::text)"]
 
 FIELDS = words(
@@ -132,6 +137,12 @@ SPECIAL = [
     (r"format\(", 0, words("%s|%I|%L|%1$s %1$L|%5s;%-5s|%%|%|%z|%3$s")),
     (r"pg_size_bytes", 0, words("1|1 kB|-1.5MB|2 tb|1e3 bytes|1 x|9000 PB|")),
     (r"make_timestamptz", 6, ZONES),
+    (r"xpath|xmlexists", 0, words("/a|//b|/a/@b|//text()|count(//b)|string(/a)|1 = 2|//comment()|/none")),
+    (r"xpath", 2, words("{}|{{n,urn:n}}|{n}|{{n,NULL}}")),
+    (r"xml_is_well_formed|::xml", 0, [*RARE["xml"], "<a>", "&x;", "</content><content>", '<?xml v="1"?><a/>']),
+    (r"float[48]_(accum|avg|var_|stddev_)", 0, words("{0,0,0}|{1,2,0}|{3,6,2}")),
+    *((r"ts(tz)?range_subdiff", at, words("1970-01-01|2000-01-01|2024-02-29 12:00:01.5")) for at in (0, 1)),
+    (r"float[48]_accum", 1, words("0|1|-2.5|4")),
     (r"make_(date|timestamp)", 0, words("2024|1|0|-44|300000|2147483647")),
     (r"make_(date|timestamp)", 1, words("1|2|3|12|12|13")),
     (r"make_(date|timestamp)", 2, words("1|2|15|29|31|0")),
@@ -176,6 +187,6 @@ def literal(rng, signature, position, kind):
     special = next((v for name, at, v in SPECIAL if at == position and re.match(name, signature)), None)
     value = random_value(rng, kind) if special is None and rng.random() < 0.3 else None
     if value is None:
-        value = rng.choice(special or EDGES[kind])
+        value = rng.choice(special or EDGES.get(kind) or RARE[kind])
     quoted = value.replace("'", "''")
     return f"'{quoted}'::\"{kind}\""

@@ -5,6 +5,7 @@
 #include "catalog/partition/views.h"
 
 #include "catalog/partition/partition.h"
+#include "catalog/view_keys.h"
 #include "func/index/opclass.h"
 
 const Object *view_partition_parent(RowWriter *w, const Object *relation)
@@ -78,10 +79,10 @@ static bool write_inherits(void *w, const Object *relation)
     return true;
 }
 
-Status view_pg_inherits(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+Status view_pg_inherits(Ctx *ctx, RowWriter *writer, const Catalog *catalog UNUSED)
 {
-    catalog_each(catalog, OBJECT_TABLE, write_inherits, writer);
-    catalog_each(catalog, OBJECT_INDEX, write_inherits, writer);
+    view_each(writer, OBJECT_TABLE, write_inherits, writer);
+    view_each(writer, OBJECT_INDEX, write_inherits, writer);
     return ctx->error.status;
 }
 
@@ -119,8 +120,8 @@ static bool write_key(void *w, const Object *object)
     return true;
 }
 
-Status view_pg_partitioned_table(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+Status view_pg_partitioned_table(Ctx *ctx, RowWriter *writer, const Catalog *catalog UNUSED)
 {
-    catalog_each(catalog, OBJECT_PARTITION_KEY, write_key, writer);
+    view_each(writer, OBJECT_PARTITION_KEY, write_key, writer);
     return ctx->error.status;
 }

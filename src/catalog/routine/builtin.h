@@ -10,6 +10,10 @@
 const Routine *builtin_routines(uint32_t *count);
 /* NULL if there is none. */
 const Object *builtin_routine_by_oid(Oid oid);
+/* Adds those of that name. */
+void builtin_routines_named(Scope *scope, Str name, ClassObjects *out);
+/* The parameters of a function that is written in C, as a routine would declare them. */
+const RoutineParam *builtin_function_params(Scope *scope, const FuncInfo *func, uint32_t *count);
 /* Whether PostgreSQL has a function of this name that dbaspot leaves out. */
 bool builtin_is_left_out(Str name);
 

@@ -11,7 +11,7 @@
 DeclaredType catalog_declared_type(const Catalog *catalog, Oid type)
 {
     const Object *object =
-        type >= OID_USER_MIN ? catalog_by_oid(catalog, domain_without_array(type)) : NULL;
+        type_info(type) == NULL ? catalog_by_oid(catalog, domain_without_array(type)) : NULL;
 
     if (object && object->kind == OBJECT_TYPE && ((const UserType *)object)->is_domain)
         return (DeclaredType){domain_is_array(type) ? domain_array_base((const UserType *)object)

@@ -6,10 +6,11 @@
 
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/shape.h"
+#include "catalog/view_keys.h"
 
 static Status walk(ViewWalk state, ObjectKind kind, bool (*visit)(void *, const Object *))
 {
-    catalog_each(state.catalog, kind, visit, &state);
+    view_each(state.writer, kind, visit, &state);
     return state.ctx->error.status;
 }
 
@@ -26,16 +27,15 @@ static void write_optional(RowWriter *w, Str text)
         writer_null(w);
 }
 
-static void write_param_arrays(RowWriter *w, const Routine *routine)
+void view_write_params(RowWriter *w, const RoutineParam *params, uint32_t count)
 {
-    uint32_t count = routine->params_count;
     int64_t types[ROUTINE_PARAMS_MAX];
     Datum modes[ROUTINE_PARAMS_MAX], names[ROUTINE_PARAMS_MAX];
     bool has_modes = false, has_names = false;
     const char *defaults = "";
 
     for (uint32_t i = 0; i < count; i++) {
-        const RoutineParam *param = &routine->params[i];
+        const RoutineParam *param = &params[i];
         types[i] = param->type;
         modes[i] = datum_string(OID_CHAR, (Str){&(char){(char)param->mode}, 1});
         names[i] = datum_string(OID_TEXT, param->name);
@@ -108,7 +108,7 @@ static bool write_routine(void *arg, const Object *object)
     writer_int(w, routine->result);
     writer_oids(w, OID_OID, inputs, count);
     writer_text(w, routine->body_path_count ? STR("") : routine->body);
-    write_param_arrays(w, routine);
+    view_write_params(w, routine->params, routine->params_count);
     write_attributes(w, routine);
     writer_end(w);
     return true;
@@ -119,8 +119,11 @@ Status view_user_routines(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const Routine *builtin = builtin_routines(&count);
 
-    for (uint32_t i = 0; i < count; i++)
-        write_routine(&(ViewWalk){ctx, writer, catalog}, &builtin[i].head.object);
+    for (uint32_t i = 0; i < count; i++) {
+        const Object *object = &builtin[i].head.object;
+        if (view_wants(writer, object->oid, object->name.ptr))
+            write_routine(&(ViewWalk){ctx, writer, catalog}, object);
+    }
     return walk((ViewWalk){ctx, writer, catalog}, OBJECT_ROUTINE, write_routine);
 }
 

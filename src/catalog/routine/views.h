@@ -5,6 +5,7 @@
 #ifndef DBASPOT_CATALOG_ROUTINE_VIEWS_H
 #define DBASPOT_CATALOG_ROUTINE_VIEWS_H
 
+#include "catalog/routine/routine.h"
 #include "catalog/view_int.h"
 
 Status view_user_routines(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
@@ -12,5 +13,8 @@ Status view_user_aggregates(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 Status view_user_operators(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 Status view_user_casts(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 Status view_trigger_constraints(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
+
+/* The columns of pg_proc for names, modes and defaults. */
+void view_write_params(RowWriter *w, const RoutineParam *params, uint32_t count);
 
 #endif

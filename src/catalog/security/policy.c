@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/property/property.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 
 static const ClassField column_id_element[] = {{FIELD_PLAIN, 0, sizeof(uint32_t), 0, NULL}, {0}};
 
@@ -143,6 +144,6 @@ static bool write_policies(void *arg, const Object *table)
 
 Status view_pg_policy(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    catalog_each(catalog, OBJECT_TABLE, write_policies, &(ViewWalk){ctx, writer, catalog});
+    view_each(writer, OBJECT_TABLE, write_policies, &(ViewWalk){ctx, writer, catalog});
     return ctx->error.status;
 }

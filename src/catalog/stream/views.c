@@ -6,12 +6,13 @@
 #include "catalog/stream/publication.h"
 #include "catalog/stream/subscription.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 #include "types/scalar/lsn.h"
 
 static Status walk(Ctx *ctx, RowWriter *writer, const Catalog *catalog, ObjectKind kind,
                    bool (*write)(void *, const Object *))
 {
-    catalog_each(catalog, kind, write, &(ViewWalk){ctx, writer, catalog});
+    view_each(writer, kind, write, &(ViewWalk){ctx, writer, catalog});
     return ctx->error.status;
 }
 

@@ -3,6 +3,7 @@
 // Finds the objects behind user-defined types and the attributes of row types; see row_type.h.
 // Only reads the catalog.
 #include "catalog/types/row_type.h"
+#include "catalog/system_views.h"
 #include "catalog/types/domain.h"
 
 Oid catalog_object_type(const Object *object)
@@ -17,6 +18,11 @@ static Oid without_array(Oid type)
     return type_is_user(type) && type_info(type)->element ? type_info(type)->element : type;
 }
 
+static const Object *row_type_of(const SystemView *view)
+{
+    return view && view->row_type ? &view->row_type->object : NULL;
+}
+
 const Object *catalog_type_object(const Catalog *catalog, Oid type)
 {
     type = without_array(domain_without_array(type));
@@ -24,6 +30,8 @@ const Object *catalog_type_object(const Catalog *catalog, Oid type)
 
     if (object == NULL && type_is_composite(type))
         object = catalog_by_oid(catalog, type_relation(type));
+    if (object == NULL && type_is_composite(type))
+        object = row_type_of(system_view_by_oid(type_relation(type)));
     return catalog_object_type(object) == type ? object : NULL;
 }
 
@@ -33,6 +41,8 @@ const Object *catalog_find_type(const Catalog *catalog, Oid schema, Str name)
 
     if (object == NULL)
         object = catalog_relation(catalog, schema, name);
+    if (object == NULL && (schema == OID_SCHEMA_PG_CATALOG || schema == OID_SCHEMA_INFORMATION))
+        object = row_type_of(system_view_find(catalog_by_oid(catalog, schema)->name, name));
     return catalog_object_type(object) ? object : NULL;
 }
 

@@ -9,6 +9,7 @@
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
 #include "catalog/large/large_object.h"
+#include "catalog/routine/builtin.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
@@ -658,7 +659,12 @@ static void describe_constraint_object(Describe *call, Ddl *d, Oid oid)
 
 static Status describe_any(Describe *call)
 {
-    Oid oid = (Oid)arg_number(call, 1);
+    enum { PG_ATTRDEF = 2604, PG_REWRITE = 2618 };
+    bool is_default = arg_number(call, 0) == PG_ATTRDEF;
+    Oid given = (Oid)arg_number(call, 1);
+    Oid oid = is_default ? given >> DEFAULT_OID_COLUMN_BITS : given;
+    int64_t attnum =
+        is_default ? given - (oid << DEFAULT_OID_COLUMN_BITS) + 1 : arg_number(call, 2);
     const Object *object = catalog_by_oid(call->catalog, oid);
     const Object *composite = /* its row in pg_class has an oid of its own */
         !object && oid >= OID_USER_MIN ? catalog_type_object(call->catalog, type_of_relation(oid))
@@ -670,8 +676,11 @@ static Status describe_any(Describe *call)
     if (object) {
         RowType row = catalog_row_type(call->catalog, catalog_object_type(object));
         call->found = true;
+        strbuf_append_c(&call->out, is_default                          ? "default value for "
+                                    : arg_number(call, 0) == PG_REWRITE ? "rule _RETURN on "
+                                                                        : "");
         for (uint32_t i = 0; i < row.count; i++) {
-            if (row.columns[i].id + 1 == arg_number(call, 2))
+            if (row.columns[i].id + 1 == attnum)
                 strbuf_printf(&call->out, "column %s of ", row.columns[i].name.ptr);
         }
         strbuf_printf(&call->out, "%s%s", composite ? "composite " : "", ddl_describe(&d, object));
@@ -685,34 +694,80 @@ static Status describe_any(Describe *call)
 
 // --- functions ----------------------------------------------------------------------------------
 
+/* A function, aggregate, window function or handler that is built in; without a name if there is
+ * none. */
+static FuncInfo built_in_function(Oid oid)
+{
+    const AggInfo *aggregate = agg_by_oid(oid);
+    Member member = member_find(MEMBER_FUNCTION, oid);
+    FuncInfo info = {.name = member.name,
+                     .result = member.result,
+                     .args_count = (uint8_t)member_args_count(&member)};
+    const Oid *args = member.args;
+    uint32_t count;
+    const WindowInfo *windows = window_rows(&count);
+
+    if (func_by_oid(oid))
+        return *func_by_oid(oid);
+    if (aggregate) {
+        info = (FuncInfo){.name = aggregate->name,
+                          .result = aggregate->result,
+                          .args_count = aggregate->args_count};
+        args = aggregate->args;
+    }
+    for (const WindowInfo *w = windows; w < windows + count; w++) {
+        if (w->oid == oid) {
+            info = (FuncInfo){.name = w->name, .result = w->result, .args_count = w->args_count};
+            args = w->args;
+        }
+    }
+    memcpy(info.args, args, info.args_count * sizeof *args);
+    return info;
+}
+
+static void append_arguments(Describe *call, bool with_defaults)
+{
+    FuncInfo func = built_in_function((Oid)arg_number(call, 0));
+    uint32_t count = 0;
+    const RoutineParam *params =
+        func.name ? builtin_function_params(call->scope, &func, &count) : NULL;
+
+    call->found = func.name != NULL;
+    for (const RoutineParam *p = params; count > 0; p++, count--) {
+        strbuf_printf(&call->out, "%s%s", p > params ? ", " : "",
+                      p->mode == PARAM_OUT        ? "OUT "
+                      : p->mode == PARAM_VARIADIC ? "VARIADIC "
+                                                  : "");
+        if (p->name.len) {
+            sql_quote_identifier(&call->out, p->name);
+            strbuf_append_char(&call->out, ' ');
+        }
+        strbuf_append_c(&call->out, type_format(call->scope, sql_type(p->type)));
+        if (with_defaults && p->default_sql.len)
+            strbuf_printf(&call->out, " DEFAULT %s", p->default_sql.ptr);
+    }
+}
+
 static Status describe_arguments(Describe *call)
 {
-    Oid oid = (Oid)arg_number(call, 0);
-    const FuncInfo *func = func_by_oid(oid);
-    const AggInfo *aggregate = func ? NULL : agg_by_oid(oid);
-    const Oid *args = func ? func->args : aggregate ? aggregate->args : NULL;
-    uint32_t count = func ? func->args_count : aggregate ? aggregate->args_count : 0;
+    append_arguments(call, true);
+    return OK;
+}
 
-    call->found = args != NULL;
-    for (uint32_t i = 0; i < count; i++)
-        strbuf_printf(&call->out, "%s%s", i ? ", " : "",
-                      type_format(call->scope, sql_type(args[i])));
-    if (func && func->variadic)
-        strbuf_printf(&call->out, "%sVARIADIC %s", count ? ", " : "",
-                      type_format(call->scope, sql_type(func->variadic)));
+static Status describe_identity_arguments(Describe *call)
+{
+    append_arguments(call, false);
     return OK;
 }
 
 static Status describe_result(Describe *call)
 {
-    Oid oid = (Oid)arg_number(call, 0);
-    const FuncInfo *func = func_by_oid(oid);
-    const AggInfo *aggregate = func ? NULL : agg_by_oid(oid);
+    FuncInfo func = built_in_function((Oid)arg_number(call, 0));
 
-    call->found = func || aggregate;
+    call->found = func.name != NULL;
     if (call->found)
-        strbuf_printf(&call->out, "%s%s", func && func->set ? "SETOF " : "",
-                      type_format(call->scope, sql_type(func ? func->result : aggregate->result)));
+        strbuf_printf(&call->out, "%s%s", func.set ? "SETOF " : "",
+                      type_format(call->scope, sql_type(func.result)));
     return OK;
 }
 

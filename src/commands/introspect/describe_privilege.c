@@ -6,7 +6,9 @@
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/routine/routine.h"
+#include "catalog/types/row_type.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe.h"
 #include "commands/introspect/describe_int.h"
@@ -177,8 +179,10 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
     *found = object || view;
     q->valid = acl_all(kind);
     if (view)
-        return has_any(q, system_view_allows(view, catalog, q->role) ? ACL_SELECT : 0,
-                       acl_is_superuser(catalog, q->role) ? ACL_SELECT : 0, out);
+        return acl_is_superuser(catalog, q->role)
+                   ? has_any(q, q->valid, q->valid, out)
+                   : has_any(q, system_view_allows(view, catalog, q->role) ? ACL_SELECT : 0, 0,
+                             out);
     if (object && q->column)
         TRY(check_column(q, object, found));
     if (!*found)
@@ -256,7 +260,7 @@ bool describe_is_function(Oid oid)
         if (windows[i].oid == oid)
             return true;
     }
-    return func_by_oid(oid) || agg_by_oid(oid);
+    return func_by_oid(oid) || agg_by_oid(oid) || member_find(MEMBER_FUNCTION, oid).result;
 }
 
 static Status find_by_reg_type(Question *q, Oid reg_type, Oid *out)
@@ -306,10 +310,12 @@ static Status has_type_privilege(Question *q, int64_t *out, bool *found)
     if (st != OK)
         return st;
     const TypeInfo *info = type_info(oid);
-    const Object *type =
-        catalog_by_oid(q->env->catalog, info && info->element ? info->element : oid);
-    *found = (type && type->kind == OBJECT_TYPE) || (info && !type_is_user(oid));
+    const Object *type = catalog_type_object(q->env->catalog, oid);
+    *found = type || (info && !type_is_user(oid));
     q->valid = ACL_USAGE;
+    if (type && type->kind == OBJECT_TYPE)
+        return has_any(q, acl_privileges(q->env->catalog, q->role, type),
+                       acl_grantable(q->env->catalog, q->role, type), out);
     return has_fixed_privilege(q, type ? type->owner : OID_ROLE_POSTGRES, true, out);
 }
 

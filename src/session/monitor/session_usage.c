@@ -5,6 +5,7 @@
 #include "session/monitor/session_usage.h"
 
 #include "catalog/system_views.h"
+#include "catalog/view_keys.h"
 #include "session/session_int.h"
 
 void session_usage_flush(SessionUsage *usage)
@@ -46,8 +47,8 @@ Status session_usage_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
     UsageWalk walk = {session->node->usage, writer};
 
-    catalog_each(session->catalog, OBJECT_DATABASE, write_object, &walk);
-    catalog_each(session->catalog, OBJECT_TABLE, write_object, &walk);
-    catalog_each(session->catalog, OBJECT_INDEX, write_object, &walk);
+    view_each(writer, OBJECT_DATABASE, write_object, &walk);
+    view_each(writer, OBJECT_TABLE, write_object, &walk);
+    view_each(writer, OBJECT_INDEX, write_object, &walk);
     return OK;
 }

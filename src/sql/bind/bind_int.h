@@ -88,6 +88,7 @@ typedef struct RangeItem {
     const Table *table; /* a plain table, else NULL */
     Plan *scan;         /* its scan */
     Expr *tableoid;     /* of a system view or partitioned table, else NULL */
+    Expr *catalog_xmin; /* of a system catalog, if the statement may use system columns */
     Expr *xmax;         /* in RETURNING of an upsert, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
     ColumnId stamp;     /* likewise its stamp (catalog/row_stamp.h), which precedes the key */

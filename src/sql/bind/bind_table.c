@@ -279,15 +279,17 @@ static Status bind_system_view(Binder *b, Level *level, const AstTableRef *ast,
 {
     uint32_t count = view->columns_count;
     Str name = ast->alias ? ast->alias->name : ast->name.name;
-    Plan *plan = plan_new(b->scope, PLAN_VIRTUAL, count + 1);
+    bool with_xmin = system_view_is_table(view) && bind_may_use_row_version(b);
+    Plan *plan = plan_new(b->scope, PLAN_VIRTUAL, count + 1 + with_xmin);
     RangeItem *item = bind_add_item(b, level, name, count);
-    uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
+    uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 2);
     SqlType oid = sql_type(OID_OID);
 
     for (uint32_t i = 0; i < count; i++) {
         Str column = str_from(view->columns[i].name);
         SqlType type = sql_type(view->columns[i].type);
         ColumnId id = bind_new_column(b, level);
+        bind_column_info(b, id)->domain = view->columns[i].domain;
         column_at[i] = i;
         plan->columns[i] = (PlanColumn){id, type, view->columns[i].name};
         item->columns[i].name = column;
@@ -298,6 +300,14 @@ static Status bind_system_view(Binder *b, Level *level, const AstTableRef *ast,
     column_at[count] = SYSTEM_VIEW_TABLEOID;
     plan->columns[count] = (PlanColumn){bind_new_column(b, level), oid, "tableoid"};
     item->tableoid = expr_column(b->scope, plan->columns[count].id, oid, "tableoid");
+    if (with_xmin) {
+        column_at[count + 1] = SYSTEM_VIEW_XMIN;
+        plan->columns[count + 1] =
+            (PlanColumn){bind_new_column(b, level), sql_type(OID_XID), "xmin"};
+        item->catalog_xmin =
+            expr_column(b->scope, plan->columns[count + 1].id, sql_type(OID_XID), "xmin");
+    }
+    item->row_type = type_of_relation(view->oid);
     plan->virtual_table.view = view;
     plan->virtual_table.name = bind_c(b, ast->name.name);
     plan->virtual_table.column_at = column_at;
@@ -449,6 +459,8 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
     bind_apply_source(b, &ast->name, view->columns, item);
     if (system) {
         item->tableoid = item->columns[--item->columns_count].expr;
+        if (system_view_is_table(system_view_by_oid(view->object.oid)))
+            item->catalog_xmin = bind_fixed_system_column(b, item, OID_XID, ROW_STAMP_FROZEN);
     } else {
         bind_use_table(b, view->object.oid, lock ? TABLE_ROW_SHARE : TABLE_ACCESS_SHARE);
         bind_need_scan(b, view->object.oid, item);

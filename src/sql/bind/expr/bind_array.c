@@ -6,9 +6,6 @@
 #include "sql/bind/row_shape.h"
 #include "types/array.h"
 
-/* What information_schema._pg_expandarray gives: the one value with fields. */
-#define OID_PLACE 9100
-
 static Status bind_elements(Binder *b, Level *level, const AstArray *ast, Oid target, Expr *expr)
 {
     Status st = OK;
@@ -175,10 +172,7 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
     if (ast_is(ast->arg, AST_ROW) && ast->steps.count == 1 && !field->star)
         return bind_row_field(b, level, (const AstRow *)ast->arg, field, out);
     TRY(bind_expr(b, level, ast->arg, &arg));
-    if (arg->type.oid == OID_PLACE && (str_is(field->name, "x") || str_is(field->name, "n")))
-        return bind_call(b,
-                         str_is(field->name, "x") ? STR("dbaspot_place_x") : STR("dbaspot_place_n"),
-                         &arg, 1, ast->node.location, out);
+
     const AstNode *base = ast->arg;
 
     while (ast_is(base, AST_INDIRECTION))

@@ -5,6 +5,7 @@
 // declared type takes the first one that is wanted of it.
 #include "sql/bind/expr/expr_int.h"
 
+#include "catalog/routine/shape.h"
 #include "types/numeric.h"
 
 Expr *bind_unknown_literal(Binder *b, Str text, int32_t location)
@@ -118,6 +119,12 @@ Status bind_param(Binder *b, const AstParam *ast, Expr **out)
     SqlType type = b->env->params[ast->number - 1];
     if (type.oid == OID_INVALID)
         type = sql_type(OID_UNKNOWN);
+    if (type_info(type.oid) == NULL) /* the client has declared a domain, or nothing that exists */
+        type = b->env->params[ast->number - 1] =
+            sql_type(catalog_declared_type(b->env->catalog, type.oid).base.oid);
+    if (type_info(type.oid) == NULL)
+        BIND_FAIL(b, ast->node.location, E_UNDEFINED_OBJECT, "type with OID %u does not exist",
+                  type.oid);
     *out = expr_new(b->scope, EXPR_PARAM, sql_type(type.oid), 0);
     (*out)->param.at = (uint32_t)ast->number - 1;
     (*out)->location = ast->node.location;

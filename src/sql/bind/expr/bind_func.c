@@ -142,19 +142,16 @@ static bool uses_no_default(const FuncInfo *info, uint32_t args_count)
     return info->args_count <= args_count;
 }
 
-/* Core functions are in pg_catalog, but for one that JDBC's driver calls. */
-static bool is_built_in(Str schema, Str name)
+static bool is_built_in(Str schema)
 {
-    return schema.ptr == NULL || str_is(schema, "pg_catalog") ||
-           (str_is(schema, "information_schema") && str_is(name, "_pg_expandarray"));
+    return schema.ptr == NULL || str_is(schema, "pg_catalog");
 }
 
 static bool is_visible(Binder *b, const Call *call, const char *extension)
 {
     if (bind_installs_graphs(b, extension, call->schema, call->name))
         return true;
-    return extension ? bind_sees_extension(b, extension, call->schema)
-                     : is_built_in(call->schema, call->name);
+    return extension ? bind_sees_extension(b, extension, call->schema) : is_built_in(call->schema);
 }
 
 static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oid **declared)
@@ -415,7 +412,7 @@ done:
 
 static Status check_schema(Binder *b, const Call *call)
 {
-    if (is_built_in(call->schema, call->name))
+    if (is_built_in(call->schema))
         return OK;
     if (catalog_schema(b->env->catalog, call->schema) != NULL || call->schema.ptr[0] == '#')
         return OK;

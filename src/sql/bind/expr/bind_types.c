@@ -59,6 +59,8 @@ static const Object *find_user_type(Binder *b, const AstName *name)
     const Object *object = oid ? catalog_by_oid(catalog, oid) : NULL;
     const Object *found = NULL;
 
+    if (oid && oid < OID_USER_MIN && object == NULL) /* a system view's row type */
+        object = catalog_type_object(catalog, type_of_relation(oid));
     if (catalog_object_type(object))
         return object;
     if (name->schema.ptr) {
@@ -67,7 +69,7 @@ static const Object *find_user_type(Binder *b, const AstName *name)
     }
     for (uint32_t i = 0; !name->schema.ptr && !found && i < b->env->search_path_count; i++)
         found = catalog_find_type(catalog, b->env->search_path[i], name->name);
-    if (found && b->view == NULL && b->env->named)
+    if (found && found->oid >= OID_USER_MIN && b->view == NULL && b->env->named)
         b->env->named(b->env->named_arg, name, found);
     return found;
 }
@@ -91,7 +93,7 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         "int8multirange", "int8range",      "jsonpath",  "macaddr",        "macaddr8",
         "money",          "nummultirange",  "numrange",  "point",          "refcursor",
         "regconfig",      "regdictionary",  "timetz",    "tsmultirange",   "tsquery",
-        "tsrange",        "tstzmultirange", "tstzrange", "tsvector"};
+        "tsrange",        "tstzmultirange", "tstzrange", "tsvector",       "xml"};
     const Object *user = NULL;
     bool is_added = false;
 
@@ -105,8 +107,10 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         is_added |= str_is(name->name, added[i]);
     for (uint32_t i = 0; is_added && !user && i < b->env->search_path_count; i++)
         user = catalog_find_type(b->env->catalog, b->env->search_path[i], name->name);
-    return is_added && user && user->kind == OBJECT_TYPE &&
-           !type_is_composite(catalog_object_type(user));
+    /* The next release had composite types and row types, but no xml. */
+    return is_added && user &&
+           (str_is(name->name, "xml") ||
+            (user->kind == OBJECT_TYPE && !type_is_composite(catalog_object_type(user))));
 }
 
 static const TypeInfo *find_built_in(Binder *b, const AstName *name)

@@ -1,68 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns named arguments into positional ones by the table in named_args.def.
+// Turns named arguments into positional ones by the table in func/param_names.def.
 // See named_args.h.
 #include "sql/bind/expr/named_args.h"
 
+#include "func/param_names.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 
-#define PARAMS_MAX 8
-
-static const struct {
-    const char *functions, *params;
-} rows[] = {
-#define NAMED(functions, params) {functions, params},
-#include "sql/bind/expr/named_args.def"
-#undef NAMED
-};
-
-typedef struct Params {
-    Str names[PARAMS_MAX], defaults[PARAMS_MAX];
-    uint32_t count;
-} Params;
-
-static Str next_word(const char **at)
-{
-    Str word = str_make(*at, strcspn(*at, " "));
-
-    *at += word.len + ((*at)[word.len] == ' ');
-    return word;
-}
-
-static const char *params_text(Str function)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        for (const char *at = rows[i].functions; *at;) {
-            if (str_equal(next_word(&at), function))
-                return rows[i].params;
-        }
-    }
-    return "";
-}
-
 bool bind_has_named_params(Str function)
 {
-    return *params_text(function) != '\0';
-}
-
-static Params params_of(Str function)
-{
-    Params params = {0};
-
-    for (const char *at = params_text(function); *at; params.count++) {
-        Str word = next_word(&at);
-        size_t length = strcspn(word.ptr, "= ");
-        ASSERT(params.count < PARAMS_MAX);
-        params.names[params.count] = str_make(word.ptr, length);
-        if (length < word.len)
-            params.defaults[params.count] = str_make(word.ptr + length + 1, word.len - length - 1);
-    }
-    return params;
+    return func_param_names(function, OID_INVALID).count > 0;
 }
 
 /* False if the arguments do not fit the parameters. */
-static bool place_args(const Params *params, const AstList *args, AstList *out)
+static bool place_args(const ParamNames *params, const AstList *args, AstList *out)
 {
     for (uint32_t i = 0; i < args->count; i++) {
         AstNode *arg = args->items[i];
@@ -98,8 +50,8 @@ Status bind_order_named_args(Binder *b, Level *level, const AstFuncCall *ast, As
         has_names |= ast_is(ast->args.items[i], AST_NAMED_ARG);
     if (!has_names)
         return OK;
-    Params params = params_of(ast->name.name);
-    *out = (AstList){.items = scope_new_array(b->scope, AstNode *, PARAMS_MAX)};
+    ParamNames params = func_param_names(ast->name.name, OID_INVALID);
+    *out = (AstList){.items = scope_new_array(b->scope, AstNode *, FUNC_ARGS_MAX)};
     if (!place_args(&params, &ast->args, out)) {
         TRY(bind_call_site(b, level, ast, &site));
         return bind_no_routine(b, &site, false);

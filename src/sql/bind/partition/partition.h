@@ -38,6 +38,10 @@ Expr *bind_if_matched(Binder *b, const RangeItem *item, Expr *value);
 /* Whether the statement, or a policy of the table, may read xmin; and the same for a view. */
 bool bind_may_use_xmin(const Binder *b, const Table *table);
 bool bind_view_may_use_xmin(const View *view);
+/* Whether the statement may read xmin, xmax, cmin or cmax. */
+bool bind_may_use_row_version(const Binder *b);
+/* A system column of a catalog that has one value in all rows. */
+Expr *bind_fixed_system_column(Binder *b, const RangeItem *item, Oid type, int value);
 /* ctid, xmin or xmax of a table's row; NULL for other names. */
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name);
 /* Gives the rows of an INSERT the xmax and tableoid columns that the executor fills in for

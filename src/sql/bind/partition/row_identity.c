@@ -58,6 +58,12 @@ bool bind_may_use_xmin(const Binder *b, const Table *table)
     return found;
 }
 
+bool bind_may_use_row_version(const Binder *b)
+{
+    return mentions(b, STR("xmin")) || mentions(b, STR("xmax")) || mentions(b, STR("cmin")) ||
+           mentions(b, STR("cmax"));
+}
+
 bool bind_view_may_use_xmin(const View *view)
 {
     return text_mentions(view->query_sql, STR("xmin"));
@@ -182,8 +188,46 @@ static Expr *bind_xmin(Binder *b, const RangeItem *item)
     return call;
 }
 
+static Status fixed_value(FuncCall *call, const Vector *const *args UNUSED, uint32_t rows,
+                          Vector *out)
+{
+    for (uint32_t row = 0; row < rows; row++)
+        vector_flat(out, int64_t)[row] = call->func->variant;
+    return OK;
+}
+
+/* As a strict function of tableoid, it is NULL where an outer join has found no row. */
+Expr *bind_fixed_system_column(Binder *b, const RangeItem *item, Oid type, int value)
+{
+    FuncInfo *info = scope_new(b->scope, FuncInfo);
+    Expr *call = expr_new(b->scope, EXPR_FUNC, sql_type(type), 1);
+
+    *info = (FuncInfo){.name = "system_column",
+                       .result = type,
+                       .kernel = fixed_value,
+                       .variant = value,
+                       .strict = true,
+                       .cost = 1};
+    call->func.info = info;
+    call->args[0] = expr_copy(b->scope, item->tableoid);
+    return call;
+}
+
+static Expr *bind_catalog_identity(Binder *b, const RangeItem *item, Str name)
+{
+    if (str_is(name, "xmin"))
+        return expr_copy(b->scope, item->catalog_xmin);
+    if (str_is(name, "xmax"))
+        return bind_fixed_system_column(b, item, OID_XID, 0);
+    return str_is(name, "cmin") || str_is(name, "cmax")
+               ? bind_fixed_system_column(b, item, OID_CID, 0)
+               : NULL;
+}
+
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
 {
+    if (item->catalog_xmin)
+        return bind_catalog_identity(b, item, name);
     if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
         return NULL;
     if (str_is(name, "xmax"))

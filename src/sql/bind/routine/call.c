@@ -282,7 +282,9 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     if (!site.arg_names && (!ast->name.schema.ptr || str_is(ast->name.schema, "pg_catalog")))
         bind_built_in_candidates(b, &site);
     TRY(bind_choose_routine(b, &site, routines, &match));
-    if (match == NULL && site.built_in.count)
+    /* A type's name with one argument may be a cast. */
+    if (match == NULL && (site.built_in.count || (routines.data[0]->object.oid < OID_USER_MIN &&
+                                                  !site.arg_names && site.args_count == 1)))
         return bind_built_in_call(b, level, ast, site.args, out);
     if (match == NULL &&
         (site.arg_names ? bind_has_named_params(ast->name.name) : comes_first && aggregates))

@@ -3,6 +3,7 @@
 // Chooses among user-defined routines and the built-in functions of the same name, by the rules of
 // chapter 10.3 of PostgreSQL's manual.
 #include "catalog/acl.h"
+#include "catalog/routine/builtin.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/stored/trace.h"
 
@@ -50,8 +51,11 @@ Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassO
                          : bind_check_schema(
                                b, (const Schema *)catalog_by_oid(env.catalog, object->schema));
     }
-    if (is_stored) /* it names user-defined code by oid only */
+    if (is_stored) { /* it names user-defined code by oid only */
+        if (kind == OBJECT_ROUTINE && (!name->schema.len || name->schema.ptr[0] != '#'))
+            builtin_routines_named(b->scope, name->name, out);
         return OK;
+    }
     env.search_path += b->views_depth;
     env.search_path_count -= b->views_depth;
     return routine_find_visible(b->ctx, b->scope, &env, kind, name, out);

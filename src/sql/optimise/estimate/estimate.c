@@ -2,6 +2,7 @@
 //
 // Rows and costs of plan nodes, from those of their children. Costs are rough microseconds of one
 // core; only their order matters.
+#include "catalog/system_views.h"
 #include "foreign/foreign.h"
 #include "sql/optimise/access.h"
 #include "storage/parquet/set.h"
@@ -237,7 +238,9 @@ static void estimate_source(Optimiser *o, Plan *plan)
 
     switch (plan->kind) {
     case PLAN_VIRTUAL:
-        plan->rows_estimate = ROWS_OF_VIEW;
+        plan->rows_estimate = plan->virtual_table.view
+                                  ? system_view_estimate(plan->virtual_table.view, o->env->catalog)
+                                  : ROWS_OF_VIEW;
         if (plan->virtual_table.foreign)
             plan->rows_estimate = MAX(plan->virtual_table.foreign->rows_estimate, 1);
         if (plan->virtual_table.files)
@@ -272,7 +275,9 @@ void estimate_node(Optimiser *o, Plan *plan)
     case PLAN_ROWS:
     case PLAN_CTE_REF: estimate_source(o, plan); break;
     case PLAN_FILTER:
-        plan->cost += child->rows_estimate * COST_CONDITION * plan->filter.conditions.count;
+        if (child->kind != PLAN_VIRTUAL ||
+            child->virtual_table.key == NULL) /* else few rows come */
+            plan->cost += child->rows_estimate * COST_CONDITION * plan->filter.conditions.count;
         plan->rows_estimate *= selectivity_of_list(o, &plan->filter.conditions);
         plan->rows_estimate = MAX(plan->rows_estimate, 1);
         break;

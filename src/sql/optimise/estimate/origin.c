@@ -5,6 +5,7 @@
 // knows, and guesses made of keys and types: a column that is a key by itself has as many values
 // as the table rows, a boolean two, a short char(n) is a code with few.
 #include "catalog/row_stamp.h"
+#include "catalog/system_views.h"
 #include "sql/optimise/optimise_int.h"
 #include "storage/parquet/set.h"
 
@@ -124,6 +125,34 @@ static void note_files(Optimiser *o, const Plan *plan)
     }
 }
 
+/* An oid that is no key refers to one of few schemas, owners or types. */
+static void note_system_view(Optimiser *o, const Plan *plan)
+{
+    enum { DISTINCT_OF_REFERENCE = 10 };
+    const SystemView *view = plan->virtual_table.view;
+    TableSize *size = scope_new(o->scope, TableSize);
+
+    size->rows = system_view_estimate(view, o->env->catalog);
+    for (uint32_t i = 0; i < plan->columns_count; i++) {
+        const ViewKey *key = system_view_key(view, plan->virtual_table.column_at[i]);
+        ColumnOrigin *origin = scope_new(o->scope, ColumnOrigin);
+        ColumnStatistics *statistics = scope_new(o->scope, ColumnStatistics);
+        SqlType type = plan->columns[i].type;
+
+        statistics->distinct = key ? MAX(size->rows / MAX(key->rows, 1), 1)
+                               : type.oid == OID_NAME || plan->virtual_table.column_at[i] == 0
+                                   ? size->rows
+                               : type.oid == OID_OID ? MIN(DISTINCT_OF_REFERENCE, size->rows)
+                                                     : guess_by_type(type, size->rows);
+        *origin = (ColumnOrigin){.scan = plan,
+                                 .position = plan->virtual_table.column_at[i],
+                                 .statistics = statistics,
+                                 .size = size,
+                                 .distinct = statistics->distinct};
+        u64map_put(o->origins, plan->columns[i].id, origin);
+    }
+}
+
 static void note_scan(Optimiser *o, const Plan *plan)
 {
     const Table *table = plan->scan.table;
@@ -182,6 +211,8 @@ void origins_note(Optimiser *o, Plan *plan)
         note_scan(o, plan);
     if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.files)
         note_files(o, plan);
+    if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.view && plan->virtual_table.view->rows)
+        note_system_view(o, plan);
     for (uint32_t i = 0; plan->kind == PLAN_PROJECT && i < plan->columns_count; i++)
         note_rename(o, plan->columns[i].id, plan->project.exprs.data[i]);
     for (uint32_t i = 0; plan->kind == PLAN_AGGREGATE && i < plan->aggregate.groups.count; i++)

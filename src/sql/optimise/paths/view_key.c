@@ -6,7 +6,9 @@
 #include "sql/optimise/access.h"
 
 /* A view with keys grows with the schema, and plans must suit large ones. */
-#define COST_WHOLE_VIEW 1000.0
+#define COST_WHOLE_VIEW  1000.0
+#define COST_VIEW_ROW    0.5
+#define COST_VIEW_LOOKUP 15.0
 
 static bool is_oid_like(Oid type)
 {
@@ -32,7 +34,7 @@ static void match_key(Optimiser *o, Plan *plan, const Expr *filter, int side)
         !(column->type.oid == OID_NAME ? type == OID_NAME || type == OID_TEXT : is_oid_like(type)))
         return;
     uint32_t at = view->column_at[column - plan->columns];
-    if (system_view_has_key(view->view, at) && (view->key == NULL || is_oid_like(type))) {
+    if (system_view_key(view->view, at) && (view->key == NULL || is_oid_like(type))) {
         view->key = value;
         view->key_at = at;
     }
@@ -46,9 +48,8 @@ void access_system_view(Optimiser *o, Plan *plan)
         if (predicate_compare(view->filters.data[i / 2]) == COMPARE_EQ)
             match_key(o, plan, view->filters.data[i / 2], (int)(i % 2));
     }
-    for (uint32_t i = 0;
-         view->key == NULL && plan->cost < COST_WHOLE_VIEW && i < view->view->columns_count; i++) {
-        if (system_view_has_key(view->view, i))
-            plan->cost = COST_WHOLE_VIEW;
-    }
+    if (view->key)
+        plan->cost = COST_VIEW_LOOKUP;
+    else if (view->view->keys)
+        plan->cost = MAX(plan->rows_estimate * COST_VIEW_ROW, COST_WHOLE_VIEW);
 }
