@@ -275,6 +275,9 @@ if(TARGET dbaspot)
   add_test(NAME "sql/functions" COMMAND tests/functions/compare_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("sql/functions" PROPERTIES LABELS sql TIMEOUT 900)
+  add_test(NAME "catalog/enumerate" COMMAND tests/catalog/enumerate_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("catalog/enumerate" PROPERTIES LABELS "sql;optimized" TIMEOUT 900)
 endif()
 
 # Drivers and tools that speak PostgreSQL, each with a server of its own.

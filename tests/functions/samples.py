@@ -141,7 +141,7 @@ SPECIAL = [
     (r"xpath", 2, words("{}|{{n,urn:n}}|{n}|{{n,NULL}}")),
     (r"xml_is_well_formed|::xml", 0, [*RARE["xml"], "<a>", "&x;", "</content><content>", '<?xml v="1"?><a/>']),
     (r"float[48]_(accum|avg|var_|stddev_)", 0, words("{0,0,0}|{1,2,0}|{3,6,2}")),
-    *((r"ts(tz)?range_subdiff", at, words("1970-01-01|2000-01-01|2024-02-29 12:00:01.5")) for at in (0, 1)),
+    *((r"(date|ts|tstz)range_subdiff", at, words("1970-01-01|2000-01-01|2024-02-29 12:00:01.5")) for at in (0, 1)),
     (r"float[48]_accum", 1, words("0|1|-2.5|4")),
     (r"make_(date|timestamp)", 0, words("2024|1|0|-44|300000|2147483647")),
     (r"make_(date|timestamp)", 1, words("1|2|3|12|12|13")),
