@@ -35,10 +35,13 @@ struct Tls {
     SSL *ssl;
     BIO *received; /* both owned by `ssl` */
     BIO *sealed;
+    bool offers_postgresql;
     uint64_t records_count, records_max; /* sent under the current key */
 };
 
 static_assert(EVP_MAX_MD_SIZE <= TLS_BINDING_BYTES_MAX, "a digest fits");
+
+static const unsigned char postgresql_protocol[] = "\012postgresql";
 
 static Mutex replacement_mutex = MUTEX_INIT;
 
@@ -165,6 +168,20 @@ static Status use_secret(Ctx *ctx, TlsContext *context, Str secret)
     return crypto_pbkdf2_sha256(ctx, secret, STR(PSK_IDENTITY), PSK_ITERATIONS, context->psk);
 }
 
+static int select_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_bytes,
+                           const unsigned char *offered, unsigned int offered_bytes,
+                           void *arg UNUSED)
+{
+    const Tls *tls = SSL_get_app_data(ssl);
+
+    if (!tls->offers_postgresql ||
+        SSL_select_next_proto((unsigned char **)out, out_bytes, postgresql_protocol,
+                              sizeof postgresql_protocol - 1, offered,
+                              offered_bytes) != OPENSSL_NPN_NEGOTIATED)
+        return SSL_TLSEXT_ERR_NOACK;
+    return SSL_TLSEXT_ERR_OK;
+}
+
 static Status context_new(Ctx *ctx, const TlsOptions *options, Str secret, TlsContext **out)
 {
     Status st = OK;
@@ -179,6 +196,7 @@ static Status context_new(Ctx *ctx, const TlsOptions *options, Str secret, TlsCo
     SSL_CTX_set_options(context->ssl, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION |
                                           SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_num_tickets(context->ssl, 0);
+    SSL_CTX_set_alpn_select_cb(context->ssl, select_protocol, NULL);
     SSL_CTX_set_session_cache_mode(context->ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(context->ssl, SSL_MODE_RELEASE_BUFFERS); /* most connections are idle */
     if (secret.len) {
@@ -297,8 +315,23 @@ Tls *tls_new(TlsContext *context)
     tls->sealed = BIO_new(BIO_s_mem());
     ASSERT(tls->ssl && tls->received && tls->sealed && "memory for a TLS connection");
     SSL_set_bio(tls->ssl, tls->received, tls->sealed);
+    SSL_set_app_data(tls->ssl, tls);
     SSL_set_accept_state(tls->ssl);
     return tls;
+}
+
+void tls_offer_postgresql(Tls *tls)
+{
+    tls->offers_postgresql = true;
+}
+
+bool tls_agreed_on_postgresql(const Tls *tls)
+{
+    const unsigned char *name;
+    unsigned int bytes;
+
+    SSL_get0_alpn_selected(tls->ssl, &name, &bytes);
+    return bytes > 0;
 }
 
 Tls *tls_connect(TlsContext *context)

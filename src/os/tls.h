@@ -55,6 +55,9 @@ static inline TlsClient tls_client_verifying(const char *ca_file)
 TlsClient tls_client_from_settings(Scope *scope, const Settings *settings);
 
 Tls *tls_new(TlsContext *context);
+/* Agrees on ALPN's protocol "postgresql" if the client offers it; before the handshake. */
+void tls_offer_postgresql(Tls *tls);
+bool tls_agreed_on_postgresql(const Tls *tls);
 /* The connecting end, of a peer context. A tls_receive without bytes starts its handshake. */
 Tls *tls_connect(TlsContext *context);
 void tls_free(Tls *tls);

@@ -351,6 +351,38 @@ static bool decrypt(Conn *conn, Str received)
     return !conn->is_closing && !conn->is_lost;
 }
 
+void conn_begin_tls(Conn *conn)
+{
+    conn->tls = tls_new(conn->config->tls);
+    tls_offer_postgresql(conn->tls);
+}
+
+/* A client may begin with TLS's handshake record instead of asking first. No startup packet is so
+   long that it begins with this byte. */
+static bool begins_direct_tls(const Conn *conn, Str received)
+{
+    return !conn->has_spoken && conn->phase == CONN_STARTUP && received.len > 0 &&
+           received.ptr[0] == 0x16 && conn->config->tls && !conn->is_pipe;
+}
+
+/* False if the connection is closing. */
+static bool take_received(Conn *conn, Str received)
+{
+    bool is_direct = begins_direct_tls(conn, received);
+
+    conn->has_spoken |= received.len > 0;
+    if (is_direct) {
+        conn->is_direct_tls = true;
+        conn_begin_tls(conn);
+        /* It was read into the buffer that takes the plain text. */
+        received.ptr = memcpy(conn->loop->received, received.ptr, received.len);
+    }
+    if (conn->tls)
+        return decrypt(conn, received);
+    conn->in.len += received.len;
+    return true;
+}
+
 static void note_served(Conn *conn)
 {
     Loop *loop = conn->loop;
@@ -407,9 +439,7 @@ static void after_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
         conn_lose(conn);
         return;
     }
-    if (conn->tls == NULL)
-        conn->in.len += (size_t)count;
-    else if (!decrypt(conn, (Str){buf->base, (size_t)count}))
+    if (!take_received(conn, (Str){buf->base, (size_t)count}))
         return;
     if ((size_t)count == buf->len)
         conn->read_bytes = MIN(conn->read_bytes * 4, READ_BYTES_MAX);

@@ -67,11 +67,13 @@ struct Conn {
     uint16_t client_port;
     char local[ADDRESS_BYTES_MAX]; /* the address that it connected to */
     uint16_t local_port;
-    Tls *tls;          /* NULL: not encrypted */
-    StrBuf sealed;     /* encrypted, to be sent before anything else */
-    Auth *auth;        /* while start-up lasts, and */
-    StrBuf startup;    /* the StartupMessage */
-    int handles_count; /* not closed yet: the stream, the timer */
+    Tls *tls;           /* NULL: not encrypted */
+    bool has_spoken;    /* the client has sent a byte */
+    bool is_direct_tls; /* it began with the handshake */
+    StrBuf sealed;      /* encrypted, to be sent before anything else */
+    Auth *auth;         /* while start-up lasts, and */
+    StrBuf startup;     /* the StartupMessage */
+    int handles_count;  /* not closed yet: the stream, the timer */
     bool is_pipe;
     bool is_replication; /* it speaks replication/protocol.h, not SQL */
     bool is_closing;
@@ -187,6 +189,7 @@ void conn_fatal(Conn *conn, Status status, const char *message);
 void conn_fatal_error(Conn *conn, Ctx *ctx);
 
 /* conn_startup.c: SSLRequest, CancelRequest or StartupMessage. False: more bytes are needed. */
+void conn_begin_tls(Conn *conn);
 bool conn_process_startup(Conn *conn);
 /* For a client that has been authenticated. */
 Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin);

@@ -336,7 +336,7 @@ static bool answer_ssl_request(Conn *conn)
     strbuf_append_char(&conn->out, 'S');
     conn_flush(conn);
     if (!conn->is_closing)
-        conn->tls = tls_new(conn->config->tls);
+        conn_begin_tls(conn);
     return false;
 }
 
@@ -348,6 +348,14 @@ bool conn_process_startup(Conn *conn)
 
     if (left < 8)
         return false;
+    /* Without it, the client may have meant another service that has the same certificate. */
+    if (conn->is_direct_tls && !tls_agreed_on_postgresql(conn->tls)) {
+        conn->in_at = conn->in.len;
+        conn_fatal(
+            conn, E_PROTOCOL_VIOLATION,
+            "received direct SSL connection request without ALPN protocol negotiation extension");
+        return false;
+    }
     uint32_t length = (uint32_t)wire_read_int32(&reader);
     if (length < 8 || length > STARTUP_BYTES_MAX) {
         conn->in_at = conn->in.len;

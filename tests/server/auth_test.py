@@ -192,6 +192,26 @@ def test_tls(program):
                 expect(c.socket.version() == "TLSv1.2", c.socket.version())
 
 
+def test_direct_tls(program):
+    """A client may begin with the handshake, as libpq's sslnegotiation=direct does, if it names the protocol."""
+    with tempfile.TemporaryDirectory(prefix="dbaspot-server-test-") as directory:
+        made = Certificates(directory)
+        with Server(program, *made.flags()) as server:
+            for protocols in ["h2", "postgresql"], ["h2"], []:
+                context = made.context()
+                if protocols:
+                    context.set_alpn_protocols(protocols)
+                with Client(server, start=False) as c:
+                    c.socket = context.wrap_socket(c.socket, server_hostname="localhost")
+                    c.send(c.startup())
+                    if "postgresql" not in protocols:
+                        expect(b"ALPN" in c.socket.recv(4096), f"{protocols} got in")
+                        continue
+                    expect(c.socket.selected_alpn_protocol() == "postgresql", "no protocol was chosen")
+                    c.until_ready()
+                    expect(c.value("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()") == "t", "not encrypted")
+
+
 def test_channel_binding(program):
     """Somebody in between: another certificate's digest, a client that was told there is none."""
     with tempfile.TemporaryDirectory(prefix="dbaspot-server-test-") as directory:
