@@ -5,6 +5,7 @@
 #include "types/decimal/digits.h"
 #include "types/float.h"
 #include "types/io_int.h"
+#include "types/number_text.h"
 #include "types/numeric.h"
 
 #define IO_ARGS                                                                                   \
@@ -15,13 +16,15 @@
 
 /* --- integers --- */
 
-Status io_parse_int64(Ctx *ctx, Str text, int64_t low, int64_t high, const char *name, int64_t *out)
+/* Errors show `text`. */
+static Status parse_digits(Ctx *ctx, Str text, Str digits, int64_t low, int64_t high,
+                           const char *name, int64_t *out)
 {
-    Str digits = str_trim(text);
     bool negative = false;
     uint64_t value = 0;
     bool large = false;
 
+    digits = str_trim(digits);
     if (digits.len && (digits.ptr[0] == '-' || digits.ptr[0] == '+')) {
         negative = digits.ptr[0] == '-';
         digits = str_make(digits.ptr + 1, digits.len - 1);
@@ -42,6 +45,17 @@ Status io_parse_int64(Ctx *ctx, Str text, int64_t low, int64_t high, const char 
                            name);
     *out = negative ? (int64_t)-value : (int64_t)value;
     return OK;
+}
+
+Status io_parse_int64(Ctx *ctx, Str text, int64_t low, int64_t high, const char *name, int64_t *out)
+{
+    StrBuf decimal = {0};
+    bool is_rewritten = number_text_to_decimal(text, &decimal);
+    Status st =
+        parse_digits(ctx, text, is_rewritten ? strbuf_str(&decimal) : text, low, high, name, out);
+
+    strbuf_free(&decimal);
+    return st;
 }
 
 #define INTEGER_IO(name, T, member, bytes, low, high, sql_name)                 \
@@ -77,7 +91,8 @@ INTEGER_IO(int8, int64_t, int64, 8, INT64_MIN, INT64_MAX, "bigint")
 static Status oid_parse(Ctx *ctx, SqlType type, Str text, Datum *out)
 {
     int64_t value = 0;
-    Status st = io_parse_int64(ctx, text, INT32_MIN, UINT32_MAX, type_info(type.oid)->name, &value);
+    Status st =
+        parse_digits(ctx, text, text, INT32_MIN, UINT32_MAX, type_info(type.oid)->name, &value);
 
     out->int64 = (int64_t)(uint32_t)value;
     return st;

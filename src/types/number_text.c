@@ -20,8 +20,6 @@ static uint32_t digit_value(char c)
 
 static bool append_decimal(Str text, StrBuf *out)
 {
-    bool has_underscore = false;
-
     for (size_t i = 0; i < text.len; i++) {
         if (text.ptr[i] != '_') {
             strbuf_append_char(out, text.ptr[i]);
@@ -30,9 +28,8 @@ static bool append_decimal(Str text, StrBuf *out)
         if (i == 0 || i + 1 == text.len || digit_value(text.ptr[i - 1]) > 9 ||
             digit_value(text.ptr[i + 1]) > 9)
             return false;
-        has_underscore = true;
     }
-    return has_underscore;
+    return true;
 }
 
 /* limbs = limbs * factor + addend, least significant first. Returns the new count. */
@@ -84,12 +81,17 @@ static bool append_converted(Str digits, uint32_t digit_bits, StrBuf *out)
 bool number_text_to_decimal(Str text, StrBuf *out)
 {
     text = str_trim(text);
-    if (text.len > 0 && (text.ptr[0] == '-' || text.ptr[0] == '+')) {
-        strbuf_append_char(out, text.ptr[0]);
-        text = str_make(text.ptr + 1, text.len - 1);
-    }
+    Str sign = {text.ptr, text.len > 0 && (text.ptr[0] == '-' || text.ptr[0] == '+')};
+
+    if (text.len < 3)
+        return false;
+    text = str_make(text.ptr + sign.len, text.len - sign.len);
     int prefix = text.len > 2 && text.ptr[0] == '0' ? text.ptr[1] | 32 : 0;
-    if (prefix != 'x' && prefix != 'o' && prefix != 'b')
+    bool has_base = prefix == 'x' || prefix == 'o' || prefix == 'b';
+    if (!has_base && memchr(text.ptr, '_', text.len) == NULL)
+        return false;
+    strbuf_append_str(out, sign);
+    if (!has_base)
         return append_decimal(text, out);
     uint32_t digit_bits = prefix == 'x' ? 4 : prefix == 'o' ? 3 : 1;
     return append_converted(str_make(text.ptr + 2, text.len - 2), digit_bits, out);

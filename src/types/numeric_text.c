@@ -5,6 +5,7 @@
 // are made of on a path of their own.
 #include "types/decimal/digits.h"
 #include "types/float.h"
+#include "types/number_text.h"
 #include "types/numeric.h"
 
 #define DIGITS_MAX   NUMERIC_PRECISION_MAX
@@ -176,6 +177,12 @@ done:
     return st;
 }
 
+/* For a number with underscores or in another base. `out` points into `plain`. */
+static bool rescan(Str text, StrBuf *plain, DecimalText *out)
+{
+    return number_text_to_decimal(text, plain) && scan(strbuf_str(plain), out);
+}
+
 Status numeric_parse(Ctx *ctx, Scope *scope, Str text, Numeric *out)
 {
     DecimalText decimal;
@@ -184,7 +191,11 @@ Status numeric_parse(Ctx *ctx, Scope *scope, Str text, Numeric *out)
     if (!scan(trimmed, &decimal)) {
         if (parse_special(trimmed, out))
             return OK;
-        return bad_syntax(ctx, text);
+        StrBuf plain = {0};
+        Status st = rescan(trimmed, &plain, &decimal) ? to_numeric(ctx, scope, &decimal, out)
+                                                      : bad_syntax(ctx, text);
+        strbuf_free(&plain);
+        return st;
     }
     return to_numeric(ctx, scope, &decimal, out);
 }
@@ -252,7 +263,11 @@ Status numeric_parse_scaled(Ctx *ctx, Str text, SqlType type, int128_t *out)
     if (!scan(trimmed, &decimal)) {
         if (parse_special(trimmed, &special))
             return numeric_to_scaled(ctx, &special, type, out);
-        return bad_syntax(ctx, text);
+        StrBuf digits = {0};
+        Status st = rescan(trimmed, &digits, &decimal) ? to_scaled(ctx, &decimal, type, out)
+                                                       : bad_syntax(ctx, text);
+        strbuf_free(&digits);
+        return st;
     }
     return to_scaled(ctx, &decimal, type, out);
 }
