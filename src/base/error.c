@@ -160,6 +160,14 @@ const char *error_sqlstate(Status status)
     return error_rows[status].sqlstate;
 }
 
+bool error_blames_value(Status status)
+{
+    const char *state = error_sqlstate(status);
+
+    return status != E_INSUFFICIENT_PRIVILEGE &&
+           (!strncmp(state, "22", 2) || !strncmp(state, "23", 2) || !strncmp(state, "42", 2));
+}
+
 const char *error_condition(Status status)
 {
     ASSERT(status < STATUS_COUNT);

@@ -71,6 +71,8 @@ void error_adopt(Ctx *parent, Ctx *child);
 /* Five characters, and the condition name, of a status. */
 const char *error_sqlstate(Status status);
 const char *error_condition(Status status);
+/* Of reading a value: it is malformed, outside its domain, or names no object. */
+bool error_blames_value(Status status);
 /* The SQLSTATE that the client sees. */
 const char *error_code(const Error *error);
 

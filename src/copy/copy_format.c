@@ -287,6 +287,13 @@ static Str unescape_text(Str raw, bool *numbers)
     return (Str){bytes, length};
 }
 
+const char copy_default_field[] = "";
+
+static bool is_default(const CopyParser *parser, Str raw)
+{
+    return parser->options.default_marker.ptr && str_equal(raw, parser->options.default_marker);
+}
+
 static Str text_field(CopyParser *parser, Str record, size_t *at, char delimiter)
 {
     size_t start = *at;
@@ -304,6 +311,8 @@ static Str text_field(CopyParser *parser, Str record, size_t *at, char delimiter
     Str raw = {record.ptr + start, i - start};
     if (str_equal(raw, parser->options.null))
         return (Str){0};
+    if (is_default(parser, raw))
+        return (Str){copy_default_field, 0};
     return escaped ? unescape_text(raw, &parser->has_numbers) : raw;
 }
 
@@ -351,6 +360,8 @@ static Str csv_field(CopyParser *parser, Str record, size_t *at, uint32_t column
     }
     *at = i + 1;
     Str field = {record.ptr + start, i - start};
+    if (is_default(parser, field))
+        return (Str){copy_default_field, 0};
     return !not_null && str_equal(field, parser->options.null) ? (Str){0} : field;
 }
 
@@ -444,7 +455,7 @@ static Status split(Ctx *ctx, CopyParser *parser, Str record, Str *fields, uint3
     bool doubled =
         parser->options.format == COPY_CSV && parser->options.escape == parser->options.quote;
     if ((parser->plain || doubled) && parser->columns_count &&
-        split_fast(parser, record, fields, stride))
+        !parser->options.default_marker.ptr && split_fast(parser, record, fields, stride))
         return OK;
     keep_shown(parser, record);
     parser->has_numbers = false;

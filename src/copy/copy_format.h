@@ -14,6 +14,8 @@
 typedef enum CopyFormat { COPY_TEXT, COPY_CSV, COPY_BINARY, COPY_PARQUET } CopyFormat;
 typedef enum CopyHeader { COPY_HEADER_NONE, COPY_HEADER_SKIP, COPY_HEADER_MATCH } CopyHeader;
 
+typedef enum CopyLog { COPY_LOG_COUNT, COPY_LOG_SILENT, COPY_LOG_ROWS } CopyLog;
+
 typedef struct CopyOptions {
     CopyFormat format;
     char delimiter;
@@ -28,6 +30,10 @@ typedef struct CopyOptions {
     AstNames force_not_null;
     bool force_null_all;
     AstNames force_null;
+    Str default_marker;   /* stands for the column's default; ptr NULL: none */
+    bool skips_errors;    /* ON_ERROR ignore */
+    int64_t reject_limit; /* 0: none */
+    CopyLog log;
     /* parquet */
     Compression compression;
     int32_t compression_level; /* 0: the usual one */
@@ -40,6 +46,9 @@ Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from
 /* One record: fields[i].ptr NULL is SQL NULL. The bytes live until the parser is fed again; in
    binary format they are the values' binary forms. */
 typedef struct CopyParser CopyParser;
+
+/* A field that is the DEFAULT marker has this address. */
+extern const char copy_default_field[];
 
 CopyParser *copy_parser_new(Scope *scope, const CopyOptions *options, uint32_t columns_count,
                             const bool *force_not_null, const bool *force_null);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// COPY's options, with PostgreSQL 15's checks and messages. See copy_format.h.
+// COPY's options, with PostgreSQL's checks and messages. See copy_format.h.
 // The contract, and which thread may call, stands in the header.
 #include "copy/copy_format.h"
 
@@ -120,6 +120,56 @@ static Status check_format(Ctx *ctx, const AstList *options, bool parquet)
     return OK;
 }
 
+/* The position of the option's value among the words, of which the first is the option's name. */
+static Status read_choice(Ctx *ctx, Scope *scope, const AstOption *option, const char *const *words,
+                          int *out)
+{
+    Status st = OK;
+    Str text;
+
+    TRY(ast_option_string(ctx, scope, option, &text));
+    for (*out = 1; words[*out]; ++*out) {
+        if (str_equal_nocase(text, str_from(words[*out])))
+            return OK;
+    }
+    FAIL(ctx, E_INVALID_PARAMETER_VALUE, "COPY %s \"%.*s\" not recognized", words[0], (int)text.len,
+         text.ptr);
+done:
+    return st;
+}
+
+static Status read_error_option(Ctx *ctx, Scope *scope, const AstOption *option, bool is_from,
+                                CopyOptions *out)
+{
+    static const CopyLog logs[] = {[1] = COPY_LOG_COUNT, COPY_LOG_SILENT, COPY_LOG_ROWS};
+    Status st = OK;
+    int choice;
+    Str text;
+
+    if (str_is(option->name, "log_verbosity")) {
+        TRY(read_choice(ctx, scope, option,
+                        (const char *[]){"LOG_VERBOSITY", "default", "silent", "verbose", NULL},
+                        &choice));
+        out->log = logs[choice];
+    } else if (str_is(option->name, "on_error")) {
+        if (!is_from)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "COPY ON_ERROR cannot be used with COPY TO");
+        TRY(read_choice(ctx, scope, option, (const char *[]){"ON_ERROR", "ignore", "stop", NULL},
+                        &choice));
+        out->skips_errors = choice == 1;
+    } else {
+        Datum limit;
+        TRY(ast_option_string(ctx, scope, option, &text));
+        TRY(type_input(ctx, scope, sql_type(OID_INT8), text, NULL, &limit));
+        if (limit.int64 <= 0)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "REJECT_LIMIT (%lld) must be greater than zero",
+                 (long long)limit.int64);
+        out->reject_limit = limit.int64;
+    }
+done:
+    return st;
+}
+
 static Status read_option(Ctx *ctx, Scope *scope, const AstOption *option, bool is_from,
                           CopyOptions *out)
 {
@@ -142,6 +192,10 @@ static Status read_option(Ctx *ctx, Scope *scope, const AstOption *option, bool 
         return one_char(ctx, scope, option, "escape", &out->escape);
     if (str_is(name, "null"))
         return ast_option_string(ctx, scope, option, &out->null);
+    if (str_is(name, "default"))
+        return ast_option_string(ctx, scope, option, &out->default_marker);
+    if (str_is(name, "on_error") || str_is(name, "reject_limit") || str_is(name, "log_verbosity"))
+        return read_error_option(ctx, scope, option, is_from, out);
     if (str_is(name, "freeze"))
         return ast_option_bool(ctx, option, &ignored);
     if (str_is(name, "force_quote"))
@@ -203,6 +257,33 @@ static Status check(Ctx *ctx, const CopyOptions *o, bool is_from)
     return OK;
 }
 
+static Status check_default(Ctx *ctx, const CopyOptions *o, bool is_from)
+{
+    Status st = OK;
+    Str marker = o->default_marker;
+
+    if (marker.ptr == NULL)
+        return OK;
+    if (o->format == COPY_BINARY)
+        FAIL(ctx, E_SYNTAX, "cannot specify DEFAULT in BINARY mode");
+    if (has_char(marker, '\n') || has_char(marker, '\r'))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "COPY default representation cannot use newline or carriage return");
+    if (!is_from)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "COPY DEFAULT cannot be used with COPY TO");
+    if (has_char(marker, o->delimiter))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "COPY delimiter character must not appear in the DEFAULT specification");
+    if (o->format == COPY_CSV && has_char(marker, o->quote))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "CSV quote character must not appear in the DEFAULT specification");
+    if (str_equal(marker, o->null))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "NULL specification and DEFAULT specification cannot be the same");
+done:
+    return st;
+}
+
 Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from, CopyOptions *out)
 {
     Status st = OK;
@@ -235,6 +316,12 @@ Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from
     if (out->escape == 0)
         out->escape = out->quote;
     TRY(check(ctx, out, is_from));
+    TRY(check_default(ctx, out, is_from));
+    if (out->format == COPY_BINARY && out->skips_errors)
+        FAIL(ctx, E_SYNTAX, "only ON_ERROR STOP is allowed in BINARY mode");
+    if (out->reject_limit && !out->skips_errors)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "COPY REJECT_LIMIT requires ON_ERROR to be set to IGNORE");
 done:
     return st;
 }

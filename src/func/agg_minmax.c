@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// min and max for every ordered type: a fast loop for integers, one generic comparison for the
-// rest. Strings are copied into the aggregate's memory when they become the extreme. See agg.h.
+// min and max for every ordered type, and any_value: a fast loop for integers, one generic
+// comparison for the rest. Strings are copied into the aggregate's memory when they become the
+// extreme. See agg.h.
 #include "func/agg.h"
+#include "func/agg_values.h"
 #include "types/compare.h"
 
 /* The value follows, aligned to its size: states of small values are small. */
@@ -199,3 +201,31 @@ static Status finish(AggCall *call, void *const *states, uint32_t count, Vector 
 
 EXTREME(max, true)
 EXTREME(min, false)
+
+/* any_value keeps the first value that is not NULL. */
+static Status keep_first(AggCall *call, ExtremeState *s, const Vector *const *in, uint32_t row)
+{
+    if (s->any || vector_is_null(in[0], row))
+        return OK;
+    Datum value = datum_from_vector(in[0], row);
+    Vector one = {
+        .type = value.type, .phys = (uint8_t)type_phys(call->arg_types[0]), .values = value.bytes};
+    return keep(call, s, &one, 0);
+}
+
+AGG_UPDATE_BY_ROW(any_value, keep_first)
+
+uint32_t agg_any_value_bytes(const SqlType *args)
+{
+    return extreme_bytes(args[0]);
+}
+
+Status agg_any_value_combine(AggCall *call, void *into, const void *from)
+{
+    return ((ExtremeState *)into)->any ? OK : combine(call, into, from, true);
+}
+
+Status agg_any_value_finish(AggCall *call, void *const *states, uint32_t count, Vector *out)
+{
+    return finish(call, states, count, out);
+}

@@ -96,6 +96,8 @@ typedef struct FuncInfo {
     bool blocks; /* it may sleep or wait, so it must not run on an event loop */
     bool leakproof;
     bool is_hidden_from_tenants;
+    /* PostgreSQL added it after version 15. Applications may have defined their own, which wins. */
+    bool is_newer;
     /* Whether the result changes only with SessionInfo.generation. `first` is the first argument if
        that is a constant, else NULL. NULL: it may change at any time. */
     bool (*is_session_constant)(const Datum *first);
@@ -172,6 +174,7 @@ typedef struct AggInfo {
     bool zero_if_empty; /* else NULL */
     bool ordered;     /* the order of input matters (string_agg, array_agg): ORDER BY is honoured */
     bool ordered_set; /* called with WITHIN GROUP: what it is ordered by are the last arguments */
+    bool is_newer;    /* as in FuncInfo */
     const char *example; /* "select agg => text" */
     const char *extension;
 } AggInfo;

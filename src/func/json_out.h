@@ -14,4 +14,7 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
 /* Its key in an object: its text, quoted. 22023 for NULL, arrays, rows and JSON. */
 Status json_append_key(Ctx *ctx, StrBuf *buf, const TypeIoContext *io, const Datum *key);
 
+/* As json_populate_record fills a field. `value` comes as a NULL of the wanted type. */
+Status json_populate_value(FuncCall *call, JsonValue json, Datum *value);
+
 #endif

@@ -5,6 +5,7 @@
 // where the answer is (sind(30) = 0.5). See kernel.h.
 #include "base/hash.h"
 #include "func/rows.h"
+#include "func/scalar/random.h"
 #include "os/random.h"
 
 #include <math.h>
@@ -283,7 +284,7 @@ Status func_pi(KERNEL_PARAMS)
 #define GOLDEN_STEP 0x9e3779b97f4a7c15ULL
 
 /* The session's generator is a counter (splitmix64): workers take steps of it atomically. */
-static Status take_random(FuncCall *call, uint32_t count, uint64_t *out)
+Status func_take_random(FuncCall *call, uint32_t count, uint64_t *out)
 {
     Status st = OK;
 
@@ -301,7 +302,7 @@ Status func_random(KERNEL_PARAMS)
     Status st = OK;
     uint64_t state;
 
-    TRY(take_random(call, rows, &state));
+    TRY(func_take_random(call, rows, &state));
     for (uint32_t i = 0; i < rows; i++) {
         state += GOLDEN_STEP;
         vector_flat(out, double)[i] = (double)(hash_u64(state) >> 11) * 0x1.0p-53;

@@ -4,7 +4,9 @@
 // next value in call->state. See SetFunc in func.h.
 #include "func/elements.h"
 #include "func/func_int.h"
+#include "func/zone.h"
 #include "types/datetime.h"
+#include "types/timezone.h"
 
 typedef struct Series {
     int64_t next;
@@ -157,7 +159,10 @@ static Status series_moments(FuncCall *call, const Datum *args, Batch *out, bool
     Interval step = args[2].interval;
     int128_t sign = interval_sort_value(step);
     const TimeZone *zone = call->io ? call->io->zone : NULL;
+    TimeZone space;
 
+    if (call->func->args_count > 3)
+        TRY(func_find_zone(call->ctx, datum_str(&args[3]), &space, &zone));
     if (fresh) {
         series->next = args[0].int64;
         if (sign == 0)

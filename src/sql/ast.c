@@ -401,7 +401,11 @@ static NameStrength figure_name(const AstNode *node, Str *name)
         return path->count > 0 ? strong(path->items[path->count - 1], name) : NAME_NONE;
     }
     case AST_INDIRECTION: return figure_indirection((const AstIndirection *)node, name);
-    case AST_FUNC_CALL: return strong(((const AstFuncCall *)node)->name.name, name);
+    case AST_FUNC_CALL: {
+        const AstFuncCall *call = (const AstFuncCall *)node;
+        return call->json && call->json->kind == AST_JSON_IS ? NAME_NONE
+                                                             : strong(call->name.name, name);
+    }
     case AST_NULLIF: return strong(STR("nullif"), name);
     case AST_CAST: {
         const AstCast *cast = (const AstCast *)node;

@@ -9,6 +9,7 @@
 #include "sql/ast_ddl.h"
 #include "sql/ast_expr.h"
 #include "sql/ast_external.h"
+#include "sql/ast_json.h"
 #include "sql/ast_literals.h"
 #include "sql/ast_merge.h"
 #include "sql/ast_node.h"

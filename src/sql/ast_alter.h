@@ -79,20 +79,20 @@ typedef struct AstDrop {
 } AstDrop;
 
 typedef enum AstAlterKind {
-    AST_ALTER_ADD_COLUMN,         /* column; if_exists means IF NOT EXISTS */
-    AST_ALTER_DROP_COLUMN,        /* name, if_exists, cascade */
-    AST_ALTER_COLUMN_TYPE,        /* name, column (type, collation), expr = USING */
-    AST_ALTER_SET_DEFAULT,        /* name, expr */
-    AST_ALTER_DROP_DEFAULT,       /* name */
-    AST_ALTER_SET_NOT_NULL,       /* name */
-    AST_ALTER_DROP_NOT_NULL,      /* name */
-    AST_ALTER_DROP_EXPRESSION,    /* name, if_exists */
-    AST_ALTER_ADD_IDENTITY,       /* name, constraint */
-    AST_ALTER_SET_IDENTITY,       /* name, options */
-    AST_ALTER_DROP_IDENTITY,      /* name, if_exists */
-    AST_ALTER_SET_STATISTICS,     /* name, number */
-    AST_ALTER_SET_STORAGE,        /* name, value */
-    AST_ALTER_SET_COMPRESSION,    /* name, value */
+    AST_ALTER_ADD_COLUMN,      /* column; if_exists means IF NOT EXISTS */
+    AST_ALTER_DROP_COLUMN,     /* name, if_exists, cascade */
+    AST_ALTER_COLUMN_TYPE,     /* name, column (type, collation), expr = USING or SET EXPRESSION */
+    AST_ALTER_SET_DEFAULT,     /* name, expr */
+    AST_ALTER_DROP_DEFAULT,    /* name */
+    AST_ALTER_SET_NOT_NULL,    /* name */
+    AST_ALTER_DROP_NOT_NULL,   /* name */
+    AST_ALTER_DROP_EXPRESSION, /* name, if_exists */
+    AST_ALTER_ADD_IDENTITY,    /* name, constraint */
+    AST_ALTER_SET_IDENTITY,    /* name, options */
+    AST_ALTER_DROP_IDENTITY,   /* name, if_exists */
+    AST_ALTER_SET_STATISTICS,  /* name, number */
+    AST_ALTER_SET_STORAGE,     /* name, value */
+    AST_ALTER_SET_COMPRESSION, /* name, value */
     AST_ALTER_SET_COLUMN_OPTIONS, /* name, options */
     AST_ALTER_RESET_COLUMN_OPTIONS,
     AST_ALTER_ADD_CONSTRAINT,      /* constraint */
@@ -131,6 +131,7 @@ typedef struct AstAlterCommand {
     AstRole *role;
     bool if_exists;
     bool cascade;
+    bool sets_expression; /* the column keeps its type */
 } AstAlterCommand;
 
 typedef struct AstAlterTable {

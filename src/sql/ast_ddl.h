@@ -20,7 +20,7 @@ typedef enum AstConstraintKind {
     AST_CONSTR_NOT_NULL,
     AST_CONSTR_DEFAULT,
     AST_CONSTR_IDENTITY,  /* generated_always, options of the sequence */
-    AST_CONSTR_GENERATED, /* GENERATED ALWAYS AS (expr) STORED */
+    AST_CONSTR_GENERATED, /* GENERATED ALWAYS AS (expr), STORED or VIRTUAL */
     AST_CONSTR_CHECK,
     AST_CONSTR_PRIMARY_KEY,
     AST_CONSTR_UNIQUE,
@@ -60,6 +60,7 @@ typedef struct AstColumnDef {
     AstName collation;
     AstList constraints; /* AstConstraint, deferrability folded in */
     Str compression;
+    Str storage;
 } AstColumnDef;
 
 typedef enum AstLikeOption {

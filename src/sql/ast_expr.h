@@ -73,6 +73,7 @@ typedef struct AstFuncCall {
     bool distinct;   /* f(DISTINCT x) */
     bool variadic;   /* f(..., VARIADIC x) */
     bool sql_syntax; /* written EXTRACT(..), POSITION(.. IN ..), x AT TIME ZONE y, ... */
+    struct AstJson *json;      /* the clauses of an SQL/JSON construct; else NULL */
 } AstFuncCall;
 
 typedef struct AstNamedArg {

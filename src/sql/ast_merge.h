@@ -14,9 +14,16 @@ typedef enum AstMergeAction {
     AST_MERGE_DELETE
 } AstMergeAction;
 
+typedef enum AstMergeMatch {
+    AST_MERGE_MATCHED,
+    AST_MERGE_SOURCE_ONLY, /* NOT MATCHED [BY TARGET] */
+    AST_MERGE_TARGET_ONLY, /* NOT MATCHED BY SOURCE */
+    AST_MERGE_MATCHES
+} AstMergeMatch;
+
 typedef struct AstMergeWhen {
     AstNode node;
-    bool matched;
+    AstMergeMatch match;
     AstNode *condition;
     AstMergeAction action;
     AstList targets;      /* AstTarget: INSERT's columns, UPDATE's SET list */
@@ -31,6 +38,8 @@ typedef struct AstMerge {
     AstNode *source; /* an item of FROM */
     AstNode *condition;
     AstList when; /* AstMergeWhen */
+    AstList returning;
+    AstRowNames row_names;
 } AstMerge;
 
 #endif

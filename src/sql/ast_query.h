@@ -177,7 +177,7 @@ typedef struct AstCte {
     Str name;
     AstNames columns;
     AstMaterialize materialize;
-    AstNode *query; /* AstSelect, AstInsert, AstUpdate, AstDelete */
+    AstNode *query; /* AstSelect, AstInsert, AstUpdate, AstDelete, AstMerge */
     struct {
         AstNames columns; /* empty: no SEARCH clause */
         bool breadth_first;
@@ -249,6 +249,11 @@ typedef struct AstOnConflict {
     AstNode *where;
 } AstOnConflict;
 
+/* RETURNING WITH (OLD AS name, NEW AS name); each may be absent. */
+typedef struct AstRowNames {
+    Str before, after;
+} AstRowNames;
+
 typedef struct AstInsert {
     AstNode node;
     AstWith *with;
@@ -258,6 +263,7 @@ typedef struct AstInsert {
     AstOverriding overriding;
     AstOnConflict *on_conflict;
     AstList returning; /* AstTarget */
+    AstRowNames row_names;
 } AstInsert;
 
 typedef struct AstUpdate {
@@ -268,6 +274,7 @@ typedef struct AstUpdate {
     AstList from;
     AstNode *where;
     AstList returning;
+    AstRowNames row_names;
 } AstUpdate;
 
 typedef struct AstDelete {
@@ -277,6 +284,7 @@ typedef struct AstDelete {
     AstList from; /* USING */
     AstNode *where;
     AstList returning;
+    AstRowNames row_names;
 } AstDelete;
 
 typedef struct AstTruncate {

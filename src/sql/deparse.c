@@ -100,7 +100,7 @@ static void deparse_column_def(StrBuf *buf, const AstNode *node)
 {
     const AstColumnDef *column = (const AstColumnDef *)node;
 
-    sql_quote_identifier(buf, column->name);
+    sql_deparse_column_name(buf, column->name);
     strbuf_append_char(buf, ' ');
     sql_deparse_type(buf, column->type);
     if (column->collation.name.ptr != NULL) {
@@ -522,6 +522,29 @@ static const char *const overriding[] = {
     [AST_OVERRIDING_SYSTEM] = " OVERRIDING SYSTEM VALUE",
 };
 
+void sql_deparse_row_names(StrBuf *buf, const AstRowNames *names)
+{
+    if (names->before.ptr) {
+        strbuf_append_c(buf, " WITH (OLD AS ");
+        sql_quote_identifier(buf, names->before);
+    }
+    if (names->after.ptr) {
+        strbuf_append_c(buf, names->before.ptr ? ", NEW AS " : " WITH (NEW AS ");
+        sql_quote_identifier(buf, names->after);
+    }
+    if (names->before.ptr || names->after.ptr)
+        strbuf_append_char(buf, ')');
+}
+
+static void deparse_returning(StrBuf *buf, const AstList *targets, const AstRowNames *names)
+{
+    if (targets->count == 0)
+        return;
+    strbuf_append_c(buf, " RETURNING");
+    sql_deparse_row_names(buf, names);
+    deparse_items(buf, " ", targets, deparse_target);
+}
+
 static void deparse_insert(StrBuf *buf, const AstInsert *insert)
 {
     deparse_with(buf, insert->with);
@@ -539,7 +562,7 @@ static void deparse_insert(StrBuf *buf, const AstInsert *insert)
         sql_deparse_query(buf, insert->source);
     }
     deparse_on_conflict(buf, insert->on_conflict);
-    deparse_items(buf, " RETURNING ", &insert->returning, deparse_target);
+    deparse_returning(buf, &insert->returning, &insert->row_names);
 }
 
 static void deparse_update(StrBuf *buf, const AstUpdate *update)
@@ -550,7 +573,7 @@ static void deparse_update(StrBuf *buf, const AstUpdate *update)
     deparse_set(buf, &update->set);
     deparse_items(buf, " FROM ", &update->from, deparse_from_item);
     deparse_clause(buf, " WHERE ", update->where);
-    deparse_items(buf, " RETURNING ", &update->returning, deparse_target);
+    deparse_returning(buf, &update->returning, &update->row_names);
 }
 
 static void deparse_delete(StrBuf *buf, const AstDelete *deletion)
@@ -560,7 +583,16 @@ static void deparse_delete(StrBuf *buf, const AstDelete *deletion)
     deparse_table_ref(buf, deletion->table);
     deparse_items(buf, " USING ", &deletion->from, deparse_from_item);
     deparse_clause(buf, " WHERE ", deletion->where);
-    deparse_items(buf, " RETURNING ", &deletion->returning, deparse_target);
+    deparse_returning(buf, &deletion->returning, &deletion->row_names);
+}
+
+const char *sql_merge_match_words(AstMergeMatch match)
+{
+    static const char *const words[] = {[AST_MERGE_MATCHED] = "WHEN MATCHED",
+                                        [AST_MERGE_SOURCE_ONLY] = "WHEN NOT MATCHED",
+                                        [AST_MERGE_TARGET_ONLY] = "WHEN NOT MATCHED BY SOURCE"};
+
+    return words[match];
 }
 
 static void deparse_merge_when(StrBuf *buf, const AstMergeWhen *when)
@@ -570,7 +602,7 @@ static void deparse_merge_when(StrBuf *buf, const AstMergeWhen *when)
                                           [AST_MERGE_UPDATE] = " THEN UPDATE",
                                           [AST_MERGE_DELETE] = " THEN DELETE"};
 
-    strbuf_append_c(buf, when->matched ? " WHEN MATCHED" : " WHEN NOT MATCHED");
+    strbuf_printf(buf, " %s", sql_merge_match_words(when->match));
     deparse_clause(buf, " AND ", when->condition);
     strbuf_append_c(buf, actions[when->action]);
     if (when->action != AST_MERGE_INSERT) {
@@ -595,6 +627,7 @@ static void deparse_merge(StrBuf *buf, const AstMerge *merge)
     deparse_clause(buf, " ON ", merge->condition);
     for (uint32_t i = 0; i < merge->when.count; i++)
         deparse_merge_when(buf, (const AstMergeWhen *)merge->when.items[i]);
+    deparse_returning(buf, &merge->returning, &merge->row_names);
 }
 
 void sql_deparse_query(StrBuf *buf, const AstNode *query)

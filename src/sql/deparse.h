@@ -29,6 +29,15 @@ void sql_deparse_window(StrBuf *buf, const AstWindowDef *window);
 void sql_deparse_exprs(StrBuf *buf, const AstList *exprs);
 void sql_deparse_names(StrBuf *buf, const AstNames *names);
 void sql_deparse_indirection(StrBuf *buf, const AstList *steps);
+/* The name in front of a type. */
+void sql_deparse_column_name(StrBuf *buf, Str name);
+/* An SQL/JSON construct, without FILTER and OVER; and one of its arguments. */
+void sql_deparse_json(StrBuf *buf, const AstFuncCall *call);
+void sql_deparse_json_format(StrBuf *buf, const AstJsonFormat *format);
+/* " WITH (OLD AS o)" after RETURNING, if there are such names. */
+void sql_deparse_row_names(StrBuf *buf, const AstRowNames *names);
+/* "WHEN NOT MATCHED BY SOURCE" and its siblings. */
+const char *sql_merge_match_words(AstMergeMatch match);
 
 /* [catalog.][schema.]name, each quoted where needed. */
 void sql_quote_name(StrBuf *buf, const AstName *name);

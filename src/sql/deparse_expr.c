@@ -24,6 +24,16 @@ void sql_quote_name(StrBuf *buf, const AstName *name)
     sql_quote_identifier(buf, name->name);
 }
 
+/* The grammar takes "format json" and "without time" for clauses. It reads them as names only if
+   the text needs none of those clauses (PARSE-4). */
+void sql_deparse_column_name(StrBuf *buf, Str name)
+{
+    if (str_is(name, "format") || str_is(name, "without"))
+        strbuf_printf(buf, "\"%.*s\"", (int)name.len, name.ptr);
+    else
+        sql_quote_identifier(buf, name);
+}
+
 void sql_deparse_names(StrBuf *buf, const AstNames *names)
 {
     for (uint32_t i = 0; i < names->count; i++) {
@@ -601,8 +611,12 @@ static void deparse_func_call(StrBuf *buf, const AstFuncCall *call)
 {
     if (call->sql_syntax && deparse_sql_syntax(buf, call))
         return;
-    sql_quote_name(buf, &call->name);
-    deparse_call_args(buf, call);
+    if (call->json && call->name.schema.ptr == NULL) {
+        sql_deparse_json(buf, call);
+    } else {
+        sql_quote_name(buf, &call->name);
+        deparse_call_args(buf, call);
+    }
     if (call->within_group) {
         strbuf_append_c(buf, " WITHIN GROUP (ORDER BY ");
         sql_deparse_sort_keys(buf, &call->order);
@@ -624,7 +638,10 @@ static void deparse_func_call(StrBuf *buf, const AstFuncCall *call)
 
 static void deparse_named_arg(StrBuf *buf, const AstNamedArg *named)
 {
-    sql_quote_identifier(buf, named->name);
+    if (sql_keyword(named->name) == SQL_KEYWORD_COLUMN_NAME) /* such as json, since version 17 */
+        strbuf_printf(buf, "\"%.*s\"", (int)named->name.len, named->name.ptr);
+    else
+        sql_quote_identifier(buf, named->name);
     strbuf_append_c(buf, " => ");
     sql_deparse_expr(buf, named->arg);
 }
@@ -789,6 +806,7 @@ void sql_deparse_expr(StrBuf *buf, const AstNode *expr)
     case AST_COLLATE: deparse_collate(buf, (const AstCollate *)expr); break;
     case AST_SUBLINK: deparse_sublink(buf, (const AstSublink *)expr); break;
     case AST_SQL_VALUE: deparse_sql_value(buf, (const AstSqlValue *)expr); break;
+    case AST_JSON_FORMAT: sql_deparse_json_format(buf, (const AstJsonFormat *)expr); break;
     case AST_TYPE_NAME: sql_deparse_type(buf, (const AstTypeName *)expr); break;
     default: deparse_test(buf, expr); break;
     }

@@ -220,6 +220,48 @@ static Status cannot_cast(Ddl *d, const AstAlterCommand *command, SqlType type)
     return E_DATATYPE_MISMATCH;
 }
 
+/* SET EXPRESSION converts the column to its own type, by the new expression. */
+static Status prepare_expression(Ddl *d, TableChange *change, const AstAlterCommand *command)
+{
+    Status st = OK;
+    const Table *old = change->before;
+    Conversion conversion = {.ast = command->column};
+    uint32_t at;
+
+    TRY(ddl_table_column(d, old, command->name, &at));
+    conversion.typed = old->columns[at];
+    conversion.column_id = conversion.typed.id;
+    if (conversion.typed.generated != GENERATED_STORED)
+        FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "column \"%.*s\" of relation \"%.*s\" is not a generated column",
+             STR_ARGS(command->name), STR_ARGS(old->object.name));
+    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, command->expr, old, conversion.typed.type,
+                      &conversion.value));
+    array_push(d->scope, &change->conversions, conversion);
+done:
+    return st;
+}
+
+static Status set_expression(Ddl *d, TableChange *change, TableDraft *draft, uint32_t at,
+                             AstNode *expr)
+{
+    Status st = OK;
+
+    /* The new values are computed from the rows as they were. */
+    for (uint32_t i = 0; i < change->conversions.count; i++) {
+        if (change->conversions.data[i].ast && change->conversions.data[i].ast->type)
+            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                 "SET EXPRESSION and a change of type need separate statements");
+    }
+    draft->columns.data[at].missing = datum_null(draft->columns.data[at].type);
+    TRY(ddl_store_generated(d, draft, at, &(AstConstraint){.expr = expr}));
+    alter_forget_statistics(d, draft, draft->columns.data[at].id);
+    change->rewrites = true;
+    TRY(alter_put(d, draft, false));
+done:
+    return st;
+}
+
 Status alter_prepare_type(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
@@ -231,6 +273,8 @@ Status alter_prepare_type(Ddl *d, Oid table, const AstAlterCommand *command)
     uint32_t at;
     char serial;
 
+    if (command->sets_expression)
+        return prepare_expression(d, change, command);
     if (command->expr)
         TRY(sql_bind_expr(d->ctx, d->scope, d->bind, value, old, sql_type(OID_INVALID), &uncast));
     TRY(ddl_table_column(d, old, command->name, &at));
@@ -266,6 +310,8 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     while (conversion->ast != command->column)
         conversion++;
     ddl_draft_from(d, now, &draft);
+    if (command->sets_expression)
+        return set_expression(d, change, &draft, at, command->expr);
     Column *column = &draft.columns.data[at];
     const Column *old = &change->before->columns[ddl_column_by_id(change->before, column->id)];
 

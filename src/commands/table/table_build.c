@@ -196,6 +196,7 @@ Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *seria
     if (domain && out->collation == OID_INVALID)
         out->collation = domain->collation;
     TRY(options_check_compression(d->ctx, ast->compression));
+    TRY(options_check_storage(d->ctx, ast->storage));
 done:
     return st;
 }

@@ -277,7 +277,9 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
         update[i] = excluded->columns[i];
     row.columns_count = excluded->columns_count;
     rows_set_system_column(worker->batch, &row, columns, OID_XID, 1);
-    TRY(returning_add(self->writer, self->returning, &row));
+    self->returning->replaced = existing;
+    st = returning_add(self->writer, self->returning, &row);
+    self->returning->replaced = NULL;
 done:
     return st;
 }

@@ -9,23 +9,32 @@
 typedef struct MergeStage {
     Stage stage;
     const Plan *plan;
+    RowStore *returned; /* may be NULL */
 } MergeStage;
 
 typedef struct MergeState {
     const ModifyPlan *plan;
-    RowWriter **writers; /* by clause; NULL: DO NOTHING */
-    AggTable *seen;      /* keys of rows updated or deleted */
-    RowClaims *claims;   /* may be NULL */
+    RowWriter **writers;  /* by clause; NULL: DO NOTHING */
+    AggTable *seen;       /* keys of rows updated or deleted */
+    RowClaims *claims;    /* may be NULL */
+    Returning *returning; /* may be NULL */
 } MergeState;
 
-static Status check_once(Worker *worker, MergeState *state, const Batch *rows)
+static Status check_once(Worker *worker, MergeState *state, const struct PartitionRouting *routing,
+                         const Batch *rows)
 {
     Status st = OK;
     uint32_t *fresh = scope_new_array(worker->batch, uint32_t, rows->rows_count), count;
     const Vector *keys = &rows->columns[1 + state->plan->table->columns_count];
 
     TRY(keys_first_seen(worker, state->seen, keys, rows->rows_count, fresh, &count));
-    if (count < rows->rows_count) {
+    Batch fresh_rows = {rows->rows_count, rows->columns_count - 1, rows->columns + 1};
+    /* Another part of the statement may have written it. The key is where a DELETE has it. */
+    TRY(rows_drop_rewritten(
+        worker,
+        &(ModifyPlan){.kind = MODIFY_DELETE, .table = state->plan->table, .routing = routing},
+        &fresh_rows));
+    if (count < rows->rows_count || fresh_rows.rows_count < rows->rows_count) {
         st = error_raise(worker->ctx, E_CARDINALITY_VIOLATION,
                          "MERGE command cannot affect row a second time");
         error_hint(worker->ctx,
@@ -35,36 +44,37 @@ done:
     return st;
 }
 
-/* Rows of one clause, as its writer wants them: new row, old row, key. */
+/* Rows of one clause, as its writer wants them: new row, old row, key; then their numbers. */
 static Status write_run(Worker *worker, MergeState *state, uint32_t action, const Batch *rows)
 {
     Status st = OK;
     RowWriter *writer = state->writers[action];
     const MergeAction *plan = &state->plan->actions[action];
     uint32_t count = state->plan->table->columns_count;
-    Vector *columns = scope_new_array(worker->batch, Vector, 2 * count + 1);
+    Vector *columns = scope_new_array(worker->batch, Vector, 2 * count + 2);
     Batch out = {rows->rows_count, count, columns};
-    Applied applied = {0};
+    Applied applied = {.returning = state->returning};
 
     memcpy(columns, rows->columns + plan->first, count * sizeof *columns);
-    if (plan->modify->kind == MODIFY_INSERT) {
-        TRY(row_writer_apply(writer, &out, &applied));
-        goto done;
+    if (plan->modify->kind != MODIFY_INSERT) {
+        TRY(check_once(worker, state, plan->modify->routing, rows));
+        TRY(row_writer_check_policies(writer, POLICY_OLD_ROW,
+                                      &(Batch){rows->rows_count, count, rows->columns + 1}));
+        uint32_t old_at = plan->modify->kind == MODIFY_UPDATE ? count : 0;
+        memcpy(columns + old_at, rows->columns + 1, (count + 1) * sizeof *columns);
+        out.columns_count = old_at + count + 1;
     }
-    TRY(check_once(worker, state, rows));
-    TRY(row_writer_check_policies(writer, POLICY_OLD_ROW,
-                                  &(Batch){rows->rows_count, count, rows->columns + 1}));
-    if (plan->modify->kind == MODIFY_DELETE) {
-        columns[count] = rows->columns[1 + count];
-        out.columns_count = count + 1;
-        TRY(row_writer_apply(writer, &out, &applied));
-        goto done;
+    if (state->returning) {
+        Vector *numbers = &columns[out.columns_count++];
+        vector_init_flat(numbers, worker->batch, sql_type(OID_INT4), rows->rows_count);
+        for (uint32_t i = 0; i < rows->rows_count; i++)
+            vector_flat(numbers, int32_t)[i] = (int32_t)i;
+        state->returning->merged = rows;
     }
-    memcpy(columns + count, rows->columns + 1, (count + 1) * sizeof *columns);
-    out.columns_count = 2 * count + 1;
     TRY(row_writer_apply(writer, &out, &applied));
 done:
-    worker->query->rows_modified += applied.count;
+    if (!state->plan->in_with)
+        worker->query->rows_modified += applied.count;
     return st;
 }
 
@@ -103,6 +113,8 @@ static Status merge_open(Worker *worker, Stage *stage, void **out)
                 TRY(row_writer_new(worker, plan->actions[i].modify, &state->writers[i]));
         }
     }
+    if (plan->has_returning)
+        TRY(returning_new(worker, node, ((MergeStage *)stage)->returned, &state->returning));
     state->claims = row_claims_new(worker, node, &(ClaimSink){write_runs, state, state->writers});
     *out = state;
 done:
@@ -136,7 +148,7 @@ static Status merge_prepare(Query *query, void *arg)
 
 static const StageOps merge_ops = {.name = "merge", .open = merge_open, .push = merge_push};
 
-Status build_merge(Query *query, const Plan *plan, RowStore *buffer)
+Status build_merge(Query *query, const Plan *plan, RowStore *buffer, RowStore *returned)
 {
     Status st = OK;
     MergeStage *self = scope_new(query->scope, MergeStage);
@@ -144,6 +156,7 @@ Status build_merge(Query *query, const Plan *plan, RowStore *buffer)
 
     self->plan = plan;
     *rows = buffer;
+    self->returned = returned;
     Stage *entry = stage_init(query, &self->stage, &merge_ops, NULL, true);
     query_add_step(query, merge_prepare, &self->stage);
     if (query->row_by_row && query_runs_routines(query)) {

@@ -45,24 +45,52 @@ static void written_keys(const RowWriter *writer, uint32_t rows, Vector *out)
     }
 }
 
+/* Makes the rows the child's columns, followed by ModifyPlan.returned. */
+static void add_returned(Scope *scope, const Returning *returning, Batch *rows)
+{
+    const ModifyPlan *plan = &returning->plan->modify;
+    uint32_t first = returning->plan->children[0]->columns_count,
+             count = plan->table->columns_count;
+    Vector *columns = scope_new_array(scope, Vector, first + plan->returned_count);
+    Batch child = *rows;
+
+    if (returning->merged) {
+        uint32_t *numbers = scope_new_array(scope, uint32_t, rows->rows_count);
+        for (uint32_t i = 0; i < rows->rows_count; i++)
+            numbers[i] = (uint32_t)vector_at(&rows->columns[rows->columns_count - 1], int32_t, i);
+        batch_slice(&child, scope, returning->merged, numbers, rows->rows_count);
+        memcpy(columns + first, rows->columns, count * sizeof *columns);
+    } else if (returning->replaced) {
+        Batch old = rows_reorder(scope, returning->replaced, returning->positions,
+                                 returning->positions_count, 1);
+        memcpy(columns + first, old.columns, count * sizeof *columns);
+        datum_to_vector(&(Datum){.type = sql_type(OID_BOOL), .boolean = true}, scope,
+                        &columns[first + count]);
+    } else {
+        for (uint32_t i = 0; i < plan->returned_count; i++)
+            vector_init_const(&columns[first + i], scope, plan->returned[i].type, NULL);
+    }
+    memcpy(columns, child.columns, first * sizeof *columns);
+    *rows = (Batch){rows->rows_count, first + plan->returned_count, columns};
+}
+
 Status returning_add(const RowWriter *writer, Returning *returning, const Batch *rows)
 {
     Status st = OK;
     Worker *worker = writer->worker;
     const Vector *v;
-    Batch reordered;
+    Batch seen = *rows;
 
-    if (returning->positions || returning->key_at != UINT32_MAX) {
-        reordered =
-            rows_reorder(worker->batch, rows, returning->positions, returning->positions_count, 1);
-        rows = &reordered;
-    }
+    if (returning->positions || returning->key_at != UINT32_MAX)
+        seen = rows_reorder(worker->batch, rows, returning->positions, returning->positions_count,
+                            writer->plan->kind == MODIFY_UPDATE ? 2 : 1);
     if (returning->key_at != UINT32_MAX)
-
-        written_keys(writer, rows->rows_count, &reordered.columns[returning->key_at]);
+        written_keys(writer, rows->rows_count, &seen.columns[returning->key_at]);
+    if (returning->plan->modify.returned)
+        add_returned(worker->batch, returning, &seen);
 
     for (uint32_t i = 0; i < returning->count; i++) {
-        TRY(eval_run(worker, returning->evals[i], rows, &v));
+        TRY(eval_run(worker, returning->evals[i], &seen, &v));
         returning->columns[i] = *v;
     }
     Batch out = {rows->rows_count, returning->count, returning->columns};
@@ -78,7 +106,8 @@ static uint32_t written_key_at(const Plan *modify)
     const Plan *rows = modify->children[0];
     uint32_t last = rows->columns_count - 1;
 
-    if (table->object.kind != OBJECT_TABLE || modify->modify.kind == MODIFY_DELETE)
+    if (table->object.kind != OBJECT_TABLE || modify->modify.kind == MODIFY_DELETE ||
+        modify->modify.kind == MODIFY_MERGE)
         return UINT32_MAX;
     if (modify->modify.kind == MODIFY_UPDATE)
         return 2 * table->columns_count;
@@ -87,22 +116,20 @@ static uint32_t written_key_at(const Plan *modify)
                : UINT32_MAX;
 }
 
-static Status returning_new(Worker *worker, const ModifyStage *self, Returning **out)
+Status returning_new(Worker *worker, const Plan *modify, RowStore *rows, Returning **out)
 {
-    Status st = OK;
-    const ModifyPlan *plan = &self->plan->modify;
-    Visible visible = visible_of(self->plan->children[0]);
-    Returning *returning = scope_new(worker->scope, Returning);
+    const ModifyPlan *plan = &modify->modify;
+    Visible visible = visible_of(modify->children[0]);
+    Returning *returning = *out = scope_new(worker->scope, Returning);
 
+    visible.second = plan->returned;
+    visible.second_count = plan->returned_count;
+    returning->plan = modify;
     returning->count = plan->returning.count;
     returning->columns = scope_new_array(worker->scope, Vector, returning->count + 1);
-    returning->rows = self->returned;
-    returning->key_at = written_key_at(self->plan);
-
-    TRY(eval_compile_list(worker, &plan->returning, &visible, &returning->evals));
-    *out = returning;
-done:
-    return st;
+    returning->rows = rows;
+    returning->key_at = written_key_at(modify);
+    return eval_compile_list(worker, &plan->returning, &visible, &returning->evals);
 }
 
 Status keys_first_seen(Worker *worker, AggTable *seen, const Vector *keys, uint32_t rows,
@@ -182,7 +209,7 @@ static Status modify_open(Worker *worker, Stage *stage, void **out)
 
     TRY(row_writer_new(worker, plan, &state->writer));
     if (self->returned)
-        TRY(returning_new(worker, self, &state->returning));
+        TRY(returning_new(worker, self->plan, self->returned, &state->returning));
     if (plan->conflict && !plan->routing)
         TRY(conflict_new(state->writer, state->returning, &state->conflict));
     if (self->joins)
@@ -295,13 +322,15 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     ModifyStage *self = scope_new(query->scope, ModifyStage);
     bool buffered = !needs_no_buffer(child);
 
-    if (modify->kind == MODIFY_MERGE)
-        return build_merge(query, plan, store_of(query, child));
+    if (modify->has_returning)
+        self->returned = store_of(query, plan);
+    if (modify->kind == MODIFY_MERGE) {
+        TRY(build_merge(query, plan, store_of(query, child), self->returned));
+        goto done;
+    }
     self->plan = plan;
     self->joins = modify->kind != MODIFY_INSERT && modify->table->object.kind == OBJECT_TABLE &&
                   has_join(child);
-    if (modify->has_returning)
-        self->returned = store_of(query, plan);
     /* A routine sees the rows written before its call; the statement itself does not. */
     if (query_runs_routines(query))
         buffered = false;
@@ -320,9 +349,9 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
         TRY(build_plan(query, child, entry));
     }
     query_add_step(query, modify_finish, &self->stage);
-    if (modify->has_returning)
-        pipeline_add(query, store_source_new(query, store_ref(query, self->returned)), to);
 done:
+    if (st == OK && modify->has_returning)
+        pipeline_add(query, store_source_new(query, store_ref(query, self->returned)), to);
     return st;
 }
 

@@ -17,8 +17,13 @@ typedef struct Returning {
     const uint32_t *positions; /* for a partition's rows: where the parent's columns are */
     uint32_t positions_count;
     uint32_t key_at; /* the column that takes the written row's key, for ctid; or UINT32_MAX */
-
+    const Plan *plan;
+    const Batch *merged;   /* MERGE: the child's rows; a written row ends in its number there */
+    const Batch *replaced; /* ON CONFLICT: the old row; NULL if the row was inserted */
 } Returning;
+
+/* `rows` takes the values. */
+Status returning_new(Worker *worker, const Plan *modify, RowStore *rows, Returning **out);
 
 /* Keeps the RETURNING values of the rows that the writer has just written. */
 Status returning_add(const RowWriter *writer, Returning *returning, const Batch *rows);
@@ -49,8 +54,8 @@ Batch rows_reorder(Scope *scope, const Batch *rows, const uint32_t *positions, u
 /* Sets xmax or tableoid, which an INSERT's rows may have from column `first` on. */
 void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type, int64_t value);
 
-/* MERGE: its rows go to `buffer` before the first is written. */
-Status build_merge(Query *query, const Plan *plan, RowStore *buffer);
+/* MERGE: its rows go to `buffer` before the first is written. `returned` may be NULL. */
+Status build_merge(Query *query, const Plan *plan, RowStore *buffer, RowStore *returned);
 
 typedef struct Conflict Conflict;
 Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out);

@@ -18,10 +18,17 @@ typedef struct PathItem {
 } PathItem;
 typedef ARRAY(PathItem) PathItems;
 
+typedef struct PathVariable {
+    Str name;
+    PathItem value;
+} PathVariable;
+
 typedef struct PathRun {
     FuncCall *call;
     const JsonPath *path;
     Str root, variables;
+    const PathVariable *passed; /* by PASSING, instead of `variables` */
+    uint32_t passed_count;
     PathItem current;
     int64_t last; /* subscript of the innermost array */
     bool lenient; /* structural errors are ignored: in lax mode, and after .** */
@@ -42,6 +49,8 @@ Status path_built(PathRun *run, PathNode *next, PathItems *out);
 Status path_number(PathRun *run, PathNode *next, Numeric value, PathItems *out);
 /* Clears the error if it can be suppressed. */
 bool path_suppress(PathRun *run, Status status);
+/* A KernelCompile. */
+Status path_compile(Ctx *ctx, Scope *scope, Str text, void **out);
 
 /* path_predicate.c */
 Status path_test(PathRun *run, PathNode *node, PathItem item, PathTruth *out);
@@ -50,6 +59,12 @@ Status path_exists(PathRun *run, PathNode *node, PathItem item, bool *out);
 /* path_method.c */
 Status path_arithmetic(PathRun *run, PathNode *node, PathItem item, PathItems *out);
 Status path_method(PathRun *run, PathNode *node, PathItem item, PathItems *out);
+Status path_wrong_item(PathRun *run, const PathNode *node, Status status, const char *wanted);
+
+/* path_convert.c: .integer(), .string() and their siblings; what .date() and its siblings make of a
+   datetime that has been read. */
+Status path_convert(PathRun *run, PathNode *node, PathItem item, PathItems *out);
+Status path_convert_datetime(PathRun *run, const PathNode *node, Str text, PathItem *value);
 
 /* format_date_parse.c: fills in all but out->json. */
 Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out);

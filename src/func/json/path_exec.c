@@ -177,20 +177,27 @@ static Status predicate(PathRun *run, PathNode *node, PathItem item, PathItems *
     return path_built(run, node->next, out);
 }
 
-static Status apply(PathRun *run, PathNode *node, PathItem item, PathItems *out)
+static Status variable(PathRun *run, PathNode *node, PathItems *out)
 {
     uint32_t at;
 
+    for (uint32_t i = 0; i < run->passed_count; i++) {
+        if (str_equal(run->passed[i].name, node->text))
+            return path_execute(run, node->next, run->passed[i].value, out);
+    }
+    if (run->variables.len == 0 || !jsonb_find(run->variables, node->text, &at))
+        return error_raise(run->call->ctx, E_UNDEFINED_OBJECT,
+                           "could not find jsonpath variable \"%s\"", node->text.ptr);
+    return path_execute(run, node->next, (PathItem){.json = jsonb_at(run->variables, at)}, out);
+}
+
+static Status apply(PathRun *run, PathNode *node, PathItem item, PathItems *out)
+{
     switch (node->kind) {
     case PATH_LITERAL: item = (PathItem){.json = node->text}; break;
     case PATH_ROOT: item = (PathItem){.json = run->root}; break;
     case PATH_CURRENT: item = run->current; break;
-    case PATH_VARIABLE:
-        if (run->variables.len == 0 || !jsonb_find(run->variables, node->text, &at))
-            return error_raise(run->call->ctx, E_UNDEFINED_OBJECT,
-                               "could not find jsonpath variable \"%s\"", node->text.ptr);
-        item = (PathItem){.json = jsonb_at(run->variables, at)};
-        break;
+    case PATH_VARIABLE: return variable(run, node, out);
     case PATH_LAST: return path_number(run, node->next, numeric_from_int64(run->last), out);
     case PATH_KEY: return member(run, node, item, out);
     case PATH_ANY_KEY:
@@ -245,7 +252,7 @@ done:
 
 // --- the functions: (target, path [, vars [, silent]]) ---
 
-static Status compile(Ctx *ctx, Scope *scope, Str text, void **out)
+Status path_compile(Ctx *ctx, Scope *scope, Str text, void **out)
 {
     *out = scope_new(scope, JsonPath);
     return jsonpath_parse(ctx, scope, text, *out);
@@ -265,7 +272,7 @@ static Status start(FuncCall *call, const Datum *arg, PathRun *out)
                      .root = datum_str(arg),
                      .current.json = datum_str(arg),
                      .variables = call->args_count > 2 ? datum_str(&arg[2]) : (Str){0}};
-    TRY(kernel_compiled(call, datum_str(&arg[1]), compile, &path));
+    TRY(kernel_compiled(call, datum_str(&arg[1]), path_compile, &path));
     out->path = path;
     out->lenient = !out->path->strict;
     if (out->variables.len && jsonb_kind(out->variables) != JSON_OBJECT)

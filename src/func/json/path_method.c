@@ -56,7 +56,7 @@ done:
     return st;
 }
 
-static Status wrong_item(PathRun *run, const PathNode *node, Status status, const char *wanted)
+Status path_wrong_item(PathRun *run, const PathNode *node, Status status, const char *wanted)
 {
     return error_raise(run->call->ctx, status,
                        "jsonpath item method .%s() can only be applied to %s",
@@ -79,9 +79,9 @@ static Status numeric_method(PathRun *run, PathNode *node, PathItem item, PathIt
         return path_number(run, node->next, result, out);
     }
     if (!path_is(item, JSON_NUMBER))
-        return wrong_item(run, node, E_JSON_NON_NUMERIC_ITEM,
-                          node->kind == PATH_DOUBLE ? "a string or numeric value"
-                                                    : "a numeric value");
+        return path_wrong_item(run, node, E_JSON_NON_NUMERIC_ITEM,
+                               node->kind == PATH_DOUBLE ? "a string or numeric value"
+                                                         : "a numeric value");
     result = value = jsonb_number(item.json);
     if (node->kind == PATH_ABS)
         result = numeric_abs(value);
@@ -108,7 +108,7 @@ static Status keyvalue(PathRun *run, PathNode *node, PathItem item, PathItems *o
     JsonbBuilder *builder = path_builder(run);
 
     if (!path_is(item, JSON_OBJECT))
-        return wrong_item(run, node, E_JSON_OBJECT_NOT_FOUND, "an object");
+        return path_wrong_item(run, node, E_JSON_OBJECT_NOT_FOUND, "an object");
     for (uint32_t i = 0; i < jsonb_count(item.json) && st == OK; i++) {
         jsonb_put_open(builder, true);
         jsonb_put_key(builder, STR("id"));
@@ -164,15 +164,17 @@ static Status datetime(PathRun *run, PathNode *node, PathItem item, PathItems *o
     PathItem value, shown = {0};
 
     if (!path_is(item, JSON_STRING))
-        return wrong_item(run, node, E_JSON_DATETIME_ARGUMENT, "a string");
+        return path_wrong_item(run, node, E_JSON_DATETIME_ARGUMENT, "a string");
     Str text = jsonb_string(item.json);
     scratch.scope = scope_open(scratch.scope, "datetime");
     Status st = format_read_datetime(
         &scratch, text, node->text.ptr ? node->text : iso_template(scratch.scope, text), &value);
     if (node->text.ptr == NULL && path_suppress(run, st))
-        FAIL(scratch.ctx, E_JSON_DATETIME_ARGUMENT, "datetime format is not recognized: \"%.*s\"",
-             (int)text.len, text.ptr);
+        FAIL(scratch.ctx, E_JSON_DATETIME_ARGUMENT, "%s format is not recognized: \"%.*s\"",
+             jsonpath_syntax[node->kind].text, (int)text.len, text.ptr);
     TRY(st);
+    if (node->kind != PATH_DATETIME)
+        TRY(path_convert_datetime(run, node, text, &value));
     StrBuf *buffer = kernel_buffer(&scratch);
     print_datetime(buffer, &value);
     jsonb_put_string(path_builder(run), strbuf_str(buffer));
@@ -197,11 +199,15 @@ Status path_method(PathRun *run, PathNode *node, PathItem item, PathItems *out)
         return path_built(run, node->next, out);
     case PATH_SIZE:
         if (!is_array && run->path->strict)
-            return run->lenient ? OK : wrong_item(run, node, E_JSON_ARRAY_NOT_FOUND, "an array");
+            return run->lenient ? OK
+                                : path_wrong_item(run, node, E_JSON_ARRAY_NOT_FOUND, "an array");
         return path_number(run, node->next,
                            numeric_from_int64(is_array ? jsonb_count(item.json) : 1), out);
     case PATH_KEYVALUE: return keyvalue(run, node, item, out);
-    case PATH_DATETIME: return datetime(run, node, item, out);
-    default: return numeric_method(run, node, item, out);
+    case PATH_ABS:
+    case PATH_FLOOR:
+    case PATH_CEILING:
+    case PATH_DOUBLE: return numeric_method(run, node, item, out);
+    default: return (node->kind >= PATH_DATETIME ? datetime : path_convert)(run, node, item, out);
     }
 }

@@ -3,6 +3,7 @@
 // JSON objects as rows: json_populate_record, json_to_record, their set forms and their jsonb
 // twins. The variant is the position of the JSON argument. See datum_kernel.h.
 #include "func/datum_kernel.h"
+#include "func/json_out.h"
 #include "types/json.h"
 #include "types/record.h"
 
@@ -135,6 +136,11 @@ static Status convert(FuncCall *call, JsonValue json, Datum *value)
 done:
     strbuf_free(&text);
     return st;
+}
+
+Status json_populate_value(FuncCall *call, JsonValue json, Datum *value)
+{
+    return convert(call, json, value);
 }
 
 /* The base row; failing that, the column definition list (FuncInfo.template_arg). */

@@ -9,6 +9,7 @@
 #include "exec/insert.h"
 #include "os/file.h"
 #include "session/audit/audit.h"
+#include "session/copy/copy_screen.h"
 #include "session/copy/copy_target.h"
 #include "session/route/delegation.h"
 #include "sql/ident.h"
@@ -27,6 +28,7 @@ typedef struct CopyIn {
     Scope *batch_scope;
     CopyOptions options;
     CopyParser *parser;
+    CopyScreen *screen;      /* may be NULL */
     PlannedStatement target; /* INSERT … DEFAULT VALUES: checks and index expressions */
     const Table *table;
     uint32_t columns_count;    /* in the input */
@@ -136,7 +138,7 @@ static Status check_header(void *arg, Ctx *ctx, const Str *names, uint32_t count
     return OK;
 }
 
-static void make_parser(CopyIn *copy)
+static Status make_parser(Session *session, CopyIn *copy)
 {
     bool *not_null = scope_new_array(copy->scope, bool, copy->columns_count + 1);
     bool *null = scope_new_array(copy->scope, bool, copy->columns_count + 1);
@@ -151,6 +153,10 @@ static void make_parser(CopyIn *copy)
         copy_parser_new(copy->scope, &copy->options, copy->columns_count, not_null, null);
     copy_parser_on_header(copy->parser, check_header, copy);
     copy->texts = scope_new_array(copy->scope, Str, (size_t)copy->columns_count * BATCH_ROWS + 1);
+    CopyRows rows = {&copy->options,      copy->parser,    copy->table,
+                     copy->columns_count, copy->column_at, copy->texts,
+                     BATCH_ROWS,          &copy->env,      &session->io};
+    return copy_screen_new(session, copy->scope, &rows, &copy->screen);
 }
 
 static void error_at_line(Session *session, const CopyIn *copy, uint64_t line, const char *column)
@@ -276,7 +282,7 @@ static Status cut_short(Session *session, CopyIn *copy, uint32_t rows)
 
     session->ctx.error = (Error){0};
     scope_reset(copy->batch_scope);
-    for (uint32_t i = 0; i < copy_parser_fields(copy->parser); i++) {
+    for (uint32_t i = 0; i < copy_parser_fields(copy->parser) && !copy->screen; i++) {
         const Column *column = &copy->table->columns[copy->column_at[i]];
         const Str *text = copy->texts + (size_t)i * BATCH_ROWS + rows;
         Status wrong = type_input_vector(&session->ctx, copy->batch_scope, column->type, text, 1,
@@ -299,6 +305,9 @@ static Status complete_rows(Session *session, CopyIn *copy)
     const Table *table = copy->table;
     Batch row = copy->input;
 
+    if (copy->screen)
+        TRY(copy_screen_fill(copy->screen, copy->batch_scope, &row, copy->input_at,
+                             copy->row_by_row ? 1 : row.rows_count));
     if (copy->row_by_row)
         batch_range(&row, copy->batch_scope, &copy->input, copy->input_at, 1);
     Batch none = {.rows_count = row.rows_count};
@@ -342,6 +351,8 @@ static Status make_batch(Session *session, CopyIn *copy, uint32_t rows)
     Scope *scope = copy->batch_scope;
     Vector *columns = scope_new_array(scope, Vector, table->columns_count + 1);
 
+    if (copy->screen)
+        TRY(copy_screen_run(copy->screen, &rows));
     st = convert_columns(session, copy, rows, columns, &rows);
     TRY(put_off(session, copy, st, rows));
     set_input(copy, columns, rows);
@@ -402,7 +413,9 @@ static Status insert_pending(Session *session, CopyIn *copy)
         return st;
     }
     if (st != OK) {
-        error_at_line(session, copy, copy_parser_line(copy->parser, copy->pending_at), NULL);
+        uint32_t row =
+            copy->screen ? copy_screen_source(copy->screen, copy->pending_at) : copy->pending_at;
+        error_at_line(session, copy, copy_parser_line(copy->parser, row), NULL);
         return st;
     }
     copy->has_pending = false;
@@ -470,7 +483,9 @@ static bool must_go_row_by_row(const CopyIn *copy)
 
     memcpy(exprs, copy->defaults, count * sizeof *exprs);
     exprs[count] = copy->where;
-    return modify_row_order(copy->target.plan, exprs, count + 1) != ROW_ORDER_NONE;
+    /* The defaults that markers stand for are not among these. */
+    return copy->options.default_marker.ptr ||
+           modify_row_order(copy->target.plan, exprs, count + 1) != ROW_ORDER_NONE;
 }
 
 static bool has_volatile_defaults(const CopyIn *copy)
@@ -533,7 +548,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     session_exec_env(session, snapshot, NULL, 0, &copy->env);
     TRY(inserter_open(&session->ctx, scope, &copy->env, &copy->target.plan->modify,
                       &copy->inserter));
-    make_parser(copy);
+    TRY(make_parser(session, copy));
 done:
     strbuf_free(&text);
     return st;
@@ -565,6 +580,8 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
         return session_answer(session, status);
     }
     txn_statement_end(session->txn);
+    if (copy->screen)
+        copy_screen_report(copy->screen);
     snprintf(run->tag, sizeof run->tag, "COPY %llu",
              (unsigned long long)inserter_rows(copy->inserter));
     session_copy_free(run);

@@ -81,8 +81,10 @@ void bind_note_dependency(Binder *b, Oid relation, uint32_t column_id)
 
 Expr *bind_named_ref(Binder *b, const RangeColumn *column, int32_t location)
 {
-    if (b->env->named_column && column->expr->kind == EXPR_COLUMN && !column->view) {
-        const ColumnInfo *info = bind_column_info(b, column->expr->column.id);
+    const Expr *value = column->origin ? column->origin : column->expr;
+
+    if (b->env->named_column && value->kind == EXPR_COLUMN && !column->view) {
+        const ColumnInfo *info = bind_column_info(b, value->column.id);
         if (info->table && info->attnum > 0)
             bind_note_dependency(b, info->table, (uint32_t)info->attnum - 1);
     }
@@ -91,8 +93,9 @@ Expr *bind_named_ref(Binder *b, const RangeColumn *column, int32_t location)
 
 void bind_need_column(Binder *b, const RangeColumn *column, bool is_written)
 {
+    const Expr *value = column->origin ? column->origin : column->expr;
     const ColumnInfo *info =
-        column->expr->kind == EXPR_COLUMN ? bind_column_info(b, column->expr->column.id) : NULL;
+        value->kind == EXPR_COLUMN ? bind_column_info(b, value->column.id) : NULL;
 
     if (info && info->read)
         need(b, *info->read);

@@ -4,6 +4,7 @@
 // to PLAN_MODIFY. VALUES lists become PLAN_VALUES at once, a query is projected.
 #include "catalog/partition/partition.h"
 #include "sql/bind/access.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/security/policies.h"
@@ -465,6 +466,37 @@ static Str target_name(const AstTableRef *ref, const Table *table)
     return ref->alias ? ref->alias->name : table->object.name;
 }
 
+/* There is an old row only where ON CONFLICT updates it. */
+static Status add_versions(Binder *b, const Insert *insert, Level *level, ModifyPlan *modify)
+{
+    Status st = OK;
+    const Table *table = insert->table;
+    uint32_t count = table->columns_count;
+    RowVersions rows = {.targets = &insert->ast->returning,
+                        .names = &insert->ast->row_names,
+                        .table = table,
+                        .view = insert->view};
+
+    TRY(bind_name_row_versions(b, level, &rows));
+    rows.before.ids = rows.after.ids = insert->ids;
+    rows.before.exists = expr_bool(b->scope, false);
+    if (rows.before.name.ptr && modify->conflict && modify->conflict->do_update) {
+        ColumnId *ids = scope_new_array(b->scope, ColumnId, count + 1);
+        modify->returned_count = count + 1;
+        modify->returned = scope_new_array(b->scope, PlanColumn, count + 1);
+        for (uint32_t i = 0; i <= count; i++) {
+            ids[i] = bind_new_column(b, level);
+            modify->returned[i] = (PlanColumn){
+                ids[i], i < count ? table->columns[i].type : sql_type(OID_BOOL), "old"};
+        }
+        rows.before.ids = ids;
+        rows.before.exists = expr_column(b->scope, ids[count], sql_type(OID_BOOL), "old");
+    }
+    TRY(bind_row_versions(b, level, &rows));
+done:
+    return st;
+}
+
 static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuery *out)
 {
     Status st = OK;
@@ -497,6 +529,8 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
     bind_insert_identity(b, returning, row, plan);
     if (insert->view)
         TRY(bind_view_rows(b, insert->view, returning, ast->table, NULL));
+    if (ast->returning.count)
+        TRY(add_versions(b, insert, returning, &plan->modify));
     TRY(bind_returning(b, returning, &ast->returning, plan, out));
     TRY(bind_change_policies(b, insert->view, NULL, &plan->modify));
 done:

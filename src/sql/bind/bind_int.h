@@ -8,6 +8,7 @@
 #define DBASPOT_SQL_BIND_BIND_INT_H
 
 #include "catalog/system_views.h"
+#include "sql/bind/clause.h"
 #include "sql/sql.h"
 #include "types/cast.h"
 
@@ -20,35 +21,6 @@
 
 typedef struct Level Level;
 typedef struct Cte Cte;
-
-/* Where an expression stands: decides what it may hold, and the words of the errors. */
-typedef enum Clause {
-    CLAUSE_NONE,
-    CLAUSE_TARGETS,
-    CLAUSE_WHERE,
-    CLAUSE_JOIN_ON,
-    CLAUSE_FROM_FUNCTION,
-    CLAUSE_FROM_SUBSELECT,
-    CLAUSE_GROUP,
-    CLAUSE_HAVING,
-    CLAUSE_ORDER,
-    CLAUSE_DISTINCT_ON,
-    CLAUSE_LIMIT,
-    CLAUSE_OFFSET,
-    CLAUSE_FILTER,
-    CLAUSE_VALUES,
-    CLAUSE_UPDATE,
-    CLAUSE_RETURNING,
-    CLAUSE_CHECK,
-    CLAUSE_DEFAULT,
-    CLAUSE_INDEX,
-    CLAUSE_INDEX_PREDICATE,
-    CLAUSE_WINDOW, /* PARTITION BY, ORDER BY of a window */
-    CLAUSE_FRAME_RANGE,
-    CLAUSE_FRAME_ROWS,
-    CLAUSE_FRAME_GROUPS,
-    CLAUSE_COUNT
-} Clause;
 
 /* What is known of a ColumnId. */
 typedef struct ColumnInfo {
@@ -69,6 +41,7 @@ typedef struct RangeColumn {
     Oid view;   /* through which a table is changed: privileges on it count, not on the table */
     bool skips_star; /* it can only be named */
     int16_t view_attnum;
+    Expr *origin; /* of OLD and NEW: what `expr` gives where the row exists; else NULL */
 } RangeColumn;
 
 /* One name in FROM. A join has its own, with the columns that are seen without a table's name. */
@@ -97,6 +70,7 @@ typedef struct RangeItem {
     bool is_subquery;
     bool working;     /* a recursion's own rows */
     int32_t location; /* of a recursive reference */
+    Expr *exists;       /* of OLD and NEW: whether there is such a row; else NULL */
 } RangeItem;
 
 typedef struct AggEntry {
@@ -222,6 +196,7 @@ typedef struct Binder {
     Oid role; /* whose privileges are asked for */
     ARRAY(Access) accesses;
     const struct PolicyFrame *policies;
+    const Expr *merge_action; /* in the RETURNING list of MERGE, else NULL */
 } Binder;
 
 typedef struct BoundColumn {

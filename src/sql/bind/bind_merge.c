@@ -2,8 +2,10 @@
 //
 // MERGE: the source's rows, each with the target's row that it matches, if any. A projection finds
 // the number of the first WHEN clause that applies; the next one computes the new row of each
-// clause, where it is the one. What is then left to do is writing. One thread.
+// clause, where it is the one. What is then left to do is writing. WHEN NOT MATCHED BY SOURCE adds
+// the target's rows without a match. One thread.
 #include "catalog/acl.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/query_int.h"
@@ -15,9 +17,11 @@ typedef struct Merge {
     const Table *table;
     Level *level;
     RangeItem *target;
-    PlanColumn key;    /* the target row's; NULL: there is none */
-    PlanColumn action; /* int4 */
-    ExprList exprs;    /* of the last projection, its columns beside them */
+    PlanColumn key;           /* the target row's; NULL: there is none */
+    PlanColumn action;        /* int4 */
+    PlanColumn source;        /* with BY SOURCE: NULL if there is no source row */
+    ARRAY(RangeItem) sources; /* the source's items, as they are when visible */
+    ExprList exprs;           /* of the last projection, its columns beside them */
     ARRAY(PlanColumn) columns;
 } Merge;
 
@@ -70,16 +74,49 @@ done:
     return st;
 }
 
-static bool has_unmatched(const Merge *m)
+static bool has_clause(const Merge *m, AstMergeMatch match)
 {
     for (uint32_t i = 0; i < m->ast->when.count; i++) {
-        if (!when_at(m, i)->matched)
+        if (when_at(m, i)->match == match)
             return true;
     }
     return false;
 }
 
-/* source [LEFT] JOIN target ON condition */
+/* The child's columns and one more. */
+static Plan *with_column(Binder *b, Plan *child, const PlanColumn *column, Expr *value)
+{
+    uint32_t count = child->columns_count;
+    Plan *project = plan_new(b->scope, PLAN_PROJECT, count + 1);
+
+    project->children[0] = child;
+    for (uint32_t i = 0; i < count; i++) {
+        project->columns[i] = child->columns[i];
+        array_push(b->scope, &project->project.exprs, column_of(b, &child->columns[i]));
+    }
+    project->columns[count] = *column;
+    array_push(b->scope, &project->project.exprs, value);
+    return project;
+}
+
+static Plan *join_sources(Binder *b, Merge *m, Plan *source)
+{
+    bool keeps_source = has_clause(m, AST_MERGE_SOURCE_ONLY);
+
+    for (uint32_t i = 1; i < m->level->items.count; i++)
+        array_push(b->scope, &m->sources, *m->level->items.data[i]);
+    if (!has_clause(m, AST_MERGE_TARGET_ONLY))
+        return bind_join_plan(b, m->level, keeps_source ? JOIN_LEFT : JOIN_INNER, source,
+                              m->target->scan);
+    m->source = (PlanColumn){bind_new_column(b, m->level), sql_type(OID_BOOL), "source"};
+    source = with_column(b, source, &m->source, expr_bool(b->scope, true));
+    for (uint32_t i = 1; i < m->level->items.count; i++)
+        m->level->items.data[i]->exists = column_of(b, &m->source);
+    return bind_join_plan(b, m->level, keeps_source ? JOIN_FULL : JOIN_RIGHT, source,
+                          m->target->scan);
+}
+
+/* source [LEFT | RIGHT | FULL] JOIN target ON condition */
 static Status bind_sources(Binder *b, Merge *m, Plan **out)
 {
     Status st = OK;
@@ -106,8 +143,7 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
     }
     m->target->lateral_ok = true;
     m->key = m->target->scan->columns[m->table->columns_count + (m->target->stamp != 0)];
-    *out = bind_join_plan(b, level, has_unmatched(m) ? JOIN_LEFT : JOIN_INNER, source,
-                          m->target->scan);
+    *out = join_sources(b, m, source);
     TRY(bind_condition(b, level, CLAUSE_JOIN_ON, m->ast->condition, "JOIN/ON", &condition));
     expr_conjuncts(b->scope, condition, &(*out)->join.conditions);
 done:
@@ -116,35 +152,49 @@ done:
 
 // --- which clause ------------------------------------------------------------------------------
 
-/* Clauses for rows without a match cannot see the target. */
-static void show_target(Merge *m, bool visible)
+/* A clause cannot see the side that has no row. */
+static void show_sides(Merge *m, AstMergeMatch match)
 {
-    m->target->rel_visible = visible;
-    m->target->cols_visible = visible;
+    m->target->rel_visible = m->target->cols_visible = match != AST_MERGE_SOURCE_ONLY;
+    for (uint32_t i = 0; i < m->sources.count; i++) {
+        RangeItem *item = m->level->items.data[1 + i];
+        item->rel_visible = m->sources.data[i].rel_visible && match != AST_MERGE_TARGET_ONLY;
+        item->cols_visible = m->sources.data[i].cols_visible && match != AST_MERGE_TARGET_ONLY;
+    }
 }
 
 static Status check_reachable(Binder *b, const Merge *m)
 {
-    bool ends[2] = {false, false};
+    bool ends[AST_MERGE_MATCHES] = {0};
 
     for (uint32_t i = 0; i < m->ast->when.count; i++) {
         const AstMergeWhen *when = when_at(m, i);
-        if (ends[when->matched])
+        if (ends[when->match])
             return error_raise(b->ctx, E_SYNTAX,
                                "unreachable WHEN clause specified after unconditional WHEN clause");
-        ends[when->matched] = when->condition == NULL;
+        ends[when->match] = when->condition == NULL;
     }
     return OK;
+}
+
+static Expr *null_test(Binder *b, const PlanColumn *column, bool negated)
+{
+    Expr *test = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
+
+    test->args[0] = column_of(b, column);
+    test->test.negated = negated;
+    return test;
 }
 
 static Status bind_test(Binder *b, Merge *m, const AstMergeWhen *when, Expr **out)
 {
     Status st = OK;
     Expr *condition;
-    Expr *matched = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
+    Expr *matched = null_test(b, &m->key, when->match != AST_MERGE_SOURCE_ONLY);
 
-    matched->args[0] = column_of(b, &m->key);
-    matched->test.negated = when->matched;
+    if (m->source.id && when->match != AST_MERGE_SOURCE_ONLY)
+        matched = bind_bool_expr(b, EXPR_AND, matched,
+                                 null_test(b, &m->source, when->match == AST_MERGE_MATCHED), -1);
     *out = matched;
     if (when->condition == NULL)
         return OK;
@@ -158,33 +208,22 @@ done:
 static Status bind_action(Binder *b, Merge *m, Plan **plan)
 {
     Status st = OK;
-    Plan *child = *plan;
-    uint32_t count = m->ast->when.count, at = child->columns_count;
+    uint32_t count = m->ast->when.count;
     Expr *choice = expr_new(b->scope, EXPR_CASE, sql_type(OID_INT4), 2 * count + 1);
-    Expr *chosen = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
 
     TRY(check_reachable(b, m));
     for (uint32_t i = 0; i < count; i++) {
         const AstMergeWhen *when = when_at(m, i);
-        show_target(m, when->matched);
+        show_sides(m, when->match);
         TRY(bind_test(b, m, when, &choice->args[2 * i]));
         choice->args[2 * i + 1] = when->action == AST_MERGE_NOTHING
                                       ? expr_null(b->scope, sql_type(OID_INT4))
                                       : bind_int4(b, (int32_t)i);
     }
     choice->args[2 * count] = expr_null(b->scope, sql_type(OID_INT4));
-    Plan *project = plan_new(b->scope, PLAN_PROJECT, at + 1);
-    project->children[0] = child;
-    for (uint32_t i = 0; i < at; i++) {
-        project->columns[i] = child->columns[i];
-        array_push(b->scope, &project->project.exprs, column_of(b, &child->columns[i]));
-    }
     m->action = (PlanColumn){bind_new_column(b, m->level), choice->type, "action"};
-    project->columns[at] = m->action;
-    array_push(b->scope, &project->project.exprs, choice);
-    chosen->args[0] = column_of(b, &m->action);
-    chosen->test.negated = true;
-    *plan = bind_filter(b, project, chosen);
+    *plan =
+        bind_filter(b, with_column(b, *plan, &m->action, choice), null_test(b, &m->action, true));
 done:
     return st;
 }
@@ -244,7 +283,7 @@ static Status bind_when(Binder *b, Merge *m, uint32_t at, MergeAction *out)
     *out = (MergeAction){.modify = modify, .first = 1};
     modify->table = m->table;
     modify->new_columns = scope_new_array(b->scope, ColumnId, count + 1);
-    show_target(m, when->matched);
+    show_sides(m, when->match);
     if (when->action == AST_MERGE_DELETE) {
         modify->kind = MODIFY_DELETE;
         for (uint32_t i = 0; i < count; i++)
@@ -335,10 +374,123 @@ static void unite_updated_columns(const Merge *m, const ModifyPlan *merge)
     }
 }
 
-/* action, old row, key, then the new rows of the clauses. */
-static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Plan **out)
+// --- RETURNING ---------------------------------------------------------------------------------
+
+/* CASE action WHEN 0 THEN 'UPDATE' …, or whether the action leaves a row. */
+static Status describe_action(Binder *b, const Merge *m, Oid type, Expr **out)
+{
+    static const char *const words[] = {[AST_MERGE_NOTHING] = "",
+                                        [AST_MERGE_INSERT] = "INSERT",
+                                        [AST_MERGE_UPDATE] = "UPDATE",
+                                        [AST_MERGE_DELETE] = "DELETE"};
+    Status st = OK;
+    uint32_t count = m->ast->when.count;
+
+    *out = expr_new(b->scope, EXPR_CASE, sql_type(type), 2 * count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        AstMergeAction action = when_at(m, i)->action;
+        Datum word = datum_string(OID_TEXT, str_from(words[action]));
+        TRY(bind_apply_op(b, STR("="), column_of(b, &m->action), bind_int4(b, (int32_t)i), -1,
+                          &(*out)->args[2 * i]));
+        (*out)->args[2 * i + 1] = type == OID_BOOL ? expr_bool(b->scope, action != AST_MERGE_DELETE)
+                                                   : expr_const(b->scope, &word);
+    }
+    (*out)->args[2 * count] = expr_null(b->scope, sql_type(type));
+done:
+    return st;
+}
+
+/* RETURNING sees the source, then the target's row as it was written or deleted. */
+static Status returning_level(Binder *b, Merge *m, ModifyPlan *modify, Level *level)
 {
     Status st = OK;
+    uint32_t count = m->table->columns_count;
+    ColumnId *written = scope_new_array(b->scope, ColumnId, count + 1),
+             *old = scope_new_array(b->scope, ColumnId, count + 1);
+    RowVersions rows = {
+        .targets = &m->ast->returning, .names = &m->ast->row_names, .table = m->table};
+
+    show_sides(m, AST_MERGE_MATCHED);
+    level_init(level, NULL);
+    level->ctes = m->level->ctes;
+    for (uint32_t i = 1; i < m->level->items.count; i++)
+        array_push(b->scope, &level->items, m->level->items.data[i]);
+    modify->returned_count = count;
+    modify->returned = scope_new_array(b->scope, PlanColumn, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        old[i] = m->target->scan->columns[i].id;
+        written[i] = bind_new_column(b, level);
+        modify->returned[i] = (PlanColumn){written[i], m->table->columns[i].type,
+                                           bind_c(b, m->table->columns[i].name)};
+    }
+    bind_row_item(b, level, m->table, m->target->name, written);
+    TRY(bind_name_row_versions(b, level, &rows));
+    rows.before.ids = old;
+    rows.before.exists = null_test(b, &m->key, true);
+    rows.after.ids = written;
+    TRY(describe_action(b, m, OID_BOOL, &rows.after.exists));
+    TRY(bind_row_versions(b, level, &rows));
+done:
+    return st;
+}
+
+typedef struct Needs {
+    Binder *b;
+    Merge *m;
+    const Plan *child;
+} Needs;
+
+static void pass_column(const Needs *needs, ColumnId id)
+{
+    for (uint32_t i = 0; i < needs->m->columns.count; i++) {
+        if (needs->m->columns.data[i].id == id)
+            return;
+    }
+    for (uint32_t i = 0; i < needs->child->columns_count; i++) {
+        const PlanColumn *column = &needs->child->columns[i];
+        if (column->id == id)
+            add_column(needs->b, needs->m, column, column_of(needs->b, column));
+    }
+}
+
+static bool pass_columns(void *needs, Expr *expr)
+{
+    if (expr->kind == EXPR_COLUMN)
+        pass_column(needs, expr->column.id);
+    for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
+        pass_column(needs, expr->subquery.outer[i]);
+    return true;
+}
+
+/* Adds the columns of the source that the list needs. */
+static Status bind_merge_returning(Binder *b, Merge *m, const Plan *child, Plan *plan,
+                                   BoundQuery *out)
+{
+    Status st = OK;
+    Level *level = scope_new(b->scope, Level);
+    Expr *action;
+
+    *out = (BoundQuery){.plan = plan};
+    if (m->ast->returning.count == 0)
+        return OK;
+    TRY(returning_level(b, m, &plan->modify, level));
+    TRY(describe_action(b, m, OID_TEXT, &action));
+    b->merge_action = action;
+    TRY(bind_returning(b, level, &m->ast->returning, plan, out));
+    for (uint32_t i = 0; i < plan->modify.returning.count; i++)
+        expr_walk(plan->modify.returning.data[i], pass_columns, &(Needs){b, m, child});
+done:
+    b->merge_action = NULL;
+    return st;
+}
+
+// --- the statement -----------------------------------------------------------------------------
+
+/* action, old row, key, the new rows of the clauses, then what RETURNING needs. */
+static Status bind_rows(Binder *b, Merge *m, Plan *child, Plan *plan, BoundQuery *out)
+{
+    Status st = OK;
+    ModifyPlan *modify = &plan->modify;
     const Plan *scan = m->target->scan;
     uint32_t count = m->ast->when.count;
 
@@ -361,12 +513,13 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Pl
         bind_update_generated(modify->actions[i].modify);
         TRY(bind_row_checks(b, modify->actions[i].modify));
     }
+    TRY(bind_merge_returning(b, m, child, plan, out));
     Plan *project = plan_new(b->scope, PLAN_PROJECT, m->columns.count);
     project->children[0] = child;
     memcpy(project->columns, m->columns.data, m->columns.count * sizeof *project->columns);
     project->project.exprs = m->exprs;
-    *out = project;
-    TRY(bind_generated_rows(b, m, modify, out));
+    plan->children[0] = project;
+    TRY(bind_generated_rows(b, m, modify, &plan->children[0]));
 done:
     return st;
 }
@@ -381,17 +534,17 @@ Status bind_merge(Binder *b, const AstMerge *ast, BoundQuery *out)
     m.level->ctes = b->ctes_around;
     if (ast->with)
         TRY(bind_with(b, m.level, ast->with));
-    if (b->writes)
-        TRY(bind_unsupported(b, -1, "MERGE beside other data changes is"));
+
     TRY(bind_target(b, &m));
     b->writes = true;
     TRY(bind_sources(b, &m, &child));
     TRY(bind_action(b, &m, &child));
     plan->modify.kind = MODIFY_MERGE;
     plan->modify.table = m.table;
-    TRY(bind_rows(b, &m, child, &plan->modify, &plan->children[0]));
+    plan->modify.in_with = b->in_with;
+    plan->modify.has_unmatched_target = m.source.id != 0;
+    TRY(bind_rows(b, &m, child, plan, out));
     TRY(bind_merge_policies(b, m.target, &plan->modify));
-    *out = (BoundQuery){.plan = plan};
     if (ast->with)
         out->plan = bind_with_wrap(b, m.level, ast->with, out->plan);
 done:

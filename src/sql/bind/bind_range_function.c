@@ -5,6 +5,7 @@
 // written). One thread.
 #include "sql/ast_walk.h"
 #include "sql/bind/graph/bind_cypher.h"
+#include "sql/bind/json/bind_json.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -66,21 +67,27 @@ static bool find_set(void *arg, Expr *expr)
     return true;
 }
 
-static Status check_nested_sets(Binder *b, Expr *call)
+Status bind_refuse_sets(Binder *b, Expr *argument)
 {
     bool found = false;
 
-    if (call->kind != EXPR_FUNC || !call->func.info->set) {
-        expr_walk(call, find_set, &found);
-    } else {
-        for (uint32_t i = 0; i < call->args_count; i++)
-            expr_walk(call->args[i], find_set, &found);
-    }
+    expr_walk(argument, find_set, &found);
     if (!found)
         return OK;
-    return bind_at(b, call->location,
+    return bind_at(b, argument->location,
                    error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED,
                                "set-returning functions must appear at top level of FROM"));
+}
+
+static Status check_nested_sets(Binder *b, Expr *call)
+{
+    Status st = OK;
+
+    if (call->kind != EXPR_FUNC || !call->func.info->set)
+        return bind_refuse_sets(b, call);
+    for (uint32_t i = 0; i < call->args_count && st == OK; i++)
+        st = bind_refuse_sets(b, call->args[i]);
+    return st;
 }
 
 /* The function's own name as PostgreSQL gives it to the item and its single column. */
@@ -408,6 +415,10 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
     if (ast->functions.count > 1 || is_wide_unnest(ast))
         return bind_rows_from(b, level, ast, out);
     const AstNode *function = ((const AstRowsFromItem *)ast->functions.items[0])->function;
+    const AstJson *json =
+        ast_is(function, AST_FUNC_CALL) ? ((const AstFuncCall *)function)->json : NULL;
+    if (json && json->kind == AST_JSON_TABLE)
+        return bind_json_table(b, level, ast, out);
     if (bind_is_cypher(b, function))
         return bind_cypher(b, level, ast, out);
     if (bind_is_file_function(function))

@@ -2,6 +2,7 @@
 //
 // UPDATE and DELETE: the target's rows with their keys, joined with FROM or USING and filtered; an
 // UPDATE's rows are projected to new row, old row, key and what RETURNING needs of the others.
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/security/policies.h"
@@ -174,6 +175,26 @@ done:
     return st;
 }
 
+/* OLD is the scanned row. NEW has these columns; without them it is NULL. */
+static Status add_versions(Binder *b, Level *level, const ChangedTable *target, RowVersions rows,
+                           const Plan *scan, const ColumnId *ids)
+{
+    Status st = OK;
+    ColumnId *scanned = scope_new_array(b->scope, ColumnId, target->table->columns_count + 1);
+
+    for (uint32_t i = 0; i < target->table->columns_count; i++)
+        scanned[i] = scan->columns[i].id;
+    rows.table = target->table;
+    rows.view = target->view;
+    TRY(bind_name_row_versions(b, level, &rows));
+    rows.before.ids = scanned;
+    rows.after.ids = ids ? ids : scanned;
+    rows.after.exists = ids ? NULL : expr_bool(b->scope, false);
+    TRY(bind_row_versions(b, level, &rows));
+done:
+    return st;
+}
+
 static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
                                const ChangedTable *target, Plan *child, BoundQuery *out)
 {
@@ -196,6 +217,10 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
     plan->modify.new_columns = ids;
     plan->modify.updated = set.updated;
     TRY(returning_level(b, level, target, ids, &returning));
+    if (ast->returning.count)
+        TRY(add_versions(b, returning, target,
+                         (RowVersions){.targets = &ast->returning, .names = &ast->row_names}, child,
+                         ids));
     TRY(bind_returning(b, returning, &ast->returning, plan, out));
     TRY(bind_set_list(b, &set, &ast->set));
     plan->modify.assignment_lock = table_assignment_lock(table, set.updated);
@@ -268,6 +293,10 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     plan->modify.new_columns = scope_new_array(b->scope, ColumnId, table->columns_count + 1);
     for (uint32_t i = 0; i < table->columns_count; i++)
         plan->modify.new_columns[i] = level->items.data[0]->columns[i].expr->column.id;
+    if (ast->returning.count)
+        TRY(add_versions(b, level, &target,
+                         (RowVersions){.targets = &ast->returning, .names = &ast->row_names}, child,
+                         NULL));
     TRY(bind_returning(b, level, &ast->returning, plan, out));
     TRY(bind_row_checks(b, &plan->modify));
     TRY(bind_change_policies(b, target.view, level->items.data[0], &plan->modify));

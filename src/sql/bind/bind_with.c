@@ -345,6 +345,7 @@ static Status bind_modifying(Binder *b, const AstNode *query, BoundQuery *out)
     case AST_INSERT: return bind_insert(b, (const AstInsert *)query, out);
     case AST_UPDATE: return bind_update(b, (const AstUpdate *)query, out);
     case AST_DELETE: return bind_delete(b, (const AstDelete *)query, out);
+    case AST_MERGE: return bind_merge(b, (const AstMerge *)query, out);
     default: return bind_unsupported(b, query->location, "this statement in WITH is");
     }
 }

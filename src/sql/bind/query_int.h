@@ -45,6 +45,8 @@ Plan *bind_join_plan(Binder *b, Level *level, JoinType type, Plan *left, Plan *r
 Status bind_join(Binder *b, Level *level, const AstJoin *ast, Plan **out);
 /* bind_range_function.c */
 Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out);
+/* 0A000 if an argument of a function in FROM calls a set-returning function. */
+Status bind_refuse_sets(Binder *b, Expr *argument);
 /* bind_file.c: files as tables. */
 struct ForeignSource;
 Status bind_foreign_source(Binder *b, Level *level, struct ForeignSource *source, BoundQuery *out);

@@ -192,7 +192,7 @@ static const struct {
     {AT_SetNotNull, AST_ALTER_SET_NOT_NULL, NULL},
     {AT_DropNotNull, AST_ALTER_DROP_NOT_NULL, NULL},
     {AT_DropExpression, AST_ALTER_DROP_EXPRESSION, NULL},
-    {AT_SetExpression, AST_ALTER_UNSUPPORTED, "SET EXPRESSION"},
+    {AT_SetExpression, AST_ALTER_COLUMN_TYPE, NULL},
     {AT_AddIdentity, AST_ALTER_ADD_IDENTITY, NULL},
     {AT_SetIdentity, AST_ALTER_SET_IDENTITY, NULL},
     {AT_DropIdentity, AST_ALTER_DROP_IDENTITY, NULL},
@@ -322,7 +322,17 @@ static AstNode *convert_alter_command(Parse *p, const Node *node)
     out->name = parse_str(p, command->name);
     if (out->kind == AST_ALTER_SET_STATISTICS && command->name == NULL)
         parse_unsupported(p, -1, "ALTER COLUMN by number");
-    convert_alter_def(p, command->def, out);
+    out->sets_expression = command->subtype == AT_SetExpression;
+    if (out->sets_expression) {
+        out->column = PARSE_NEW(p, AST_COLUMN_DEF, AstColumnDef, -1);
+        out->expr = parse_expr(p, command->def);
+    } else {
+        convert_alter_def(p, command->def, out);
+    }
+    if (out->kind == AST_ALTER_ADD_CONSTRAINT && out->constraint->kind == AST_CONSTR_NOT_NULL) {
+        out->kind = AST_ALTER_SET_NOT_NULL;
+        out->name = out->constraint->columns.items[0];
+    }
     if (command->subtype == AT_DetachPartitionFinalize)
         ((AstPartitionBound *)out->expr)->finalizes = true;
     out->role = parse_role(p, command->newowner);

@@ -4,12 +4,21 @@
 // for the sticky status.
 #include "sql/parse/parse_int.h"
 
-AstList parse_returning(Parse *p, const ReturningClause *clause)
+AstList parse_returning(Parse *p, const ReturningClause *clause, AstRowNames *names)
 {
+    ListCell *cell;
+
     if (clause == NULL)
         return (AstList){0};
-    if (clause->options != NIL)
-        parse_unsupported(p, -1, "RETURNING WITH");
+    foreach(cell, clause->options) {
+        const ReturningOption *option = lfirst_node(ReturningOption, cell);
+        bool is_old = option->option == RETURNING_OPTION_OLD;
+        Str *name = is_old ? &names->before : &names->after;
+        if (name->ptr)
+            parse_fail(p, E_SYNTAX, option->location, "%s cannot be specified multiple times",
+                       is_old ? "OLD" : "NEW");
+        *name = parse_str(p, option->value);
+    }
     return parse_list(p, clause->exprs, parse_target);
 }
 
@@ -47,7 +56,7 @@ AstNode *parse_insert(Parse *p, const InsertStmt *insert)
         out->source = parse_select(p, castNode(SelectStmt, insert->selectStmt));
     out->overriding = overriding[insert->override];
     out->on_conflict = convert_on_conflict(p, insert->onConflictClause);
-    out->returning = parse_returning(p, insert->returningClause);
+    out->returning = parse_returning(p, insert->returningClause, &out->row_names);
     return &out->node;
 }
 
@@ -60,7 +69,7 @@ AstNode *parse_update(Parse *p, const UpdateStmt *update)
     out->set = parse_list(p, update->targetList, parse_target);
     out->from = parse_list(p, update->fromClause, parse_from_item);
     out->where = parse_expr(p, update->whereClause);
-    out->returning = parse_returning(p, update->returningClause);
+    out->returning = parse_returning(p, update->returningClause, &out->row_names);
     return &out->node;
 }
 
@@ -72,7 +81,7 @@ AstNode *parse_delete(Parse *p, const DeleteStmt *deletion)
     out->table = parse_table_ref(p, deletion->relation);
     out->from = parse_list(p, deletion->usingClause, parse_from_item);
     out->where = parse_expr(p, deletion->whereClause);
-    out->returning = parse_returning(p, deletion->returningClause);
+    out->returning = parse_returning(p, deletion->returningClause, &out->row_names);
     return &out->node;
 }
 

@@ -322,6 +322,14 @@ static AstNode *convert_func_call(Parse *p, const FuncCall *call)
     return &out->node;
 }
 
+static AstNode *convert_merge_action(Parse *p, const MergeSupportFunc *raw)
+{
+    AstFuncCall *out = PARSE_NEW(p, AST_FUNC_CALL, AstFuncCall, raw->location);
+
+    out->name.name = STR("merge_action");
+    return &out->node;
+}
+
 static AstNode *convert_named_arg(Parse *p, const NamedArgExpr *named)
 {
     AstNamedArg *out = PARSE_NEW(p, AST_NAMED_ARG, AstNamedArg, named->location);
@@ -510,6 +518,7 @@ static AstNode *convert_expr(Parse *p, const Node *node)
         return &PARSE_NEW(p, AST_DEFAULT, AstDefault, ((const SetToDefault *)node)->location)->node;
     case T_MultiAssignRef: return convert_multi_assign(p, (const MultiAssignRef *)node);
     case T_CurrentOfExpr: return convert_current_of(p, (const CurrentOfExpr *)node);
+    case T_MergeSupportFunc: return convert_merge_action(p, (const MergeSupportFunc *)node);
     case T_XmlExpr: parse_unsupported(p, ((const XmlExpr *)node)->location, "XML"); return NULL;
     case T_XmlSerialize:
         parse_unsupported(p, ((const XmlSerialize *)node)->location, "XML");

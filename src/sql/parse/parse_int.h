@@ -90,6 +90,7 @@ AstNode *parse_window(Parse *p, const Node *node);
 
 /* parse_json.c: any other node is 0A000. */
 AstNode *parse_json_expr(Parse *p, const Node *node);
+AstNode *parse_json_table(Parse *p, const JsonTable *raw);
 
 /* parse_select.c */
 AstNode *parse_select(Parse *p, const SelectStmt *select);
@@ -98,7 +99,7 @@ AstNode *parse_target(Parse *p, const Node *node);
 AstWith *parse_with(Parse *p, const WithClause *with);
 
 /* parse_dml.c */
-AstList parse_returning(Parse *p, const ReturningClause *clause);
+AstList parse_returning(Parse *p, const ReturningClause *clause, AstRowNames *names);
 AstNode *parse_insert(Parse *p, const InsertStmt *insert);
 AstNode *parse_update(Parse *p, const UpdateStmt *update);
 AstNode *parse_delete(Parse *p, const DeleteStmt *deletion);

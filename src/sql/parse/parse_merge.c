@@ -11,12 +11,15 @@ static AstNode *convert_when(Parse *p, const Node *node)
         [OVERRIDING_USER_VALUE] = AST_OVERRIDING_USER,
         [OVERRIDING_SYSTEM_VALUE] = AST_OVERRIDING_SYSTEM,
     };
+    static const AstMergeMatch matches[] = {
+        [MERGE_WHEN_MATCHED] = AST_MERGE_MATCHED,
+        [MERGE_WHEN_NOT_MATCHED_BY_TARGET] = AST_MERGE_SOURCE_ONLY,
+        [MERGE_WHEN_NOT_MATCHED_BY_SOURCE] = AST_MERGE_TARGET_ONLY,
+    };
     const MergeWhenClause *when = castNode(MergeWhenClause, node);
     AstMergeWhen *out = PARSE_NEW(p, AST_MERGE_WHEN, AstMergeWhen, -1);
 
-    if (when->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE)
-        parse_unsupported(p, -1, "WHEN NOT MATCHED BY SOURCE");
-    out->matched = when->matchKind == MERGE_WHEN_MATCHED;
+    out->match = matches[when->matchKind];
     out->condition = parse_expr(p, when->condition);
     out->overriding = overriding[when->override];
     out->targets = parse_list(p, when->targetList, parse_target);
@@ -37,12 +40,11 @@ AstNode *parse_merge(Parse *p, const MergeStmt *merge)
 {
     AstMerge *out = PARSE_NEW(p, AST_MERGE, AstMerge, -1);
 
-    if (merge->returningClause)
-        parse_unsupported(p, -1, "RETURNING in MERGE");
     out->with = parse_with(p, merge->withClause);
     out->table = parse_table_ref(p, merge->relation);
     out->source = parse_from_item(p, merge->sourceRelation);
     out->condition = parse_expr(p, merge->joinCondition);
     out->when = parse_list(p, merge->mergeWhenClauses, convert_when);
+    out->returning = parse_returning(p, merge->returningClause, &out->row_names);
     return &out->node;
 }

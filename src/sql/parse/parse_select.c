@@ -100,9 +100,7 @@ AstNode *parse_from_item(Parse *p, const Node *node)
     case T_RangeFunction: out = convert_range_function(p, (const RangeFunction *)node); break;
     case T_RangeTableSample: out = convert_table_sample(p, (const RangeTableSample *)node); break;
     case T_JoinExpr: out = convert_join(p, (const JoinExpr *)node); break;
-    case T_JsonTable:
-        parse_unsupported(p, ((const JsonTable *)node)->location, "JSON_TABLE");
-        break;
+    case T_JsonTable: out = parse_json_table(p, (const JsonTable *)node); break;
     case T_RangeTableFunc:
         parse_unsupported(p, ((const RangeTableFunc *)node)->location, "XMLTABLE");
         break;
@@ -139,8 +137,7 @@ static AstNode *convert_cte(Parse *p, const Node *node)
     out->name = parse_str(p, cte->ctename);
     out->columns = parse_names(p, cte->aliascolnames);
     out->materialize = materialize[cte->ctematerialized];
-    if (IsA(cte->ctequery, MergeStmt))
-        parse_fail(p, E_FEATURE_NOT_SUPPORTED, cte->location, "MERGE not supported in WITH query");
+
     if (IsA(cte->ctequery, SelectStmt))
         out->query = parse_select(p, (const SelectStmt *)cte->ctequery);
     else

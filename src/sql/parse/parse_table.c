@@ -66,12 +66,11 @@ static void refuse_newer_clauses(Parse *p, const Constraint *raw)
         parse_unsupported(p, raw->location, "WITHOUT OVERLAPS");
     if (raw->fk_with_period || raw->pk_with_period)
         parse_unsupported(p, raw->location, "PERIOD");
-    if (raw->contype == CONSTR_GENERATED && raw->generated_kind != 's')
-        parse_unsupported(p, raw->location, "a virtual generated column");
+
     if (raw->contype == CONSTR_NOTNULL && raw->is_no_inherit)
         parse_unsupported(p, raw->location, "NOT NULL NO INHERIT");
-    if (raw->contype == CONSTR_NOTNULL && raw->keys != NIL)
-        parse_unsupported(p, raw->location, "NOT NULL as a constraint of its own");
+    if (raw->contype == CONSTR_NOTNULL && raw->skip_validation)
+        parse_unsupported(p, raw->location, "NOT NULL NOT VALID");
 }
 
 AstNode *parse_constraint(Parse *p, const Node *node)
@@ -158,6 +157,17 @@ static void fold_initially(Parse *p, Deferral *at, const Constraint *raw)
         at->last->deferrable = true;
 }
 
+static void check_enforced(Parse *p, const AstConstraint *last, const Constraint *raw)
+{
+    bool is_enforced = raw->contype == CONSTR_ATTR_ENFORCED;
+
+    if (last == NULL || (last->kind != AST_CONSTR_CHECK && last->kind != AST_CONSTR_FOREIGN_KEY))
+        parse_fail(p, E_SYNTAX, raw->location, "misplaced %sENFORCED clause",
+                   is_enforced ? "" : "NOT ");
+    else if (!is_enforced)
+        parse_unsupported(p, raw->location, "NOT ENFORCED");
+}
+
 static AstList convert_column_constraints(Parse *p, const List *list)
 {
     AstList out = {.items = scope_new_array(p->scope, AstNode *, list_length(list)), .count = 0};
@@ -172,9 +182,7 @@ static AstList convert_column_constraints(Parse *p, const List *list)
         case CONSTR_ATTR_DEFERRED:
         case CONSTR_ATTR_IMMEDIATE: fold_initially(p, &at, raw); break;
         case CONSTR_ATTR_ENFORCED:
-        case CONSTR_ATTR_NOT_ENFORCED:
-            parse_unsupported(p, raw->location, "[NOT] ENFORCED of a column's constraint");
-            break;
+        case CONSTR_ATTR_NOT_ENFORCED: check_enforced(p, at.last, raw); break;
         default:
             at = (Deferral){.last = (AstConstraint *)parse_constraint(p, (const Node *)raw)};
             out.items[out.count++] = &at.last->node;
@@ -193,14 +201,14 @@ AstNode *parse_column_def(Parse *p, const Node *node)
 
     if (column->fdwoptions != NIL)
         parse_unsupported(p, column->location, "OPTIONS of a column");
-    if (column->storage_name != NULL)
-        parse_unsupported(p, column->location, "STORAGE in a column's definition");
+
     out->name = parse_str(p, column->colname);
     out->type = parse_type_name(p, column->typeName);
     if (column->collClause != NULL)
         out->collation = parse_name(p, column->collClause->collname, -1);
     out->constraints = convert_column_constraints(p, column->constraints);
     out->compression = parse_str(p, column->compression);
+    out->storage = parse_str(p, column->storage_name);
     return &out->node;
 }
 
@@ -252,6 +260,55 @@ static AstOnCommit on_commit(OnCommitAction action)
     return actions[action];
 }
 
+static AstColumnDef *find_column(const AstList *elements, Str name)
+{
+    for (uint32_t i = 0; i < elements->count; i++) {
+        AstColumnDef *column = (AstColumnDef *)elements->items[i];
+        if (column->node.kind == AST_COLUMN_DEF && str_equal(column->name, name))
+            return column;
+    }
+    return NULL;
+}
+
+static void add_to_column(Parse *p, const AstList *elements, AstConstraint *not_null,
+                          bool has_other_columns)
+{
+    Str name = not_null->columns.items[0];
+    AstColumnDef *column = find_column(elements, name);
+
+    if (column == NULL && has_other_columns)
+        parse_unsupported(p, not_null->node.location, "NOT NULL for a column from another table");
+    if (column == NULL) {
+        parse_fail(p, E_UNDEFINED_COLUMN, not_null->node.location, "column \"%s\" does not exist",
+                   name.ptr);
+        return;
+    }
+    AstList all = {scope_new_array(p->scope, AstNode *, column->constraints.count + 1), 0};
+    for (; all.count < column->constraints.count; all.count++)
+        all.items[all.count] = column->constraints.items[all.count];
+    all.items[all.count++] = &not_null->node;
+    column->constraints = all;
+}
+
+/* NOT NULL as a constraint of the table becomes one of its column. */
+static void fold_not_null(Parse *p, AstCreateTable *create)
+{
+    AstList *elements = &create->elements;
+    bool has_other_columns = create->inherits.count > 0 || create->of_type;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < elements->count; i++)
+        has_other_columns |= ast_is(elements->items[i], AST_TABLE_LIKE);
+    for (uint32_t i = 0; i < elements->count && p->status == OK; i++) {
+        AstConstraint *constraint = (AstConstraint *)elements->items[i];
+        if (constraint->node.kind == AST_CONSTRAINT && constraint->kind == AST_CONSTR_NOT_NULL)
+            add_to_column(p, elements, constraint, has_other_columns);
+        else
+            elements->items[kept++] = elements->items[i];
+    }
+    elements->count = kept;
+}
+
 AstNode *parse_create_table(Parse *p, const CreateStmt *create)
 {
     AstCreateTable *out = PARSE_NEW(p, AST_CREATE_TABLE, AstCreateTable, -1);
@@ -269,6 +326,7 @@ AstNode *parse_create_table(Parse *p, const CreateStmt *create)
     out->on_commit = on_commit(create->oncommit);
     out->tablespace = parse_str(p, create->tablespacename);
     out->access_method = parse_str(p, create->accessMethod);
+    fold_not_null(p, out);
     return &out->node;
 }
 

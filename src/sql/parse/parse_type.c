@@ -55,6 +55,8 @@ static AstNode *convert_alter_domain(Parse *p, const AlterDomainStmt *alter)
     case 'C':
         out->kind = AST_DOMAIN_ADD_CONSTRAINT;
         out->constraint = (AstConstraint *)parse_constraint(p, alter->def);
+        if (out->constraint->kind == AST_CONSTR_NOT_NULL)
+            out->kind = AST_DOMAIN_SET_NOT_NULL;
         break;
     case 'X': out->kind = AST_DOMAIN_DROP_CONSTRAINT; break;
     default: out->kind = AST_DOMAIN_VALIDATE_CONSTRAINT; break;

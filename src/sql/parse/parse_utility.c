@@ -139,8 +139,7 @@ static AstNode *convert_copy(Parse *p, const CopyStmt *copy)
         out->query = parse_statement(p, copy->query);
     if (ast_is(out->query, AST_CREATE_TABLE_AS))
         parse_fail(p, E_FEATURE_NOT_SUPPORTED, -1, "COPY (SELECT INTO) is not supported");
-    if (ast_is(out->query, AST_MERGE))
-        parse_fail(p, E_FEATURE_NOT_SUPPORTED, -1, "MERGE not supported in COPY");
+
     out->is_from = copy->is_from;
     out->is_program = copy->is_program;
     out->filename = parse_str(p, copy->filename);

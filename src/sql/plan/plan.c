@@ -191,6 +191,8 @@ static void search_plan(OuterSearch *search, Plan *plan)
         mark_made(search, plan->columns[i].id);
     if (plan->kind == PLAN_JOIN)
         mark_made(search, plan->join.mark);
+    for (uint32_t i = 0; plan->kind == PLAN_MODIFY && i < plan->modify.returned_count; i++)
+        mark_made(search, plan->modify.returned[i].id);
     if (plan->kind == PLAN_MODIFY && plan->modify.conflict && plan->modify.conflict->do_update) {
         mark_made(search, plan->modify.conflict->stamp);
         for (uint32_t i = 0; i < plan->modify.table->columns_count; i++) {

@@ -9,6 +9,7 @@
 
 #include "catalog/catalog.h"
 #include "sql/ast_query.h"
+#include "sql/plan/conflict_plan.h"
 #include "sql/plan/exchange.h"
 #include "sql/plan/expr.h"
 #include "sql/plan/key_bounds.h"
@@ -72,18 +73,6 @@ typedef struct AggregatePlan {
     bool is_partial; /* in a fragment: a group may also be on other shards */
 } AggregatePlan;
 
-typedef struct ConflictPlan {
-    bool do_update;       /* else DO NOTHING */
-    const Index *arbiter; /* NULL: any unique index (DO NOTHING only) */
-    /* For DO UPDATE: expressions over [existing row's columns][its stamp][excluded row's]. */
-    ColumnId *existing, *excluded; /* one a table column */
-    ColumnId stamp;
-    ExprList new_row; /* the whole new row */
-    Expr *where;
-    const bool *updated;               /* by table column: SET names it */
-    const struct AstInsert *statement; /* for binding it again for partitions */
-} ConflictPlan;
-
 typedef struct CheckExpr {
     bool of_view;       /* WITH CHECK OPTION of the view `name`: NULL fails too */
     const char *name;   /* NULL: the domain's NOT NULL */
@@ -115,7 +104,7 @@ typedef struct ModifyPlan {
     Expr **index_predicates;
     ConflictPlan *conflict; /* NULL: none */
     bool has_returning;
-    ExprList returning;          /* over new_columns (DELETE: old) and the child's extra columns */
+    ExprList returning; /* over new_columns (DELETE: old) and the child's extra columns */
     struct Published *published; /* published.h; NULL: no publication has the table */
     bool *updated;               /* UPDATE: which table columns may change */
     bool in_with;                /* a common table expression: its rows are not the statement's */
@@ -126,6 +115,11 @@ typedef struct ModifyPlan {
     bool is_leaf;                           /* part of another plan's routing */
     struct Recheck *recheck;                /* recheck.h; NULL: the statement runs again instead */
     RowLock assignment_lock;                /* UPDATE: what the columns that SET names ask for */
+    /* RETURNING sees these behind the child's columns. MERGE: the row as written. INSERT: the row
+       that ON CONFLICT replaced, then a boolean that is NULL if there was none. */
+    PlanColumn *returned;
+    uint32_t returned_count;
+    bool has_unmatched_target;   /* MERGE: WHEN NOT MATCHED BY SOURCE */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */

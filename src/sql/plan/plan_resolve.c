@@ -191,6 +191,8 @@ static void resolve_modify(Resolver *r, Plan *plan)
     }
     resolve_actions(r, modify);
     r->view = view_of(plan->children[0]);
+    r->view.second = modify->returned;
+    r->view.second_count = modify->returned_count;
     uint32_t actions_count = modify->actions_count;
     modify->actions_count = 0;
     plan_each_expr(plan, resolve_expr, r);

@@ -305,6 +305,7 @@ static bool visit(void *arg, AstNode **node)
     case AST_INSERT: expand_stars(r, &((AstInsert *)*node)->returning); break;
     case AST_UPDATE: expand_stars(r, &((AstUpdate *)*node)->returning); break;
     case AST_DELETE: expand_stars(r, &((AstDelete *)*node)->returning); break;
+    case AST_MERGE: expand_stars(r, &((AstMerge *)*node)->returning); break;
     case AST_VALUES_ROW: expand_stars(r, &((AstValuesRow *)*node)->values); break;
     case AST_COLUMN_REF: resolve_column(r, node); return false;
     case AST_INDIRECTION: resolve_indirection(r, node); break;

@@ -236,6 +236,8 @@ static Oid shown_coercion(const Show *s, const AstNode *parent, NodeTrace value)
             return value.coerced;
         return value.domain ? value.type : 0;
     case AST_FUNC_CALL:
+        if (((const AstFuncCall *)parent)->json) /* a cast could change what the construct does */
+            return value.type == OID_UNKNOWN && value.coerced == OID_TEXT ? OID_TEXT : 0;
         if (str_is(((const AstFuncCall *)parent)->name.name, "extract"))
             return value.domain ? value.type : 0;
         break;

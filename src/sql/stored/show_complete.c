@@ -40,6 +40,7 @@ static bool visit(void *arg, AstNode **node)
     case AST_INSERT: expand_stars(arg, &((AstInsert *)*node)->returning); break;
     case AST_UPDATE: expand_stars(arg, &((AstUpdate *)*node)->returning); break;
     case AST_DELETE: expand_stars(arg, &((AstDelete *)*node)->returning); break;
+    case AST_MERGE: expand_stars(arg, &((AstMerge *)*node)->returning); break;
     default: break;
     }
     return true;

@@ -98,6 +98,13 @@ static Str print_operand(ShowStyle style, AstNode *node, const AstNode *parent)
     return wraps ? parenthesize(style, text) : text;
 }
 
+static bool is_array_query(const AstNode *node)
+{
+    const AstJson *json = ast_is(node, AST_FUNC_CALL) ? ((const AstFuncCall *)node)->json : NULL;
+
+    return json && json->kind == AST_JSON_ARRAY_QUERY;
+}
+
 static bool print_child(void *arg, AstNode **slot)
 {
     const Children *children = arg;
@@ -105,6 +112,8 @@ static bool print_child(void *arg, AstNode **slot)
 
     if (node == children->parent)
         return true;
+    if (ast_is(children->parent, AST_JSON) && slot == &((AstJson *)children->parent)->returning)
+        return false;
     if (node->kind == AST_SORT_KEY && ((AstSortKey *)node)->order == AST_SORT_ASC)
         ((AstSortKey *)node)->order = AST_SORT_DEFAULT;
     if (!is_operation(node) && node->kind != AST_CAST && node->kind != AST_CASE &&
@@ -116,6 +125,8 @@ static bool print_child(void *arg, AstNode **slot)
 
     text->kind = AST_CONST_FLOAT; /* the one kind that the deparser copies verbatim */
     text->text = print_operand(children->style, node, children->parent);
+    if (is_array_query(children->parent)) /* the construct has its own parentheses */
+        text->text = str_make(text->text.ptr + 1, text->text.len - 2);
     *slot = &text->node;
     return false;
 }

@@ -279,10 +279,11 @@ static void print_assignments(const Printer *p, const AstList *set)
     }
 }
 
-static void print_returning(const Printer *p, const AstList *targets)
+static void print_returning(const Printer *p, const AstList *targets, const AstRowNames *names)
 {
     if (targets->count)
         show_line(p->out, p->margin, "  RETURNING");
+    sql_deparse_row_names(p->out, names);
     print_targets(p, targets);
 }
 
@@ -347,7 +348,7 @@ static void print_insert(const Printer *p, const AstInsert *insert)
     }
     if (insert->on_conflict)
         print_conflict(p, insert->on_conflict);
-    print_returning(p, &insert->returning);
+    print_returning(p, &insert->returning, &insert->row_names);
 }
 
 static void print_update(const Printer *p, const AstUpdate *update)
@@ -358,7 +359,7 @@ static void print_update(const Printer *p, const AstUpdate *update)
     print_assignments(p, &update->set);
     print_from_list(p, "   FROM ", &update->from);
     print_clause(p, "  WHERE ", update->where);
-    print_returning(p, &update->returning);
+    print_returning(p, &update->returning, &update->row_names);
 }
 
 static void print_delete(const Printer *p, const AstDelete *deletion)
@@ -367,7 +368,7 @@ static void print_delete(const Printer *p, const AstDelete *deletion)
     print_changed_table(p, " DELETE FROM ", deletion->table);
     print_from_list(p, "   USING ", &deletion->from);
     print_clause(p, "  WHERE ", deletion->where);
-    print_returning(p, &deletion->returning);
+    print_returning(p, &deletion->returning, &deletion->row_names);
 }
 
 static void print_merge_when(const Printer *p, const AstMergeWhen *when)
@@ -377,7 +378,8 @@ static void print_merge_when(const Printer *p, const AstMergeWhen *when)
                                           [AST_MERGE_UPDATE] = "    THEN UPDATE SET ",
                                           [AST_MERGE_DELETE] = "    THEN DELETE"};
 
-    show_line(p->out, p->margin, when->matched ? "   WHEN MATCHED" : "   WHEN NOT MATCHED");
+    show_line(p->out, p->margin, "   ");
+    put(p, sql_merge_match_words(when->match));
     print_clause(p, "    AND ", when->condition);
     show_line(p->out, p->margin, actions[when->action]);
     if (when->action != AST_MERGE_INSERT) {
@@ -400,6 +402,7 @@ static void print_merge(const Printer *p, const AstMerge *merge)
     print_clause(p, "   ON ", merge->condition);
     for (uint32_t i = 0; i < merge->when.count; i++)
         print_merge_when(p, (const AstMergeWhen *)merge->when.items[i]);
+    print_returning(p, &merge->returning, &merge->row_names);
 }
 
 Str show_print_query(ShowStyle style, AstNode *query)

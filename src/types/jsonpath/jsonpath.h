@@ -55,7 +55,19 @@ typedef enum PathKind {
     PATH_CEILING,
     PATH_DOUBLE,
     PATH_KEYVALUE,
+    PATH_BIGINT,
+    PATH_INTEGER,
+    PATH_NUMBER,
+    PATH_DECIMAL,
+    PATH_BOOLEAN,
+    PATH_STRING,
+    /* Methods that read datetimes. */
     PATH_DATETIME,
+    PATH_DATE,
+    PATH_TIME, /* from here on with a precision */
+    PATH_TIME_TZ,
+    PATH_TIMESTAMP,
+    PATH_TIMESTAMP_TZ,
     PATH_KINDS
 } PathKind;
 
@@ -68,6 +80,8 @@ typedef struct PathNode {
     Str text;              /* key, variable, pattern or template; of a literal, its jsonb */
     char flags[5];         /* of like_regex, in the order "ismq" */
     uint32_t first, last;  /* the levels of .** */
+    int32_t args[2];       /* a method's precision and scale */
+    uint32_t args_count;
     uint32_t height;
     void *regex; /* compiled by the executor */
 } PathNode;

@@ -221,6 +221,19 @@ static uint32_t parse_level(Parser *p)
     return (uint32_t)level;
 }
 
+/* The optional integers of .decimal(p,s) and .time(p). */
+static void parse_precision(Parser *p, PathNode *node)
+{
+    uint32_t most = node->kind == PATH_DECIMAL ? 2 : node->kind >= PATH_TIME;
+
+    while (node->args_count < most && peek(p) != ')' && (node->args_count == 0 || take(p, ","))) {
+        bool is_negative = node->kind == PATH_DECIMAL && !take(p, "+") && take(p, "-");
+        require(p, isdigit((uint8_t)peek(p)));
+        int32_t value = (int32_t)parse_level(p);
+        node->args[node->args_count++] = is_negative ? -value : value;
+    }
+}
+
 static PathNode *parse_member(Parser *p)
 {
     PathNode *node = new_node(p,
@@ -245,6 +258,7 @@ static PathNode *parse_member(Parser *p)
             continue;
         node->kind = (PathKind)kind;
         node->text = kind == PATH_DATETIME && peek(p) == '"' ? read_string(p, true) : (Str){0};
+        parse_precision(p, node);
         require(p, take(p, ")"));
     }
     return node;

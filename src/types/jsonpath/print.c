@@ -48,6 +48,17 @@ const PathSyntax jsonpath_syntax[PATH_KINDS] = {
     [PATH_DOUBLE] = {"double", 0},
     [PATH_KEYVALUE] = {"keyvalue", 0},
     [PATH_DATETIME] = {"datetime", 0},
+    [PATH_BIGINT] = {"bigint", 0},
+    [PATH_INTEGER] = {"integer", 0},
+    [PATH_NUMBER] = {"number", 0},
+    [PATH_DECIMAL] = {"decimal", 0},
+    [PATH_BOOLEAN] = {"boolean", 0},
+    [PATH_STRING] = {"string", 0},
+    [PATH_DATE] = {"date", 0},
+    [PATH_TIME] = {"time", 0},
+    [PATH_TIME_TZ] = {"time_tz", 0},
+    [PATH_TIMESTAMP] = {"timestamp", 0},
+    [PATH_TIMESTAMP_TZ] = {"timestamp_tz", 0},
 };
 
 enum { PRECEDENCE_SIGN = 6, PRECEDENCE_PRIMARY };
@@ -119,6 +130,8 @@ static void print_node(StrBuf *out, const PathNode *node)
     default:
         if (node->text.ptr)
             json_append_string(out, node->text);
+        for (uint32_t i = 0; i < node->args_count; i++)
+            strbuf_printf(out, "%s%d", i ? "," : "", node->args[i]);
         strbuf_append_c(out, node->kind >= PATH_TYPE ? ")" : "");
     }
 }

@@ -25,6 +25,25 @@ Status bind_fold_row_test(Binder *b, Level *level, Str op, ExprList *left, Bound
 /* The name of the column that it makes, which is recognized by its address. */
 extern const char bind_row_test_name[];
 
+/* OLD or NEW in RETURNING. */
+typedef struct RowVersion {
+    Str name;            /* absent if the list does not use it */
+    const ColumnId *ids; /* by table column */
+    Expr *exists;        /* NULL: always; else the columns are NULL unless this is true */
+} RowVersion;
+
+typedef struct RowVersions {
+    const AstList *targets;
+    const AstRowNames *names;
+    const Table *table;
+    const ViewTarget *view; /* may be NULL */
+    RowVersion before, after;
+} RowVersions;
+
+/* Sets their names. The caller then says where the rows are, and has them added to the level. */
+Status bind_name_row_versions(Binder *b, const Level *level, RowVersions *rows);
+Status bind_row_versions(Binder *b, Level *level, const RowVersions *rows);
+
 /* The items of a WITH clause in the order to bind them; 0A000 for mutual recursion. */
 Status bind_sort_ctes(Binder *b, const AstWith *with, AstList *out);
 

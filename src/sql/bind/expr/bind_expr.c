@@ -6,6 +6,7 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/json/bind_json.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
@@ -90,6 +91,7 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
     case AST_GROUPING: return bind_grouping(b, level, (const AstGrouping *)node, out);
     case AST_CURRENT_OF: return bind_current_of(b, level, (const AstCurrentOf *)node, out);
     case AST_ASSIGN_PART: return bind_variable_part(b, level, (const AstAssignPart *)node, out);
+    case AST_JSON_FORMAT: return bind_json_format(b, level, (const AstJsonFormat *)node, out);
     case AST_NAMED_ARG: return bind_unsupported(b, node->location, "named arguments are");
     case AST_DEFAULT:
         return bind_at(b, node->location,

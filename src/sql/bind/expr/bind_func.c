@@ -11,6 +11,7 @@
 #include "sql/bind/expr/named_args.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/graph/bind_cypher.h"
+#include "sql/bind/json/bind_json.h"
 #include "sql/bind/model/bind_model.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
@@ -432,7 +433,8 @@ void bind_built_in_candidates(Binder *b, CallSite *site)
 
     for (uint32_t i = 0; i < count; i++) {
         const Oid *types = declared_types(b, all[i], &call);
-        if (types && (!all[i]->extension || bind_sees_extension(b, all[i]->extension, (Str){0})))
+        if (types && !all[i]->is_newer &&
+            (!all[i]->extension || bind_sees_extension(b, all[i]->extension, (Str){0})))
             array_push(b->scope, &site->built_in, (Candidate){.args = types});
     }
 }
@@ -483,7 +485,16 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
                  .variadic = ast->variadic,
                  .location = ast->node.location};
 
+    if (b->merge_action && ast->args.count == 0 && !schema.ptr &&
+        str_is(call.name, "merge_action")) {
+        *out = expr_copy(b->scope, b->merge_action);
+        return OK;
+    }
+    if (ast->json && !ast->json->is_plain)
+        return bind_json(b, level, ast, out);
     TRY(bind_routine_call(b, level, ast, out));
+    if (*out == NULL && ast->json)
+        return bind_json(b, level, ast, out);
     if (*out == NULL)
         TRY(bind_model_call(b, level, ast, out));
     if (*out)

@@ -180,6 +180,13 @@ Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr *
     else
         *out = make_row(b, &fields, location);
     (*out)->type = type;
+    if (item->exists) {
+        Expr *row = *out;
+        *out = expr_new(b->scope, EXPR_CASE, type, 3);
+        (*out)->args[0] = expr_copy(b->scope, item->exists);
+        (*out)->args[1] = row;
+        (*out)->args[2] = expr_null(b->scope, type);
+    }
     if (!item->nullable || item->is_join) /* PostgreSQL 15 gives a missing join a row of NULLs. */
         goto done;
     Expr *marker = never_null(b, item, location);

@@ -255,6 +255,19 @@ static Status check_kind(Binder *b, const CallSite *site, const RoutineMatch *ma
     return bind_at(b, site->location, st);
 }
 
+/* These are no candidates beside the user's routines, but serve the calls that none of those fits.
+ */
+static bool has_newer_function(const CallSite *site)
+{
+    uint32_t count;
+    const FuncInfo *const *all = func_overloads(site->name.name, &count);
+    bool found = false;
+
+    for (uint32_t i = 0; i < count && !site->name.schema.ptr && !site->arg_names; i++)
+        found |= all[i]->is_newer;
+    return found;
+}
+
 Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
@@ -273,7 +286,8 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     window_overloads(ast->name.name, &windows);
     bool comes_first = bind_precedes_catalog(b, &routines.data[0]->object);
     for (uint32_t i = 0; !ast->name.schema.ptr && !comes_first && i < aggregates; i++) {
-        if (ast->within_group || built_in[i]->args_count == ast->args.count)
+        if (ast->within_group ||
+            (built_in[i]->args_count == ast->args.count && !built_in[i]->is_newer))
             return OK;
     }
     if (windows && ast->over)
@@ -282,7 +296,9 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     if (!site.arg_names && (!ast->name.schema.ptr || str_is(ast->name.schema, "pg_catalog")))
         bind_built_in_candidates(b, &site);
     TRY(bind_choose_routine(b, &site, routines, &match));
-    if (match == NULL && site.built_in.count)
+    if (match == NULL && aggregates && built_in[0]->is_newer)
+        return OK;
+    if (match == NULL && (site.built_in.count || has_newer_function(&site)))
         return bind_built_in_call(b, level, ast, site.args, out);
     if (match == NULL &&
         (site.arg_names ? bind_has_named_params(ast->name.name) : comes_first && aggregates))

@@ -231,18 +231,20 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, const Expr *agg, c
                      .location = ast->node.location};
     uint32_t count;
     const AggInfo *const *built_in = agg_overloads(ast->name.name, &count);
+    bool has_newer = false;
     RoutineMatch *match;
 
     *out = NULL;
     if (!bind_is_user_aggregate(b, ast))
         return OK;
     for (uint32_t i = 0; i < count && !ast->name.schema.ptr; i++) {
-        if (built_in[i]->args_count == agg->args_count)
+        has_newer |= built_in[i]->is_newer;
+        if (built_in[i]->args_count == agg->args_count && !built_in[i]->is_newer)
             array_push(b->scope, &site.built_in, (Candidate){.args = built_in[i]->args});
     }
     TRY(bind_choose_routine(b, &site, find_aggregates(b, ast), &match));
     if (match == NULL)
-        return site.built_in.count ? OK : bind_no_routine(b, &site, false);
+        return site.built_in.count || has_newer ? OK : bind_no_routine(b, &site, false);
     RoutineAggregate *planned = scope_new(b->scope, RoutineAggregate);
     TRY(bind_check_execute(b, match->routine));
     TRY(plan_aggregate(b, match, bind_input_collation(b, agg->args, agg->args_count).collation,

@@ -330,6 +330,15 @@ static Oid acting_role(Binder *b, const ViewTarget *view)
                : view->view->object.owner;
 }
 
+static bool returns_row(Binder *b, const ModifyPlan *modify)
+{
+    for (uint32_t i = 0; i < modify->returned_count; i++) {
+        if (bind_column_info(b, modify->returned[i].id)->is_named)
+            return true;
+    }
+    return false;
+}
+
 static Status check_insert(Subject s, ModifyPlan *modify, bool reads)
 {
     Status st = OK;
@@ -354,7 +363,7 @@ Status bind_change_policies(Binder *b, const ViewTarget *view, const RangeItem *
     TRY(find_subject(b, modify->table, acting_role(b, view), &s));
     if (s.table == NULL)
         return OK;
-    bool reads = is_read(b, modify->new_columns, count) ||
+    bool reads = is_read(b, modify->new_columns, count) || returns_row(b, modify) ||
                  (scanned && is_read(b, scanned_ids(b, scanned), count)) ||
                  (scanned && bind_column_info(b, scanned->key)->is_named);
     if (modify->kind == MODIFY_INSERT)
@@ -376,7 +385,7 @@ Status bind_merge_policies(Binder *b, const RangeItem *scanned, ModifyPlan *merg
     if (s.table == NULL)
         return OK;
     bool reads = is_read(b, scanned_ids(b, scanned), s.table->columns_count) ||
-                 bind_column_info(b, scanned->key)->is_named;
+                 bind_column_info(b, scanned->key)->is_named || returns_row(b, merge);
     if (reads)
         TRY(filter_rows(s, scanned, "r"));
     for (uint32_t i = 0; i < merge->actions_count; i++) {
@@ -384,7 +393,8 @@ Status bind_merge_policies(Binder *b, const RangeItem *scanned, ModifyPlan *merg
         if (action == NULL)
             continue;
         if (action->kind == MODIFY_INSERT)
-            TRY(add_checks(s, action, POLICY_INSERTED_ROW, POLICY_INSERT, false));
+            TRY(add_checks(s, action, POLICY_INSERTED_ROW, POLICY_INSERT,
+                           reads && merge->has_returning));
         else
             TRY(add_checks(s, action, POLICY_OLD_ROW,
                            action->kind == MODIFY_UPDATE ? POLICY_UPDATE : POLICY_DELETE, false));

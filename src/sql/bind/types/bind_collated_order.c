@@ -15,20 +15,22 @@
 static const struct CollatedFunction {
     Oid first, last;
     Oid maps_case; /* the function that replaces it; 0: it compares its first two arguments */
+    bool sorts;    /* instead, it reorders the elements of its first argument */
 } collated_functions[] = {
-    {241, 244, 0},     /* name < text, and the other inequalities */
-    {248, 251, 0},     /* text < name */
-    {391, 393, 0},     /* arrays */
-    {396, 396, 0},     /* array_ge */
-    {655, 658, 0},     /* name */
-    {740, 743, 0},     /* text */
-    {1049, 1052, 0},   /* char(n) */
-    {2983, 2986, 0},   /* rows */
-    {3218, 3218, 0},   /* width_bucket */
-    {14451, 14451, 0}, /* dbaspot_rows_before */
-    {870, 870, COLLATION_LOWER_FUNC_OID},
-    {871, 871, COLLATION_UPPER_FUNC_OID},
-    {872, 872, COLLATION_INITCAP_FUNC_OID},
+    {241, 244, 0, false},     /* name < text, and the other inequalities */
+    {248, 251, 0, false},     /* text < name */
+    {391, 393, 0, false},     /* arrays */
+    {396, 396, 0, false},     /* array_ge */
+    {655, 658, 0, false},     /* name */
+    {740, 743, 0, false},     /* text */
+    {1049, 1052, 0, false},   /* char(n) */
+    {2983, 2986, 0, false},   /* rows */
+    {3218, 3218, 0, false},   /* width_bucket */
+    {6388, 6390, 0, true},    /* array_sort */
+    {14451, 14451, 0, false}, /* dbaspot_rows_before */
+    {870, 870, COLLATION_LOWER_FUNC_OID, false},
+    {871, 871, COLLATION_UPPER_FUNC_OID, false},
+    {872, 872, COLLATION_INITCAP_FUNC_OID, false},
 };
 
 static const struct CollatedFunction *collated_function(const FuncInfo *info)
@@ -194,7 +196,8 @@ Status bind_collate_call(Binder *b, Expr **call)
     const struct CollatedFunction *function = chooses ? NULL : collated_function(expr->func.info);
     if (!chooses && function == NULL)
         return OK;
-    TRY(bind_order_of(b, expr->args, expr->args_count, &order));
+    bool sorts = function && function->sorts;
+    TRY(bind_order_of(b, expr->args, sorts ? 1 : expr->args_count, &order));
     if (order.len == 0)
         return OK;
     if (function && function->maps_case) {
@@ -202,9 +205,9 @@ Status bind_collate_call(Binder *b, Expr **call)
         return OK;
     }
     bool reports_typmod = bind_reported_typmod(expr) >= 0;
-    for (uint32_t i = 0; i < (chooses ? expr->args_count : 2); i++)
+    for (uint32_t i = 0; i < (chooses ? expr->args_count : sorts ? 1 : 2); i++)
         expr->args[i] = collation_key_new(b->scope, expr->args[i], order);
-    if (chooses) {
+    if (chooses || sorts) {
         SqlType type = expr->type;
         expr->type = expr->args[0]->type;
         *call = collation_key_value(b->scope, expr, order);

@@ -160,6 +160,9 @@ static void plan_modify(Walk *walk, Plan *plan)
 
     if (modify->kind == MODIFY_INSERT || modify->table->object.kind != OBJECT_TABLE)
         return;
+    /* A row that no longer matches would need two actions, so the statement runs again. */
+    if (modify->has_unmatched_target)
+        return;
     if (reaches_shards(walk->o)) {
         note_effects_below(plan, &effects);
         if (!effects.is_volatile && !modify_has_before_row(modify))
