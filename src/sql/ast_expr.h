@@ -69,11 +69,11 @@ typedef struct AstFuncCall {
     AstNode *filter;
     struct AstWindowDef *over; /* a reference to a named window has only `name` set */
     bool within_group;
-    bool star;       /* f(*) */
-    bool distinct;   /* f(DISTINCT x) */
-    bool variadic;   /* f(..., VARIADIC x) */
-    bool sql_syntax; /* written EXTRACT(..), POSITION(.. IN ..), x AT TIME ZONE y, ... */
-    struct AstJson *json;      /* the clauses of an SQL/JSON construct; else NULL */
+    bool star;            /* f(*) */
+    bool distinct;        /* f(DISTINCT x) */
+    bool variadic;        /* f(..., VARIADIC x) */
+    bool sql_syntax;      /* written EXTRACT(..), POSITION(.. IN ..), x AT TIME ZONE y, ... */
+    struct AstJson *json; /* the clauses of an SQL/JSON construct; else NULL */
 } AstFuncCall;
 
 typedef struct AstNamedArg {

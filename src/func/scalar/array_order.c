@@ -92,11 +92,10 @@ DATUM_KERNEL(func_array_sort)
     ArraySlices slices;
     Sorting sorting = {
         .ctx = call->ctx, .slices = &slices, .descends = call->args_count > 1 && arg[1].boolean};
-    
 
     sorting.nulls_first = call->args_count > 2 ? arg[2].boolean : sorting.descends;
     TRY(array_slices_read(call, arg, &slices));
-    
+
     qsort_r(slices.order, slices.count, sizeof *slices.order, compare_slices, &sorting);
     TRY(sorting.status);
     TRY(array_slices_return(call, &slices, out));

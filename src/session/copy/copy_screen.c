@@ -32,7 +32,7 @@ static Status bind_column(CopyScreen *screen, Scope *scope, uint32_t at)
 {
     Status st = OK;
     const Column *column = column_of(screen, at);
-    StrBuf text;
+    StrBuf *text = scope_new(scope, StrBuf);
     AstNode *cast;
     BindEnv env;
 
@@ -42,12 +42,12 @@ static Status bind_column(CopyScreen *screen, Scope *scope, uint32_t at)
         TRY(sql_bind_default(screen->ctx, scope, &env, column, &screen->defaults[at]));
     if (!screen->in.options->skips_errors || column->domain == OID_INVALID)
         return OK;
-    strbuf_init_in(&text, scope);
-    sql_quote_identifier(&text, column->name);
-    strbuf_printf(&text, "::\"#%u\"%s", domain_without_array(column->domain),
+    strbuf_init_in(text, scope);
+    sql_quote_identifier(text, column->name);
+    strbuf_printf(text, "::\"#%u\"%s", domain_without_array(column->domain),
                   domain_without_array(column->domain) == column->domain ? "" : "[]");
     env.stored = true;
-    TRY(sql_parse_expr(screen->ctx, scope, strbuf_str(&text), &cast));
+    TRY(sql_parse_expr(screen->ctx, scope, strbuf_str(text), &cast));
     TRY(sql_bind_expr(screen->ctx, scope, &env, cast, screen->in.table, sql_type(OID_INVALID),
                       &screen->domain_checks[at]));
 done:

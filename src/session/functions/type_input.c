@@ -115,6 +115,6 @@ Status session_base_type(Session *session, FuncCall *call UNUSED, const Datum *a
     if (object && object->kind == OBJECT_TYPE)
         type = catalog_declared_type(env.catalog, type).base.oid;
     out->int64 = type;
-    out->is_null = !object && !type_info(type);
+    out->is_null = !type_info(type);
     return OK;
 }

@@ -70,7 +70,7 @@ typedef struct RangeItem {
     bool is_subquery;
     bool working;     /* a recursion's own rows */
     int32_t location; /* of a recursive reference */
-    Expr *exists;       /* of OLD and NEW: whether there is such a row; else NULL */
+    Expr *exists;     /* of OLD and NEW: whether there is such a row; else NULL */
 } RangeItem;
 
 typedef struct AggEntry {

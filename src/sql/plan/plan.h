@@ -104,7 +104,7 @@ typedef struct ModifyPlan {
     Expr **index_predicates;
     ConflictPlan *conflict; /* NULL: none */
     bool has_returning;
-    ExprList returning; /* over new_columns (DELETE: old) and the child's extra columns */
+    ExprList returning;          /* over new_columns (DELETE: old) and the child's extra columns */
     struct Published *published; /* published.h; NULL: no publication has the table */
     bool *updated;               /* UPDATE: which table columns may change */
     bool in_with;                /* a common table expression: its rows are not the statement's */
@@ -119,7 +119,7 @@ typedef struct ModifyPlan {
        that ON CONFLICT replaced, then a boolean that is NULL if there was none. */
     PlanColumn *returned;
     uint32_t returned_count;
-    bool has_unmatched_target;   /* MERGE: WHEN NOT MATCHED BY SOURCE */
+    bool has_unmatched_target; /* MERGE: WHEN NOT MATCHED BY SOURCE */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */
