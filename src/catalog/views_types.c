@@ -269,7 +269,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = funcs[i];
-        if ((f->extension && !catalog_extension(catalog, f->extension)) ||
+        if (f->is_newer || (f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
         write_proc(writer, &(ProcRow){.oid = f->oid,
@@ -289,7 +289,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
-        if (is_listed(catalog, aggs[i].result))
+        if (!aggs[i].is_newer && is_listed(catalog, aggs[i].result))
             write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
                                           .name = aggs[i].name,
                                           .kind = 'a',
@@ -349,7 +349,7 @@ Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const AggInfo *aggs = agg_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_listed(catalog, aggs[i].result))
+        if (aggs[i].is_newer || !is_listed(catalog, aggs[i].result))
             continue;
         writer_int(writer, aggs[i].oid);
         writer_c(writer, aggs[i].ordered_set ? "o" : "n");

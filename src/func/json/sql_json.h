@@ -9,11 +9,11 @@
 
 /* Each function that can depend on settings has a stable twin under the next oid. */
 enum {
-    JSON_BUILD_FUNC_OID = 9700, /* (options, values ...) */
-    JSON_QUERY_FUNC_OID = 9702, /* (header, one entry) */
-    JSON_TABLE_FUNC_OID = 9704, /* (header, entries): records */
-    JSON_IS_FUNC_OID = 9706,    /* (options, text) */
-    JSON_UNIQUE_FUNC_OID = 9707 /* (json) */
+    JSON_BUILD_FUNC_OID = 9760, /* (options, values ...) */
+    JSON_QUERY_FUNC_OID = 9762, /* (header, one entry) */
+    JSON_TABLE_FUNC_OID = 9764, /* (header, entries): records */
+    JSON_IS_FUNC_OID = 9766,    /* (options, text) */
+    JSON_UNIQUE_FUNC_OID = 9767 /* (json) */
 };
 
 /* The header is the document, the number of variables, and the name and value of each. */
