@@ -10,9 +10,9 @@
 /* Roles in roles; GRANT refuses circles, so this is never met. */
 #define DEPTH_MAX 64
 
-static const char *const names[] = {"INSERT",   "SELECT",     "UPDATE",    "DELETE",
-                                    "TRUNCATE", "REFERENCES", "TRIGGER",   "EXECUTE",
-                                    "USAGE",    "CREATE",     "TEMPORARY", "CONNECT"};
+static const char *const names[] = {"INSERT",     "SELECT",  "UPDATE",  "DELETE", "TRUNCATE",
+                                    "REFERENCES", "TRIGGER", "EXECUTE", "USAGE",  "CREATE",
+                                    "TEMPORARY",  "CONNECT", "MAINTAIN"};
 static_assert(ARRAY_COUNT(names) == sizeof ACL_LETTERS - 1, "each privilege has a letter");
 
 uint32_t acl_all(ObjectKind kind)
@@ -28,6 +28,11 @@ uint32_t acl_all(ObjectKind kind)
     case OBJECT_DATABASE: return ACL_CREATE | ACL_TEMPORARY | ACL_CONNECT;
     default: return object_class(kind) ? object_class(kind)->privileges : 0;
     }
+}
+
+uint32_t acl_valid(ObjectKind kind)
+{
+    return acl_all(kind) | (acl_all(kind) & ACL_TRUNCATE ? ACL_MAINTAIN : 0);
 }
 
 Schema acl_public_schema(Oid database)
@@ -96,21 +101,26 @@ bool acl_is_superuser(const Catalog *catalog, Oid role)
     return found && found->superuser;
 }
 
-/* `inherits`: only through roles that inherit. */
-static bool reaches(const Catalog *catalog, Oid from, Oid to, bool inherits, uint32_t depth)
+/* Which memberships count. */
+typedef enum Path { PATH_ANY, PATH_INHERITED, PATH_SETTABLE } Path;
+
+static bool reaches(const Catalog *catalog, Oid from, Oid to, Path path, uint32_t depth)
 {
     if (from == to)
         return true;
     if (to == ROLE_DATABASE_OWNER) {
         const Object *database = catalog_by_oid(catalog, catalog_database_oid(catalog));
         return database && database->owner != to &&
-               reaches(catalog, from, database->owner, inherits, depth);
+               reaches(catalog, from, database->owner, path, depth);
     }
     const Role *role = depth < DEPTH_MAX ? find_role(catalog, from) : NULL;
-    if (role == NULL || (inherits && !role->inherit))
-        return false;
-    for (uint32_t i = 0; i < role->memberships_count; i++) {
-        if (reaches(catalog, role->memberships[i].role, to, inherits, depth + 1))
+    for (uint32_t i = 0; role && i < role->memberships_count; i++) {
+        const Membership *membership = &role->memberships[i];
+
+        if ((path == PATH_INHERITED && !membership_inherits(role, membership)) ||
+            (path == PATH_SETTABLE && membership->cannot_set))
+            continue;
+        if (reaches(catalog, membership->role, to, path, depth + 1))
             return true;
     }
     return false;
@@ -118,17 +128,18 @@ static bool reaches(const Catalog *catalog, Oid from, Oid to, bool inherits, uin
 
 bool acl_has_role(const Catalog *catalog, Oid role, Oid of)
 {
-    return role == of || acl_is_superuser(catalog, role) || reaches(catalog, role, of, true, 0);
+    return role == of || acl_is_superuser(catalog, role) ||
+           reaches(catalog, role, of, PATH_INHERITED, 0);
 }
 
 bool acl_is_member(const Catalog *catalog, Oid role, Oid of)
 {
-    return acl_is_superuser(catalog, role) || reaches(catalog, role, of, false, 0);
+    return acl_is_superuser(catalog, role) || reaches(catalog, role, of, PATH_SETTABLE, 0);
 }
 
 bool acl_belongs_to(const Catalog *catalog, Oid role, Oid of)
 {
-    return reaches(catalog, role, of, false, 0);
+    return reaches(catalog, role, of, PATH_ANY, 0);
 }
 
 static bool administers(const Catalog *catalog, Oid from, Oid of, uint32_t depth)
@@ -159,7 +170,7 @@ static uint32_t collect(const Catalog *catalog, Oid role, const Object *object, 
     for (uint32_t i = 0; i < count; i++) {
         uint32_t given = grantable ? items[i].grantable : items[i].privileges;
         if ((given & ~found) &&
-            (items[i].grantee == 0 || reaches(catalog, role, items[i].grantee, true, 0)))
+            (items[i].grantee == 0 || reaches(catalog, role, items[i].grantee, PATH_INHERITED, 0)))
             found |= given;
     }
     return found;
@@ -171,11 +182,18 @@ uint32_t acl_privileges(const Catalog *catalog, Oid role, const Object *object)
         return acl_all(object->kind);
     uint32_t found = collect(catalog, role, object, false);
     uint32_t usage = object->kind == OBJECT_SCHEMA ? ACL_USAGE : 0;
-    if (reaches(catalog, role, ROLE_READ_ALL_DATA, true, 0))
+    if (reaches(catalog, role, ROLE_READ_ALL_DATA, PATH_INHERITED, 0))
         found |= ACL_SELECT | usage;
-    if (reaches(catalog, role, ROLE_WRITE_ALL_DATA, true, 0))
+    if (reaches(catalog, role, ROLE_WRITE_ALL_DATA, PATH_INHERITED, 0))
         found |= ACL_INSERT | ACL_UPDATE | ACL_DELETE | usage;
     return found & acl_all(object->kind);
+}
+
+bool acl_may_maintain(const Catalog *catalog, Oid role, const Object *relation)
+{
+    return acl_has_role(catalog, role, relation->owner) ||
+           reaches(catalog, role, ROLE_MAINTAIN, PATH_INHERITED, 0) ||
+           (collect(catalog, role, relation, false) & ACL_MAINTAIN);
 }
 
 bool acl_session_may_read(const Catalog *catalog, const Object *relation)
@@ -189,7 +207,7 @@ bool acl_session_may_read(const Catalog *catalog, const Object *relation)
 uint32_t acl_grantable(const Catalog *catalog, Oid role, const Object *object)
 {
     if (acl_has_role(catalog, role, object->owner))
-        return acl_all(object->kind);
+        return acl_valid(object->kind);
     return collect(catalog, role, object, true);
 }
 
@@ -221,11 +239,16 @@ static void append_role(StrBuf *out, const Catalog *catalog, Oid oid)
 
 void acl_append(StrBuf *out, const Catalog *catalog, const AclItem *item)
 {
+    uint32_t privileges = item->privileges;
+
+    if (item->grantee == item->grantor && privileges == acl_all(OBJECT_TABLE) &&
+        catalog_is_postgres_18(catalog))
+        privileges |= ACL_MAINTAIN;
     if (item->grantee)
         append_role(out, catalog, item->grantee);
     strbuf_append_char(out, '=');
     for (uint32_t i = 0; i < sizeof ACL_LETTERS - 1; i++) {
-        if (item->privileges & UINT32_C(1) << i)
+        if (privileges & UINT32_C(1) << i)
             strbuf_append_char(out, ACL_LETTERS[i]);
         if (item->grantable & UINT32_C(1) << i)
             strbuf_append_char(out, '*');

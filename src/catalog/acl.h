@@ -23,8 +23,9 @@ enum {
     ACL_CREATE = 1 << 9,
     ACL_TEMPORARY = 1 << 10,
     ACL_CONNECT = 1 << 11,
+    ACL_MAINTAIN = 1 << 12, /* not in acl_all: an owner always has it, and no list says so */
 };
-#define ACL_LETTERS "arwdDxtXUCTc"
+#define ACL_LETTERS "arwdDxtXUCTcm"
 
 #define ACL_DEFAULTS_MAX 2
 
@@ -32,6 +33,8 @@ enum {
 Schema acl_public_schema(Oid database);
 /* All that there are for the kind of object. */
 uint32_t acl_all(ObjectKind kind);
+/* The same, with MAINTAIN for tables and views. */
+uint32_t acl_valid(ObjectKind kind);
 /* The bit of a privilege's name ("select", any case); 0 if there is none. */
 uint32_t acl_by_name(Str name);
 const char *acl_name(uint32_t privilege);
@@ -40,6 +43,8 @@ const char *acl_name(uint32_t privilege);
 const AclItem *acl_items(const Object *object, AclItem defaults[ACL_DEFAULTS_MAX], uint32_t *count);
 /* What the role may do, by itself, as a member of others, and as anybody. Superusers: all. */
 uint32_t acl_privileges(const Catalog *catalog, Oid role, const Object *object);
+/* Whether the role may vacuum, analyze, cluster, reindex, refresh and lock the table or view. */
+bool acl_may_maintain(const Catalog *catalog, Oid role, const Object *relation);
 /* Whether the current role of the catalog handle's session may see the relation's values. */
 bool acl_session_may_read(const Catalog *catalog, const Object *relation);
 /* What the role may grant: owners all. */
@@ -50,7 +55,7 @@ bool acl_is_superuser(const Catalog *catalog, Oid role);
 bool acl_has_role(const Catalog *catalog, Oid role, Oid of);
 /* Whether the role has what the declaration of a function or system view requires. */
 bool acl_has_privilege(const Catalog *catalog, Oid role, Privilege privilege);
-/* The role may become `of` (SET ROLE): as above, but members that do not inherit may too. */
+/* The role may become `of` (SET ROLE): it is a superuser, or a member with the option SET. */
 bool acl_is_member(const Catalog *catalog, Oid role, Oid of);
 /* Directly or through others, whatever it inherits; superusers only where they really are. */
 bool acl_belongs_to(const Catalog *catalog, Oid role, Oid of);
@@ -61,5 +66,12 @@ bool acl_is_admin(const Catalog *catalog, Oid role, Oid of);
 void acl_append(StrBuf *out, const Catalog *catalog, const AclItem *item);
 /* 42501 without USAGE on the schema. An empty or unknown name passes. */
 Status acl_check_schema_name(Ctx *ctx, const Catalog *catalog, Oid role, Str name);
+
+static inline bool membership_inherits(const Role *member, const Membership *membership)
+{
+    if (membership->inherit == INHERIT_AS_MEMBER)
+        return member->inherit;
+    return membership->inherit == INHERIT_ALWAYS;
+}
 
 #endif

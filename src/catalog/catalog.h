@@ -50,6 +50,8 @@ Oid catalog_database_oid(const Catalog *catalog);
 /* Whose handle it is, for views that only the session can write; NULL: nobody's. */
 void catalog_set_session(Catalog *catalog, const SessionInfo *session);
 const SessionInfo *catalog_session(const Catalog *catalog);
+/* The session's postgres_version is 18. `catalog` may be NULL. */
+bool catalog_is_postgres_18(const Catalog *catalog);
 /* Its manager: sequences live there. */
 CatalogManager *catalog_manager(const Catalog *catalog);
 /* Keeps every object that this handle can see now alive until `scope` ends: what a plan points to.

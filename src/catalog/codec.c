@@ -14,10 +14,11 @@
 
 /* Format 1 had no privileges, limits, foreign keys and types, format 2 no check options and INCLUDE
    columns, format 3 no sampled rows, format 4 no `since`, format 5 no composite types, collations
-   and index methods; they are read, not written. Format 7 adds the collations of index keys. Only
-   indexes that have one, and their tables, are written in it, so a program that cannot maintain
-   them refuses them. */
-#define FORMAT                        7
+   and index methods; they are read, not written. Format 7 adds the collations of index keys. Format
+   8 adds what PostgreSQL 16 to 18 added to columns, constraints and memberships. Only objects that
+   need format 7 or 8 are written in it, so a program that cannot maintain them refuses them. */
+#define FORMAT                        8
+#define FORMAT_KEY_COLLATIONS         7
 #define FORMAT_WITHOUT_KEY_COLLATIONS 6
 #define FORMAT_MIN                    1
 
@@ -207,6 +208,11 @@ static void code_column(Coder *c, Column *column)
         code(c, &column->domain);
     if (c->format >= 6)
         code(c, &column->collation);
+    if (c->format < 8)
+        return;
+    code(c, &column->is_virtual);
+    code_str(c, &column->not_null_name);
+    code_str(c, &column->not_null_comment);
 }
 
 static void code_columns(Coder *c, uint32_t *count, const Column **columns)
@@ -280,6 +286,8 @@ static void code_index(Coder *c, Index *index)
     code_str(c, &index->options);
     for (uint32_t i = 0; c->format >= 7 && i < index->columns_count; i++)
         code_key_collation(c, &columns[i].key);
+    if (c->format >= 8)
+        code(c, &index->is_temporal);
 }
 
 static void code_schema_version(Coder *c, RowSchema *schema)
@@ -422,6 +430,10 @@ static void code_checks(Coder *c, uint32_t *count, const CheckConstraint **out)
         code_str(c, &checks[i].expr_sql);
         code(c, &checks[i].not_valid);
         code_str(c, &checks[i].comment);
+        if (c->format < 8)
+            continue;
+        code(c, &checks[i].not_enforced);
+        code(c, &checks[i].not_null_attnum);
     }
     keep(c, *out, checks);
 }
@@ -445,6 +457,10 @@ static void code_foreign_key(Coder *c, ForeignKey *key)
     code(c, &key->deferrable);
     code(c, &key->initially_deferred);
     code(c, &key->not_valid);
+    if (c->format < 8)
+        return;
+    code(c, &key->not_enforced);
+    code(c, &key->has_period);
 }
 
 static void code_foreign_keys(Coder *c, Table *table)
@@ -591,6 +607,10 @@ static void code_role(Coder *c, Role *role)
         code(c, &memberships[i].role);
         code(c, &memberships[i].grantor);
         code(c, &memberships[i].admin);
+        if (c->format < 8)
+            continue;
+        code(c, &memberships[i].cannot_set);
+        code(c, &memberships[i].inherit);
     }
     keep(c, role->memberships, memberships);
 }
@@ -686,21 +706,52 @@ static void code_rest(Coder *c, Object *object)
     }
 }
 
-static bool has_key_collations(const Object *object)
+static char index_format(const Index *index)
 {
-    const Table *table = object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
+    if (index->is_temporal)
+        return FORMAT;
+    return index_is_collated(index) ? FORMAT_KEY_COLLATIONS : FORMAT_WITHOUT_KEY_COLLATIONS;
+}
 
-    for (uint32_t i = 0; table && i < table->indexes_count; i++) {
-        if (index_is_collated(table->indexes[i]))
-            return true;
+static char table_format(const Table *table)
+{
+    char format = FORMAT_WITHOUT_KEY_COLLATIONS;
+    bool is_newest = false;
+
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        format = MAX(format, index_format(table->indexes[i]));
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        is_newest |= table->columns[i].is_virtual || table->columns[i].not_null_name.len;
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        is_newest |= table->checks[i].not_enforced || table->checks[i].not_null_attnum;
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
+        is_newest |= table->foreign_keys[i].not_enforced || table->foreign_keys[i].has_period;
+    return is_newest ? FORMAT : format;
+}
+
+static char role_format(const Role *role)
+{
+    for (uint32_t i = 0; i < role->memberships_count; i++) {
+        if (role->memberships[i].cannot_set || role->memberships[i].inherit != INHERIT_AS_MEMBER)
+            return FORMAT;
     }
-    return object->kind == OBJECT_INDEX && index_is_collated((const Index *)object);
+    return FORMAT_WITHOUT_KEY_COLLATIONS;
+}
+
+/* The oldest format that holds all of the object. */
+static char format_of(const Object *object)
+{
+    switch (object->kind) {
+    case OBJECT_TABLE: return table_format((const Table *)object);
+    case OBJECT_INDEX: return index_format((const Index *)object);
+    case OBJECT_ROLE: return role_format((const Role *)object);
+    default: return FORMAT_WITHOUT_KEY_COLLATIONS;
+    }
 }
 
 void catalog_encode(StrBuf *out, const Object *object)
 {
-    bool is_collated = has_key_collations(object);
-    Coder coder = {.out = out, .format = is_collated ? FORMAT : FORMAT_WITHOUT_KEY_COLLATIONS};
+    Coder coder = {.out = out, .format = format_of(object)};
 
     strbuf_append_char(out, coder.format);
     code_object(&coder, (Object *)object);

@@ -61,11 +61,15 @@ typedef struct Schema {
     Object object;
 } Schema;
 
+typedef enum Inheritance { INHERIT_AS_MEMBER, INHERIT_ALWAYS, INHERIT_NEVER } Inheritance;
+
 /* A role that another one is a member of. */
 typedef struct Membership {
     Oid role;
     Oid grantor;
-    bool admin; /* WITH ADMIN OPTION */
+    bool admin;      /* WITH ADMIN OPTION */
+    bool cannot_set; /* WITH SET FALSE */
+    uint8_t inherit; /* Inheritance */
 } Membership;
 
 typedef struct Role {
@@ -95,9 +99,11 @@ typedef struct Column {
     Generated generated;
     Oid sequence; /* owned by serial/identity, 0 none */
     Str comment;
-    Datum missing; /* for rows older than the column */
-    Oid domain;    /* its type as declared, where that is a domain; `type` is what it rests on */
-    Oid collation; /* 0: the type's default */
+    Datum missing;   /* for rows older than the column */
+    Oid domain;      /* its type as declared, where that is a domain; `type` is what it rests on */
+    Oid collation;   /* 0: the type's default */
+    bool is_virtual; /* GENERATED_STORED, but declared without STORED */
+    Str not_null_name, not_null_comment; /* catalog/constraint/not_null.h */
 } Column;
 
 static inline bool column_is_identity(const Column *column)
@@ -112,6 +118,8 @@ typedef struct CheckConstraint {
     Str expr_sql; /* as printed, without the outer CHECK (…) */
     bool not_valid;
     Str comment;
+    bool not_enforced;        /* implies not_valid */
+    uint32_t not_null_attnum; /* it stands for NOT NULL … NOT VALID of that column; 0: it is none */
 } CheckConstraint;
 
 /* A label's value orders it among the others. */
@@ -166,7 +174,8 @@ typedef struct Index {
     bool exclusion;           /* enforces an exclusion constraint */
     /* A deferrable key may hold duplicates until it is checked, so `unique` is false. */
     bool deferrable, initially_deferred;
-    Str options; /* reloptions text */
+    Str options;      /* reloptions text */
+    bool is_temporal; /* a key WITHOUT OVERLAPS, enforced as an exclusion constraint */
 } Index;
 
 /* What happens to referencing rows when the row that they reference goes or changes its key:
@@ -195,6 +204,8 @@ typedef struct ForeignKey {
     bool match_full;
     bool deferrable, initially_deferred;
     bool not_valid;
+    bool not_enforced; /* implies not_valid */
+    bool has_period;   /* the referenced rows together must cover the range in the last column */
 } ForeignKey;
 
 typedef struct Table {

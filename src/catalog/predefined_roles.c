@@ -14,9 +14,9 @@
     .inherit = true, .connection_limit = -1
 
 static const Membership monitor[] = {
-    {ROLE_READ_ALL_SETTINGS, OID_ROLE_POSTGRES, false},
-    {ROLE_READ_ALL_STATS, OID_ROLE_POSTGRES, false},
-    {ROLE_STAT_SCAN_TABLES, OID_ROLE_POSTGRES, false},
+    {.role = ROLE_READ_ALL_SETTINGS, .grantor = OID_ROLE_POSTGRES},
+    {.role = ROLE_READ_ALL_STATS, .grantor = OID_ROLE_POSTGRES},
+    {.role = ROLE_STAT_SCAN_TABLES, .grantor = OID_ROLE_POSTGRES},
 };
 
 static const Role roles[] = {
@@ -33,6 +33,7 @@ static const Role roles[] = {
     {ROLE(ROLE_DATABASE_OWNER, "pg_database_owner")},
     {ROLE(ROLE_READ_ALL_DATA, "pg_read_all_data")},
     {ROLE(ROLE_WRITE_ALL_DATA, "pg_write_all_data")},
+    {ROLE(ROLE_MAINTAIN, "pg_maintain")},
 };
 
 const Object *predefined_role_at(uint32_t index)

@@ -20,6 +20,7 @@ enum {
     ROLE_DATABASE_OWNER = 6171,         /* its only member is the owner of the current database */
     ROLE_READ_ALL_DATA = 6181,
     ROLE_WRITE_ALL_DATA = 6182,
+    ROLE_MAINTAIN = 6337,
 };
 
 /* Each returns NULL if there is no such role. */

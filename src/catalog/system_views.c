@@ -9,6 +9,7 @@
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"
@@ -130,24 +131,48 @@ static View *make_relation(const SystemView *view, Oid schema)
     return out;
 }
 
-/* The query's columns are named and cast as system_views.def declares them; tableoid follows. */
-static const View *make_query(const SystemView *view, const char *query)
+/* The query's columns are named as those of `source`, and cast as `view` declares them; tableoid
+   follows. */
+static const View *make_query(const SystemView *view, const SystemView *source)
 {
     View *out = make_relation(view, OID_SCHEMA_PG_CATALOG);
-    StrBuf text = {0}, names = {0};
+    StrBuf text = {0};
 
     for (uint32_t i = 0; i < view->columns_count; i++) {
-        const char *name = view->columns[i].name;
-        strbuf_printf(&names, "%s\"%s\"", i ? ", " : "", name);
-        strbuf_printf(&text, "%s\"%s\"::%s", i ? ", " : "SELECT ", name,
-                      type_format(tables.scope, out->columns[i].type));
+        strbuf_append_c(&text, i ? ", " : "SELECT ");
+        if (view->columns[i].fixed)
+            strbuf_append_c(&text, "NULL");
+        else
+            strbuf_printf(&text, "\"%s\"", view->columns[i].name);
+        strbuf_printf(&text, "::%s", type_format(tables.scope, out->columns[i].type));
     }
-    strbuf_printf(&text, ", %u::oid FROM (%s) AS q(%s)", view->oid, query, strbuf_c(&names));
+    strbuf_printf(&text, ", %u::oid FROM (%s) AS q(", view->oid, view->query_text);
+    for (uint32_t i = 0; i < source->columns_count; i++)
+        strbuf_printf(&text, "%s\"%s\"", i ? ", " : "", source->columns[i].name);
+    strbuf_append_char(&text, ')');
     out->query_sql = str_copy(tables.scope, strbuf_str(&text));
     strbuf_free(&text);
-    strbuf_free(&names);
     return out;
 }
+
+static const SystemView *make_shape_18(const SystemView *view)
+{
+    const char *columns = shape_18_columns(tables.scope, view);
+
+    if (columns == NULL)
+        return NULL;
+    SystemView *shape = scope_new(tables.scope, SystemView);
+
+    *shape = *view;
+    shape->is_18 = true;
+    parse_columns(columns, shape);
+    if (view->query_text)
+        shape->query = make_query(shape, view);
+    return shape;
+}
+
+/* In place of a schema, so that these views hide no user's relation under version 15. */
+#define ONLY_18 "(18)"
 
 static void add(const SystemView *row)
 {
@@ -157,13 +182,16 @@ static void add(const SystemView *row)
     *view = *row;
     parse_columns(row->columns_text, view);
     if (row->query_text)
-        view->query = make_query(view, row->query_text);
+        view->query = make_query(view, view);
     if (strcmp(row->schema, "information_schema") == 0)
         view->row_type = make_relation(view, OID_SCHEMA_INFORMATION);
     else if (strcmp(row->schema, "pg_catalog") == 0 && row->extension == NULL)
         view->row_type = make_relation(view, OID_SCHEMA_PG_CATALOG);
+    view->shape_18 = make_shape_18(view);
     /* No schema's name is empty, so only system_view_of_graphs finds these. */
     const char *schema = strcmp(row->schema, GRAPH_VIEWS_SCHEMA) == 0 ? "" : row->schema;
+    if (row->is_18)
+        schema = ONLY_18;
     strmap_put(tables.by_name, str_from(scope_printf(tables.scope, "%s.%s", schema, row->name)),
                view);
     u64map_put(tables.by_oid, view->oid, view);
@@ -209,6 +237,11 @@ const SystemView *system_view_find(Str schema, Str name)
     key[schema.len] = '.';
     memcpy(key + schema.len + 1, name.ptr, name.len);
     return strmap_get(tables.by_name, (Str){key, schema.len + name.len + 1});
+}
+
+const SystemView *system_view_find_18(Str name)
+{
+    return system_view_find(STR(ONLY_18), name);
 }
 
 const SystemView *system_view_of_graphs(const Catalog *catalog, Oid schema, Str name)

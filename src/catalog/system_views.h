@@ -62,6 +62,7 @@ typedef struct SystemView {
     bool for_tenants;
     bool is_table;  /* in PostgreSQL, although its oid is that of a view */
     bool is_shared; /* pg_class.relisshared */
+    bool is_18;     /* as PostgreSQL 18 has it: postgres18/shapes.h */
     /* For the planner: its rows in an empty database, and how many each catalog object adds. */
     float rows, rows_per_object;
     const char *extension; /* pg_class lists it only if that is installed */
@@ -71,7 +72,8 @@ typedef struct SystemView {
     uint32_t columns_count;
     const SystemViewColumn *columns;
     const View *query;
-    const View *row_type; /* NULL for the views that PostgreSQL lacks */
+    const View *row_type;              /* NULL for the views that PostgreSQL lacks */
+    const struct SystemView *shape_18; /* NULL: the same */
 } SystemView;
 
 /* Adds a view of a layer above. REQUIRES: no other thread uses the table yet. */
@@ -81,6 +83,8 @@ bool system_view_allows(const SystemView *view, const Catalog *catalog, Oid role
 
 /* NULL if there is none. */
 const SystemView *system_view_find(Str schema, Str name);
+/* A view of pg_catalog that version 15 lacks. */
+const SystemView *system_view_find_18(Str name);
 /* AGE's catalogs exist only in the schema of the installed extension, and pg_class omits them. */
 #define GRAPH_VIEWS_SCHEMA "ag_catalog"
 const SystemView *system_view_of_graphs(const Catalog *catalog, Oid schema, Str name);

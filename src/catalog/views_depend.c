@@ -4,6 +4,7 @@
 // is its rule "_RETURN", which has the view's oid. Stored expressions are read as text: they are
 // printed by the deparser, so names stand as they are, or in double quotes.
 #include "catalog/class/class.h"
+#include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
 #include "catalog/partition/partition.h"
@@ -542,6 +543,10 @@ static bool write_object_descriptions(void *arg, const Object *object)
     if (object->kind != OBJECT_TABLE)
         return true;
     write_column_descriptions(w, object->oid, table->columns, table->columns_count);
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        write_description(
+            w, (Part){CLASS_CONSTRAINT, not_null_oid(object->oid, &table->columns[i]), 0},
+            table->columns[i].not_null_comment);
     for (uint32_t i = 0; i < table->checks_count; i++)
         write_description(w, (Part){CLASS_CONSTRAINT, table->checks[i].oid, 0},
                           table->checks[i].comment);

@@ -4,10 +4,12 @@
 // Columns in the order of system_views.def. See PostgreSQL 15, chapter 53.
 #include "base/array.h"
 #include "catalog/class/class.h"
+#include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
 #include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/property/property.h"
 #include "catalog/retention/policy.h"
 #include "catalog/routine/views.h"
@@ -204,6 +206,21 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_end(w);
 }
 
+/* Version 15 shows a NOT NULL that awaits validation as a check, which pg_dump restores rightly. */
+static bool is_shown_as_check(RowWriter *w, const CheckConstraint *check)
+{
+    return check->not_null_attnum == 0 || !writer_is_18(w);
+}
+
+static uint32_t count_checks(RowWriter *w, const Table *table)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        count += is_shown_as_check(w, &table->checks[i]);
+    return count;
+}
+
 static bool write_table_class(void *arg, const Object *object)
 {
     const ViewWalk *walk = arg;
@@ -218,7 +235,7 @@ static bool write_table_class(void *arg, const Object *object)
                          .has_triggers = table->foreign_keys_count + table->referrers_count > 0,
                          .kind = table->definition ? 'm' : 'r',
                          .columns = table->columns_count,
-                         .checks = table->checks_count,
+                         .checks = count_checks(((ViewWalk *)arg)->writer, table),
                          .options = retention_shown_options(walk->catalog,
                                                             writer_scope(walk->writer), table)});
     return true;
@@ -301,6 +318,8 @@ static bool is_hidden(const Catalog *catalog, const SystemView *view)
         return !catalog_extension(catalog, OWN_VIEWS_EXTENSION);
     if (strcmp(view->schema, GRAPH_VIEWS_SCHEMA) == 0)
         return true;
+    if (view->is_18 && !catalog_is_postgres_18(catalog))
+        return true;
     return view->extension && !catalog_extension(catalog, view->extension);
 }
 
@@ -326,13 +345,17 @@ Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                          .owner = OID_ROLE_POSTGRES,
                          .name = str_from(views[i].name)};
         bool table = system_view_is_table(&views[i]);
-        write_class_row(&self, &(ClassRow){.object = &object,
-                                           .am = table ? 2 : 0,
-                                           .shared = views[i].is_shared,
-                                           .lacks_type = views[i].row_type == NULL,
-                                           .kind = table ? 'r' : 'v',
-                                           .tuples = -1,
-                                           .columns = views[i].columns_count});
+        write_class_row(
+            &self,
+            &(ClassRow){
+                .object = &object,
+                .am = table ? 2 : 0,
+                .shared = views[i].is_shared,
+                .lacks_type = views[i].row_type == NULL,
+                .kind = table ? 'r' : 'v',
+                .tuples = -1,
+                .columns =
+                    system_view_shape(&views[i], catalog_is_postgres_18(catalog))->columns_count});
     }
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_table_class));
     TRY(walk(ctx, writer, catalog, OBJECT_INDEX, write_index_class));
@@ -351,7 +374,7 @@ typedef struct AttributeRow {
     bool not_null;
     bool has_default;
     char identity; /* 'a', 'd' or 0 */
-    bool generated;
+    bool generated, is_virtual;
     bool dropped;
     Oid domain;
     Oid collation;
@@ -390,7 +413,8 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     writer_bool(w, row->not_null);
     writer_bool(w, row->has_default);
     writer_text(w, (Str){&row->identity, row->identity != 0});
-    writer_c(w, row->generated ? "s" : "");
+    /* pg_dump 15 would take the expression of a virtual column for a default. */
+    writer_c(w, row->is_virtual && writer_is_18(w) ? "v" : row->generated ? "s" : "");
     writer_bool(w, row->dropped);
     writer_int(w, row->collation                ? row->collation
                   : info && !row->is_uncollated ? view_type_collation(info)
@@ -407,6 +431,9 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
 
 static void write_columns(RowWriter *w, Oid relation, const Column *columns, uint32_t count)
 {
+    const Object *object = writer_is_18(w) ? catalog_by_oid(writer_catalog(w), relation) : NULL;
+    const Table *table = object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
+
     for (uint32_t i = 0; i < count; i++) {
         const Column *c = &columns[i];
         write_attribute_row(
@@ -414,7 +441,8 @@ static void write_columns(RowWriter *w, Oid relation, const Column *columns, uin
                                .name = c->name,
                                .type = c->type,
                                .number = view_attnum(c->id),
-                               .not_null = c->not_null,
+                               .not_null = c->not_null || (table && not_null_pending(table, c)),
+                               .is_virtual = c->is_virtual,
                                .has_default = c->default_sql.len > 0 && !column_is_identity(c),
                                .generated = c->generated == GENERATED_STORED,
                                .domain = c->domain,
@@ -586,11 +614,12 @@ Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     for (uint32_t i = 0; i < count; i++) {
         if (!view_wants(writer, views[i].oid, views[i].name))
             continue;
-        for (uint32_t k = 0; k < views[i].columns_count && !is_hidden(catalog, &views[i]); k++)
-            write_attribute_row(writer, &(AttributeRow){.relation = views[i].oid,
-                                                        .name = str_from(views[i].columns[k].name),
-                                                        .type = sql_type(views[i].columns[k].type),
-                                                        .domain = views[i].columns[k].domain,
+        const SystemView *view = system_view_shape(&views[i], catalog_is_postgres_18(catalog));
+        for (uint32_t k = 0; k < view->columns_count && !is_hidden(catalog, view); k++)
+            write_attribute_row(writer, &(AttributeRow){.relation = view->oid,
+                                                        .name = str_from(view->columns[k].name),
+                                                        .type = sql_type(view->columns[k].type),
+                                                        .domain = view->columns[k].domain,
                                                         .number = (int)k + 1});
         if (system_view_is_table(&views[i]))
             write_system_columns(writer, views[i].oid);
@@ -679,7 +708,7 @@ static bool write_index(void *arg, const Object *object)
     writer_int(w, index->table);
     writer_int(w, index->columns_count + index->included_count);
     writer_int(w, index->columns_count);
-    writer_bool(w, index_is_unique(index));
+    writer_bool(w, index_is_unique(index) || (index->is_temporal && writer_is_18(w)));
     writer_bool(w, index->nulls_not_distinct);
     writer_bool(w, index->primary);
     writer_bool(w, index->exclusion);
@@ -714,6 +743,8 @@ typedef struct ConstraintRow {
     const Index *index;
     Str expr;
     const ForeignKey *key;
+    bool not_enforced, has_period;
+    const Column *column; /* of NOT NULL */
 } ConstraintRow;
 
 static void write_attnums(RowWriter *w, const uint32_t *ids, uint32_t count)
@@ -737,6 +768,8 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
 
     if (row->index)
         count = row->index->columns_count;
+    else if (row->column)
+        keys[count++] = view_attnum(row->column->id);
     else if (row->key == NULL)
         count = view_text_columns(row->table, row->expr, keys);
     for (uint32_t i = 0; row->index && i < count; i++)
@@ -755,7 +788,7 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
     writer_text(w, row->key ? (Str){(const char *)&key->on_update, 1} : STR(" "));
     writer_text(w, row->key ? (Str){(const char *)&key->on_delete, 1} : STR(" "));
     writer_c(w, row->key == NULL ? " " : key->match_full ? "f" : "s");
-    writer_bool(w, row->type != 'c');
+    writer_bool(w, row->type != 'c' && row->type != 'n');
     if (row->key)
         write_attnums(w, key->columns, key->columns_count);
     else if (count)
@@ -764,12 +797,51 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
         writer_null(w);
     write_attnums(w, key->referenced_columns, key->columns_count);
     write_attnums(w, key->delete_columns, key->delete_columns_count);
-    if (row->expr.len)
+    if (row->expr.len && row->type == 'c')
         writer_text(w, row->expr);
     else
         writer_null(w);
-    view_partition_constraint(w, row->table, row->name, row->type == 'c');
+    if (row->column)
+        view_partition_not_null(w, row->table, row->column);
+    else
+        view_partition_constraint(w, row->table, row->name, row->type == 'c' || row->type == 'n');
+    if (writer_is_18(w)) {
+        writer_bool(writer_override(w, "conenforced"), !row->not_enforced);
+        writer_bool(writer_override(w, "conperiod"), row->has_period);
+    }
     writer_end(w);
+}
+
+/* pg_dump 15 takes the definition of an exclusion constraint from the server, while it would put a
+   key together without WITHOUT OVERLAPS. */
+static char index_constraint_type(RowWriter *w, const Index *index)
+{
+    if (index->exclusion && !(index->is_temporal && writer_is_18(w)))
+        return 'x';
+    return index->primary ? 'p' : 'u';
+}
+
+static void write_not_nulls(RowWriter *w, const Table *table)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        if (column->not_null)
+            write_constraint_row(
+                w, &(ConstraintRow){.table = table,
+                                    .oid = not_null_oid(table->object.oid, column),
+                                    .name = not_null_name(writer_scope(w), table, column),
+                                    .type = 'n',
+                                    .valid = true,
+                                    .column = column});
+    }
+}
+
+static bool write_foreign_not_nulls(void *arg, const Object *object)
+{
+    Table table = not_null_holder(object);
+
+    write_not_nulls(((ViewWalk *)arg)->writer, &table);
+    return true;
 }
 
 static bool write_constraints(void *arg, const Object *object)
@@ -783,9 +855,8 @@ static bool write_constraints(void *arg, const Object *object)
             write_constraint_row(w, &(ConstraintRow){.table = table,
                                                      .oid = index->constraint_oid,
                                                      .name = index->object.name,
-                                                     .type = index->primary     ? 'p'
-                                                             : index->exclusion ? 'x'
-                                                                                : 'u',
+                                                     .type = index_constraint_type(w, index),
+                                                     .has_period = index->is_temporal,
                                                      .valid = true,
                                                      .index = index});
     }
@@ -794,7 +865,8 @@ static bool write_constraints(void *arg, const Object *object)
         write_constraint_row(w, &(ConstraintRow){.table = table,
                                                  .oid = check->oid,
                                                  .name = check->name,
-                                                 .type = 'c',
+                                                 .type = is_shown_as_check(w, check) ? 'c' : 'n',
+                                                 .not_enforced = check->not_enforced,
                                                  .valid = !check->not_valid,
                                                  .expr = check->expr_sql});
     }
@@ -805,8 +877,12 @@ static bool write_constraints(void *arg, const Object *object)
                                                  .name = key->name,
                                                  .type = 'f',
                                                  .valid = !key->not_valid,
+                                                 .not_enforced = key->not_enforced,
+                                                 .has_period = key->has_period,
                                                  .key = key});
     }
+    if (writer_is_18(w))
+        write_not_nulls(w, table);
     return true;
 }
 
@@ -814,6 +890,8 @@ Status view_pg_constraint(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = walk(ctx, writer, catalog, OBJECT_TABLE, write_constraints);
 
+    if (st == OK && writer_is_18(writer))
+        st = walk(ctx, writer, catalog, OBJECT_VIEW, write_foreign_not_nulls);
     if (st == OK)
         st = view_trigger_constraints(ctx, writer, catalog);
     return st == OK ? view_domain_checks(ctx, writer, catalog) : st;

@@ -4,6 +4,7 @@
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/routine.h"
 #include "catalog/routine/views.h"
@@ -316,7 +317,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = funcs[i];
-        if (f->is_newer || !view_wants(writer, f->oid, f->name) ||
+        if (!view_wants(writer, f->oid, f->name) || (f->is_newer && !writer_is_18(writer)) ||
             (f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
@@ -338,7 +339,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
-        if (!aggs[i].is_newer && is_listed(catalog, aggs[i].result))
+        if ((!aggs[i].is_newer || writer_is_18(writer)) && is_listed(catalog, aggs[i].result))
             write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
                                           .name = aggs[i].name,
                                           .kind = 'a',
@@ -399,7 +400,7 @@ Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const AggInfo *aggs = agg_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (aggs[i].is_newer || !is_listed(catalog, aggs[i].result))
+        if ((aggs[i].is_newer && !writer_is_18(writer)) || !is_listed(catalog, aggs[i].result))
             continue;
         writer_int(writer, aggs[i].oid);
         writer_c(writer, aggs[i].ordered_set ? "o" : "n");

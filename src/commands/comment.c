@@ -3,6 +3,7 @@
 // COMMENT ON: the text stands in the object; a column's and a constraint's in its table. An empty
 // text or NULL takes it away. One thread.
 #include "commands/class/class_ddl.h"
+#include "commands/constraint/not_null_ddl.h"
 #include "commands/external/external_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
@@ -104,6 +105,11 @@ static Status comment_constraint(Ddl *d, const AstComment *ast)
         if (!str_equal(draft.checks.data[i].name, name))
             continue;
         draft.checks.data[i].comment = comment_text(ast);
+        return alter_put(d, &draft, false);
+    }
+    Column *column = ddl_draft_not_null(d, &draft, name);
+    if (column) {
+        column->not_null_comment = comment_text(ast);
         return alter_put(d, &draft, false);
     }
     FAIL(d->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" for table \"%.*s\" does not exist",

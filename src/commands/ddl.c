@@ -143,7 +143,8 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
     option = ast_option_find(&ast->options, "concurrently");
     if (option && d->env->txns)
         TRY(ast_option_bool(d->ctx, option, &concurrently));
-    OpenSpec spec = {.lock = concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE};
+    OpenSpec spec = {.lock = concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE,
+                     .maintains = true};
     if (upgrade)
         return ast->kind == AST_REINDEX_INDEX
                    ? ddl_upgrade_index(d, &ast->relation->name)

@@ -7,6 +7,7 @@
 #define DBASPOT_EXEC_DDL_DDL_INT_H
 
 #include "base/array.h"
+#include "commands/constraint/index_spec.h"
 #include "commands/ddl.h"
 
 #define STR_ARGS(text) (int)(text).len, (text).ptr
@@ -71,6 +72,7 @@ typedef struct OpenSpec {
     bool missing_ok;
     bool anybody;        /* may open it; else its owner, or who has `privileges` */
     uint32_t privileges; /* catalog/acl.h */
+    bool maintains;      /* MAINTAIN stands in for ownership */
 } OpenSpec;
 Status ddl_open(Ddl *d, const AstName *name, OpenSpec spec, const Object **out);
 /* 42809 "\"v\" is not a table". */
@@ -157,6 +159,8 @@ void ddl_draft_new_relation(Ddl *d, TableDraft *draft);
 Status ddl_draft_add_column(Ddl *d, TableDraft *draft, const Column *column, int32_t location);
 /* Names of constraints that the table has: CHECKs and keys. */
 void ddl_constraint_names(Ddl *d, const Table *table, StrList *out);
+/* 42710 if it is one of them. */
+Status ddl_check_constraint_name(Ddl *d, const Table *table, Str name);
 Status ddl_check_column_name(Ddl *d, Str name, int32_t location);
 
 /* A column as written, without its constraints. `serial`: 's', 'i', 'b' for smallserial, serial,
@@ -168,6 +172,7 @@ typedef struct ColumnParts {
     const AstConstraint *default_;
     const AstConstraint *identity;
     const AstConstraint *computed; /* GENERATED ALWAYS AS (…) STORED */
+    const AstConstraint *named_not_null;
     bool not_null, nullable;
     char serial;
     ARRAY(const AstConstraint *) checks;
@@ -182,18 +187,6 @@ Status ddl_store_generated(Ddl *d, TableDraft *draft, uint32_t at, const AstCons
 /* The first generated column that reads column `at`; UINT32_MAX: none. */
 Status ddl_generated_from(Ddl *d, const Table *table, uint32_t at, uint32_t *out);
 
-/* A key or index to be made. */
-typedef struct IndexSpec {
-    Str name; /* empty: chosen */
-    bool unique, primary, constraint, nulls_not_distinct, exclusion, deferrable, initially_deferred;
-    uint8_t method; /* IndexMethod */
-    uint32_t columns_count;
-    IndexColumn *columns;
-    Str predicate_sql;
-    Str *name_parts; /* a column's name, or what stands for an expression, for the chosen name */
-    Str comment, options;
-    uint32_t included_count, *included; /* INCLUDE: column ids */
-} IndexSpec;
 /* Adds a column of INCLUDE; REQUIRES: room for it. */
 Status ddl_include(Ddl *d, const Column *columns, uint32_t count, Str name, IndexSpec *spec);
 /* What stands for an expression in a chosen index name: its function's name, or "expr". */

@@ -269,7 +269,7 @@ Status ddl_open(Ddl *d, const AstName *name, OpenSpec spec, const Object **out)
         TRY(ddl_check_not_system(d, object));
         if (spec.privileges)
             TRY(ddl_check_privilege(d, object, spec.privileges));
-        else if (!spec.anybody)
+        else if (!spec.anybody && !(spec.maintains && ddl_permit_maintenance(d, object)))
             TRY(ddl_check_owner(d, object));
         TRY(ddl_lock(d, object->oid, spec.lock));
         again = ddl_find(d, name);

@@ -13,10 +13,11 @@ static Status open_view(Ddl *d, const AstRefresh *ast, const Table **out)
     const Object *object = NULL;
 
     if (ast->concurrently)
-        TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = TABLE_SHARE_UPDATE_EXCLUSIVE},
-                     &object));
+        TRY(ddl_open(d, &ast->view->name,
+                     (OpenSpec){.lock = TABLE_SHARE_UPDATE_EXCLUSIVE, .maintains = true}, &object));
     if (!incremental_state_relation(object))
-        TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE}, &object));
+        TRY(ddl_open(d, &ast->view->name,
+                     (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE, .maintains = true}, &object));
     *out = (const Table *)object;
     if (object->kind != OBJECT_TABLE || (*out)->definition == NULL)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "\"%.*s\" is not a materialized view",

@@ -4,6 +4,7 @@
 // column's new name; views do not care (ViewSource). One thread.
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/constraint/not_null_ddl.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
@@ -207,6 +208,11 @@ static Status rename_constraint(Ddl *d, const AstRename *ast)
         if (!str_equal(draft.checks.data[i].name, from))
             continue;
         draft.checks.data[i].name = ast->new_name;
+        return alter_put(d, &draft, false);
+    }
+    Column *column = ddl_draft_not_null(d, &draft, from);
+    if (column) {
+        column->not_null_name = ast->new_name;
         return alter_put(d, &draft, false);
     }
     FAIL(d->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" for table \"%.*s\" does not exist",

@@ -4,6 +4,7 @@
 // it meant and which columns it then had (ViewSource), so that renames, additions and another
 // search path change nothing. One thread.
 #include "catalog/external/external.h"
+#include "catalog/postgres18/shapes.h"
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/property/properties.h"
@@ -232,6 +233,12 @@ static bool modifies_data(const Plan *plan)
                     modifies_data(plan->children[1]));
 }
 
+void ddl_note_postgres_version(Ddl *d, Object *view)
+{
+    if (catalog_is_postgres_18(d->catalog))
+        property_set(d->scope, view, "", (Property){PROPERTY_POSTGRES_18, "true"});
+}
+
 static Status keep_query(Ddl *d, const AstNode *ast, const SourceList *sources, View *out)
 {
     *out = (View){.query_sql = stored_text(d->scope, ast),
@@ -241,6 +248,7 @@ static Status keep_query(Ddl *d, const AstNode *ast, const SourceList *sources, 
                   .sources = sources->sources.data,
                   .sources_count = sources->sources.count};
     out->object.owner = d->bind->role;
+    ddl_note_postgres_version(d, &out->object);
     return ddl_resolve_view(d, d->bind, out);
 }
 
@@ -302,6 +310,7 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     view.object = old ? old->object : ddl_new_object(d, OBJECT_VIEW, schema, ast->view->name.name);
     view.object.properties = (Str){0};
     TRY(ddl_view_options(d, &ast->options, false, &view));
+    ddl_note_postgres_version(d, &view.object);
     TRY(view_columns(d, ast, &query, &view));
     view.depends = sources.depends.data;
     view.depends_count = sources.depends.count;

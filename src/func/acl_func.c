@@ -5,6 +5,7 @@
 // written as regrole does it. See func.h.
 #include "func/elements.h"
 #include "func/rows.h"
+#include "func/session_info.h"
 
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@ static const struct {
     {'a', "INSERT"},   {'r', "SELECT"},       {'w', "UPDATE"},    {'d', "DELETE"},
     {'D', "TRUNCATE"}, {'x', "REFERENCES"},   {'t', "TRIGGER"},   {'X', "EXECUTE"},
     {'U', "USAGE"},    {'C', "CREATE"},       {'T', "TEMPORARY"}, {'c', "CONNECT"},
-    {'s', "SET"},      {'A', "ALTER SYSTEM"},
+    {'s', "SET"},      {'A', "ALTER SYSTEM"}, {'m', "MAINTAIN"},
 };
 
 /* What everybody and the owner may do with an object of a kind that has no list of its own. */
@@ -53,7 +54,9 @@ KERNEL_TRY_ROWS(func_acldefault, {
     type_output_datum(&owner, &role, kernel_io(call));
     if (defaults[at].everybody)
         items[count++] = make_item(call, "", defaults[at].everybody, strbuf_c(&owner));
-    if (defaults[at].owner)
+    if (defaults[at].kind == 'r' && call->session && call->session->is_postgres_18)
+        items[count++] = make_item(call, strbuf_c(&owner), "arwdDxtm", strbuf_c(&owner));
+    else if (defaults[at].owner)
         items[count++] = make_item(call, strbuf_c(&owner), defaults[at].owner, strbuf_c(&owner));
     strbuf_free(&owner);
     TRY(array_make_1d(call->ctx, call->scope, sql_type(OID_ACLITEM), items, count,

@@ -10,8 +10,9 @@
 
 #include <math.h>
 
-#define SERVER_VERSION "PostgreSQL 15.18 (dbaspot " DBASPOT_VERSION ") on "
-#define SLEEP_STEP_NS  INT64_C(50000000) /* how often a sleeper looks whether it is cancelled */
+#define POSTGRES_15_VERSION "15.18 (dbaspot " DBASPOT_VERSION ")"
+
+#define SLEEP_STEP_NS INT64_C(50000000) /* how often a sleeper looks whether it is cancelled */
 
 #if defined(__x86_64__)
 #define MACHINE "x86_64-pc-linux-gnu"
@@ -46,9 +47,15 @@ KERNEL_ROWS(func_current_schema, {
         kernel_share_text(out, i, call->session->schema);
 })
 
-KERNEL_ROWS(func_version,
-            kernel_share_text(out, i,
-                              STR(SERVER_VERSION MACHINE ", compiled by " __VERSION__ ", 64-bit"));)
+#define VERSION_TEXT(version) \
+    STR("PostgreSQL " version " on " MACHINE ", compiled by " __VERSION__ ", 64-bit")
+
+KERNEL_ROWS(func_version, {
+    if (call->session && call->session->is_postgres_18)
+        kernel_share_text(out, i, VERSION_TEXT(POSTGRES_18_VERSION));
+    else
+        kernel_share_text(out, i, VERSION_TEXT(POSTGRES_15_VERSION));
+})
 
 KERNEL_ROWS(func_pg_backend_pid,
             KERNEL_RESULT(int32_t) = call->session ? call->session->backend_pid : 0;)

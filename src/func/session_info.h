@@ -21,6 +21,10 @@ typedef struct RequestOrigin {
     bool is_shared; /* it serves clients with different addresses and certificates */
 } RequestOrigin;
 
+/* What postgres_version = 18 makes of server_version and server_version_num. */
+#define POSTGRES_18_VERSION     "18.6 (dbaspot " DBASPOT_VERSION ")"
+#define POSTGRES_18_VERSION_NUM "180006"
+
 struct SessionInfo {
     Str user;         /* current_user */
     Oid role;         /* its oid */
@@ -36,6 +40,7 @@ struct SessionInfo {
     uint16_t client_port;
     RequestOrigin origin;
     Oid tenant;                     /* of the role that logged in; 0: none */
+    bool is_postgres_18;            /* the setting postgres_version */
     uint64_t generation;            /* changes with the settings and the role; never 0 */
     const TypeIoContext *io;        /* for views that print values; may be NULL */
     _Atomic uint64_t *random_state; /* random()'s; NULL: every call draws entropy, no setseed */

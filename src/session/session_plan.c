@@ -105,11 +105,11 @@ void session_check_names(Session *session)
     session->plans_past = settings_string(session->settings, SETTING_READ_TIMESTAMP).len ||
                           (session->txn && txn_past(session->txn));
     PlannerSettings settings = planner_settings(session);
-    uint32_t words[4 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
-                                           settings.as_written | settings.refuses_policies << 1 |
-                                               settings.verifies << 2 | settings.reads_past << 3 |
-                                               settings.fast_paths << 4,
-                                           (uint32_t)settings.fragment_rows};
+    uint32_t words[4 + SEARCH_PATH_MAX] = {
+        session->role, settings.join_collapse_limit,
+        settings.as_written | settings.refuses_policies << 1 | settings.verifies << 2 |
+            settings.reads_past << 3 | session->info.is_postgres_18 << 4 | settings.fast_paths << 5,
+        (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 
     resolve_search_path(session);

@@ -28,6 +28,7 @@ void session_apply_settings(Session *session)
     const Encoding *encoding = encoding_find(settings_string(settings, SETTING_CLIENT_ENCODING));
     session->encoding =
         encoding && encoding->charset && session->options.sink.parameter ? encoding : NULL;
+    session->info.is_postgres_18 = settings_int(settings, SETTING_POSTGRES_VERSION) == 1;
     session->reports.stale = true;
     session_apply_role(session);
     session->info.generation++;
@@ -343,6 +344,10 @@ static const char *listen_host(const Session *session, Scope *scope)
 
 const char *session_setting_value(Session *session, Scope *scope, SettingId id)
 {
+    if (session->info.is_postgres_18 && id == SETTING_SERVER_VERSION)
+        return POSTGRES_18_VERSION;
+    if (session->info.is_postgres_18 && id == SETTING_SERVER_VERSION_NUM)
+        return POSTGRES_18_VERSION_NUM;
     switch (id) {
     case SETTING_TRANSACTION_ISOLATION:
         return session->isolation == ISOLATION_READ_COMMITTED && session->read_uncommitted

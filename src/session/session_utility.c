@@ -231,7 +231,7 @@ static bool collect_table(void *arg, const Object *object)
     Session *session = list->session;
 
     const Object *database = catalog_by_oid(session->catalog, session->database);
-    if (!acl_has_role(session->catalog, session->role, object->owner) &&
+    if (!acl_may_maintain(session->catalog, session->role, object) &&
         !(database && acl_has_role(session->catalog, session->role, database->owner))) {
         session_notice(session, NOTICE_WARNING, "01000",
                        "skipping \"%.*s\" --- only table or database owner can %s it",

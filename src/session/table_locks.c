@@ -23,7 +23,9 @@ static Status check_privilege(Session *session, Oid role, const Object *relation
         enough = ACL_SELECT;
     else if (mode == TABLE_ROW_EXCLUSIVE)
         enough |= ACL_INSERT;
-    if (acl_privileges(session->catalog, role, relation) & enough)
+    if ((acl_privileges(session->catalog, role, relation) & enough) ||
+        (!acl_has_role(session->catalog, role, relation->owner) &&
+         acl_may_maintain(session->catalog, role, relation)))
         return OK;
     return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %.*s",
                        relation->kind == OBJECT_VIEW ? "view" : "table", STR_ARGS(relation->name));

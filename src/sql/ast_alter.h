@@ -199,8 +199,8 @@ typedef struct AstGrantRole {
     AstNode node;
     bool grant;
     AstNames roles;
-    AstList grantees; /* AstRole */
-    bool admin_option;
+    AstList grantees;              /* AstRole */
+    AstSwitch admin, inherit, set; /* REVOKE … OPTION FOR switches one off */
     AstRole *grantor;
     bool cascade;
 } AstGrantRole;

@@ -53,8 +53,6 @@ typedef enum AstIsolation {
     AST_ISOLATION_SERIALIZABLE
 } AstIsolation;
 
-typedef enum AstSwitch { AST_UNSAID, AST_OFF, AST_ON } AstSwitch;
-
 typedef struct AstTransactionModes {
     AstIsolation isolation;
     AstSwitch read_only;

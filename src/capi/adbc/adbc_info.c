@@ -179,7 +179,7 @@ static void add_constraints(ObjectQuery *query, ArrowNode *list, const char *sch
             "SELECT conname, CASE contype WHEN 'p' THEN 'PRIMARY KEY' WHEN 'u' THEN 'UNIQUE'"
             " WHEN 'f' THEN 'FOREIGN KEY' ELSE 'CHECK' END FROM pg_constraint"
             " JOIN pg_class r ON r.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace"
-            " WHERE nspname = $1 AND relname = $2 ORDER BY conname",
+            " WHERE nspname = $1 AND relname = $2 AND contype <> 'n' ORDER BY conname",
             schema, table, NULL);
 
     while (next(query, stmt)) {

@@ -302,16 +302,16 @@ static bool same_definition(const Table *a_table, const Index *a, const Table *b
                             const Index *b)
 {
     bool same = a->unique == b->unique && a->primary == b->primary &&
-                a->constraint == b->constraint && a->method == b->method &&
-                a->nulls_not_distinct == b->nulls_not_distinct &&
+                a->constraint == b->constraint && a->is_temporal == b->is_temporal &&
+                a->method == b->method && a->nulls_not_distinct == b->nulls_not_distinct &&
                 a->columns_count == b->columns_count && a->included_count == b->included_count &&
                 str_equal(a->predicate_sql, b->predicate_sql);
 
     for (uint32_t i = 0; same && i < a->columns_count; i++) {
         const IndexColumn *x = &a->columns[i], *y = &b->columns[i];
         same = str_equal(key_text(a_table, x), key_text(b_table, y)) && x->opclass == y->opclass &&
-               x->collation == y->collation && x->key.descending == y->key.descending &&
-               x->key.nulls_first == y->key.nulls_first;
+               x->collation == y->collation && str_equal(x->excludes, y->excludes) &&
+               x->key.descending == y->key.descending && x->key.nulls_first == y->key.nulls_first;
     }
     return same;
 }

@@ -4,6 +4,7 @@
 // constraints, which are derived. See views.h.
 #include "catalog/partition/views.h"
 
+#include "catalog/constraint/not_null.h"
 #include "catalog/partition/partition.h"
 #include "catalog/view_keys.h"
 #include "func/index/opclass.h"
@@ -61,6 +62,21 @@ void view_partition_constraint(RowWriter *writer, const Table *table, Str name, 
     writer_int(writer_override(writer, "conparentid"), is_check ? 0 : parent);
     writer_bool(writer_override(writer, "conislocal"), false);
     writer_int(writer_override(writer, "coninhcount"), 1);
+}
+
+void view_partition_not_null(RowWriter *writer, const Table *table, const Column *column)
+{
+    const Table *parent =
+        catalog_partition_parent(writer_catalog(writer), writer_scope(writer), table->object.oid);
+
+    for (uint32_t i = 0; parent && i < parent->columns_count; i++) {
+        const Column *own = &parent->columns[i];
+        if (!str_equal(own->name, column->name) ||
+            !(own->not_null || not_null_pending(parent, own)))
+            continue;
+        writer_bool(writer_override(writer, "conislocal"), false);
+        writer_int(writer_override(writer, "coninhcount"), 1);
+    }
 }
 
 static bool write_inherits(void *w, const Object *relation)

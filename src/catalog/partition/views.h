@@ -12,5 +12,6 @@ void view_partition_attribute(RowWriter *writer, Oid relation);
 /* The parent of a partition or of one of its indexes; else NULL. */
 const Object *view_partition_parent(RowWriter *w, const Object *relation);
 void view_partition_constraint(RowWriter *writer, const Table *table, Str name, bool is_check);
+void view_partition_not_null(RowWriter *writer, const Table *table, const Column *column);
 
 #endif

@@ -3,6 +3,7 @@
 // The system catalogs of publications and subscriptions. Columns are in the order of
 // system_views.def.
 #include "catalog/acl.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/stream/publication.h"
 #include "catalog/stream/subscription.h"
 #include "catalog/view_int.h"
@@ -154,7 +155,10 @@ static bool write_subscription(void *arg, const Object *object)
     writer_int(w, object->owner);
     writer_bool(w, subscription->is_enabled);
     writer_bool(w, subscription->binary);
-    writer_bool(w, subscription->streaming);
+    if (writer_is_18(w))
+        writer_c(w, subscription->streaming ? "t" : "f");
+    else
+        writer_bool(w, subscription->streaming);
     writer_c(w, "d");
     writer_bool(w, subscription->disables_on_error);
     write_optional(w, role && role->superuser ? subscription->connection : STR(""));

@@ -38,6 +38,8 @@ static void give(Edit *edit, Oid grantee, uint32_t privileges)
 {
     AclItem *item = find_item(&edit->items, grantee, edit->grantor);
 
+    if (grantee == edit->object->owner)
+        privileges &= ~ACL_MAINTAIN;
     if (item == NULL) {
         array_push(edit->d->scope, &edit->items, ((AclItem){grantee, edit->grantor, 0, 0}));
         item = &array_last(&edit->items);
@@ -50,7 +52,7 @@ static void give(Edit *edit, Oid grantee, uint32_t privileges)
 /* What the role may still give on, by anybody's grant; the owner everything. */
 static uint32_t still_grantable(const Edit *edit, Oid role)
 {
-    uint32_t grantable = role == edit->object->owner ? acl_all(edit->object->kind) : 0;
+    uint32_t grantable = role == edit->object->owner ? acl_valid(edit->object->kind) : 0;
 
     for (uint32_t i = 0; i < edit->items.count; i++) {
         if (edit->items.data[i].grantee == role)
@@ -152,11 +154,17 @@ ObjectKind ddl_grant_kind(AstObjectType type)
                                       : OBJECT_TABLE;
 }
 
+/* GRANT ALL gives no more than it did in the version that the session has chosen. */
+static uint32_t all_privileges(Ddl *d, const AstGrant *ast, ObjectKind kind)
+{
+    return ast->grant && !catalog_is_postgres_18(d->catalog) ? acl_all(kind) : acl_valid(kind);
+}
+
 /* Those named in the statement without columns; 0 for ALL. */
 static Status read_privileges(Ddl *d, const AstGrant *ast, uint32_t *out)
 {
     Status st = OK;
-    uint32_t all = acl_all(ddl_grant_kind(ast->type));
+    uint32_t all = acl_valid(ddl_grant_kind(ast->type));
 
     if (ast->type == AST_OBJ_TABLE)
         all |= acl_all(OBJECT_SEQUENCE); /* GRANT ON TABLE takes sequences too */
@@ -225,12 +233,13 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
     const AclItem *items = acl_items(object, defaults, &count);
     const Role *role;
 
-    if (privileges == 0)
-        privileges = acl_all(object->kind);
-    else if (privileges & ~acl_all(object->kind))
+    uint32_t invalid = privileges & ~acl_valid(object->kind);
+
+    if (invalid)
         FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type %s for %s",
-             acl_name(privileges & ~acl_all(object->kind) & -(privileges & ~acl_all(object->kind))),
-             ddl_kind_words(object->kind));
+             acl_name(invalid & -invalid), ddl_kind_words(object->kind));
+    if (privileges == 0)
+        privileges = all_privileges(d, ast, object->kind);
     for (uint32_t i = 0; i < count; i++)
         array_push(d->scope, &edit.items, items[i]);
     TRY(choose_grantor(&edit, &privileges));
@@ -258,12 +267,13 @@ done:
 Status ddl_grant_on(Ddl *d, const AstGrant *ast, const Object *object)
 {
     Status st = OK;
-    uint32_t privileges, all = acl_all(ddl_grant_kind(ast->type));
+    ObjectKind kind = ddl_grant_kind(ast->type);
+    uint32_t privileges;
 
     TRY(read_privileges(d, ast, &privileges));
-    if (privileges & ~all)
+    if (privileges & ~acl_valid(kind))
         FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type USAGE for relation");
-    TRY(edit_object(d, ast, object, privileges ? privileges : all));
+    TRY(edit_object(d, ast, object, privileges ? privileges : all_privileges(d, ast, kind)));
 done:
     return st;
 }
@@ -307,7 +317,7 @@ static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *objec
                                 uint32_t privileges)
 {
     Status st = OK;
-    uint32_t whole = ast->privileges.count ? privileges : acl_all(object->kind);
+    uint32_t whole = ast->privileges.count ? privileges : all_privileges(d, ast, object->kind);
     ClassObjects lists = catalog_parts(d->catalog, d->scope, OBJECT_COLUMN_ACL, object->oid);
 
     if (whole)

@@ -146,6 +146,16 @@ void ddl_permit(Ddl *d, Oid object)
     array_push(d->scope, &d->permitted, object);
 }
 
+bool ddl_permit_maintenance(Ddl *d, const Object *relation)
+{
+    if (relation->kind == OBJECT_INDEX)
+        relation = catalog_by_oid(d->catalog, ((const Index *)relation)->table);
+    if (relation->kind != OBJECT_TABLE || !acl_may_maintain(d->catalog, d->bind->role, relation))
+        return false;
+    ddl_permit(d, relation->oid);
+    return true;
+}
+
 static bool is_permitted(const Ddl *d, Oid object)
 {
     for (uint32_t i = d->permitted.count; i > 0; i--) {

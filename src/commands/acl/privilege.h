@@ -41,6 +41,8 @@ Status ddl_prune_default_acl(Ddl *d, Oid oid);
 /* Deny by default: a command changes, drops or scans only objects that its role owns, unless it
    has applied another rule (TRUNCATE privilege, grant option, CREATEROLE) and called this. */
 void ddl_permit(Ddl *d, Oid object);
+/* Permits the table, or the index's table, if the role may maintain it. Returns whether it may. */
+bool ddl_permit_maintenance(Ddl *d, const Object *relation);
 /* 42501 unless the object is owned or permitted. */
 Status ddl_check_permitted(Ddl *d, const Object *object);
 /* The CatalogGuard that enforces this rule; `arg` is the Ddl. */

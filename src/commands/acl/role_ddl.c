@@ -14,6 +14,8 @@
 
 typedef ARRAY(Membership) MembershipList;
 
+static const AstGrantRole no_options, with_admin = {.admin = AST_ON};
+
 static Status put_memberships(Ddl *d, const Role *member, MembershipList *list)
 {
     Role role = *member;
@@ -36,7 +38,22 @@ static Status check_may_grant(Ddl *d, const Role *of)
     return OK;
 }
 
-static Status add_member(Ddl *d, const Role *of, Oid member_oid, bool admin)
+/* Returns whether that changed anything. */
+static bool apply_options(Membership *membership, const AstGrantRole *options)
+{
+    Membership before = *membership;
+
+    if (options->admin)
+        membership->admin = options->admin == AST_ON;
+    if (options->set)
+        membership->cannot_set = options->set == AST_OFF;
+    if (options->inherit)
+        membership->inherit = options->inherit == AST_ON ? INHERIT_ALWAYS : INHERIT_NEVER;
+    return before.admin != membership->admin || before.cannot_set != membership->cannot_set ||
+           before.inherit != membership->inherit;
+}
+
+static Status add_member(Ddl *d, const Role *of, Oid member_oid, const AstGrantRole *options)
 {
     Status st = OK;
     const Role *member = (const Role *)catalog_by_oid(d->catalog, member_oid);
@@ -56,24 +73,25 @@ static Status add_member(Ddl *d, const Role *of, Oid member_oid, bool admin)
         if (member->memberships[i].role == of->object.oid)
             known = &array_last(&list);
     }
-    if (known && (known->admin || !admin)) {
+    Membership added = {.role = of->object.oid, .grantor = d->bind->role};
+
+    if (!apply_options(known ? known : &added, options) && known) {
         ddl_notice(d, "00000", "role \"%.*s\" is already a member of role \"%.*s\"",
                    STR_ARGS(member->object.name), STR_ARGS(of->object.name));
         return OK;
     }
-    if (known)
-        known->admin = true;
-    else
-        array_push(d->scope, &list, ((Membership){of->object.oid, d->bind->role, admin}));
+    if (known == NULL)
+        array_push(d->scope, &list, added);
     TRY(put_memberships(d, member, &list));
 done:
     return st;
 }
 
-/* `option_only`: the member stays one, without ADMIN OPTION. */
-static Status remove_member(Ddl *d, const Role *of, Oid member_oid, bool option_only)
+/* With an option, the member stays one and loses only that. */
+static Status remove_member(Ddl *d, const Role *of, Oid member_oid, const AstGrantRole *options)
 {
     Status st = OK;
+    bool option_only = options->admin || options->inherit || options->set;
     const Role *member = (const Role *)catalog_by_oid(d->catalog, member_oid);
     MembershipList list = {0};
     bool found = false;
@@ -85,7 +103,7 @@ static Status remove_member(Ddl *d, const Role *of, Oid member_oid, bool option_
         bool is_it = membership.role == of->object.oid;
         found = found || is_it;
         if (is_it && option_only)
-            membership.admin = false;
+            apply_options(&membership, options);
         if (!is_it || option_only)
             array_push(d->scope, &list, membership);
     }
@@ -117,8 +135,8 @@ Status ddl_grant_role(Ddl *d, const AstGrantRole *ast)
         for (uint32_t k = 0; k < ast->grantees.count; k++) {
             TRY(find_role(d, ast->roles.items[i], &of));
             TRY(ddl_find_role(d, (const AstRole *)ast->grantees.items[k], &member));
-            TRY(ast->grant ? add_member(d, of, member->object.oid, ast->admin_option)
-                           : remove_member(d, of, member->object.oid, ast->admin_option));
+            TRY(ast->grant ? add_member(d, of, member->object.oid, ast)
+                           : remove_member(d, of, member->object.oid, ast));
         }
     }
 done:
@@ -248,11 +266,12 @@ static Status member_options(Ddl *d, const AstList *options, Oid oid, bool drop)
             const Role *role = (const Role *)catalog_by_oid(d->catalog, oid);
             TRY(find_role(d, names->items[k], &other));
             if (drop)
-                TRY(remove_member(d, role, other->object.oid, false));
+                TRY(remove_member(d, role, other->object.oid, &no_options));
             else if (str_is(option->name, "addroleto"))
-                TRY(add_member(d, other, oid, false));
+                TRY(add_member(d, other, oid, &no_options));
             else
-                TRY(add_member(d, role, other->object.oid, str_is(option->name, "adminmembers")));
+                TRY(add_member(d, role, other->object.oid,
+                               str_is(option->name, "adminmembers") ? &with_admin : &no_options));
         }
     }
 done:
@@ -445,7 +464,7 @@ static Status drop_role(Ddl *d, const Role *role)
     TRY(check_unused(d, role));
     catalog_each(d->catalog, OBJECT_ROLE, note_member, &members);
     for (uint32_t i = 0; i < members.oids.count; i++)
-        TRY(remove_member(d, role, members.oids.data[i], false));
+        TRY(remove_member(d, role, members.oids.data[i], &no_options));
     TRY(catalog_remove(d->ctx, d->catalog, role->object.oid));
 done:
     return st;

@@ -6,6 +6,7 @@
 #include "commands/introspect/describe.h"
 
 #include "catalog/acl.h"
+#include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
 #include "catalog/large/large_object.h"
@@ -15,6 +16,7 @@
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
 #include "commands/ddl_int.h"
+#include "commands/introspect/constraint_text.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
 #include "commands/security/security_ddl.h"
@@ -218,20 +220,22 @@ static void append_included(Describe *call, const Table *table, const Index *ind
 
 static void append_index_constraint(Describe *call, const Table *table, const Index *index)
 {
-    if (index->exclusion)
+    bool excludes = index->exclusion && !index->is_temporal;
+
+    if (excludes)
         strbuf_printf(&call->out, "EXCLUDE USING %s", index_methods[index->method].name);
     else
         strbuf_printf(&call->out, "%s%s", index->primary ? "PRIMARY KEY" : "UNIQUE",
                       index->nulls_not_distinct ? " NULLS NOT DISTINCT" : "");
     for (uint32_t i = 0; i < index->columns_count; i++) {
         strbuf_append_c(&call->out, i ? ", " : " (");
-        append_index_column(call, table, &index->columns[i], index->exclusion ? index : NULL);
-        if (index->exclusion)
+        append_index_column(call, table, &index->columns[i], excludes ? index : NULL);
+        if (excludes)
             strbuf_printf(&call->out, " WITH %.*s", STR_ARGS(index->columns[i].excludes));
     }
-    strbuf_append_char(&call->out, ')');
+    strbuf_append_c(&call->out, index->is_temporal ? " WITHOUT OVERLAPS)" : ")");
     append_included(call, table, index);
-    if (index->exclusion)
+    if (excludes)
         append_index_options(call, index->options);
     if (index->predicate_sql.len) {
         strbuf_append_c(&call->out, " WHERE (");
@@ -265,7 +269,8 @@ static Status describe_index(Describe *call)
                                      .name);
         return OK;
     }
-    strbuf_printf(&call->out, "CREATE %sINDEX ", index_is_unique(index) ? "UNIQUE " : "");
+    strbuf_printf(&call->out, "CREATE %sINDEX ",
+                  index_is_unique(index) || index->is_temporal ? "UNIQUE " : "");
     sql_quote_identifier(&call->out, object->name);
     strbuf_append_c(&call->out, catalog_partition_key(call->catalog, call->scope, index->table)
                                     ? " ON ONLY "
@@ -374,60 +379,38 @@ static void search_constraint(const Catalog *catalog, ConstraintSearch *search)
     catalog_each(catalog, OBJECT_TABLE, find_constraint, search);
 }
 
-static void append_action(StrBuf *out, const char *event, uint8_t action)
-{
-    switch ((ForeignKeyAction)action) {
-    case FOREIGN_KEY_NO_ACTION: break;
-    case FOREIGN_KEY_RESTRICT: strbuf_printf(out, " ON %s RESTRICT", event); break;
-    case FOREIGN_KEY_CASCADE: strbuf_printf(out, " ON %s CASCADE", event); break;
-    case FOREIGN_KEY_SET_NULL: strbuf_printf(out, " ON %s SET NULL", event); break;
-    case FOREIGN_KEY_SET_DEFAULT: strbuf_printf(out, " ON %s SET DEFAULT", event); break;
-    }
-}
-
-static void append_foreign_key(Describe *call, const Table *table, const ForeignKey *key)
-{
-    const Table *referenced = (const Table *)catalog_by_oid(call->catalog, key->references);
-
-    strbuf_append_c(&call->out, "FOREIGN KEY ");
-    foreign_key_names(&call->out, table, key->columns, key->columns_count);
-    strbuf_append_c(&call->out, " REFERENCES ");
-    ddl_append_name(&call->out, call->env, &referenced->object);
-    foreign_key_names(&call->out, referenced, key->referenced_columns, key->columns_count);
-    if (key->match_full)
-        strbuf_append_c(&call->out, " MATCH FULL");
-    append_action(&call->out, "UPDATE", key->on_update);
-    append_action(&call->out, "DELETE", key->on_delete);
-    if (key->delete_columns_count) {
-        strbuf_append_char(&call->out, ' ');
-        foreign_key_names(&call->out, table, key->delete_columns, key->delete_columns_count);
-    }
-    if (key->deferrable)
-        strbuf_printf(&call->out, " DEFERRABLE%s",
-                      key->initially_deferred ? " INITIALLY DEFERRED" : "");
-    strbuf_append_c(&call->out, key->not_valid ? " NOT VALID" : "");
-}
-
 static Status describe_constraint(Describe *call)
 {
     ConstraintSearch search = {.oid = (Oid)arg_number(call, 0)};
 
+    const Column *not_null =
+        catalog_is_postgres_18(call->catalog) ? not_null_by_oid(call->catalog, search.oid) : NULL;
+
+    if (not_null) {
+        constraint_append_not_null(&call->out, not_null);
+        call->found = true;
+        return OK;
+    }
     search_constraint(call->catalog, &search);
     call->table = search.table;
     bool of_domain = search.index == NULL && search.check == NULL && search.key == NULL;
     if (of_domain)
         catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
-    if (search.check) {
+    if (search.check && search.check->not_null_attnum) {
+        constraint_append_not_null(
+            &call->out, foreign_key_column(search.table, search.check->not_null_attnum - 1));
+    } else if (search.check) {
         strbuf_append_c(&call->out, "CHECK (");
         if (of_domain)
             append_domain_check(call, search.domain, search.check->expr_sql);
         else
             append_expr(call, search.check->expr_sql);
-        strbuf_printf(&call->out, ")%s", search.check->not_valid ? " NOT VALID" : "");
+        strbuf_printf(&call->out, ")%s",
+                      constraint_state(search.check->not_enforced, search.check->not_valid));
     } else if (search.index) {
         append_index_constraint(call, search.table, search.index);
     } else if (search.key) {
-        append_foreign_key(call, search.table, search.key);
+        constraint_append_foreign_key(&call->out, call->env, search.table, search.key);
     }
     call->found = search.check || search.index || search.key;
     return OK;
@@ -578,8 +561,13 @@ static Status describe_object(Describe *call)
     if (oid < OID_USER_MIN)
         return describe_built_in(call, oid);
     search_constraint(call->catalog, &search);
-    if (!search.check && !search.key && !search.index)
+    if (!search.check && !search.key && !search.index) {
+        const Column *not_null = not_null_by_oid(call->catalog, oid);
+
+        if (not_null)
+            give_comment(call, not_null->not_null_comment);
         catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
+    }
     if (search.check)
         give_comment(call, search.check->comment);
     if (search.key)

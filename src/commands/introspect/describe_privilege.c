@@ -177,7 +177,7 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
         view = object ? NULL : system_view_by_oid(number(q->object));
     }
     *found = object || view;
-    q->valid = acl_all(kind);
+    q->valid = q->inquiry->counts_columns ? acl_all(kind) : acl_valid(kind);
     if (view)
         return acl_is_superuser(catalog, q->role)
                    ? has_any(q, q->valid, q->valid, out)
@@ -189,6 +189,8 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
         return OK;
     uint32_t held = acl_privileges(catalog, q->role, object);
     uint32_t grantable = acl_grantable(catalog, q->role, object);
+    if ((q->valid & ACL_MAINTAIN) && acl_may_maintain(catalog, q->role, object))
+        held |= ACL_MAINTAIN;
     if (q->inquiry->counts_columns) {
         held |= column_acl_held(catalog, q->role, object->oid, q->attnum, false);
         grantable |= column_acl_held(catalog, q->role, object->oid, q->attnum, true);
@@ -209,6 +211,8 @@ static Status has_role(Question *q, int64_t *out, bool *found UNUSED)
     if (str_equal_nocase(word, STR("usage")))
         *out = acl_has_role(catalog, q->role, of);
     else if (str_equal_nocase(word, STR("member")))
+        *out = acl_is_superuser(catalog, q->role) || acl_belongs_to(catalog, q->role, of);
+    else if (str_equal_nocase(word, STR("set")))
         *out = acl_is_member(catalog, q->role, of);
     else if (str_equal_nocase(word, STR("usage with grant option")) ||
              str_equal_nocase(word, STR("usage with admin option")) ||

@@ -2,6 +2,7 @@
 //
 // Defines partition keys and attaches partitions: bounds are evaluated once, must not overlap, and
 // are checked against the rows of the new and the default partition.
+#include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
@@ -313,7 +314,9 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
             FAIL(d->ctx, E_COLLATION_MISMATCH,
                  "child table \"%s\" has different collation for column \"%s\"", name,
                  wanted->name.ptr);
-        if (wanted->not_null && !column->not_null)
+        if ((wanted->not_null ||
+             (not_null_pending(parent, wanted) && !not_null_pending(table, column))) &&
+            !column->not_null)
             FAIL(d->ctx, E_DATATYPE_MISMATCH,
                  "column \"%s\" in child table must be marked NOT NULL", wanted->name.ptr);
     }

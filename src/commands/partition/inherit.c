@@ -2,6 +2,7 @@
 //
 // Keeps partitions in step with their parent. Column changes are repeated on each partition; a
 // missing index or constraint is created from the text of the parent's.
+#include "catalog/constraint/not_null.h"
 #include "commands/acl/privilege.h"
 #include "commands/introspect/describe.h"
 #include "commands/partition/partition_ddl.h"
@@ -153,12 +154,13 @@ static bool covers_key(const Index *index, const PartitionKey *key)
     for (uint32_t i = 0; i < key->columns_count; i++) {
         bool found = false;
         for (uint32_t k = 0; key->columns[i].attnum && k < index->columns_count; k++)
-            found |= index->columns[k].column == key->columns[i].attnum - 1 ||
-                     str_equal(index->columns[k].expr_sql, key->columns[i].sql); /* written "(c)" */
+            found |= (index->columns[k].column == key->columns[i].attnum - 1 ||
+                      str_equal(index->columns[k].expr_sql, key->columns[i].sql)) && /* "(c)" */
+                     (!index->exclusion || str_is(index->columns[k].excludes, "="));
         if (!found)
             return false;
     }
-    return !index->exclusion;
+    return true;
 }
 
 Status ddl_propagate(Ddl *d, Oid table, OidList older, bool only)
@@ -171,13 +173,15 @@ Status ddl_propagate(Ddl *d, Oid table, OidList older, bool only)
         return OK;
     const Table *now = alter_table_now(d, table);
     for (uint32_t i = 0; i < now->indexes_count; i++) {
-        if ((now->indexes[i]->unique || now->indexes[i]->constraint) &&
-            !covers_key(now->indexes[i], key))
+        const Index *index = now->indexes[i];
+
+        if (index->exclusion && !index->is_temporal && !covers_key(index, key))
             FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                 now->indexes[i]->exclusion
-                     ? "exclusion constraints are not supported on partitioned tables"
-                     : "unique constraint on partitioned table must include all partitioning "
-                       "columns");
+                 "exclusion constraint on partitioned table must compare all partitioning columns "
+                 "with =");
+        if ((index->unique || index->constraint) && !covers_key(index, key))
+            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                 "unique constraint on partitioned table must include all partitioning columns");
     }
     if (!only)
         TRY(ddl_open_partitions(d, table, TABLE_SHARE_ROW_EXCLUSIVE, &partitions));
@@ -279,7 +283,7 @@ static const char *only_obstacle(Ddl *d, const Table *table, const AstAlterComma
             if (!is_not_null_everywhere(d, partitions, added->columns.items[i]))
                 return adds;
         }
-        return added->kind == AST_CONSTR_CHECK ? adds : NULL;
+        return added->kind == AST_CONSTR_CHECK || added->kind == AST_CONSTR_NOT_NULL ? adds : NULL;
     default: return NULL;
     }
 }
@@ -366,8 +370,10 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
 
     if (parent && kind == AST_ALTER_ADD_COLUMN)
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot add column to a partition");
-    if (at != UINT32_MAX && (changes_columns(kind) || kind == AST_ALTER_DROP_EXPRESSION ||
-                             (kind == AST_ALTER_DROP_NOT_NULL && parent->columns[at].not_null)))
+    if (at != UINT32_MAX &&
+        (changes_columns(kind) || kind == AST_ALTER_DROP_EXPRESSION ||
+         (kind == AST_ALTER_DROP_NOT_NULL &&
+          (parent->columns[at].not_null || not_null_pending(parent, &parent->columns[at])))))
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot %s inherited column \"%s\"",
              kind == AST_ALTER_DROP_COLUMN ? "drop" : "alter", command->name.ptr);
     if (parent && kind == AST_ALTER_DROP_CONSTRAINT &&
@@ -426,6 +432,9 @@ Status ddl_rename_hierarchy(Ddl *d, const AstRename *ast,
             : partition_inherited_constraint(d->catalog, d->scope, (const Table *)table, from) != 0)
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot rename inherited %s \"%s\"",
              is_column ? "column" : "constraint", from.ptr);
+    bool is_not_null =
+        !is_column && not_null_find(d->catalog, d->scope, (const Table *)table, ast->new_name);
+
     array_push(d->scope, &tables, table->oid);
     for (uint32_t i = 0; i < tables.count; i++) {
         const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, tables.data[i]);
@@ -434,7 +443,9 @@ Status ddl_rename_hierarchy(Ddl *d, const AstRename *ast,
         object.name =
             ((AstTableRef *)ddl_ast_table(d, catalog_by_oid(d->catalog, tables.data[i])))->name;
         copy.object = &object;
-        if (i > 0)
+        /* A partition may have another name for a NOT NULL constraint. */
+        if (i > 0 && (!is_not_null || not_null_find(d->catalog, d->scope,
+                                                    alter_table_now(d, tables.data[i]), from)))
             TRY(rename_one(d, &copy));
         if (key && is_column)
             TRY(rename_in_key(d, key, from, ast->new_name));

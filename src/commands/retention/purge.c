@@ -8,6 +8,7 @@
 #include "catalog/partition/partition.h"
 #include "catalog/row_stamp.h"
 #include "catalog/sync/versions.h"
+#include "commands/acl/privilege.h"
 #include "commands/ddl_int.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/rewrite.h"
@@ -47,7 +48,7 @@ static Status purge(Ddl *d, Oid oid)
     for (uint32_t i = 0; i < partitions.count; i++)
         TRY(purge(d, ((const Partition *)partitions.data[i])->table));
     /* The sites of a multi-writer table may identify a row by its hidden id. */
-    if (!table || !acl_has_role(d->catalog, d->bind->role, table->object.owner) ||
+    if (!table || !ddl_permit_maintenance(d, &table->object) ||
         table_is_versioned(&table->object) || !table_needs_purge(d->catalog, d->scope, table))
         return OK;
     TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));

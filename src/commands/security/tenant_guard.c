@@ -30,7 +30,7 @@ static Status check_name(Ddl *d, Oid tenant, const Object *object)
 static bool is_confined(Oid role)
 {
     return role == ROLE_READ_ALL_DATA || role == ROLE_WRITE_ALL_DATA ||
-           role == ROLE_READ_ALL_STATS || role == ROLE_SIGNAL_BACKEND;
+           role == ROLE_READ_ALL_STATS || role == ROLE_SIGNAL_BACKEND || role == ROLE_MAINTAIN;
 }
 
 static Status check_memberships(Ddl *d, const Role *member)

@@ -7,6 +7,7 @@
 #include "commands/table/foreign_key.h"
 
 #include "catalog/statistics.h"
+#include "commands/constraint/not_null_ddl.h"
 #include "commands/table/sharding.h"
 #include "commands/types/attribute_users.h"
 #include "types/cast.h"
@@ -139,6 +140,8 @@ Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command)
     ddl_draft_from(d, alter_table_now(d, table), &draft);
     TRY(ddl_draft_add_column(d, &draft, &column, -1));
     TRY(ddl_column_finish(d, &from->object, &parts, &array_last(&draft.columns)));
+    if (parts.named_not_null)
+        TRY(ddl_add_not_null(d, &draft, draft.columns.count - 1, parts.named_not_null));
     if (parts.computed)
         TRY(ddl_store_generated(d, &draft, draft.columns.count - 1, parts.computed));
     TRY(existing_value(d, alter_change(d, table), &array_last(&draft.columns)));
@@ -316,10 +319,11 @@ Status alter_set_not_null(Ddl *d, Oid table, const AstAlterCommand *command)
     uint32_t at;
 
     TRY(ddl_table_column(d, from, command->name, &at));
-    if (from->columns[at].not_null)
+    /* A partition keeps the constraint that it has, under any name. */
+    if (from->columns[at].not_null && (command->constraint == NULL || command->if_exists))
         return OK;
     ddl_draft_from(d, from, &draft);
-    draft.columns.data[at].not_null = true;
+    TRY(ddl_add_not_null(d, &draft, at, command->constraint));
     TRY(alter_put(d, &draft, false));
 done:
     return st;
@@ -342,7 +346,7 @@ Status alter_drop_not_null(Ddl *d, Oid table, const AstAlterCommand *command)
             FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" is in a primary key",
                  STR_ARGS(command->name));
     }
-    draft.columns.data[at].not_null = false;
+    ddl_remove_not_null(&draft, at);
     TRY(alter_put(d, &draft, false));
 done:
     return st;

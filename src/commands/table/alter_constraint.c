@@ -3,6 +3,7 @@
 // ALTER TABLE: constraints come and go. A primary key is the order in which rows are stored: adding
 // or dropping one copies the table into a new relation, sorted by it or by hidden row ids. One
 // thread.
+#include "commands/constraint/not_null_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/sharding.h"
@@ -17,6 +18,20 @@ static Status add_check(Ddl *d, Oid table, const AstConstraint *ast)
     Status st = ddl_add_check(d, &draft, ast);
 
     return st == OK ? alter_put(d, &draft, false) : st;
+}
+
+static Status add_not_null(Ddl *d, Oid table, const AstConstraint *ast)
+{
+    Status st = OK;
+    TableDraft draft;
+    uint32_t at;
+
+    ddl_draft_from(d, alter_table_now(d, table), &draft);
+    TRY(ddl_table_column(d, &draft.table, ast->columns.items[0], &at));
+    TRY(ddl_add_not_null(d, &draft, at, ast));
+    TRY(alter_put(d, &draft, false));
+done:
+    return st;
 }
 
 static Status add_unique(Ddl *d, Oid table, const IndexSpec *spec)
@@ -138,6 +153,8 @@ static Status add_constraint(Ddl *d, Oid table, const AstConstraint *ast, Str co
 
     if (ast->kind == AST_CONSTR_CHECK)
         return add_check(d, table, ast);
+    if (ast->kind == AST_CONSTR_NOT_NULL)
+        return add_not_null(d, table, ast);
     if (ast->kind == AST_CONSTR_FOREIGN_KEY)
         return ddl_add_foreign_key(d, table, ast, column, true);
     if (ast->using_index.ptr)
@@ -225,6 +242,12 @@ done:
     return st;
 }
 
+static Status not_enforced(Ddl *d)
+{
+    return error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                       "cannot validate NOT ENFORCED constraint");
+}
+
 Status alter_validate_constraint(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
@@ -232,6 +255,8 @@ Status alter_validate_constraint(Ddl *d, Oid table, const AstAlterCommand *comma
     const ForeignKey *key = ddl_find_foreign_key(from, command->name);
     TableDraft draft;
 
+    if (key && key->not_enforced)
+        return not_enforced(d);
     if (key) {
         ForeignKey valid = *key;
         valid.not_valid = false;
@@ -241,6 +266,8 @@ Status alter_validate_constraint(Ddl *d, Oid table, const AstAlterCommand *comma
     for (uint32_t i = 0; i < from->checks_count; i++) {
         if (!str_equal(from->checks[i].name, command->name))
             continue;
+        if (from->checks[i].not_enforced)
+            return not_enforced(d);
         draft.checks.data[i].not_valid = false;
         return alter_put(d, &draft, false);
     }

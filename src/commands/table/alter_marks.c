@@ -30,6 +30,7 @@ Status alter_drop_expression(Ddl *d, Oid table, const AstAlterCommand *command)
         return OK;
     }
     column->generated = GENERATED_NONE;
+    column->is_virtual = false;
     column->default_sql = (Str){0};
     TRY(alter_put(d, &draft, false));
 done:
@@ -44,8 +45,16 @@ Status alter_constraint_timing(Ddl *d, Oid table, const AstConstraint *ast)
 
     if (found) {
         ForeignKey key = *found;
-        key.deferrable = ast->deferrable;
-        key.initially_deferred = ast->initially_deferred;
+        if (ast->alters_timing) {
+            key.deferrable = ast->deferrable;
+            key.initially_deferred = ast->initially_deferred;
+        }
+        if (ast->alters_enforcement && key.not_enforced != ast->not_enforced) {
+            Status st = ddl_lock(d, key.references, TABLE_SHARE_ROW_EXCLUSIVE);
+            if (st != OK)
+                return st;
+            key.not_enforced = key.not_valid = ast->not_enforced;
+        }
         return ddl_put_foreign_key(d, table, &key);
     }
     for (uint32_t i = 0; i < now->checks_count; i++)
@@ -116,7 +125,7 @@ static Status check_marked_index(Ddl *d, const Table *table, const AstAlterComma
         for (uint32_t c = 0; c < table->columns_count; c++)
             not_null |=
                 table->columns[c].id == index->columns[i].column && table->columns[c].not_null;
-        if (!index->unique || !not_null)
+        if (!(index->unique || (index->is_temporal && !index->deferrable)) || !not_null)
             FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
                  "a replica identity needs a unique index on NOT NULL columns, unlike \"%.*s\"",
                  STR_ARGS(command->name));

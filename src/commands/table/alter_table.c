@@ -5,6 +5,7 @@
 // thread.
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
+#include "commands/constraint/not_null_ddl.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/property/properties.h"
@@ -31,6 +32,7 @@ Status alter_put(Ddl *d, TableDraft *draft, bool new_schema)
 {
     Status st = OK;
 
+    ddl_settle_not_nulls(d, draft);
     TRY(ddl_draft_seal(d, draft, new_schema));
     TRY(catalog_put(d->ctx, d->catalog, &draft->table.object));
 done:
@@ -170,6 +172,8 @@ static AlterPass pass_of(const AstAlterCommand *command)
     case AST_ALTER_SET_DEFAULT:
     case AST_ALTER_ADD_IDENTITY: return PASS_CONSTRAINT;
     case AST_ALTER_ADD_CONSTRAINT:
+        if (command->constraint->kind == AST_CONSTR_NOT_NULL)
+            return PASS_NOT_NULL;
         return command->constraint->kind == AST_CONSTR_CHECK ||
                        command->constraint->kind == AST_CONSTR_FOREIGN_KEY
                    ? PASS_CONSTRAINT
@@ -320,7 +324,7 @@ static Status run_pass(Ddl *d, Oid oid, bool only, AlterPass pass, CommandList *
         if (table && ddl_column_at(table->columns, table->columns_count, command->column->name) ==
                          UINT32_MAX)
             queue_constraints(d, command->column, commands);
-        TRY(ddl_alter_hierarchy(d, oid, command, only, alter_one));
+        TRY(ddl_alter_hierarchy(d, oid, ddl_not_null_command(d, oid, command), only, alter_one));
     }
 done:
     return st;

@@ -57,14 +57,9 @@ done:
     return st;
 }
 
-static bool is_own(const Ddl *d, const Object *table)
-{
-    return acl_has_role(d->catalog, d->bind->role, table->owner);
-}
-
 static Status cluster(Ddl *d, const Table *table, const Index *index);
 
-/* As in PostgreSQL, the partitions of other owners are skipped. */
+/* As in PostgreSQL, partitions that the role may not maintain are skipped. */
 static Status cluster_partitions(Ddl *d, const Table *table, const Index *index)
 {
     Status st = OK;
@@ -72,7 +67,7 @@ static Status cluster_partitions(Ddl *d, const Table *table, const Index *index)
 
     for (uint32_t i = 0; i < all.count; i++) {
         Oid oid = ((const Partition *)all.data[i])->table;
-        if (!is_own(d, catalog_by_oid(d->catalog, oid)))
+        if (!ddl_permit_maintenance(d, catalog_by_oid(d->catalog, oid)))
             continue;
         TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
         const Table *part = alter_table_now(d, oid);
@@ -132,7 +127,7 @@ static bool add_if_marked(void *arg, const Object *table)
 {
     MarkedTables *all = arg;
 
-    if (is_own(all->d, table) && find_index((const Table *)table, (Str){0}))
+    if (ddl_permit_maintenance(all->d, table) && find_index((const Table *)table, (Str){0}))
         array_push(all->d->scope, &all->oids, table->oid);
     return true;
 }
@@ -162,8 +157,10 @@ Status ddl_cluster_table(Ddl *d, const AstCluster *ast)
     TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_CLUSTER));
     if (ast->table == NULL)
         return cluster_all(d);
-    TRY(ddl_open(d, &ast->table->name,
-                 (OpenSpec){.kind = OBJECT_TABLE, .lock = TABLE_ACCESS_EXCLUSIVE}, &object));
+    TRY(ddl_open(
+        d, &ast->table->name,
+        (OpenSpec){.kind = OBJECT_TABLE, .lock = TABLE_ACCESS_EXCLUSIVE, .maintains = true},
+        &object));
     const Index *index = find_index((const Table *)object, ast->index);
     if (index == NULL && ast->index.ptr)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "index \"%.*s\" for table \"%s\" does not exist",

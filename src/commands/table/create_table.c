@@ -3,6 +3,7 @@
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/constraint/not_null_ddl.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
@@ -35,6 +36,7 @@ typedef struct CreateTable {
     TableDraft draft;
     ARRAY(KeyItem) keys;
     ARRAY(KeyItem) references;
+    ARRAY(KeyItem) not_nulls; /* those of the table, and those with a name */
     ARRAY(const AstConstraint *) checks;
     ARRAY(ComputedItem) computed;
     ARRAY(LikeIndex) likes;
@@ -98,6 +100,8 @@ static Status add_column(CreateTable *t, const AstColumnDef *ast)
     if (parts.computed)
         array_push(d->scope, &t->computed,
                    (ComputedItem){draft->columns.count - 1, parts.computed});
+    if (parts.named_not_null)
+        array_push(d->scope, &t->not_nulls, (KeyItem){parts.named_not_null, ast->name});
     for (uint32_t i = 0; i < parts.keys.count; i++)
         array_push(d->scope, &t->keys, (KeyItem){parts.keys.data[i], ast->name});
     for (uint32_t i = 0; i < parts.references.count; i++)
@@ -123,6 +127,7 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
     if (from->generated == GENERATED_STORED) {
         column.generated = options & AST_LIKE_GENERATED ? GENERATED_STORED : GENERATED_NONE;
         column.default_sql = options & AST_LIKE_GENERATED ? from->default_sql : (Str){0};
+        column.is_virtual = from->is_virtual && column.generated;
     } else if (options & AST_LIKE_DEFAULTS) {
         column.default_sql = from->default_sql;
     }
@@ -144,6 +149,23 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
     }
 done:
     return st;
+}
+
+/* For the last column of the draft. The new table has no rows, so the constraint is valid. */
+static void like_not_null(CreateTable *t, const Table *table, const Column *from, uint32_t options)
+{
+    const CheckConstraint *pending = not_null_pending(table, from);
+    Column *column = &array_last(&t->draft.columns);
+    Str name = pending ? pending->name : from->not_null_name;
+
+    column->not_null |= pending != NULL;
+    for (uint32_t i = 0; i < t->draft.columns.count; i++) {
+        if (str_equal(t->draft.columns.data[i].not_null_name, name))
+            return;
+    }
+    column->not_null_name = name;
+    if (options & AST_LIKE_COMMENTS)
+        column->not_null_comment = from->not_null_comment;
 }
 
 /* The composite type that the name means, if no relation has it. */
@@ -181,11 +203,15 @@ static Status add_like(CreateTable *t, const AstTableLike *ast)
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "relation \"%.*s\" is invalid in LIKE clause",
              STR_ARGS(object->name));
     const Table *from = (const Table *)object;
-    for (uint32_t i = 0; i < from->columns_count; i++)
+    for (uint32_t i = 0; i < from->columns_count; i++) {
         TRY(like_column(t, &from->columns[i], ast->options));
+        like_not_null(t, from, &from->columns[i], ast->options);
+    }
     if (ast->options & AST_LIKE_CONSTRAINTS) {
         for (uint32_t i = 0; i < from->checks_count; i++) {
             CheckConstraint check = from->checks[i];
+            if (check.not_null_attnum)
+                continue;
             check.oid = catalog_new_oid(d->catalog);
             array_push(d->scope, &t->draft.checks, check);
         }
@@ -213,8 +239,32 @@ static Status add_elements(CreateTable *t, const AstList *elements)
             array_push(d->scope, &t->checks, constraint);
         else if (constraint->kind == AST_CONSTR_FOREIGN_KEY)
             array_push(d->scope, &t->references, (KeyItem){.ast = constraint});
+        else if (constraint->kind == AST_CONSTR_NOT_NULL)
+            array_push(d->scope, &t->not_nulls,
+                       (KeyItem){constraint, constraint->columns.items[0]});
         else
             array_push(d->scope, &t->keys, (KeyItem){.ast = constraint});
+    }
+done:
+    return st;
+}
+
+/* A partition may give its own name to a constraint that it inherits. */
+static Status add_not_nulls(CreateTable *t, bool is_partition)
+{
+    Status st = OK;
+    Ddl *d = t->d;
+    uint32_t at;
+
+    for (uint32_t i = 0; i < t->not_nulls.count; i++) {
+        AstConstraint valid = *t->not_nulls.data[i].ast;
+
+        valid.not_valid = false;
+        TRY(ddl_draft_seal(d, &t->draft, false));
+        TRY(ddl_table_column(d, &t->draft.table, t->not_nulls.data[i].column, &at));
+        if (is_partition && valid.name.ptr)
+            ddl_remove_not_null(&t->draft, at);
+        TRY(ddl_add_not_null(d, &t->draft, at, &valid));
     }
 done:
     return st;
@@ -250,11 +300,12 @@ done:
 
 static bool is_same_key(const IndexSpec *a, const IndexSpec *b)
 {
-    bool same =
-        a->constraint && b->constraint && a->exclusion == b->exclusion && a->method == b->method &&
-        a->deferrable == b->deferrable && a->initially_deferred == b->initially_deferred &&
-        a->nulls_not_distinct == b->nulls_not_distinct && a->columns_count == b->columns_count &&
-        a->included_count == b->included_count && str_equal(a->predicate_sql, b->predicate_sql);
+    bool same = a->constraint && b->constraint && a->exclusion == b->exclusion &&
+                a->is_temporal == b->is_temporal && a->method == b->method &&
+                a->deferrable == b->deferrable && a->initially_deferred == b->initially_deferred &&
+                a->nulls_not_distinct == b->nulls_not_distinct &&
+                a->columns_count == b->columns_count && a->included_count == b->included_count &&
+                str_equal(a->predicate_sql, b->predicate_sql);
 
     for (uint32_t i = 0; same && i < a->columns_count; i++)
         same = a->columns[i].column == b->columns[i].column &&
@@ -307,6 +358,7 @@ static Status add_like_index(CreateTable *t, const LikeIndex *like)
     IndexSpec spec = {.unique = index->unique,
                       .method = index->method,
                       .exclusion = index->exclusion,
+                      .is_temporal = index->is_temporal,
                       .deferrable = index->deferrable,
                       .initially_deferred = index->initially_deferred,
                       .options = index->options,
@@ -377,6 +429,7 @@ static Status put_table(CreateTable *t)
     Ddl *d = t->d;
     const Table *table = &t->draft.table;
 
+    ddl_settle_not_nulls(d, &t->draft);
     TRY(ddl_draft_seal(d, &t->draft, true));
     TRY(catalog_put(d->ctx, d->catalog, &table->object));
     TRY(sharding_cache_serials(d, table));
@@ -425,13 +478,15 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         t.draft.columns.data[t.computed.data[i].at].generated = GENERATED_STORED;
     for (uint32_t i = 0; i < t.computed.count; i++)
         TRY(ddl_store_generated(d, &t.draft, t.computed.data[i].at, t.computed.data[i].constraint));
+    TRY(add_not_nulls(&t, ast->partition_of != NULL));
+    TRY(ddl_draft_seal(d, &t.draft, false));
     TRY(add_keys(&t));
     ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.checks.count; i++)
         TRY(add_check(&t, t.checks.data[i], inherited_checks));
     for (uint32_t i = 0; i < t.draft.checks.count; i++)
-        t.draft.checks.data[i].not_valid = false; /* there are no rows */
+        t.draft.checks.data[i].not_valid = t.draft.checks.data[i].not_enforced; /* no rows */
     TRY(put_table(&t));
     TRY(ddl_create_partitioning(d, t.draft.table.object.oid, ast));
     ddl_set_on_commit(d, &t.draft.table, ast->on_commit);

@@ -162,12 +162,16 @@ static bool is_plain_unique(const Index *index)
     return plain;
 }
 
-/* Exactly these columns, in any order. */
-static bool covers(const Index *index, const uint32_t *columns, uint32_t count)
+/* Exactly the referenced columns, in any order, except that a period is the last of both. */
+static bool covers(const Index *index, const ForeignKey *key)
 {
-    uint32_t found = 0;
+    const uint32_t *columns = key->referenced_columns;
+    uint32_t found = 0, count = key->columns_count;
 
-    if (!is_plain_unique(index) || index->columns_count != count)
+    if (!(index->is_temporal || is_plain_unique(index)) || index->columns_count != count)
+        return false;
+    if (key->has_period &&
+        !(index->is_temporal && index->columns[count - 1].column == columns[count - 1]))
         return false;
     for (uint32_t i = 0; i < count; i++) {
         for (uint32_t k = 0; k < count; k++)
@@ -190,8 +194,7 @@ static Status find_index(KeyDraft *k)
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
 
-        if (!covers(index, k->referenced_columns, k->key.columns_count) ||
-            !partition_index_is_valid(k->d->catalog, k->d->scope, index))
+        if (!covers(index, &k->key) || !partition_index_is_valid(k->d->catalog, k->d->scope, index))
             continue;
         k->key.index = index->object.oid;
         if (!index->deferrable)
@@ -222,14 +225,14 @@ static Status use_primary_key(KeyDraft *k)
                                "cannot use a deferrable primary key for referenced table \"%.*s\"",
                                STR_ARGS(table->object.name));
         if (index->columns_count != k->key.columns_count)
-            break;
+            return invalid(k,
+                           "number of referencing and referenced columns for foreign key disagree");
         for (uint32_t c = 0; c < index->columns_count; c++)
             k->referenced_columns[c] = index->columns[c].column;
         k->key.index = index->object.oid;
         return OK;
     }
-    if (table->key_columns_count)
-        return invalid(k, "number of referencing and referenced columns for foreign key disagree");
+
     return error_raise(k->d->ctx, E_UNDEFINED_OBJECT,
                        "there is no primary key for referenced table \"%.*s\"",
                        STR_ARGS(table->object.name));
@@ -306,6 +309,30 @@ static Status check_actions(const KeyDraft *k)
                                "column",
                                on_update ? "ON UPDATE" : "ON DELETE");
     }
+    return OK;
+}
+
+static Status check_period(const KeyDraft *k)
+{
+    const ForeignKey *key = &k->key;
+    const Index *index = (const Index *)catalog_by_oid(k->d->catalog, key->index);
+    bool references_period =
+        k->ast->ref_columns.count ? k->ast->ref_has_period : index->is_temporal;
+
+    if (key->has_period && !references_period)
+        return invalid(k, "foreign key uses PERIOD on the referencing table but not the "
+                          "referenced table");
+    if (references_period && !key->has_period)
+        return invalid(k, "foreign key uses PERIOD on the referenced table but not the "
+                          "referencing table");
+    if (index->is_temporal && !key->has_period)
+        return invalid(k, "foreign key must use PERIOD when referencing a primary key using "
+                          "WITHOUT OVERLAPS");
+    if (key->has_period &&
+        (key->on_update != FOREIGN_KEY_NO_ACTION || key->on_delete != FOREIGN_KEY_NO_ACTION))
+        return error_raise(k->d->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "unsupported ON %s action for foreign key constraint using PERIOD",
+                           key->on_update != FOREIGN_KEY_NO_ACTION ? "UPDATE" : "DELETE");
     return OK;
 }
 
@@ -498,7 +525,9 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
                           .match_full = ast->match == 'f',
                           .deferrable = ast->deferrable,
                           .initially_deferred = ast->initially_deferred,
-                          .not_valid = ast->not_valid && has_rows}};
+                          .not_valid = (ast->not_valid && has_rows) || ast->not_enforced,
+                          .not_enforced = ast->not_enforced,
+                          .has_period = ast->has_period}};
 
     if (ast->match == 'p')
         return ddl_unsupported(d, ast->node.location, "MATCH PARTIAL is", NULL);
@@ -507,6 +536,7 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
     k.key.references = k.referenced->object.oid;
     TRY(check_persistence(&k));
     TRY(resolve_columns(&k, column));
+    TRY(check_period(&k));
     TRY(check_references_privilege(&k));
     TRY(resolve_delete_columns(&k));
     TRY(check_actions(&k));

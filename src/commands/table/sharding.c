@@ -189,7 +189,7 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     table->relation_id =
         (table->relation_id & ~RELATION_SHARDED_BIT) | (shards ? RELATION_SHARDED_BIT : 0);
     table->relation.id = table->relation_id;
-    for (; primary && !primary->deferrable && relation_is_sharded(primary->relation_id) &&
+    for (; primary && primary->unique && relation_is_sharded(primary->relation_id) &&
            draft->key_count < primary->columns_count;
          draft->key_count++)
         draft->key_ids[draft->key_count] = primary->columns[draft->key_count].column;

@@ -19,6 +19,7 @@
 #include "sql/ident.h"
 #include "types/equal_bytes.h"
 #include "types/ops.h"
+#include "types/range/range.h"
 
 #define ROW_SCHEMAS_MAX 60000
 
@@ -226,7 +227,10 @@ static Status add_part(Ddl *d, Str table, const AstColumnDef *ast, const AstCons
 
     switch (constraint->kind) {
     case AST_CONSTR_NULL: return add_null(d, table, ast, false, out);
-    case AST_CONSTR_NOT_NULL: return add_null(d, table, ast, true, out);
+    case AST_CONSTR_NOT_NULL:
+        if (constraint->name.ptr)
+            out->named_not_null = constraint;
+        return add_null(d, table, ast, true, out);
     case AST_CONSTR_DEFAULT:
         if (out->default_)
             return column_syntax(d, table, ast, "multiple default values specified");
@@ -278,6 +282,7 @@ Status ddl_column_finish(Ddl *d, const Object *table, const ColumnParts *parts, 
     Status st = OK;
 
     column->not_null = parts->not_null;
+    column->is_virtual = parts->computed && parts->computed->is_virtual;
     column->missing = datum_null(column->type);
     if (parts->default_)
         TRY(ddl_store_default(d, column, parts->default_->expr, &column->default_sql));
@@ -364,9 +369,13 @@ void ddl_constraint_names(Ddl *d, const Table *table, StrList *out)
     }
     for (uint32_t i = 0; i < table->foreign_keys_count; i++)
         array_push(d->scope, out, table->foreign_keys[i].name);
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].not_null_name.len)
+            array_push(d->scope, out, table->columns[i].not_null_name);
+    }
 }
 
-static Status check_constraint_name(Ddl *d, const Table *table, Str name)
+Status ddl_check_constraint_name(Ddl *d, const Table *table, Str name)
 {
     StrList taken = {0};
 
@@ -385,12 +394,14 @@ Status ddl_add_check(Ddl *d, TableDraft *draft, const AstConstraint *ast)
     Status st = OK;
     PositionList columns = {0};
     StrList taken = {0};
-    CheckConstraint check = {.name = ast->name, .not_valid = ast->not_valid};
+    CheckConstraint check = {.name = ast->name,
+                             .not_valid = ast->not_valid || ast->not_enforced,
+                             .not_enforced = ast->not_enforced};
 
     TRY(ddl_draft_seal(d, draft, false));
     TRY(ddl_store_check(d, &draft->table, ast->expr, &check.expr_sql, &columns));
     if (check.name.ptr != NULL) {
-        TRY(check_constraint_name(d, &draft->table, check.name));
+        TRY(ddl_check_constraint_name(d, &draft->table, check.name));
     } else {
         NameParts parts = {.name1 = draft->table.object.name, .label = "check"};
         if (columns.count == 1)
@@ -462,6 +473,29 @@ done:
     return st;
 }
 
+/* Rows may agree in the other columns as long as their ranges do not overlap. */
+static Status make_temporal(Ddl *d, IndexSpec *spec)
+{
+    Status st = OK;
+    uint32_t last = spec->columns_count - 1;
+    Oid type = spec->columns[last].key.type.oid;
+
+    if (type_info(type)->ops != &range_ops && !type_is_multirange(type))
+        FAIL(d->ctx, E_DATATYPE_MISMATCH,
+             "column \"%.*s\" in WITHOUT OVERLAPS is not a range or multirange type",
+             STR_ARGS(spec->name_parts[last]));
+    if (last == 0)
+        FAIL(d->ctx, E_SYNTAX, "constraint using WITHOUT OVERLAPS needs at least two columns");
+    for (uint32_t i = 0; i <= last; i++)
+        spec->columns[i].excludes = i < last ? STR("=") : STR("&&");
+    spec->is_temporal = spec->exclusion = true;
+    spec->unique = false;
+    spec->method = METHOD_GIST;
+    TRY(ddl_check_index_spec(d, spec));
+done:
+    return st;
+}
+
 Status ddl_key_spec(Ddl *d, TableDraft *draft, const AstConstraint *ast, Str column, IndexSpec *out)
 {
     Status st = OK;
@@ -497,8 +531,10 @@ Status ddl_key_spec(Ddl *d, TableDraft *draft, const AstConstraint *ast, Str col
     }
     for (uint32_t i = 0; !exclusion && i < count; i++)
         TRY(add_key_column(d, draft, ast, of_column ? column : ast->columns.items[i], out));
+    if (ast->has_period)
+        TRY(make_temporal(d, out));
     if (out->name.ptr != NULL)
-        TRY(check_constraint_name(d, &draft->table, out->name));
+        TRY(ddl_check_constraint_name(d, &draft->table, out->name));
 done:
     return st;
 }
@@ -517,10 +553,10 @@ Str ddl_index_name(Ddl *d, const Table *table, const IndexSpec *spec)
 {
     StrList taken = {0};
     NameParts parts = {.name1 = table->object.name,
-                       .label = spec->primary      ? "pkey"
-                                : spec->exclusion  ? "excl"
-                                : spec->constraint ? "key"
-                                                   : "idx"};
+                       .label = spec->primary                           ? "pkey"
+                                : spec->exclusion && !spec->is_temporal ? "excl"
+                                : spec->constraint                      ? "key"
+                                                                        : "idx"};
 
     if (spec->name.ptr != NULL)
         return spec->name;
@@ -558,6 +594,7 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
         .unique = spec->unique,
         .method = spec->method,
         .exclusion = spec->exclusion,
+        .is_temporal = spec->is_temporal,
         .deferrable = spec->deferrable,
         .initially_deferred = spec->initially_deferred,
         .options = spec->options,

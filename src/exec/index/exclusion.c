@@ -5,11 +5,13 @@
 #include "exec/index/exclusion.h"
 
 #include "catalog/acl.h"
+#include "exec/referential/foreign_key_sql.h"
 #include "txn/delegated.h"
 #include "txn/rows/claim.h"
 #include "txn/rows/row_lock.h"
 #include "types/cast.h"
 #include "types/compare.h"
+#include "types/range/range.h"
 #include "types/record.h"
 
 /* In place of a column's number, above all of them. */
@@ -112,12 +114,30 @@ done:
     return st;
 }
 
+/* An empty range overlaps nothing, so the key could repeat. */
+static Status check_period(RowWriter *writer, const IndexWriter *index, uint32_t row)
+{
+    uint32_t last = index->index->columns_count - 1;
+    Datum period = datum_from_vector(index->values[last], row);
+    RangeSpan span;
+
+    if (period.is_null || range_extent(datum_str(&period), &span))
+        return OK;
+    const Column *column = foreign_key_column(writer->table, index->index->columns[last].column);
+
+    return error_raise(writer->worker->ctx, E_CHECK_VIOLATION,
+                       "empty WITHOUT OVERLAPS value found in column \"%s\" in relation \"%s\"",
+                       column->name.ptr, writer->table->object.name.ptr);
+}
+
 Status exclusion_note(RowWriter *writer, IndexWriter *index, Str row_key, uint32_t row)
 {
     FuncCall call = {.ctx = writer->worker->ctx, .scope = writer->worker->batch};
     StrView record;
-    Status st = make_record(&call, index, row_key, row, &record);
+    Status st = index->index->is_temporal ? check_period(writer, index, row) : OK;
 
+    if (st == OK)
+        st = make_record(&call, index, row_key, row, &record);
     if (st == OK && record.len)
         packed_append(&index->claims, strview_str(&record));
     return st;

@@ -113,10 +113,21 @@ static const char *text_of(RowWriter *writer, Str name)
     return str_to_c(writer->worker->batch, name);
 }
 
+static Status raise_null(RowWriter *writer, const char *column, const Batch *rows, uint32_t row)
+{
+    Status st =
+        error_raise(writer->worker->ctx, E_NOT_NULL_VIOLATION,
+                    "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
+                    column, text_of(writer, writer->table->object.name));
+
+    row_writer_error_object(writer, column, NULL);
+    add_row_detail(writer, rows, row);
+    return st;
+}
+
 static Status check_not_null(RowWriter *writer, const Batch *rows)
 {
     const Table *table = writer->table;
-    Ctx *ctx = writer->worker->ctx;
     uint32_t bad_row = UINT32_MAX, bad_column = 0;
 
     for (uint32_t i = 0; i < table->columns_count; i++) {
@@ -132,15 +143,7 @@ static Status check_not_null(RowWriter *writer, const Batch *rows)
     }
     if (bad_row == UINT32_MAX)
         return OK;
-    const char *column = text_of(writer, table->columns[bad_column].name);
-    const char *relation = text_of(writer, table->object.name);
-    Status st =
-        error_raise(ctx, E_NOT_NULL_VIOLATION,
-                    "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
-                    column, relation);
-    row_writer_error_object(writer, column, NULL);
-    add_row_detail(writer, rows, bad_row);
-    return st;
+    return raise_null(writer, text_of(writer, table->columns[bad_column].name), rows, bad_row);
 }
 
 static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch *rows,
@@ -150,6 +153,8 @@ static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch
     const char *relation = text_of(writer, writer->table->object.name);
     Status st;
 
+    if (check->not_null)
+        return raise_null(writer, check->not_null, rows, row);
     if (check->domain && check->name == NULL)
         return error_raise(ctx, E_NOT_NULL_VIOLATION, "domain %s does not allow null values",
                            check->domain);

@@ -8,7 +8,8 @@
 #include "types/cast.h"
 
 /* Every name is qualified: the session's search path may have functions and operators of anyone. */
-#define EQUALS " OPERATOR(pg_catalog.=) "
+#define EQUALS   " OPERATOR(pg_catalog.=) "
+#define OVERLAPS " OPERATOR(pg_catalog.&&) "
 
 typedef struct Writer {
     StrBuf out;
@@ -138,15 +139,84 @@ static void add_match(Writer *w, void (*side)(Writer *w, uint32_t at))
     }
 }
 
+static void add_list(Writer *w, const char *before, uint32_t count,
+                     void (*item)(Writer *w, uint32_t at))
+{
+    for (uint32_t i = 0; i < count; i++) {
+        strbuf_append_c(&w->out, i ? ", " : before);
+        item(w, i);
+    }
+}
+
+static void add_has_reference(Writer *w)
+{
+    for (uint32_t i = 0; i < w->key->columns_count; i++) {
+        strbuf_append_c(&w->out, i == 0 ? "(" : w->key->match_full ? " OR " : " AND ");
+        add_own(w, i);
+        strbuf_append_c(&w->out, " IS NOT NULL");
+    }
+    strbuf_append_char(&w->out, ')');
+}
+
+/* The condition that the referenced rows leave a gap in the period of `fk`. With `locks`, those
+   that cover it stay until the transaction ends. */
+static void add_has_gap(Writer *w, bool locks)
+{
+    uint32_t last = w->key->columns_count - 1;
+
+    strbuf_append_char(&w->out, '(');
+    add_own(w, last);
+    strbuf_append_c(&w->out,
+                    " OPERATOR(pg_catalog.<@) (SELECT pg_catalog.range_agg(r) FROM (SELECT ");
+    add_referenced(w, last);
+    strbuf_append_c(&w->out, " AS r FROM ");
+    add_table(w, w->tables->referenced, "pk");
+    for (uint32_t i = 0; i <= last; i++) {
+        strbuf_append_c(&w->out, i ? " AND " : " WHERE ");
+        add_referenced(w, i);
+        strbuf_append_c(&w->out, i == last ? OVERLAPS : EQUALS);
+        add_converted(w, i);
+    }
+    strbuf_printf(&w->out, "%s) p)) IS NOT TRUE", locks ? " FOR KEY SHARE OF pk" : "");
+}
+
+static void add_validate_period(Writer *w)
+{
+    add_list(w, "SELECT ", w->key->columns_count, add_own);
+    strbuf_append_c(&w->out, " FROM ONLY ");
+    add_table(w, w->tables->table, "fk");
+    strbuf_append_c(&w->out, " WHERE ");
+    add_has_reference(w);
+    strbuf_append_c(&w->out, " AND ");
+    add_has_gap(w, false);
+    strbuf_append_c(&w->out, " LIMIT 1");
+}
+
+/* The keys are new references, or referenced rows that went. */
+static void add_search_period(Writer *w, bool are_references)
+{
+    uint32_t last = w->key->columns_count - 1;
+
+    strbuf_append_c(&w->out, "SELECT k.* FROM ");
+    add_keys(w, false);
+    strbuf_append_c(&w->out, " JOIN ");
+    add_table(w, w->tables->table, "fk");
+    for (uint32_t i = 0; i <= last; i++) {
+        strbuf_append_c(&w->out, i ? " AND " : " ON ");
+        add_converted(w, i);
+        strbuf_printf(&w->out, "%sk.k%u", i == last && !are_references ? OVERLAPS : EQUALS, i + 1);
+        add_conversion(w, i);
+    }
+    strbuf_append_c(&w->out, " WHERE ");
+    add_has_gap(w, true);
+    strbuf_append_c(&w->out, " LIMIT 1 FOR KEY SHARE OF fk");
+}
+
 static void add_validate(Writer *w)
 {
     uint32_t count = w->key->columns_count;
 
-    strbuf_append_c(&w->out, "SELECT ");
-    for (uint32_t i = 0; i < count; i++) {
-        strbuf_append_c(&w->out, i ? ", " : "");
-        add_own(w, i);
-    }
+    add_list(w, "SELECT ", count, add_own);
     strbuf_append_c(&w->out, " FROM ONLY "); /* each partition validates its own copy */
 
     add_table(w, w->tables->table, "fk");
@@ -160,13 +230,9 @@ static void add_validate(Writer *w)
     }
     strbuf_append_c(&w->out, " WHERE ");
     add_referenced(w, 0);
-    strbuf_append_c(&w->out, " IS NULL AND (");
-    for (uint32_t i = 0; i < count; i++) {
-        strbuf_append_c(&w->out, i == 0 ? "" : w->key->match_full ? " OR " : " AND ");
-        add_own(w, i);
-        strbuf_append_c(&w->out, " IS NOT NULL");
-    }
-    strbuf_append_c(&w->out, ") LIMIT 1");
+    strbuf_append_c(&w->out, " IS NULL AND ");
+    add_has_reference(w);
+    strbuf_append_c(&w->out, " LIMIT 1");
 }
 
 /* The lock waits for who is about to take a reference away, as PostgreSQL does. */
@@ -228,8 +294,9 @@ Str foreign_key_sql(Scope *scope, const ForeignKeyTables *tables, const ForeignK
 
     strbuf_init(&w.out);
     switch (kind) {
-    case FOREIGN_KEY_VALIDATE: add_validate(&w); break;
-    case FOREIGN_KEY_ORPHANS: add_search(&w, true); break;
+    case FOREIGN_KEY_VALIDATE: (key->has_period ? add_validate_period : add_validate)(&w); break;
+    case FOREIGN_KEY_ORPHANS: (key->has_period ? add_search_period : add_search)(&w, true); break;
+    case FOREIGN_KEY_UNCOVERED: add_search_period(&w, false); break;
     case FOREIGN_KEY_USERS: add_search(&w, false); break;
     case FOREIGN_KEY_DELETE: add_delete(&w); break;
     case FOREIGN_KEY_NULLIFY:

@@ -10,13 +10,14 @@
 /* `keys`: the parameters $1 … $n, an array for each column of the key. Its type is the
    referenced column's, except that new references have that of the referencing column. */
 typedef enum ForeignKeyStatement {
-    FOREIGN_KEY_VALIDATE, /* a row's referencing columns that have no match; no parameters */
-    FOREIGN_KEY_ORPHANS,  /* one of the keys that is referenced but does not exist */
-    FOREIGN_KEY_USERS,    /* one of the keys that is referenced */
-    FOREIGN_KEY_DELETE,   /* deletes the rows that reference the keys */
-    FOREIGN_KEY_NULLIFY,  /* sets their columns NULL; after a deletion those named by it */
-    FOREIGN_KEY_DEFAULT,  /* or to their defaults */
-    FOREIGN_KEY_FOLLOW,   /* gives them the new keys $n+1 … $2n */
+    FOREIGN_KEY_VALIDATE,  /* a row's referencing columns that have no match; no parameters */
+    FOREIGN_KEY_ORPHANS,   /* one of the keys that is referenced but does not exist */
+    FOREIGN_KEY_USERS,     /* one of the keys that is referenced */
+    FOREIGN_KEY_UNCOVERED, /* one of the keys, in whose period a reference now has a gap */
+    FOREIGN_KEY_DELETE,    /* deletes the rows that reference the keys */
+    FOREIGN_KEY_NULLIFY,   /* sets their columns NULL; after a deletion those named by it */
+    FOREIGN_KEY_DEFAULT,   /* or to their defaults */
+    FOREIGN_KEY_FOLLOW,    /* gives them the new keys $n+1 … $2n */
 } ForeignKeyStatement;
 
 typedef struct ForeignKeyTables {

@@ -132,7 +132,8 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
     uint32_t count = key->columns_count;
     Reference reference = {.key = key};
 
-    if (!find_columns(self, key->columns, count, updated, &reference.column_at))
+    if (key->not_enforced ||
+        !find_columns(self, key->columns, count, updated, &reference.column_at))
         goto done;
     const Table *referenced = (const Table *)catalog_by_oid(catalog, key->references);
     ASSERT(referenced != NULL);
@@ -177,7 +178,7 @@ static void add_referrers(Referential *self, const Table *target, const Table *t
         const ForeignKey *key = &table->foreign_keys[i];
         Referrer referrer = {.table = table, .key = key};
         uint32_t count = key->columns_count;
-        if (key->references != target->object.oid ||
+        if (key->references != target->object.oid || key->not_enforced ||
             !find_columns(self, own_columns(self, target, key), count, updated,
                           &referrer.column_at))
             continue;
@@ -423,6 +424,8 @@ static Status check_row(Referential *self, Reference *reference, const Batch *ro
         return mixed_nulls(self, reference);
     if (nulls)
         return OK;
+    if (reference->key->has_period) /* no single entry answers that */
+        return keep_missing(self, reference, row);
     TRY(look_up(self, reference, row, &found));
     if (!found)
         TRY(keep_missing(self, reference, row));

@@ -115,7 +115,8 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
 
 static bool is_check(ForeignKeyStatement kind)
 {
-    return kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS;
+    return kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS ||
+           kind == FOREIGN_KEY_UNCOVERED;
 }
 
 /* An action evaluates the defaults, checks and BEFORE triggers that the table's owner wrote. */
@@ -143,6 +144,8 @@ static ForeignKeyStatement statement_of(const ReferentialEvent *event)
 
     if (event->added)
         return FOREIGN_KEY_ORPHANS;
+    if (event->key->has_period)
+        return FOREIGN_KEY_UNCOVERED;
     switch ((ForeignKeyAction)action) {
     case FOREIGN_KEY_NO_ACTION: return FOREIGN_KEY_ORPHANS;
     case FOREIGN_KEY_RESTRICT: return FOREIGN_KEY_USERS;
@@ -221,7 +224,10 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
                .params_count = count};
 
     ASSERT(run.referenced != NULL);
-    if (event->added && event->key->deferrable) { /* its keys may not be locked yet */
+    if (event->key->not_enforced) /* since the event was deferred */
+        goto done;
+    /* The keys of a deferrable constraint may not be locked yet. */
+    if (event->added && event->key->deferrable && !event->key->has_period) {
         TRY(referential_find_missing(ctx, own, env, event, &missing));
         run.event = &missing;
     }

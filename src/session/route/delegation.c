@@ -119,7 +119,7 @@ static bool constraints_suit(const Survey *survey, const Table *table)
     for (uint32_t i = 0; suit && i < table->indexes_count; i++)
         suit = !index_is_checked_later(table->indexes[i]);
     for (uint32_t i = 0; suit && i < table->foreign_keys_count; i++)
-        suit = !table->foreign_keys[i].deferrable &&
+        suit = !table->foreign_keys[i].deferrable && !table->foreign_keys[i].has_period &&
                is_readable(find_table(survey->catalog, table->foreign_keys[i].references));
     return suit;
 }

@@ -259,8 +259,13 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     }
     for (uint32_t i = 0; checked && i < table->checks_count; i++) {
         CheckExpr check = {.name = bind_c(b, table->checks[i].name)};
-        if (table->object.oid == b->env->edge_table && check_is_centres(&table->checks[i]))
+        if (table->checks[i].not_enforced ||
+            (table->object.oid == b->env->edge_table && check_is_centres(&table->checks[i])))
             continue;
+        for (uint32_t k = 0; table->checks[i].not_null_attnum && k < table->columns_count; k++) {
+            if (table->columns[k].id + 1 == table->checks[i].not_null_attnum)
+                check.not_null = bind_c(b, table->columns[k].name);
+        }
         TRY(bind_stored_expr(b, level, CLAUSE_CHECK, table->checks[i].expr_sql, &check.expr));
         TRY(bind_coerce_bool(b, check.expr, "CHECK", &check.expr));
         array_push(b->scope, &checks, check);

@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "sql/bind/access.h"
@@ -62,6 +63,14 @@ static Status check_catalog_name(Binder *b, const AstName *name, int32_t locatio
                                STR_ARGS(name->name)));
 }
 
+/* A view reads the catalogs in the shape that they had when it was defined. */
+static bool sees_postgres_18(const Binder *b)
+{
+    if (b->view)
+        return property_is_true(&b->view->object, PROPERTY_POSTGRES_18);
+    return catalog_is_postgres_18(b->env->catalog);
+}
+
 static bool find_in_schema(Binder *b, const Schema *schema, Str name, const Object **out,
                            const SystemView **view_out)
 {
@@ -69,6 +78,9 @@ static bool find_in_schema(Binder *b, const Schema *schema, Str name, const Obje
     *view_out = NULL;
     if (schema->object.oid == OID_SCHEMA_PG_CATALOG || schema->object.oid == OID_SCHEMA_INFORMATION)
         *view_out = system_view_find(schema->object.name, name);
+    if (*view_out == NULL && schema->object.oid == OID_SCHEMA_PG_CATALOG && sees_postgres_18(b))
+        *view_out = system_view_find_18(name);
+    *view_out = system_view_shape(*view_out, sees_postgres_18(b));
     if (*view_out == NULL)
         *out = catalog_relation(b->env->catalog, schema->object.oid, name);
     if (*out == NULL && str_is(name, "pg_stat_statements") &&

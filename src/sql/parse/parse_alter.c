@@ -262,8 +262,9 @@ static AstConstraint *convert_alter_constraint(Parse *p, const ATAlterConstraint
 {
     AstConstraint *out = PARSE_NEW(p, AST_CONSTRAINT, AstConstraint, -1);
 
-    if (alter->alterEnforceability)
-        parse_unsupported(p, -1, "ALTER CONSTRAINT ... [NOT] ENFORCED");
+    out->alters_timing = alter->alterDeferrability || !alter->alterEnforceability;
+    out->alters_enforcement = alter->alterEnforceability;
+    out->not_enforced = !alter->is_enforced;
     if (alter->alterInheritability)
         parse_unsupported(p, -1, "ALTER CONSTRAINT ... [NO] INHERIT");
     out->kind = AST_CONSTR_FOREIGN_KEY;
@@ -329,7 +330,8 @@ static AstNode *convert_alter_command(Parse *p, const Node *node)
     } else {
         convert_alter_def(p, command->def, out);
     }
-    if (out->kind == AST_ALTER_ADD_CONSTRAINT && out->constraint->kind == AST_CONSTR_NOT_NULL) {
+    if (out->kind == AST_ALTER_ADD_CONSTRAINT && out->constraint->kind == AST_CONSTR_NOT_NULL &&
+        !out->constraint->not_valid) {
         out->kind = AST_ALTER_SET_NOT_NULL;
         out->name = out->constraint->columns.items[0];
     }
@@ -388,6 +390,21 @@ static AstNode *convert_grant(Parse *p, const GrantStmt *grant)
     return &out->node;
 }
 
+static void convert_membership_option(Parse *p, const DefElem *option, AstGrantRole *out)
+{
+    AstSwitch value = boolVal(option->arg) ? AST_ON : AST_OFF;
+
+    if (strcmp(option->defname, "admin") == 0)
+        out->admin = value;
+    else if (strcmp(option->defname, "inherit") == 0)
+        out->inherit = value;
+    else if (strcmp(option->defname, "set") == 0)
+        out->set = value;
+    else
+        parse_fail(p, E_SYNTAX, option->location, "unrecognized role option \"%s\"",
+                   option->defname);
+}
+
 static AstNode *convert_grant_role(Parse *p, const GrantRoleStmt *grant)
 {
     AstGrantRole *out = PARSE_NEW(p, AST_GRANT_ROLE, AstGrantRole, -1);
@@ -402,12 +419,8 @@ static AstNode *convert_grant_role(Parse *p, const GrantRoleStmt *grant)
         out->roles.items[out->roles.count++] = parse_str(p, role->priv_name);
     }
     out->grantees = parse_list(p, grant->grantee_roles, convert_grantee);
-    foreach(cell, grant->opt) {
-        const DefElem *option = lfirst_node(DefElem, cell);
-        if (strcmp(option->defname, "admin") != 0 || boolVal(option->arg) != grant->is_grant)
-            parse_unsupported(p, option->location, "this option of a role membership");
-        out->admin_option = true;
-    }
+    foreach(cell, grant->opt)
+        convert_membership_option(p, lfirst_node(DefElem, cell), out);
     out->grantor = parse_role(p, grant->grantor);
     out->cascade = grant->behavior == DROP_CASCADE;
     return &out->node;

@@ -56,23 +56,6 @@ static bool constraint_kind(ConstrType type, AstConstraintKind *out)
     }
 }
 
-static void refuse_newer_clauses(Parse *p, const Constraint *raw)
-{
-    bool can_be_unenforced = raw->contype == CONSTR_CHECK || raw->contype == CONSTR_FOREIGN;
-
-    if (can_be_unenforced && !raw->is_enforced)
-        parse_unsupported(p, raw->location, "NOT ENFORCED");
-    if (raw->without_overlaps)
-        parse_unsupported(p, raw->location, "WITHOUT OVERLAPS");
-    if (raw->fk_with_period || raw->pk_with_period)
-        parse_unsupported(p, raw->location, "PERIOD");
-
-    if (raw->contype == CONSTR_NOTNULL && raw->is_no_inherit)
-        parse_unsupported(p, raw->location, "NOT NULL NO INHERIT");
-    if (raw->contype == CONSTR_NOTNULL && raw->skip_validation)
-        parse_unsupported(p, raw->location, "NOT NULL NOT VALID");
-}
-
 AstNode *parse_constraint(Parse *p, const Node *node)
 {
     const Constraint *raw = castNode(Constraint, node);
@@ -82,13 +65,19 @@ AstNode *parse_constraint(Parse *p, const Node *node)
 
     if (!constraint_kind(raw->contype, &out->kind))
         parse_unsupported(p, raw->location, "this constraint");
-    refuse_newer_clauses(p, raw);
+    if (raw->contype == CONSTR_NOTNULL && raw->is_no_inherit)
+        parse_unsupported(p, raw->location, "NOT NULL NO INHERIT");
     out->name = parse_str(p, raw->conname);
     out->expr = parse_expr(p, raw->raw_expr);
     out->deferrable = raw->deferrable;
     out->initially_deferred = raw->initdeferred;
     out->no_inherit = raw->is_no_inherit;
     out->not_valid = raw->skip_validation;
+    out->not_enforced =
+        (raw->contype == CONSTR_CHECK || raw->contype == CONSTR_FOREIGN) && !raw->is_enforced;
+    out->is_virtual = raw->contype == CONSTR_GENERATED && raw->generated_kind != 's';
+    out->has_period = raw->without_overlaps || raw->fk_with_period;
+    out->ref_has_period = raw->pk_with_period;
     out->generated_always = raw->generated_when == 'a';
     out->nulls_not_distinct = raw->nulls_not_distinct;
     out->options = parse_options(p, raw->options);
@@ -108,6 +97,7 @@ typedef struct Deferral {
     AstConstraint *last; /* the one the words are about, NULL at the start */
     bool saw_deferrable;
     bool saw_initially;
+    bool saw_enforced;
 } Deferral;
 
 static bool can_defer(const AstConstraint *constraint)
@@ -157,15 +147,20 @@ static void fold_initially(Parse *p, Deferral *at, const Constraint *raw)
         at->last->deferrable = true;
 }
 
-static void check_enforced(Parse *p, const AstConstraint *last, const Constraint *raw)
+static void fold_enforced(Parse *p, Deferral *at, const Constraint *raw)
 {
     bool is_enforced = raw->contype == CONSTR_ATTR_ENFORCED;
+    AstConstraint *last = at->last;
 
     if (last == NULL || (last->kind != AST_CONSTR_CHECK && last->kind != AST_CONSTR_FOREIGN_KEY))
         parse_fail(p, E_SYNTAX, raw->location, "misplaced %sENFORCED clause",
                    is_enforced ? "" : "NOT ");
-    else if (!is_enforced)
-        parse_unsupported(p, raw->location, "NOT ENFORCED");
+    else if (at->saw_enforced)
+        parse_fail(p, E_SYNTAX, raw->location,
+                   "multiple ENFORCED/NOT ENFORCED clauses not allowed");
+    else
+        last->not_enforced = !is_enforced;
+    at->saw_enforced = true;
 }
 
 static AstList convert_column_constraints(Parse *p, const List *list)
@@ -182,7 +177,7 @@ static AstList convert_column_constraints(Parse *p, const List *list)
         case CONSTR_ATTR_DEFERRED:
         case CONSTR_ATTR_IMMEDIATE: fold_initially(p, &at, raw); break;
         case CONSTR_ATTR_ENFORCED:
-        case CONSTR_ATTR_NOT_ENFORCED: check_enforced(p, at.last, raw); break;
+        case CONSTR_ATTR_NOT_ENFORCED: fold_enforced(p, &at, raw); break;
         default:
             at = (Deferral){.last = (AstConstraint *)parse_constraint(p, (const Node *)raw)};
             out.items[out.count++] = &at.last->node;
@@ -260,55 +255,6 @@ static AstOnCommit on_commit(OnCommitAction action)
     return actions[action];
 }
 
-static AstColumnDef *find_column(const AstList *elements, Str name)
-{
-    for (uint32_t i = 0; i < elements->count; i++) {
-        AstColumnDef *column = (AstColumnDef *)elements->items[i];
-        if (column->node.kind == AST_COLUMN_DEF && str_equal(column->name, name))
-            return column;
-    }
-    return NULL;
-}
-
-static void add_to_column(Parse *p, const AstList *elements, AstConstraint *not_null,
-                          bool has_other_columns)
-{
-    Str name = not_null->columns.items[0];
-    AstColumnDef *column = find_column(elements, name);
-
-    if (column == NULL && has_other_columns)
-        parse_unsupported(p, not_null->node.location, "NOT NULL for a column from another table");
-    if (column == NULL) {
-        parse_fail(p, E_UNDEFINED_COLUMN, not_null->node.location, "column \"%s\" does not exist",
-                   name.ptr);
-        return;
-    }
-    AstList all = {scope_new_array(p->scope, AstNode *, column->constraints.count + 1), 0};
-    for (; all.count < column->constraints.count; all.count++)
-        all.items[all.count] = column->constraints.items[all.count];
-    all.items[all.count++] = &not_null->node;
-    column->constraints = all;
-}
-
-/* NOT NULL as a constraint of the table becomes one of its column. */
-static void fold_not_null(Parse *p, AstCreateTable *create)
-{
-    AstList *elements = &create->elements;
-    bool has_other_columns = create->inherits.count > 0 || create->of_type;
-    uint32_t kept = 0;
-
-    for (uint32_t i = 0; i < elements->count; i++)
-        has_other_columns |= ast_is(elements->items[i], AST_TABLE_LIKE);
-    for (uint32_t i = 0; i < elements->count && p->status == OK; i++) {
-        AstConstraint *constraint = (AstConstraint *)elements->items[i];
-        if (constraint->node.kind == AST_CONSTRAINT && constraint->kind == AST_CONSTR_NOT_NULL)
-            add_to_column(p, elements, constraint, has_other_columns);
-        else
-            elements->items[kept++] = elements->items[i];
-    }
-    elements->count = kept;
-}
-
 AstNode *parse_create_table(Parse *p, const CreateStmt *create)
 {
     AstCreateTable *out = PARSE_NEW(p, AST_CREATE_TABLE, AstCreateTable, -1);
@@ -326,7 +272,7 @@ AstNode *parse_create_table(Parse *p, const CreateStmt *create)
     out->on_commit = on_commit(create->oncommit);
     out->tablespace = parse_str(p, create->tablespacename);
     out->access_method = parse_str(p, create->accessMethod);
-    fold_not_null(p, out);
+
     return &out->node;
 }
 

@@ -315,14 +315,8 @@ static void clauses_without_a_node_are_refused(void **state)
                 "XMLTABLE is not supported", 15);
     check_error(*state, "alter table t alter column 1 set statistics 3", "0A000",
                 "ALTER COLUMN by number is not supported", 0);
-    check_error(*state, "create table t (a int, check (a > 0) not enforced)", "0A000",
-                "NOT ENFORCED is not supported", 24);
-    check_error(*state, "create table t (a int, b daterange, unique (a, b without overlaps))",
-                "0A000", "WITHOUT OVERLAPS is not supported", 37);
-    check_error(*state, "create table t (a int, foreign key (a, period b) references u)", "0A000",
-                "PERIOD is not supported", 24);
-    check_error(*state, "grant a to b with inherit false", "0A000",
-                "this option of a role membership is not supported", 19);
+    check_error(*state, "create table t (a int, not null a no inherit)", "0A000",
+                "NOT NULL NO INHERIT is not supported", 24);
 }
 
 static void bad_utf8_is_refused(void **state)

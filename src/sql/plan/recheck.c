@@ -9,8 +9,9 @@
 
 static bool is_key_index(const Index *index)
 {
-    bool is_key = (index->unique || (index->deferrable && !index->exclusion)) &&
-                  index->predicate_sql.len == 0;
+    bool is_key =
+        (index->unique || index->is_temporal || (index->deferrable && !index->exclusion)) &&
+        index->predicate_sql.len == 0;
 
     for (uint32_t i = 0; is_key && i < index->columns_count; i++)
         is_key = index->columns[i].column != UINT32_MAX;

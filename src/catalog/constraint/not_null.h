@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// NOT NULL as a constraint with a name, as in PostgreSQL 18. A valid one is Column.not_null; its
+// name is derived unless it is stored. One that is NOT VALID is a check with not_null_attnum, so
+// nothing relies on it. Any thread.
+#ifndef DBASPOT_CATALOG_CONSTRAINT_NOT_NULL_H
+#define DBASPOT_CATALOG_CONSTRAINT_NOT_NULL_H
+
+#include "catalog/catalog.h"
+
+/* The check that stands for the column's NOT NULL … NOT VALID; NULL if there is none. */
+const CheckConstraint *not_null_pending(const Table *table, const Column *column);
+/* The stored name, else table_column_not_null, shortened and numbered as needed. */
+Str not_null_name(Scope *scope, const Table *table, const Column *column);
+/* The column whose constraint has the name, valid or not; NULL if there is none. Derived names
+   count only under postgres_version = 18. */
+const Column *not_null_find(const Catalog *catalog, Scope *scope, const Table *table, Str name);
+
+/* A valid constraint has no oid of its own. This one is made of its table's and its column's. */
+Oid not_null_oid(Oid table, const Column *column);
+const Column *not_null_by_oid(const Catalog *catalog, Oid oid);
+/* The columns of a foreign table or other view, as those of a table. */
+Table not_null_holder(const Object *view);
+
+#endif
