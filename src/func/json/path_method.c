@@ -167,12 +167,19 @@ static Status datetime(PathRun *run, PathNode *node, PathItem item, PathItems *o
         return path_wrong_item(run, node, E_JSON_DATETIME_ARGUMENT, "a string");
     Str text = jsonb_string(item.json);
     scratch.scope = scope_open(scratch.scope, "datetime");
+    Str read = text;
+
+    if (node->text.ptr == NULL && text.len && text.ptr[text.len - 1] == 'Z') /* UTC */
+        read = str_from(scope_printf(scratch.scope, "%.*s+00", (int)text.len - 1, text.ptr));
     Status st = format_read_datetime(
-        &scratch, text, node->text.ptr ? node->text : iso_template(scratch.scope, text), &value);
+        &scratch, read, node->text.ptr ? node->text : iso_template(scratch.scope, read), &value);
     if (node->text.ptr == NULL && path_suppress(run, st))
         FAIL(scratch.ctx, E_JSON_DATETIME_ARGUMENT, "%s format is not recognized: \"%.*s\"",
              jsonpath_syntax[node->kind].text, (int)text.len, text.ptr);
     TRY(st);
+    if (value.datetime == OID_TIME ||
+        value.datetime == OID_TIMETZ) /* without the template's date */
+        value.local_us = timestamp_time_of_day((int64_t)value.local_us);
     if (node->kind != PATH_DATETIME)
         TRY(path_convert_datetime(run, node, text, &value));
     StrBuf *buffer = kernel_buffer(&scratch);

@@ -131,7 +131,9 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
     TRY(bind_partitions(b, level, m->target, ref));
     TRY(bind_apply_alias(b, m->target, ref->alias, ref->node.location));
     m->target->lateral_ok = false;
+    level->in_from = true;
     TRY(bind_from_item(b, level, m->ast->source, &source));
+    level->in_from = false;
     for (uint32_t i = 1; i < level->items.count; i++) {
         if (!level->items.data[i]->rel_visible ||
             !str_equal(level->items.data[i]->name, m->target->name))

@@ -50,6 +50,10 @@ static bool is_operation(const AstNode *node)
     case AST_IN_LIST:
     case AST_LIKE:
     case AST_COLLATE: return true;
+    case AST_FUNC_CALL: {
+        const AstJson *json = ((const AstFuncCall *)node)->json;
+        return json && json->kind == AST_JSON_IS;
+    }
     default: return false;
     }
 }
