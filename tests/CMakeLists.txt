@@ -215,6 +215,17 @@ if(TARGET dbaspot)
   set_tests_properties("integration/postgresql18" PROPERTIES LABELS integration TIMEOUT 300)
   add_test(NAME "integration/sql18" COMMAND tests/tools/slt-verify --version-18 WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/sql18" PROPERTIES LABELS integration TIMEOUT 300)
+  add_test(NAME "integration/tools18" COMMAND tests/postgres18/tools_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "integration/random18" COMMAND tests/postgres18/random_test.py $<TARGET_FILE:dbaspot>
+    --reference postgres --statements 5000 WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/tools18" "integration/random18" PROPERTIES LABELS integration TIMEOUT 600)
+  add_test(NAME "postgres18/features" COMMAND tests/postgres18/features_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "postgres18/random" COMMAND tests/postgres18/random_test.py $<TARGET_FILE:dbaspot> --reference sharded
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("postgres18/features" PROPERTIES LABELS client TIMEOUT 300)
+  set_tests_properties("postgres18/random" PROPERTIES LABELS "client;optimized" TIMEOUT 300)
   foreach(test kafka spark)
     add_test(NAME "integration/${test}" COMMAND env build/spark/venv/bin/python tests/stream/${test}_test.py
       $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

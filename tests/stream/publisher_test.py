@@ -7,11 +7,8 @@
 --version-18 uses the PostgreSQL that `tools/setup integration` installs."""
 
 import contextlib
-import pathlib
-import shutil
 import socket
 import sys
-import tempfile
 import threading
 import time
 
@@ -24,17 +21,8 @@ FILL = ("INSERT INTO a VALUES (1); INSERT INTO b SELECT g, g FROM generate_serie
         "CREATE PUBLICATION p FOR TABLE a, b, c WITH (publish_via_partition_root)")
 
 
-@contextlib.contextmanager
 def peer():
-    with tempfile.TemporaryDirectory(prefix="dbaspot-publisher-") as copy:
-        programs = postgres.BIN
-        if IS_18:  # the user postgres may be unable to enter the checkout
-            pathlib.Path(copy).chmod(0o755)
-            shutil.copytree(pathlib.Path(__file__).resolve().parents[2] / "build/postgresql18", copy, dirs_exist_ok=True,
-                            symlinks=True, ignore=shutil.ignore_patterns("include", "*.a", "man", "doc"))
-            programs = f"{copy}/bin"
-        with postgres.Postgres("-c wal_level=logical", programs) as server:
-            yield server
+    return (postgres.version_18 if IS_18 else postgres.Postgres)("-c wal_level=logical")
 
 
 def await_copies(subscriber):

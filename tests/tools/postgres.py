@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A PostgreSQL 15 to compare with."""
+"""A PostgreSQL 15 or 18 to compare with."""
 
+import contextlib
 import os
+import pathlib
 import shutil
 import subprocess
 import tempfile
@@ -51,3 +53,14 @@ class Postgres:
     def __exit__(self, *_):
         self.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
+
+
+@contextlib.contextmanager
+def version_18(options=""):
+    """The one that `tools/setup integration` installs. It is copied, as the user postgres may be unable to enter the checkout."""
+    with tempfile.TemporaryDirectory(prefix="dbaspot-postgres-18-") as copy:
+        pathlib.Path(copy).chmod(0o755)
+        shutil.copytree(pathlib.Path(__file__).resolve().parents[2] / "build/postgresql18", copy, dirs_exist_ok=True,
+                        symlinks=True, ignore=shutil.ignore_patterns("include", "*.a", "man", "doc"))
+        with Postgres(options, f"{copy}/bin") as server:
+            yield server
