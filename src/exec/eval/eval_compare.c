@@ -212,6 +212,7 @@ Status eval_init_compare(Worker *worker, Eval *eval)
     case EXPR_NULLIF: {
         const Expr *expr = eval->expr;
         eval->call = (FuncCall){.func = expr->func.info,
+                                .args_count = 2,
                                 .result_type = sql_type(OID_BOOL),
                                 .io = worker->query->env->io,
                                 .session = worker->query->env->session,

@@ -451,6 +451,7 @@ Status eval_init_subquery(Worker *worker, Eval *eval, const Visible *visible)
     state->calls = scope_new_array(worker->scope, FuncCall, expr->args_count + 1);
     for (uint32_t i = 0; i < expr->args_count; i++)
         state->calls[i] = (FuncCall){.func = expr->subquery.compare[i]->func,
+                                     .args_count = 2,
                                      .result_type = sql_type(OID_BOOL),
                                      .io = worker->query->env->io,
                                      .session = worker->query->env->session,

@@ -29,14 +29,15 @@ Status func_call_handler(KERNEL_PARAMS)
     return st == OK ? kernel_each_row(call, args, rows, call_handler, out) : st;
 }
 
-Status func_call_set_handler(FuncCall *call, const Datum *args, uint32_t args_count UNUSED,
-                             Batch *out, bool *done)
+Status func_call_set_handler(FuncCall *call, const Datum *args, uint32_t args_count, Batch *out,
+                             bool *done)
 {
     Status st = OK;
     SetCursor *cursor = call->state;
 
     if (cursor == NULL) {
         call->state = cursor = scope_new(call->state_scope, SetCursor);
+        call->args_count = args_count;
         TRY(func_check_session(call));
         TRY(call->func->set_handler(call->session->session, call, args, &cursor->rows));
     }
