@@ -80,6 +80,8 @@ static const OptionInfo known_options[] = {
     {"full", OPTION_VACUUM, VALUE_BOOL, 0, 0},
     {"disable_page_skipping", OPTION_VACUUM, VALUE_BOOL, 0, 0},
     {"process_toast", OPTION_VACUUM, VALUE_BOOL, 0, 0},
+    {"skip_database_stats", OPTION_VACUUM, VALUE_BOOL, 0, 0},
+    {"only_database_stats", OPTION_VACUUM, VALUE_BOOL, 0, 0},
     {"truncate", OPTION_VACUUM, VALUE_BOOL, 0, 0},
     {"index_cleanup", OPTION_VACUUM, VALUE_BOOL_OR_AUTO, 0, 0},
     {"parallel", OPTION_VACUUM, VALUE_NUMBER, 0, 1024},

@@ -11,6 +11,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
+#include "catalog/system_views.h"
 #include "catalog/table_shards.h"
 #include "commands/options.h"
 #include "session/monitor/events.h"
@@ -262,7 +263,13 @@ static Status collect_tables(Session *session, const AstVacuum *ast, TableList *
 {
     for (uint32_t i = 0; i < ast->tables.count; i++) {
         const AstVacuumTable *item = (const AstVacuumTable *)ast->tables.items[i];
-        const Object *object = find_relation(session, &item->table->name);
+        const AstName *name = &item->table->name;
+
+        /* vacuumdb lists the catalogs, which are computed and need nothing. */
+        if (session_find_relation(session, name) == NULL &&
+            system_view_find(name->schema.len ? name->schema : STR("pg_catalog"), name->name))
+            continue;
+        const Object *object = find_relation(session, name);
         if (object == NULL)
             return session->ctx.error.status;
         if (object->kind == OBJECT_TABLE &&
@@ -377,6 +384,12 @@ static Status vacuum(Session *session, Run *run)
                       ast->vacuum ? OPTION_VACUUM : OPTION_ANALYZE));
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &wants_statistics));
+    option = ast_option_find(&ast->options, "only_database_stats");
+    bool skips_tables = false;
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &skips_tables));
+    if (skips_tables) /* there are no frozen transaction ids to record */
+        goto done;
     option = ast_option_find(&ast->options, "full");
     bool is_full = false, erases = false;
     if (option)

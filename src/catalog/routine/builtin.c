@@ -17,6 +17,7 @@ typedef struct Definition {
     bool is_set;     /* although it has no outputs */
     bool is_one_row; /* although it has outputs */
     bool in_information_schema;
+    bool is_newer; /* as in FuncInfo */
 } Definition;
 
 static const Definition definitions[] = {
@@ -128,6 +129,11 @@ const Routine *builtin_routines(uint32_t *count)
     once_run(&built.once, build);
     *count = ARRAY_COUNT(definitions);
     return built.routines;
+}
+
+bool builtin_routine_is_newer(uint32_t at)
+{
+    return definitions[at].is_newer;
 }
 
 const Object *builtin_routine_by_oid(Oid oid)

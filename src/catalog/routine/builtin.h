@@ -8,6 +8,8 @@
 #include "catalog/routine/routine.h"
 
 const Routine *builtin_routines(uint32_t *count);
+/* Whether PostgreSQL added that one of them after version 15. */
+bool builtin_routine_is_newer(uint32_t at);
 /* NULL if there is none. */
 const Object *builtin_routine_by_oid(Oid oid);
 /* Adds those of that name. */

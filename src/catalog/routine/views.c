@@ -4,6 +4,7 @@
 // built-in objects are overridden by name.
 #include "catalog/routine/views.h"
 
+#include "catalog/postgres18/shapes.h"
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/shape.h"
 #include "catalog/view_keys.h"
@@ -121,7 +122,8 @@ Status view_user_routines(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const Object *object = &builtin[i].head.object;
-        if (view_wants(writer, object->oid, object->name.ptr))
+        if (view_wants(writer, object->oid, object->name.ptr) &&
+            (!builtin_routine_is_newer(i) || writer_is_18(writer)))
             write_routine(&(ViewWalk){ctx, writer, catalog}, object);
     }
     return walk((ViewWalk){ctx, writer, catalog}, OBJECT_ROUTINE, write_routine);
