@@ -16,6 +16,7 @@
 #include "func/index/opclass.h"
 #include "func/param_names.h"
 #include "types/cast.h"
+#include "types/geometry/shape.h"
 #include "types/range/range.h"
 
 #include <stdio.h>
@@ -76,8 +77,9 @@ static Oid io_function(const TypeInfo *type, const char *what)
                        : type->category == 'A' && type->length == -1 &&
                                type->oid != OID_INT2VECTOR && type->oid != OID_OIDVECTOR
                            ? "array"
-                       : type->oid == OID_MONEY ? "cash"
-                                                : type->name;
+                       : type->oid == OID_MONEY   ? "cash"
+                       : type->oid == OID_POLYGON ? "poly"
+                                                  : type->name;
     char text[2 * NAME_BYTES_MAX];
     uint32_t count;
 
@@ -151,6 +153,8 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_text(w, (Str){&kind, 1});
     writer_text(w, (Str){&t->category, 1});
     writer_bool(w, t->preferred && kind != 'd');
+    if (t->oid == OID_BOX || t->element == OID_BOX)
+        writer_c(writer_override(w, "typdelim"), ";");
     writer_int(w, kind == 'c' ? type_relation(t->oid) : 0);
     writer_int(w, t->element && kind != 'd' ? ARRAY_SUBSCRIPT_HANDLER : 0);
     writer_int(w, kind == 'd'                 ? 0

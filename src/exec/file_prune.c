@@ -8,6 +8,7 @@
 #include "exec/fast_paths.h"
 #include "exec/file_scan.h"
 #include "exec/join/join_filter.h"
+#include "func/comparison.h"
 #include "types/cast.h"
 #include "types/compare.h"
 
@@ -107,7 +108,7 @@ static bool read_filter(Query *query, const Plan *plan, const Expr *filter, File
     if (filter->kind == EXPR_IN && !filter->test.negated) {
         out->op = "=";
     } else if (filter->kind == EXPR_FUNC && filter->func.op && filter->args_count == 2 &&
-               is_comparison(filter->func.op->name)) {
+               is_comparison(operator_meaning(filter->func.op))) {
         out->op = filter->func.op->name;
         if (column < 0) {
             column = column_of(plan, filter->args[1]);

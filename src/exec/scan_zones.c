@@ -8,6 +8,7 @@
 #include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
+#include "func/comparison.h"
 
 /* The value of a constant or a parameter of the column's type; false: something else. */
 static bool known_value(const Query *query, const Expr *expr, SqlType type, Datum *out)
@@ -41,7 +42,8 @@ static bool make_zone(const Query *query, const ScanPlan *scan, const Expr *filt
     const RowSchema *schema = relation_schema(&scan->table->relation);
     Datum value;
 
-    if (filter->kind != EXPR_FUNC || filter->func.op == NULL || filter->args_count != 2)
+    if (filter->kind != EXPR_FUNC || filter->func.op == NULL || filter->args_count != 2 ||
+        !*operator_meaning(filter->func.op))
         return false;
     bool turned = filter->args[1]->kind == EXPR_COLUMN;
     const Expr *column = filter->args[turned];

@@ -9,10 +9,13 @@
 #include "func/derive.h"
 #include "func/extension/extension.h"
 #include "func/func_int.h"
+#include "func/geometry/variants.h"
 #include "func/graph/cypher.h"
 #include "os/thread.h"
+#include "types/contrib/cube.h"
 #include "types/contrib/intarray.h"
 #include "types/contrib/ltree.h"
+#include "types/geometry/shape.h"
 
 static const FuncInfo funcs[] = {
 #define ROW(oid_, name_, result_, kernel_, strict_, volatility_, cost_, args_, example_, ...) \

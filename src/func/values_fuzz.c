@@ -16,7 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 static const char *const types[] = {
     "jsonpath", "tsquery",  "tsvector", "nummultirange", "int4range", "inet",
     "cidr",     "macaddr8", "money",    "timetz",        "text",      "hstore",
-    "vector",   "ltree",    "lquery",   "ltxtquery",     "query_int"};
+    "vector",   "ltree",    "lquery",   "ltxtquery",     "query_int", "box",
+    "path",     "polygon",  "line",     "circle",        "cube"};
 
 static Datum constant(FuncCall *call, Oid type, const char *text)
 {

@@ -5,6 +5,7 @@
 // many a closed one had, so that ragged arrays are refused.
 #include "base/array.h"
 #include "types/array.h"
+#include "types/geometry/shape.h"
 #include "types/io_int.h"
 
 /* A literal that is being read. */
@@ -30,6 +31,12 @@ static Status malformed(ArrayReader *r, const char *detail)
 
     error_detail(r->ctx, "%s", detail);
     return st;
+}
+
+/* A box has commas outside of its parentheses. */
+static char delimiter_of(SqlType element)
+{
+    return element.oid == OID_BOX ? ';' : ',';
 }
 
 static bool is_space(char c)
@@ -64,13 +71,13 @@ static Status read_characters(ArrayReader *r, StrBuf *out, bool *plain)
             if (quoted) {
                 r->p++;
                 skip_spaces(r);
-                if (r->p < r->end && *r->p != ',' && *r->p != '}')
+                if (r->p < r->end && *r->p != delimiter_of(r->element) && *r->p != '}')
                     return malformed(r, "Unexpected array element.");
                 return OK;
             }
             quoted = true;
             *plain = false;
-        } else if (!quoted && (c == ',' || c == '}')) {
+        } else if (!quoted && (c == delimiter_of(r->element) || c == '}')) {
             out->len = kept;
             return OK;
         } else if (!quoted && c == '{') {
@@ -163,7 +170,7 @@ static Status read_braces(ArrayReader *r)
                 TRY(malformed(r, "Unexpected \"}\" character."));
             TRY(close_brace(r));
             item_next = false;
-        } else if (c == ',' && !item_next) {
+        } else if (c == delimiter_of(r->element) && !item_next) {
             item_next = true;
             r->p++;
         } else if (!item_next) {
@@ -273,13 +280,13 @@ done:
     return st;
 }
 
-static bool needs_quotes(Str text)
+static bool needs_quotes(Str text, char delimiter)
 {
     if (text.len == 0 || str_equal_nocase(text, STR("null")))
         return true;
     for (size_t i = 0; i < text.len; i++) {
         char c = text.ptr[i];
-        if (c == '"' || c == '\\' || c == '{' || c == '}' || c == ',' || is_space(c))
+        if (c == '"' || c == '\\' || c == '{' || c == '}' || c == delimiter || is_space(c))
             return true;
     }
     return false;
@@ -309,7 +316,7 @@ static void append_element(StrBuf *out, const Datum *element, SqlType type, cons
     }
     typed.type = type;
     type_output_datum(out, &typed, io);
-    if (!needs_quotes(str_make(out->ptr + start, out->len - start)))
+    if (!needs_quotes(str_make(out->ptr + start, out->len - start), delimiter_of(type)))
         return;
     strbuf_append(&text, out->ptr + start, out->len - start);
     out->len = start;
@@ -362,11 +369,11 @@ void array_output(StrBuf *out, SqlType type, const Vector *v, uint32_t row, cons
             braces += i % block == 0;
         }
         if (i > 0 && braces == 0)
-            strbuf_append_char(out, ',');
+            strbuf_append_char(out, delimiter_of(element));
         if (i > 0 && braces > 0) {
             for (int b = 0; b < braces; b++)
                 strbuf_append_char(out, '}');
-            strbuf_append_char(out, ',');
+            strbuf_append_char(out, delimiter_of(element));
         }
         for (int b = 0; b < braces; b++)
             strbuf_append_char(out, '{');

@@ -4,9 +4,11 @@
 // typmods from SQL's modifiers. Lookups are switches over constants, so they need no start-up.
 #include "types/type.h"
 
+#include "types/contrib/cube.h"
 #include "types/contrib/embedding.h"
 #include "types/contrib/intarray.h"
 #include "types/contrib/ltree.h"
+#include "types/geometry/shape.h"
 #include "types/ops.h"
 #include "types/scalar/lsn.h"
 #include "types/xml/xml.h"

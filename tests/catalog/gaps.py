@@ -23,7 +23,7 @@ OUT_OF_SCOPE = {
 
 # These are missing, and applications may need them.
 NOT_BUILT = {
-    "geometric types other than point": r"(type|binary) _?(box|circle|line|lseg|path|polygon)\b|(function|operator|cast|opclass) .*\b(box|circle|line|lseg|path|polygon)\b",
+    "the BRIN operator class of box": r"opclass brin box",
     "xmlagg and the mapping of tables to XML": r"function (xmlagg|\w+_to_xml)",
     "snapshots, and the status and commit times of transactions": (
         r"(type|binary) _?(pg|txid)_snapshot|function (pg_current_snapshot|pg_snapshot_|pg_visible_in|txid_|pg_xact_|pg_last_committed|pg_safe_snapshot)"),

@@ -35,7 +35,7 @@ FROM pg_proc LEFT JOIN pg_aggregate ON aggfnoid::oid = pg_proc.oid
 UNION ALL SELECT 'op', oprname::text, concat_ws(' ', nullif(oprleft, 0), oprright), false FROM pg_operator
 UNION ALL SELECT 'cast', typname::text, castsource::text, false FROM pg_cast JOIN pg_type t ON t.oid = casttarget
 """
-UNORDERED = ("json", "xid", "oidvector", "jsonpath", "point", "tsvector", "tsquery")
+UNORDERED = ("json", "xid", "oidvector", "jsonpath", "point", "lseg", "line", "box", "path", "polygon", "circle", "tsvector", "tsquery")
 ELEMENTS = ["int4", "text", "numeric", "mood"]
 
 

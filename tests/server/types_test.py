@@ -29,6 +29,13 @@ VALUES = {
     "timetz": "10:00:01.5-03:30",
     "money": "-1234.5",
     "point": "(1.5,-2)",
+    "lseg": "[(1,2),(3,4.5)]",
+    "line": "{1,-1,0.5}",
+    "box": "(3,4),(1,2)",
+    "path": "[(0,0),(1,1),(2,0)]",
+    "polygon": "((0,0),(1,1),(2,0))",
+    "circle": "<(1,2),3>",
+    "cube": "(1, 2),(3, 0.5)",
     "citext": "MiXed",
     "hstore": "bb=>NULL, a=>1",
     "ltree": "Top.a_b.c",
@@ -36,7 +43,7 @@ VALUES = {
     "ltxtquery": "a* & !( b | c@ )",
 }
 EXTENSIONS = "".join(
-    f"CREATE EXTENSION IF NOT EXISTS {name};" for name in ("citext", "hstore", "ltree", "pg_trgm", "btree_gist")
+    f"CREATE EXTENSION IF NOT EXISTS {name};" for name in ("citext", "hstore", "ltree", "cube", "pg_trgm", "btree_gist")
 )
 SCHEMA = f"""{EXTENSIONS}
 CREATE COLLATION digits (provider = icu, locale = 'en-u-kn');

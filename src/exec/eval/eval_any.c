@@ -6,6 +6,7 @@
 #include "exec/eval/eval.h"
 #include "exec/eval/value_set.h"
 
+#include "func/comparison.h"
 #include "types/array.h"
 
 /* Memory for longer arrays is released after each row, not with the batch. */
@@ -21,7 +22,7 @@ typedef struct AnyState {
 
 static bool is_operator(const Expr *expr, const char *name)
 {
-    return expr->func.op && strcmp(expr->func.op->name, name) == 0;
+    return expr->func.op && strcmp(operator_meaning(expr->func.op), name) == 0;
 }
 
 /* One more comparison into the answer so far. */

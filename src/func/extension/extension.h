@@ -14,7 +14,8 @@ typedef struct ExtensionInfo {
     bool is_wrapper;   /* it provides a foreign-data wrapper of the same name */
     /* Its default schema, created with it. Its names are found even off the search path. */
     const char *schema;
-    const char *library; /* what PostgreSQL calls its shared object, if not by its name */
+    const char *library;  /* what PostgreSQL calls its shared object, if not by its name */
+    const char *requires; /* another extension; may be NULL */
 } ExtensionInfo;
 
 /* NULL behind the last one. */

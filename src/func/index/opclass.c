@@ -5,6 +5,7 @@
 #include "func/index/opclass.h"
 
 #include "func/datum_kernel.h"
+#include "types/contrib/cube.h"
 
 const IndexMethodInfo index_methods[METHODS_COUNT] = {
     [METHOD_BTREE] = {"btree", 403, 330, .multicolumn = true, .includes = true, .excludes = true},
@@ -40,6 +41,7 @@ bool opclass_accepts(const OpClass *opclass, Oid type)
     case OID_RECORD: return type_is_row(type);
     case OID_TEXT: return type == OID_TEXT || type == OID_VARCHAR || type == OID_CITEXT;
     case OID_INET: return info->ops == &inet_ops;
+    case OID_CUBE: return info->ops == &cube_ops;
     case OID_OID: return type == OID_OID || info->is_oid_alias;
     default: return type == opclass->type;
     }

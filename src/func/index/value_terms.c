@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Terms that are order-preserving keys: of scalars, of the elements of arrays, and of points.
-// See opclass.h.
+// Terms that are order-preserving keys: of scalars, of the elements of arrays, and of the left
+// edges of geometric values and cubes. See opclass.h.
 #include "func/datum_kernel.h"
 #include "func/index/opclass.h"
+#include "types/contrib/cube.h"
+#include "types/geometry/shape.h"
 #include "types/key.h"
-#include "types/scalar/point.h"
 
 /* Beyond the tolerance of the operators on points. */
 #define POINT_MARGIN 1e-5
@@ -49,27 +50,54 @@ static Status scalar_search(FuncCall *call, const char *op, const Datum *operand
 
 const TermOps scalar_terms = {" = < <= > >= ", scalar_extract, scalar_search};
 
-static Datum x_of(const Datum *point, double shift)
+typedef struct Extent {
+    double low, high;
+} Extent;
+
+/* Along the first axis. A cube without dimensions lies within every other, and overlaps some. */
+static Extent extent_of(const Datum *value)
 {
-    return (Datum){.type = sql_type(OID_FLOAT8),
-                   .float64 = point_unpack(datum_str(point)).x + shift};
+    if (type_info(value->type.oid)->ops == &cube_ops) {
+        Cube cube;
+
+        cube_unpack(datum_str(value), &cube);
+        return cube.dimensions ? (Extent){cube_low(&cube, 0), cube_high(&cube, 0)}
+                               : (Extent){-HUGE_VAL, HUGE_VAL};
+    }
+    Shape shape = shape_of(value);
+    Box box = shape_bounds(&shape);
+
+    return (Extent){box.low.x, box.high.x};
+}
+
+static Datum number_of(double number)
+{
+    return (Datum){.type = sql_type(OID_FLOAT8), .float64 = number};
 }
 
 static Status point_extract(FuncCall *call, const Datum *value, Terms *out)
 {
-    Datum x = x_of(value, 0);
-
-    return scalar_extract(call, &x, out);
+    return scalar_extract(call, (Datum[]){number_of(extent_of(value).low)}, out);
 }
 
 static Status point_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
 {
-    Datum low = x_of(operand, -POINT_MARGIN), high = x_of(operand, POINT_MARGIN);
+    Extent extent = extent_of(operand);
+    Datum low = number_of(extent.low - POINT_MARGIN), high = number_of(extent.high + POINT_MARGIN);
+    Datum least = number_of(-HUGE_VAL);
 
-    return search_between(call, op, &low, &high, out);
+    if (isnan(extent.low) || isnan(extent.high))
+        return search_between(call, ">", &least, &least, out);
+    if (strcmp(op, "&&") == 0 || strcmp(op, "@>") == 0)
+        return search_between(call, "<", &high, &high, out);
+    if (strcmp(op, "<@") != 0)
+        return search_between(call, op, &low, &high, out);
+    Status st = search_between(call, "=", &low, &high, out);
+
+    return st == OK && isfinite(extent.low) ? search_between(call, "=", &least, &least, out) : st;
 }
 
-const TermOps point_terms = {" ~= << >> ", point_extract, point_search};
+const TermOps point_terms = {" ~= << >> <@ @> && ", point_extract, point_search};
 
 static Status add_elements(FuncCall *call, const Datum *array, Terms *out)
 {

@@ -3,17 +3,9 @@
 // Functions and operators of point. Products and quotients treat points as complex numbers.
 // See datum_kernel.h.
 #include "func/datum_kernel.h"
-#include "types/scalar/point.h"
+#include "types/geometry/shape.h"
 
 #include <math.h>
-
-/* PostgreSQL's tolerance in geometric comparisons. */
-#define EPSILON 1e-6
-
-static bool is_near(double a, double b)
-{
-    return a == b || fabs(a - b) <= EPSILON;
-}
 
 static bool is_finite(Point p)
 {
@@ -41,9 +33,7 @@ KERNEL_ROWS(func_point_distance, {
 
 KERNEL_ROWS(func_point_slope, {
     Point a = point_unpack(KERNEL_STR(0)), b = point_unpack(KERNEL_STR(1));
-    KERNEL_RESULT(double) = is_near(a.x, b.x)   ? HUGE_VAL
-                            : is_near(a.y, b.y) ? 0
-                                                : (a.y - b.y) / (a.x - b.x);
+    KERNEL_RESULT(double) = point_slope(a, b);
 })
 
 DATUM_KERNEL(func_point_position)
@@ -51,15 +41,15 @@ DATUM_KERNEL(func_point_position)
     Point a = point_unpack(datum_str(&arg[0])), b = point_unpack(datum_str(&arg[1]));
 
     switch (call->func->variant) {
-    case POINT_LEFT: out->boolean = a.x + EPSILON < b.x; break;
-    case POINT_RIGHT: out->boolean = b.x + EPSILON < a.x; break;
-    case POINT_BELOW: out->boolean = a.y + EPSILON < b.y; break;
-    case POINT_ABOVE: out->boolean = b.y + EPSILON < a.y; break;
-    case POINT_VERT: out->boolean = is_near(a.x, b.x); break;
-    case POINT_HORIZ: out->boolean = is_near(a.y, b.y); break;
+    case POINT_LEFT: out->boolean = a.x + SHAPE_EPSILON < b.x; break;
+    case POINT_RIGHT: out->boolean = b.x + SHAPE_EPSILON < a.x; break;
+    case POINT_BELOW: out->boolean = a.y + SHAPE_EPSILON < b.y; break;
+    case POINT_ABOVE: out->boolean = b.y + SHAPE_EPSILON < a.y; break;
+    case POINT_VERT: out->boolean = shape_is_near(a.x, b.x); break;
+    case POINT_HORIZ: out->boolean = shape_is_near(a.y, b.y); break;
     default:
-        out->boolean =
-            (is_near(a.x, b.x) && is_near(a.y, b.y)) == (call->func->variant == POINT_EQ);
+        out->boolean = (shape_is_near(a.x, b.x) && shape_is_near(a.y, b.y)) ==
+                       (call->func->variant == POINT_EQ);
     }
     return OK;
 }

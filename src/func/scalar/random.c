@@ -106,6 +106,32 @@ done:
 }
 
 /* By the method of Box and Muller. */
+static double random_normal(Random *random, double mean, double deviation)
+{
+    double radius = sqrt(-2 * log(1 - random_double(random)));
+
+    return mean + deviation * radius * sin(2 * M_PI * random_double(random));
+}
+
+/* tablefunc's normal_rand(count, mean, deviation). */
+DATUM_SET(set_normal_rand)
+{
+    Status st = OK;
+    Random random;
+
+    if (arg[0].int32 < 0)
+        FAIL(call->ctx, E_INVALID_PARAMETER_VALUE, "number of rows cannot be negative");
+    TRY(start(call, &random));
+    for (int32_t i = 0; i < arg[0].int32; i++) {
+        double value = random_normal(&random, arg[1].float64, arg[2].float64);
+
+        TRY(ctx_charge(call->ctx, 8));
+        TRY(kernel_push(call, out, (Datum){.type = sql_type(OID_FLOAT8), .float64 = value}));
+    }
+done:
+    return st;
+}
+
 DATUM_KERNEL(func_random_normal)
 {
     double mean = call->args_count > 0 ? arg[0].float64 : 0,
@@ -115,8 +141,7 @@ DATUM_KERNEL(func_random_normal)
 
     if (st != OK)
         return st;
-    double radius = sqrt(-2 * log(1 - random_double(&random)));
-    out->float64 = mean + deviation * radius * sin(2 * M_PI * random_double(&random));
+    out->float64 = random_normal(&random, mean, deviation);
     return OK;
 }
 

@@ -2,6 +2,7 @@
 //
 // Small questions about expressions and small constructions of plan nodes that every pass needs.
 // The contract, and which thread may call, stands in the header.
+#include "func/comparison.h"
 #include "sql/optimise/optimise_int.h"
 
 CompareOp predicate_compare(const Expr *expr)
@@ -16,7 +17,7 @@ CompareOp predicate_compare(const Expr *expr)
         expr->type.oid != OID_BOOL)
         return COMPARE_NONE;
     for (size_t i = 0; i < ARRAY_COUNT(ops); i++) {
-        if (strcmp(expr->func.op->name, ops[i].name) == 0)
+        if (strcmp(operator_meaning(expr->func.op), ops[i].name) == 0)
             return ops[i].op;
     }
     return COMPARE_NONE;

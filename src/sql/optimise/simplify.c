@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "catalog/types/collation.h"
+#include "func/comparison.h"
 #include "sql/plan/expr_cancel.h"
 #include "types/array.h"
 
@@ -331,8 +332,8 @@ static Expr *simplify_any(Optimiser *o, Expr *expr)
     const OperatorInfo *op = expr->func.op;
     ArrayView view;
 
-    if (expr->func.all || op == NULL || strcmp(op->name, "=") != 0 || array->kind != EXPR_CONST ||
-        array->constant.is_null)
+    if (expr->func.all || op == NULL || strcmp(operator_meaning(op), "=") != 0 ||
+        array->kind != EXPR_CONST || array->constant.is_null)
         return expr;
     array_view(strview_str(&array->constant.string), &view);
     if (view.element.oid != expr->args[0]->type.oid || view.element.oid == OID_NUMERIC ||

@@ -3,6 +3,7 @@
 // Classifies expressions by their errors and side effects; see effects.h. Subqueries are not
 // entered: they are evaluated by plans of their own.
 #include "sql/plan/effects.h"
+#include "func/comparison.h"
 
 static bool cast_is_partial(Oid from, Oid to)
 {
@@ -73,7 +74,7 @@ bool subquery_is_hashable(const Expr *subquery)
     if (subquery->subquery.kind != SUBQUERY_ANY || subquery->args_count != 1)
         return false;
     const OperatorInfo *op = subquery->subquery.compare[0];
-    if (strcmp(op->name, "=") != 0 || type_info(op->left)->category == 'P')
+    if (strcmp(operator_meaning(op), "=") != 0 || type_info(op->left)->category == 'P')
         return false;
     return op->left == op->right || (is_integer(op->left) && is_integer(op->right));
 }

@@ -17,15 +17,17 @@
 #define XPATH_STEPS_MAX    20000000
 #define TREE_BYTES_PER_TAG 256
 
-#define XML_FUNCTIONS(X)                                                                \
-    X(InitParser)                                                                       \
-    X(ReadMemory)                                                                       \
-    X(FreeDoc)                                                                          \
-    X(XPathNewContext)                                                                  \
-    X(XPathFreeContext)                                                                 \
-    X(XPathRegisterNs)                                                                  \
-    X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString) X(DocCopyNode) X(FreeNode) \
-        X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)
+#define XML_FUNCTIONS(X)     \
+    X(InitParser)            \
+    X(ReadMemory)            \
+    X(FreeDoc)               \
+    X(XPathNewContext)       \
+    X(XPathFreeContext)      \
+    X(XPathRegisterNs)       \
+    X(XPathEval)             \
+    X(XPathFreeObject)       \
+    X(XPathCastNodeToString) \
+    X(DocCopyNode) X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)
 
 static struct {
 #define DECLARE(name) __typeof__(xml##name) *(name);

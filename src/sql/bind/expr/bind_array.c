@@ -5,6 +5,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/row_shape.h"
 #include "types/array.h"
+#include "types/geometry/shape.h"
 
 static Status bind_elements(Binder *b, Level *level, const AstArray *ast, Oid target, Expr *expr)
 {
@@ -249,6 +250,19 @@ done:
     return st;
 }
 
+/* For the types with a fixed number of parts, counted from 0; else NULL. */
+static const char *subscript_function(Oid type)
+{
+    switch (type) {
+    case OID_NAME: return "dbaspot_name_letter";
+    case OID_POINT: return "dbaspot_point_coordinate";
+    case OID_LSEG:
+    case OID_BOX:
+    case OID_LINE: return "dbaspot_shape_part";
+    default: return NULL;
+    }
+}
+
 Status bind_subscripts(Binder *b, Level *level, const AstIndirection *ast, Expr *arg, Expr **out)
 {
     Status st = OK;
@@ -261,13 +275,11 @@ Status bind_subscripts(Binder *b, Level *level, const AstIndirection *ast, Expr 
         return bind_call(b, STR("dbaspot_hstore_subscript"), (Expr *[]){arg, key}, 2,
                          ast->node.location, out);
     }
-    if ((arg->type.oid == OID_NAME || arg->type.oid == OID_POINT) && count == 1) {
-        Expr *letter[] = {arg, NULL};
-        TRY(bind_subscript(b, level, (const AstSubscript *)ast->steps.items[0], &letter[1]));
-        return bind_call(b,
-                         arg->type.oid == OID_NAME ? STR("dbaspot_name_letter")
-                                                   : STR("dbaspot_point_coordinate"),
-                         letter, 2, ast->node.location, out);
+    if (subscript_function(arg->type.oid) && count == 1) {
+        Expr *args[] = {arg, NULL};
+        TRY(bind_subscript(b, level, (const AstSubscript *)ast->steps.items[0], &args[1]));
+        return bind_call(b, str_from(subscript_function(arg->type.oid)), args, 2,
+                         ast->node.location, out);
     }
     if (arg->type.oid == OID_JSONB)
         return bind_json_steps(b, level, ast, arg, out);

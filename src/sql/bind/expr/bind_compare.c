@@ -2,6 +2,7 @@
 //
 // Tests with a syntax of their own: ANY and ALL over arrays, IN lists, BETWEEN, LIKE and its kin,
 // IS NULL, IS TRUE, IS DISTINCT FROM.
+#include "func/comparison.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -162,9 +163,11 @@ static Status in_of_one_type(Binder *b, Expr *left, Expr *const *items, uint32_t
         if (items[i]->kind == EXPR_PARAM && items[i]->type.oid == OID_UNKNOWN)
             TRY(bind_param_type(b, items[i], type));
     }
+    const OperatorInfo *equals = operator_exact("=", type, type);
+
     /* Rows may be of different types, which only their operator sees. */
     if (type == OID_INVALID || type == OID_RECORD ||
-        (type != OID_VARCHAR && operator_exact("=", type, type) == NULL))
+        (type != OID_VARCHAR && (equals == NULL || !*operator_meaning(equals))))
         goto done;
     for (uint32_t i = 0; i <= count; i++) {
         if (!bind_can_coerce(in->args[i]->type.oid, type, CAST_IMPLICIT))

@@ -93,9 +93,11 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         "int8multirange", "int8range",      "jsonpath",  "macaddr",        "macaddr8",
         "money",          "nummultirange",  "numrange",  "point",          "refcursor",
         "regconfig",      "regdictionary",  "timetz",    "tsmultirange",   "tsquery",
-        "tsrange",        "tstzmultirange", "tstzrange", "tsvector",       "xml"};
+        "tsrange",        "tstzmultirange", "tstzrange", "tsvector"};
+    /* The next release had composite types and row types too, but none of these. */
+    static const char *const later[] = {"box", "circle", "line", "lseg", "path", "polygon", "xml"};
     const Object *user = NULL;
-    bool is_added = false;
+    bool is_added = false, is_later = false;
 
     const ViewSource *source = bind_view_source(b, name);
     if (source)
@@ -105,12 +107,13 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         return false;
     for (size_t i = 0; i < ARRAY_COUNT(added); i++)
         is_added |= str_is(name->name, added[i]);
-    for (uint32_t i = 0; is_added && !user && i < b->env->search_path_count; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(later); i++)
+        is_later |= str_is(name->name, later[i]);
+    for (uint32_t i = 0; (is_added || is_later) && !user && i < b->env->search_path_count; i++)
         user = catalog_find_type(b->env->catalog, b->env->search_path[i], name->name);
-    /* The next release had composite types and row types, but no xml. */
-    return is_added && user &&
-           (str_is(name->name, "xml") ||
-            (user->kind == OBJECT_TYPE && !type_is_composite(catalog_object_type(user))));
+    if (user == NULL || is_later)
+        return user != NULL;
+    return is_added && user->kind == OBJECT_TYPE && !type_is_composite(catalog_object_type(user));
 }
 
 static const TypeInfo *find_built_in(Binder *b, const AstName *name)

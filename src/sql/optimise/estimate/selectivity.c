@@ -6,6 +6,7 @@
 #include "sql/optimise/optimise_int.h"
 
 #include "catalog/row_stamp.h"
+#include "func/comparison.h"
 #include "types/compare.h"
 #include "types/numeric.h"
 
@@ -320,7 +321,7 @@ static double in_share(Optimiser *o, const Expr *cond)
 
 static double call_share(const Expr *cond)
 {
-    const char *name = cond->func.op ? cond->func.op->name : "";
+    const char *name = cond->func.op ? operator_meaning(cond->func.op) : "";
     bool negated = name[0] == '!';
     double share = SHARE_LIKE;
 

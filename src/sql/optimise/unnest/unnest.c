@@ -6,6 +6,7 @@
 // other scalar subquery is a single join, which fails on a second match. Uncorrelated subqueries
 // stay, but for IN: they are evaluated once. What cannot be unnested stays too: the executor runs
 // it row by row.
+#include "func/comparison.h"
 #include "sql/optimise/unnest/unnest_int.h"
 
 static Status unnest_node(Optimiser *o, Plan **slot);
@@ -113,7 +114,7 @@ static bool sides_not_null(Unnest *u, const Expr *subquery)
 static bool compares_equal(const Expr *subquery)
 {
     for (uint32_t i = 0; i < subquery->args_count; i++) {
-        if (strcmp(subquery->subquery.compare[i]->name, "=") != 0)
+        if (strcmp(operator_meaning(subquery->subquery.compare[i]), "=") != 0)
             return false;
     }
     return true;

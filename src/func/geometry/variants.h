@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What tells apart the rows of geometry.def and cube.def that share a kernel: the values of
+// FuncInfo.variant.
+#ifndef DBASPOT_FUNC_GEOMETRY_VARIANTS_H
+#define DBASPOT_FUNC_GEOMETRY_VARIANTS_H
+
+/* Where the first operand's bounding box lies. */
+enum {
+    SHAPE_LEFT,
+    SHAPE_NOT_RIGHT,
+    SHAPE_RIGHT,
+    SHAPE_NOT_LEFT,
+    SHAPE_BELOW,
+    SHAPE_NOT_ABOVE,
+    SHAPE_ABOVE,
+    SHAPE_NOT_BELOW,
+    SHAPE_BELOW_OR_TOUCHING,
+    SHAPE_ABOVE_OR_TOUCHING,
+};
+enum { SHAPE_CONTAINS, SHAPE_CONTAINED };
+enum { SHAPE_HORIZONTAL, SHAPE_VERTICAL, SHAPE_PARALLEL, SHAPE_PERPENDICULAR };
+enum { SHAPE_AREA, SHAPE_LENGTH, SHAPE_WIDTH, SHAPE_HEIGHT, SHAPE_RADIUS, SHAPE_DIAMETER };
+enum { SHAPE_OPEN, SHAPE_CLOSED };
+
+enum { CUBE_UNION, CUBE_INTERSECTION };
+enum { CUBE_LOW, CUBE_HIGH, CUBE_STORED, CUBE_IN_TURN };
+enum { CUBE_EUCLIDEAN, CUBE_TAXICAB, CUBE_CHEBYSHEV };
+
+#endif
