@@ -23,6 +23,8 @@ SLOW = [
     "translate(repeat('a', 500000), repeat('b', 500000), '')",
     "ltrim(repeat('a', 500000), repeat('b', 500000) || 'a')",
     "array_fill(1, ARRAY[200000]) && array_fill(2, ARRAY[200000])",
+    "polygon(60000, circle '0,0,5') <-> polygon(60000, circle '20,0,5')",
+    "polygon(60000, circle '0,0,5') @> polygon(60000, circle '0,0,4')",
     "to_jsonb(array_fill(1, ARRAY[100000]) || 2) @> to_jsonb(array_fill(2, ARRAY[100000]))",
     "(repeat('[', 100) || repeat(']', 100))::jsonb @? ('$' || repeat('.**', 20) || '.x')::jsonpath",
     "count(*) FROM generate_series(1, 90000) i WHERE i < ALL (SELECT generate_series(1e5, 6e5))",
