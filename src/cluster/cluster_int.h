@@ -31,6 +31,8 @@ typedef struct Peer {
     bool is_absent;          /* its address refuses connections, or answers as another node */
     _Atomic bool is_cut_off; /* the last connection to it failed without being refused */
     bool lost_appends;
+    bool is_spared;        /* the quorum does not need it just now */
+    int64_t held_until_ns; /* its appends wait until then; 0: none wait */
     bool needs_snapshot;
     int64_t live_ns; /* when it was last live */
     int64_t heard_ns;
@@ -162,6 +164,7 @@ struct Cluster {
     Leadership leadership;
     Gossip *gossip;
     Peer peers[2 * MEMBERS_MAX];
+    _Atomic uint32_t peers_used; /* the slots after these have always been free */
     struct Inbound *inbound;
     struct Transfer *transfers;
     int64_t fetch_ns; /* no snapshot is fetched before then */
@@ -237,7 +240,10 @@ StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel);
 bool peers_can_lead(const Peer *peer);
 /* Begins a FRAME_RAFT or FRAME_GOSSIP. */
 size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind);
+/* Sends all frames but the appends that wait for a spared peer. */
 void peers_flush(Cluster *cluster);
+/* On a set's leader: spares the followers that are furthest behind, as far as a quorum is left. */
+void peers_spare(Cluster *cluster);
 /* OK for FRAME_WELCOME, or why the peer refused. Any thread. */
 Status peers_check_welcome(Ctx *ctx, const Frame *frame);
 

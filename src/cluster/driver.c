@@ -11,7 +11,10 @@
 /* A follower takes no entries while this much is committed and not applied. */
 #define BACKLOG_BYTES_MAX        ((uint64_t)64 << 20)
 #define SNAPSHOT_RETENTION_BYTES ((uint64_t)4 << 30)
+/* Followers learn of a commit with the next append, or after this long. Those of a set can wait:
+   who reads there asks for a barrier, or accepts older rows. */
 #define PING_DELAY_NS            (3 * MS_NS)
+#define SET_PING_DELAY_NS        (20 * MS_NS)
 
 /* The context of a read-index round, which comes back with its answer. */
 typedef struct Round {
@@ -123,8 +126,9 @@ static RaftSeat committed(void *arg, const RaftEntry *entry)
     if (has_failed(cluster))
         return (RaftSeat){0};
     engine_commit(cluster->engine, entry->index, is_own);
-    if (is_own)
-        cluster->leadership.ping_ns = clock_boot_ns() + PING_DELAY_NS;
+    if (is_own && cluster->shared.members.count > 1)
+        cluster->leadership.ping_ns =
+            clock_boot_ns() + (cluster->home ? SET_PING_DELAY_NS : PING_DELAY_NS);
     return entry->is_config ? commit_config(cluster, entry) : (RaftSeat){0};
 }
 
@@ -240,6 +244,8 @@ void driver_receive(Cluster *cluster, Peer *from, ByteReader *payload)
         lease_promise(&cluster->lease, message.term, from->status.lease_epoch, now_ns);
         cluster->compact_index = from->status.compact_index;
     }
+    if (message.kind == RAFT_READ_INDEX) /* its barrier waits for the entries */
+        from->held_until_ns = now_ns;
     if (is_current && message.kind == RAFT_HEARTBEAT &&
         message.commit > cluster->status.last_index) {
         fail_rolled_back(cluster);
@@ -315,12 +321,16 @@ void driver_advance(Cluster *cluster)
     if (cluster->leadership.deferred_vote.len)
         step_deferred_vote(cluster);
     observe(cluster);
-    uint64_t commit = cluster->status.commit;
+    uint64_t commit = cluster->status.commit, version = cluster->shared.members.version;
     if (atomic_load(&cluster->rounds.requested) > passed && cluster->rounds.started <= passed)
         start_round(cluster);
+    peers_spare(cluster);
     propose_commits(cluster);
     driver_process(cluster);
-    if (cluster->status.commit != commit) /* by its own sync, which makes room for more */
+    Outbox *outbox = engine_outbox(cluster->engine);
+    /* By its own sync, which makes room for more. */
+    if (cluster->status.commit != commit &&
+        (!outbox || !outbox_is_empty(outbox) || cluster->shared.members.version != version))
         waker_set(&cluster->waker);
     if (cluster->leadership.ping_ns)
         cluster_wake_at(cluster, cluster->leadership.ping_ns);

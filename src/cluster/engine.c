@@ -13,11 +13,14 @@
 #include "storage/replica/replica.h"
 
 /* A follower that nobody waits for applies in batches this far apart. */
-#define BATCH_INTERVAL_NS (4 * MS_NS)
-#define BATCH_ENTRIES_MAX 64u
-#define UPKEEP_NS         (500 * MS_NS)
+#define BATCH_INTERVAL_NS     (4 * MS_NS)
+#define SET_BATCH_INTERVAL_NS (20 * MS_NS)
+/* The Raft log has a set's commits until its WAL is synced. */
+#define SET_SYNC_NS           (250 * MS_NS)
+#define BATCH_ENTRIES_MAX     64u
+#define UPKEEP_NS             (500 * MS_NS)
 /* Flushes are repeated, and the log has their commits meanwhile. */
-#define FLUSH_PATIENCE_NS (10000 * MS_NS)
+#define FLUSH_PATIENCE_NS     (10000 * MS_NS)
 
 struct Engine {
     Timestamp erasing_ts; /* the last request to erase that the log was told of; the thread's */
@@ -267,6 +270,8 @@ static Status reopen_locked(Ctx *ctx, Engine *engine)
     mutex_unlock(&engine->mutex);
     Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log,
                                  cluster->commons, &node);
+    if (st == OK && node && cluster->home)
+        storage_sync_every(node_storage(node), SET_SYNC_NS);
     if (st == OK && node)
         st = cluster->host.attach(cluster->host.arg, ctx, node);
     if (st == OK && node)
@@ -407,8 +412,10 @@ static Status run_locked(Ctx *ctx, Engine *engine)
         } else if (follows && engine->should_lead) {
             st = lead_locked(ctx, engine);
         } else {
+            int64_t rest_ns = engine->cluster->home ? SET_BATCH_INTERVAL_NS : BATCH_INTERVAL_NS;
+
             condition_wait_until(&engine->changed, &engine->mutex,
-                                 engine->is_resting ? now_ns + BATCH_INTERVAL_NS : upkeep_ns);
+                                 engine->is_resting ? now_ns + rest_ns : upkeep_ns);
             engine->is_resting = false;
         }
     }

@@ -9,10 +9,14 @@
 #include <stdio.h>
 
 #define UNSENT_BYTES_MAX ((size_t)24 << 20)
+/* A spared follower gets its entries in batches. This is also what a commit loses when another
+   follower stalls, until the spared one has overtaken it. */
+#define HOLD_NS          (10 * MS_NS)
+#define HELD_BYTES_MAX   ((size_t)32 << 10)
 
-static Peer *find_slot(Cluster *cluster, NodeId id)
+static Peer *find_slot(Cluster *cluster, NodeId id, size_t count)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
+    for (size_t i = 0; i < count; i++) {
         if (cluster->peers[i].id == id)
             return &cluster->peers[i];
     }
@@ -21,7 +25,7 @@ static Peer *find_slot(Cluster *cluster, NodeId id)
 
 Peer *peers_find(Cluster *cluster, NodeId id)
 {
-    return id ? find_slot(cluster, id) : NULL;
+    return id ? find_slot(cluster, id, cluster->peers_used) : NULL;
 }
 
 static void hang_up(Peer *peer, int channel)
@@ -48,9 +52,10 @@ Peer *peers_meet(Cluster *cluster, NodeId id, NodeId node, const char *address)
 
     if (peer && strcmp(peer->address, address) == 0)
         return peer;
-    peer = peer ? peer : find_slot(cluster, 0);
+    peer = peer ? peer : find_slot(cluster, 0, ARRAY_COUNT(cluster->peers));
     if (peer) {
         peer->cluster = cluster;
+        cluster->peers_used = MAX(cluster->peers_used, (uint32_t)(peer - cluster->peers) + 1);
         set_identity(peer, id, node, address);
     }
     return peer;
@@ -237,12 +242,54 @@ size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind)
     return start;
 }
 
+void peers_spare(Cluster *cluster)
+{
+    const MemberTable *table = &cluster->shared.members;
+    bool spares = cluster->home && cluster->leadership.term && !cluster->leadership.successor;
+    uint32_t needed = members_count_voters(table) / 2;
+    uint64_t ranks[MEMBERS_MAX];
+    Peer *peers[MEMBERS_MAX];
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        Peer *peer = peers[i] = peers_find(cluster, table->members[i].id);
+        bool counts = spares && peer && table->members[i].is_voter && peer->is_welcome[LINK_APPEND];
+
+        /* Of two that are equally far, the one that is not spared has got there first. */
+        ranks[i] =
+            counts ? 1 + 2 * consensus_matched(cluster->consensus, peer->id) + !peer->is_spared : 0;
+    }
+    for (uint32_t i = 0; i < table->count; i++) {
+        uint32_t ahead = 0;
+
+        for (uint32_t k = 0; k < table->count; k++)
+            ahead += ranks[k] > ranks[i] || (ranks[k] == ranks[i] && k < i);
+        if (peers[i])
+            peers[i]->is_spared = ranks[i] && ahead >= needed;
+    }
+}
+
+static bool holds_appends(Cluster *cluster, Peer *peer)
+{
+    size_t bytes = peer->links[LINK_APPEND]->output.len;
+    bool holds = peer->is_spared && bytes && bytes < HELD_BYTES_MAX;
+    int64_t now_ns = holds ? clock_boot_ns() : 0;
+
+    if (holds && !peer->held_until_ns)
+        peer->held_until_ns = now_ns + HOLD_NS;
+    holds = holds && now_ns < peer->held_until_ns;
+    if (holds)
+        cluster_wake_at(cluster, peer->held_until_ns);
+    else
+        peer->held_until_ns = 0;
+    return holds;
+}
+
 void peers_flush(Cluster *cluster)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
-        for (int channel = 0; channel < PEER_CHANNELS; channel++) {
-            if (cluster->peers[i].links[channel])
-                link_flush(cluster->peers[i].links[channel]);
-        }
+    for (Peer *peer = cluster->peers; peer < cluster->peers + cluster->peers_used; peer++) {
+        if (peer->links[LINK_CONTROL])
+            link_flush(peer->links[LINK_CONTROL]);
+        if (peer->links[LINK_APPEND] && !holds_appends(cluster, peer))
+            link_flush(peer->links[LINK_APPEND]);
     }
 }

@@ -41,6 +41,11 @@ Status storage_leader_changed(Ctx *ctx)
     return E_LEADER_CHANGED;
 }
 
+void storage_sync_every(Storage *storage, int64_t ns)
+{
+    wal_set_lazy(storage->wal, ns);
+}
+
 Timestamp storage_synced_ts(const Storage *storage)
 {
     return wal_durable_ts(storage->wal);

@@ -20,6 +20,8 @@ Status storage_apply(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp commit
 /* The replica starts to commit. With an outbox, which must outlive the storage, a commit is
    durable when the outbox confirms it; without one, when the local WAL is synced. */
 Status storage_promote(Ctx *ctx, Storage *storage, Outbox *outbox);
+/* How long a replica, or a leader with an outbox, may leave its WAL unsynced. */
+void storage_sync_every(Storage *storage, int64_t ns);
 /* The newest commit that this directory has after a crash. Any thread. */
 Timestamp storage_synced_ts(const Storage *storage);
 /* The error of the last flush, if the disk was its cause. Any thread. */

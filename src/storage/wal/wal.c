@@ -23,6 +23,8 @@ static void raise_ts(_Atomic Timestamp *at, Timestamp ts)
     }
 }
 
+enum { FILL_LOOK_RECORDS = 16 };
+
 static void arm_flusher(Wal *wal)
 {
     if (wal->dir && !atomic_load_explicit(&wal->armed, memory_order_relaxed) &&
@@ -31,6 +33,14 @@ static void arm_flusher(Wal *wal)
         condition_signal(&wal->work);
         mutex_unlock(&wal->wait_mutex);
     }
+}
+
+/* A lazy flush must not come so late that writers wait for room. */
+static bool is_half_full(const Wal *wal, uint64_t sequence)
+{
+    return wal->dir && (sequence > atomic_load(&wal->flushed_sequence) + WAL_SLOTS / 2 ||
+                        atomic_load(&wal->slots[sequence % WAL_SLOTS].end_at) >
+                            atomic_load(&wal->flushed_at) + wal->buffer_bytes / 2);
 }
 
 void wal_publish(Wal *wal, const WalPlace *place)
@@ -49,6 +59,8 @@ void wal_publish(Wal *wal, const WalPlace *place)
             raise_ts(&wal->installed_ts, ts);
     }
     arm_flusher(wal);
+    if (place->sequence % FILL_LOOK_RECORDS == 0 && is_half_full(wal, place->sequence))
+        wal_flush_ask(wal);
 }
 
 void wal_set_lazy(Wal *wal, int64_t ns)
