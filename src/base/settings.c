@@ -460,14 +460,23 @@ static bool same_value(const SettingValue *a, const SettingValue *b)
     return a->number == b->number && a->real == b->real && str_is(str_from(a->text), b->text);
 }
 
+/* The first setting from `id` on that may differ from `base`. Few are ever set. */
+static int next_candidate(const Settings *settings, const Settings *base, int id)
+{
+    if (!base || id == SETTINGS_COUNT)
+        return id;
+    const bool *found = memchr(settings->was_set + id, true, (size_t)(SETTINGS_COUNT - id));
+    int end = found ? (int)(found - settings->was_set) : SETTINGS_COUNT;
+    found = memchr(base->was_set + id, true, (size_t)(end - id));
+    return found ? (int)(found - base->was_set) : end;
+}
+
 void settings_encode(StrBuf *out, const Settings *settings, const Settings *base)
 {
     Scope *scope = NULL;
 
-    for (int id = 0; id < SETTINGS_COUNT; id++) {
-        if ((base && !settings->was_set[id] && !base->was_set[id]) ||
-            setting_rows[id].context != SETTING_CONTEXT_SESSION ||
-
+    for (int id = 0; (id = next_candidate(settings, base, id)) < SETTINGS_COUNT; id++) {
+        if (setting_rows[id].context != SETTING_CONTEXT_SESSION ||
             (base && same_value(&settings->values[id], &base->values[id])))
             continue;
         scope = scope ? scope : scope_open(NULL, "settings");

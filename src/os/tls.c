@@ -223,6 +223,7 @@ Status tls_peer_context_new(Ctx *ctx, const TlsOptions *options, Str secret, Tls
 
     ASSERT(!options->allow_1_2 && (secret.len || options->ca_file));
     TRY(context_new(ctx, options, secret, out));
+    SSL_CTX_clear_mode((*out)->ssl, SSL_MODE_RELEASE_BUFFERS); /* these are few, and busy */
     if (secret.len == 0)
         SSL_CTX_set_verify((*out)->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 done:
@@ -401,8 +402,11 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
     Status st = OK;
     int got;
 
+    bool was_open = tls_is_open(tls);
+
     ASSERT(received.len <= INT_MAX);
-    forget_errors();
+    if (!was_open)
+        forget_errors();
     int taken = received.len ? BIO_write(tls->received, received.ptr, (int)received.len) : 0;
     ASSERT(taken == (int)received.len);
     do { /* the first reads do the handshake */
@@ -410,10 +414,11 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
         if (got > 0)
             plain->len += (size_t)got;
     } while (got > 0 && !is_drained(tls));
-    if (got <= 0 && !wants_more(tls, got))
+    if (got <= 0 && !SSL_want_read(tls->ssl) && !wants_more(tls, got))
         st = fail_connection(ctx, tls);
     take_sealed(tls, sealed);
-    forget_errors();
+    if (got <= 0 || !was_open)
+        forget_errors();
     return st;
 }
 
@@ -443,7 +448,8 @@ void tls_send(Tls *tls, Str plain, StrBuf *sealed)
         count_record(tls);
         take_sealed(tls, sealed);
     }
-    forget_errors();
+    if (plain.len)
+        forget_errors();
 }
 
 void tls_end(Tls *tls, StrBuf *sealed)

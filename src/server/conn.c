@@ -314,6 +314,7 @@ static void allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     Conn *conn = handle->data;
 
     (void)suggested;
+    loop_note_event(conn->loop);
     if (conn->tls) { /* read, decrypted and forgotten in one go: one buffer will do for the loop */
         *buf = uv_buf_init(conn->loop->received, (unsigned)conn->read_bytes);
         return;

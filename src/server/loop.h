@@ -36,6 +36,8 @@ struct Loop {
     uv_check_t served_all; /* after each look at the sockets */
     uv_prepare_t turn;     /* before the next one */
     int64_t turn_ns;       /* when the core was given up last */
+    int64_t polled_ns;     /* when it began to wait for events; 0: it has had one since */
+    bool has_slept;        /* before this turn */
     Conn *answered;        /* linked by next_answered: their answers are not sent yet */
     Conn **answered_end;
     Thread thread;
@@ -128,6 +130,8 @@ void server_remove_cancellable(Server *server, Conn *conn);
 void server_cancel(Server *server, int32_t pid, int32_t secret);
 /* After its last connection has gone a stopping loop ends. Its own thread. */
 void loop_stop_if_empty(Loop *loop);
+/* Before the loop handles an event. Its own thread. */
+void loop_note_event(Loop *loop);
 /* Gives a connected socket to the next loop in turn. First loop's thread. */
 void server_give_socket(Server *server, int fd);
 

@@ -29,6 +29,8 @@
 #define FREED_MS_MAX   2000
 /* So long a loop keeps its core while others may want it. */
 #define TURN_NS        INT64_C(50000)
+/* A look at the sockets that takes longer has waited. */
+#define LOOK_NS        INT64_C(10000)
 
 void server_say(Server *server, LogLevel level, const char *format, ...)
 {
@@ -326,6 +328,7 @@ static void on_wake(uv_poll_t *poll, int status UNUSED, int events UNUSED)
 {
     Loop *loop = poll->data;
 
+    loop_note_event(loop);
     waker_clear(&loop->waker);
     mutex_lock(&loop->mutex);
     int *sockets = loop->accepted;
@@ -392,12 +395,21 @@ static void on_turn(uv_prepare_t *turn)
     Loop *loop = turn->data;
 
     flush_answers(loop);
-    if (loop_serves_one(loop) || !loop->has_node ||
-        exec_pool_is_busy(node_pool(loop->server->node)) ||
-        clock_mono_ns() - loop->turn_ns < TURN_NS)
+    if (loop_serves_one(loop) || !loop->has_node)
+        return;
+    loop->polled_ns = clock_mono_ns();
+    if (loop->has_slept || loop->polled_ns - loop->turn_ns < TURN_NS ||
+        exec_pool_is_busy(node_pool(loop->server->node)))
         return;
     thread_yield();
-    loop->turn_ns = clock_mono_ns();
+    loop->polled_ns = loop->turn_ns = clock_mono_ns();
+}
+
+void loop_note_event(Loop *loop)
+{
+    if (loop->polled_ns)
+        loop->has_slept = clock_mono_ns() - loop->polled_ns > LOOK_NS;
+    loop->polled_ns = 0;
 }
 
 static void run_loop(void *arg)

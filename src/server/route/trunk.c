@@ -226,6 +226,7 @@ static Status on_received(Ctx *ctx, Link *link)
     bool found = true;
     Frame frame;
 
+    loop_note_event(trunk->loop);
     if (!trunk->is_welcome) {
         TRY(link_take_frame(ctx, link, &frame, &found));
         if (!found)
