@@ -122,7 +122,7 @@ static Status request(Ctx *ctx, Node *node, const Copies *copies, Timestamp *out
     Timestamp commit_ts;
 
     *out = txn_manager_cluster_ts(node->txns);
-    TRY(txn_manager_erase_sets(ctx, node->txns, *out, &sets));
+    TRY(txn_manager_erase_sets(ctx, node->txns, out, &sets));
     TRY(erase_put_request(ctx, node->storage, (EraseRequest){*out, strbuf_str(&sets)}, set));
     TRY(copies_put(ctx, copies, *out, set));
     TRY(storage_commit(ctx, node->storage, set, 0, NULL, NULL, &commit_ts));

@@ -5,6 +5,7 @@
 // are smaller to log and to replicate, and need no flush or compaction afterwards. See branch.h.
 #include "base/map.h"
 #include "storage/write/load.h"
+#include "storage/write/load_image.h"
 #include "txn/branch.h"
 #include "txn/txn_int.h"
 
@@ -129,7 +130,7 @@ Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe)
     U64Map *candidates = find_candidates(scope, rows);
     WriteItem item;
 
-    if (u64map_count(candidates) == 0 || txn->serial) {
+    if (u64map_count(candidates) == 0 || txn->serial || writeset_first_load(rows)) {
         scope_close(scope);
         return OK;
     }
@@ -162,4 +163,10 @@ done:
     scope_close(scope);
     writeset_free(rows);
     return st;
+}
+
+Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image)
+{
+    txn_open_writes(txn);
+    return load_image_decode(ctx, txn->manager->storage, image, txn->writes);
 }

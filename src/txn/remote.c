@@ -38,7 +38,7 @@ Timestamp txn_manager_cluster_ts(TxnManager *manager)
     return MAX(published_ts, installed_ts);
 }
 
-Status txn_manager_erase_sets(Ctx *ctx, TxnManager *manager, Timestamp ts, StrBuf *sets)
+Status txn_manager_erase_sets(Ctx *ctx, TxnManager *manager, Timestamp *ts, StrBuf *sets)
 {
     return manager->remote.ops ? manager->remote.ops->erase_sets(ctx, manager->remote.arg, ts, sets)
                                : OK;

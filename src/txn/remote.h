@@ -95,7 +95,7 @@ typedef struct RemoteOps {
     Status (*store_audit)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, bool *is_stored);
     bool (*is_leading)(void *arg);
     void (*trim_audit)(void *arg, Timestamp floor_ts);
-    Status (*erase_sets)(Ctx *ctx, void *arg, Timestamp ts, StrBuf *sets);
+    Status (*erase_sets)(Ctx *ctx, void *arg, Timestamp *ts, StrBuf *sets);
 } RemoteOps;
 
 /* Before the first session. */
@@ -106,7 +106,7 @@ Timestamp txn_manager_published_ts(const TxnManager *manager);
 /* The cluster_ts of a snapshot taken now. */
 Timestamp txn_manager_cluster_ts(TxnManager *manager);
 /* Commits a request to erase up to `ts` in every set, and appends their ids, a byte each. */
-Status txn_manager_erase_sets(Ctx *ctx, TxnManager *manager, Timestamp ts, StrBuf *sets);
+Status txn_manager_erase_sets(Ctx *ctx, TxnManager *manager, Timestamp *ts, StrBuf *sets);
 /* The sessions that block this one, here or in a shard. */
 uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, uint32_t max);
 

@@ -4,6 +4,8 @@
 
     tests/shard/load_test.py PROGRAM [TEST...]"""
 
+import hashlib
+
 from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 ROWS = 24000
@@ -85,6 +87,54 @@ def test_a_backup_and_a_move_have_a_load(program):
             leader.rows("COMMIT PREPARED 'load'")
         cluster.await_shards("count(*) = 2")
         expect_equal(cluster.rows(SUMMARY), summary(2))
+
+
+def digests(node):
+    return {hashlib.sha256(path.read_bytes()).digest() for path in column_files(node)}
+
+
+def holders(cluster):
+    """The node that has the table's only shard, and the other."""
+    cluster.await_shards()
+    source = cluster.leader_of("dbaspot.shards")
+    return source, next(node for node in cluster.nodes if node is not source)
+
+
+def test_a_move_takes_files_unchanged(program):
+    changed = "SELECT count(*), count(*) FILTER (WHERE v = 'new'), sum(k) FROM t"
+    with ShardedCluster(program, size=2, flags=STEADY) as cluster:
+        cluster.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, replicas = 1); CREATE INDEX ON t (length(v))")
+        source, target = holders(cluster)
+        source.rows(insert(1))
+        source.rows(f"""DELETE FROM t WHERE k % 1000 = 0; UPDATE t SET v = 'new' WHERE k % 1000 = 1;
+                        INSERT INTO t VALUES (-1, 'new'), ({ROWS} + 1000, 'new'), ({9 * ROWS}, repeat('large', 100000))""")
+        wanted, files = source.rows(changed), digests(source)
+        target.admin("drain", source.id())
+        cluster.await_shards(f"bool_and(leader = {target.id()})")
+        expect(files and files <= digests(target), "the files were written anew")
+        cluster.restart(target)
+        expect_equal(cluster.rows(changed), wanted)
+        expect_equal(cluster.rows("SELECT count(*) FROM t WHERE length(v) = 3"), [[wanted[0][1]]])
+        cluster.stop()
+        expect_equal(cluster.run("check", target.data).returncode, 0)
+
+
+def test_an_erasure_reaches_the_copies_of_a_move(program):
+    marker = b"erase-me-7f3a"
+    with ShardedCluster(program, size=2, flags=STEADY) as cluster:
+        cluster.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, replicas = 1)")
+        leader = cluster.leader()
+        leader.rows("INSERT INTO t VALUES (1, 'erase-me' || '-7f3a'), (2, 'kept')")
+        cluster.await_shards()
+        with cluster.stopped_at(leader, "move-copied", lambda: leader.rows("ALTER TABLE t SET (shards = 2)")):
+            leader.rows("SELECT dbaspot_rebalance_pause(); DELETE FROM t WHERE k = 1")
+        leader.rows("VACUUM (ERASE)")
+        wait_for(lambda: cluster.value("SELECT bool_and(erased) FROM dbaspot.erasure") == "t", "the erasure")
+        cluster.rows("SELECT dbaspot_rebalance_resume()")
+        cluster.await_shards("count(*) = 2")
+        expect_equal(cluster.rows("TABLE t"), [["2", "kept"]])
+        cluster.stop()
+        expect_equal([path for path in cluster.directory.rglob("*") if path.is_file() and marker in path.read_bytes()], [])
 
 
 if __name__ == "__main__":

@@ -3,13 +3,16 @@
 // The steps of a move, each a transaction of its own; tests/shard/move.pml is the model.
 //   1. Record the new pieces, so that they are dropped if the move fails.
 //   2. Have the sources collect the keys that are written from now on.
-//   3. Copy all rows, then the collected keys, until few are left.
+//   3. Have the targets copy all files and rows (set/handover.c). Copy the collected keys, until
+//   few are left.
 //   4. Lock out the writers (SHARD-7), copy the rest, and switch the map.
 #include "shard/balance/move.h"
 
+#include "shard/set/handover.h"
 #include "txn/lock.h"
 
-#define FORMAT 1u
+#define FORMAT     1u
+#define BULK_BYTES ((uint64_t)8 << 20)
 
 static const KeyPlace move_place = {RELATION_SHARD_STATE, {"move", 4}};
 
@@ -21,7 +24,8 @@ typedef struct Move {
     SetCall **watches;
 } Move;
 
-/* A change of the table makes the rows of the new pieces out of date, or drops the sources. */
+/* A change of the table makes the rows of the new pieces out of date, or drops the sources. An
+   erasure would miss the copies of rows that have been deleted meanwhile. */
 static Status check_unchanged(Ctx *ctx, Move *move)
 {
     KeyPlace at = {RELATION_SHARD_MAP, relation_key(&move->plan->relation)};
@@ -30,7 +34,10 @@ static Status check_unchanged(Ctx *ctx, Move *move)
     Status st =
         rows_get(ctx, move->step.scope, move->step.coordinator->node->storage, &at, &row, &found);
 
-    return st != OK || (found && str_equal(row, move->plan->map->encoded)) ? st : STATUS_RETRY;
+    return st != OK || (found && str_equal(row, move->plan->map->encoded) &&
+                        !move->step.coordinator->erasures_count)
+               ? st
+               : STATUS_RETRY;
 }
 
 // --- copying ------------------------------------------------------------------------------------
@@ -44,33 +51,72 @@ static void copy_row(Move *move, Str key, const Str *row)
     move->step.bytes += key.len + (row ? row->len : 0);
 }
 
-/* Each step reads at a snapshot of its own: what changes in between is among the collected keys. */
-static Status copy_shard(Ctx *ctx, Move *move, const Shard *source)
+static Status copy_part(Ctx *ctx, Move *move, SetId set, const PartRequest *request,
+                        PartResult *out)
 {
     Status st = OK;
-    Str keys[STEP_KEYS], rows[STEP_KEYS];
-    StrBuf from = {0};
+    RemoteTxn *remote = move->step.remote;
 
-    for (uint32_t count = 1; count;) {
+    TRY(remote_enter(ctx, remote));
+    part_request_encode(
+        remote_request(remote, set, CALL_TAKE, move->step.snapshot->cluster_ts, NULL), request);
+    TRY(remote_exchange(ctx, remote));
+    *out = part_result_decode(remote_reply(remote, set));
+    TRY(call_check(ctx, remote_reply(remote, set)));
+    if (out->bytes)
+        remote->branches[set]->first_write = remote->branches[set]->last_op =
+            txn_take_mark(move->step.txn);
+    move->step.rows = out->rows;
+    move->step.bytes = out->bytes;
+done:
+    return remote_leave(remote, st);
+}
+
+/* Each step reads at a snapshot of its own: what changes in between is among the collected keys.
+   A set that is being watched takes no loads. */
+static Status copy_piece(Ctx *ctx, Move *move, const Shard *source, const Shard *target)
+{
+    Status st = OK;
+    bool takes_loads = move->plan->count == 1 && source->set != target->set;
+    StrBuf from = {0}, map = {0};
+
+    if (move->plan->targets_count > 1)
+        shard_map_encode(&map, &move->next);
+    for (PartResult part = {.has_more = true}; part.has_more;) {
+        uint64_t rate =
+            (uint64_t)coordinator_setting(move->step.coordinator, SETTING_SHARD_MOVE_RATE);
+        PartRequest request = {.source = *source,
+                               .target = target->piece,
+                               .map = strbuf_str(&map),
+                               .from = strbuf_str(&from),
+                               .bulk_bytes =
+                                   takes_loads && rate >= 2 * BULK_BYTES ? BULK_BYTES : 0};
+
         TRY(step_begin(ctx, &move->step));
         TRY(check_unchanged(ctx, move));
-        RemoteRead request = {.scope = move->step.scope,
-                              .snapshot = move->step.snapshot,
-                              .range.low = strbuf_str(&from)};
-        RemoteScan *scan = remote_scan_of(&request, source, 1);
-        while (count && move->step.bytes < STEP_BYTES) {
-            TRY(scan->next(ctx, scan, keys, rows, STEP_KEYS, &count));
-            for (uint32_t i = 0; i < count; i++)
-                copy_row(move, keys[i], &rows[i]);
-        }
+        TRY(copy_part(ctx, move, target->set, &request, &part));
         strbuf_clear(&from);
-        strbuf_append_str(&from, count ? keys[count - 1] : STR(""));
-        strbuf_append_char(&from, '\0');
+        strbuf_append_str(&from, part.next);
         TRY(step_commit(ctx, &move->step));
         TRY(step_throttle(ctx, &move->step));
     }
 done:
     strbuf_free(&from);
+    strbuf_free(&map);
+    return st;
+}
+
+static Status copy_shard(Ctx *ctx, Move *move, uint32_t at)
+{
+    Status st = OK;
+    const MovePlan *plan = move->plan;
+    uint32_t first_slot = shard_map_first_slot(plan->map, plan->first + at);
+
+    for (uint32_t i = plan->first; st == OK && i < plan->first + plan->targets_count; i++) {
+        if (move->next.shards[i].end_slot > first_slot &&
+            shard_map_first_slot(&move->next, i) < move->sources[at].end_slot)
+            st = copy_piece(ctx, move, &move->sources[at], &move->next.shards[i]);
+    }
     return st;
 }
 
@@ -172,7 +218,7 @@ static Status run_steps(Ctx *ctx, Move *move)
     TRY(step_reach(ctx, &move->step, "move-recorded"));
     for (uint32_t i = 0; i < move->plan->count; i++) {
         TRY(drain_watch(ctx, move, i));
-        TRY(copy_shard(ctx, move, &move->sources[i]));
+        TRY(copy_shard(ctx, move, i));
     }
     TRY(step_reach(ctx, &move->step, "move-copied"));
     TRY(step_lock_writers(ctx, &move->step,
@@ -204,6 +250,7 @@ Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan
     uint32_t end = plan->first + plan->count;
     Move move = {.step.coordinator = coordinator,
                  .step.subject = plan->relation,
+                 .step.yields_to_erasure = true,
                  .step.began_ns = clock_mono_ns(),
                  .plan = plan,
                  .sources = &map->shards[plan->first],
@@ -251,5 +298,33 @@ Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator)
     TRY(step_commit(ctx, &move.step));
 done:
     step_abort(&move.step);
+    return st;
+}
+
+Status move_await_none(Ctx *ctx, Coordinator *coordinator)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "move");
+    int64_t deadline_ns = clock_mono_ns() + coordinator->service->timeout_ns;
+    bool is_recorded;
+    Str row;
+
+    for (;; scope_reset(scope)) {
+        mutex_lock(&coordinator->mutex);
+        bool is_running = coordinator->move.relation != 0;
+        mutex_unlock(&coordinator->mutex);
+        TRY(rows_get(ctx, scope, coordinator->node->storage, &move_place, &row, &is_recorded));
+        if (!is_running && !is_recorded)
+            break;
+        if (clock_mono_ns() > deadline_ns)
+            FAIL(ctx, E_CANNOT_CONNECT_NOW,
+                 "the copies that a shard move has made could not be dropped");
+        coordinator->may_need_moves = true;
+        coordinator_rest(coordinator, 10 * SHARD_MS_NS);
+        TRY(coordinator_check(ctx, coordinator));
+        TRY(ctx_check_cancel(ctx));
+    }
+done:
+    scope_close(scope);
     return st;
 }

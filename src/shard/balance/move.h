@@ -18,6 +18,8 @@ typedef struct MovePlan {
 Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan *plan);
 /* Drops the copies of a move that failed, under this leader or an earlier one. */
 Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator);
+/* Any thread, while it counts in `erasures_count`: until no move has copies. */
+Status move_await_none(Ctx *ctx, Coordinator *coordinator);
 
 /* convert.c: shards one table of the home group, if any needs it. */
 Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator);

@@ -55,6 +55,8 @@ Status step_throttle(Ctx *ctx, MoveStep *step)
     uint64_t owed = step->bytes;
 
     for (bool is_paused = true; (owed || is_paused) && self->is_leading; step->rows = 0) {
+        if (step->yields_to_erasure && self->erasures_count)
+            return STATUS_RETRY;
         uint64_t rate = (uint64_t)coordinator_setting(self, SETTING_SHARD_MOVE_RATE);
         mutex_lock(&self->mutex);
         self->move.copied_rows += step->rows;

@@ -21,7 +21,8 @@ typedef struct MoveStep {
     Txn *txn;     /* NULL between steps */
     RemoteTxn *remote;
     const Snapshot *snapshot;
-    uint64_t rows, bytes; /* copied */
+    uint64_t rows, bytes;   /* copied */
+    bool yields_to_erasure; /* step_throttle then ends with STATUS_RETRY */
     /* For step_lock_writers: the relation that is being moved, and since when. */
     RelationId subject;
     int64_t began_ns;

@@ -68,6 +68,7 @@ struct Coordinator {
     _Atomic Timestamp founded_ts[SETS_MAX];
     _Atomic uint8_t wanted_splits[SETS_MAX]; /* from the mover to the director */
     _Atomic bool may_need_moves, is_moving;
+    _Atomic uint32_t erasures_count;         /* that are being sent to the sets; moves give way */
     _Atomic bool may_have_orphans[SETS_MAX]; /* pieces that no map names */
     _Atomic uint64_t table_version, fence_version;
     struct Blocks *blocks;

@@ -3,6 +3,7 @@
 // The sets' change journals. An entry stays in the set where it was written, whatever becomes of
 // its rows' shards, so the journals of all sets are read.
 #include "os/clock.h"
+#include "shard/balance/move.h"
 #include "shard/coord/remote_txn.h"
 #include "storage/journal/journal.h"
 
@@ -108,21 +109,26 @@ void remote_trim_audit(void *arg, Timestamp floor_ts)
     trim(arg, CALL_TRIM_AUDIT, floor_ts);
 }
 
-Status remote_erase_sets(Ctx *ctx, void *arg, Timestamp ts, StrBuf *ids)
+Status remote_erase_sets(Ctx *ctx, void *arg, Timestamp *ts, StrBuf *ids)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "erase");
+    Coordinator *coordinator = arg;
     Shard sets[SETS_MAX];
     uint32_t count = list_sets(arg, RELATION_COMPLIANCE, sets);
 
+    coordinator->erasures_count++;
     TRY(coordinator_check(ctx, arg));
+    TRY(move_await_none(ctx, coordinator));
+    *ts = txn_manager_cluster_ts(coordinator->node->txns); /* above what a move has just deleted */
     for (uint32_t i = 0; i < count; i++) {
         SetCall *call = set_call_new(scope, arg, sets[i].set);
-        bytes_put_u64(set_call_begin(call, CALL_ERASE, (SetHeader){0}), ts);
+        bytes_put_u64(set_call_begin(call, CALL_ERASE, (SetHeader){0}), *ts);
         TRY(set_call_run(ctx, call));
         bytes_put_u8(ids, (uint8_t)sets[i].set);
     }
 done:
+    coordinator->erasures_count--;
     scope_close(scope);
     return st;
 }

@@ -165,7 +165,7 @@ uint64_t remote_trim_journals(void *arg, Timestamp floor_ts);
 Status remote_store_audit(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *is_stored);
 bool remote_is_leading(void *arg);
 void remote_trim_audit(void *arg, Timestamp floor_ts);
-Status remote_erase_sets(Ctx *ctx, void *arg, Timestamp ts, StrBuf *ids);
+Status remote_erase_sets(Ctx *ctx, void *arg, Timestamp *ts, StrBuf *ids);
 
 /* remote_commit.c */
 Status remote_prepare(Ctx *ctx, RemoteTxn *self);

@@ -292,6 +292,22 @@ done:
     return st;
 }
 
+Status branch_open(Ctx *ctx, Served *call)
+{
+    Status st = ensure_txn(ctx, call);
+
+    if (st != OK || call->branch->number)
+        return st;
+    mutex_lock(&call->participant->mutex);
+    call->participant->transactions++;
+    call->branch->number = ++call->participant->branches_count;
+    mutex_unlock(&call->participant->mutex);
+    /* It is counted before the role is read, so a transfer cannot miss it. */
+    return cluster_view(call->participant->group).role == CLUSTER_LEADING
+               ? OK
+               : storage_leader_changed(ctx);
+}
+
 static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
 {
     Status st = OK;
@@ -300,16 +316,7 @@ static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
 
     if (ops.rest.len == 0)
         goto done;
-    TRY(ensure_txn(ctx, call));
-    if (!branch->number) {
-        mutex_lock(&call->participant->mutex);
-        call->participant->transactions++;
-        branch->number = ++call->participant->branches_count;
-        mutex_unlock(&call->participant->mutex);
-        /* It is counted before the role is read, so a transfer cannot miss it. */
-        if (cluster_view(call->participant->group).role != CLUSTER_LEADING)
-            TRY(storage_leader_changed(ctx));
-    }
+    TRY(branch_open(ctx, call));
     txn_lock_late(branch->txn, call->header.late_max);
     result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
     do {

@@ -166,11 +166,15 @@ void branch_leave(Served *call, bool aborts);
 /* Aborts whatever it holds, but for its watch. */
 void branch_reset(Branch *branch);
 Status branch_apply_queued(Ctx *ctx, Served *call);
+/* From now on the branch outlasts its calls, and can write. */
+Status branch_open(Ctx *ctx, Served *call);
 /* The snapshot at the header's timestamp; pinned until the call ends. */
 Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out);
 
 /* reads.c. Applies HEADER_LATEST, and begins the reply with the timestamp. */
 void reads_choose_timestamp(Served *call);
+/* Checks the request, and puts the timestamp into the reply. */
+Status reads_open_piece(Ctx *ctx, Served *call, RelationId piece, const Snapshot **out);
 
 /* watch.c */
 void watch_note_locked(Participant *self, const WriteSet *set);

@@ -37,6 +37,12 @@ done:
     return st;
 }
 
+Status reads_open_piece(Ctx *ctx, Served *call, RelationId piece, const Snapshot **out)
+{
+    return open_snapshot(ctx, call, 0,
+                         &(PlaceList){.data = &(KeyPlace){.relation = piece}, .count = 1}, out);
+}
+
 Status reads_serve_get(Ctx *ctx, Served *call)
 {
     Status st = OK;
@@ -154,7 +160,7 @@ Status reads_serve_changes(Ctx *ctx, Served *call)
     const Snapshot *snapshot = NULL;
     StrBuf list = {0};
 
-    TRY(open_snapshot(ctx, call, 0, &(PlaceList){.data = &piece, .count = 1}, &snapshot));
+    TRY(reads_open_piece(ctx, call, piece.relation, &snapshot));
     st = table_changed_keys(ctx, snapshot, &from, since, put_changed, &list);
     TRY(st == STATUS_ENOUGH ? OK : st);
     strbuf_append_str(call->reply, strbuf_str(&list));

@@ -24,30 +24,52 @@ done:
     return st;
 }
 
-Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out)
+static Status put_table(Ctx *ctx, const RosTable *table, StrBuf *out)
 {
     Status st = OK;
-    Scope *scope = scope_open(NULL, "image of loads");
+    Scope *scope = scope_open(NULL, "image of a load");
     StrBuf encoded;
 
     strbuf_init_in(&encoded, scope);
-    for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
-        const RosTable *table = load_table(load);
+    ros_table_encode(&encoded, table);
+    bytes_put_u32(out, table->relation);
+    bytes_put_str(out, strbuf_str(&encoded));
+    for (uint32_t i = 0; i < table->segments_count; i++) {
+        if (table->segments[i].file)
+            TRY(put_file(ctx, scope, table->segments[i].file, out));
+    }
+done:
+    scope_close(scope);
+    return st;
+}
 
-        if (!table)
-            continue;
-        strbuf_clear(&encoded);
-        ros_table_encode(&encoded, table);
-        bytes_put_u32(out, table->relation);
-        bytes_put_str(out, strbuf_str(&encoded));
-        for (uint32_t i = 0; i < table->segments_count; i++) {
-            if (table->segments[i].file)
-                TRY(put_file(ctx, scope, table->segments[i].file, out));
-        }
+Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out)
+{
+    Status st = OK;
+
+    for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
+        if (load_table(load))
+            TRY(put_table(ctx, load_table(load), out));
     }
     bytes_put_u32(out, 0);
 done:
-    scope_close(scope);
+    return st;
+}
+
+Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, StrBuf *out)
+{
+    StrBuf end = {0};
+
+    strbuf_append_str(&end, file->last_key);
+    strbuf_append_char(&end, '\0');
+    Segment segments[] = {{.file = NULL},
+                          {.low = file->groups[0].first_key, .since = 1, .file = file},
+                          {.low = strbuf_str(&end)}};
+    RosTable *table = ros_table_new(relation, segments, ARRAY_COUNT(segments));
+    Status st = put_table(ctx, table, out);
+    bytes_put_u32(out, 0);
+    ros_table_unref(table);
+    strbuf_free(&end);
     return st;
 }
 

@@ -11,6 +11,8 @@
 #include "storage/write/writeset.h"
 
 Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out);
+/* The image of a load of just this file into `relation`. */
+Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, StrBuf *out);
 /* Writes the files into this storage, and adds the loads to the set, which has its other writes. */
 Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSet *set);
 /* Clears *fits if this storage has versions among the keys of a load that another one made. That

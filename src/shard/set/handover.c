@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The copying of a move, from the source's leader straight to the target's. The mover asks the
+// target to take the next part of a piece into its branch, and the target asks the source for it.
+// A part is a column file with the rows that are newer, or rows alone.
+#include "shard/set/handover.h"
+
+#include "node/piece.h"
+#include "retention/retention.h"
+#include "shard/coord/coordinator.h"
+#include "shard/set/participant.h"
+#include "storage/table/table_part.h"
+
+#define STEP_ROWS      256u
+/* A file is in memory several times while it is prepared. */
+#define FILE_BYTES_MAX ((uint64_t)128 << 20)
+#define MEMORY_SHARE   16
+/* Of the rows that are read for one part, over those that it may have. */
+#define SKIPPED_MAX    8u
+
+void part_request_encode(StrBuf *out, const PartRequest *request)
+{
+    bytes_put_u32(out, request->source.set);
+    bytes_put_u32(out, request->source.piece);
+    bytes_put_u32(out, request->target);
+    bytes_put_str(out, request->map);
+    bytes_put_str(out, request->from);
+    bytes_put_u64(out, request->bulk_bytes);
+}
+
+static PartRequest part_request_decode(ByteReader *reader)
+{
+    PartRequest request = {.source.set = bytes_take_u32(reader)};
+
+    request.source.piece = bytes_take_u32(reader);
+    request.target = bytes_take_u32(reader);
+    request.map = bytes_take_str(reader);
+    request.from = bytes_take_str(reader);
+    request.bulk_bytes = bytes_take_u64(reader);
+    reader->bad |= !set_id_is_valid(request.source.set);
+    return request;
+}
+
+PartResult part_result_decode(ByteReader *reader)
+{
+    PartResult result = {.has_more = bytes_take_u8(reader)};
+
+    result.next = bytes_take_str(reader);
+    result.rows = bytes_take_u64(reader);
+    result.bytes = bytes_take_u64(reader);
+    return result;
+}
+
+static void part_result_encode(StrBuf *out, const PartResult *result)
+{
+    bytes_put_u8(out, result->has_more);
+    bytes_put_str(out, result->next);
+    bytes_put_u64(out, result->rows);
+    bytes_put_u64(out, result->bytes);
+}
+
+// --- at the source ------------------------------------------------------------------------------
+
+typedef struct Giving {
+    Served *call;
+    PartRequest request;
+    const Snapshot *snapshot;
+    TablePart part;
+    size_t bytes_max; /* of `rows` */
+    StrBuf rows;
+    PartResult result;
+} Giving;
+
+static Status put_row(void *arg, Str key, Str row)
+{
+    Giving *self = arg;
+
+    bytes_put_str(&self->rows, key);
+    bytes_put_u8(&self->rows, row.ptr != NULL);
+    bytes_put_str(&self->rows, row.ptr ? row : STR(""));
+    self->result.rows++;
+    return self->rows.len < self->bytes_max ? OK : STATUS_ENOUGH;
+}
+
+/* 0: no file may go. One that awaits an erasure would bring deleted rows to a set that has none. */
+static Status find_file_limit(Ctx *ctx, const Giving *self, uint64_t *out)
+{
+    Node *node = self->call->participant->node;
+    uint64_t memory = (uint64_t)settings_int(self->call->service->settings, SETTING_MEMORY_LIMIT);
+    EraseRequest erasure = {0};
+    Status st = erase_read_request(ctx, self->call->scope, node, &erasure);
+
+    *out = memory ? MIN(memory / MEMORY_SHARE, FILE_BYTES_MAX) : FILE_BYTES_MAX;
+    if (!self->request.bulk_bytes || self->request.map.len ||
+        erasure.ts > node_retention(node)->erased_ts)
+        *out = 0;
+    return st;
+}
+
+static Status read_rows(Ctx *ctx, Giving *self)
+{
+    Status st = OK;
+    Scope *scope = self->call->scope, *scratch = scope_open(scope, "slot");
+    Str keys[STEP_ROWS], rows[STEP_ROWS];
+    ShardMap *map = NULL;
+    size_t read_bytes = 0;
+    RawScan *scan;
+
+    if (self->request.map.len)
+        TRY(shard_map_decode(ctx, scope, self->request.map, &map));
+    TRY(table_raw_scan_open(ctx, scope, self->snapshot, self->request.source.piece,
+                            self->part.range, false, &scan));
+    for (uint32_t count = 1; count; scope_reset(scratch)) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(table_raw_scan_next(ctx, scan, keys, rows, STEP_ROWS, &count));
+        for (uint32_t i = 0; i < count; i++) {
+            if (self->rows.len >= self->bytes_max || read_bytes >= SKIPPED_MAX * self->bytes_max) {
+                self->result.has_more = true;
+                self->result.next = str_copy(scope, keys[i]);
+                return OK;
+            }
+            read_bytes += keys[i].len + rows[i].len;
+            if (!map || shard_map_at_key(scratch, map, keys[i])->piece == self->request.target)
+                (void)put_row(self, keys[i], rows[i].ptr ? rows[i] : STR(""));
+        }
+    }
+done:
+    return st;
+}
+
+/* The reply is the timestamp that was read at, a PartResult, the rows, and perhaps a file. */
+Status handover_serve_give(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Giving self = {.call = call, .request = part_request_decode(&call->body)};
+    KeyPlace from = {self.request.source.piece, self.request.from};
+    StrBuf file = {0};
+    StorageTable table;
+    uint64_t file_bytes_max, file_rows = 0;
+
+    ctx->cancel = &call->participant->is_stopping;
+    TRY(reads_open_piece(ctx, call, from.relation, &self.snapshot));
+    TRY(find_file_limit(ctx, &self, &file_bytes_max));
+    bool has_files =
+        piece_describe(call->participant->node->storage, call->scope, from.relation, &table) &&
+        !table.rows_only;
+    self.bytes_max = MAX(has_files ? self.request.bulk_bytes : 0, PART_BYTES_MIN);
+    self.part = table_part_at(self.snapshot, &from, file_bytes_max);
+    self.result = (PartResult){.has_more = self.part.range.has_high, .next = self.part.range.high};
+    st = self.part.segment ? table_part_news(ctx, self.snapshot, &self.part, put_row, &self)
+                           : STATUS_ENOUGH;
+    if (st == OK) {
+        TRY(table_part_encode(ctx, &self.part, self.request.target, &file, &file_rows));
+    } else if (st == STATUS_ENOUGH) { /* too much is newer than the file, if there is one */
+        strbuf_clear(&self.rows);
+        self.result.rows = 0;
+        st = read_rows(ctx, &self);
+    }
+    TRY(st);
+    self.result.rows += file_rows;
+    self.result.bytes = self.rows.len + file.len;
+    part_result_encode(call->reply, &self.result);
+    bytes_put_str(call->reply, strbuf_str(&self.rows));
+    strbuf_append_str(call->reply, strbuf_str(&file));
+done:
+    strbuf_free(&self.rows);
+    strbuf_free(&file);
+    return st;
+}
+
+// --- at the target ------------------------------------------------------------------------------
+
+static Status put_rows(Ctx *ctx, Txn *txn, RelationId piece, ByteReader rows)
+{
+    Status st = OK;
+
+    while (rows.rest.len) {
+        Str key = bytes_take_str(&rows);
+        bool exists = bytes_take_u8(&rows);
+        Str row = bytes_take_str(&rows);
+
+        TRY(call_check(ctx, &rows));
+        TRY(exists ? txn_put_unlocked(ctx, txn, piece, key, row)
+                   : txn_delete_unlocked(ctx, txn, piece, key));
+    }
+done:
+    return st;
+}
+
+static Status take(Ctx *ctx, Served *call, Coordinator *coordinator, const PartRequest *request)
+{
+    Status st = OK;
+    SetCall *source = set_call_new(call->scope, coordinator, request->source.set);
+    ByteReader *reply = &source->call.reply;
+
+    part_request_encode(set_call_begin(source, CALL_GIVE,
+                                       (SetHeader){.read_ts = call->header.read_ts,
+                                                   .home_term = call->header.home_term}),
+                        request);
+    TRY(set_call_run(ctx, source));
+    bytes_take_u64(reply);
+    PartResult result = part_result_decode(reply);
+    Str rows = bytes_take_str(reply);
+    TRY(call_check(ctx, reply));
+    if (result.bytes)
+        TRY(branch_open(ctx, call));
+    if (reply->rest.len)
+        TRY(txn_branch_take_load(ctx, call->branch->txn, reply));
+    TRY(put_rows(ctx, call->branch->txn, request->target, (ByteReader){.rest = rows}));
+    part_result_encode(call->reply, &result);
+done:
+    return st;
+}
+
+Status handover_serve_take(Ctx *ctx, Served *call)
+{
+    PartRequest request = part_request_decode(&call->body);
+
+    call->body.bad |= call->branch->txn != NULL;
+    if (call_check(ctx, &call->body) != OK)
+        return ctx->error.status;
+    Coordinator *coordinator = shard_borrow_node(call->service);
+    if (!coordinator)
+        return storage_leader_changed(ctx);
+    ctx->cancel = &call->participant->is_stopping;
+    Status st = take(ctx, call, coordinator, &request);
+    if (st != OK)
+        branch_reset(call->branch);
+    scope_reset(call->scope);
+    shard_return_coordinator(call->service);
+    return st;
+}
