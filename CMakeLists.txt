@@ -31,7 +31,12 @@ dbaspot_collect_sources()
 
 # Layers below cluster/ are the embedded engine; the others exist only in the program.
 add_library(dbaspot_engine_objects OBJECT ${DBASPOT_ENGINE_SOURCES})
-add_library(dbaspot_program_objects OBJECT ${DBASPOT_PROGRAM_SOURCES})
+file(GLOB_RECURSE headers CONFIGURE_DEPENDS src/*.h src/*.def)
+add_custom_command(OUTPUT "${CMAKE_BINARY_DIR}/digest.c"
+  COMMAND ${CMAKE_COMMAND} "-DROOT=${CMAKE_SOURCE_DIR}/src" "-DOUTPUT=${CMAKE_BINARY_DIR}/digest.c"
+          -P "${CMAKE_SOURCE_DIR}/cmake/digest.cmake"
+  DEPENDS ${DBASPOT_SOURCES} ${headers} cmake/digest.cmake VERBATIM)
+add_library(dbaspot_program_objects OBJECT ${DBASPOT_PROGRAM_SOURCES} "${CMAKE_BINARY_DIR}/digest.c")
 foreach(target dbaspot_engine_objects dbaspot_program_objects)
   dbaspot_compile(${target})
 endforeach()

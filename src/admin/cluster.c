@@ -61,6 +61,8 @@ Status admin_write_nodes(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
         writer_nonzero(writer, (int64_t)rows[i].disk_size_bytes);
         writer_bool(writer, rows[i].stop_risk == NULL);
         write_text_or_null(writer, str_from(rows[i].stop_risk));
+        writer_int(writer, rows[i].protocol);
+        writer_nonzero(writer, rows[i].newest_protocol);
         writer_end(writer);
     }
     return OK;
@@ -165,8 +167,9 @@ Status admin_cluster_command(Session *session, FuncCall *call, const Datum *arg,
     out->boolean = true;
     if (st != OK)
         return st;
-    return cluster->command(cluster->arg, call->ctx, (ClusterCommand)call->func->variant,
-                            (uint32_t)arg[0].int32);
+    ClusterCommand command = (ClusterCommand)call->func->variant;
+    return cluster->command(cluster->arg, call->ctx, command,
+                            command == CLUSTER_FINALIZE ? 0 : (uint32_t)arg[0].int32);
 }
 
 /* The variant pauses them; without it they resume. */

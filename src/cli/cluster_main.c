@@ -43,13 +43,15 @@ static const Action actions[] = {
     {"resume", ID_REQUIRED, .function = "resume", .is_done = "bool_or(id = $1 AND NOT draining)"},
     {"remove", ID_REQUIRED, .function = "remove", .is_done = "bool_and(id <> $1)",
      .stops_node = true},
+    {"finalize", ID_NONE, .function = "finalize",
+     .is_done = "bool_and(protocol = newest_protocol)"},
     {"transfer-leader", ID_OPTIONAL, .function = "transfer_leader",
      .is_done = "bool_or(role = 'leader' AND (id = $1 OR $1 = 0 AND id <> $2))"},
 };
 
 static void usage(FILE *out)
 {
-    fputs("Usage: dbaspot cluster status [URL]\n"
+    fputs("Usage: dbaspot cluster status|finalize [URL]\n"
           "       dbaspot cluster can-stop [URL] [NODE] [--wait SECONDS]\n"
           "       dbaspot cluster transfer-leader [URL] [NODE]\n"
           "       dbaspot cluster drain|resume|remove [URL] NODE\n"
@@ -64,6 +66,7 @@ static void usage(FILE *out)
           "  drain            move leadership off NODE, and its vote if a spare node exists\n"
           "  resume           undo drain, as restarting the node does\n"
           "  remove           take NODE out of the cluster for good\n"
+          "  finalize         end a rolling upgrade; afterwards no node can go back\n"
           "  repair           show the data at stake in sets that have lost their quorum; with\n"
           "                   --force, found them anew from a surviving replica, from the log\n"
           "                   archive or the backups in DEST, or empty\n"
@@ -140,7 +143,8 @@ static Status run_action(Ctx *ctx, Scope *scope, PgClient *client, const Action 
                          const char *node)
 {
     Status st = OK;
-    const char *call = scope_printf(scope, "SELECT dbaspot_cluster_%s(%s)", action->function, node);
+    const char *call = scope_printf(scope, "SELECT dbaspot_cluster_%s(%s)", action->function,
+                                    action->id == ID_NONE ? "" : node);
     Event never;
 
     event_init(&never);

@@ -29,6 +29,8 @@ static uint32_t list_nodes(void *arg, Scope *scope, ClusterNodeRow **out)
             .zone = profile->zone,
             .lag = shared->lag[i],
             .version = profile->version,
+            .protocol = shared->members.protocol,
+            .newest_protocol = profile->protocols.newest,
             .cluster_address = profile->cluster_address,
             .read_only = profile->read_only,
             .draining = members[i].is_draining || members[i].is_leaving,
@@ -53,7 +55,7 @@ static const char *obstacle_locked(Cluster *cluster, ClusterCommand command, con
                            shared->health[i] == HEALTH_GOOD;
     if (shared->commands_count == REQUESTS_MAX)
         return "too many commands are pending";
-    if (command == CLUSTER_RESUME)
+    if (command == CLUSTER_RESUME || command == CLUSTER_FINALIZE)
         return NULL;
     if (!member)
         return placement_successor(table, shared->health, cluster->id)
@@ -78,7 +80,8 @@ static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_
     static const char *const verbs[] = {[CLUSTER_DRAIN] = "drain the node",
                                         [CLUSTER_RESUME] = "resume the node",
                                         [CLUSTER_REMOVE] = "remove the node",
-                                        [CLUSTER_TRANSFER_LEADER] = "transfer leadership"};
+                                        [CLUSTER_TRANSFER_LEADER] = "transfer leadership",
+                                        [CLUSTER_FINALIZE] = "finalize the upgrade"};
     Status st = OK;
     Cluster *cluster = arg;
     ClusterShared *shared = &cluster->shared;
@@ -90,7 +93,9 @@ static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_
     const Member *member = members_find(&shared->members, node);
     if (atomic_load(&cluster->leader) != cluster->id)
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "cannot %s: this node is not the leader", verbs[command]);
-    if (!member && (node || command != CLUSTER_TRANSFER_LEADER))
+    if (command == CLUSTER_FINALIZE)
+        TRY(upgrade_check_finalize(ctx, &shared->members));
+    else if (!member && (node || command != CLUSTER_TRANSFER_LEADER))
         FAIL(ctx, E_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)node);
     const char *obstacle = veto ? veto : obstacle_locked(cluster, command, member);
     if (obstacle)

@@ -194,6 +194,7 @@ Status cluster_start_member(Ctx *ctx, Cluster *cluster)
     NodeState state;
 
     TRY(raftlog_open(ctx, &cluster->disk, &state, &cluster->log));
+    TRY(upgrade_check_table(ctx, cluster, &state.members));
     cluster->engine = engine_new(cluster, state.hard.commit);
     cluster->gossip = gossip_new(state.id, (uint64_t)clock_wall_us(), send_gossip, cluster);
     atomic_store(&cluster->id, state.id);

@@ -98,6 +98,10 @@ typedef struct ClusterView {
 
 ClusterView cluster_view(const Cluster *cluster);
 bool cluster_is_live(Cluster *cluster, NodeId id);
+/* The active one (protocol.h), which only rises; 0 before this node has joined. */
+uint32_t cluster_protocol(const Cluster *cluster);
+/* All live members run this program. */
+bool cluster_has_one_build(const Cluster *cluster);
 /* And not only through other nodes. */
 bool cluster_is_reachable(Cluster *cluster, NodeId id);
 void cluster_members(Cluster *cluster, MemberTable *out, Health health[MEMBERS_MAX]);

@@ -38,6 +38,7 @@ typedef struct Peer {
     int64_t heard_ns;
     _Atomic uint32_t silent_ticks; /* which, unlike time, stand still while this process does */
     PeerStatus status;
+    uint64_t digest; /* of its program, when it last called */
 
     /* From its reports, in the home group. */
     _Atomic bool is_deaf; /* it does not hear this node */
@@ -139,7 +140,9 @@ struct Cluster {
     _Atomic uint64_t term;
     _Atomic bool retiring, stopping, failed, removed;
     _Atomic bool is_unfit, has_new_report;
-    NodeCommons commons; /* the home group's, for all engines of the process */
+    _Atomic uint32_t protocol;    /* the active one; 0: not a member yet */
+    _Atomic bool has_other_build; /* a live member may run another program */
+    NodeCommons commons;          /* the home group's, for all engines of the process */
     ClusterShared shared;
     Waker waker;
     RaftLog *log;
@@ -213,6 +216,16 @@ void membership_advance(Cluster *cluster);
 void membership_describe(Cluster *cluster, const Member *member);
 /* Appends the answer to a joining node. */
 void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer);
+
+/* upgrade.c. Chooses the protocols of `self`. */
+Status upgrade_offer(Ctx *ctx, Cluster *cluster);
+/* E_CONFIG_FILE if this node does not speak the table's protocol. */
+Status upgrade_check_table(Ctx *ctx, const Cluster *cluster, const MemberTable *table);
+/* Why the caller must be refused, to be freed; NULL: it need not be. */
+char *upgrade_find_conflict(const Cluster *cluster, const Hello *hello);
+/* The member whose newest protocol is the oldest. Any thread, as for the next. */
+const Member *upgrade_find_oldest(const MemberTable *table);
+Status upgrade_check_finalize(Ctx *ctx, const MemberTable *table);
 
 /* join.c */
 void join_tick(Cluster *cluster);

@@ -66,6 +66,17 @@ static bool answer_hello(Cluster *cluster, const Hello *hello, StrBuf *out)
     return reason == NULL;
 }
 
+static void refuse(Inbound *inbound, uint8_t version, char *reason, bool is_told)
+{
+    if (is_told)
+        cluster_complain(inbound->cluster, "refused a cluster connection from %s: %s",
+                         inbound->link->address, reason);
+    frame_put_refusal(&inbound->link->output, version, str_from(reason));
+    link_flush(inbound->link);
+    mem_free(reason);
+    drop(inbound);
+}
+
 /* The home group's connections tell the operator; those of the sets would only repeat it. */
 static void refuse_version(Inbound *inbound, Frame *frame)
 {
@@ -76,7 +87,7 @@ static void refuse_version(Inbound *inbound, Frame *frame)
     if (frame->kind == FRAME_HELLO)
         hello_decode(&frame->payload, frame->version, &hello);
     if (frame->version == 1 && hello.purpose == LINK_JOIN)
-        member_decode(&frame->payload, &joiner);
+        member_decode_first_format(&frame->payload, &joiner);
     const Member *known = members_find(&cluster->shared.members, hello.from);
     const char *release =
         hello.release[0] ? hello.release : (known ? known : &joiner)->profile.version;
@@ -86,13 +97,7 @@ static void refuse_version(Inbound *inbound, Frame *frame)
                    release[0] ? release : "of an unknown release", frame->version,
                    cluster->self.profile.cluster_address, DBASPOT_VERSION, FRAME_VERSION);
 
-    if (frame->kind == FRAME_HELLO)
-        cluster_complain(cluster, "refused a cluster connection from %s: %s",
-                         inbound->link->address, reason);
-    frame_put_refusal(&inbound->link->output, frame->version, str_from(reason));
-    link_flush(inbound->link);
-    mem_free(reason);
-    drop(inbound);
+    refuse(inbound, frame->version, reason, frame->kind == FRAME_HELLO);
 }
 
 /* Unless the link stays with this thread, `inbound` is gone afterwards. */
@@ -114,6 +119,11 @@ static void greet(Inbound *inbound, ByteReader *payload)
     payload->bad |= cluster->home && hello.purpose >= LINK_SESSION;
     if (payload->bad)
         return;
+    char *conflict = upgrade_find_conflict(cluster, &hello);
+    if (conflict) {
+        refuse(inbound, FRAME_VERSION, conflict, !cluster->home);
+        return;
+    }
     bool asks_member = hello.purpose == LINK_JOIN && cluster->consensus;
     Status key_status = asks_member ? join_check_key(cluster, key_proof) : E_IO;
     if (hello.purpose != LINK_JOIN)
@@ -131,6 +141,7 @@ static void greet(Inbound *inbound, ByteReader *payload)
 
         reports_note_frame(cluster, peer);
         peer->is_absent = false;
+        peer->digest = hello.digest;
         if (hello.purpose == LINK_CONTROL) /* it may have restarted */
             peer->is_report_current = peer->is_deaf = false;
         membership_refresh(cluster);

@@ -4,7 +4,7 @@
 // See members.h.
 #include "cluster/members.h"
 
-#define TABLE_FORMAT 1u
+#define TABLE_FORMAT 2u
 
 Member *members_find(const MemberTable *table, NodeId id)
 {
@@ -83,9 +83,11 @@ void member_encode(StrBuf *out, const Member *member)
     bytes_put_u8(out, member->is_voter);
     bytes_put_u8(out, member->is_draining);
     bytes_put_u8(out, member->is_leaving);
+    bytes_put_u8(out, profile->protocols.oldest);
+    bytes_put_u8(out, profile->protocols.newest);
 }
 
-void member_decode(ByteReader *reader, Member *out)
+void member_decode_first_format(ByteReader *reader, Member *out)
 {
     MemberProfile *profile = &out->profile;
 
@@ -100,6 +102,14 @@ void member_decode(ByteReader *reader, Member *out)
     out->is_voter = bytes_take_u8(reader);
     out->is_draining = bytes_take_u8(reader);
     out->is_leaving = bytes_take_u8(reader);
+    profile->protocols = (ProtocolRange){0};
+}
+
+void member_decode(ByteReader *reader, Member *out)
+{
+    member_decode_first_format(reader, out);
+    out->profile.protocols.oldest = bytes_take_u8(reader);
+    out->profile.protocols.newest = bytes_take_u8(reader);
 }
 
 void members_encode(StrBuf *out, const MemberTable *table)
@@ -109,6 +119,7 @@ void members_encode(StrBuf *out, const MemberTable *table)
     bytes_put_u64(out, table->version);
     bytes_put_u32(out, table->last_id);
     bytes_put_u32(out, table->replication_factor);
+    bytes_put_u8(out, (uint8_t)table->protocol);
     bytes_put_u32(out, table->count);
     for (uint32_t i = 0; i < table->count; i++)
         member_encode(out, &table->members[i]);
@@ -122,12 +133,13 @@ void members_decode(ByteReader *reader, MemberTable *out)
     out->version = bytes_take_u64(reader);
     out->last_id = bytes_take_u32(reader);
     out->replication_factor = bytes_take_u32(reader);
+    out->protocol = format == 1 ? PROTOCOL_RANGES : bytes_take_u8(reader);
     uint32_t count = bytes_take_u32(reader);
-    reader->bad = reader->bad || format != TABLE_FORMAT || count > MEMBERS_MAX;
+    reader->bad = reader->bad || format == 0 || format > TABLE_FORMAT || count > MEMBERS_MAX;
     for (out->count = 0; out->count < count && !reader->bad; out->count++) {
         Member *member = &out->members[out->count];
 
-        member_decode(reader, member);
+        (format == 1 ? member_decode_first_format : member_decode)(reader, member);
         if (member->id == 0 || member->id > out->last_id || members_find(out, member->id))
             reader->bad = true;
     }

@@ -6,6 +6,7 @@
 #define DBASPOT_CLUSTER_MEMBERS_H
 
 #include "base/bytes.h"
+#include "cluster/protocol.h"
 #include "cluster/shim/shim.h"
 
 #define MEMBERS_MAX          32u
@@ -23,6 +24,7 @@ typedef struct MemberProfile {
     char zone[MEMBER_LABEL_BYTES];
     char version[MEMBER_LABEL_BYTES];
     bool read_only;
+    ProtocolRange protocols;
 } MemberProfile;
 
 typedef struct Member {
@@ -39,6 +41,7 @@ typedef struct MemberTable {
     uint64_t version;
     NodeId last_id;
     uint32_t replication_factor;
+    uint32_t protocol; /* the active one; only the home group's counts */
     uint32_t count;
     Member members[MEMBERS_MAX];
 } MemberTable;
@@ -53,6 +56,8 @@ RaftSeat members_changed_seat(const MemberTable *table, const MemberTable *next)
 
 void member_encode(StrBuf *out, const Member *member);
 void member_decode(ByteReader *reader, Member *out);
+/* As programs without protocol ranges wrote it. */
+void member_decode_first_format(ByteReader *reader, Member *out);
 void members_encode(StrBuf *out, const MemberTable *table);
 void members_decode(ByteReader *reader, MemberTable *out);
 

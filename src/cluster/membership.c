@@ -47,7 +47,7 @@ static bool refresh_health_locked(Cluster *cluster)
     const Peer *leader = peers_find(cluster, (NodeId)cluster->status.leader);
     uint64_t commit = MAX(cluster->status.commit, leader ? leader->status.commit_index : 0);
     int64_t now_ns = clock_boot_ns();
-    bool changed = false;
+    bool changed = false, has_other_build = false;
 
     for (uint32_t i = 0; i < shared->members.count; i++) {
         Peer *peer = peers_find(cluster, shared->members.members[i].id);
@@ -57,8 +57,10 @@ static bool refresh_health_locked(Cluster *cluster)
 
         changed = changed || (health >= HEALTH_BEHIND) != (shared->health[i] >= HEALTH_BEHIND);
         shared->health[i] = health;
+        has_other_build |= peer && health >= HEALTH_BEHIND && peer->digest != program_digest;
         shared->lag[i] = commit - MIN(commit, applied);
     }
+    atomic_store(&cluster->has_other_build, has_other_build);
     shared->last = raftlog_point(cluster->log, raftlog_last_index(cluster->log));
     return changed;
 }
@@ -92,6 +94,19 @@ void membership_fail_removed(Cluster *cluster)
     cluster_fail(cluster, &ctx);
 }
 
+static void install_protocol(Cluster *cluster, const MemberTable *table)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (upgrade_check_table(&ctx, cluster, table) != OK)
+        cluster_fail(cluster, &ctx);
+    else if (cluster->protocol && cluster->protocol != table->protocol)
+        cluster_log(cluster, "the upgrade is finalized: the cluster uses protocol %u",
+                    table->protocol);
+    atomic_store(&cluster->protocol, table->protocol);
+}
+
 void membership_install(Cluster *cluster, const MemberTable *table)
 {
     for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
@@ -116,6 +131,7 @@ void membership_install(Cluster *cluster, const MemberTable *table)
             (!before || strcmp(before->profile.cluster_address, address) != 0))
             peers_meet(cluster, member->id, node, address);
     }
+    install_protocol(cluster, table);
     mutex_lock(&cluster->shared.mutex);
     cluster->shared.members = *table;
     refresh_health_locked(cluster);
@@ -209,6 +225,10 @@ static void run_command(Cluster *cluster, AdminRequest request)
 
     if (request.command == CLUSTER_TRANSFER_LEADER) {
         leadership_transfer(cluster, request.node);
+    } else if (request.command == CLUSTER_FINALIZE) {
+        next.protocol = upgrade_find_oldest(&next)->profile.protocols.newest;
+        if (next.protocol > cluster->protocol) /* CLUSTER-5 */
+            propose(cluster, &next);
     } else if (member) {
         member->is_draining = request.command != CLUSTER_RESUME;
         member->is_leaving = request.command == CLUSTER_REMOVE;

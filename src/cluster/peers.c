@@ -101,6 +101,9 @@ size_t peers_open_hello(Cluster *cluster, StrBuf *out, LinkPurpose purpose, Node
                    .from = cluster->id,
                    .to = to,
                    .release = DBASPOT_VERSION,
+                   .protocols = cluster->self.profile.protocols,
+                   .protocol = (uint8_t)cluster_protocol(cluster),
+                   .digest = program_digest,
                    .node = cluster->home ? cluster->home->id : cluster->id};
     size_t start = frame_open(out, cluster->home ? FRAME_SET_HELLO : FRAME_HELLO);
 

@@ -204,6 +204,7 @@ Status setup_network(Ctx *ctx, Cluster *cluster, const char *address)
         return OK;
     }
     cluster->links.resolver = resolver_new();
+    TRY(upgrade_offer(ctx, cluster));
     TRY(copy_label(ctx, cluster->settings, SETTING_REGION, profile->region));
     TRY(copy_label(ctx, cluster->settings, SETTING_ZONE, profile->zone));
     TRY(advertise(ctx, cluster, SETTING_ADVERTISE, address, profile->address));
@@ -245,6 +246,7 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
     MemberTable table = {.version = 1,
                          .last_id = 1,
                          .replication_factor = REPLICATION_FACTOR_DEFAULT,
+                         .protocol = cluster->self.profile.protocols.newest,
                          .count = 1,
                          .members = {cluster->self}};
     LogPoint base = {.index = 1,

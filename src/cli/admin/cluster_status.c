@@ -89,6 +89,11 @@ Status cluster_print_status(Ctx *ctx, Scope *scope, PgClient *client, bool json)
         putchar('\n');
         cluster_print_table(scope, client, sets);
     }
+    if (try_query(client, "SELECT bool_and(newest_protocol > protocol IS TRUE) FROM dbaspot.nodes "
+                          "HAVING bool_or(newest_protocol > protocol)"))
+        puts(pg_client_value(client, 0, 0)[0] == 't'
+                 ? "\nAll nodes are upgraded. They can go back until \"dbaspot cluster finalize\"."
+                 : "\nAn upgrade is under way: some nodes offer a newer protocol than the others.");
     strbuf_init_in(problems, scope);
     if (cluster_describe_problems(scope, client, problems))
         printf("\n%s", strbuf_c(problems));

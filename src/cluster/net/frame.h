@@ -7,9 +7,10 @@
 
 #include "base/bytes.h"
 
-/* Of everything that nodes exchange; raise it with any incompatible change. Every version keeps the
-   header, the beginning of a Hello and FRAME_REFUSE, so that others can be refused clearly. */
-#define FRAME_VERSION      4u
+/* Of the frames and the Hello, which then names the protocols (cluster/protocol.h). Every version
+   keeps the header, the beginning of a Hello and FRAME_REFUSE, so that others can be refused
+   clearly. */
+#define FRAME_VERSION      5u
 #define FRAME_HEADER_BYTES 10u
 #define FRAME_PAYLOAD_MAX  ((size_t)2 << 20)
 

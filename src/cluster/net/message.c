@@ -17,6 +17,10 @@ void hello_encode(StrBuf *out, const Hello *hello)
     bytes_put_str(out, str_from(hello->address));
     bytes_put_str(out, str_from(hello->release));
     bytes_put_u32(out, hello->node);
+    bytes_put_u8(out, hello->protocols.oldest);
+    bytes_put_u8(out, hello->protocols.newest);
+    bytes_put_u8(out, hello->protocol);
+    bytes_put_u64(out, hello->digest);
 }
 
 void hello_decode(ByteReader *reader, uint8_t version, Hello *out)
@@ -30,7 +34,13 @@ void hello_decode(ByteReader *reader, uint8_t version, Hello *out)
         return;
     bytes_take_text(reader, out->release, sizeof out->release);
     out->node = bytes_take_u32(reader);
-    reader->bad = reader->bad || (version == FRAME_VERSION && out->purpose > LINK_INTRODUCE);
+    if (version != FRAME_VERSION)
+        return;
+    out->protocols.oldest = bytes_take_u8(reader);
+    out->protocols.newest = bytes_take_u8(reader);
+    out->protocol = bytes_take_u8(reader);
+    out->digest = bytes_take_u64(reader);
+    reader->bad |= out->purpose > LINK_INTRODUCE;
 }
 
 void peer_status_encode(StrBuf *out, const PeerStatus *status)

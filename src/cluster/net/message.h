@@ -27,6 +27,10 @@ typedef struct Hello {
     /* From protocol version 2 on. */
     char release[MEMBER_LABEL_BYTES];
     NodeId node; /* the caller's id in the home group */
+    /* From version 5 on. */
+    ProtocolRange protocols;
+    uint8_t protocol; /* the active one, as the caller knows it; 0: it is no member yet */
+    uint64_t digest;  /* of its program */
 } Hello;
 
 typedef struct PeerStatus {

@@ -17,6 +17,7 @@ typedef struct ClusterNodeRow {
     const char *zone;
     uint64_t lag;
     const char *version;
+    uint32_t protocol, newest_protocol; /* the cluster's, and what the node offers; 0: not known */
     const char *cluster_address;
     bool read_only;
     bool draining;
@@ -76,6 +77,7 @@ typedef enum ClusterCommand {
     CLUSTER_RESUME,
     CLUSTER_REMOVE,
     CLUSTER_TRANSFER_LEADER, /* node 0: any suitable one */
+    CLUSTER_FINALIZE,        /* takes no node */
 } ClusterCommand;
 
 typedef struct ShardRow {

@@ -35,6 +35,9 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
     const ShardMap *map = NULL;
 
     TRY(remote_enter_briefly(ctx, self));
+    out->count = 0;
+    if (!cluster_has_one_build(*self->coordinator->service->home))
+        goto done;
     for (uint32_t i = 0; i < count; i++) {
         TRY(maps_at_snapshot(ctx, self, snapshot, relations[i], &map));
         if (maps_entry(self, relations[i])->is_written || !add_map(scope, map, i, count, out)) {
@@ -100,6 +103,7 @@ static void send_task(FragmentTask *task, SetHeader header)
 {
     StrBuf *body = set_call_begin(task->call, CALL_FRAGMENT, header);
 
+    bytes_put_u64(body, program_digest);
     bytes_put_str(body, strbuf_str(&task->pieces));
     bytes_put_u8(body, task->has_output);
     strbuf_append_str(body, strbuf_str(&task->request));

@@ -151,12 +151,15 @@ Status fragment_serve_sync(Ctx *ctx, Served *call)
 Status fragment_serve_start(Ctx *ctx, Served *call)
 {
     Status st = OK;
+    uint64_t digest = bytes_take_u64(&call->body);
     Str pieces = bytes_take_str(&call->body);
     bool awaits_output = bytes_take_u8(&call->body);
     const Snapshot *snapshot;
 
     call->body.bad |= call->branch->txn != NULL;
     TRY(call_check(ctx, &call->body));
+    if (digest != program_digest) /* the caller has yet to hear of this node's restart */
+        FAIL(ctx, E_SERIALIZATION_FAILURE, "a node has changed its program during the query");
     reads_choose_timestamp(call);
     if (!call->participant->is_reader || !call->header.synced_ts)
         TRY(await_pieces(ctx, call, pieces));
