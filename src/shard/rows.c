@@ -52,7 +52,7 @@ Status rows_commit(Ctx *ctx, Storage *storage, WriteSet *set)
     return st;
 }
 
-static const KeyPlace sets_place = {RELATION_SHARD_STATE, {"sets", 4}};
+const KeyPlace rows_sets_place = {RELATION_SHARD_STATE, {"sets", 4}};
 
 Status rows_read_sets(Ctx *ctx, Storage *storage, SetTable *out)
 {
@@ -62,7 +62,7 @@ Status rows_read_sets(Ctx *ctx, Storage *storage, SetTable *out)
     bool found;
 
     memset(out, 0, sizeof *out);
-    TRY(rows_get(ctx, scope, storage, &sets_place, &row.rest, &found));
+    TRY(rows_get(ctx, scope, storage, &rows_sets_place, &row.rest, &found));
     if (found)
         set_table_decode(&row, out);
     if (row.bad)
@@ -78,8 +78,8 @@ Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table)
     StrBuf row = {0};
 
     set_table_encode(&row, table);
-    Status st = writeset_put(ctx, set, sets_place.relation, sets_place.key, strbuf_str(&row),
-                             TIMESTAMP_MAX);
+    Status st = writeset_put(ctx, set, rows_sets_place.relation, rows_sets_place.key,
+                             strbuf_str(&row), TIMESTAMP_MAX);
     strbuf_free(&row);
     if (st == OK)
         return rows_commit(ctx, storage, set);

@@ -27,8 +27,11 @@ struct ShardService {
     int64_t timeout_ns; /* cluster_timeout */
     uint32_t cores;
     _Atomic bool retiring, stopping;
-    _Atomic Timestamp horizon;  /* no snapshot of the cluster is older */
-    _Atomic Timestamp tick_ts;  /* of the last directive */
+    _Atomic Timestamp horizon; /* no snapshot of the cluster is older */
+    _Atomic Timestamp tick_ts; /* of the last directive */
+    /* From the monitor: all standbys have the commits up to here. TIMESTAMP_MAX: there is none; 0:
+     * not known. */
+    _Atomic Timestamp standby_ts;
     _Atomic Timestamp local_ts; /* at or above all commits that this node has made in sets */
     _Atomic NodeId set_leaders[SETS_MAX]; /* the same */
     _Atomic Timestamp set_durable_ts[SETS_MAX];
@@ -94,6 +97,7 @@ Status rows_commit(Ctx *ctx, Storage *storage, WriteSet *set);
  * has. */
 Status rows_find_used_sets(Ctx *ctx, Storage *storage, const SetTable *table,
                            bool is_used[SETS_MAX], bool policies[SETS_MAX]);
+extern const KeyPlace rows_sets_place;
 Status rows_read_sets(Ctx *ctx, Storage *storage, SetTable *out);
 Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table);
 

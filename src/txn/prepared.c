@@ -574,3 +574,8 @@ done:
         txn_abort(*out);
     return st;
 }
+
+bool txn_prepared_row_has_branches(Str row)
+{
+    return bytes_take_u32(&(ByteReader){.rest = row}) == FORMAT_WITH_BRANCHES;
+}

@@ -44,4 +44,7 @@ void txn_forget_prepared(TxnManager *manager);
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);
 
+/* Of a row of RELATION_PREPARED. */
+bool txn_prepared_row_has_branches(Str row);
+
 #endif

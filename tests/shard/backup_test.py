@@ -70,8 +70,6 @@ def test_restores_are_consistent(program):
         finally:
             stop.set()
         worker.result()
-        standby = cluster.new(member=False).launch("--standby-of", leader.url, *key)
-        expect(standby.exit_code() == 1 and "sharded tables" in standby.text(), "a standby without the shards")
         for node in cluster.nodes:
             node.kill()
 

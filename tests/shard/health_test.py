@@ -148,25 +148,17 @@ def test_growth_breaks_no_standby_and_no_prepared_transaction(program):
     grow = "CREATE TABLE {0} (k int PRIMARY KEY, v text); INSERT INTO {0} SELECT g, md5(g::text) FROM generate_series(1, 30000) g"
     with ShardedCluster(program, size=1, flags=(*FLAGS, "--auto-shard-size", "1MB")) as cluster:
         node = cluster.leader()
-
-        def await_reason(reason):
-            wait_for(lambda: any(reason in message for _, message in node.problems()), reason)
-            expect_equal(node.rows("TABLE dbaspot.shards"), [])
-
         node.rows(f"BEGIN; {grow.format('source')}; CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT count(*) FROM source; COMMIT")
         wait_for(lambda: node.rows("TABLE dbaspot.shards"), "the table's shards")
         expect_equal(node.rows("DELETE FROM source WHERE k <= 10; TABLE v"), [["29990"]])
         node.rows("DROP TABLE source CASCADE")
         standby = cluster.new(member=False).launch("--standby-of", node.url).ready()
         node.rows(grow.format("t"))
-        await_reason("standby")
+        wait_for(lambda: node.rows("TABLE dbaspot.shards"), "the table's shards")
         node.rows("BEGIN; DELETE FROM t WHERE k = 1; PREPARE TRANSACTION 'x'")
         node.rows("COMMIT PREPARED 'x'")
         wait_for(lambda: standby.local("SELECT count(*) FROM t") == [["29999"]], "the standby")
         standby.stop()
-        cluster.restart(node)
-        node.rows("ALTER TABLE t SET (shard_key = 'k')")
-        cluster.await_shards()
         await_problems(node)
 
 

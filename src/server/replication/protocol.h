@@ -33,6 +33,9 @@
    commits after it for a fraction of a second. Each message is a CRC-32C of the rest, a byte that
    says whether the client is then up to date, and records of the commit stream. */
 #define COMMAND_STREAM     "STREAM"
+/* As STREAM, for a cluster with sets, whose members refuse that with 0A000. Each record comes after
+   a byte that names its group (shard/follow/follow.h). */
+#define COMMAND_FOLLOW     "FOLLOW"
 /* SLOT. Drops it. */
 #define COMMAND_RELEASE    "RELEASE"
 

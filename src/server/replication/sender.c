@@ -15,8 +15,10 @@
 #include "session/monitor/replication.h"
 #include "session/security/residency.h"
 #include "shard/backup/cluster_backup.h"
+#include "shard/follow/follow.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
+#include "storage/replica/replica.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -26,6 +28,9 @@
 #define MESSAGE_BYTES ((size_t)256 << 10)
 #define STREAM_NS     INT64_C(250000000)
 #define DRAIN_NS      INT64_C(10000000000)
+/* The home group logs a tick above the sets' commits several times a second. */
+#define TICK_WAIT_NS  INT64_C(3000000000)
+#define FEED_POLL_NS  INT64_C(25000000)
 /* Polling for commits keeps standbys off the commit path. The interval doubles while idle. */
 #define POLL_NS_MIN   INT64_C(1000000)
 #define POLL_NS_MAX   INT64_C(32000000)
@@ -42,6 +47,10 @@ typedef struct Sender {
     bool is_backup, may_be_partial;
     uint64_t permitted_version; /* see residency_check_copy */
     LogCursor *cursor;
+    Scope *feed_scope;
+    Feed *feed;
+    Timestamp fed_ts;
+    Timestamp setless_ts; /* see refuse_sets */
     StrBuf records;
     int64_t poll_ns;
     ReplicationStream stream; /* listed while is_streaming */
@@ -90,7 +99,7 @@ static Status run_part(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args)
 static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
 {
     Status st = OK;
-    ShardService *shards = args[0] ? NULL : server_shards(sender->conn->loop->server);
+    ShardService *shards = server_shards(sender->conn->loop->server);
     Timestamp held_ts;
 
     if (sender->checkpoint)
@@ -98,8 +107,7 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
     sender->is_backup = args[0] == 0;
     TRY(check_checkpoint_residency(ctx, sender));
     sender->checkpoint = scope_open(sender->scope, "checkpoint");
-    if (args[0])
-        TRY(shard_refuse_standby(ctx, sender->storage));
+
     sender->provisional_slot = args[0];
     if (args[0])
         TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[0]), 0, &held_ts));
@@ -196,16 +204,28 @@ static Status run_fetch(Ctx *ctx, Sender *sender, const uint64_t *args)
 
 /* --- the commit stream ---------------------------------------------------------------------- */
 
+/* Between a cluster and the databases that have its sets merged in, either form of the ids holds.
+ */
+static Status takes_twin_ids(Ctx *ctx, const Sender *sender, bool *out)
+{
+    Status st = feed_is_needed(ctx, sender->storage, out);
+
+    return st == OK && !*out ? unsharder_has_run(ctx, sender->storage, out) : st;
+}
+
 static Status run_verify(Ctx *ctx, Sender *sender, const uint64_t *args)
 {
     Status st = OK;
     TimelineHistory history;
+    bool is_twin = false;
 
     TRY(timeline_read(ctx, sender->scratch, sender->storage, &history));
-    if (args[0] != timeline_database_id(&history))
+    if (follow_twin_id(args[0]) == timeline_database_id(&history))
+        TRY(takes_twin_ids(ctx, sender, &is_twin));
+    if (!is_twin && args[0] != timeline_database_id(&history))
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
              "the standby's data directory belongs to another database than the primary's");
-    Timestamp limit = timeline_limit(&history, args[1]);
+    Timestamp limit = timeline_limit(&history, is_twin ? follow_twin_id(args[1]) : args[1]);
     if (limit == 0)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
              "the standby has diverged: the primary never had its timeline %016" PRIx64, args[1]);
@@ -264,22 +284,13 @@ static Status end_if_drained(Ctx *ctx, Sender *sender, Timestamp standby_ts)
                        "the primary is stopping, and the standby has all its commits");
 }
 
-static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
+/* Moves the standby's slot. */
+static Status note_position(Ctx *ctx, Sender *sender, const uint64_t *args)
 {
     Status st = OK;
-    int64_t deadline_ns = clock_mono_ns() + STREAM_NS;
-    Timestamp after_ts = args[2], ts;
-    bool found = false;
+    Timestamp ts;
 
-    TRY(run_verify(ctx, sender, args));
-    TRY(shard_refuse_standby(ctx, sender->storage));
-    TRY(check_residency(ctx, sender));
-    if (!sender->cursor || log_cursor_ts(sender->cursor) != after_ts) {
-        log_cursor_free(sender->cursor);
-        sender->cursor = log_cursor_new(sender->storage, after_ts);
-    }
-    TRY(log_cursor_peek(ctx, sender->cursor, &ts)); /* no slot for a standby that is lost */
-    TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[3]), after_ts, &ts));
+    TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[3]), args[2], &ts));
     if (!atomic_exchange(&sender->is_streaming, true)) {
         Server *server = sender->conn->loop->server;
         atomic_fetch_add(&server->streams_count, 1);
@@ -288,11 +299,52 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
         sender->stream.pid = sender->conn->pid;
         replication_stream_add(node_replication(server->node), &sender->stream);
     }
+done:
+    return st;
+}
+
+/* Checked before each commit, so that no standby gets the first set table from a plain stream. */
+static Status refuse_sets(Ctx *ctx, Sender *sender)
+{
+    Timestamp changed_ts = storage_relation_changed(sender->storage, RELATION_SHARD_STATE) + 1;
+    bool has_sets = false;
+    Status st =
+        changed_ts == sender->setless_ts ? OK : feed_is_needed(ctx, sender->storage, &has_sets);
+
+    if (st != OK)
+        return st;
+    if (has_sets)
+        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                           "this standby's program cannot follow a cluster with shards");
+    sender->setless_ts = changed_ts <= storage_installed_ts(sender->storage) + 1 ? changed_ts : 0;
+    return OK;
+}
+
+static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    int64_t deadline_ns = clock_mono_ns() + STREAM_NS;
+    Timestamp after_ts = args[2], ts;
+    bool found = false;
+
+    TRY(refuse_sets(ctx, sender));
+    TRY(run_verify(ctx, sender, args));
+    TRY(check_residency(ctx, sender));
+    if (!sender->cursor || log_cursor_ts(sender->cursor) != after_ts) {
+        log_cursor_free(sender->cursor);
+        sender->cursor = log_cursor_new(sender->storage, after_ts);
+    }
+    TRY(log_cursor_peek(ctx, sender->cursor, &ts)); /* no slot for a standby that is lost */
+    TRY(note_position(ctx, sender, args));
     if (sender->is_draining)
         TRY(end_if_drained(ctx, sender, after_ts));
     strbuf_clear(&sender->records);
     for (;;) {
-        TRY(log_cursor_next(ctx, sender->cursor, add_record, sender, &found));
+        TRY(log_cursor_peek(ctx, sender->cursor, &ts));
+        TRY(refuse_sets(ctx, sender));
+        found = ts != 0;
+        if (found)
+            TRY(log_cursor_next(ctx, sender->cursor, add_record, sender, &found));
         if (!found)
             sender->stream.has_caught_up = true;
         if (clock_mono_ns() >= deadline_ns)
@@ -304,6 +356,52 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
             TRY(host_sleep_until(ctx, clock_mono_ns() + sender->poll_ns));
     }
     TRY(send_records(ctx, sender, !found));
+done:
+    return st;
+}
+
+static Status add_part(Ctx *ctx, void *arg, uint8_t part, const StreamRecord *record)
+{
+    bytes_put_u8(&((Sender *)arg)->records, part);
+    return add_record(ctx, arg, record);
+}
+
+/* The standby is up to date once it has what was acknowledged when it asked. */
+static Status run_follow(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    ShardService *shards = server_shards(sender->conn->loop->server);
+    int64_t began_ns = clock_mono_ns();
+    FeedProgress progress = {0};
+
+    if (!shards)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "the primary has shards, but is not part of a cluster");
+    TRY(run_verify(ctx, sender, args));
+    TRY(check_residency(ctx, sender));
+    if (!sender->feed || sender->fed_ts != args[2]) {
+        scope_close(sender->feed_scope);
+        sender->feed_scope = scope_open(sender->scope, "feed");
+        sender->feed = feed_new(sender->feed_scope, shards, sender->storage, args[2]);
+    }
+    strbuf_clear(&sender->records);
+    sender->fed_ts = TIMESTAMP_MAX;
+    TRY(feed_step(ctx, sender->feed, add_part, sender, &progress));
+    TRY(note_position(ctx, sender, args));
+    for (Timestamp wanted_ts = progress.newest_ts, last_ts = args[2];;) {
+        bool is_current = progress.ts >= wanted_ts, has_advanced = progress.ts > last_ts;
+
+        sender->stream.has_caught_up |= is_current;
+        TRY(send_records(ctx, sender, is_current));
+        if (clock_mono_ns() - began_ns >= (is_current || has_advanced ? STREAM_NS : TICK_WAIT_NS))
+            break;
+        if (!has_advanced)
+            TRY(host_sleep_until(ctx, clock_mono_ns() + FEED_POLL_NS));
+        last_ts = progress.ts;
+        if (storage_synced_ts(sender->storage) > progress.ts)
+            TRY(feed_step(ctx, sender->feed, add_part, sender, &progress));
+    }
+    sender->fed_ts = progress.ts;
 done:
     return st;
 }
@@ -326,6 +424,7 @@ static const struct {
     {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
     {COMMAND_PART, 1, run_part},       {COMMAND_RELEASE, 1, run_release},
     {COMMAND_PARTIAL, 0, run_partial}, {COMMAND_MISSING, 0, run_missing},
+    {COMMAND_FOLLOW, 4, run_follow},
 };
 
 static Status dispatch(Ctx *ctx, Sender *sender)

@@ -14,6 +14,7 @@
 #include "server/replication/client.h"
 #include "server/replication/services.h"
 #include "session/monitor/replication.h"
+#include "shard/follow/follow.h"
 
 #include <inttypes.h>
 
@@ -30,7 +31,8 @@ struct Standby {
     CopyMark mark;
     Thread thread;
     _Atomic bool stopping;
-    bool was_current; /* at some point of the last request */
+    bool was_current;     /* at some point of the last request */
+    Unsharder *unsharder; /* while it follows a cluster with sets */
 };
 
 static Status connect_primary(Ctx *ctx, Scope *scope, Server *server, const _Atomic bool *hurry,
@@ -71,6 +73,50 @@ done:
     return st;
 }
 
+static Status open_copy(Ctx *ctx, const Settings *settings, const char *dir, Node **out)
+{
+    return node_open(ctx, &(NodeOptions){.dir = dir, .settings = settings, .replica = true}, out);
+}
+
+/* Copies the sets of a cluster beside `dir` one at a time, and merges them into it. */
+static Status copy_sets(Ctx *ctx, Server *server, Upstream *upstream, BackupSource *source,
+                        const char *dir)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "sets");
+    const char *set_dir = scope_printf(scope, "%s/set", dir);
+    Settings *settings = settings_copy(server->settings);
+    Node *node = NULL, *set = NULL;
+    Unsharder *unsharder;
+    bool found;
+
+    TRY(upstream_select_part(ctx, upstream, 1, &found));
+    if (!found)
+        goto done;
+    TRY(settings_set(ctx, settings, SETTING_AUDIT_DIR, STR("")));
+    TRY(open_copy(ctx, settings, dir, &node));
+    TRY(unsharder_open(ctx, scope, node, &unsharder));
+    TRY(unsharder_seed(ctx, unsharder, NULL));
+    for (uint32_t part = 2; found; part++) {
+        server_say(server, LOG_LEVEL_LOG, "copying %" PRIu64 " bytes of a set",
+                   source->manifest.checkpoint.bytes);
+        TRY(copy_checkpoint(ctx, source, set_dir));
+        TRY(open_copy(ctx, settings, set_dir, &set));
+        TRY(unsharder_seed(ctx, unsharder, node_storage(set)));
+        node_close_fast(set);
+        set = NULL;
+        TRY(files_remove_tree(ctx, files_os(), set_dir));
+        TRY(upstream_select_part(ctx, upstream, part, &found));
+    }
+    TRY(checkpoint_sync_log(ctx, node_storage(node)));
+done:
+    scope_close(scope);
+    node_close_fast(set);
+    node_close_fast(node);
+    settings_free(settings);
+    return st;
+}
+
 Status standby_seed(Ctx *ctx, Server *server)
 {
     Status st = OK;
@@ -94,6 +140,7 @@ Status standby_seed(Ctx *ctx, Server *server)
     TRY(copy_checkpoint(ctx, source, staging->dir));
     mark.base_ts = source->manifest.checkpoint.end_ts;
     TRY(copy_mark_write(ctx, staging->dir, &mark));
+    TRY(copy_sets(ctx, server, upstream, source, staging->dir));
     TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP));
     TRY(staging_commit(ctx, staging));
 done:
@@ -112,10 +159,12 @@ static Status read_position(Ctx *ctx, Standby *standby, const char **out)
 
     scope_reset(standby->scratch);
     TRY(checkpoint_sync_log(ctx, storage));
+    Timestamp ts = storage_installed_ts(storage);
+    if (standby->unsharder)
+        TRY(unsharder_rewind(ctx, standby->unsharder, &ts));
     TRY(timeline_read(ctx, standby->scratch, storage, &history));
     *out = scope_printf(standby->scratch, "%" PRIu64 " %" PRIu64 " %" PRIu64,
-                        timeline_database_id(&history), timeline_current(&history)->id,
-                        storage_installed_ts(storage));
+                        timeline_database_id(&history), timeline_current(&history)->id, ts);
 done:
     return st;
 }
@@ -133,9 +182,12 @@ static Status apply_message(Ctx *ctx, void *arg, Str message)
         FAIL(ctx, E_DATA_CORRUPTED, "the commit stream was damaged in transit");
     bool is_current = bytes_take_u8(&reader);
     while (reader.rest.len) {
+        uint8_t part = standby->unsharder ? bytes_take_u8(&reader) : FEED_COMMIT;
+
         TRY(stream_record_decode(ctx, &reader.rest, &record));
-        TRY(node_apply(ctx, standby->node, &record));
-        commits += record.commit_ts != 0;
+        TRY(standby->unsharder ? unsharder_take(ctx, standby->unsharder, part, &record)
+                               : node_apply(ctx, standby->node, &record));
+        commits += record.commit_ts != 0 && part == FEED_COMMIT;
     }
     standby->was_current |= is_current;
     replication_link_advance(link, storage_installed_ts(node_storage(standby->node)), commits);
@@ -145,7 +197,7 @@ done:
 }
 
 /* Follows on one connection. OK: a promotion is wanted, and the standby has caught up for it. */
-static Status follow(Ctx *ctx, Standby *standby)
+static Status follow_once(Ctx *ctx, Standby *standby, bool has_sets)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "upstream");
@@ -154,6 +206,8 @@ static Status follow(Ctx *ctx, Standby *standby)
     int64_t deadline_ns = 0;
     Upstream *upstream;
 
+    if (has_sets)
+        TRY(unsharder_open(ctx, scope, standby->node, &standby->unsharder));
     TRY(connect_primary(ctx, scope, standby->server, wants_promotion, &upstream));
     replication_link_set_peer(&standby->monitor->standby, upstream_address(upstream));
     do {
@@ -161,13 +215,25 @@ static Status follow(Ctx *ctx, Standby *standby)
             deadline_ns = clock_mono_ns() + CATCH_UP_NS;
         standby->was_current = false;
         TRY(read_position(ctx, standby, &position));
-        TRY(upstream_request(ctx, upstream, apply_message, standby, COMMAND_STREAM " %s %" PRIu64,
-                             position, standby->mark.id));
+        TRY(upstream_request(ctx, upstream, apply_message, standby, "%s %s %" PRIu64,
+                             has_sets ? COMMAND_FOLLOW : COMMAND_STREAM, position,
+                             standby->mark.id));
     } while (!deadline_ns || (!standby->was_current && clock_mono_ns() < deadline_ns));
     TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_RELEASE " %" PRIu64, standby->mark.id));
 done:
+    standby->unsharder = NULL;
     scope_close(scope);
     return st;
+}
+
+static Status follow(Ctx *ctx, Standby *standby)
+{
+    Status st = follow_once(ctx, standby, false);
+
+    if (st != E_FEATURE_NOT_SUPPORTED)
+        return st;
+    error_clear(ctx);
+    return follow_once(ctx, standby, true);
 }
 
 static void report(Standby *standby, Ctx *ctx)

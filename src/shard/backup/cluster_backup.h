@@ -20,8 +20,6 @@ typedef struct BackupSources {
    with shards and without a leader is an error, unless the backup `may_be_partial`. */
 Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Node *home,
                          bool may_be_partial, BackupSources *out);
-/* Raises 0A000 if the database has a sharded table, which a standby would lack. */
-Status shard_refuse_standby(Ctx *ctx, Storage *home);
 
 typedef struct ShardRestore {
     /* These sets are taken as far as their own archives or replicas reach, or left empty, instead

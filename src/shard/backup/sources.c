@@ -251,19 +251,6 @@ done:
     return st;
 }
 
-static Status refuse(Ctx *ctx, void *arg UNUSED, Str key UNUSED, Str row UNUSED)
-{
-    error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                "a standby cannot follow a cluster that has sharded tables");
-    error_hint(ctx, "Use backups with a log archive, or add nodes to the cluster.");
-    return E_FEATURE_NOT_SUPPORTED;
-}
-
-Status shard_refuse_standby(Ctx *ctx, Storage *home)
-{
-    return rows_each(ctx, home, &(KeyPlace){.relation = RELATION_SHARD_MAP}, refuse, NULL);
-}
-
 Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Node *home,
                          bool may_be_partial, BackupSources *out)
 {

@@ -12,7 +12,6 @@
 #include "shard/balance/contents.h"
 #include "shard/balance/move.h"
 #include "shard/health/events.h"
-#include "shard/health/health.h"
 #include "shard/health/notes.h"
 #include "txn/key_watch.h"
 #include "txn/lock.h"
@@ -183,18 +182,10 @@ typedef struct Choice {
     Coordinator *coordinator;
     uint64_t bytes_max; /* 0: no limit */
     const Catalog *catalog;
-    const char *obstacle; /* to sharding any table that has not asked for it; NULL: none */
-    const Table *table, *deferred;
-    const char *deferred_for;
-} Choice;
 
-/* A standby cannot follow sharded tables, and growth must not break it. */
-static const char *find_obstacle(Coordinator *coordinator, Scope *scope)
-{
-    return health_may_have_standby(health_assess(coordinator->service, scope))
-               ? "a standby may follow the cluster"
-               : NULL;
-}
+    const Table *table, *deferred;
+
+} Choice;
 
 static bool is_content(void *arg, const Object *object)
 {
@@ -214,12 +205,8 @@ static bool is_content(void *arg, const Object *object)
     bool is_asked = layout.is_sharded || placement != PLACEMENT_NONE;
     if (!is_asked && bytes <= choice->bytes_max)
         return true;
-    const char *obstacle = layout.is_incremental ? "it is an incremental view"
-                           : is_asked            ? NULL
-                                                 : choice->obstacle;
-    if (obstacle) {
+    if (layout.is_incremental) {
         choice->deferred = table;
-        choice->deferred_for = obstacle;
         return true;
     }
     if (blocks_has(choice->coordinator->blocks, table->relation_id, NULL))
@@ -254,15 +241,12 @@ static void choose(Scope *scope, Choice *choice)
 {
     Notes *notes = choice->coordinator->service->notes;
 
-    choice->obstacle = find_obstacle(choice->coordinator, scope);
     catalog_each(choice->catalog, OBJECT_TABLE, is_content, choice);
     if (choice->deferred)
         notes_put(notes,
                   (Note){PROBLEM_SHARDING_DEFERRED, 0,
-                         scope_printf(
-                             scope,
-                             "a table has outgrown auto_shard_size and stays unsharded, because %s",
-                             choice->deferred_for),
+                         "a table has outgrown auto_shard_size and stays unsharded, because it is "
+                         "an incremental view",
                          scope_printf(scope, "table %s",
                                       table_full_name(choice->catalog, scope, choice->deferred))});
     else if (!choice->table)

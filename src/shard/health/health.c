@@ -90,13 +90,13 @@ bool health_is_cut(const Standing *standing, NodeId one, NodeId other)
     return reports_cut(standing, one, other) || reports_cut(standing, other, one);
 }
 
-bool health_may_have_standby(const Standing *standing)
+Timestamp health_standby_ts(const Standing *standing)
 {
-    bool may = false;
+    Timestamp ts = TIMESTAMP_MAX;
 
     for (uint32_t i = 0; i < standing->nodes_count; i++)
-        may |= !standing->nodes[i].has_report || standing->nodes[i].report.has_standby;
-    return may;
+        ts = MIN(ts, standing->nodes[i].has_report ? standing->nodes[i].report.standby_ts : 0);
+    return ts;
 }
 
 bool health_is_majority_without(const GroupStanding *group, const NodeSet *nodes, NodeId id)

@@ -67,8 +67,8 @@ const SeatState *health_seat(const GroupStanding *group, NodeId id);
 int64_t health_unfit_ms(const Standing *standing, NodeId id);
 /* Either node's current report says that it cannot reach the other. */
 bool health_is_cut(const Standing *standing, NodeId one, NodeId other);
-/* A node has a standby's slot, or has not reported. */
-bool health_may_have_standby(const Standing *standing);
+/* As ShardService.standby_ts. */
+Timestamp health_standby_ts(const Standing *standing);
 /* Whether those of `nodes` other than `id` are a majority of the group's voters. */
 bool health_is_majority_without(const GroupStanding *group, const NodeSet *nodes, NodeId id);
 

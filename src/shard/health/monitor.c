@@ -28,7 +28,8 @@ struct Monitor {
 
     /* The thread's own. The times are 0 while the condition does not hold. */
     Announcer *announcer;
-    bool is_full, has_standby;
+    bool is_full;
+    Timestamp standby_ts;
     int64_t unfit_ns, published_ns;
     int64_t leaderless_ns[SETS_MAX], unavailable_ns[SETS_MAX];
     uint64_t published_hash;
@@ -80,9 +81,11 @@ static void read_database(Monitor *self, Scope *scope, Coordinator *coordinator)
     mutex_unlock(&self->mutex);
     read_used_sets(self, node->storage);
     retention_status(node->storage, retention);
-    self->has_standby = false;
-    for (uint32_t i = 0; i < retention->slots_count; i++)
-        self->has_standby |= strcmp(retention->slots[i].name, ARCHIVE_SLOT) != 0;
+    self->standby_ts = TIMESTAMP_MAX;
+    for (uint32_t i = 0; i < retention->slots_count; i++) {
+        if (strcmp(retention->slots[i].name, ARCHIVE_SLOT) != 0)
+            self->standby_ts = MIN(self->standby_ts, MAX(retention->slots[i].ts, 1));
+    }
     replicas_note_archive(self->service, 0, coordinator->is_leading ? node : NULL);
 }
 
@@ -130,7 +133,7 @@ static void publish(Monitor *self, Scope *scope)
     ShardService *service = self->service;
     NodeReport report = {.disk = resources_disk_space(
                              settings_string(service->settings, SETTING_DATA_DIRECTORY).ptr),
-                         .has_standby = self->has_standby,
+                         .standby_ts = self->standby_ts,
                          .archive_hash = hash_archive(service),
                          .cut_off = find_cut_off(*service->home)};
     bool is_unfit = false;
@@ -200,6 +203,7 @@ static void watch(Monitor *self, const Standing *standing)
             self->unfit.ids[self->unfit.count++] = standing->nodes[i].id;
     }
     self->service->has_cut_link = has_cut_link;
+    self->service->standby_ts = health_standby_ts(standing);
     mutex_unlock(&self->mutex);
 }
 

@@ -61,7 +61,7 @@ void node_report_encode(StrBuf *out, const NodeReport *report, bool with_figures
         bytes_put_u64(out, report->disk.available_bytes);
         bytes_put_u64(out, (uint64_t)report->unfit_ms);
     }
-    bytes_put_u8(out, report->has_standby);
+    bytes_put_u64(out, with_figures ? report->standby_ts : report->standby_ts == TIMESTAMP_MAX);
     bytes_put_u64(out, report->archive_hash);
     node_set_encode(out, &report->cut_off);
     bytes_put_u32(out, report->groups_count);
@@ -92,7 +92,7 @@ bool node_report_decode(Scope *scope, Str encoded, NodeReport *out)
     *out = (NodeReport){.disk.total_bytes = bytes_take_u64(&reader)};
     out->disk.available_bytes = bytes_take_u64(&reader);
     out->unfit_ms = (int64_t)(bytes_take_u64(&reader) & INT64_MAX);
-    out->has_standby = bytes_take_u8(&reader);
+    out->standby_ts = bytes_take_u64(&reader);
     out->archive_hash = bytes_take_u64(&reader);
     node_set_decode(&reader, &out->cut_off);
     uint32_t groups_count = bytes_take_count(&reader, GROUP_BYTES_MIN);

@@ -12,8 +12,8 @@
 
 typedef struct NodeReport {
     DiskSpace disk;
-    int64_t unfit_ms; /* for how long it has been unable to write; 0: it is able */
-    bool has_standby;
+    int64_t unfit_ms;      /* for how long it has been unable to write; 0: it is able */
+    Timestamp standby_ts;  /* the oldest slot of a standby; TIMESTAMP_MAX: none; 0: not known */
     uint64_t archive_hash; /* of the location of its log archive; 0: it has none */
     NodeSet cut_off;       /* live nodes that it cannot reach */
     uint32_t groups_count, notes_count;

@@ -4,6 +4,7 @@
 // locks. It ends with its connection or with the leader's term, and is never reopened. A call that
 // only reads leaves nothing behind.
 #include "shard/set/participant.h"
+#include "storage/export/cursor.h"
 #include "storage/replica/replica.h"
 #include "txn/hidden.h"
 #include "txn/lock.h"
@@ -26,6 +27,9 @@ void branch_reset(Branch *branch)
     scope_close(branch->backup_scope);
     branch->backup_scope = NULL;
     branch->backup = NULL;
+    log_cursor_free(branch->log);
+    branch->log = NULL;
+    branch->log_records = 0;
     fragment_run_end(branch);
     if (branch->txn)
         txn_abort(branch->txn);
@@ -66,7 +70,8 @@ void branch_leave(Served *call, bool aborts)
 {
     Participant *self = call->participant;
     Branch *branch = call->branch;
-    bool ends = aborts || !(branch->number || branch->watch || branch->fragment || branch->backup);
+    bool ends = aborts || !(branch->number || branch->watch || branch->fragment || branch->backup ||
+                            branch->log);
 
     scope_reset(branch->scope);
     if (ends)

@@ -93,6 +93,8 @@ struct Branch {
     struct FragmentRun *fragment;
     Scope *backup_scope;
     struct BackupSource *backup;
+    struct LogCursor *log;
+    uint64_t log_records; /* of its next commit, that have been sent */
 };
 
 /* participant.c */
@@ -184,5 +186,8 @@ bool watch_is_active(Participant *self);
 
 /* fragment_run.c */
 void fragment_run_end(Branch *branch);
+
+/* log.c: moves the slot of a replica to ShardService.standby_ts. */
+void log_keep_for_standbys(const ShardService *service, Storage *storage);
 
 #endif

@@ -43,6 +43,7 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
     txn_manager_follow_horizon(node->txns, &replica->participant.service->horizon);
     retention_set_limit(node->storage,
                         (uint64_t)settings_int(replica->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE));
+    log_keep_for_standbys(replica->participant.service, node->storage);
     TRY(timeline_read(ctx, scope, node->storage, &history));
     replica->database_id = timeline_database_id(&history);
     TRY(participant_start(ctx, &replica->reader, NULL, node));
@@ -370,6 +371,10 @@ static void watch_group(Replica *self)
     mutex_lock(&leader->mutex);
     replicas_note_archive(leader->service, self->id, leader->is_serving ? leader->node : NULL);
     mutex_unlock(&leader->mutex);
+    mutex_lock(&self->reader.mutex);
+    if (self->reader.is_serving)
+        log_keep_for_standbys(leader->service, self->reader.node->storage);
+    mutex_unlock(&self->reader.mutex);
 }
 
 void replica_supervise(Ctx *ctx, Replica *self, const ReplicaOrders *orders)

@@ -62,6 +62,7 @@ Status upkeep_serve_leftovers(Ctx *ctx, Served *call)
     mutex_lock(&archive->mutex);
     bool has_leftovers = archive->state && archive->commit_ts < ts;
     mutex_unlock(&archive->mutex);
+    has_leftovers |= call->service->standby_ts && call->service->standby_ts < ts;
     for (size_t i = 0; ts && !has_leftovers && i < ARRAY_COUNT(kept); i++)
         TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = kept[i]}, note_row,
                       &has_leftovers));

@@ -53,6 +53,9 @@ typedef struct OverflowWrite {
 /* As writeset_put or writeset_delete. Also writes the values that have changed, and deletes those
  * that the row no longer has. A row that is replaced by a stub must be locked (OVERFLOW-3). */
 Status overflow_write(Ctx *ctx, Storage *storage, WriteSet *set, const OverflowWrite *write);
+/* Repeats another storage's write of a row or an entry. This one may have further entries for the
+   row, which go when that write shows that they are out of date. */
+Status overflow_repeat(Ctx *ctx, Storage *storage, WriteSet *set, const OverflowWrite *write);
 
 typedef struct OverflowReader {
     const Snapshot *snapshot;

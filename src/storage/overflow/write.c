@@ -118,3 +118,46 @@ Status overflow_write(Ctx *ctx, Storage *storage, WriteSet *set, const OverflowW
 done:
     return st;
 }
+
+static Status drop_unlisted(Ctx *ctx, Storage *storage, WriteSet *set, const KeyPlace *row,
+                            Str columns)
+{
+    Change change = {
+        .ctx = ctx,
+        .scope = scope_open(NULL, "overflow write"),
+        .set = set,
+        .row = row,
+        .newest = {.view = storage_view_pin(storage), .read_ts = TIMESTAMP_MAX, .own = set}};
+    Status st = get_entry(&change, OVERFLOW_DIRECTORY, &change.directory);
+
+    for (size_t i = 0; st == OK && i < change.directory.len / sizeof(uint32_t); i++) {
+        if (!lists(columns, stub_word(change.directory, i)))
+            st = set_entry(&change, stub_word(change.directory, i), STR(""));
+    }
+    storage_view_unpin(change.newest.view);
+    scope_close(change.scope);
+    return st;
+}
+
+Status overflow_repeat(Ctx *ctx, Storage *storage, WriteSet *set, const OverflowWrite *write)
+{
+    static const uint32_t directory = OVERFLOW_DIRECTORY;
+    Status st = OK;
+    const KeyPlace *at = &write->at;
+    bool is_entry = at->relation & RELATION_OVERFLOW_BIT;
+    size_t row_key_bytes = at->key.len - MIN(at->key.len, sizeof directory);
+
+    if (!is_entry && !(write->row && overflow_is_stub(*write->row)))
+        return overflow_write(ctx, storage, set, write);
+    if (!write->row)
+        return writeset_delete(ctx, set, at->relation, at->key, write->seen_ts);
+    if (is_entry && row_key_bytes &&
+        memcmp(at->key.ptr + row_key_bytes, &directory, sizeof directory) == 0)
+        TRY(drop_unlisted(
+            ctx, storage, set,
+            &(KeyPlace){at->relation & ~RELATION_OVERFLOW_BIT, {at->key.ptr, row_key_bytes}},
+            *write->row));
+    TRY(writeset_put(ctx, set, at->relation, at->key, *write->row, write->seen_ts));
+done:
+    return st;
+}

@@ -28,7 +28,7 @@ struct Receiver {
     File *file; /* the last of them, while it is written */
 };
 
-static Receiver *receiver_new(Storage *storage)
+Receiver *receiver_new(Storage *storage)
 {
     Receiver *receiver = mem_alloc(sizeof *receiver);
 
@@ -210,21 +210,28 @@ done:
     return st;
 }
 
-Status storage_receive(Ctx *ctx, Storage *storage, const StreamRecord *record, WriteSet **out)
+Status receiver_take(Ctx *ctx, Receiver *receiver, const StreamRecord *record, WriteSet **out)
 {
-    bool installed = record->commit_ts && record->commit_ts <= storage_installed_ts(storage);
-
-    ASSERT(storage_is_replica(storage) && storage->dir);
-    if (!storage->replication.receiver)
-        storage->replication.receiver = receiver_new(storage);
-    Receiver *receiver = storage->replication.receiver;
     *out = NULL;
-    if (record->kind == STREAM_COMMIT) /* REPLICA-2 */
-        return installed ? OK : receive_small(ctx, receiver, record->payload, out);
-    if (!installed && record->kind != STREAM_BEGIN && record->kind != STREAM_ABORT)
+    if (record->kind == STREAM_COMMIT)
+        return receive_small(ctx, receiver, record->payload, out);
+    if (record->kind != STREAM_BEGIN && record->kind != STREAM_ABORT)
         return continue_large(ctx, receiver, record, out);
     discard_large(receiver);
     if (record->kind == STREAM_BEGIN)
         receiver->decoder = writeset_decoder_new(receiver->scope, receiver->large);
+    return OK;
+}
+
+Status storage_receive(Ctx *ctx, Storage *storage, const StreamRecord *record, WriteSet **out)
+{
+    ASSERT(storage_is_replica(storage) && storage->dir);
+    if (!storage->replication.receiver)
+        storage->replication.receiver = receiver_new(storage);
+    if (!record->commit_ts || record->commit_ts > storage_installed_ts(storage))
+        return receiver_take(ctx, storage->replication.receiver, record, out);
+    *out = NULL; /* REPLICA-2 */
+    if (record->kind != STREAM_COMMIT)
+        discard_large(storage->replication.receiver);
     return OK;
 }

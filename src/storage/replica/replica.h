@@ -8,6 +8,14 @@
 
 #include "storage/replica/outbox.h"
 
+/* Makes write sets of a commit stream. Their files are spooled into the storage. */
+typedef struct Receiver Receiver;
+Receiver *receiver_new(Storage *storage);
+/* NULL allowed. */
+void receiver_free(Receiver *receiver);
+/* *out is NULL until a transaction is complete, and lives until the next call. */
+Status receiver_take(Ctx *ctx, Receiver *receiver, const StreamRecord *record, WriteSet **out);
+
 /* Any thread. */
 bool storage_is_replica(const Storage *storage);
 /* Takes the next record. *out is the write set of a transaction that is now complete and not yet

@@ -11,16 +11,11 @@
 /* Where commits are durable elsewhere, the local WAL is synced this rarely. */
 #define REPLICA_SYNC_NS INT64_C(50000000)
 
-typedef struct Receiver Receiver;
-
 typedef struct Replication {
     _Atomic bool is_replica;
     _Atomic(Outbox *) outbox; /* of a Raft leader */
     Receiver *receiver;       /* of a replica that has received something */
 } Replication;
-
-/* NULL allowed. */
-void receiver_free(Receiver *receiver);
 
 /* One transaction on its way into the outbox. */
 typedef struct Shipment {
