@@ -7,6 +7,7 @@
 #include "explain/explain.h"
 
 #include "os/clock.h"
+#include "session/route/delegation.h"
 #include <stdlib.h>
 
 #include <stdio.h>
@@ -422,6 +423,8 @@ Status session_explain(Session *session, Run *run)
     int64_t planning_ns = clock_mono_ns();
     TRY(session_plan(session, what.ast, what.text, &params, &params_count, &plan));
     planning_ns = clock_mono_ns() - planning_ns;
+    if (options.analyze && session->routing.context.enabled && !session->nested.frame)
+        TRY(delegation_enter(session, &plan, true));
     int64_t running_ns = clock_mono_ns();
     counters = (ExecCounters){
         plan.nodes_count, scope_new_array(session->request.scope, ExecCounter, plan.nodes_count),

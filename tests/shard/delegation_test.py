@@ -184,7 +184,8 @@ def test_eventual_reads_use_the_local_replicas(server):
             first.rows(f"UPDATE nearby SET v = 1 WHERE k = {number}")
             expect_equal(first.rows("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
                                     "SELECT sum(v), dbaspot_cluster_node() FROM nearby; COMMIT"), [[str(number), first.node]])
-        wait_for(lambda: "Nodes: 1" in str(first.rows("EXPLAIN ANALYZE SELECT sum(v) FROM nearby")), "local replicas")
+        wait_for(lambda: all("Nodes: 1" in str(first.rows("EXPLAIN ANALYZE SELECT sum(v) FROM nearby")) for _ in range(20)),
+                 "local replicas")
         nodes = server.cluster.roles()
         server.process = nodes[1].process
         for node in nodes[::2]:
