@@ -13,8 +13,8 @@ Output is shown for tests that fail, and their most telling lines are repeated a
 line printed is `N passed, N failed` over all cases, and the exit status is 1 when anything failed
 or nothing ran.
 
-Unless TMPDIR is set, the tests' temporary files go to /dev/shm if that has 8 GB free. The unit tests
-of the file and storage layers still use /tmp, and so do make soak and make integration.
+Unless TMPDIR is set, the tests' temporary files go to /dev/shm if that has 8 GB free. The unit
+tests of the file and storage layers still use /tmp, and so do make soak and make integration.
 """
 
 import argparse

@@ -13,7 +13,8 @@
 #include "txn/journal/audit.h"
 #include "txn/rows/rows_int.h"
 
-#define FORMAT_WITH_LOADS            5u /* of a branch: the length and image of its loads, then its row */
+/* Of a branch: the length and image of its loads, then its row. */
+#define FORMAT_WITH_LOADS            5u
 #define FORMAT_WITH_BRANCHES         4u /* only for those that have some */
 #define FORMAT                       3u
 #define FORMAT_WITHOUT_WRITTEN_MODES 2u

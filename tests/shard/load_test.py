@@ -127,7 +127,8 @@ def test_an_erasure_reaches_the_copies_of_a_move(program):
         leader.rows("INSERT INTO t VALUES (1, 'erase-me' || '-7f3a'), (2, 'kept')")
         cluster.await_shards()
         with cluster.stopped_at(leader, "move-copied", lambda: leader.rows("ALTER TABLE t SET (shards = 2)")):
-            leader.rows("SELECT dbaspot_rebalance_pause(); DELETE FROM t WHERE k = 1")
+            leader.rows("SELECT dbaspot_rebalance_pause()")
+        leader.rows("DELETE FROM t WHERE k = 1")
         leader.rows("VACUUM (ERASE)")
         wait_for(lambda: cluster.value("SELECT bool_and(erased) FROM dbaspot.erasure") == "t", "the erasure")
         cluster.rows("SELECT dbaspot_rebalance_resume()")

@@ -9,8 +9,6 @@
 #include "shard/shard.h"
 #include "storage/replica/stream.h"
 
-#define RELATION_FOLLOWED 46u
-
 /* A feed's records each come with a byte: 0 for the home group, a set's id, or one of these. */
 typedef enum FeedPart {
     FEED_SETS = 254,   /* the payload has the ids of the sets that the next commits come from */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A part with a file is a segment of the snapshot's manifest. See table_part.h.
+// A part with a file is a segment of the snapshot's manifest, so the file is valid for as long as
+// the snapshot is open. See table_part.h.
 #include "storage/table/table_part.h"
 
 #include "storage/table/table_int.h"
