@@ -46,6 +46,7 @@ typedef struct Cursor {
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
     TxnMoment opened;
+    StrBuf *packed; /* its rows, if it was declared on a follower (route/cursors.h); else NULL */
 } Cursor;
 
 typedef struct Portal {

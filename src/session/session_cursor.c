@@ -6,6 +6,7 @@
 #include "session/session_cursor.h"
 #include "session/binary_cursor.h"
 #include "session/open_query.h"
+#include "session/route/cursors.h"
 #include "session/session_int.h"
 
 #include <stdio.h>
@@ -222,6 +223,7 @@ Status session_fetch(Session *session, Run *run)
     if (portal->cursor == NULL)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "FETCH from a portal that was not declared is not supported");
+    TRY(cursors_unpack_rows(session, &session->ctx, portal));
     /* Where the fetch would end in an endless result tells how many rows it needs. */
     portal->cursor->fetching = true;
     st = open_query_fill(portal->query, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end);
@@ -265,8 +267,7 @@ void session_keep_cursors(Session *session)
     }
 }
 
-/* True if the cursor was declared while the savepoint, or one inside it, stood. */
-static bool declared_since(const Portal *portal, const Savepoint *savepoint)
+bool portal_is_within(const Portal *portal, const Savepoint *savepoint)
 {
     const Savepoint *at = portal->savepoint;
 
@@ -284,7 +285,7 @@ void session_close_cursors_since(Session *session, const Savepoint *savepoint)
     while (strmap_next(session->portals, &at, &name, &value)) {
         const Portal *portal = value;
         if ((portal->cursor ? portal->cursor->kept : portal->query == NULL) ||
-            !declared_since(portal, savepoint))
+            !portal_is_within(portal, savepoint))
             continue;
         session_close_portal(session, portal->name);
         at = 0;

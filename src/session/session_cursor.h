@@ -15,6 +15,8 @@ Status session_fetch(Session *session, Run *run);
 Status session_close_cursor(Session *session, const AstClose *ast);
 /* 34000 if there is none. */
 Portal *session_cursor_find(Session *session, Str name);
+/* True if the portal was opened while the savepoint, or one inside it, stood. */
+bool portal_is_within(const Portal *portal, const Savepoint *savepoint);
 /* COMMIT keeps the cursors WITH HOLD, ROLLBACK TO closes what was declared since. */
 void session_keep_cursors(Session *session);
 void session_close_cursors_since(Session *session, const Savepoint *savepoint);

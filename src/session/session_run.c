@@ -17,6 +17,7 @@
 #include "exec/demand/stream.h"
 #include "session/audit/audit.h"
 #include "session/open_query.h"
+#include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
 #include "session/session_constraints.h"
@@ -302,10 +303,16 @@ done:
 /* Keeps a copy for a portal that is fetched in parts. */
 static Status keep_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
+    Status st = OK;
     RunSink *sink = arg;
+    Portal *portal = sink->run->portal;
 
-    return result_store_add(ctx, sink->run->portal->rows, batch,
-                            sink->plan->result_columns_count + sink->plan->cursor_keys.count);
+    if (portal->cursor && portal->cursor->packed)
+        TRY(cursors_pack_rows(sink->session, ctx, portal, batch));
+    TRY(result_store_add(ctx, portal->rows, batch,
+                         sink->plan->result_columns_count + sink->plan->cursor_keys.count));
+done:
+    return st;
 }
 
 /* Sends up to rows_max kept rows; *suspended if more may be left. */
@@ -461,7 +468,9 @@ static bool runs_on_demand(const Session *session, const Run *run)
         (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
          !exec_stream_matters(plan)))
         return false;
-    return session_coordinates(session) ? !plan->is_small : open_query_suits(session, plan);
+    if (!session_coordinates(session))
+        return open_query_suits(session, plan);
+    return cursor ? !cursors_suit_plan(plan) : !plan->is_small;
 }
 
 static void free_plan(void *plan)
@@ -499,6 +508,14 @@ done:
     return st;
 }
 
+static Status fill_portal(Session *session, Run *run)
+{
+    if (!run->declared || !session_coordinates(session))
+        return execute_once(session, run);
+    cursors_make_portable(run->declared);
+    return cursors_defer_error(session, execute_once(session, run));
+}
+
 static Status execute(Session *session, Run *run)
 {
     Status st = OK;
@@ -515,7 +532,7 @@ static Status execute(Session *session, Run *run)
             /* Anew: a run that was given up may have left rows. */
             portal->rows = session_result_store(session, portal->scope);
             TRY(runs_on_demand(session, run) ? open_portal(session, run)
-                                             : execute_once(session, run));
+                                             : fill_portal(session, run));
             portal->complete = true;
         }
         if (run->declared) {

@@ -247,6 +247,46 @@ def test_copy_stays_unless_it_may_need_the_leader(server):
         expect_equal(client.rows("SELECT count(*), (SELECT count(*) FROM child), (TABLE at_home) FROM loaded"), [["4916", "0", "1"]])
 
 
+def test_cursors_stay_and_go_along(server):
+    table = Table(server, "browsed")
+    table.nodes[table.home].rows("""CREATE TYPE mood AS ENUM ('calm', 'wild');
+        CREATE TABLE pages (k int PRIMARY KEY, m mood, t text) WITH (shards = 3);
+        CREATE FUNCTION negate(n int) RETURNS void LANGUAGE plpgsql AS 'BEGIN UPDATE pages SET k = -k WHERE k = n; END';
+        INSERT INTO pages SELECT g, 'wild', repeat('x', 20) || g FROM generate_series(1, 5000) g""")
+    where, leave = "SELECT dbaspot_cluster_node()", "SELECT count(*) FROM pg_cursors"
+
+    def page(k):
+        return [[str(k), "wild", f"{'x' * 20}{k}"]]
+
+    for node, level, moves in itertools.product(table.nodes, LEVELS, (False, True)):
+        with table.visit(node, table.second, level) as client:
+            client.rows("DECLARE a SCROLL CURSOR FOR SELECT * FROM pages ORDER BY k; SAVEPOINT s; SAVEPOINT t")
+            expect_equal(wire.error_of(extended(client, "DECLARE b CURSOR FOR SELECT k * 2 FROM pages WHERE k = $1", 7)), None)
+            client.rows("RELEASE t; SAVEPOINT u; DECLARE gone CURSOR FOR TABLE pages; CLOSE gone; UPDATE pages SET t = '' WHERE k = 4001")
+            expect_equal(client.rows("MOVE 3999 IN a; FETCH a"), page(4000))
+            expect_equal(client.value(where), table.second)
+            if moves:
+                expect_equal((client.value(leave), client.value(where)), ("2", table.home))
+            expect_equal((client.rows("FETCH a"), client.rows("FETCH ABSOLUTE 2 FROM a")), (page(4001), page(2)))
+            client.rows("ROLLBACK TO u")
+            expect_equal(first_value(extended(client, "FETCH b")), "14")
+            client.rows("ROLLBACK TO s")
+            expect_equal(client.rows("FETCH a"), page(3))
+            expect_error(client, "FETCH b", "34000")
+
+    for change in ("UPDATE pages SET k = -9 WHERE k = 9", "SELECT negate(9)"):
+        with table.visit(table.first, table.second) as client:
+            client.rows(f"SELECT negate(8); DECLARE c CURSOR FOR SELECT k FROM pages WHERE k = 9; MOVE c; {change}; {leave}")
+            expect_equal(client.rows("DELETE FROM pages WHERE CURRENT OF c RETURNING k"), [["-9"]])
+    for query, first in (("SELECT k, repeat(t, 100) FROM pages ORDER BY k", "1"), ("SELECT 10 / (5000 - k) FROM (TABLE pages ORDER BY k OFFSET 0) s", "0"),
+                         ("SELECT k FROM pages ORDER BY k FOR UPDATE", "1")):
+        with table.visit(table.first, table.second) as client:
+            expect_equal((client.rows(f"DECLARE d CURSOR FOR {query}; FETCH d")[0][0], client.value(where)), (first, table.home))
+    with table.nodes[table.first].connect() as client:
+        client.rows("BEGIN; DECLARE e CURSOR FOR SELECT k FROM pages ORDER BY k")
+        expect_equal([client.value(text) for text in ("FETCH e", where, leave, "FETCH e", where)], ["1", table.first, "1", "2", table.home])
+
+
 def test_a_slow_client_delays_nobody(server):
     table = Table(server, "streamed")
     count, width = 3000, 10000

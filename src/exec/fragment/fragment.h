@@ -8,6 +8,11 @@
 #include "base/bytes.h"
 #include "exec/exec.h"
 
+/* batch_codec.c. A batch is led by its length; long values of a decoded one stay in the bytes. */
+Status batch_encode(Ctx *ctx, Scope *scratch, const Batch *batch, uint32_t columns_count,
+                    StrBuf *out);
+Status batch_decode(Ctx *ctx, Scope *scope, ByteReader *reader, Batch *out);
+
 /* The common shards of a fragment's relations. */
 typedef struct FragmentShards {
     uint32_t count;    /* 0: the fragment must run on the coordinator */

@@ -40,11 +40,6 @@ Status fragment_encode_exprs(Worker *worker, ExprList exprs, StrBuf *out);
 Status fragment_decode_exprs(Ctx *ctx, Scope *scope, ByteReader *reader, ExprList *out);
 Status fragment_check(Ctx *ctx, const ByteReader *reader);
 
-/* batch_codec.c. A batch is led by its length; long values of a decoded one stay in the bytes. */
-Status batch_encode(Ctx *ctx, Scope *scratch, const Batch *batch, uint32_t columns_count,
-                    StrBuf *out);
-Status batch_decode(Ctx *ctx, Scope *scope, ByteReader *reader, Batch *out);
-
 /* routes.c. Each row goes to the list of the shard that its keys belong to, or without keys to the
    only list. */
 typedef struct Routes {

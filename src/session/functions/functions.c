@@ -7,6 +7,7 @@
 #include "func/datum_kernel.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
+#include "session/route/cursors.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "sql/plan/cursor_key.h"
@@ -29,7 +30,7 @@ Status session_server_address(Session *session, FuncCall *call, const Datum *arg
 static Status current_key(Session *session, FuncCall *call, Str name, const Table *table, Str *out)
 {
     Status st = OK;
-    const Portal *portal = strmap_get(session->portals, name);
+    Portal *portal = strmap_get(session->portals, name);
     uint32_t column = 0, matches = 0;
     bool is_locked = false;
     Batch batch;
@@ -51,6 +52,7 @@ static Status current_key(Session *session, FuncCall *call, Str name, const Tabl
     if (portal->cursor->hold && portal->cursor->kept)
         FAIL(call->ctx, E_INVALID_CURSOR_STATE,
              "cursor \"%.*s\" is held from a previous transaction", STR_ARGS(name));
+    TRY(cursors_unpack_rows(session, call->ctx, portal));
     if (portal->row_at == 0 || portal->row_at > result_store_rows(portal->rows))
         FAIL(call->ctx, E_INVALID_CURSOR_STATE, "cursor \"%.*s\" is not positioned on a row",
              STR_ARGS(name));

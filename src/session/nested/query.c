@@ -200,7 +200,9 @@ static inline Status prepare(Execution *e)
     }
     if (!fit)
         FAIL(&session->ctx, E_INTERNAL, "a variable does not have its declared type");
-    if (UNLIKELY(e->query->plan->needs_leader))
+    if (UNLIKELY(e->query->plan->needs_leader ||
+                 (session->routing.context.enabled &&
+                  !delegation_suits_cursors(session, &e->query->plan->statement))))
         TRY(move_to_leader(session, &session->ctx));
 done:
     return st;

@@ -154,6 +154,15 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
     return suits;
 }
 
+bool delegation_suits_cursors(const Session *session, const PlannedStatement *plan)
+{
+    Survey survey = {.catalog = session->catalog};
+
+    if (!plan->reads_only && route_has_named_portals(session))
+        survey_plan(&survey, plan->plan);
+    return !survey.removes_keys;
+}
+
 bool delegation_suits_session(const Session *session)
 {
     return txn_manager_has_shards(session->node->txns) &&
@@ -350,8 +359,9 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
     move_offer(session, run, plan);
     if (!session_coordinates(session))
         return OK;
-    if (plan->catalog_version != session->routing.admitted_version &&
-        !delegation_suits_plan(session, plan))
+    if (!delegation_suits_cursors(session, plan) ||
+        (plan->catalog_version != session->routing.admitted_version &&
+         !delegation_suits_plan(session, plan)))
         return move_to_leader(session, &session->ctx);
     return begin_statement(session, run->scope, plan, delegation_holds_rows(session, plan));
 }

@@ -15,6 +15,9 @@
 bool delegation_suits_session(const Session *session);
 /* Whether the statement needs nothing that only the leader has. The plan may be unoptimised. */
 bool delegation_suits_plan(const Session *session, const PlannedStatement *plan);
+/* False if it may remove a key while a cursor is open. WHERE CURRENT OF follows such changes, and
+   the record of them does not go along to the leader. */
+bool delegation_suits_cursors(const Session *session, const PlannedStatement *plan);
 /* Both, and the node holds a delegation for its tables or the transaction is delegated already. */
 bool delegation_admits(Session *session, const PlannedStatement *plan);
 bool delegation_admits_call(Session *session);

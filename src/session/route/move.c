@@ -5,6 +5,7 @@
 #include "session/route/move.h"
 
 #include "session/audit/audit.h"
+#include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/session_replay.h"
 
@@ -64,7 +65,7 @@ bool move_take(Session *session)
     const Request *request = &session->request;
 
     if (session->ctx.error.status != STATUS_MOVE || !routing->context.can_rewind ||
-        request->run.rows_sent || route_has_named_portals(session))
+        request->run.rows_sent || !cursors_are_portable(session))
         return false;
     error_clear(&session->ctx);
     session_audit_retract(session);

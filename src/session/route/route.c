@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "catalog/temporary.h"
 #include "session/notify/notify.h"
+#include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 #include "sql/plan/traits.h"
@@ -32,7 +33,7 @@ typedef struct Routed {
     Str text;
     const Prepared *prepared;
     bool names_portal;
-    bool is_direct; /* a query, modification, CALL or COPY FROM STDIN by itself */
+    bool is_direct; /* a query, modification, DECLARE, CALL or COPY FROM STDIN by itself */
     bool is_parse;
 } Routed;
 
@@ -76,6 +77,12 @@ static Need need_of_cursor(Routed *routed, const AstDeclareCursor *cursor)
 {
     routed->ast = cursor->query;
     return cursor->hold ? NEED_LEADER : NEED_STAY;
+}
+
+/* A transaction that a follower coordinates has its cursors there. */
+static Need need_of_open_cursor(const Session *session, Need otherwise)
+{
+    return session_coordinates(session) ? NEED_NOTHING : otherwise;
 }
 
 static Need need_of_copy(Routed *routed, const AstCopy *copy)
@@ -198,7 +205,7 @@ bool session_can_move(const Session *session)
 {
     const Routing *routing = &session->routing;
 
-    if (route_has_named_portals(session) || session->block == BLOCK_FAILED)
+    if (!cursors_are_portable(session) || session->block == BLOCK_FAILED)
         return false;
     if (routing->has_arrived) /* the client's node passes it on */
         return !routing->context.is_leader;
@@ -264,7 +271,8 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
 
     if (can_move && must_leave(session))
         return ROUTE_LEADER;
-    if (can_move && keeps_snapshot && !has_portal && coordinates_here(session, routed))
+    if (can_move && (keeps_snapshot || need == NEED_STAY) && !routed->names_portal &&
+        coordinates_here(session, routed))
         return ROUTE_HERE;
     if (can_move && (has_portal || keeps_snapshot) &&
         (!reads_locally(session) || session->routing.delegates ||
@@ -302,6 +310,8 @@ static bool is_direct(const AstNode *ast)
 
     if (copy)
         return copy->is_from && !copy->filename.ptr && !copy->where;
+    if (ast_is(ast, AST_DECLARE_CURSOR))
+        return !((const AstDeclareCursor *)ast)->hold;
     return ast && (statement_is_planned(ast->kind) || ast->kind == AST_CALL);
 }
 

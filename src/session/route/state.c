@@ -7,13 +7,14 @@
 #include "base/hash.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
+#include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
 #include "txn/drawn.h"
 #include "txn/read_only.h"
 
-#define STATE_FORMAT 5u
+#define STATE_FORMAT 6u
 
 static Status malformed(Ctx *ctx)
 {
@@ -319,6 +320,7 @@ static RemoteTxn *put_transaction(StrBuf *out, Session *session)
 
     bytes_put_u64(out, deadline_ns == INT64_MAX ? 0 : MAX(deadline_ns - clock_mono_ns(), 1));
     put_savepoints(out, session);
+    cursors_export(session, out);
     txn_export_drawn(session->txn, out);
     bytes_put_u8(out, session_is_distributed(session));
     return session_is_distributed(session) ? txn_depart(session->txn, out) : NULL;
@@ -373,6 +375,7 @@ static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, i
     error_adopt(ctx, &session->ctx);
     TRY(st);
     TRY(take_savepoints(ctx, reader, session));
+    cursors_import(session, reader);
     txn_import_drawn(session->txn, reader);
     session->routing.has_arrived = bytes_take_u8(reader);
     if (session->routing.has_arrived) {

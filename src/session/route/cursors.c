@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An imported cursor has no query: its plan only describes the columns, like that of a routine's
+// cursor. Its rows are decoded when they are first needed. See cursors.h.
+#include "session/route/cursors.h"
+
+#include "exec/fragment/fragment.h"
+#include "session/open_query.h"
+#include "session/route/move.h"
+#include "session/session_cursor.h"
+
+#include "sql/plan/cursor_key.h"
+#include "sql/plan/traits.h"
+
+/* Of all cursors of a session. An event loop copies them when the transaction moves. */
+#define PACKED_BYTES_MAX (4u << 20)
+
+static StrBuf *packed_rows(const Portal *portal)
+{
+    return portal->cursor ? portal->cursor->packed : NULL;
+}
+
+bool cursors_suit_plan(const PlannedStatement *plan)
+{
+    return plan->reads_only && !plan->runs_routines && !plan_is_volatile(plan->plan) &&
+           !plan_traits(plan->plan).is_recursive;
+}
+
+void cursors_make_portable(Portal *portal)
+{
+    portal->cursor->packed = scope_new(portal->scope, StrBuf);
+    strbuf_init_in(portal->cursor->packed, portal->scope);
+}
+
+static uint32_t stored_columns(const Portal *portal)
+{
+    return portal->prepared->plan.result_columns_count + portal->prepared->plan.cursor_keys.count;
+}
+
+Status cursors_pack_rows(Session *session, Ctx *ctx, Portal *portal, const Batch *batch)
+{
+    Scope *scratch = scope_open(portal->scope, "packed rows");
+    Status st = batch_encode(ctx, scratch, batch, stored_columns(portal), packed_rows(portal));
+    size_t bytes = packed_rows(portal)->len;
+    void *other;
+    Str name;
+
+    scope_close(scratch);
+    for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &other);)
+        bytes += packed_rows(other) ? packed_rows(other)->len : 0;
+    return st == OK && bytes > PACKED_BYTES_MAX ? move_to_leader(session, ctx) : st;
+}
+
+Status cursors_defer_error(Session *session, Status outcome)
+{
+    const char *sqlstate = outcome == OK ? "" : error_sqlstate(outcome);
+
+    if (strncmp(sqlstate, "21", 2) != 0 && strncmp(sqlstate, "22", 2) != 0)
+        return outcome;
+    error_clear(&session->ctx);
+    return move_to_leader(session, &session->ctx);
+}
+
+bool cursors_are_portable(const Session *session)
+{
+    void *portal;
+    Str name;
+
+    for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &portal);) {
+        if (name.len && !packed_rows(portal))
+            return false;
+    }
+    return true;
+}
+
+Status cursors_unpack_rows(Session *session, Ctx *ctx, Portal *portal)
+{
+    Status st = OK;
+
+    if (portal->rows || !packed_rows(portal))
+        return OK;
+    ByteReader reader = {.rest = strbuf_str(packed_rows(portal))};
+    ResultStore *rows = session_result_store(session, portal->scope);
+    Scope *scratch = scope_open(portal->scope, "packed rows");
+    for (Batch batch; reader.rest.len; scope_reset(scratch)) {
+        TRY(batch_decode(ctx, scratch, &reader, &batch));
+        if (batch.columns_count != stored_columns(portal))
+            FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed rows of a cursor");
+        TRY(result_store_add(ctx, rows, &batch, batch.columns_count));
+    }
+    portal->rows = rows;
+done:
+    scope_close(scratch);
+    return st;
+}
+
+// --- on the network -----------------------------------------------------------------------------
+
+static void put_columns(StrBuf *out, const PlannedStatement *plan)
+{
+    bytes_put_u32(out, plan->result_columns_count);
+    for (uint32_t i = 0; i < plan->result_columns_count; i++) {
+        bytes_put_str(out, str_from(plan->result_columns[i].name));
+        bytes_put_u32(out, plan->result_columns[i].type.oid);
+        bytes_put_u32(out, (uint32_t)plan->result_columns[i].type.typmod);
+        bytes_put_u32(out, plan->result_tables[i]);
+        bytes_put_u32(out, (uint16_t)plan->result_attnums[i]);
+    }
+    bytes_put_u32(out, plan->cursor_keys.count);
+    for (uint32_t i = 0; i < plan->cursor_keys.count; i++)
+        bytes_put_u32(out, plan->cursor_keys.data[i].relation);
+}
+
+static void take_columns(ByteReader *reader, Scope *scope, PlannedStatement *plan)
+{
+    uint32_t count = plan->result_columns_count = bytes_take_count(reader, 20);
+
+    plan->returns_rows = true;
+    plan->result_columns = scope_new_array(scope, PlanColumn, count + 1);
+    plan->result_tables = scope_new_array(scope, Oid, count + 1);
+    plan->result_attnums = scope_new_array(scope, int16_t, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        plan->result_columns[i].name = str_to_c(scope, bytes_take_str(reader));
+        plan->result_columns[i].type.oid = bytes_take_u32(reader);
+        plan->result_columns[i].type.typmod = (int32_t)bytes_take_u32(reader);
+        plan->result_tables[i] = bytes_take_u32(reader);
+        plan->result_attnums[i] = (int16_t)bytes_take_u32(reader);
+    }
+    for (count = bytes_take_count(reader, 4); count > 0; count--) {
+        CursorKey key = {.relation = bytes_take_u32(reader)};
+        array_push(scope, &plan->cursor_keys, key);
+    }
+}
+
+/* How many of the session's savepoints were set after the cursor was declared. */
+static uint32_t count_later_savepoints(const Session *session, const Portal *portal)
+{
+    uint32_t count = 0;
+
+    for (const Savepoint *at = session->savepoints; at && !portal_is_within(portal, at);
+         at = at->outer)
+        count++;
+    return count;
+}
+
+void cursors_export(const Session *session, StrBuf *out)
+{
+    void *value;
+    Str name;
+
+    for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &value);) {
+        const Portal *portal = value;
+        const Cursor *cursor = portal->cursor;
+
+        if (!packed_rows(portal))
+            continue;
+        bytes_put_u8(out, true);
+        bytes_put_str(out, name);
+        bytes_put_str(out, cursor->statement);
+        bytes_put_u8(out, cursor->binary);
+        bytes_put_u8(out, cursor->scroll);
+        bytes_put_u64(out, (uint64_t)cursor->created_us);
+        bytes_put_u64(out, cursor->opened.read_ts);
+        bytes_put_u64(out, cursor->opened.mark);
+        bytes_put_u64(out, portal->row_at);
+        bytes_put_u32(out, count_later_savepoints(session, portal));
+        put_columns(out, &portal->prepared->plan);
+        bytes_put_str(out, strbuf_str(cursor->packed));
+    }
+    bytes_put_u8(out, false);
+}
+
+void cursors_import(Session *session, ByteReader *reader)
+{
+    while (bytes_take_u8(reader)) {
+        Str name = bytes_take_str(reader);
+        Prepared *prepared = session_prepared_new(session, name, bytes_take_str(reader));
+        Portal *portal = session_portal_new(session, name, prepared);
+        Cursor *cursor = portal->cursor = scope_new(portal->scope, Cursor);
+
+        session_prepared_unref(prepared); /* the portal's reference is enough */
+        cursor->statement = prepared->text;
+        cursor->binary = bytes_take_u8(reader);
+        cursor->scroll = bytes_take_u8(reader);
+        cursor->created_us = (int64_t)bytes_take_u64(reader);
+        cursor->opened = txn_moment(session->txn);
+        cursor->opened.read_ts = bytes_take_u64(reader);
+        cursor->opened.mark = bytes_take_u64(reader);
+        portal->row_at = bytes_take_u64(reader);
+        portal->complete = true;
+        portal->savepoint = session->savepoints;
+        for (uint32_t later = bytes_take_u32(reader); later > 0 && portal->savepoint; later--)
+            portal->savepoint = portal->savepoint->outer;
+        take_columns(reader, prepared->scope, &prepared->plan);
+        prepared->plan.scope = scope_open(session->scope, "plan");
+        cursors_make_portable(portal);
+        strbuf_append_str(cursor->packed, bytes_take_str(reader));
+        session_close_portal(session, name);
+        strmap_put(session->portals, portal->name, portal);
+    }
+}
