@@ -278,6 +278,9 @@ done:
     return st;
 }
 
+/* More than a batch has, so only a long list of literals is interrupted. */
+#define ROWS_PER_CANCEL_CHECK 16384
+
 static Status read_any(ColumnReader *r, const TypeIoContext *io)
 {
     Status st = OK;
@@ -291,6 +294,8 @@ static Status read_any(ColumnReader *r, const TypeIoContext *io)
             set_null(r, row);
             continue;
         }
+        if ((row + 1) % ROWS_PER_CANCEL_CHECK == 0)
+            TRY(ctx_check_cancel(r->ctx));
         TRY(input(r->ctx, r->scope, r->out->type, r->texts[row], io, &datum));
         memcpy((char *)r->out->values + row * bytes, datum.bytes, bytes);
     }

@@ -7,6 +7,7 @@
 
 /* Fewer rows are not worth it. */
 #define ROWS_MIN 8
+#define ROWS_PER_CANCEL_CHECK 16384
 
 typedef struct Scanner {
     Str text;
@@ -167,7 +168,7 @@ static bool scan_row(Scope *scope, Scanner *s, AstLiteralRows *out)
     return out->width == width;
 }
 
-bool literal_rows_find(Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut)
+bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut)
 {
     Scanner s = {text, start};
 
@@ -182,6 +183,10 @@ bool literal_rows_find(Scope *scope, Str text, size_t start, AstLiteralRows *out
         cut->end = s.at;
         if (out->count++ == 0)
             cut->start = s.at;
+        if (out->count % ROWS_PER_CANCEL_CHECK == 0 && ctx_check_cancel(ctx) != OK) {
+            error_clear(ctx); /* the grammar raises it again */
+            return false;
+        }
         skip_blanks(&s);
     } while (peek(&s) == ',');
     while (peek(&s) == ';') {

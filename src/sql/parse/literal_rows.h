@@ -6,6 +6,7 @@
 #define DBASPOT_SQL_PARSE_LITERAL_ROWS_H
 
 #include "sql/ast.h"
+#include "base/error.h"
 
 /* Where the rows after the first lie in the text. */
 typedef struct LiteralCut {
@@ -13,7 +14,7 @@ typedef struct LiteralCut {
     bool at_end; /* only blanks follow */
 } LiteralCut;
 
-/* Looks at the statement that begins at `start`. False: it is of another kind, or has few rows. */
-bool literal_rows_find(Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut);
+/* Looks at the statement that begins at `start`. False: it is of another kind, has few rows, or is cancelled. */
+bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut);
 
 #endif

@@ -350,6 +350,9 @@ Status parse_check_depth(Ctx *ctx, Scope *scope, Str text)
 
 Status sql_parse(Ctx *ctx, Scope *scope, Str text, AstList *out)
 {
+    /* The library copies the text twice before its scanner can check. */
+    if (text.len >= LONG_TEXT_BYTES && ctx_check_cancel(ctx) != OK)
+        return E_QUERY_CANCELED;
     return with_grammar(ctx, scope, text, RAW_PARSE_DEFAULT, use_statements, out);
 }
 
@@ -398,7 +401,7 @@ Status sql_parse_lazily(Ctx *ctx, Scope *scope, Str text, AstList *out)
     size_t start = skip_to_statement(text, 0);
 
     if (text.len > SQL_TEXT_BYTES_MAX || !str_utf8_valid(text, NULL) ||
-        !literal_rows_find(scope, text, start, &found, &cut))
+        !literal_rows_find(ctx, scope, text, start, &found, &cut))
         return sql_parse(ctx, scope, text, out);
     if (sql_parse(ctx, scope, without_rows(scope, text, &cut), out) != OK ||
         !is_one_row(out, &found)) {
