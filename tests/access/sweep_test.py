@@ -157,9 +157,11 @@ class Site:
         login = {"user": "acme_app", "password": "x", "database": "acme"}
         names = ("filtered", "ungranted", "hole", "pg_database")
         texts = [f"TABLE {name}" for name in names] + ["DELETE FROM filtered RETURNING *"]
+        self.zebras_api.connection.close()  # the server may have closed it as idle; a request opens another
         transaction = self.zebras_api.begin()
         self.zebras_api.ok(transaction + "/sql", {"sql": f"CREATE TEMP TABLE hole AS SELECT {value(FOREIGN)}"})
         yield from entry_points.routes(self.server, login, names, texts, transaction.rpartition("/")[2])
+        self.zebras_api.connection.close()
         self.zebras_api.ok(transaction + "/rollback")
         yield from entry_points.socket_messages(self.server, login, texts[:-1], lambda: self.notifier.rows(f"NOTIFY channel, '{FOREIGN}'"))
         self.admin.rows("ALTER ROLE acme_app RESET ALL")
