@@ -93,16 +93,17 @@ static void tell(MemoryPool *pool)
     pool->changed(pool->changed_arg);
 }
 
-static void *backing_alloc(MemoryPool *pool, size_t bytes)
+static void *backing_alloc(MemoryPool *pool, size_t bytes, const _Atomic bool *cancel)
 {
-    void *at = pool->backing.alloc ? pool->backing.alloc(pool->backing.arg, bytes) : NULL;
+    void *at = pool->backing.alloc ? pool->backing.alloc(pool->backing.arg, bytes, cancel) : NULL;
 
     if (at)
         atomic_fetch_add_explicit(&pool->use->backing_bytes, bytes, memory_order_relaxed);
     return at;
 }
 
-void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t held, MemoryHome *home)
+void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t held,
+                        const _Atomic bool *cancel, MemoryHome *home)
 {
     *home = 0;
     if (pool == NULL || bytes < MEMORY_POOL_BLOCK_MIN)
@@ -118,7 +119,7 @@ void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t hel
     if (!at) {
         atomic_fetch_sub_explicit(&pool->use->bytes, bytes, memory_order_relaxed);
         *home = (MemoryHome)pool | 1;
-        at = backing_alloc(pool, bytes);
+        at = backing_alloc(pool, bytes, cancel);
     }
     tell(pool);
     return at;

@@ -10,7 +10,8 @@
 #include "base/base.h"
 
 typedef struct MemoryBacking {
-    void *(*alloc)(void *arg, size_t bytes); /* 16-byte aligned; NULL: no room */
+    /* 16-byte aligned. NULL: there is no room, or `cancel` (which may be NULL) was set. */
+    void *(*alloc)(void *arg, size_t bytes, const _Atomic bool *cancel);
     void (*free)(void *arg, void *at);
     void *arg;
 } MemoryBacking;
@@ -38,9 +39,9 @@ typedef struct MemoryPool {
 typedef uintptr_t MemoryHome;
 
 /* A block for somebody who holds `held` bytes already; on the heap it is aligned to `align`, a
-   power of two. `pool` may be NULL. NULL: there is no room. */
+   power of two. `pool` and `cancel` may be NULL. NULL: there is no room, or `cancel` was set. */
 void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t held,
-                        MemoryHome *home);
+                        const _Atomic bool *cancel, MemoryHome *home);
 void memory_pool_free(void *at, size_t bytes, MemoryHome home);
 /* Blocks of MEMORY_KEPT_BLOCK, aligned to it, are kept when they are given back, and given out
    again: fresh pages must be cleared, and a virtual machine's host has to find them first. So many

@@ -18,7 +18,7 @@ typedef struct Backing {
     bool full;
 } Backing;
 
-static void *backing_alloc(void *arg, size_t bytes)
+static void *backing_alloc(void *arg, size_t bytes, const _Atomic bool *cancel UNUSED)
 {
     Backing *backing = arg;
 
@@ -43,15 +43,15 @@ static void test_beyond_the_limit(void **state)
     MemoryHome small, first, greedy, last;
 
     (void)state;
-    void *a = memory_pool_alloc(&pool, 16, 100, 0, &small);
+    void *a = memory_pool_alloc(&pool, 16, 100, 0, NULL, &small);
     assert_int_equal(use.bytes, 0); /* not worth counting */
-    void *b = memory_pool_alloc(&pool, 16, 2 * MIB, 0, &first);
+    void *b = memory_pool_alloc(&pool, 16, 2 * MIB, 0, NULL, &first);
     assert_int_equal(use.bytes, 2 * MIB);
-    void *c = memory_pool_alloc(&pool, 16, MIB, 2 * MIB, &greedy); /* he has his quarter */
+    void *c = memory_pool_alloc(&pool, 16, MIB, 2 * MIB, NULL, &greedy); /* he has his quarter */
     assert_true(memory_home_is_backing(greedy));
     assert_int_equal(use.bytes, 2 * MIB);
     backing.full = true;
-    assert_null(memory_pool_alloc(&pool, 16, MIB, 2 * MIB, &last));
+    assert_null(memory_pool_alloc(&pool, 16, MIB, 2 * MIB, NULL, &last));
     memory_pool_free(a, 100, small);
     memory_pool_free(b, 2 * MIB, first);
     memory_pool_free(c, MIB, greedy);

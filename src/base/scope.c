@@ -205,11 +205,12 @@ void scope_uncharge(Scope *scope, size_t bytes)
         atomic_fetch_sub_explicit(&s->data_bytes, bytes, memory_order_relaxed);
 }
 
-static Block *block_new(const Scope *scope, MemoryPool *pool, size_t bytes)
+static Block *block_new(const Scope *scope, MemoryPool *pool, size_t bytes,
+                        const _Atomic bool *cancel)
 {
     MemoryHome home;
     Block *block = memory_pool_alloc(pool, alignof(Block), sizeof(Block) + bytes,
-                                     scope_data_bytes(scope), &home);
+                                     scope_data_bytes(scope), cancel, &home);
 
     if (block) {
         block->used = 0;
@@ -232,7 +233,7 @@ static void link_block(Scope *scope, Block *block, bool as_current)
 }
 
 /* NULL when there is no memory. */
-static void *arena_take(Scope *scope, MemoryPool *pool, size_t bytes)
+static void *arena_take(Scope *scope, MemoryPool *pool, size_t bytes, const _Atomic bool *cancel)
 {
     Block *block = scope->block;
 
@@ -243,7 +244,7 @@ static void *arena_take(Scope *scope, MemoryPool *pool, size_t bytes)
         return ptr;
     }
     bool large = bytes > scope->next_block_bytes / 4;
-    block = block_new(scope, pool, large ? bytes : scope->next_block_bytes);
+    block = block_new(scope, pool, large ? bytes : scope->next_block_bytes, cancel);
     if (block == NULL)
         return NULL;
     if (!large && memory_home_is_backing(block->home))
@@ -257,10 +258,10 @@ static void *arena_take(Scope *scope, MemoryPool *pool, size_t bytes)
 
 static inline void *take_structure(Scope *scope, size_t bytes)
 {
-    void *ptr = arena_take(scope, scope->pool, bytes);
+    void *ptr = arena_take(scope, scope->pool, bytes, NULL);
 
     if (!ptr)
-        ptr = arena_take(scope, NULL, bytes);
+        ptr = arena_take(scope, NULL, bytes, NULL);
     ASSERT(ptr != NULL && "out of memory");
     return ptr;
 }
@@ -300,10 +301,12 @@ Status scope_alloc_data(Ctx *ctx, Scope *scope, size_t bytes, void **out)
 
     if (st != OK)
         return st;
-    *out = arena_take(scope, scope->pool, bytes);
+    *out = arena_take(scope, scope->pool, bytes, ctx->cancel);
     if (*out)
         return OK;
     scope_uncharge(scope, bytes);
+    if (ctx_check_cancel(ctx) != OK)
+        return E_QUERY_CANCELED;
     return error_raise(ctx, E_OUT_OF_MEMORY, "out of memory");
 }
 

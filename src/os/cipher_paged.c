@@ -278,14 +278,14 @@ static bool start_locked(CipherPaged *paged)
     return true;
 }
 
-static void *alloc_locked(CipherPaged *paged, size_t bytes)
+static void *alloc_locked(CipherPaged *paged, size_t bytes, const _Atomic bool *cancel)
 {
     Piece **link = &paged->pieces;
     uint64_t offset = 0;
 
     for (; *link && (*link)->offset - offset < bytes; link = &(*link)->next)
         offset = (*link)->offset + (*link)->bytes;
-    if (!start_locked(paged) || !paged_reserve(paged->fd, offset, bytes))
+    if (!start_locked(paged) || !paged_reserve(paged->fd, offset, bytes, cancel))
         return NULL;
     char *at = mmap(NULL, bytes, PROT_NONE, ANONYMOUS, -1, 0);
     if (at == MAP_FAILED)
@@ -300,10 +300,10 @@ static void *alloc_locked(CipherPaged *paged, size_t bytes)
     return at;
 }
 
-void *cipher_paged_alloc(CipherPaged *paged, size_t bytes)
+void *cipher_paged_alloc(CipherPaged *paged, size_t bytes, const _Atomic bool *cancel)
 {
     mutex_lock(&all.mutex);
-    void *at = alloc_locked(paged, align_up(MAX(bytes, (size_t)1), paged->chunk_bytes));
+    void *at = alloc_locked(paged, align_up(MAX(bytes, (size_t)1), paged->chunk_bytes), cancel);
     mutex_unlock(&all.mutex);
     return at;
 }

@@ -17,7 +17,7 @@ CipherPaged *cipher_paged_new(const char *dir, size_t resident_max);
 /* REQUIRES: everything was given back. NULL allowed. */
 void cipher_paged_close(CipherPaged *paged);
 /* Page-aligned, zeroed. NULL: the disk has no room for it. */
-void *cipher_paged_alloc(CipherPaged *paged, size_t bytes);
+void *cipher_paged_alloc(CipherPaged *paged, size_t bytes, const _Atomic bool *cancel);
 /* False: `at` is not from cipher_paged_alloc. */
 bool cipher_paged_free(void *at);
 

@@ -63,7 +63,7 @@ static void works_with_files(void)
 {
     char *path = mem_printf("%s/copy", dir);
     size_t bytes = WORDS * sizeof *words;
-    char *copy = cipher_paged_alloc(paged, bytes);
+    char *copy = cipher_paged_alloc(paged, bytes, NULL);
     File *file;
 
     assert_int_equal(file_open(&ctx, files_os(), path, FILE_WRITE | FILE_CREATE, &file), OK);
@@ -71,7 +71,7 @@ static void works_with_files(void)
     assert_int_equal(file_read(&ctx, file, copy, bytes, 0), OK);
     assert_true(memcmp(copy, model, bytes) == 0);
     assert_true(cipher_paged_free(copy));
-    copy = cipher_paged_alloc(paged, 100000); /* in the extent that was freed */
+    copy = cipher_paged_alloc(paged, 100000, NULL); /* in the extent that was freed */
     assert_true(copy[0] == 0 && copy[99999] == 0 && cipher_paged_free(copy));
     file_close(file);
     mem_free(path);
@@ -84,7 +84,7 @@ static void pages_through_an_encrypted_file(void **state UNUSED)
 
     assert_int_equal(sigaction(SIGSEGV, &action, NULL), 0);
     paged = cipher_paged_new(mkdtemp(dir), 0);
-    words = cipher_paged_alloc(paged, WORDS * sizeof *words);
+    words = cipher_paged_alloc(paged, WORDS * sizeof *words, NULL);
     model = mem_alloc_zero(WORDS * sizeof *model);
     keeps_what_threads_write();
     works_with_files();

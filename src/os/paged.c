@@ -20,18 +20,20 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define LOOK_NS        INT64_C(5000000)
+#define LOOK_NS            INT64_C(5000000)
 /* Looking costs more than taking out a piece that is not there. */
-#define LOOK_PIECES    16
-#define HEAD_BYTES     64
+#define LOOK_PIECES        16
+#define HEAD_BYTES         64
 /* As much stays whatever else takes memory: less would go out and in again all the time. */
-#define RESIDENT_MIN   ((uint64_t)8 << 20)
+#define RESIDENT_MIN       ((uint64_t)8 << 20)
 /* Left for what is mapped or allocated between two looks. */
-#define HEADROOM_SHARE 8
-#define PATH_BYTES     4096
+#define HEADROOM_SHARE     8
+#define PATH_BYTES         4096
 /* Left free on the disk. */
-#define ROOM_SHARE     64
-#define ROOM_BYTES_MAX ((uint64_t)1 << 30)
+#define ROOM_SHARE         64
+#define ROOM_BYTES_MAX     ((uint64_t)1 << 30)
+/* A file system in memory clears the space that it reserves, so a cancel is checked in between. */
+#define RESERVE_STEP_BYTES ((size_t)16 << 20)
 
 typedef struct Piece {
     struct Piece *next, *prev;
@@ -229,27 +231,36 @@ int paged_open_file(const char *dir)
     return fd;
 }
 
-bool paged_reserve(int fd, uint64_t offset, size_t bytes)
+bool paged_reserve(int fd, uint64_t offset, size_t bytes, const _Atomic bool *cancel)
 {
-    return leaves_room(fd, bytes) && posix_fallocate(fd, (off_t)offset, (off_t)bytes) == 0;
+    if (!leaves_room(fd, bytes))
+        return false;
+    for (size_t done = 0; done < bytes; done += RESERVE_STEP_BYTES) {
+        if (done && cancel && atomic_load_explicit(cancel, memory_order_relaxed))
+            return false;
+        off_t step = (off_t)MIN(bytes - done, RESERVE_STEP_BYTES);
+        if (posix_fallocate(fd, (off_t)(offset + done), step) != 0)
+            return false;
+    }
+    return true;
 }
 
 /* A file without a name, whose room on the disk is taken; -1: there is none. */
-static int make_file(const Paged *paged, size_t bytes)
+static int make_file(const Paged *paged, size_t bytes, const _Atomic bool *cancel)
 {
     int fd = paged_open_file(paged->dir);
 
-    if (fd < 0 || paged_reserve(fd, 0, bytes))
+    if (fd < 0 || paged_reserve(fd, 0, bytes, cancel))
         return fd;
     close(fd);
     return -1;
 }
 
-void *paged_alloc(void *arg, size_t bytes)
+void *paged_alloc(void *arg, size_t bytes, const _Atomic bool *cancel)
 {
     Paged *paged = arg;
     size_t all = align_up(bytes + HEAD_BYTES, sysinfo_page_bytes());
-    int fd = make_file(paged, all);
+    int fd = make_file(paged, all, cancel);
 
     if (fd < 0)
         return NULL;

@@ -17,16 +17,17 @@ Paged *paged_new(const char *dir, size_t resident_max, uint64_t process_max);
 void paged_set_resident_max(Paged *paged, size_t bytes);
 /* REQUIRES: everything was given back. NULL allowed. */
 void paged_close(Paged *paged);
-/* 64-byte aligned, zeroed. NULL: the disk has no room for it. `arg` is a Paged. */
-void *paged_alloc(void *arg, size_t bytes);
+/* 64-byte aligned, zeroed. NULL: paged_reserve has failed. `arg` is a Paged. */
+void *paged_alloc(void *arg, size_t bytes, const _Atomic bool *cancel);
 void paged_free(void *arg, void *at);
 /* Bytes that were handed out. */
 size_t paged_bytes(const Paged *paged);
 
 /* For os/cipher_paged.c too: the descriptor of a new file without a name, or -1; and space in it,
-   unless that would leave the disk too little. */
+   unless that would leave the disk too little, or `cancel` (which may be NULL) is set on the way.
+ */
 int paged_open_file(const char *dir);
-bool paged_reserve(int fd, uint64_t offset, size_t bytes);
+bool paged_reserve(int fd, uint64_t offset, size_t bytes, const _Atomic bool *cancel);
 
 void paged_count_visit(size_t bytes);
 /* For a pass over items that may lie in such memory. With large ones it maps pages faster than the

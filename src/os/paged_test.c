@@ -54,7 +54,7 @@ static void check_resident(const Fixture *f, size_t resident_max, uint64_t proce
     uint64_t *pieces[PIECES];
 
     for (size_t i = 0; i < PIECES; i++) {
-        pieces[i] = paged_alloc(paged, MIB);
+        pieces[i] = paged_alloc(paged, MIB, NULL);
         assert_non_null(pieces[i]);
         for (size_t k = 0; k < MIB / sizeof **pieces; k++) {
             assert_int_equal(pieces[i][k], 0);
@@ -90,7 +90,7 @@ static void no_file_has_a_name(void **state)
     Fixture *f = *state;
     Scope *scope = scope_open(NULL, "test");
     Paged *paged = paged_new(f->dir, MIB, UINT64_MAX);
-    void *piece = paged_alloc(paged, MIB);
+    void *piece = paged_alloc(paged, MIB, NULL);
     char **names;
     uint32_t count;
 
@@ -107,7 +107,18 @@ static void there_may_be_no_room(void **state)
     const Fixture *f = *state;
     Paged *paged = paged_new(f->dir, MIB, UINT64_MAX);
 
-    assert_null(paged_alloc(paged, (size_t)1 << 50));
+    assert_null(paged_alloc(paged, (size_t)1 << 50, NULL));
+    assert_int_equal(paged_bytes(paged), 0);
+    paged_close(paged);
+}
+
+static void a_large_reservation_can_be_cancelled(void **state)
+{
+    const Fixture *f = *state;
+    Paged *paged = paged_new(f->dir, MIB, UINT64_MAX);
+    _Atomic bool cancel = true;
+
+    assert_null(paged_alloc(paged, 64 * MIB, &cancel));
     assert_int_equal(paged_bytes(paged), 0);
     paged_close(paged);
 }
@@ -119,6 +130,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_large_process_keeps_less, setup, teardown),
         cmocka_unit_test_setup_teardown(no_file_has_a_name, setup, teardown),
         cmocka_unit_test_setup_teardown(there_may_be_no_room, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_large_reservation_can_be_cancelled, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -47,13 +47,13 @@ static size_t resident_max(const Storage *storage)
 
 /* The backing of an encrypted directory: the rest of the pool first, as encrypted paging is slow.
  */
-static void *give_the_rest(void *arg, size_t bytes)
+static void *give_the_rest(void *arg, size_t bytes, const _Atomic bool *cancel)
 {
     const Storage *storage = arg;
 
     if (memory_pool_taken(&storage->pool) + bytes <= storage->pool.bytes_max)
         return mem_try_alloc(bytes);
-    return cipher_paged_alloc(storage->cipher_paged, bytes);
+    return cipher_paged_alloc(storage->cipher_paged, bytes, cancel);
 }
 
 static void take_back(void *arg UNUSED, void *at)

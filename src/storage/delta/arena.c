@@ -85,11 +85,11 @@ static DeltaBlock *block_new(DeltaArena *arena, size_t bytes)
        the heap waits to be flushed. */
     size_t held = arena->pool ? memory_pool_share(arena->pool) / 2 + delta_arena_bytes(arena) : 0;
     MemoryHome home;
-    DeltaBlock *block = memory_pool_alloc(arena->pool, align, bytes, held, &home);
+    DeltaBlock *block = memory_pool_alloc(arena->pool, align, bytes, held, NULL, &home);
 
     if (!block) {
         arena->starved = true;
-        block = memory_pool_alloc(NULL, align, bytes, 0, &home);
+        block = memory_pool_alloc(NULL, align, bytes, 0, NULL, &home);
     }
     ASSERT(block != NULL && "out of memory");
     if (huge && !memory_home_is_backing(home))
