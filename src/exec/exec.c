@@ -13,6 +13,7 @@
 #include "sql/plan/traits.h"
 #include "txn/frame.h"
 #include "txn/rows/row_lock.h"
+#include "txn/undo.h"
 
 /* Then the whole statement restarts: the cause may be a stale plan. */
 #define NESTED_ATTEMPTS_MAX 100
@@ -241,7 +242,7 @@ static Status run_after_triggers(Ctx *ctx, Scope *scope, const PlannedStatement 
         st = txn_statement_begin(ctx, env->txn, false, &nested.snapshot);
         if (st == OK)
             st = run_plan(ctx, scope, statement, &nested, sink, rows_affected);
-        (st == OK ? txn_statement_end : txn_statement_abort)(env->txn);
+        txn_statement_finish(env->txn, st);
     }
     txn_frame_pop(env->txn, &frame);
 done:

@@ -5,6 +5,7 @@
 #include "exec/internal.h"
 
 #include "sql/plan/routine_call.h"
+#include "txn/undo.h"
 
 typedef struct InternalRun {
     Ctx *ctx;
@@ -43,10 +44,7 @@ static Status execute_as_statement(InternalRun *run, bool retries)
         error_clear(run->ctx);
         TRY(txn_statement_begin(run->ctx, run->env.txn, false, &run->env.snapshot));
         st = execute(run);
-        if (st == OK)
-            txn_statement_end(run->env.txn);
-        else
-            txn_statement_abort(run->env.txn);
+        txn_statement_finish(run->env.txn, st);
     } while (st == STATUS_RETRY && retries);
 done:
     return st;

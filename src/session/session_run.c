@@ -425,12 +425,7 @@ static Status execute_once(Session *session, Run *run)
     /* The whole transaction will be undone, which is much faster than undoing a part of it. */
     if (st == E_QUERY_CANCELED && !session->savepoints && !txn_is_distributed(session->txn))
         txn_undo_writes(session->txn, TXN_BEGINNING);
-    else if (st == E_QUERY_CANCELED && !txn_is_distributed(session->txn))
-        txn_defer_undo(session->txn);
-    if (st == OK)
-        txn_statement_end(session->txn);
-    else
-        txn_statement_abort(session->txn);
+    txn_statement_finish(session->txn, st);
     if (st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL)
         advisory_undo(session->advisory);
     session_settle_sequences(session, st);

@@ -19,6 +19,7 @@
 #include "session/session_snapshot.h"
 #include "session/table_locks.h"
 #include "txn/remote.h"
+#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -147,10 +148,7 @@ static Status run_ddl(Session *session, Run *run)
         st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
         if (st == OK)
             st = log_ddl_event(session, run);
-        if (st == OK)
-            txn_statement_end(session->txn);
-        else
-            txn_statement_abort(session->txn);
+        txn_statement_finish(session->txn, st);
         if (st == OK && env.goes_on)
             TRY(commit_first_part(session, run));
     } while (st == STATUS_RETRY || (st == OK && env.goes_on));
@@ -306,10 +304,7 @@ static Status analyze(Session *session, Run *run, const TableList *list)
             if (table)
                 st = ddl_analyze(&session->ctx, run->scope, &env, (const Table *)table);
         }
-        if (st == OK)
-            txn_statement_end(session->txn);
-        else
-            txn_statement_abort(session->txn);
+        txn_statement_finish(session->txn, st);
     } while (st == STATUS_RETRY);
 done:
     return st;

@@ -180,10 +180,15 @@ static void mark_statement(Txn *txn)
         txn->statement_locks = txn->owner.held_count;
 }
 
-void txn_defer_undo(Txn *txn)
+void txn_statement_finish(Txn *txn, Status status)
 {
-    if (txn->writes && !txn->undo_mark)
+    if (status == OK) {
+        txn_statement_end(txn);
+        return;
+    }
+    if (status == E_QUERY_CANCELED && txn->writes && !txn->undo_mark && !txn_is_distributed(txn))
         txn->undo_mark = writeset_mark(txn->writes);
+    txn_statement_abort(txn);
 }
 
 void txn_finish_undo(Txn *txn)

@@ -8,8 +8,9 @@
 
 #include "txn/txn.h"
 
-/* From now on, undoing leaves the write set as it is, until txn_rollback_to. */
-void txn_defer_undo(Txn *txn);
+/* Ends the statement if `status` is OK, and else aborts it. After a cancel, undoing leaves the
+   write set as it is until txn_rollback_to or the next statement. */
+void txn_statement_finish(Txn *txn, Status status);
 /* As txn_rollback_to, for a transaction that runs nothing before its next rollback. */
 void txn_fail_to(Txn *txn, TxnSavepoint savepoint);
 

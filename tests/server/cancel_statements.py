@@ -117,6 +117,7 @@ COMMANDS = {
     "update after updates and a savepoint": "UPDATE target SET s = s || 'x'; SAVEPOINT s; UPDATE target SET s = s || 'y'",
     "update in a block with a handler": "DO $$BEGIN UPDATE target SET s = s || 'x'; BEGIN UPDATE target SET s = s || 'y'; "
                                         "EXCEPTION WHEN OTHERS THEN END; END$$",
+    "update in a routine after an update": "DO $$BEGIN UPDATE target SET s = s || 'x'; UPDATE target SET s = s || 'y'; END$$",
     "delete": "DELETE FROM target",
     "merge": "MERGE INTO target t USING big b ON t.id = b.id WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (b.id)",
     "create table": "CREATE TEMP TABLE copy AS TABLE big",

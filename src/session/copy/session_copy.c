@@ -14,6 +14,7 @@
 #include "sql/ident.h"
 #include "sql/plan/row_order.h"
 #include "txn/read_only.h"
+#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -560,7 +561,7 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
     }
     if (status != OK) {
         if (copy->has_statement)
-            txn_statement_abort(session->txn);
+            txn_statement_finish(session->txn, status);
         session_copy_free(run);
         return session_answer(session, status);
     }

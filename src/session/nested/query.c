@@ -13,6 +13,7 @@
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "txn/undo.h"
 
 #define STACK_PARAMS_MAX 8
 
@@ -410,7 +411,7 @@ static Status attempt(Execution *e, NestedResult *result)
         st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
     if (has_shards)
         st = delegation_end(session, st);
-    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
+    txn_statement_finish(session->txn, st);
 done:
     return st;
 }

@@ -51,7 +51,8 @@ bool bind_literals(Binder *b, const AstLiteralRows *rows, const SqlType *types, 
     for (uint32_t i = 0; i < rows->width; i++) {
         if (!gather(b, rows, i, types[i].oid, texts))
             return false;
-        if (ctx_check_cancel(b->ctx) != OK || type_input_vector(b->ctx, b->scope, types[i], texts, rows->count, b->env->io,
+        if (ctx_check_cancel(b->ctx) != OK ||
+            type_input_vector(b->ctx, b->scope, types[i], texts, rows->count, b->env->io,
                               &out->columns[i], NULL) != OK) {
             error_clear(b->ctx);
             return false;

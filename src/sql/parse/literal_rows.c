@@ -6,7 +6,7 @@
 #include "sql/parse/literal_rows.h"
 
 /* Fewer rows are not worth it. */
-#define ROWS_MIN 8
+#define ROWS_MIN              8
 #define ROWS_PER_CANCEL_CHECK 16384
 
 typedef struct Scanner {
@@ -168,7 +168,8 @@ static bool scan_row(Scope *scope, Scanner *s, AstLiteralRows *out)
     return out->width == width;
 }
 
-bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut)
+bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out,
+                       LiteralCut *cut)
 {
     Scanner s = {text, start};
 

@@ -5,8 +5,8 @@
 #ifndef DBASPOT_SQL_PARSE_LITERAL_ROWS_H
 #define DBASPOT_SQL_PARSE_LITERAL_ROWS_H
 
-#include "sql/ast.h"
 #include "base/error.h"
+#include "sql/ast.h"
 
 /* Where the rows after the first lie in the text. */
 typedef struct LiteralCut {
@@ -14,7 +14,9 @@ typedef struct LiteralCut {
     bool at_end; /* only blanks follow */
 } LiteralCut;
 
-/* Looks at the statement that begins at `start`. False: it is of another kind, has few rows, or is cancelled. */
-bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut);
+/* Looks at the statement that begins at `start`. False: it is of another kind, has few rows, or is
+ * cancelled. */
+bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out,
+                       LiteralCut *cut);
 
 #endif
