@@ -199,11 +199,17 @@ static bool next_text(JsonWalk *walk, Str *key, JsonValue *out)
     return true;
 }
 
+#define PARTS_PER_CANCEL_CHECK 64
+
 Status json_next(Ctx *ctx, JsonWalk *walk, StrBuf *key, JsonValue *out, bool *more)
 {
     Str quoted = {0};
     Str bytes = walk->container.bytes;
 
+    *more = false;
+    if (walk->at % PARTS_PER_CANCEL_CHECK == PARTS_PER_CANCEL_CHECK - 1 &&
+        ctx_check_cancel(ctx) != OK)
+        return E_QUERY_CANCELED;
     if (!walk->container.binary) {
         *more = next_text(walk, &quoted, out);
         return *more && key && quoted.ptr ? json_append_unquoted(ctx, key, quoted) : OK;
