@@ -29,6 +29,7 @@ LEFT_OUT = [
     r"jsonb?_populate_record",  # Its first argument must be a row; expressions.py has a form for it.
     r"age\(\w+\)$",  # It depends on the date.
     r"(float[48]|interval|numeric)_?(larger|smaller)",  # Either of two equal arguments may be returned.
+    intended("char-without-length") and r"bpchar_(larger|smaller)",
     intended("text-search-order") and r"(ts\w+_(eq|ne|cmp)|=|<>)\(tsquery",
     intended("abbreviated-networks") and r"abbrev\(cidr",
     intended("float-rounding") and r"date_part|ts_rank|point\(|.*\(point",
