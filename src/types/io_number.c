@@ -194,11 +194,12 @@ static bool tid_number(const char **at, const char *end, uint64_t high, uint64_t
 
 static Status tid_input(IO_ARGS)
 {
-    const char *p = text.ptr;
-    const char *end = p + text.len;
+    /* As in PostgreSQL, what surrounds the parentheses is ignored. DuckDB sends quotes there. */
+    const char *p = text.len ? memchr(text.ptr, '(', text.len) : NULL;
+    const char *end = text.ptr + text.len;
     uint64_t block, offset;
 
-    bool ok = p < end && *p++ == '(' && tid_number(&p, end, UINT64_MAX >> 16, &block) && p < end &&
+    bool ok = p && *p++ == '(' && tid_number(&p, end, UINT64_MAX >> 16, &block) && p < end &&
               *p++ == ',' && tid_number(&p, end, UINT16_MAX, &offset) && p < end && *p == ')';
     if (!ok)
         return io_bad_syntax(ctx, "tid", text);
