@@ -26,7 +26,7 @@ DATUM_KERNEL(func_xml_comment)
     StrBuf *comment = kernel_buffer(call);
 
     if (text.len && (memmem(text.ptr, text.len, "--", 2) || text.ptr[text.len - 1] == '-'))
-        return xml_raise(call->ctx, "2200S", "invalid XML comment");
+        return error_raise(call->ctx, E_INVALID_XML_COMMENT, "invalid XML comment");
     strbuf_printf(comment, "<!--%.*s-->", (int)text.len, text.ptr);
     return kernel_return(strbuf_str(comment), out);
 }

@@ -20,9 +20,11 @@
 #define XML_FUNCTIONS(X)                                                                       \
     X(InitParser)                                                                              \
     X(ReadMemory)                                                                              \
-    X(FreeDoc) X(XPathNewContext) X(XPathFreeContext) X(XPathRegisterNs) X(XPathEval)          \
-        X(XPathFreeObject) X(XPathCastNodeToString) X(DocCopyNode) X(FreeNode) X(BufferCreate) \
-            X(BufferFree) X(NodeDump) X(MemGet)
+    X(FreeDoc)                                                                                 \
+    X(XPathNewContext)                                                                         \
+    X(XPathFreeContext)                                                                        \
+    X(XPathRegisterNs) X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString) X(DocCopyNode) \
+        X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)
 
 static struct {
 #define DECLARE(name) __typeof__(xml##name) *(name);
@@ -42,14 +44,6 @@ static void load_library(void)
     if (found)
         xml.InitParser();
     xml.loaded = found && xml.MemGet(&xml.free, NULL, NULL, NULL) == 0;
-}
-
-Status xml_raise(Ctx *ctx, const char *sqlstate, const char *message)
-{
-    Status st = error_raise(ctx, E_DATA_EXCEPTION, "%s", message);
-
-    memcpy(ctx->error.sqlstate, sqlstate, sizeof ctx->error.sqlstate);
-    return st;
 }
 
 static void free_document(void *document)
@@ -185,7 +179,7 @@ Status xml_find(Ctx *ctx, Scope *scope, Str document, const XmlQuery *query, Xml
         FAIL(ctx, E_DATA_EXCEPTION, "empty XPath expression");
     TRY(parse(ctx, scope, document, &tree));
     if (tree == NULL)
-        return xml_raise(ctx, "2200M", "could not parse XML document");
+        return error_raise(ctx, E_INVALID_XML_DOCUMENT, "could not parse XML document");
     context = xml.XPathNewContext(tree);
     if (context == NULL)
         FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");

@@ -17,9 +17,6 @@ extern const TypeOps xml_ops;
 /* *out is false for malformed text; an error means that it could not be checked. */
 Status xml_is_well_formed(Ctx *ctx, Scope *scope, Str text, bool as_document, bool *out);
 
-/* A data exception with one of the SQLSTATEs for XML. */
-Status xml_raise(Ctx *ctx, const char *sqlstate, const char *message);
-
 typedef struct XmlPrefix {
     const char *name, *uri;
 } XmlPrefix;

@@ -77,8 +77,9 @@ static Status input(TYPE_READ_PARAMS)
 
     if (st != OK)
         return st;
-    return is_good ? type_keep_bytes(ctx, scope, text, out)
-                   : xml_raise(ctx, "2200N", "invalid XML content");
+    if (!is_good)
+        return error_raise(ctx, E_INVALID_XML_CONTENT, "invalid XML content");
+    return type_keep_bytes(ctx, scope, text, out);
 }
 
 static Status receive(TYPE_READ_PARAMS)
