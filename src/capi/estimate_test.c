@@ -54,6 +54,7 @@ static int open_db(void **state UNUSED)
         "CREATE TABLE visit (id int PRIMARY KEY, product_id int);"
         "INSERT INTO visit SELECT n, CASE WHEN n % 2 = 0 THEN 1 ELSE n % 20000 + 1 END"
         " FROM generate_series(1, 1000) n;"
+        "CREATE STATISTICS address ON city, street FROM sale;"
         "ANALYZE");
     return 0;
 }
@@ -94,6 +95,8 @@ static void estimates_are_near(void **state UNUSED)
         /* conditions that go together, and those that exclude each other */
         {"SELECT * FROM sale WHERE city = 7 AND street = 70", 5000},
         {"SELECT * FROM sale WHERE city + 1 = 8 AND street / 10 = 7", 5000},
+        /* a statistics object has counted the pairs */
+        {"SELECT street, city FROM sale GROUP BY street, city", 20},
         /* the same value is common on both sides: 50000 * 500 */
         {"SELECT * FROM sale JOIN visit USING (product_id)", 25002500},
         /* what a row of a small table selects: nearly all, hardly any */

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_CATALOG_STATISTICS_H
 #define DBASPOT_CATALOG_STATISTICS_H
 
+#include "base/hash.h"
 #include "catalog/catalog.h"
 #include "types/vector.h"
 
@@ -35,6 +36,13 @@ typedef struct TableStatistics {
 /* Publishes a table (catalog_put) of which nothing changes but what is known of it. */
 Status catalog_put_statistics(Ctx *ctx, Catalog *catalog, const Table *table,
                               const TableStatistics *statistics);
+
+/* The number of distinct values of several columns together is kept like that of one column, under
+   an id that no column has. Start with 0 and add the columns in any order. */
+static inline uint32_t statistics_group_id(uint32_t group, uint32_t column_id)
+{
+    return (group + (uint32_t)hash_u64(column_id + 1)) | UINT32_C(1) << 31;
+}
 
 /* NULL if the column has none. */
 static inline const ColumnStatistics *statistics_column(const TableStatistics *statistics,

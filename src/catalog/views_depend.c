@@ -570,11 +570,11 @@ const char *text_search_comment(Scope *scope, Oid oid)
                        ? "simple dictionary: just lower case and check for stopword"
                        : scope_printf(scope, "snowball stemmer for %s language", configs[i].name);
     }
-    if (oid == OID_TEMPLATE_SIMPLE)
+    if (oid == TS_TEMPLATE_SIMPLE)
         return text_search_comment(scope, ts_config_by_oid(TS_CONFIG_SIMPLE)->dictionary_oid);
-    return oid == OID_DEFAULT_PARSER      ? "default word parser"
-           : oid == OID_TEMPLATE_SNOWBALL ? "snowball stemmer"
-                                          : "";
+    return oid == OID_DEFAULT_PARSER     ? "default word parser"
+           : oid == TS_TEMPLATE_SNOWBALL ? "snowball stemmer"
+                                         : "";
 }
 
 static void write_search_description(RowWriter *w, Oid class, Oid oid)
@@ -601,8 +601,8 @@ static void write_builtin_descriptions(RowWriter *w)
                       STR("PL/pgSQL procedural language"));
     write_description(w, (Part){.class = PG_EXTENSION, .oid = OID_EXTENSION_PLPGSQL},
                       STR("PL/pgSQL procedural language"));
-    write_search_description(w, MEMBER_TEMPLATE, OID_TEMPLATE_SIMPLE);
-    write_search_description(w, MEMBER_TEMPLATE, OID_TEMPLATE_SNOWBALL);
+    write_search_description(w, MEMBER_TEMPLATE, TS_TEMPLATE_SIMPLE);
+    write_search_description(w, MEMBER_TEMPLATE, TS_TEMPLATE_SNOWBALL);
     write_search_description(w, PG_TS_PARSER, OID_DEFAULT_PARSER);
     for (uint32_t i = 0; i < count; i++) {
         write_search_description(w, PG_TS_CONFIG, configs[i].oid);

@@ -6,6 +6,9 @@
 
 #include "catalog/property/stale.h"
 #include "commands/acl/privilege.h"
+#include "commands/analyze/statistics_ddl.h"
+#include "commands/event/ddl_log.h"
+#include "commands/event/event_ddl.h"
 #include "commands/external/external_ddl.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
@@ -24,6 +27,7 @@
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 #include "commands/types/composite.h"
+#include "commands/types/text_search_ddl.h"
 #include "sql/statement.h"
 
 bool ddl_needs_no_block(const AstNode *statement)
@@ -40,7 +44,7 @@ bool ddl_needs_no_block(const AstNode *statement)
 
 // --- REINDEX ------------------------------------------------------------------------------------
 
-static Status rebuild_index(Ddl *d, const Index *damaged)
+Status ddl_rebuild_index(Ddl *d, const Index *damaged)
 {
     Status st = OK;
 
@@ -70,7 +74,7 @@ static Status check_index(Ddl *d, const Table *table, const Index *index)
     if ((st == E_INDEX_CORRUPTED && repairs) ||
         (st == OK && index->exclusion && index_is_stale(index))) {
         error_clear(d->ctx);
-        st = rebuild_index(d, index);
+        st = ddl_rebuild_index(d, index);
     }
     if (st == OK)
         return index_set_stale(d->ctx, d->scope, d->catalog, index->object.oid, false);
@@ -210,6 +214,7 @@ static Status before_change(void *d, const Object *before, const Object *after)
 {
     if (((Ddl *)d)->unguarded)
         return OK;
+    ddl_log_change(d, before, after);
     Status st = ddl_guard_catalog(d, before, after);
 
     if (st == OK)
@@ -237,11 +242,14 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     TRY(ddl_check_database(&d, 0));
     Ddl *outer = catalog_guard_arg(d.catalog); /* DDL may call a routine that runs DDL */
     catalog_set_guard(d.catalog, before_change, &d);
+    ddl_log_start(&d);
     st = execute(&d, statement);
     if (st == OK)
         st = ddl_finish_multi_writers(&d);
     if (st == OK)
         st = ddl_finish_residency(&d);
+    if (st == OK)
+        ddl_log_finish(&d);
     catalog_set_guard(d.catalog, outer ? before_change : NULL, outer);
 done:
     return st;

@@ -37,7 +37,8 @@ typedef struct DdlEnv {
     /* "relation "t" already exists, skipping": level NOTICE. */
     void (*notice)(void *arg, const char *sqlstate, const char *message);
     void *notice_arg;
-    uint64_t rows; /* out: rows of CREATE TABLE AS */
+    struct DdlLog *log; /* out, unless it is NULL: for event triggers (event/ddl_log.h) */
+    uint64_t rows;      /* out: rows of CREATE TABLE AS */
 } DdlEnv;
 
 /* True if it may not run inside a transaction block (CREATE DATABASE …): 25001 is the caller's. */

@@ -8,6 +8,7 @@
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/event/ddl_log.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/stored/stored.h"
@@ -675,6 +676,9 @@ static Status drop_all(DropSet *set)
         return refuse(set);
     for (uint32_t i = 0; i < set->items.count; i++)
         TRY(ddl_check_no_pending_events(d, set->items.data[i].object->oid, "DROP TABLE"));
+    for (const DropItem *item = set->items.data; item && item < set->items.data + set->items.count;
+         item++)
+        ddl_log_drop(d, item->object, item->named, !item->named && !item->unasked);
     if (set->reported == 1)
         ddl_notice(d, "00000", "drop cascades to %s", set->last);
     else if (set->reported > 1)

@@ -65,6 +65,9 @@ enum {
     PL_TRIGGER_SLOTS
 };
 
+/* An event trigger function's first slots. */
+enum { PL_TG_EVENT, PL_TG_TAG };
+
 typedef enum PlKind {
 #define PL_STATEMENT(kind, run) kind,
 #include "plpgsql/statements.def"

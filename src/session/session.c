@@ -176,6 +176,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     nested_init(session);
     session->io.reg_input = session_reg_input;
     session->io.row_field = session_row_field;
+    session->io.search_definition = session_search_definition;
     session->io.reg_output = session_reg_output;
     session->io.reg_arg = session;
     TRY(settings_set(ctx, session->settings, SETTING_APPLICATION_NAME, options->application_name));

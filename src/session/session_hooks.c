@@ -446,6 +446,8 @@ Status session_reg_input(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out)
 {
     if (type_is_user(type))
         return session_enum_input(arg, ctx, type, text, out);
+    if (type == OID_REGCONFIG || type == OID_REGDICTIONARY)
+        return session_search_input(arg, ctx, type, text, out);
     if (type == OID_REGTYPE)
         return session_type_input(arg, ctx, text, out);
     if (names_code(type))
@@ -502,6 +504,8 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
     Session *session = arg;
     const Object *object;
 
+    if (type == OID_REGCONFIG || type == OID_REGDICTIONARY)
+        return session_search_output(session, type, (Oid)value, out);
     if (value == 0 && !type_is_user(type)) {
         strbuf_append_char(out, '-');
         return true;

@@ -62,7 +62,7 @@ static Status check_value(Session *session, SettingId id, Str value)
                                (int)value.len, value.ptr);
         return OK;
     case SETTING_DEFAULT_TEXT_SEARCH_CONFIG:
-        if (type_input(&session->ctx, session->scope, sql_type(OID_REGCONFIG), value, NULL,
+        if (type_input(&session->ctx, session->scope, sql_type(OID_REGCONFIG), value, &io,
                        &(Datum){0}) == OK)
             return OK;
         error_clear(&session->ctx);

@@ -3,8 +3,12 @@
 // Labels and names of users' types, asked by the forms of values: a value of an enum is a number,
 // its label is the catalog's. Called as session_hooks.c is.
 #include "session/session_types.h"
+#include "catalog/external/members.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/text_search.h"
 #include "session/session_int.h"
+#include "sql/deparse.h"
+#include "sql/ident.h"
 
 static const UserType *find_enum(Session *session, Oid type)
 {
@@ -85,4 +89,93 @@ Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out)
 done:
     scope_close(scope);
     return st;
+}
+
+// --- text search --------------------------------------------------------------------------------
+
+static ObjectKind search_kind(Oid type)
+{
+    return type == OID_REGCONFIG ? OBJECT_SEARCH_CONFIG : OBJECT_DICTIONARY;
+}
+
+static const ClassObject *find_search_object(Session *session, Scope *scope, Oid type,
+                                             const AstName *name)
+{
+    ClassObject like = {.object = {.kind = search_kind(type), .name = name->name}};
+    const ClassObject *found = NULL;
+    BindEnv env;
+
+    if (name->schema.len) {
+        const Schema *schema = catalog_schema(session->catalog, name->schema);
+        like.object.schema = schema ? schema->object.oid : OID_INVALID;
+        return catalog_same_identity(session->catalog, scope, &like);
+    }
+    session_bind_env(session, &env, NULL, 0);
+    for (uint32_t i = 0; found == NULL && i < env.search_path_count; i++) {
+        like.object.schema = env.search_path[i];
+        found = catalog_same_identity(session->catalog, scope, &like);
+    }
+    return found;
+}
+
+Status session_search_input(Session *session, Ctx *ctx, Oid type, Str text, int64_t *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "reg input");
+    const ClassObject *found = NULL;
+    AstName name;
+
+    TRY(ident_parse_name(ctx, scope, text, &name));
+    if (session->catalog)
+        found = find_search_object(session, scope, type, &name);
+    if (found == NULL)
+        FAIL(ctx, E_UNDEFINED_OBJECT, "%s \"%.*s\" does not exist",
+             object_class(search_kind(type))->noun, (int)text.len, text.ptr);
+    TRY(session_check_schema(session, ctx, &name));
+    *out = found->object.oid;
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* The name alone is enough if reading it gives the object back. */
+bool session_search_output(Session *session, Oid type, Oid oid, StrBuf *out)
+{
+    const Object *object = session->catalog ? catalog_by_oid(session->catalog, oid) : NULL;
+    Member member = member_find(MEMBER_DICTIONARY, oid);
+    StrBuf name = {0};
+    BindEnv env;
+    Datum found;
+    Ctx ctx;
+
+    if (session->catalog && member.name && type == OID_REGDICTIONARY) {
+        session_bind_env(session, &env, NULL, 0);
+        sql_append_extension_schema(out, &env, member.extension);
+        strbuf_append_c(out, member.name);
+        return true;
+    }
+    if (object == NULL || object->kind != search_kind(type))
+        return false;
+    Scope *scope = scope_open(NULL, "reg output");
+    ctx_init(&ctx);
+    sql_quote_identifier(&name, object->name);
+    bool is_visible =
+        type_input(&ctx, scope, sql_type(type), strbuf_str(&name), &session->io, &found) == OK &&
+        found.int64 == oid;
+    sql_quote_name(
+        out,
+        &(AstName){.schema = is_visible ? (Str){0}
+                                        : catalog_by_oid(session->catalog, object->schema)->name,
+                   .name = object->name});
+    error_clear(&ctx);
+    strbuf_free(&name);
+    scope_close(scope);
+    return true;
+}
+
+const TsDefinition *session_search_definition(void *session, Oid oid)
+{
+    const Catalog *catalog = ((Session *)session)->catalog;
+
+    return catalog ? catalog_search_definition(catalog, oid) : NULL;
 }

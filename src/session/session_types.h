@@ -23,4 +23,9 @@ Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out);
 /* TypeIoContext.row_field */
 bool session_row_field(void *session, Oid type, uint32_t at, RowField *out);
 
+/* Users' text search configurations and dictionaries; `type` is regconfig or regdictionary. */
+Status session_search_input(Session *session, Ctx *ctx, Oid type, Str text, int64_t *out);
+bool session_search_output(Session *session, Oid type, Oid oid, StrBuf *out);
+const struct TsDefinition *session_search_definition(void *session, Oid oid);
+
 #endif

@@ -16,6 +16,7 @@
 #include "session/monitor/events.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
+#include "session/routine/event.h"
 #include "session/session_snapshot.h"
 #include "session/table_locks.h"
 #include "txn/remote.h"
@@ -144,7 +145,7 @@ static Status run_ddl(Session *session, Run *run)
         env.may_commit = env.txns && session->nested.frame == NULL;
         env.has_committed = run->has_committed;
         env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
-        st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
+        st = event_execute_ddl(session, run->scope, &env, run->ast);
         if (st == OK)
             st = log_ddl_event(session, run);
         if (st == OK)

@@ -6,6 +6,7 @@
 #define DBASPOT_SQL_STATEMENT_H
 
 #include "sql/ast.h"
+#include "sql/ast_define.h"
 #include "sql/ast_partition.h"
 #include "sql/ast_routine.h"
 

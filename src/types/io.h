@@ -49,6 +49,8 @@ typedef struct TypeIoContext {
     /* Attribute `at` of a composite type, or label `at` of an enum, from 0; false past the last
      * one. */
     bool (*row_field)(void *arg, Oid type, uint32_t at, RowField *out);
+    /* A user's text search configuration or dictionary (search/config.h); NULL if there is none. */
+    const struct TsDefinition *(*search_definition)(void *arg, Oid oid);
     void *reg_arg;
 } TypeIoContext;
 

@@ -14,7 +14,7 @@ OUT_OF_SCOPE = {
         r"config|get_wal_resource|get_shmem|\w*backend_memory|get_multixact|column_compression|(copy|create)_physical|stat_reset_(slru|shared))|"
         r"brin_|gin_clean|currtid2)"),
     "values that only PostgreSQL's own code makes": (
-        r"(binary|cast) \(?pg_(node_tree|ndistinct|dependencies|mcv_list)|type (unknown|_record) |function (aclinsert|aclremove|xmlvalidate)|"
+        r"(type|binary|function) pg_ddl_command|(binary|cast) \(?pg_(node_tree|ndistinct|dependencies|mcv_list)|type (unknown|_record) |function (aclinsert|aclremove|xmlvalidate)|"
         r"operator [-+]\(aclitem"),
     "settings of PostgreSQL's developers, platforms, recovery and TLS library": (
         r"setting (allow_|backtrace|bonjour|composite_type|db_user_n|debug_|event_source|extension_destdir|ignore_|jit_|krb_|output_plugin|"
@@ -27,8 +27,8 @@ NOT_BUILT = {
     "xmlagg and the mapping of tables to XML": r"function (xmlagg|\w+_to_xml)",
     "snapshots, and the status and commit times of transactions": (
         r"(type|binary) _?(pg|txid)_snapshot|function (pg_current_snapshot|pg_snapshot_|pg_visible_in|txid_|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
-    "event triggers": r"(type|binary|function) (pg_)?(event_trigger|ddl_command)",
-    "extended statistics": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
+    "the event table_rewrite": r"function pg_event_trigger_table_rewrite",
+    "extended statistics on expressions, and their lists of common values": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
     "regcollation": r".*regcollation",
     "anycompatiblerange": r"type anycompatible(multi)?range",
     "replication origins, messages, text decoding, and moving or copying slots": (

@@ -50,14 +50,18 @@ SETUP = [
     ALTER TABLE s.guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON s.guarded TO team USING (id = 1);
     CREATE TABLE s.c (a int UNIQUE, b int UNIQUE); CREATE VIEW s.cv AS TABLE s.c; INSERT INTO s.c VALUES (1, 1);
     GRANT ALL (a) ON s.c, s.cv TO grantee; GRANT SELECT (a, b), INSERT (a, b) ON s.c, s.cv TO reader;
-    RESET ROLE""",
+    CREATE STATISTICS s.st ON a, b FROM s.c; CREATE TEXT SEARCH CONFIGURATION s.words (COPY = english);
+    CREATE TEXT SEARCH DICTIONARY s.plain (TEMPLATE = simple);
+    RESET ROLE;
+    CREATE FUNCTION open.watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+    CREATE EVENT TRIGGER watch ON sql_drop WHEN TAG IN ('DROP CAST') EXECUTE FUNCTION open.watch()""",
 ]
 
 RELATIONS = ["s.t", "s.v", "s.m", "s.vm", "s.blind", "s.whole", "s.part"]
 MOVABLE = ["FUNCTION s.f", "PROCEDURE s.p",
            "TABLE s.t", "VIEW s.v", "MATERIALIZED VIEW s.m", "SEQUENCE s.q", "TYPE s.e", "DOMAIN s.d"]
 OBJECTS = [*MOVABLE, "INDEX s.i", "SCHEMA s"]
-GRANTABLE = ["s.t", "s.v", "s.m", "SEQUENCE s.q", "SCHEMA s", "DATABASE db"]
+GRANTABLE = ["s.t", "s.v", "s.m", "SEQUENCE s.q", "SCHEMA s", "DATABASE db", "LANGUAGE sql", "TYPE s.e"]
 
 
 def each(template, *values):
@@ -147,6 +151,12 @@ STATEMENTS = {
     "ALTER_SEQUENCE": each("ALTER SEQUENCE s.q {}", "RESTART", "OWNED BY s.t.n"),
     "CREATE_ENUM": ["CREATE TYPE s.new AS ENUM ()"],
     "CREATE_COLLATION": ['CREATE COLLATION s.new FROM "C"'],
+    "STATISTICS": ["CREATE STATISTICS open.new ON id, n FROM s.t", "ALTER STATISTICS s.st SET STATISTICS 5", "DROP STATISTICS s.st"],
+    "TEXT_SEARCH": ["CREATE TEXT SEARCH CONFIGURATION s.new (COPY = english)", "CREATE TEXT SEARCH DICTIONARY s.new (TEMPLATE = simple)",
+                    "CREATE TEXT SEARCH CONFIGURATION open.new (COPY = s.words)", "ALTER TEXT SEARCH CONFIGURATION s.words DROP MAPPING FOR word",
+                    "ALTER TEXT SEARCH DICTIONARY s.plain (accept = false)", "DROP TEXT SEARCH DICTIONARY s.plain"],
+    "EVENT_TRIGGER": ["CREATE EVENT TRIGGER new ON sql_drop EXECUTE FUNCTION open.watch()", "ALTER EVENT TRIGGER watch DISABLE",
+                      "DROP EVENT TRIGGER watch"],
     "CREATE_COMPOSITE": ["CREATE TYPE s.new AS (a int)"],
     "ALTER_ENUM": each("ALTER TYPE s.e {}", "ADD VALUE 'b'", "RENAME VALUE 'a' TO 'b'"),
     "CREATE_DOMAIN": ["CREATE DOMAIN s.new AS int", "CREATE DOMAIN open.new AS s.d"],

@@ -5,6 +5,7 @@
 #include "catalog/routine/builtin.h"
 
 #include "base/map.h"
+#include "catalog/external/members.h"
 #include "catalog/system_views.h"
 #include "func/param_names.h"
 #include "os/thread.h"
@@ -145,6 +146,35 @@ void builtin_routines_named(Scope *scope, Str name, ClassObjects *out)
 
     for (uint32_t i = 0; named && i < named->count; i++)
         array_push(scope, out, named->data[i]);
+}
+
+FuncInfo builtin_function_info(Oid oid)
+{
+    const AggInfo *aggregate = agg_by_oid(oid);
+    Member member = member_find(MEMBER_FUNCTION, oid);
+    FuncInfo info = {.name = member.name,
+                     .result = member.result,
+                     .args_count = (uint8_t)member_args_count(&member)};
+    const Oid *args = member.args;
+    uint32_t count;
+    const WindowInfo *windows = window_rows(&count);
+
+    if (func_by_oid(oid))
+        return *func_by_oid(oid);
+    if (aggregate) {
+        info = (FuncInfo){.name = aggregate->name,
+                          .result = aggregate->result,
+                          .args_count = aggregate->args_count};
+        args = aggregate->args;
+    }
+    for (const WindowInfo *w = windows; w < windows + count; w++) {
+        if (w->oid == oid) {
+            info = (FuncInfo){.name = w->name, .result = w->result, .args_count = w->args_count};
+            args = w->args;
+        }
+    }
+    memcpy(info.args, args, info.args_count * sizeof *args);
+    return info;
 }
 
 const RoutineParam *builtin_function_params(Scope *scope, const FuncInfo *func, uint32_t *count)

@@ -4,6 +4,7 @@
 // list of privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer
 // give on is revoked from those he gave it to, with CASCADE, or refused. One thread.
 #include "catalog/acl/column_acl.h"
+#include "catalog/routine/language.h"
 #include "catalog/routine/shape.h"
 #include "catalog/system_views.h"
 #include "catalog/types/row_type.h"
@@ -136,6 +137,7 @@ static const char *kind_name(AstObjectType type)
     case AST_OBJ_DATABASE: return "database";
     case AST_OBJ_TYPE: return "type";
     case AST_OBJ_DOMAIN: return "domain";
+    case AST_OBJ_LANGUAGE: return "language";
     default: return ddl_class_kind(type) ? ddl_kind_words(ddl_class_kind(type)) : "relation";
     }
 }
@@ -144,6 +146,8 @@ ObjectKind ddl_grant_kind(AstObjectType type)
 {
     if (ddl_class_kind(type))
         return ddl_class_kind(type);
+    if (type == AST_OBJ_LANGUAGE)
+        return OBJECT_LANGUAGE;
     if (type == AST_OBJ_TYPE || type == AST_OBJ_DOMAIN)
         return OBJECT_TYPE;
     return type == AST_OBJ_SEQUENCE   ? OBJECT_SEQUENCE
@@ -417,6 +421,27 @@ done:
     return st;
 }
 
+/* Only GRANT and REVOKE name languages. */
+const ClassCommands language_commands = {0};
+
+static Status edit_language(Ddl *d, const AstGrant *ast, Str name, uint32_t privileges)
+{
+    Status st = OK;
+    const LanguageInfo *info = language_by_name(name);
+
+    if (info == NULL)
+        FAIL(d->ctx, E_UNDEFINED_OBJECT, "language \"%.*s\" does not exist", STR_ARGS(name));
+    if (!info->is_trusted)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "language \"%s\" is not trusted", info->name);
+    TRY(ddl_lock(d, info->oid, TABLE_SHARE_UPDATE_EXCLUSIVE));
+    ClassObject language = language_privileges(d->catalog, info);
+    if (language.object.oid == OID_INVALID)
+        language.object.oid = ddl_new_object(d, OBJECT_LANGUAGE, 0, name).oid;
+    TRY(edit_object(d, ast, &language.object, privileges));
+done:
+    return st;
+}
+
 static Status edit_named(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
 {
     Status st = OK;
@@ -430,6 +455,7 @@ static Status edit_named(Ddl *d, const AstGrant *ast, const AstName *name, uint3
     case AST_OBJ_SEQUENCE: return edit_relation(d, ast, name, privileges);
     case AST_OBJ_TYPE:
     case AST_OBJ_DOMAIN: return edit_type(d, ast, name, privileges);
+    case AST_OBJ_LANGUAGE: return edit_language(d, ast, name->name, privileges);
     case AST_OBJ_SCHEMA:
         TRY(ddl_find_schema(d, name->name, &schema));
         return edit_object(d, ast, &schema->object, privileges);
@@ -451,7 +477,8 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
 
     if (ast->type != AST_OBJ_TABLE && ast->type != AST_OBJ_SEQUENCE &&
         ast->type != AST_OBJ_SCHEMA && ast->type != AST_OBJ_DATABASE &&
-        ddl_grant_kind(ast->type) != OBJECT_TYPE && !acl_all(ddl_class_kind(ast->type)))
+        ddl_grant_kind(ast->type) != OBJECT_TYPE && ast->type != AST_OBJ_LANGUAGE &&
+        !acl_all(ddl_class_kind(ast->type)))
         return ddl_unsupported(d, -1,
                                scope_printf(d->scope, "%s ON %s is",
                                             ast->grant ? "GRANT" : "REVOKE",

@@ -119,6 +119,8 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
     const Object *schema = catalog_by_oid(d->catalog, object->schema);
 
     TRY(ddl_check_owner(d, object));
+    if (object->kind == OBJECT_EVENT_TRIGGER && !owner->superuser)
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "the owner of an event trigger must be a superuser");
     if (self->superuser || object->owner == owner->object.oid)
         return OK;
     TRY(ddl_check_member(d, owner));

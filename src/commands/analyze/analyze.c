@@ -8,10 +8,13 @@
 #include "commands/ddl_int.h"
 
 #include "base/hash.h"
+#include "catalog/extended/statistics_object.h"
 #include "catalog/table_layout.h"
 #include "txn/remote.h"
+#include "types/compare.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 /* Tables up to this many rows are read whole. */
 #define FULL_SCAN_ROWS  10000000
@@ -190,6 +193,67 @@ static uint32_t rows_to_keep(const Sampler *sampler)
     return (uint32_t)MIN(MIN(sampler->kept, KEPT_ROWS_MAX), KEPT_BYTES_MAX / MAX(bytes, 1));
 }
 
+static int compare_hashes(const void *a, const void *b)
+{
+    uint64_t first = *(const uint64_t *)a, second = *(const uint64_t *)b;
+
+    return (first > second) - (first < second);
+}
+
+/* By Haas and Stokes' estimator Duj1. `hashes` is room for the sample. */
+static double count_distinct(const Sampler *sampler, const ColumnGroup *group, double rows,
+                             uint64_t *hashes)
+{
+    uint32_t kept = sampler->kept;
+    double distinct = 0, single = 0;
+
+    memset(hashes, 0, kept * sizeof *hashes);
+    for (uint32_t i = 0; i < group->count; i++) {
+        const Datum *values =
+            sampler->columns[ddl_column_by_id(sampler->table, group->columns[i])].values;
+        for (uint32_t k = 0; k < kept; k++)
+            hashes[k] =
+                hash_u64(hashes[k] + i + 1) ^ (values[k].is_null ? 0 : datum_hash(&values[k]));
+    }
+    qsort(hashes, kept, sizeof *hashes, compare_hashes);
+    for (uint32_t k = 0; k < kept; k++) {
+        bool starts = k == 0 || hashes[k] != hashes[k - 1];
+        distinct += starts;
+        single += starts && (k + 1 == kept || hashes[k] != hashes[k + 1]);
+    }
+    return rint(MIN(MAX(kept * distinct / (kept - single + single * kept / rows), distinct), rows));
+}
+
+/* Adds the groups of columns that the table's statistics objects name. */
+static Status add_groups(Sampler *sampler, TableStatistics *statistics)
+{
+    Status st = OK;
+    Ddl *d = sampler->d;
+    ClassObjects objects =
+        class_dependents(d->catalog, d->scope, OBJECT_STATISTICS, sampler->table->object.oid);
+    ARRAY(ColumnStatistics) all = {0};
+
+    if (objects.count == 0 || sampler->kept == 0)
+        return OK;
+    uint64_t *hashes = scope_new_array(sampler->scope, uint64_t, sampler->kept);
+    for (uint32_t i = 0; i < statistics->columns_count; i++)
+        array_push(d->scope, &all, statistics->columns[i]);
+    for (uint32_t i = 0; i < objects.count; i++) {
+        ColumnGroups groups =
+            statistics_object_groups(sampler->scope, (const StatisticsObject *)objects.data[i]);
+        for (uint32_t k = 0; k < groups.count; k++) {
+            TRY(ctx_check_cancel(d->ctx));
+            double distinct = count_distinct(sampler, &groups.data[k], statistics->rows, hashes);
+            array_push(d->scope, &all,
+                       (ColumnStatistics){.column_id = groups.data[k].id, .distinct = distinct});
+        }
+    }
+    statistics->columns = all.data;
+    statistics->columns_count = all.count;
+done:
+    return st;
+}
+
 static Status put_statistics(Sampler *sampler, double rows, bool complete)
 {
     Ddl *d = sampler->d;
@@ -211,6 +275,9 @@ static Status put_statistics(Sampler *sampler, double rows, bool complete)
         totals.unique = is_unique(table, column->column_id);
         column_sample_finish(&sampler->columns[i], sampler->scope, &totals, column);
     }
+    Status st = add_groups(sampler, statistics);
+    if (st != OK)
+        return st;
     if (table_layout(table->options)
             .regions.len) /* they hold values, and the catalog is everywhere */
         statistics->columns_count = statistics->sample_rows = 0;

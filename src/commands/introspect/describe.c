@@ -14,6 +14,7 @@
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
+#include "commands/analyze/statistics_ddl.h"
 #include "commands/ddl_int.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
@@ -694,40 +695,9 @@ static Status describe_any(Describe *call)
 
 // --- functions ----------------------------------------------------------------------------------
 
-/* A function, aggregate, window function or handler that is built in; without a name if there is
- * none. */
-static FuncInfo built_in_function(Oid oid)
-{
-    const AggInfo *aggregate = agg_by_oid(oid);
-    Member member = member_find(MEMBER_FUNCTION, oid);
-    FuncInfo info = {.name = member.name,
-                     .result = member.result,
-                     .args_count = (uint8_t)member_args_count(&member)};
-    const Oid *args = member.args;
-    uint32_t count;
-    const WindowInfo *windows = window_rows(&count);
-
-    if (func_by_oid(oid))
-        return *func_by_oid(oid);
-    if (aggregate) {
-        info = (FuncInfo){.name = aggregate->name,
-                          .result = aggregate->result,
-                          .args_count = aggregate->args_count};
-        args = aggregate->args;
-    }
-    for (const WindowInfo *w = windows; w < windows + count; w++) {
-        if (w->oid == oid) {
-            info = (FuncInfo){.name = w->name, .result = w->result, .args_count = w->args_count};
-            args = w->args;
-        }
-    }
-    memcpy(info.args, args, info.args_count * sizeof *args);
-    return info;
-}
-
 static void append_arguments(Describe *call, bool with_defaults)
 {
-    FuncInfo func = built_in_function((Oid)arg_number(call, 0));
+    FuncInfo func = builtin_function_info((Oid)arg_number(call, 0));
     uint32_t count = 0;
     const RoutineParam *params =
         func.name ? builtin_function_params(call->scope, &func, &count) : NULL;
@@ -762,7 +732,7 @@ static Status describe_identity_arguments(Describe *call)
 
 static Status describe_result(Describe *call)
 {
-    FuncInfo func = built_in_function((Oid)arg_number(call, 0));
+    FuncInfo func = builtin_function_info((Oid)arg_number(call, 0));
 
     call->found = func.name != NULL;
     if (call->found)
@@ -910,6 +880,26 @@ static Status describe_partition_key(Describe *call)
 static Status describe_partition_constraint(Describe *call)
 {
     return describe_partition_part(call, partition_describe_constraint);
+}
+
+static Status describe_statistics_part(Describe *call, bool only_columns)
+{
+    const Object *object = catalog_by_oid(call->catalog, (Oid)arg_number(call, 0));
+
+    call->found = object && object->kind == OBJECT_STATISTICS;
+    if (call->found)
+        statistics_append_definition(&call->out, call->env, object, only_columns);
+    return OK;
+}
+
+static Status describe_statistics(Describe *call)
+{
+    return describe_statistics_part(call, false);
+}
+
+static Status describe_statistics_columns(Describe *call)
+{
+    return describe_statistics_part(call, true);
 }
 
 static Status describe_expr_or_bound(Describe *call)

@@ -129,6 +129,12 @@ static Status function_is_visible(Measure *m)
     return OK;
 }
 
+static Status statistics_is_visible(Measure *m)
+{
+    give_visibility(m, OBJECT_STATISTICS);
+    return OK;
+}
+
 static Status operator_is_visible(Measure *m)
 {
     give_visibility(m, OBJECT_OPERATOR);
@@ -138,10 +144,12 @@ static Status operator_is_visible(Measure *m)
     return OK;
 }
 
-/* Those that are not in an extension are in pg_catalog, which is always searched. */
+/* What is neither a user's nor an extension's is in pg_catalog, which is always searched. */
 static Status is_visible(Measure *m)
 {
-    give(m, 1);
+    const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
+
+    give(m, object == NULL || ddl_is_visible(m->env, object));
     give_member_visibility(m, (MemberClass)m->variant);
     return OK;
 }

@@ -7,6 +7,7 @@
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/routine/language.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
 #include "commands/ddl_int.h"
@@ -321,14 +322,20 @@ static Status has_type_privilege(Question *q, int64_t *out, bool *found)
 
 static Status has_language_privilege(Question *q, int64_t *out, bool *found)
 {
-    static const Builtin languages[] = {
-        {12, "internal"}, {13, "c"}, {14, "sql"}, {LANGUAGE_PLPGSQL, "plpgsql"}, {0, NULL}};
-    Oid oid;
-    Status st = find_builtin(q->ctx, "language", languages, q->object, &oid);
+    bool is_named = type_phys(q->object->type) == PHYS_STRING;
+    const LanguageInfo *info =
+        is_named ? language_by_name(datum_str(q->object)) : language_by_oid((Oid)q->object->int64);
 
-    *found = oid != 0;
+    if (info == NULL && is_named)
+        return error_raise(q->ctx, E_UNDEFINED_OBJECT, "language \"%.*s\" does not exist",
+                           STR_ARGS(datum_str(q->object)));
+    *found = info != NULL;
     q->valid = ACL_USAGE;
-    return st == OK ? has_fixed_privilege(q, OID_ROLE_POSTGRES, true, out) : st;
+    if (info == NULL)
+        return has_fixed_privilege(q, OID_ROLE_POSTGRES, true, out);
+    ClassObject language = language_privileges(q->env->catalog, info);
+    return has_any(q, acl_privileges(q->env->catalog, q->role, &language.object),
+                   acl_grantable(q->env->catalog, q->role, &language.object), out);
 }
 
 static Status has_tablespace_privilege(Question *q, int64_t *out, bool *found)

@@ -3,6 +3,7 @@
 // Builds a routine from its declaration, checks that a replacement is compatible, and validates the
 // body. One thread.
 #include "catalog/property/property.h"
+#include "catalog/routine/language.h"
 #include "catalog/temporary.h"
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
@@ -138,7 +139,8 @@ static Status check_result(Ddl *d, const Routine *routine)
 
     if (families(routine, false) & ~families(routine, true))
         return INVALID(d, "cannot determine result data type");
-    if (routine->result == OID_TRIGGER && routine->language == LANGUAGE_PLPGSQL)
+    if ((routine->result == OID_TRIGGER || routine->result == OID_EVENT_TRIGGER) &&
+        routine->language == LANGUAGE_PLPGSQL)
         return routine->params_count || routine->returns_set
                    ? INVALID(d, "trigger functions cannot have declared arguments")
                    : OK;
@@ -224,11 +226,13 @@ static Status set_body(Ddl *d, const AstCreateRoutine *ast, Routine *routine)
         TRY(ast_option_string(d->ctx, d->scope, language, &name));
     else if (!ast->standard_body.ptr)
         return INVALID(d, "no language specified");
-    if (str_is(name, "c") || str_is(name, "internal"))
-        return ddl_unsupported(d, -1, scope_printf(d->scope, "LANGUAGE %s is", name.ptr), NULL);
-    if (!str_is(name, "sql") && !str_is(name, "plpgsql"))
+    const LanguageInfo *info = language_by_name(name);
+    if (info == NULL)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "language \"%s\" does not exist", name.ptr);
-    routine->language = str_is(name, "sql") ? LANGUAGE_SQL : LANGUAGE_PLPGSQL;
+    if (!info->is_trusted)
+        return ddl_unsupported(d, -1, scope_printf(d->scope, "LANGUAGE %s is", name.ptr), NULL);
+    routine->language = info->oid;
+    TRY(language_check_usage(d->ctx, d->catalog, d->bind->role, info->oid));
     if (!as == !ast->standard_body.ptr)
         return INVALID(d, "%s function body specified", as ? "duplicate" : "no");
     if (as) {

@@ -23,4 +23,7 @@ Status ddl_rewrite_unchanged(Ddl *d, const Table *from, TableDraft *to);
 
 Status ddl_cluster_table(Ddl *d, const AstCluster *ast);
 
+/* Builds the index again from the rows, under an exclusive lock on its table. */
+Status ddl_rebuild_index(Ddl *d, const Index *damaged);
+
 #endif

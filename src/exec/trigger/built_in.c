@@ -53,7 +53,7 @@ static Status update_tsvector(FuncCall *call, TriggerFiring *firing)
              "the arguments must be a tsvector column, a configuration and text columns");
     TRY(find_column(call->ctx, firing, 0, OID_TSVECTOR, &target));
     if (trigger->function == TSVECTOR_UPDATE_OID) {
-        TRY(type_input(call->ctx, call->scope, sql_type(OID_REGCONFIG), trigger->args[1], NULL,
+        TRY(type_input(call->ctx, call->scope, sql_type(OID_REGCONFIG), trigger->args[1], call->io,
                        &config));
     } else {
         TRY(find_column(call->ctx, firing, 1, OID_REGCONFIG, &at));

@@ -2,6 +2,8 @@
 //
 // unaccent. PostgreSQL's rules are derived from Unicode's decompositions and from CLDR's Latin-
 // ASCII transform; this applies ICU's copy of both, one character at a time.
+#include "func/extension/unaccent.h"
+
 #include "base/map.h"
 #include "func/datum_kernel.h"
 #include "types/search/config.h"
@@ -24,19 +26,19 @@ static void close_rules(void *rules)
 }
 
 /* NULL if ICU fails. */
-static const char *replacement(FuncCall *call, UChar32 code)
+static const char *replacement(FuncCall *call, void **state, UChar32 code)
 {
     /* A filter at the very start would apply to all steps. */
     static const UChar id[] = u"Null; [[[:Greek:]&[:L:]]\u0401\u0451] NFD; Latin-ASCII; "
                               u"[\u0300-\u0362\u20dd-\u20e0\u20e2-\u20e4] Remove";
-    Unaccent *self = call->state;
+    Unaccent *self = *state;
     UErrorCode error = U_ZERO_ERROR;
     UChar units[UNITS_MAX];
     char bytes[3 * UNITS_MAX + 1];
     int32_t length = 0;
 
     if (self == NULL) {
-        self = call->state = scope_new(call->state_scope, Unaccent);
+        self = *state = scope_new(call->state_scope, Unaccent);
         self->known = u64map_new(call->state_scope);
         self->rules = utrans_openU(id, -1, UTRANS_FORWARD, NULL, 0, NULL, &error);
         scope_defer(call->state_scope, close_rules, self->rules);
@@ -56,27 +58,36 @@ static const char *replacement(FuncCall *call, UChar32 code)
     return found;
 }
 
-DATUM_KERNEL(func_unaccent)
+Status unaccent_append(FuncCall *call, void **state, Str text, StrBuf *out)
 {
     Status st = OK;
-    Str text = strview_str(&arg[call->args_count - 1].string);
-    StrBuf *plain = kernel_buffer(call);
     UChar32 code;
 
-    if (call->args_count == 2 && arg[0].int64 != TS_DICTIONARY_UNACCENT)
-        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "unaccent() supports only its own dictionary");
     for (size_t at = 0, start = 0; at < text.len; start = at) {
         U8_NEXT_UNSAFE(text.ptr, at, code);
         if (code < 0x80 || u_isUWhiteSpace(code)) {
-            strbuf_append(plain, text.ptr + start, at - start);
+            strbuf_append(out, text.ptr + start, at - start);
             continue;
         }
         TRY(ctx_check_cancel(call->ctx));
-        const char *letters = replacement(call, code);
+        const char *letters = replacement(call, state, code);
         if (letters == NULL)
             FAIL(call->ctx, E_INTERNAL, "ICU could not transliterate U+%04X", code);
-        strbuf_append_c(plain, letters);
+        strbuf_append_c(out, letters);
     }
+
+done:
+    return st;
+}
+
+DATUM_KERNEL(func_unaccent)
+{
+    Status st = OK;
+    StrBuf *plain = kernel_buffer(call);
+
+    if (call->args_count == 2 && arg[0].int64 != TS_DICTIONARY_UNACCENT)
+        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "unaccent() supports only its own dictionary");
+    TRY(unaccent_append(call, &call->state, datum_str(&arg[call->args_count - 1]), plain));
     TRY(kernel_return(strbuf_str(plain), out));
 done:
     return st;

@@ -108,8 +108,10 @@ static Status read_words(Headline *h, Str text, Datum *vector)
     TRY(ts_analyze(h->call, h->analyzer, text, &position, &lexemes));
     TRY(scope_charge(h->call->ctx, h->call->scope, 4 * sizeof(Word) * position));
     for (position = 0; ts_next_token(&tokenizer, &token);) {
-        position += ts_is_indexed(&token);
-        if (ts_is_indexed(&token) && !token.compound)
+        Str lexeme;
+        TRY(ts_lexeme(h->call, h->analyzer, &token, &lexeme));
+        position += lexeme.ptr != NULL;
+        if (lexeme.ptr && !token.compound)
             array_push(
                 h->call->scope, &h->words,
                 (Word){.text = token.text,

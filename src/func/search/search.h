@@ -6,6 +6,7 @@
 #define DBASPOT_FUNC_SEARCH_SEARCH_H
 
 #include "func/datum_kernel.h"
+#include "func/search/token_types.h"
 #include "types/search/config.h"
 #include "types/search/tsquery.h"
 
@@ -24,6 +25,7 @@ typedef struct Token {
     Str text;
     bool compound; /* a hyphenated word or URL: its parts follow as tokens of their own */
     bool numeric;
+    bool is_part; /* of a compound */
 } Token;
 
 /* Zeroed, with the text. */
@@ -34,16 +36,16 @@ typedef struct Tokenizer {
     bool in_url;
 } Tokenizer;
 bool ts_next_token(Tokenizer *t, Token *out);
+TokenType ts_token_type(const Token *token);
 /* Whether all of the text is a host name, perhaps with a port. */
 bool ts_is_host(Str text);
 
-/* analyzer.c: the analyzer for a call's leading regconfig or regdictionary argument, which *arg
- * then skips, or for default_text_search_config. It is kept in call->state. */
+/* analyzer.c: the analyzer for a call's leading regconfig argument, which *arg then skips, or for
+ * default_text_search_config. It is kept in call->state. */
 typedef struct Analyzer Analyzer;
 Status ts_analyzer(FuncCall *call, const Datum **arg, Analyzer **out);
-/* True if the token takes a position. */
-bool ts_is_indexed(const Token *token);
-/* The lexeme of such a token, in call->scope; empty for a stop word. */
+/* The lexeme of a token, in call->scope. It is empty for a stop word, and a NULL text if the token
+ * takes no position. */
 Status ts_lexeme(FuncCall *call, Analyzer *analyzer, const Token *token, Str *out);
 /* Appends the lexemes of a text; *position is that of the last token. */
 Status ts_analyze(FuncCall *call, Analyzer *analyzer, Str text, uint32_t *position, TsWords *out);

@@ -1,36 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ts_parse and ts_token_type: the tokenizer's output under PostgreSQL's token types. Indexing
-// needs only four kinds of token, so the finer types are derived here.
+// ts_parse and ts_token_type: the tokenizer's output under PostgreSQL's token types. The built-in
+// configurations need only four kinds of token, so the finer types are derived here.
 #include "func/search/search.h"
 
 #define DEFAULT_PARSER_OID 3722
-
-typedef enum TokenType {
-    TYPE_ASCIIWORD = 1,
-    TYPE_WORD,
-    TYPE_NUMWORD,
-    TYPE_EMAIL,
-    TYPE_URL,
-    TYPE_HOST,
-    TYPE_SFLOAT,
-    TYPE_VERSION,
-    TYPE_HWORD_NUMPART,
-    TYPE_HWORD_PART,
-    TYPE_HWORD_ASCIIPART,
-    TYPE_BLANK,
-    TYPE_TAG,
-    TYPE_PROTOCOL,
-    TYPE_NUMHWORD,
-    TYPE_ASCIIHWORD,
-    TYPE_HWORD,
-    TYPE_URL_PATH,
-    TYPE_FILE,
-    TYPE_FLOAT,
-    TYPE_INT,
-    TYPE_UINT,
-    TYPE_ENTITY
-} TokenType;
 
 static const struct {
     const char *alias, *description;
@@ -69,9 +43,9 @@ static size_t count_of(Str text, const char *set)
     return count;
 }
 
-static TokenType word_type(const Token *token, bool is_part)
+static TokenType word_type(const Token *token)
 {
-    bool ascii = true;
+    bool ascii = true, is_part = token->is_part;
 
     if (token->kind == TOKEN_SYMBOL)
         return is_part ? TYPE_HWORD_NUMPART : token->compound ? TYPE_NUMHWORD : TYPE_NUMWORD;
@@ -82,7 +56,7 @@ static TokenType word_type(const Token *token, bool is_part)
     return is_part ? TYPE_HWORD_PART : token->compound ? TYPE_HWORD : TYPE_WORD;
 }
 
-static TokenType type_of(const Token *token, bool is_part)
+TokenType ts_token_type(const Token *token)
 {
     Str text = token->text;
     size_t points = count_of(text, ".");
@@ -100,10 +74,32 @@ static TokenType type_of(const Token *token, bool is_part)
     if (token->numeric)
         return count_of(text, "+-") ? TYPE_INT : TYPE_UINT;
     if (count_of(text, "/"))
-        return is_part ? TYPE_URL_PATH : token->compound ? TYPE_URL : TYPE_FILE;
+        return token->is_part ? TYPE_URL_PATH : token->compound ? TYPE_URL : TYPE_FILE;
     if (points)
         return count_of(text, "@") ? TYPE_EMAIL : ts_is_host(text) ? TYPE_HOST : TYPE_FILE;
-    return word_type(token, is_part);
+    return word_type(token);
+}
+
+const char *ts_token_alias(uint32_t type)
+{
+    return type < ARRAY_COUNT(token_types) ? token_types[type].alias : NULL;
+}
+
+Oid ts_built_in_mapping(const TsConfig *config, TokenType type)
+{
+    switch (type) {
+    case TYPE_BLANK:
+    case TYPE_TAG:
+    case TYPE_PROTOCOL:
+    case TYPE_ENTITY: return OID_INVALID;
+    case TYPE_ASCIIWORD:
+    case TYPE_ASCIIHWORD:
+    case TYPE_HWORD_ASCIIPART: return config->ascii_dictionary_oid;
+    case TYPE_WORD:
+    case TYPE_HWORD:
+    case TYPE_HWORD_PART: return config->dictionary_oid;
+    default: return TS_DICTIONARY_SIMPLE;
+    }
 }
 
 static Status check_parser(FuncCall *call, const Datum *parser)
@@ -135,9 +131,8 @@ DATUM_SET(set_ts_parse)
     Token token;
 
     TRY(check_parser(call, arg));
-    for (bool is_part = false; ts_next_token(&tokenizer, &token);
-         is_part = tokenizer.at < tokenizer.parts_end) {
-        TokenType type = type_of(&token, is_part);
+    while (ts_next_token(&tokenizer, &token)) {
+        TokenType type = ts_token_type(&token);
 
         TRY(ctx_check_cancel(call->ctx));
         /* A run of blanks is one token, up to a character that could have started another type. */

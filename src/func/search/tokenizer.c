@@ -148,7 +148,10 @@ static bool emit(Tokenizer *t, TokenKind kind, size_t end, bool compound, Token 
 {
     if (end == t->at)
         return false;
-    *out = (Token){.kind = kind, .text = {t->text.ptr + t->at, end - t->at}, .compound = compound};
+    *out = (Token){.kind = kind,
+                   .text = {t->text.ptr + t->at, end - t->at},
+                   .compound = compound,
+                   .is_part = t->at < t->parts_end};
     for (size_t i = t->at; kind == TOKEN_WORD && i < end; i++)
         out->kind = isdigit(byte_at(t->text, i)) ? TOKEN_SYMBOL : out->kind;
     out->numeric = out->kind == TOKEN_SYMBOL && scan_number(out->text, 0) == out->text.len;

@@ -223,7 +223,9 @@ static const char *no_value_reason(const Routine *routine, const PlStatement *s)
         return "function returning set";
     if (routine_outputs_count(routine))
         return "function with OUT parameters";
-    return routine->result == OID_VOID ? "function returning void" : NULL;
+    return routine->result == OID_VOID || routine->result == OID_EVENT_TRIGGER
+               ? "function returning void"
+               : NULL;
 }
 
 static void parse_return(PlParser *p, PlStatement *s)

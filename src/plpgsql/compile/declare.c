@@ -233,6 +233,10 @@ static void declare_implicit(PlParser *p)
     }
     for (uint32_t i = 0; routine->result == OID_TRIGGER && i < PL_TRIGGER_SLOTS; i++)
         pl_declare(p, label, str_from(of_triggers[i].name), of_triggers[i].type);
+    if (routine->result == OID_EVENT_TRIGGER) {
+        pl_declare(p, label, STR("tg_event"), OID_TEXT);
+        pl_declare(p, label, STR("tg_tag"), OID_TEXT);
+    }
     p->program->result = routine_type_is_polymorphic(routine->result)
                              ? pl_declare(p, label, STR("$0"), OID_INVALID)
                              : PL_NO_SLOT;

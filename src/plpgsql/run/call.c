@@ -2,6 +2,7 @@
 //
 // The language's entry points. A call binds arguments or trigger data to slots, runs the outermost
 // block and returns a value, a row or the output parameters.
+#include "catalog/routine/event_trigger.h"
 #include "exec/share/cpu_share.h"
 #include "plpgsql/run/run.h"
 #include "types/array.h"
@@ -116,6 +117,17 @@ static Status bind_trigger(PlRun *r, const TriggerFiring *firing)
     return bind_trigger_args(r, trigger);
 }
 
+static void bind_event(PlRun *r, const EventFiring *firing)
+{
+    const char *const texts[] = {
+        [PL_TG_EVENT] = ddl_event_name(firing->event), [PL_TG_TAG] = firing->tag};
+
+    for (uint32_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        pl_define(r, i, r->program->variables.data[i]->type, NULL);
+        r->slots[i].cell.value = datum_string(OID_TEXT, str_from(texts[i]));
+    }
+}
+
 static Status return_outputs(PlRun *r)
 {
     Status st = OK;
@@ -124,6 +136,8 @@ static Status return_outputs(PlRun *r)
     Datum *values = scope_new_array(r->scratch, Datum, routine->params_count + 1);
     uint32_t count = 0;
 
+    if (r->invocation->frame.event)
+        return OK;
     values[0] = datum_string(OID_VOID, STR(""));
     for (uint32_t i = 0; i < routine->params_count; i++) {
         if (param_is_output(&routine->params[i]))
@@ -181,9 +195,11 @@ static Status run(Invocation *invocation, void *compiled)
     invocation->frame.describe_arg = &r;
     r.slots[program->found].type.base = sql_type(OID_BOOL);
     pl_set_found(&r, false);
+    if (invocation->frame.event)
+        bind_event(&r, invocation->frame.event);
     TRY(invocation->trigger ? bind_trigger(&r, invocation->trigger) : bind_arguments(&r));
     TRY(pl_run_statements(&r, &(PlStatements){&program->block, 1, 1}));
-    if (r.flow == FLOW_RETURN || invocation->set)
+    if (r.flow == FLOW_RETURN || invocation->set || invocation->frame.event)
         goto done;
     if (routine->result != OID_VOID && routine_outputs_count(routine) == 0)
         FAIL(r.ctx, E_NO_RETURN_STATEMENT, "control reached end of %s without RETURN",

@@ -18,6 +18,7 @@ typedef struct NestedFrame {
     bool read_only; /* not VOLATILE: it reads at the calling statement's snapshot */
     bool may_commit;
     const TriggerFiring *trigger;
+    const struct EventFiring *event; /* catalog/routine/event_trigger.h */
     /* Appends the frame's line of the error context; may be NULL. */
     void (*describe)(const void *arg, StrBuf *out);
     const void *describe_arg;

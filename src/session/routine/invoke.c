@@ -92,7 +92,8 @@ Status routine_invoke(Session *session, Invocation *invocation, Compiled *compil
     const Routine *routine = compiled->call->routine;
     if (invocation->call == NULL)
         invocation->call = compiled->call;
-    if (routine->result == OID_TRIGGER && trigger == NULL)
+    if ((routine->result == OID_TRIGGER && trigger == NULL) ||
+        (routine->result == OID_EVENT_TRIGGER && invocation->frame.event == NULL))
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "trigger functions can only be called as triggers");
     invocation->result = datum_null(invocation->call->result.base);

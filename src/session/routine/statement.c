@@ -2,6 +2,7 @@
 //
 // Runs procedures and anonymous blocks. No statement is open while they run, so outside a
 // transaction block they may commit and roll back.
+#include "catalog/routine/language.h"
 #include "session/route/delegation.h"
 #include "session/routine/routine_int.h"
 
@@ -64,6 +65,7 @@ Status routine_run_block(Session *session, const AstDo *block, NestedResult *res
     if (block->language.ptr && !str_is(block->language, "plpgsql"))
         FAIL(&session->ctx, E_UNDEFINED_OBJECT, "language \"%s\" does not exist",
              block->language.ptr);
+    TRY(language_check_usage(&session->ctx, session->catalog, session->role, routine.language));
     TRY(compiled.language->compile(session, result->scope, &routine, &compiled.body));
     TRY(routine_invoke(session, &invocation, &compiled));
 done:

@@ -122,6 +122,7 @@ AstNode *parse_create_view(Parse *p, const ViewStmt *view);
  * their family. */
 AstNode *parse_ddl_statement(Parse *p, const Node *node);
 AstNode *parse_external_statement(Parse *p, const Node *node);
+AstNode *parse_define_statement(Parse *p, const Node *node);
 AstNode *parse_replication_statement(Parse *p, const void *node);
 AstNode *parse_alter_statement(Parse *p, const Node *node);
 AstNode *parse_type_statement(Parse *p, const Node *node);

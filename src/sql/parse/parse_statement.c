@@ -98,14 +98,10 @@ static const struct {
     {T_DropUserMappingStmt, "DROP USER MAPPING"},
     {T_ImportForeignSchemaStmt, "IMPORT FOREIGN SCHEMA"},
     {T_CreateAmStmt, "CREATE ACCESS METHOD"},
-    {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
-    {T_AlterEventTrigStmt, "ALTER EVENT TRIGGER"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
     {T_CreateOpClassStmt, "CREATE OPERATOR CLASS"},
     {T_CreateOpFamilyStmt, "CREATE OPERATOR FAMILY"},
     {T_AlterOpFamilyStmt, "ALTER OPERATOR FAMILY"},
-    {T_CreateStatsStmt, "CREATE STATISTICS"},
-    {T_AlterStatsStmt, "ALTER STATISTICS"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
     {T_AlterTypeStmt, "ALTER TYPE"},
@@ -116,8 +112,6 @@ static const struct {
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
     {T_DropOwnedStmt, "DROP OWNED"},
     {T_ReassignOwnedStmt, "REASSIGN OWNED"},
-    {T_AlterTSDictionaryStmt, "ALTER TEXT SEARCH DICTIONARY"},
-    {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_CreatePublicationStmt, "CREATE PUBLICATION"},
     {T_AlterPublicationStmt, "ALTER PUBLICATION"},
     {T_CreateSubscriptionStmt, "CREATE SUBSCRIPTION"},
@@ -136,9 +130,7 @@ static const char *define_name(ObjectType kind)
     case OBJECT_TYPE: return "CREATE TYPE";
     case OBJECT_COLLATION: return "CREATE COLLATION";
     case OBJECT_TSPARSER: return "CREATE TEXT SEARCH PARSER";
-    case OBJECT_TSDICTIONARY: return "CREATE TEXT SEARCH DICTIONARY";
     case OBJECT_TSTEMPLATE: return "CREATE TEXT SEARCH TEMPLATE";
-    case OBJECT_TSCONFIGURATION: return "CREATE TEXT SEARCH CONFIGURATION";
     default: return "this definition";
     }
 }
@@ -211,6 +203,8 @@ static AstNode *convert_statement(Parse *p, const Node *node)
     if ((out = parse_replication_statement(p, node)) != NULL || p->status != OK)
         return out;
     if ((out = parse_external_statement(p, node)) != NULL || p->status != OK)
+        return out;
+    if ((out = parse_define_statement(p, node)) != NULL || p->status != OK)
         return out;
     if ((out = parse_alter_statement(p, node)) != NULL || p->status != OK)
         return out;

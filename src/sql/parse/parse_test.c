@@ -187,7 +187,7 @@ static const struct {
     {"create extension e", AST_CREATE_EXTENSION, "CREATE EXTENSION"},
     {"create rule r as on insert to t do nothing", AST_UNSUPPORTED, "CREATE RULE"},
     {"create policy p on t", AST_POLICY, "CREATE POLICY"},
-    {"create statistics s on a, b from t", AST_UNSUPPORTED, "CREATE STATISTICS"},
+    {"create statistics s on a, b from t", AST_STATISTICS, "CREATE STATISTICS"},
     {"drop cast (int as text)", AST_DROP, "DROP CAST"},
     {"refresh materialized view m", AST_REFRESH, "REFRESH MATERIALIZED VIEW"},
     {"cluster t", AST_CLUSTER, "CLUSTER"},

@@ -3,6 +3,7 @@
 // Which expressions a fragment may have.
 // See exchange.h.
 #include "sql/plan/plan.h"
+#include "types/search/config.h"
 
 static bool find_variable(void *arg, Expr *expr)
 {
@@ -27,11 +28,23 @@ static bool needs_catalog(SqlType type)
     return type_is_user(type.oid) || type.oid == OID_RECORD;
 }
 
+/* It may be a user's text search configuration or dictionary, which only the catalog knows. */
+static bool may_name_search_object(const Expr *expr)
+{
+    const TypeInfo *info = type_info(expr->type.oid);
+    Oid type = info && info->element ? info->element : expr->type.oid;
+
+    if (type != OID_REGCONFIG && type != OID_REGDICTIONARY)
+        return false;
+    return expr->kind != EXPR_CONST || type != expr->type.oid ||
+           ts_config_by_oid(expr->constant.int64) == NULL;
+}
+
 /* Of the node alone: its arguments are replaced by constants of their types. */
 static bool is_immutable_call(const Expr *expr)
 {
     Scope *scope = scope_open(NULL, "call");
-    bool is_plain = !needs_catalog(expr->type);
+    bool is_plain = !needs_catalog(expr->type) && !may_name_search_object(expr);
     bool compares = expr->kind != EXPR_CAST && expr->func.op && expr->type.oid == OID_BOOL;
     Expr alone = *expr;
 
@@ -39,7 +52,8 @@ static bool is_immutable_call(const Expr *expr)
     for (uint32_t i = 0; i < expr->args_count; i++) {
         alone.args[i] = expr->args[i]->kind == EXPR_CONST ? expr->args[i]
                                                           : expr_null(scope, expr->args[i]->type);
-        is_plain &= compares || !needs_catalog(expr->args[i]->type);
+        is_plain &= compares ||
+                    !(needs_catalog(expr->args[i]->type) || may_name_search_object(expr->args[i]));
     }
     is_plain = is_plain && expr_is_immutable(&alone);
     scope_close(scope);

@@ -64,6 +64,8 @@ bool stored_is_enum_literal(const AstCast *cast)
 
 bool stored_type_needs_resolving(Oid type)
 {
+    if (type == OID_REGCONFIG || type == OID_REGDICTIONARY) /* the built-in ones stay names */
+        return true;
     /* Roles can be dropped from any database, so a regrole stays a name. */
     return type != OID_REGROLE && type != OID_RECORD && type_is_settings_bound(type);
 }
@@ -175,7 +177,8 @@ static bool visit_reference(void *arg, AstNode **node)
     Str type = cast->type->name.name;
     Oid oid = stored_type_oid(&cast->type->name);
     if (ast_is_string(cast->arg) &&
-        (str_is(type, "regclass") || str_is(type, "regtype") || str_is(type, "regnamespace")))
+        (str_is(type, "regclass") || str_is(type, "regtype") || str_is(type, "regnamespace") ||
+         str_is(type, "regconfig") || str_is(type, "regdictionary")))
         oid = parse_oid(((const AstConst *)cast->arg)->text);
     stored_add_reference(search->scope, search->found, oid);
     return true;

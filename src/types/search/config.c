@@ -8,15 +8,19 @@
 
 // clang-format off
 /* The oids are stored in regconfig columns: they never change. */
-#define SNOWBALL(number, name) {9300 + (number), #name, 9350 + (number), #name "_stem"}
+#define STEMMING(number, name, ascii) {9300 + (number), #name, 9350 + (number), \
+                                       #name "_stem", 9350 + (ascii)}
+#define SNOWBALL(number, name)        STEMMING(number, name, number)
+#define WITH_ENGLISH(number, name)    STEMMING(number, name, 6)
 static const TsConfig configs[] = {
-    {TS_CONFIG_SIMPLE, "simple", 3765, "simple"},
+    {TS_CONFIG_SIMPLE, "simple", TS_DICTIONARY_SIMPLE, "simple", TS_DICTIONARY_SIMPLE},
     SNOWBALL(0, arabic), SNOWBALL(1, armenian), SNOWBALL(2, basque), SNOWBALL(3, catalan),
     SNOWBALL(4, danish), SNOWBALL(5, dutch), SNOWBALL(6, english), SNOWBALL(7, finnish),
-    SNOWBALL(8, french), SNOWBALL(9, german), SNOWBALL(10, greek), SNOWBALL(11, hindi),
+    SNOWBALL(8, french), SNOWBALL(9, german), SNOWBALL(10, greek), WITH_ENGLISH(11, hindi),
     SNOWBALL(12, hungarian), SNOWBALL(13, indonesian), SNOWBALL(14, irish), SNOWBALL(15, italian),
     SNOWBALL(16, lithuanian), SNOWBALL(17, nepali), SNOWBALL(18, norwegian),
-    SNOWBALL(19, portuguese), SNOWBALL(20, romanian), SNOWBALL(21, russian), SNOWBALL(22, serbian),
+    SNOWBALL(19, portuguese), SNOWBALL(20, romanian), WITH_ENGLISH(21, russian),
+    SNOWBALL(22, serbian),
     SNOWBALL(23, spanish), SNOWBALL(24, swedish), SNOWBALL(25, tamil), SNOWBALL(26, turkish),
     SNOWBALL(27, yiddish),
 };
@@ -54,6 +58,12 @@ static Status config_input(TYPE_READ_PARAMS)
         if (str_equal_nocase(name, str_from(is_config ? configs[i].name : configs[i].dictionary)))
             return OK;
     }
+    if (io && io->reg_input) {
+        Status st = io->reg_input(io->reg_arg, ctx, type.oid, text, &out->int64);
+        if (st != E_UNDEFINED_OBJECT && st != E_INVALID_TEXT)
+            return st;
+        error_clear(ctx);
+    }
     const char *dot = memrchr(name.ptr, '.', name.len), *base = dot ? dot + 1 : name.ptr;
     out->int64 = TS_DICTIONARY_UNACCENT;
     if (!is_config && str_is(str_make(base, name.len - (size_t)(base - name.ptr)), "unaccent"))
@@ -69,6 +79,8 @@ static void config_output(TYPE_WRITE_PARAMS)
 
     if (config && (config->oid == oid) == (type.oid == OID_REGCONFIG))
         strbuf_append_c(out, config->oid == oid ? config->name : config->dictionary);
+    else if (io && io->reg_output && io->reg_output(io->reg_arg, type.oid, oid, out))
+        return;
     else if (oid == TS_DICTIONARY_UNACCENT && type.oid != OID_REGCONFIG)
         strbuf_append_c(out, "unaccent");
     else

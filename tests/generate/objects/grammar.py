@@ -257,6 +257,30 @@ description:
     SELECT table_name, check_option, is_updatable, is_insertable_into, is_trigger_updatable, is_trigger_insertable_into FROM information_schema.views WHERE table_schema = 'public'
     {TABLE @relation|INSERT INTO w DEFAULT VALUES RETURNING *|UPDATE v SET n = n - 1 RETURNING *}
 
+analysis:
+    CREATE TEXT SEARCH CONFIGURATION {words|other.words} ({COPY = {english|russian|simple|words}|PARSER = default})
+    CREATE TEXT SEARCH DICTIONARY dict (TEMPLATE = {simple{|, stopwords = english}{|, accept = false}|snowball, language = {english|german}{|, stopwords = german}})
+    ALTER TEXT SEARCH CONFIGURATION words {{ADD|ALTER} MAPPING FOR @token WITH {|dict, }{simple|english_stem|dict}|DROP MAPPING {|IF EXISTS }FOR @token}
+    ALTER TEXT SEARCH CONFIGURATION words ALTER MAPPING {|FOR @token }REPLACE {simple|english_stem} WITH {dict|french_stem}
+    SELECT {to_tsvector|plainto_tsquery|phraseto_tsquery}('words', '{The running foxes|und 12 Häuser at a\x40b.org|well-known über-cats, 2.5}'), 'words'::regconfig
+    SELECT cfgname, maptokentype, mapseqno, mapdict::regdictionary FROM pg_ts_config c JOIN pg_ts_config_map ON mapcfg = c.oid WHERE cfgnamespace OWN
+    {ALTER @analyzer {SET SCHEMA other|OWNER TO ann}|DROP @analyzer@cascade|COMMENT ON @analyzer IS 'text'}
+    CREATE STATISTICS {|IF NOT EXISTS }st {|(ndistinct) |(mcv, dependencies) }ON {id, n|s, n, id|id, k} FROM {t|u|mv}
+    {ANALYZE t|ALTER TABLE t {DROP s|RENAME n TO n2}|ALTER STATISTICS st SET STATISTICS 7}
+    SELECT pg_get_statisticsobjdef(oid), stxkeys, stxstattarget, stxowner::regrole FROM pg_statistic_ext
+    {GRANT USAGE ON LANGUAGE {sql|plpgsql} TO|REVOKE ALL ON LANGUAGE {sql|plpgsql} FROM} @grantee
+    SELECT lanname, lanacl, has_language_privilege('@role', oid, 'USAGE') FROM pg_language WHERE lanpltrusted
+analyzer:
+    {TEXT SEARCH CONFIGURATION words|TEXT SEARCH DICTIONARY dict|STATISTICS st}
+token:
+    {asciiword|word, uint|email, float|asciihword, hword_part, hword_asciipart}
+
+event:
+    CREATE TABLE seen (line text); CREATE FUNCTION see() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.seen VALUES (tg_event \x7c\x7c tg_tag); END'
+    CREATE EVENT TRIGGER {e1|e2} ON {ddl_command_start|ddl_command_end} {|WHEN TAG IN ('ALTER TABLE', 'COMMENT') }EXECUTE FUNCTION see()
+    {ALTER EVENT TRIGGER {e1|e2} {DISABLE|ENABLE|ENABLE REPLICA}|CREATE EVENT TRIGGER e3 ON sql_drop WHEN TAG IN ('DROP VIEW', 'DROP TABLE') EXECUTE FUNCTION see()}
+    DELETE FROM seen RETURNING line
+
 external:
     CREATE PUBLICATION pub2 {|FOR ALL TABLES|FOR TABLE @published|FOR TABLES IN SCHEMA {public|other}}{| WITH (publish = '{insert|update, delete}')| WITH (publish_via_partition_root)}; @forget
     ALTER PUBLICATION {pub|pub2} {{ADD|SET} TABLE @published|DROP TABLE {t|u}|{ADD|DROP} TABLES IN SCHEMA other|SET (publish = 'insert, truncate')|RENAME TO pub3|OWNER TO ann}; @forget
@@ -320,7 +344,8 @@ TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privileg
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
           "loads": ("load", "parts", "search", "call"),
           "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
-          "extensions": ("extension",), "movements": ("movement",)}
+          "extensions": ("extension",), "movements": ("movement",), "analysis": ("analysis",),
+          "events": ("event", "event", "definition")}
 
 
 def read_rules(text):

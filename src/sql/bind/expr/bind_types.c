@@ -93,7 +93,8 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         "int8multirange", "int8range",      "jsonpath",  "macaddr",        "macaddr8",
         "money",          "nummultirange",  "numrange",  "point",          "refcursor",
         "regconfig",      "regdictionary",  "timetz",    "tsmultirange",   "tsquery",
-        "tsrange",        "tstzmultirange", "tstzrange", "tsvector",       "xml"};
+        "tsrange",        "tstzmultirange", "tstzrange", "tsvector",       "xml",
+        "event_trigger"};
     const Object *user = NULL;
     bool is_added = false;
 
@@ -107,9 +108,9 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         is_added |= str_is(name->name, added[i]);
     for (uint32_t i = 0; is_added && !user && i < b->env->search_path_count; i++)
         user = catalog_find_type(b->env->catalog, b->env->search_path[i], name->name);
-    /* The next release had composite types and row types, but no xml. */
+    /* The next release had composite types and row types, but neither of the last two. */
     return is_added && user &&
-           (str_is(name->name, "xml") ||
+           (str_is(name->name, "xml") || str_is(name->name, "event_trigger") ||
             (user->kind == OBJECT_TYPE && !type_is_composite(catalog_object_type(user))));
 }
 

@@ -2,6 +2,8 @@
 //
 // Rows and costs of plan nodes, from those of their children. Costs are rough microseconds of one
 // core; only their order matters.
+#include "catalog/row_stamp.h"
+#include "catalog/statistics.h"
 #include "catalog/system_views.h"
 #include "foreign/foreign.h"
 #include "sql/optimise/access.h"
@@ -36,11 +38,31 @@ double estimate_join_rows(JoinType type, double left, double right, double share
     return left;
 }
 
+/* What a statistics object has counted for the group's columns of the origin's table; 0: nothing.
+ */
+static double counted_groups(Optimiser *o, const ExprList *groups, const ColumnOrigin *first)
+{
+    uint32_t id = 0;
+
+    for (uint32_t i = 0; first->table && i < groups->count; i++) {
+        const Expr *group = groups->data[i];
+        const ColumnOrigin *origin =
+            group->kind == EXPR_COLUMN ? column_origin(o, group->column.id) : NULL;
+        if (origin && origin->size == first->size && origin->scan != first->scan)
+            return 0;
+        if (origin && origin->size == first->size)
+            id = statistics_group_id(id, table_stored_column(first->table, origin->position)->id);
+    }
+    const ColumnStatistics *counted = id ? statistics_column(first->table->statistics, id) : NULL;
+
+    return counted ? counted->distinct : 0;
+}
+
 /* Columns of one table have together at most as many values as the table rows. */
 double estimate_groups(Optimiser *o, const ExprList *groups, double rows)
 {
     double product = 1;
-    const TableSize *tables[8] = {0}; /* each table has one */
+    const ColumnOrigin *tables[8] = {0}; /* the first column of each */
     double of_table[8];
     uint32_t count = 0;
 
@@ -50,20 +72,22 @@ double estimate_groups(Optimiser *o, const ExprList *groups, double rows)
             group->kind == EXPR_COLUMN ? column_origin(o, group->column.id) : NULL;
         double distinct = expr_distinct(o, group, rows);
         uint32_t at = 0;
-        while (origin && at < count && tables[at] != origin->size)
+        while (origin && at < count && tables[at]->size != origin->size)
             at++;
         if (origin == NULL || at == ARRAY_COUNT(tables)) {
             product *= distinct;
             continue;
         }
         if (at == count) {
-            tables[count] = origin->size;
+            tables[count] = origin;
             of_table[count++] = 1;
         }
         of_table[at] = MIN(of_table[at] * distinct, MAX(origin->size->rows, 1));
     }
-    for (uint32_t i = 0; i < count; i++)
-        product *= of_table[i];
+    for (uint32_t i = 0; i < count; i++) {
+        double counted = groups->count > 1 ? counted_groups(o, groups, tables[i]) : 0;
+        product *= counted > 0 ? MIN(counted, of_table[i]) : of_table[i];
+    }
     return MAX(MIN(product, rows), 1);
 }
 
