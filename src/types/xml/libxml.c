@@ -17,14 +17,12 @@
 #define XPATH_STEPS_MAX    20000000
 #define TREE_BYTES_PER_TAG 256
 
-#define XML_FUNCTIONS(X)                                                                       \
-    X(InitParser)                                                                              \
-    X(ReadMemory)                                                                              \
-    X(FreeDoc)                                                                                 \
-    X(XPathNewContext)                                                                         \
-    X(XPathFreeContext)                                                                        \
-    X(XPathRegisterNs) X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString) X(DocCopyNode) \
-        X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)
+// clang-format off
+#define XML_FUNCTIONS(X)                                                                    \
+    X(InitParser) X(ReadMemory) X(FreeDoc) X(XPathNewContext) X(XPathFreeContext)           \
+    X(XPathRegisterNs) X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString)             \
+    X(DocCopyNode) X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)
+// clang-format on
 
 static struct {
 #define DECLARE(name) __typeof__(xml##name) *(name);
@@ -78,10 +76,10 @@ done:
 }
 
 /* Content is what an element may hold, or a document, which may have a DOCTYPE. */
-Status xml_is_well_formed(Ctx *ctx, Scope *parent, Str text, bool as_document, bool *out)
+Status xml_is_well_formed(Ctx *ctx, Scope *scope, Str text, bool as_document, bool *out)
 {
     Status st = OK;
-    Scope *scope = scope_open(parent, "xml");
+    Scope *trees = scope_open(scope, "xml");
     size_t declared = xml_declaration(text).bytes;
     Str body = {text.ptr + declared, text.len - declared};
     StrBuf wrapped = {0};
@@ -91,14 +89,14 @@ Status xml_is_well_formed(Ctx *ctx, Scope *parent, Str text, bool as_document, b
         strbuf_append_c(&wrapped, "<content>");
         strbuf_append_str(&wrapped, body);
         strbuf_append_c(&wrapped, "</content>");
-        TRY(parse(ctx, scope, strbuf_str(&wrapped), &document));
+        TRY(parse(ctx, trees, strbuf_str(&wrapped), &document));
     }
     if (document == NULL)
-        TRY(parse(ctx, scope, text, &document));
+        TRY(parse(ctx, trees, text, &document));
     *out = document != NULL;
 done:
     strbuf_free(&wrapped);
-    scope_close(scope);
+    scope_close(trees);
     return st;
 }
 
