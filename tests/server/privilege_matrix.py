@@ -23,6 +23,8 @@ SETUP = [
     CREATE FOREIGN TABLE open.file (a int) SERVER files OPTIONS (filename '/dev/null', format 'csv');
     ALTER FOREIGN TABLE open.file OWNER TO owner; GRANT SELECT ON open.file TO reader;
     CREATE TYPE open.owned AS ENUM (); ALTER TYPE open.owned OWNER TO typist;
+    CREATE FUNCTION open.watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+    CREATE EVENT TRIGGER watch ON sql_drop WHEN TAG IN ('DROP CAST') EXECUTE FUNCTION open.watch();
     SET ROLE owner;
     CREATE TABLE s.t (id int PRIMARY KEY, n int, x int CONSTRAINT c CHECK (x > 0));
     INSERT INTO s.t VALUES (1, 1, 1); CREATE INDEX i ON s.t (n);
@@ -52,9 +54,7 @@ SETUP = [
     GRANT ALL (a) ON s.c, s.cv TO grantee; GRANT SELECT (a, b), INSERT (a, b) ON s.c, s.cv TO reader;
     CREATE STATISTICS s.st ON a, b FROM s.c; CREATE TEXT SEARCH CONFIGURATION s.words (COPY = english);
     CREATE TEXT SEARCH DICTIONARY s.plain (TEMPLATE = simple);
-    RESET ROLE;
-    CREATE FUNCTION open.watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
-    CREATE EVENT TRIGGER watch ON sql_drop WHEN TAG IN ('DROP CAST') EXECUTE FUNCTION open.watch()""",
+    RESET ROLE""",
 ]
 
 RELATIONS = ["s.t", "s.v", "s.m", "s.vm", "s.blind", "s.whole", "s.part"]
