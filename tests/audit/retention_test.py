@@ -349,6 +349,22 @@ def test_the_names_in_a_holds_code_keep_their_meaning(site):
 
 
 @case
+def test_a_hold_covers_text_search_objects(site):
+    with Client(site.start("a")) as client:
+        client.rows("""create text search dictionary d (template = simple); create text search configuration c (copy = english);
+            alter text search configuration c alter mapping for asciiword with d; create table t as select 'the case' s;
+            create function about(text) returns bool language sql as $$select To_Tsvector('c', $1)::text ~ 'the'$$""")
+        changes = ("alter text search dictionary d (stopwords = english)", "alter text search configuration c drop mapping for asciiword",
+                   "alter text search configuration c rename to x", "drop text search dictionary d cascade", "delete from t")
+        for condition in ("to_tsvector('c', old.s) @@ 'the'", "about(old.s)"):
+            client.rows(HOLD.format("h", "t", f"when ({condition})"))
+            for change in changes:
+                same((change, code(client, change)), (change, "55000"))
+            client.rows("drop trigger h on t")
+        client.rows(HOLD.format("h", "t", "when (old.s <> '')") + ";" + changes[0])
+
+
+@case
 def test_held_rows_stay_in_their_partitioned_table(site):
     with Client(site.start("a")) as client:
         for number, held in enumerate(("top", "middle", "leaf")):

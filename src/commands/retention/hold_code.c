@@ -135,3 +135,34 @@ bool hold_may_name(Ddl *d, const Trigger *hold, const Object *object)
 {
     return search_code(&(CallSearch){.d = d, .hold = hold, .named = object});
 }
+
+static bool searches_text(Scope *scope, Str sql)
+{
+    static const char *const signs[] = {"to_tsvector", "to_tsquery",   "ts_headline",
+                                        "ts_lexize",   "ts_debug",     "ts_match",
+                                        "regconfig",   "regdictionary"};
+    Lexer lexer = {.text = sql};
+    bool found = sql.len && str_find(sql, STR("@@"));
+
+    for (Token token; sql.len && !found && (token = lexer_next(&lexer)).kind > TOKEN_INVALID;) {
+        Str name = token.kind == TOKEN_WORD || token.kind == TOKEN_QUOTED ? token_name(scope, token)
+                                                                          : (Str){0};
+        for (size_t i = 0; name.len && i < ARRAY_COUNT(signs); i++)
+            found |= str_find(name, str_from(signs[i])) != NULL;
+    }
+    return found;
+}
+
+bool hold_may_search_text(Ddl *d, const Trigger *hold)
+{
+    CallSearch search = {.d = d, .hold = hold};
+    bool found = searches_text(d->scope, hold->when_sql);
+
+    search_code(&search);
+    for (uint32_t i = 0; !found && i < search.reached.count; i++) {
+        const Object *object = search.reached.data[i];
+        found = object->kind == OBJECT_ROUTINE &&
+                searches_text(d->scope, ((const Routine *)object)->body);
+    }
+    return found;
+}

@@ -17,4 +17,8 @@ bool hold_may_call(Ddl *d, const Trigger *hold, Oid routine);
    or schema. Bodies are text, so a name means something else when such an object comes or goes. */
 bool hold_may_name(Ddl *d, const Trigger *hold, const Object *object);
 
+/* Whether the condition or such a routine uses text search. Its configuration can be a value, so it
+   may be any. */
+bool hold_may_search_text(Ddl *d, const Trigger *hold);
+
 #endif

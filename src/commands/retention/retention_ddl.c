@@ -151,7 +151,8 @@ typedef struct HoldSearch {
     Oid routine;         /* that the condition may call; 0: none */
     const Object *named; /* whose name that code may use; may be NULL */
 
-    Oid shape; /* a type whose values the condition reads whole; 0: none */
+    Oid shape;          /* a type whose values the condition reads whole; 0: none */
+    bool searches_text; /* as the condition may */
     const Trigger *found;
 } HoldSearch;
 
@@ -171,7 +172,8 @@ static bool find_hold(void *arg, const Object *object)
         if (hold->head.depends[i].oid == search->needed)
             search->found = hold;
     }
-    if ((search->routine && hold_may_call(search->d, hold, search->routine)) ||
+    if ((search->searches_text && hold_may_search_text(search->d, hold)) ||
+        (search->routine && hold_may_call(search->d, hold, search->routine)) ||
         (search->named && hold_may_name(search->d, hold, search->named)))
         search->found = hold;
     return search->found == NULL;
@@ -297,6 +299,9 @@ static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *a
     else if (any->kind == OBJECT_ROUTINE && before && after &&
              changes_result((const Routine *)before, (const Routine *)after))
         search.routine = after->oid;
+    else if (any->kind == OBJECT_SEARCH_CONFIG || any->kind == OBJECT_DICTIONARY)
+        search.searches_text =
+            before || catalog_named(d->catalog, d->scope, any->kind, any->name).count;
     else if (before && after && changes_type(before, after))
         search = (HoldSearch){d, .type = catalog_object_type(before), .needed = before->oid};
     else if (before && after && changes_fields(before, after))
