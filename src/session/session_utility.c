@@ -17,9 +17,11 @@
 #include "session/monitor/events.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
+#include "session/routine/event.h"
 #include "session/session_snapshot.h"
 #include "session/table_locks.h"
 #include "txn/remote.h"
+#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -145,13 +147,10 @@ static Status run_ddl(Session *session, Run *run)
         env.may_commit = env.txns && session->nested.frame == NULL;
         env.has_committed = run->has_committed;
         env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
-        st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
+        st = event_execute_ddl(session, run->scope, &env, run->ast);
         if (st == OK)
             st = log_ddl_event(session, run);
-        if (st == OK)
-            txn_statement_end(session->txn);
-        else
-            txn_statement_abort(session->txn);
+        txn_statement_finish(session->txn, st);
         if (st == OK && env.goes_on)
             TRY(commit_first_part(session, run));
     } while (st == STATUS_RETRY || (st == OK && env.goes_on));
@@ -313,10 +312,7 @@ static Status analyze(Session *session, Run *run, const TableList *list)
             if (table)
                 st = ddl_analyze(&session->ctx, run->scope, &env, (const Table *)table);
         }
-        if (st == OK)
-            txn_statement_end(session->txn);
-        else
-            txn_statement_abort(session->txn);
+        txn_statement_finish(session->txn, st);
     } while (st == STATUS_RETRY);
 done:
     return st;

@@ -13,6 +13,7 @@
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "txn/undo.h"
 
 #define STACK_PARAMS_MAX 8
 
@@ -200,7 +201,9 @@ static inline Status prepare(Execution *e)
     }
     if (!fit)
         FAIL(&session->ctx, E_INTERNAL, "a variable does not have its declared type");
-    if (UNLIKELY(e->query->plan->needs_leader))
+    if (UNLIKELY(e->query->plan->needs_leader ||
+                 (session->routing.context.enabled &&
+                  !delegation_suits_cursors(session, &e->query->plan->statement))))
         TRY(move_to_leader(session, &session->ctx));
 done:
     return st;
@@ -410,7 +413,7 @@ static Status attempt(Execution *e, NestedResult *result)
         st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
     if (has_shards)
         st = delegation_end(session, st);
-    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
+    txn_statement_finish(session->txn, st);
 done:
     return st;
 }

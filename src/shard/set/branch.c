@@ -4,6 +4,7 @@
 // locks. It ends with its connection or with the leader's term, and is never reopened. A call that
 // only reads leaves nothing behind.
 #include "shard/set/participant.h"
+#include "storage/export/cursor.h"
 #include "storage/replica/replica.h"
 #include "txn/hidden.h"
 #include "txn/lock.h"
@@ -26,6 +27,9 @@ void branch_reset(Branch *branch)
     scope_close(branch->backup_scope);
     branch->backup_scope = NULL;
     branch->backup = NULL;
+    log_cursor_free(branch->log);
+    branch->log = NULL;
+    branch->log_records = 0;
     fragment_run_end(branch);
     if (branch->txn)
         txn_abort(branch->txn);
@@ -66,7 +70,8 @@ void branch_leave(Served *call, bool aborts)
 {
     Participant *self = call->participant;
     Branch *branch = call->branch;
-    bool ends = aborts || !(branch->number || branch->watch || branch->fragment || branch->backup);
+    bool ends = aborts || !(branch->number || branch->watch || branch->fragment || branch->backup ||
+                            branch->log);
 
     scope_reset(branch->scope);
     if (ends)
@@ -292,6 +297,22 @@ done:
     return st;
 }
 
+Status branch_open(Ctx *ctx, Served *call)
+{
+    Status st = ensure_txn(ctx, call);
+
+    if (st != OK || call->branch->number)
+        return st;
+    mutex_lock(&call->participant->mutex);
+    call->participant->transactions++;
+    call->branch->number = ++call->participant->branches_count;
+    mutex_unlock(&call->participant->mutex);
+    /* It is counted before the role is read, so a transfer cannot miss it. */
+    return cluster_view(call->participant->group).role == CLUSTER_LEADING
+               ? OK
+               : storage_leader_changed(ctx);
+}
+
 static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
 {
     Status st = OK;
@@ -300,16 +321,7 @@ static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
 
     if (ops.rest.len == 0)
         goto done;
-    TRY(ensure_txn(ctx, call));
-    if (!branch->number) {
-        mutex_lock(&call->participant->mutex);
-        call->participant->transactions++;
-        branch->number = ++call->participant->branches_count;
-        mutex_unlock(&call->participant->mutex);
-        /* It is counted before the role is read, so a transfer cannot miss it. */
-        if (cluster_view(call->participant->group).role != CLUSTER_LEADING)
-            TRY(storage_leader_changed(ctx));
-    }
+    TRY(branch_open(ctx, call));
     txn_lock_late(branch->txn, call->header.late_max);
     result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
     do {

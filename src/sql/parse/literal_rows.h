@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SQL_PARSE_LITERAL_ROWS_H
 #define DBASPOT_SQL_PARSE_LITERAL_ROWS_H
 
+#include "base/error.h"
 #include "sql/ast.h"
 
 /* Where the rows after the first lie in the text. */
@@ -13,7 +14,9 @@ typedef struct LiteralCut {
     bool at_end; /* only blanks follow */
 } LiteralCut;
 
-/* Looks at the statement that begins at `start`. False: it is of another kind, or has few rows. */
-bool literal_rows_find(Scope *scope, Str text, size_t start, AstLiteralRows *out, LiteralCut *cut);
+/* Looks at the statement that begins at `start`. False: it is of another kind, has few rows, or is
+ * cancelled. */
+bool literal_rows_find(Ctx *ctx, Scope *scope, Str text, size_t start, AstLiteralRows *out,
+                       LiteralCut *cut);
 
 #endif
