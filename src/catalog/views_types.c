@@ -4,6 +4,7 @@
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/routine.h"
 #include "catalog/routine/views.h"
@@ -15,6 +16,7 @@
 #include "func/index/opclass.h"
 #include "func/param_names.h"
 #include "types/cast.h"
+#include "types/geometry/shape.h"
 #include "types/range/range.h"
 
 #include <stdio.h>
@@ -75,8 +77,9 @@ static Oid io_function(const TypeInfo *type, const char *what)
                        : type->category == 'A' && type->length == -1 &&
                                type->oid != OID_INT2VECTOR && type->oid != OID_OIDVECTOR
                            ? "array"
-                       : type->oid == OID_MONEY ? "cash"
-                                                : type->name;
+                       : type->oid == OID_MONEY   ? "cash"
+                       : type->oid == OID_POLYGON ? "poly"
+                                                  : type->name;
     char text[2 * NAME_BYTES_MAX];
     uint32_t count;
 
@@ -150,6 +153,8 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_text(w, (Str){&kind, 1});
     writer_text(w, (Str){&t->category, 1});
     writer_bool(w, t->preferred && kind != 'd');
+    if (t->oid == OID_BOX || t->element == OID_BOX)
+        writer_c(writer_override(w, "typdelim"), ";");
     writer_int(w, kind == 'c' ? type_relation(t->oid) : 0);
     writer_int(w, t->element && kind != 'd' ? ARRAY_SUBSCRIPT_HANDLER : 0);
     writer_int(w, kind == 'd'                 ? 0
@@ -316,7 +321,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = funcs[i];
-        if (f->is_newer || !view_wants(writer, f->oid, f->name) ||
+        if (!view_wants(writer, f->oid, f->name) || (f->is_newer && !writer_is_18(writer)) ||
             (f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
@@ -338,7 +343,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
-        if (!aggs[i].is_newer && is_listed(catalog, aggs[i].result))
+        if ((!aggs[i].is_newer || writer_is_18(writer)) && is_listed(catalog, aggs[i].result))
             write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
                                           .name = aggs[i].name,
                                           .kind = 'a',
@@ -399,7 +404,7 @@ Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const AggInfo *aggs = agg_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (aggs[i].is_newer || !is_listed(catalog, aggs[i].result))
+        if ((aggs[i].is_newer && !writer_is_18(writer)) || !is_listed(catalog, aggs[i].result))
             continue;
         writer_int(writer, aggs[i].oid);
         writer_c(writer, aggs[i].ordered_set ? "o" : "n");

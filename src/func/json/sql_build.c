@@ -88,6 +88,8 @@ static Status assemble(Ctx *ctx, Scope *scope, Str list, Assembly how, StrView *
     const char *comma = "";
     StrBuf text;
     Str key, value;
+    /* In a jsonb object, PostgreSQL takes JSON's null for absent too. */
+    bool skips_json_nulls = how.is_binary && (how.options & JSON_SKIPS_NULLS);
 
     strbuf_init_in(&text, work);
     if (how.options & JSON_UNIQUE_KEYS)
@@ -95,7 +97,7 @@ static Status assemble(Ctx *ctx, Scope *scope, Str list, Assembly how, StrView *
     strbuf_append_c(&text, how.open);
     while (list.len > 0) {
         next_member(&list, &key, &value);
-        if (value.ptr == NULL)
+        if (value.ptr == NULL || (skips_json_nulls && key.len && str_is(value, "null")))
             continue;
         strbuf_append_c(&text, comma);
         comma = how.breaks_lines ? ", \n " : ", ";
