@@ -275,6 +275,8 @@ static bool find_own(void *arg, Expr *expr)
 {
     OwnSearch *search = arg;
 
+    if (search->found)
+        return false;
     if (expr->kind == EXPR_COLUMN)
         search->found = bind_column_info(search->b, expr->column.id)->level == search->level;
     for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++) {
