@@ -175,18 +175,23 @@ Status json_check(Ctx *ctx, Str text)
 void json_append_escaped(StrBuf *out, Str text)
 {
     static const char letters[] = "btn fr"; /* \b is 8 … \r is 13, but for \v */
+    size_t start = 0; /* of the bytes that need no escape and are yet to be appended */
 
     for (size_t i = 0; i < text.len; i++) {
         unsigned char c = (unsigned char)text.ptr[i];
+        if (c >= 0x20 && c != '"' && c != '\\')
+            continue;
+        strbuf_append(out, text.ptr + start, i - start);
+        start = i + 1;
         if (c == '"' || c == '\\')
-            strbuf_printf(out, "\\%c", c);
+            strbuf_append(out, (char[]){'\\', (char)c}, 2);
         else if (c >= '\b' && c <= '\r' && c != '\v')
-            strbuf_printf(out, "\\%c", letters[c - '\b']);
-        else if (c < 0x20)
-            strbuf_printf(out, "\\u%04x", c);
+            strbuf_append(out, (char[]){'\\', letters[c - '\b']}, 2);
         else
-            strbuf_append_char(out, (char)c);
+            strbuf_printf(out, "\\u%04x", c);
     }
+    if (start < text.len)
+        strbuf_append(out, text.ptr + start, text.len - start);
 }
 
 void json_append_string(StrBuf *out, Str text)
