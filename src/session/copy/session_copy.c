@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // COPY: into a table from the client or a file, out of a table or a query to the client or a file.
-// Input comes in pieces; each piece's whole records are parsed column by column and inserted in
-// batches. A batch that meets a lock is rolled back to its own savepoint and tried again when
-// woken, as its input cannot be asked for twice. One thread at a time.
+// Input comes in pieces, whose records are parsed by column and inserted in batches. A batch that
+// meets a lock is rolled back and tried again, as its input cannot be read twice. One thread.
 #include "catalog/acl.h"
 #include "copy/copy_parquet.h"
 #include "exec/insert.h"
