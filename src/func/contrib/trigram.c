@@ -15,9 +15,26 @@
 #define CHARACTER_MASK ((1 << CHARACTER_BITS) - 1)
 #define WORD_START     ((Trigram)' ' << CHARACTER_BITS | ' ')
 
+/* Growing a long array step by step would copy it several times, without a check for a cancel. */
+static Status reserve(FuncCall *call, Trigrams *trigrams, size_t more)
+{
+    size_t needed = trigrams->count + more, cap = MAX(needed, 2 * (size_t)trigrams->cap);
+    void *room;
+
+    if (needed <= trigrams->cap)
+        return OK;
+    if (scope_alloc_data(call->ctx, call->scope, cap * sizeof(Trigram), &room) != OK)
+        return call->ctx->error.status;
+    if (trigrams->count)
+        memcpy(room, trigrams->data, trigrams->count * sizeof(Trigram));
+    trigrams->data = room;
+    trigrams->cap = (uint32_t)MIN(cap, UINT32_MAX);
+    return OK;
+}
+
 Status trigrams_add(FuncCall *call, Str text, bool open_start, bool open_end, Trigrams *out)
 {
-    Status st = scope_charge(call->ctx, call->scope, 2 * sizeof(Trigram) * text.len);
+    Status st = reserve(call, out, text.len + 1);
     Trigram window = open_start ? 0 : WORD_START;
     uint32_t code = 1;
 
