@@ -31,11 +31,14 @@ typedef struct Peer {
     bool is_absent;          /* its address refuses connections, or answers as another node */
     _Atomic bool is_cut_off; /* the last connection to it failed without being refused */
     bool lost_appends;
+    bool is_spared;        /* the quorum does not need it just now */
+    int64_t held_until_ns; /* its appends wait until then; 0: none wait */
     bool needs_snapshot;
     int64_t live_ns; /* when it was last live */
     int64_t heard_ns;
     _Atomic uint32_t silent_ticks; /* which, unlike time, stand still while this process does */
     PeerStatus status;
+    uint64_t digest; /* of its program, when it last called */
 
     /* From its reports, in the home group. */
     _Atomic bool is_deaf; /* it does not hear this node */
@@ -137,7 +140,9 @@ struct Cluster {
     _Atomic uint64_t term;
     _Atomic bool retiring, stopping, failed, removed;
     _Atomic bool is_unfit, has_new_report;
-    NodeCommons commons; /* the home group's, for all engines of the process */
+    _Atomic uint32_t protocol;    /* the active one; 0: not a member yet */
+    _Atomic bool has_other_build; /* a live member may run another program */
+    NodeCommons commons;          /* the home group's, for all engines of the process */
     ClusterShared shared;
     Waker waker;
     RaftLog *log;
@@ -162,6 +167,7 @@ struct Cluster {
     Leadership leadership;
     Gossip *gossip;
     Peer peers[2 * MEMBERS_MAX];
+    _Atomic uint32_t peers_used; /* the slots after these have always been free */
     struct Inbound *inbound;
     struct Transfer *transfers;
     int64_t fetch_ns; /* no snapshot is fetched before then */
@@ -211,6 +217,16 @@ void membership_describe(Cluster *cluster, const Member *member);
 /* Appends the answer to a joining node. */
 void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer);
 
+/* upgrade.c. Chooses the protocols of `self`. */
+Status upgrade_offer(Ctx *ctx, Cluster *cluster);
+/* E_CONFIG_FILE if this node does not speak the table's protocol. */
+Status upgrade_check_table(Ctx *ctx, const Cluster *cluster, const MemberTable *table);
+/* Why the caller must be refused, to be freed; NULL: it need not be. */
+char *upgrade_find_conflict(const Cluster *cluster, const Hello *hello);
+/* The member whose newest protocol is the oldest. Any thread, as for the next. */
+const Member *upgrade_find_oldest(const MemberTable *table);
+Status upgrade_check_finalize(Ctx *ctx, const MemberTable *table);
+
 /* join.c */
 void join_tick(Cluster *cluster);
 /* For a member that knows no leader: tells one of the seeds where this node is. */
@@ -237,7 +253,10 @@ StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel);
 bool peers_can_lead(const Peer *peer);
 /* Begins a FRAME_RAFT or FRAME_GOSSIP. */
 size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind);
+/* Sends all frames but the appends that wait for a spared peer. */
 void peers_flush(Cluster *cluster);
+/* On a set's leader: spares the followers that are furthest behind, as far as a quorum is left. */
+void peers_spare(Cluster *cluster);
 /* OK for FRAME_WELCOME, or why the peer refused. Any thread. */
 Status peers_check_welcome(Ctx *ctx, const Frame *frame);
 
