@@ -64,12 +64,12 @@ Status unaccent_append(FuncCall *call, void **state, Str text, StrBuf *out)
     UChar32 code;
 
     for (size_t at = 0, start = 0; at < text.len; start = at) {
+        TRY(ctx_check_cancel(call->ctx));
         U8_NEXT_UNSAFE(text.ptr, at, code);
         if (code < 0x80 || u_isUWhiteSpace(code)) {
             strbuf_append(out, text.ptr + start, at - start);
             continue;
         }
-        TRY(ctx_check_cancel(call->ctx));
         const char *letters = replacement(call, state, code);
         if (letters == NULL)
             FAIL(call->ctx, E_INTERNAL, "ICU could not transliterate U+%04X", code);
