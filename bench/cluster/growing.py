@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import threading
 import time
+from collections.abc import Iterator
 from typing import Any
 
 import peers
@@ -17,6 +18,8 @@ import psycopg
 import systems
 
 SETTLE_SECONDS_MAX = 900
+CPU_GROUPS = pathlib.Path("/sys/fs/cgroup/cpu")  # version 1
+CAP_PERIOD_US = 20000
 
 
 @dataclasses.dataclass
@@ -137,6 +140,20 @@ class Cluster(contextlib.ExitStack):
         return subprocess.check_output(
             [self.program, "workload", *map(str, words), "--quiet"], text=True
         )
+
+    @contextlib.contextmanager
+    def capped(self, cores: float) -> Iterator[None]:
+        """Each node gets at most this many cores. It takes a writable CPU_GROUPS."""
+        groups = [CPU_GROUPS / f"dbaspot-bench-{node.process.pid}" for node in self.nodes]
+        with contextlib.ExitStack() as undo:
+            for node, group in zip(self.nodes, groups, strict=True):
+                group.mkdir()
+                undo.callback(group.rmdir)
+                (group / "cpu.cfs_period_us").write_text(str(CAP_PERIOD_US))
+                (group / "cpu.cfs_quota_us").write_text(str(int(cores * CAP_PERIOD_US)))
+                (group / "cgroup.procs").write_text(str(node.process.pid))
+                undo.callback((CPU_GROUPS / "cgroup.procs").write_text, str(node.process.pid))
+            yield
 
     def processor_seconds(self) -> list[float]:
         return [systems.usage(node.process.pid)[0] for node in self.nodes]
