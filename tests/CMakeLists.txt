@@ -157,9 +157,16 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
-  add_test(NAME "shard/suite_placed" COMMAND tests/shard/suite_test.py $<TARGET_FILE:dbaspot> --placed
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("shard/suite_placed" PROPERTIES LABELS "soak;search" TIMEOUT 1200)
+  foreach(sharding follower placed,follower) # see cluster/nodes.py
+    foreach(test "suite;shard/suite_test.py" "isolation;isolation/run;--sharded" "faults;cluster/faults_test.py;--sharded"
+        "operations;cluster/operations_test.py" "paths;random/paths_test.py;--sharded"
+        "queries;generate/queries/run.py;--mode;sharded;--seconds;600" "schemas;generate/schemas/schemas.py;--sharded;--seconds;600")
+      list(POP_FRONT test name script)
+      add_test(NAME "shard/${sharding}/${name}" COMMAND tests/${script} $<TARGET_FILE:dbaspot> ${test}
+        WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+      set_tests_properties("shard/${sharding}/${name}" PROPERTIES LABELS "soak;search" ENVIRONMENT "SHARDING=${sharding}")
+    endforeach()
+  endforeach()
   add_test(NAME "shard/restart" COMMAND tests/shard/restart_test.py $<TARGET_FILE:dbaspot> 10
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("shard/restart" PROPERTIES LABELS "soak;search")

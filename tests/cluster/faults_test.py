@@ -18,12 +18,12 @@ import subprocess
 import sys
 import time
 
-from nodes import Cluster, Failed, command, enter_namespaces, expect, wait_for
+from nodes import SHARD_ALL, Cluster, Failed, command, enter_namespaces, expect, wait_for
 from workloads import Workloads
 
 FLAGS = ("--cluster-election-timeout", "600ms", "--cluster-log-retention", "256kB", "--autovacuum=off",
          "--log-segment-size", "1MB", "--delta-generation-size", "1MB", "--row-group-rows", "500")
-SHARDED = ("--dbaspot-shard-new-tables=on", "--cluster-election-timeout", "1500ms")
+SHARDED = (*SHARD_ALL, "--cluster-election-timeout", "1500ms")
 
 
 class Nemesis:

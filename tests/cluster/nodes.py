@@ -26,6 +26,10 @@ __all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
 CLIENT_PORT, CLUSTER_PORT, HTTP_PORT = 25432, 27432, 28080
 EVENTUAL = "-c dbaspot.consistency=eventual"
 UNREACHABLE = (OSError, EOFError, Failed)
+# SHARDING=placed,follower varies the tests that shard every new table. With "placed" each database goes to one set.
+# With "follower" the clients that would connect to the cluster's leader connect to another node.
+SHARDING = os.environ.get("SHARDING", "").split(",")
+SHARD_ALL = ("--dbaspot-shard-new-tables=on", *["--dbaspot-placement=auto"] * ("placed" in SHARDING))
 
 
 def command(*words):

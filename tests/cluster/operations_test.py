@@ -18,12 +18,12 @@ import subprocess
 import sys
 import time
 
-from nodes import UNREACHABLE, Cluster, Failed, command, enter_namespaces, expect, wait_for, wire
+from nodes import SHARD_ALL, UNREACHABLE, Cluster, Failed, command, enter_namespaces, expect, wait_for, wire
 from workloads import LEVELS, Session, Workloads
 
 FLAGS = ("--cluster-election-timeout", "1500ms", "--cluster-replace-after", "3s", "--cluster-log-retention", "256kB",
          "--autovacuum=off", "--log-segment-size", "1MB", "--delta-generation-size", "1MB", "--archive-timeout", "200ms",
-         "--dbaspot-shard-new-tables=on")
+         *SHARD_ALL)
 SIZE = 5
 PATIENCE = 120
 USER_TABLES = "SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1"

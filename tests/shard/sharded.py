@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
 sys.dont_write_bytecode = True
 
-from nodes import TESTS, UNREACHABLE, Cluster, Failed, expect, wait_for, wire
+from nodes import SHARD_ALL, SHARDING, TESTS, UNREACHABLE, Cluster, Failed, expect, wait_for, wire
 
 __all__ = ["TESTS", "Failed", "expect", "wait_for", "wire"]
 
@@ -89,9 +89,9 @@ class ShardedServer:
     poll_seconds = 0.01
 
     def __init__(self, program, *flags):
-        self.cluster = ShardedCluster(program, flags=(*STEADY, "--dbaspot-shard-new-tables=on", *flags)).__enter__()
-        leader = self.cluster.leader()
-        self.address, self.url, self.process, self.text = leader.address, leader.url, leader.process, leader.text
+        self.cluster = ShardedCluster(program, flags=(*STEADY, *SHARD_ALL, *flags)).__enter__()
+        node = self.cluster.roles()[1] if "follower" in SHARDING else self.cluster.leader()
+        self.address, self.url, self.process, self.text = node.address, node.url, node.process, node.text
 
     def clean(self):
         self.cluster.close(failed=False)

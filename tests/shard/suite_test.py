@@ -4,9 +4,7 @@
 runs, which rotates with the commit.
 Fragments are off, since some expected results rely on the order of a scan; shard/random covers them.
 
-    tests/shard/suite_test.py PROGRAM [--placed]
-
-With --placed, each file's database is placed in one set instead."""
+    tests/shard/suite_test.py PROGRAM"""
 
 import os
 import pathlib
@@ -28,7 +26,7 @@ def main():
     files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
              if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES
              and (is_whole or path.name == "large_values.slt" or zlib.crc32(path.name.encode()) % 8 == turn)]
-    with ShardedServer(str(program), "--dbaspot-fragment-rows=-1", *["--dbaspot-placement=auto"] * ("--placed" in sys.argv)) as server:
+    with ShardedServer(str(program), "--dbaspot-fragment-rows=-1") as server:
         return subprocess.run([program.parent / "tests" / "slt", "--url", server.url,
                                *files], check=False).returncode
 
