@@ -11,6 +11,7 @@
 #include "txn/frame.h"
 #include "txn/rows/row_lock.h"
 #include "txn/undo.h"
+#include "txn/writer_id.h"
 
 /* The lock table's call: whoever blocks on this transaction's wait, and the session, hear of it.
    The transaction may end as soon as the mutex is free. */
@@ -57,6 +58,21 @@ Status txn_take_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count,
 uint64_t txn_id(const Txn *txn)
 {
     return txn->id;
+}
+
+uint64_t txn_writer_id(const Txn *txn)
+{
+    return txn->earlier_id ? txn->earlier_id : txn->id;
+}
+
+uint64_t txn_export_writer_id(const Txn *txn)
+{
+    return txn->earlier_id || txn_has_written(txn) ? txn_writer_id(txn) : 0;
+}
+
+void txn_import_writer_id(Txn *txn, uint64_t id)
+{
+    txn->earlier_id = id;
 }
 
 Isolation txn_isolation(const Txn *txn)

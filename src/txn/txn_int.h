@@ -103,7 +103,8 @@ struct Txn {
     TxnManager *manager;
     TxnOptions options;
     uint64_t id;
-    WriteSet *writes; /* NULL until the first write */
+    uint64_t earlier_id; /* see writer_id.h; 0: none */
+    WriteSet *writes;    /* NULL until the first write */
     Str synced_key;
     SnapshotSlot *slot;
     Snapshot snapshot;

@@ -156,6 +156,7 @@ def test_a_visit_continues_on_the_leader(server):
                          str(other + (level == "READ COMMITTED")))
             expect_equal(client.value("ROLLBACK TO t; SHOW work_mem"), "77MB")
             expect(client.value("ROLLBACK TO s; SHOW work_mem") != "77MB", "the setting outlives its savepoint")
+            expect_equal(client.value(f"SELECT xmin = pg_current_xact_id()::xid FROM returned {table.where(target)}"), "t")
             client.rows("INSERT INTO plain VALUES (2); COMMIT")
         expect_equal(table.value(target), before + 1)
     expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "18"]])

@@ -8,6 +8,7 @@
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_changes.h"
 #include "storage/write/pressure.h"
+#include "txn/writer_id.h"
 #include "types/cast.h"
 
 /* Commits become visible in order, so writers wait while this low-priority thread is preempted
@@ -207,7 +208,7 @@ static Status write_widened(TableCopy *copy, const Batch *from, bool removes)
     }
     if (has_new_keys)
         TRY(row_writer_encode_keys(writer, &rows));
-    rows = rows_with_stamp(worker->batch, table, &rows, 0, txn_id(writer->txn));
+    rows = rows_with_stamp(worker->batch, table, &rows, 0, txn_writer_id(writer->txn));
     byte_list_clear(&writer->rows, worker->scope, count);
     if (!removes)
         TRY(row_encode_batch(worker->ctx, &table->relation, &rows, 0, count, &writer->rows.bytes,

@@ -11,6 +11,7 @@
 #include "catalog/table_layout.h"
 #include "exec/fast_paths.h"
 #include "storage/write/load.h"
+#include "txn/writer_id.h"
 
 /* Fewer rows cost less as rows. */
 #define LOAD_ROWS_MIN 32768
@@ -88,7 +89,8 @@ static Status end_load(RowWriter *writer)
 static Status add_to_load(RowWriter *writer, const Batch *batch)
 {
     Worker *worker = writer->worker;
-    Batch stored = rows_with_stamp(worker->batch, writer->table, batch, 1, txn_id(writer->txn));
+    Batch stored =
+        rows_with_stamp(worker->batch, writer->table, batch, 1, txn_writer_id(writer->txn));
 
     return table_load_add(worker->ctx, writer->load.load, &stored);
 }

@@ -18,6 +18,7 @@
 #include "txn/quota.h"
 #include "txn/rows/row_lock.h"
 #include "txn/spot/append.h"
+#include "txn/writer_id.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -246,7 +247,8 @@ Status row_writer_encode_keys(RowWriter *writer, const Batch *rows)
 
 static Status encode_rows(RowWriter *writer, const Batch *rows, size_t overflow_bytes)
 {
-    Batch own = rows_with_stamp(writer->worker->batch, writer->table, rows, 0, txn_id(writer->txn));
+    Batch own =
+        rows_with_stamp(writer->worker->batch, writer->table, rows, 0, txn_writer_id(writer->txn));
     OverflowRows source = {&writer->table->relation, &own, overflow_bytes, NULL};
 
     if (writer->plan && writer->plan->kind == MODIFY_UPDATE && !writer->plan->triggers &&

@@ -12,6 +12,7 @@
 #include "session/session_int.h"
 #include "sql/plan/cursor_key.h"
 #include "sql/plan/partition.h"
+#include "txn/writer_id.h"
 
 Status session_server_address(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
@@ -120,7 +121,7 @@ Status session_transaction_id(Session *session, FuncCall *call, const Datum *arg
 {
     if (session->txn == NULL || (call->func->variant && !txn_has_written(session->txn)))
         return kernel_return_null(out);
-    out->int64 = (int64_t)txn_id(session->txn);
+    out->int64 = (int64_t)txn_writer_id(session->txn);
     return OK;
 }
 

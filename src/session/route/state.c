@@ -13,6 +13,7 @@
 #include "session/session_replay.h"
 #include "txn/drawn.h"
 #include "txn/read_only.h"
+#include "txn/writer_id.h"
 
 #define STATE_FORMAT 6u
 
@@ -322,6 +323,7 @@ static RemoteTxn *put_transaction(StrBuf *out, Session *session)
     put_savepoints(out, session);
     cursors_export(session, out);
     txn_export_drawn(session->txn, out);
+    bytes_put_u64(out, txn_export_writer_id(session->txn));
     bytes_put_u8(out, session_is_distributed(session));
     return session_is_distributed(session) ? txn_depart(session->txn, out) : NULL;
 }
@@ -377,6 +379,7 @@ static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, i
     TRY(take_savepoints(ctx, reader, session));
     cursors_import(session, reader);
     txn_import_drawn(session->txn, reader);
+    txn_import_writer_id(session->txn, bytes_take_u64(reader));
     session->routing.has_arrived = bytes_take_u8(reader);
     if (session->routing.has_arrived) {
         session->routing.has_led = true;
