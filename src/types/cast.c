@@ -213,7 +213,8 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
     bool later = needs_typmod(sql_type(OID_INVALID), call->target);
     SqlType base = {call->target.oid, later ? -1 : call->target.typmod};
     TypeOutput output = type_output_function(in->type);
-    bool to_integer = in->type.oid == OID_TEXT && (base.oid == OID_INT4 || base.oid == OID_INT8);
+    bool is_text = in->type.oid == OID_TEXT;
+    bool to_integer = is_text && (base.oid == OID_INT4 || base.oid == OID_INT8);
     size_t bytes = phys_size[out->phys];
     StrBuf text;
     Datum datum;
@@ -225,9 +226,12 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
         if (to_integer && put_plain_digits(strview_str(&vector_at(in, StrView, row)), out, row))
             continue;
         TRY(ctx_check_cancel(call->ctx));
-        strbuf_clear(&text);
-        output(&text, in->type, in, row, call->io);
-        Str value = text.len ? strbuf_str(&text) : STR("");
+        Str value = is_text ? strview_str(&vector_at(in, StrView, row)) : STR("");
+        if (!is_text) {
+            strbuf_clear(&text);
+            output(&text, in->type, in, row, call->io);
+            value = text.len ? strbuf_str(&text) : value;
+        }
         TRY(type_input(call->ctx, call->scope, base, value, call->io, &datum));
         memcpy((char *)out->values + row * bytes, datum.bytes, bytes);
     }

@@ -219,14 +219,26 @@ static int hex_value(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
+#define CANCEL_STEP_BYTES ((size_t)1 << 20)
+
+static Status check_cancel_at(Ctx *ctx, const char *at, uintptr_t *next_check)
+{
+    if ((uintptr_t)at < *next_check)
+        return OK;
+    *next_check = (uintptr_t)at + CANCEL_STEP_BYTES;
+    return ctx_check_cancel(ctx);
+}
+
 static Status bytea_hex_input(Ctx *ctx, Str hex, char *to, size_t *count)
 {
     Status st = OK;
     const char *p = hex.ptr;
     const char *end = p + hex.len;
+    uintptr_t next_check = 0;
 
     *count = 0;
     while (p < end) {
+        TRY(check_cancel_at(ctx, p, &next_check));
         if (*p == ' ' || *p == '\n' || *p == '\t' || *p == '\r') {
             p++;
             continue;
@@ -252,11 +264,22 @@ static Status bytea_escape_input(Ctx *ctx, Str text, char *to, size_t *count)
 {
     const char *p = text.ptr;
     const char *end = p + text.len;
+    uintptr_t next_check = 0;
 
     *count = 0;
     while (p < end) {
+        Status st = check_cancel_at(ctx, p, &next_check);
+
+        if (st != OK)
+            return st;
         if (*p != '\\') {
-            to[(*count)++] = *p++;
+            size_t most = MIN((size_t)(end - p), CANCEL_STEP_BYTES);
+            const char *escape = memchr(p, '\\', most);
+            size_t run = escape ? (size_t)(escape - p) : most;
+
+            memcpy(to + *count, p, run);
+            *count += run;
+            p += run;
         } else if (end - p >= 4 && is_octal(p + 1)) {
             to[(*count)++] = octal_value(p + 1);
             p += 4;
