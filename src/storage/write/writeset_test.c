@@ -422,7 +422,7 @@ static void test_limits(void **state)
 }
 
 /* A backing that gives a number of blocks. */
-static void *give_some(void *arg, size_t bytes)
+static void *give_some(void *arg, size_t bytes, const _Atomic bool *cancel UNUSED)
 {
     int *left = arg;
 
