@@ -208,11 +208,10 @@ static Status step(Ctx *ctx, Feed *self)
 {
     Status st = OK;
     int64_t deadline_ns = clock_mono_ns() + STEP_NS;
-    StrBuf ids;
+    StrBuf ids = {0};
 
     self->newest_ts = storage_durable_ts(self->home);
     self->through_ts = MAX(storage_synced_ts(self->home), self->ts);
-    strbuf_init_in(&ids, self->scratch);
     TRY(list_sets(ctx, self, &ids));
     for (size_t i = 0; i < ids.len; i++) /* each is asked at least once, for `newest_ts` */
         self->sets[(uint8_t)ids.ptr[i]].through_ts = 0;
@@ -224,6 +223,7 @@ static Status step(Ctx *ctx, Feed *self)
         has_ended |= clock_mono_ns() > deadline_ns;
     }
 done:
+    strbuf_free(&ids);
     return st;
 }
 
