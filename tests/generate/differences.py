@@ -165,7 +165,7 @@ INTENDED = {
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
     "unordered-types": Intended(
-        "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `point` and `xml`"),
+        "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `xml` and the geometric types"),
     "comparison-sign": Intended(
         "Only the sign has a meaning. PostgreSQL's magnitude comes from a subtraction or from the C library.", "types.md",
         "Comparison functions such as `bttextcmp` return -1, 0 or 1"),
