@@ -414,7 +414,8 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
         if (got > 0)
             plain->len += (size_t)got;
     } while (got > 0 && !is_drained(tls));
-    if (got <= 0 && !SSL_want_read(tls->ssl) && !wants_more(tls, got))
+    /* A failed handshake also wants to read. */
+    if (got <= 0 && !(tls_is_open(tls) && SSL_want_read(tls->ssl)) && !wants_more(tls, got))
         st = fail_connection(ctx, tls);
     take_sealed(tls, sealed);
     if (got <= 0 || !was_open)
