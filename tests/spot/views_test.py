@@ -211,8 +211,7 @@ def test_errors_and_privileges(site):
         "select max(c) from (select count(*) c from a group by g) q")]
     refused += ["alter table a alter n type numeric"]
     refused += ["create table r (i int) with (incremental = on)", "create unique index on m (sum)",
-                "alter materialized view m set (incremental = off)", "create index on m ((g + 1))",
-                "alter table a set (shards = 2)"]
+                "alter materialized view m set (incremental = off)", "create index on m ((g + 1))"]
     with Client(server) as client:
         for statement, error in [*((statement, "0A000") for statement in refused),
                                  ("insert into a values (1, 1, 0), (2, 1, 5)", None), ("table m", "22012"),
@@ -292,7 +291,8 @@ def test_failover(program):
         work(leader, 1, 20)
         with leader.connect() as client:
             client.rows("create table sharded (id int primary key) with (shards = 2)")
-            expect(wire.error_of(client.run(CREATE.format("r", "table sharded"))) == "0A000", "not refused")
+            client.rows(CREATE.format("r", "table sharded") + "; insert into sharded values (7)")
+            expect(client.rows("table r") == [["7"]], "the view of a sharded table lacks its row")
         leader.kill()
         rest = [node for node in cluster.nodes if node is not leader]
         work(cluster.leader(rest), 2, 20)
