@@ -186,7 +186,8 @@ Status stream_read_changes(Session *session, FuncCall *call, const Datum *arg, F
     return run(session, call, arg, read_changes, out);
 }
 
-/* The slot of a standby, or a logical one. */
+/* The slot of a standby, or a logical one. The variant runs on followers too, which cannot change
+   the logical ones. */
 Status stream_drop_slot(Session *session, FuncCall *call, const Datum *arg, Datum *out UNUSED)
 {
     Status st = OK;
@@ -198,8 +199,11 @@ Status stream_drop_slot(Session *session, FuncCall *call, const Datum *arg, Datu
     memcpy(text, name.ptr, MIN(name.len, sizeof text - 1));
     if (str_is(name, ARCHIVE_SLOT))
         FAIL(ctx, E_OBJECT_IN_USE, "the archive's slot is dropped by a restart without --archive");
-    if (!retention_release(session_node(session)->storage, text))
-        TRY(slot_drop(ctx, session, name));
+    if (retention_release(session_node(session)->storage, text))
+        goto done;
+    if (call->func->variant)
+        FAIL(ctx, E_UNDEFINED_OBJECT, "this node has no standby slot \"%.*s\"", STR_ARGS(name));
+    TRY(slot_drop(ctx, session, name));
 done:
     return st;
 }

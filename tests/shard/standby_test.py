@@ -135,6 +135,24 @@ def test_a_slot_keeps_the_logs_of_the_sets(program):
         wait_for(lambda: not any(b"standbys" in path.read_bytes() for path in leader.data.glob("sets/*/export/*") if path.is_file()), "its end")
 
 
+def test_a_follower_drops_its_own_slot(program):
+    with ShardedCluster(program, size=2, flags=STEADY) as cluster:
+        leader, follower = cluster.roles()
+        leader.rows(f"{ACCOUNTS}; CREATE ROLE plain")
+        standby = follow(cluster, follower)
+        await_equal(leader, standby)
+        standby.stop()
+        [[slot]] = follower.local("SELECT slot_name FROM dbaspot.replication_slots")
+        drop = f"SELECT dbaspot_drop_standby_slot('{slot}')"
+        with leader.connect() as elsewhere, follower.connect() as client:
+            expect_error(elsewhere, drop, "42704")
+            client.rows("SET ROLE plain")
+            expect_error(client, drop, "42501")
+            client.rows("RESET ROLE")
+            wait_for(lambda: wire.error_of(client.run(drop)) is None, "the slot's end")
+        expect_equal(follower.local("TABLE dbaspot.replication_slots"), [])
+
+
 def dump(node, database):
     """Its lines in no order. A standby's sequences are ahead by what the primary has reserved."""
     url = node.url.removesuffix("postgres") + database
