@@ -26,7 +26,7 @@ static void test_type_table_is_consistent(void **state)
         if (rows[i].element)
             assert_int_equal(rows[i].phys, PHYS_STRING);
     }
-    assert_null(type_info(601));
+    assert_null(type_info(699));
     assert_null(type_by_name(STR("nothing")));
     assert_int_equal(type_by_name(STR("timestamp with time zone"))->oid, OID_TIMESTAMPTZ);
     assert_int_equal(type_by_name(STR("INTEGER"))->oid, OID_INT4);
@@ -53,7 +53,7 @@ static void test_printed_types(void **state)
         {{OID_NUMERIC_ARRAY, ((12 << 16) | 2) + 4}, "numeric(12,2)[]"},
         {{OID_OIDVECTOR, -1}, "oidvector"},
         {{0, -1}, "-"},
-        {{601, -1}, "???"},
+        {{699, -1}, "???"},
     };
     Scope *scope = scope_open(NULL, "test");
 
