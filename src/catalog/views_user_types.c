@@ -85,6 +85,7 @@ static bool write_checks(void *arg, const Object *object)
     RowWriter *w = ((ViewWalk *)arg)->writer;
     const UserType *type = (const UserType *)object;
 
+    writer_set_object(w, object);
     for (uint32_t i = 0; i < type->checks_count; i++) {
         const CheckConstraint *check = &type->checks[i];
         writer_int(w, check->oid);
@@ -112,8 +113,11 @@ Status view_domain_checks(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     ViewWalk walk = {ctx, writer, catalog};
 
+    if (!view_wants(writer, OID_INVALID, "")) /* the key is conrelid */
+        return OK;
     for (uint32_t i = 0; standard_domain_at(i); i++)
         write_checks(&walk, &standard_domain_at(i)->object);
-    view_each(writer, OBJECT_TYPE, write_checks, &walk);
+    catalog_each(catalog, OBJECT_TYPE, write_checks, &walk);
+    writer_set_object(writer, NULL);
     return ctx->error.status;
 }

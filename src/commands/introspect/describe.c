@@ -14,6 +14,7 @@
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/standard_domains.h"
 #include "catalog/types/text_search.h"
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/ddl_int.h"
@@ -395,7 +396,9 @@ static Status describe_constraint(Describe *call)
     search_constraint(call->catalog, &search);
     call->table = search.table;
     bool of_domain = search.index == NULL && search.check == NULL && search.key == NULL;
-    if (of_domain)
+    for (uint32_t i = 0; of_domain && !search.check && standard_domain_at(i); i++)
+        find_domain_check(&search, &standard_domain_at(i)->object);
+    if (of_domain && !search.check)
         catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
     if (search.check && search.check->not_null_attnum) {
         constraint_append_not_null(
