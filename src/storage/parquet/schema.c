@@ -6,6 +6,7 @@
 #include "storage/parquet/nested.h"
 #include "storage/parquet/parquet_int.h"
 #include "types/ops.h"
+#include "types/xml/xml.h"
 
 static const uint32_t widths[] = {
     [PHYSICAL_BOOLEAN] = 1, [PHYSICAL_INT32] = 4,  [PHYSICAL_INT64] = 8, [PHYSICAL_INT96] = 12,
@@ -178,6 +179,8 @@ static void write_string(SqlType type, Leaf *out)
         out->form = FORM_ARRAY;
     } else if (type.oid == OID_BYTEA) {
         out->logical = LOGICAL_NONE;
+    } else if (type.oid == OID_XML) { /* it is stored as text, and its output drops a declaration */
+        out->form = FORM_SAME;
     } else if (info->ops ||
                (info->category != 'S' && type.oid != OID_UNKNOWN && type.oid != OID_CHAR)) {
         out->form = FORM_TEXT;
