@@ -242,7 +242,8 @@ static Status open_sources(Ctx *ctx, Scope *scope, Opening opening, BackupSource
     opening.deadline_ns = clock_mono_ns() + opening.service->timeout_ns;
     TRY(rows_read_sets(ctx, home, table));
     TRY(open_sets(ctx, scope, &opening, table, out));
-    shard_failpoint(opening.service, "sets-opened", &(_Atomic bool){true});
+    _Atomic bool is_running = true;
+    shard_failpoint(opening.service, "sets-opened", &is_running);
     TRY(await_home(ctx, opening.service, home, opening.newest_ts));
     TRY(backup_source_open(ctx, scope, home, &out->all.data[0]));
     TRY(cut_sets(ctx, scope, &opening, out));

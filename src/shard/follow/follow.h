@@ -37,7 +37,7 @@ Status feed_is_needed(Ctx *ctx, Storage *home, bool *out);
 /* It lasts as long as the scope, which must end before the node does. */
 Feed *feed_new(Scope *scope, ShardService *service, Storage *home, Timestamp after_ts);
 /* Emits the next commits, for a short while. After an error, make a new feed. */
-Status feed_step(Ctx *ctx, Feed *feed, FeedEmit emit, void *arg, FeedProgress *out);
+Status feed_step(Ctx *ctx, Feed *self, FeedEmit emit, void *arg, FeedProgress *out);
 
 // --- unsharder.c: on the standby ----------------------------------------------------------------
 
