@@ -69,26 +69,45 @@ typedef struct Builder {
     ArrayShape shape;
 } Builder;
 
+static Status reserve(Ctx *ctx, Builder *builder, uint32_t more)
+{
+    Status st = OK;
+    uint32_t count = builder->elements.count, wanted = count + more;
+    void *room;
+
+    if (wanted <= builder->elements.cap)
+        return OK;
+    TRY(scope_alloc_data(ctx, builder->scope, wanted * sizeof(Datum), &room));
+    if (count)
+        memcpy(room, builder->elements.data, count * sizeof(Datum));
+    builder->elements.data = room;
+    builder->elements.cap = wanted;
+done:
+    return st;
+}
+
+/* At most `left` elements remain, with this one. A long result gets room for them all at once,
+   because copying it as it grows could not be cancelled. */
+static Status add_one(Ctx *ctx, Builder *builder, Datum element, uint32_t left)
+{
+    Status st = OK;
+
+    if (builder->elements.count % 65536 == 65535) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(reserve(ctx, builder, left));
+    }
+    array_push(builder->scope, &builder->elements, element);
+done:
+    return st;
+}
+
 /* With room for `more` elements, so that a long array is not copied again. */
 static Status add_all(Ctx *ctx, Builder *builder, const ArrayView *view, uint32_t more)
 {
-    Status st = OK;
-    uint32_t count = builder->elements.count, wanted = count + view->count + more;
-    void *room;
+    Status st = reserve(ctx, builder, view->count + more);
 
-    if (wanted > builder->elements.cap) {
-        TRY(scope_alloc_data(ctx, builder->scope, wanted * sizeof(Datum), &room));
-        if (count)
-            memcpy(room, builder->elements.data, count * sizeof(Datum));
-        builder->elements.data = room;
-        builder->elements.cap = wanted;
-    }
-    for (uint32_t k = 0; k < view->count; k++) {
-        if (k % 65536 == 65535)
-            TRY(ctx_check_cancel(ctx));
-        array_push(builder->scope, &builder->elements, array_get(view, k));
-    }
-done:
+    for (uint32_t k = 0; st == OK && k < view->count; k++)
+        st = add_one(ctx, builder, array_get(view, k), view->count - k);
     return st;
 }
 
@@ -214,7 +233,7 @@ static Status search(FuncCall *call, const Vector *const *args, uint32_t i, int3
         if (subscript < from || !datum_equal(&element, &wanted))
             continue;
         Datum position = {.type = sql_type(OID_INT4), .int32 = subscript};
-        array_push(found->scope, &found->elements, position);
+        TRY(add_one(call->ctx, found, position, view.count - k));
         if (only_first)
             break;
     }
@@ -267,7 +286,7 @@ KERNEL_TRY_ROWS(func_array_remove, {
     for (uint32_t k = 0; k < view.count; k++) {
         Datum element = array_get(&view, k);
         if (!datum_equal(&element, &unwanted))
-            array_push(call->scope, &kept.elements, element);
+            TRY(add_one(call->ctx, &kept, element, view.count - k));
     }
     copy_shape(&kept.shape, &view);
     kept.shape.lengths[0] = (int32_t)kept.elements.count;
@@ -288,7 +307,8 @@ KERNEL_TRY_ROWS(func_array_replace, {
     Datum to = element_from_vector(args[2], i);
     for (uint32_t k = 0; k < view.count; k++) {
         Datum element = array_get(&view, k);
-        array_push(call->scope, &builder.elements, datum_equal(&element, &from) ? to : element);
+        TRY(add_one(call->ctx, &builder, datum_equal(&element, &from) ? to : element,
+                    view.count - k));
     }
     copy_shape(&builder.shape, &view);
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
@@ -381,7 +401,7 @@ KERNEL_TRY_ROWS(func_trim_array, {
     copy_shape(&builder.shape, &view);
     uint32_t kept = length ? view.count / (uint32_t)length * (uint32_t)(length - fewer) : 0;
     for (uint32_t k = 0; k < kept; k++)
-        array_push(call->scope, &builder.elements, array_get(&view, k));
+        TRY(add_one(call->ctx, &builder, array_get(&view, k), kept - k));
     builder.shape.lengths[0] = length - fewer;
     for (int d = 0; d < view.dimensions; d++)
         builder.shape.lower[d] = 1;
