@@ -320,6 +320,12 @@ if(TARGET dbaspot)
     COMMAND tests/upgrade/upgrade_test.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("upgrade" PROPERTIES LABELS client TIMEOUT 300)
+  add_test(NAME "upgrade/rolling" COMMAND tests/upgrade/rolling_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("upgrade/rolling" PROPERTIES LABELS "client;optimized" TIMEOUT 600)
+  add_test(NAME "upgrade/two_builds" COMMAND tests/upgrade/rolling_test.py $<TARGET_FILE:dbaspot> --build
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("upgrade/two_builds" PROPERTIES LABELS integration TIMEOUT 1200)
 endif()
 
 # The guides, typed line by line.

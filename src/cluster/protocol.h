@@ -11,6 +11,7 @@
 
 typedef enum Protocol {
     PROTOCOL_RANGES = 5, /* the first that can be left without stopping the cluster */
+    PROTOCOL_ERRANDS,    /* event loops ask for the leader's clock over their trunks */
     PROTOCOLS_END
 } Protocol;
 

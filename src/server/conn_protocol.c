@@ -199,6 +199,8 @@ static void release_answers(Conn *conn)
 
 static void after_step(Conn *conn, SessionStep step)
 {
+    if (conn->route && route_runs_errand(conn, step))
+        step = STEP_WAIT;
     switch (step) {
     case STEP_DONE: end_request(conn); break;
     case STEP_POOL:

@@ -39,5 +39,12 @@ void shard_add_event(ShardService *service, ClusterEvent event);
 
 /* The calling thread must not wait for the network. */
 void shard_mark_event_loop(void);
+/* After each step of a session on an event loop: a request whose answer would let the statement go
+   on there. It is empty if there is none, and valid until the next step. */
+Str shard_take_errand(NodeId *node);
+/* At that node. It does not block; the answer stays empty if it would have to. */
+void shard_serve_errand(ShardService *service, Str request, StrBuf *answer);
+/* For the thread's next steps; take it back with an empty one. */
+void shard_lend_answer(Str answer);
 
 #endif

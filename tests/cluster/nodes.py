@@ -49,6 +49,7 @@ class Node:
         self.cluster = cluster
         self.move(f"{cluster.network}.{number}")
         self.serves_http = False
+        self.program = cluster.program
         self.disk = cluster.directory / str(number)
         self.data = self.disk / "data"
         self.log = cluster.directory / f"{number}.log"
@@ -86,7 +87,7 @@ class Node:
         """Starts a server with just these flags."""
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [self.cluster.program, "server", "--data", self.data,
+                [self.program, "server", "--data", self.data,
                  "--listen", f"{self.host}:{CLIENT_PORT}", *flags],
                 stdout=log, stderr=log, env=self.environment)
         return self

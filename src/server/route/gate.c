@@ -25,6 +25,7 @@ void route_close(Conn *conn)
     route_unhold(conn);
     route_set_leading(conn, false);
     relay_close(conn);
+    errand_end(conn);
     stream_close(conn->route->twin.stream);
     conn->route->twin.stream = NULL;
     loop_cluster_check_released(conn->loop);
@@ -534,12 +535,18 @@ int64_t route_deadline_ns(const Conn *conn)
 {
     const ConnRoute *route = conn->route;
 
-    return MIN(route->deadline_ns ? route->deadline_ns : INT64_MAX,
-               route->twin.poll_ns ? route->twin.poll_ns : INT64_MAX);
+    int64_t at_ns = MIN(route->deadline_ns ? route->deadline_ns : INT64_MAX,
+                        route->twin.poll_ns ? route->twin.poll_ns : INT64_MAX);
+
+    return route->errand.stream ? MIN(at_ns, route->errand.until_ns) : at_ns;
 }
 
 void route_timeout(Conn *conn)
 {
+    if (route_deadline_ns(conn) == conn->route->errand.until_ns) {
+        errand_resume(conn, (Str){0});
+        return;
+    }
     if (route_deadline_ns(conn) != conn->route->deadline_ns) {
         twin_poll(conn);
         return;

@@ -60,6 +60,10 @@ bool route_is_timeless(const Conn *conn);
 int64_t route_deadline_ns(const Conn *conn);
 void route_timeout(Conn *conn);
 
+/* errand.c: after every step on the loop. True: the statement waits, in place of going to the
+   pool. */
+bool route_runs_errand(Conn *conn, SessionStep step);
+
 /* twin.c: takes `sending`. False: conn_sent follows when more may be sent. */
 bool twin_send(Conn *conn);
 void twin_set_reading(Conn *conn, bool reading);

@@ -64,9 +64,16 @@ typedef struct Twin {
     int64_t poll_ns; /* of a visit; 0: none */
 } Twin;
 
+/* A call that a waiting statement needs. */
+typedef struct Errand {
+    Stream *stream; /* NULL: none */
+    int64_t until_ns;
+} Errand;
+
 struct ConnRoute {
     NodeId origin; /* of a twin: the client's node */
     Twin twin;
+    Errand errand;
     /* A held message. */
     Conn *next_held, **held_link;
     ConnPhase held_phase;
@@ -156,6 +163,11 @@ void relay_note_view(Conn *conn, const ClusterView *view);
 void relay_note_ready(Conn *conn, char status);
 void relay_timeout(Conn *conn);
 void relay_settle(Conn *conn);
+
+/* errand.c */
+void errand_end(Conn *conn);
+/* The statement starts again; `answer` may be empty. */
+void errand_resume(Conn *conn, Str answer);
 
 /* outcome.c: of the messages in flight. */
 bool relay_may_have_committed(Conn *conn);

@@ -22,6 +22,7 @@ typedef enum StreamOp {
     STREAM_CLOSE = 4,
     STREAM_REFUSE = 5,
     STREAM_STOPPING = 6, /* about the trunk: its other end should close it soon */
+    STREAM_ASK = 7,      /* answered by one STREAM_DATA */
 } StreamOp;
 
 struct Trunk {
@@ -89,7 +90,8 @@ void stream_close(Stream *stream)
 {
     if (!stream || stream->is_closed)
         return;
-    put_frame(stream->trunk, STREAM_CLOSE, stream, STR(""));
+    if (!stream->is_question)
+        put_frame(stream->trunk, STREAM_CLOSE, stream, STR(""));
     remove_stream(stream);
 }
 
@@ -190,6 +192,15 @@ static void fail_stream(Stream *stream, bool was_refused)
     stream->events->failed(stream, was_refused);
 }
 
+static void answer(Trunk *trunk, const Stream *named, Str request)
+{
+    StrBuf text = {0};
+
+    shard_serve_errand(trunk->loop->server->cluster->shards, request, &text);
+    put_frame(trunk, STREAM_DATA, named, strbuf_str(&text));
+    strbuf_free(&text);
+}
+
 /* False: the frame makes no sense. */
 static bool take_frame(Trunk *trunk, ByteReader *payload)
 {
@@ -203,6 +214,8 @@ static bool take_frame(Trunk *trunk, ByteReader *payload)
         return false;
     if (op == STREAM_STOPPING && !trunk->is_incoming) {
         trunk->is_retired = trunk->loop->cluster->needs_flush = true;
+    } else if (op == STREAM_ASK) {
+        answer(trunk, &named, payload->rest);
     } else if (op == STREAM_OPEN && trunk->is_retired) {
         put_frame(trunk, STREAM_REFUSE, &named, STR(""));
     } else if (op == STREAM_OPEN) {
@@ -283,8 +296,8 @@ static Trunk *add_trunk(Loop *loop, NodeId node)
     return trunk;
 }
 
-Stream *stream_open(Loop *loop, NodeId node, const StreamEvents *events, void *owner,
-                    int64_t *retry_ns)
+static Stream *add_outgoing(Loop *loop, NodeId node, const StreamEvents *events, void *owner,
+                            int64_t *retry_ns)
 {
     Trunk *trunk = loop->cluster->trunks;
 
@@ -302,7 +315,28 @@ Stream *stream_open(Loop *loop, NodeId node, const StreamEvents *events, void *o
     Stream *stream = add_stream(trunk, trunk->free_from, ++trunk->serial);
     stream->events = events;
     stream->owner = owner;
-    put_frame(trunk, STREAM_OPEN, stream, STR(""));
+    return stream;
+}
+
+Stream *stream_open(Loop *loop, NodeId node, const StreamEvents *events, void *owner,
+                    int64_t *retry_ns)
+{
+    Stream *stream = add_outgoing(loop, node, events, owner, retry_ns);
+
+    if (stream)
+        put_frame(stream->trunk, STREAM_OPEN, stream, STR(""));
+    return stream;
+}
+
+Stream *stream_ask(Loop *loop, NodeId node, Str request, const StreamEvents *events, void *owner)
+{
+    int64_t retry_ns;
+    Stream *stream = add_outgoing(loop, node, events, owner, &retry_ns);
+
+    if (stream) {
+        stream->is_question = true;
+        put_frame(stream->trunk, STREAM_ASK, stream, request);
+    }
     return stream;
 }
 

@@ -37,12 +37,16 @@ struct Stream {
     size_t window;         /* what may still be sent */
     size_t unacknowledged; /* what was received since the window was last widened */
     bool is_paused;
+    bool is_question; /* the other end keeps nothing of it */
 };
 
 /* NULL: the trunk is not ready. Then loop_cluster_retry is called when an attempt to connect has
    ended, or else the next one can start at *retry_ns. */
 Stream *stream_open(Loop *loop, NodeId node, const StreamEvents *events, void *owner,
                     int64_t *retry_ns);
+/* For shard_serve_errand at that node. The answer comes in one event. NULL: the trunk is not ready.
+ */
+Stream *stream_ask(Loop *loop, NodeId node, Str request, const StreamEvents *events, void *owner);
 /* No event follows; the memory lasts until the loop's next turn. NULL allowed. */
 void stream_close(Stream *stream);
 void stream_flush(Stream *stream);

@@ -44,6 +44,7 @@ typedef struct Delegated {
 
     Call call; /* to the leader */
     bool has_reported_wait;
+    uint64_t errand_hold; /* the number of the hold that it has left as an errand; 0: none */
     DelegatedStatement statement;
     uint64_t statements_count;
     Timestamp leader_ts; /* the snapshot of a statement outside an epoch */

@@ -125,6 +125,10 @@ void holds_confirm_locked(Grantor *self, NodeId node, SnapshotHold hold);
 /* As proxies_expire_locked. */
 void holds_expire_locked(Grantor *self, int64_t since_ns);
 
+/* errand.c. The second gives the leader's clock, or 0 without an answer to that hold. */
+void errand_leave(NodeId leader, NodeId self, SnapshotHold hold);
+Timestamp errand_clock(uint64_t hold_number, uint64_t term);
+
 /* holder.c */
 Holder *holder_new(Coordinator *coordinator);
 void holder_stop(Holder *self);

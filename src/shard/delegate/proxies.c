@@ -153,6 +153,12 @@ Status proxies_put_clock(Ctx *ctx, Served *call)
     bytes_put_u64(call->reply, installed_ts);
     /* A timestamp below the ceiling is valid even if the last commits here are lost. */
     bool waits = MAX(ts, installed_ts) > storage_durable_ts(storage) + CEILING_TS;
+    if (shard_on_event_loop()) {
+        ClusterView view = shard_home_view(self->service);
+        return !waits && view.has_lease && cluster_role_leads(view.role)
+                   ? OK
+                   : storage_leader_changed(ctx);
+    }
     if ((!waits || storage_wait_durable(ctx, storage, installed_ts) == OK) &&
         coordinator_confirm(self))
         return OK;

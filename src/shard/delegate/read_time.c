@@ -107,6 +107,32 @@ done:
     return st;
 }
 
+/* Only the first attempt leaves an errand. */
+static Status ask_from_loop(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    Delegated *delegated = &self->delegated;
+
+    if (delegated->errand_hold) {
+        Timestamp clock_ts = errand_clock(delegated->errand_hold, delegated->claim.term);
+
+        *ts = MAX(*ts, clock_ts);
+        return clock_ts ? OK : shard_to_pool(ctx);
+    }
+    SnapshotHold hold = holder_hold(self->coordinator->holder, self, *ts);
+    delegated->errand_hold = hold.number;
+    errand_leave(shard_home_view(self->coordinator->service).leader, delegated->claim.node, hold);
+    return shard_to_pool(ctx);
+}
+
+static Status ask_with_hold(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    StrBuf *request = call_begin(&self->delegated.call, CALL_CLOCK);
+
+    bytes_put_u32(request, self->delegated.claim.node);
+    snapshot_hold_encode(request, holder_hold(self->coordinator->holder, self, *ts));
+    return ask_leader(ctx, self, ts);
+}
+
 Status read_time_fix(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
@@ -114,14 +140,9 @@ Status read_time_fix(Ctx *ctx, RemoteTxn *self)
 
     if (self->role != REMOTE_DELEGATED || delegated->is_fixed || !has_one_snapshot(self))
         return OK;
-    if (shard_on_event_loop())
-        return shard_to_pool(ctx);
     Timestamp ts = txn_profile(self->txn).snapshot->read_ts;
-    StrBuf *request = call_begin(&delegated->call, CALL_CLOCK);
     delegated->read_ts = ts;
-    bytes_put_u32(request, delegated->claim.node);
-    snapshot_hold_encode(request, holder_hold(self->coordinator->holder, self, ts));
-    TRY(ask_leader(ctx, self, &ts));
+    TRY(shard_on_event_loop() ? ask_from_loop(ctx, self, &ts) : ask_with_hold(ctx, self, &ts));
     TRY(fix(ctx, self, ts));
     delegated->is_exact = true;
 done:
