@@ -185,8 +185,11 @@ static Status any_prepare(Worker *worker, Eval *eval)
         goto done;
     array_view(strview_str(&array.string), &view);
     Datum *values = scope_new_array(worker->scope, Datum, MAX(view.count, 1));
-    for (uint32_t i = 0; i < view.count; i++)
+    for (uint32_t i = 0; i < view.count; i++) {
+        if (i % BATCH_ROWS_MAX == BATCH_ROWS_MAX - 1)
+            TRY(ctx_check_cancel(worker->ctx));
         values[i] = array_get(&view, i);
+    }
     bool same = eval->call.func->args[0] == eval->call.func->args[1];
     if (view.count && same && is_operator(eval->expr, all ? "<>" : "=")) {
         TRY(value_set_new(worker->ctx, worker->scope, view.element, values, view.count, &any->set));

@@ -78,6 +78,7 @@ Status bind_array(Binder *b, Level *level, const AstArray *ast, Oid target, Expr
         BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
                   bind_type_name(b, element));
     *out = bind_fold(b, expr);
+    TRY(ctx_check_cancel(b->ctx)); /* which may have ended the folding of a long one */
 done:
     return st;
 }

@@ -18,8 +18,8 @@ void sql_set_evaluator(ExprEvaluator given)
     evaluator = given;
 }
 
-bool sql_evaluate(Scope *scope, const BindEnv *env, const Expr *expr, const Batch *input,
-                  Vector *out)
+static bool evaluate_until(_Atomic bool *cancel, Scope *scope, const BindEnv *env, const Expr *expr,
+                           const Batch *input, Vector *out)
 {
     ExprEvaluator evaluate = atomic_load_explicit(&evaluator, memory_order_relaxed);
     Ctx ctx;
@@ -28,9 +28,16 @@ bool sql_evaluate(Scope *scope, const BindEnv *env, const Expr *expr, const Batc
         return false;
     ctx_init(&ctx);
     ctx.work_left = EVALUATION_WORK_MAX;
+    ctx.cancel = cancel;
     bool evaluated = evaluate(&ctx, scope, expr, env, input, out) == OK;
     ctx_free(&ctx);
     return evaluated;
+}
+
+bool sql_evaluate(Scope *scope, const BindEnv *env, const Expr *expr, const Batch *input,
+                  Vector *out)
+{
+    return evaluate_until(NULL, scope, env, expr, input, out);
 }
 
 /* Casts need no evaluator. */
@@ -50,29 +57,35 @@ static bool fold_cast(Scope *scope, const Expr *expr, const TypeIoContext *io, D
     return folded;
 }
 
-static bool fold_value(Scope *scope, const BindEnv *env, const Expr *expr, Datum *out)
+static bool fold_value(_Atomic bool *cancel, Scope *scope, const BindEnv *env, const Expr *expr,
+                       Datum *out)
 {
     Vector v;
 
     if (expr->kind == EXPR_CAST && expr->args[0]->kind == EXPR_CONST)
         return fold_cast(scope, expr, env->io, out);
-    if (!sql_evaluate(scope, env, expr, NULL, &v))
+    if (!evaluate_until(cancel, scope, env, expr, NULL, &v))
         return false;
     *out = datum_from_vector(&v, 0);
     return true;
 }
 
-Expr *sql_fold(Scope *scope, const BindEnv *env, Expr *expr)
+static Expr *fold_until(_Atomic bool *cancel, Scope *scope, const BindEnv *env, Expr *expr)
 {
     Datum value;
 
     if (expr->kind == EXPR_CONST || !expr_is_constant(expr) ||
-        !fold_value(scope, env, expr, &value))
+        !fold_value(cancel, scope, env, expr, &value))
         return expr;
     Expr *folded = expr_const(scope, &value);
     folded->type = folded->constant.type = expr->type;
     folded->location = expr->location;
     return folded;
+}
+
+Expr *sql_fold(Scope *scope, const BindEnv *env, Expr *expr)
+{
+    return fold_until(NULL, scope, env, expr);
 }
 
 Expr *bind_fold(Binder *b, Expr *expr)
@@ -81,7 +94,7 @@ Expr *bind_fold(Binder *b, Expr *expr)
         if (expr->args[i]->kind != EXPR_CONST)
             return expr;
     }
-    Expr *folded = sql_fold(b->scope, b->env, expr);
+    Expr *folded = fold_until(b->ctx->cancel, b->scope, b->env, expr);
     if (folded != expr) {
         folded->location = bind_start(expr);
         folded->typmod_use = bind_reported_typmod(expr) < 0 ? TYPMOD_HIDDEN : TYPMOD_REPORTED;
