@@ -152,7 +152,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation exchange health load model placed prepared repair standby suite tables visit)
+  foreach(test backup balance crash delegation exchange health load placed prepared repair standby suite tables visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -174,6 +174,12 @@ if(TARGET dbaspot)
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("shard/isolation" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
+
+# The Spin models of protocols.
+foreach(folder bucket shard)
+  add_test(NAME "${folder}/model" COMMAND tests/tools/models.py tests/${folder} WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("${folder}/model" PROPERTIES LABELS isolation TIMEOUT 600)
+endforeach()
 
 # The audit log and retention.
 if(TARGET dbaspot)

@@ -24,6 +24,8 @@ int user_main(int argc, char **argv);
 int backup_main(int argc, char **argv);
 int restore_main(int argc, char **argv);
 int promote_main(int argc, char **argv);
+int branch_main(int argc, char **argv);
+int gateway_main(int argc, char **argv);
 
 /* Reads --name=value, --name value, --name (a switch), the environment (DBASPOT_NAME) and a config
    file (--config FILE: name = value lines) into the settings, in the order file, environment,

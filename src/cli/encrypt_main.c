@@ -3,6 +3,7 @@
 // `dbaspot encrypt`: encrypts a closed data directory in place, or wraps the keys of an encrypted
 // one anew. The directory's own conversion begins first and ends last, so a cluster node does not
 // start while any of its sets or Raft logs is still plain. One thread.
+#include "bucket/bucket.h"
 #include "cli/cli.h"
 #include "cluster/engine.h"
 #include "cluster/log/log_keys.h"
@@ -77,7 +78,17 @@ static Status begin(Ctx *ctx, EncryptJob *job, const char *dir)
     NodeOptions options = {.dir = dir, .settings = job->plain, .replica = true, .clustered = true};
     bool is_member, has_data, is_encrypted, is_begun;
     Node *node = NULL;
+    bool is_attached;
 
+    TRY(bucket_is_attached(ctx, dir, &is_attached));
+    if (is_attached) {
+        st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                         "the database of \"%s\" is in an object store", dir);
+        error_hint(ctx, "Change its master key with dbaspot_rotate_master_key(). To encrypt it, "
+                        "restore it to a "
+                        "directory, encrypt that, and move it to a new location.");
+        return st;
+    }
     TRY(node_is_cluster_member(ctx, dir, &is_member));
     if (is_member)
         TRY(begin_raft(ctx, job, dir));
@@ -90,7 +101,7 @@ static Status begin(Ctx *ctx, EncryptJob *job, const char *dir)
         node_close_fast(node);
     }
     if (st == OK && has_data)
-        st = lock(ctx, job, dir, "dbaspot.lock");
+        st = lock(ctx, job, dir, STORAGE_LOCK_NAME);
 done:
     return st;
 }

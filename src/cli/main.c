@@ -18,6 +18,8 @@ static const Subcommand subcommands[] = {
     {"server", server_main, "serve a data directory to PostgreSQL clients"},
     {"shell", shell_main, "run SQL on a data directory or a server"},
     {"cluster", cluster_main, "show and administer a replicated cluster"},
+    {"branch", branch_main, "create, list, reset and drop branches in an object store"},
+    {"gateway", gateway_main, "start servers for branches when clients connect"},
     {"top", top_main, "watch the nodes and queries of a running server"},
     {"debug", debug_main, "collect logs, settings and views for a bug report"},
     {"migrate", migrate_main, "create, apply and revert schema migrations"},

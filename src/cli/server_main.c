@@ -15,7 +15,8 @@ typedef struct Command {
     char **argv;
 } Command;
 
-static const char *const aliases[] = {"data", "data_directory", NULL};
+static const char *const aliases[] = {"data", "data_directory", "force", "object_store_force",
+                                      NULL};
 
 static void log_line(void *arg, Str line)
 {
@@ -34,6 +35,7 @@ static void usage(void)
            "again. Clients on this machine need no password until a superuser has one\n"
            "(\"dbaspot user\"), others always do.\n\n"
            "  --data DIR                               The data directory.\n"
+           "  --force                                  The same as --object-store-force.\n"
            "  --config FILE                            Read settings from FILE.\n");
     cli_print_settings();
 }

@@ -7,6 +7,7 @@
 #include "exec/node_time.h"
 #include "exec/pool.h"
 #include "exec/row_store.h"
+#include "os/file_wait.h"
 
 #define QUERY_DEPTH_MAX 64
 
@@ -113,8 +114,10 @@ static void run_task(void *arg)
 {
     ParallelTask *task = arg;
     ExecCounter *before = task->node ? node_time_switch(task->node) : NULL;
+    const _Atomic bool *outer_cancel = file_wait_watch(task->worker->ctx->cancel);
 
     task->status = task->fn(task->worker, task->arg);
+    file_wait_watch(outer_cancel);
     if (task->node)
         node_time_switch(before);
     if (task->status != OK)

@@ -7,6 +7,8 @@
 #include "node/check.h"
 
 #include "base/array.h"
+#include "bucket/bucket.h"
+#include "bucket/collect.h"
 #include "node/checksum.h"
 #include "node/piece.h"
 #include "session/own_session.h"
@@ -113,6 +115,11 @@ static Status check_all(Ctx *ctx, Check *check)
     Catalog *catalog = catalog_open(check->node->catalogs, check->scope, 0, NULL);
 
     storage_check(check->node->storage, &counted);
+    if (check->node->bucket &&
+        collect(ctx, check->scope, bucket_stores(check->node->bucket),
+                (CollectOptions){.report = &counted}, &(Collection){0}) != OK)
+        count_problem(check, &ctx->error);
+    error_clear(ctx);
     if (pieces_check(ctx, check->node->storage, check->counts) != OK)
         count_problem(check, &ctx->error);
     error_clear(ctx);

@@ -9,6 +9,7 @@
 #include "node/node_int.h"
 #include "plpgsql/plpgsql.h"
 #include "retention/retention.h"
+#include "serverless/serverless.h"
 #include "stream/stream.h"
 
 static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
@@ -28,8 +29,9 @@ Feature upkeep_feature = {.declarations = declarations, .open_node = open_node};
 
 static void register_all(void)
 {
-    Feature *const features[] = {&upkeep_feature, &admin_feature, &large_feature,    &graph_feature,
-                                 &stream_feature, &edge_feature,  &retention_feature};
+    Feature *const features[] = {&upkeep_feature,    &admin_feature,     &large_feature,
+                                 &graph_feature,     &stream_feature,    &edge_feature,
+                                 &retention_feature, &serverless_feature};
 
     session_register_declarations();
     routine_register_plpgsql(&plpgsql_language);

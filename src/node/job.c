@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "os/clock.h"
+#include "os/file_wait.h"
 
 #include <stdio.h>
 
@@ -116,9 +117,11 @@ static void run(void *arg)
 
     if (self->info->has_low_priority)
         thread_lower_priority();
+    file_wait_watch(self->ctx.cancel);
     while (rest(self))
         take_step(self);
     self->ctx.cancel = &self->is_overdue;
+    file_wait_watch(self->ctx.cancel);
     if (self->info->finish && self->info->finish(&self->job, self->saves) != OK)
         record_failure(self);
     event_set(&self->ended);

@@ -6,10 +6,12 @@
 
 #include "audit/log.h"
 #include "base/memory.h"
+#include "bucket/bucket.h"
 #include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "exec/pool.h"
+#include "exec/share/cpu_share.h"
 #include "func/extension/extension.h"
 #include "func/model/runtime.h"
 #include "gpu/gpu.h"
@@ -26,7 +28,9 @@
 #include "session/notify/notify.h"
 #include "session/security/tenancy.h"
 #include "sql/sql.h"
+#include "storage/export/retention.h"
 #include "storage/export/timeline.h"
+#include "storage/remote_files.h"
 #include "storage/replica/replica.h"
 #include "txn/prepared.h"
 #include "txn/replica.h"
@@ -70,8 +74,32 @@ static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable 
     return true;
 }
 
+static Status open_bucket(Ctx *ctx, Node *node, const NodeOptions *options, KeyProvider keys)
+{
+    Status st = OK;
+    bool is_wanted = bucket_is_configured(node->settings), is_attached = false;
+
+    if (!node->dir && is_wanted)
+        FAIL(ctx, E_CONFIG_FILE,
+             "object_store needs a data directory, for the recent log and the cache");
+    if (!node->dir)
+        return OK;
+    TRY(bucket_is_attached(ctx, node->dir, &is_attached));
+    if ((is_wanted || is_attached) && (options->replica || options->clustered) &&
+        !options->read_only)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "a standby or a cluster node cannot keep its data in an object store");
+    TRY(bucket_open(ctx,
+                    &(BucketOptions){node->dir, node->settings, keys, options->read_only,
+                                     cpu_share_count_request},
+                    &node->bucket));
+done:
+    return st;
+}
+
 static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
 {
+    Status st = OK;
     StorageOptions storage = {
         .dir = node->dir,
         .memory_limit = node_memory_limit(node->settings),
@@ -94,7 +122,16 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
                   (uint64_t)settings_int(node->settings, SETTING_GPU_MEMORY_LIMIT));
     if (settings_int(node->settings, SETTING_GPU) != GPU_OFF) /* so that a cluster learns of it */
         gpu_device(settings_int(node->settings, SETTING_GPU) == GPU_FORCE);
-    return storage_open(ctx, &storage, &node->storage);
+    TRY(open_bucket(ctx, node, options, storage.keys));
+    storage.remote = node->bucket ? bucket_remote(node->bucket) : NULL;
+    storage.replica |= node->bucket && !options->read_only;
+    TRY(storage_open(ctx, &storage, &node->storage));
+    if (node->bucket && !options->read_only)
+        TRY(bucket_replay(ctx, node->bucket, node->storage));
+    else /* left by a move to an object store that did not finish */
+        (void)retention_release(node->storage, REMOTE_SLOT);
+done:
+    return st;
 }
 
 /* A commit outside the Raft log would make this replica differ from the others. */
@@ -131,6 +168,32 @@ static void close_features(Node *node)
         if (node->features[slot] && feature_at(slot)->close_node)
             feature_at(slot)->close_node(node->features[slot]);
     }
+}
+
+static Status start_bucket(Ctx *ctx, Node *node)
+{
+    Status st = OK;
+
+    for (uint32_t slot = 0; bucket_is_new_branch(node->bucket) && feature_at(slot); slot++) {
+        if (feature_at(slot)->start_branch)
+            TRY(feature_at(slot)->start_branch(ctx, node));
+    }
+    TRY(bucket_start(ctx, node->bucket));
+done:
+    return st;
+}
+
+int64_t node_sleep_us_max(Node *node)
+{
+    int64_t us = INT64_MAX;
+
+    for (uint32_t slot = 0; feature_at(slot); slot++) {
+        int64_t own_us =
+            feature_at(slot)->sleep_us_max ? feature_at(slot)->sleep_us_max(node) : INT64_MAX;
+
+        us = MIN(us, own_us);
+    }
+    return us;
 }
 
 static Status start_jobs(Ctx *ctx, Node *node, bool is_writable)
@@ -220,6 +283,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
         TRY(audit_upkeep_prepare(ctx, node));
     if (!options->read_only && !options->replica && !options->clustered)
         node_upgrade_indexes(node);
+    if (node->bucket && !options->read_only)
+        TRY(start_bucket(ctx, node));
     if (!options->served && !options->clustered)
         TRY(start_jobs(ctx, node, !options->read_only && !options->replica));
     *out = node;
@@ -278,10 +343,20 @@ static void flush(Node *node)
     ctx_free(&ctx);
 }
 
-static void close_node(Node *node, bool flushes)
+static int64_t next_wake_us(Node *node)
 {
+    int64_t us = node->bucket && node->catalogs ? node_sleep_us_max(node) : INT64_MAX;
+
+    return us == INT64_MAX ? 0 : clock_wall_us() + us;
+}
+
+static Status close_node(Ctx *ctx, Node *node, bool flushes)
+{
+    Status st = OK;
+
     if (node == NULL)
-        return;
+        return OK;
+    int64_t wake_us = next_wake_us(node);
     jobs_stop(node_upkeep(node)->jobs, WHEN_WRITABLE, flushes);
     jobs_stop(node_upkeep(node)->jobs, WHEN_OPEN, flushes);
     audit_log_close(node->audit);
@@ -289,6 +364,9 @@ static void close_node(Node *node, bool flushes)
     exec_pool_close(node->pool);
     if (flushes)
         flush(node);
+    if (flushes && node->bucket)
+        st = bucket_release(ctx, node->bucket, wake_us);
+    bucket_stop(node->bucket);
     rwlock_lock_write(&node->catalogs_lock);
     CatalogManager *catalogs = node->catalogs;
     node->catalogs = NULL;
@@ -303,6 +381,7 @@ static void close_node(Node *node, bool flushes)
     else
         storage_close_fast(node->storage);
     txn_manager_close(txns);
+    bucket_close(node->bucket);
     activity_list_free(node->activity);
     statement_stats_free(node->statements);
     settings_free(node->settings);
@@ -311,14 +390,28 @@ static void close_node(Node *node, bool flushes)
     mutex_free(&node->settings_mutex);
     scope_close(node->scope);
     mem_free(node);
+    return st;
+}
+
+Status node_close_checked(Ctx *ctx, Node *node)
+{
+    return close_node(ctx, node, true);
+}
+
+static void close_quietly(Node *node, bool flushes)
+{
+    Ctx ctx = {0};
+
+    if (close_node(&ctx, node, flushes) != OK)
+        error_clear(&ctx); /* the next start with this directory goes on from here */
 }
 
 void node_close(Node *node)
 {
-    close_node(node, true);
+    close_quietly(node, true);
 }
 
 void node_close_fast(Node *node)
 {
-    close_node(node, false);
+    close_quietly(node, false);
 }

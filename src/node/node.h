@@ -38,8 +38,13 @@ Status node_start_jobs(Ctx *ctx, Node *node);
 Status node_quiesce(Ctx *ctx, Node *node);
 /* Every session must be closed. */
 void node_close(Node *node);
+/* The same, and tells if its branch in an object store could not be released. */
+Status node_close_checked(Ctx *ctx, Node *node);
 /* The same without flushing: the next start replays the log. */
 void node_close_fast(Node *node);
+
+/* How long it may be suspended, in microseconds: 0 if it has work now, INT64_MAX if it has none. */
+int64_t node_sleep_us_max(Node *node);
 
 /* Installs the next record of a commit stream in a replica, beside its readers. Commits that it has
  * already are skipped. After an error, repeat from the first record of that transaction. One thread

@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/memory.h"
+#include "os/file_wait.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -23,6 +24,8 @@ Status files_status(int error)
     case EROFS: return E_INSUFFICIENT_PRIVILEGE;
     case ENOMEM: return E_OUT_OF_MEMORY;
     case EBADMSG: return E_DATA_CORRUPTED;
+    case ECANCELED: return E_QUERY_CANCELED;
+    case EINPROGRESS: return STATUS_TO_POOL;
     default: return E_IO;
     }
 }
@@ -32,9 +35,12 @@ static Status fail(Ctx *ctx, int error, const char *verb, const char *path)
 {
     char reason[128];
 
+    if (error == ECANCELED && ctx_check_cancel(ctx) != OK)
+        return E_QUERY_CANCELED;
     return error_raise(ctx, files_status(error), "could not %s \"%s\": %s", verb, path,
-                       error == EBADMSG ? "it is damaged, or encrypted with another key"
-                                        : strerror_r(error, reason, sizeof reason));
+                       error == EBADMSG     ? "it is damaged, or encrypted with another key"
+                       : error == EREMOTEIO ? files_remote_failure()
+                                            : strerror_r(error, reason, sizeof reason));
 }
 
 Status file_open(Ctx *ctx, Files *files, const char *path, uint32_t flags, File **out)

@@ -67,4 +67,15 @@ struct File {
     char *path; /* owned by the implementation */
 };
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Why this thread's last call has returned EREMOTEIO. */
+const char *files_remote_failure(void);
+
+#ifdef __cplusplus
+}
+#endif
+
 #endif

@@ -9,18 +9,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define OUTPUT_BYTES_MAX ((size_t)64 << 10)
+#define SELF_PATH        "/proc/self/exe"
 #define POLL_NS          INT64_C(10000000)
 
 /* Returns an errno value. */
-static int start(const char *command, int output_fd, pid_t *out)
+static int start(const char *program, const char *const *arguments, int output_fd, pid_t *out)
 {
-    const char *arguments[] = {"sh", "-c", command, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none, all;
@@ -36,7 +37,7 @@ static int start(const char *command, int output_fd, pid_t *out)
     posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int error = posix_spawn(out, "/bin/sh", &actions, &attributes, (char **)arguments, environ);
+    int error = posix_spawn(out, program, &actions, &attributes, (char **)arguments, environ);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     return error;
@@ -65,7 +66,7 @@ Status subprocess_run(Ctx *ctx, Scope *scope, const char *name, const char *comm
 
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_raise(ctx, E_IO, "could not run %s: %s", name, strerror(errno));
-    int error = start(command, ends[1], &child);
+    int error = start("/bin/sh", (const char *[]){"sh", "-c", command, NULL}, ends[1], &child);
     (void)close(ends[1]);
     bool is_running = error == 0;
     if (error)
@@ -92,4 +93,30 @@ done:
     }
     (void)close(ends[0]);
     return st;
+}
+
+Status subprocess_start_self(Ctx *ctx, const char *const *arguments, int *pid)
+{
+    char path[PATH_MAX] = "";
+
+    /* By its own name, so that process lists show it, unless an upgrade has replaced the file. */
+    bool has_name = readlink(SELF_PATH, path, sizeof path - 1) > 0 && access(path, X_OK) == 0;
+    int error = start(has_name ? path : SELF_PATH, arguments, STDERR_FILENO, pid);
+
+    return error ? error_raise(ctx, E_IO, "could not start %s: %s", arguments[0], strerror(error))
+                 : OK;
+}
+
+bool subprocess_has_ended(int pid, bool *has_failed)
+{
+    int status = 0;
+    bool has_ended = waitpid(pid, &status, WNOHANG) != 0;
+
+    *has_failed = status != 0;
+    return has_ended;
+}
+
+void subprocess_stop(int pid)
+{
+    (void)kill(pid, SIGTERM);
 }

@@ -5,6 +5,9 @@
 #include "retention/erase_report.h"
 
 #include "audit/keys.h"
+#include "bucket/bucket.h"
+#include "bucket/collect.h"
+#include "bucket/share.h"
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
 #include "os/clock.h"
@@ -14,6 +17,7 @@
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "storage/export/retention.h"
+#include "storage/remote_files.h"
 #include "stream/slots.h"
 #include "txn/journal/sync.h"
 #include "types/datetime.h"
@@ -202,7 +206,8 @@ static Status add_consumers(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, Er
 
     retention_status(node->storage, log);
     for (uint32_t i = 0; i < log->slots_count; i++) {
-        if (strcmp(log->slots[i].name, ARCHIVE_SLOT) != 0)
+        if (strcmp(log->slots[i].name, ARCHIVE_SLOT) != 0 &&
+            strcmp(log->slots[i].name, REMOTE_SLOT) != 0)
             add(scope, report, "standby", log->slots[i].name,
                 log->slots[i].ts > ts ? "it has the request; see dbaspot.erasure there"
                                       : "it has not received the request yet");
@@ -210,6 +215,35 @@ static Status add_consumers(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, Er
     TRY(slots_list(ctx, scope, node, &slots));
     for (uint32_t i = 0; i < slots.count; i++)
         add(scope, report, "slot", slots.data[i].name, "its consumer receives copies of rows");
+done:
+    return st;
+}
+
+/* Dropped history and dropped branches are gone only once they have been collected. */
+static Status add_object_store(Ctx *ctx, Scope *scope, Bucket *bucket, Timestamp ts,
+                               EraseReport *report)
+{
+    Status st = OK;
+    bool is_in_history = bucket_status(bucket).oldest_erased_ts < ts;
+    Collection found = {0};
+    Root root;
+
+    if (!is_in_history)
+        TRY(collect(ctx, scope, bucket_stores(bucket), (CollectOptions){0}, &found));
+    add(scope, report, "history", "in the object store",
+        is_in_history ? "it is kept for history_retention, or until dbaspot_forget_history()"
+        : found.garbage_count
+            ? "unused objects await collection; dbaspot_collect_objects() deletes them"
+            : NULL);
+    TRY(root_read(ctx, scope, bucket_stores(bucket), &root, NULL));
+    for (uint32_t i = 0; i < root.branches.count; i++) {
+        const Branch *branch = &root.branches.data[i];
+
+        if (branch->group != bucket_group(bucket) &&
+            (branch->parent_group != bucket_group(bucket) || branch->erased_ts < ts))
+            add(scope, report, "branch", branch->name,
+                "it has its own copy; erase there too, or drop it");
+    }
 done:
     return st;
 }
@@ -251,6 +285,8 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
     Status st = copies_report(ctx, scope, node, ts, out);
     if (st == OK)
         st = add_returns(ctx, scope, node, ts, out);
+    if (st == OK && node->bucket && out->is_finished)
+        st = add_object_store(ctx, scope, node->bucket, ts, out);
     return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
 }
 

@@ -6,6 +6,8 @@
 
 #include "audit/keys.h"
 #include "base/memory.h"
+#include "bucket/bucket.h"
+#include "bucket/collect.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/node_state.h"
@@ -44,6 +46,21 @@ done:
     return st;
 }
 
+/* What history and other branches still hold is in the report. */
+static Status erase_in_store(Ctx *ctx, Bucket *bucket, Timestamp ts)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "erase");
+
+    bucket_note_erased(bucket, ts);
+    TRY(bucket_publish(ctx, bucket, false));
+    TRY(collect(ctx, scope, bucket_stores(bucket), (CollectOptions){.deletes = true},
+                &(Collection){0}));
+done:
+    scope_close(scope);
+    return st;
+}
+
 static Status erase(Ctx *ctx, Node *node, EraseRequest request)
 {
     Status st = OK;
@@ -56,6 +73,9 @@ static Status erase(Ctx *ctx, Node *node, EraseRequest request)
     state->raft_wanted_ts = ts;
     TRY(storage_erase(ctx, node->storage, MIN(ts, storage_installed_ts(node->storage)),
                       &state->wait));
+    state->wait = ERASE_WORKING;
+    if (node->bucket)
+        TRY(erase_in_store(ctx, node->bucket, ts));
     state->wait = ERASE_RAFT_LOG;
     while (node->is_clustered && state->raft_erased_ts < ts)
         TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
@@ -93,6 +113,11 @@ bool eraser_is_needed(const Node *node)
 
 Status eraser_start(Job *job)
 {
-    node_retention(job->node)->erased_ts = read_erased(job->ctx, job->scope, job->node->dir);
+    Bucket *bucket = job->node->bucket;
+
+    /* The file does not outlive the disk. */
+    node_retention(job->node)->erased_ts = bucket
+                                               ? bucket_status(bucket).erased_ts
+                                               : read_erased(job->ctx, job->scope, job->node->dir);
     return OK;
 }

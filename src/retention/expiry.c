@@ -14,6 +14,8 @@
 #include "session/own_session.h"
 #include "session/session_handle.h"
 
+/* A suspended database is woken for expiry after so many times retention_interval. */
+#define SLEEP_INTERVALS   60
 #define LOCK_TIMEOUT      "1s"
 /* Unless the database sets its own. A batch keeps its locks and its snapshot that long. */
 #define STATEMENT_TIMEOUT "10min"
@@ -275,6 +277,7 @@ Status expiry_step(Job *job)
     U64Map *started = u64map_new(job->scope);
 
     supervise(job->state);
+    node_retention(job->node)->expiry_rounds_count++;
     catalog_each(shared, OBJECT_DATABASE, add_object, &databases);
     for (uint32_t i = 0; i < databases.all.count; i++) {
         const Object *database = databases.all.data[i];
@@ -311,4 +314,24 @@ Status expiry_finish(Job *job, bool saves UNUSED)
         expiry_free(self);
     }
     return OK;
+}
+
+/* A node that has been woken stays awake for a whole round. */
+int64_t retention_sleep_us_max(Node *node)
+{
+    const NodeRetention *state = node_retention(node);
+    Scope *scope = scope_open(NULL, "expiry");
+    ObjectList databases = {.scope = scope};
+    bool has_policy = false;
+
+    catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_DATABASE, add_object,
+                 &databases);
+    for (uint32_t i = 0; i < databases.all.count && !has_policy; i++)
+        catalog_each(catalog_open(node->catalogs, scope, databases.all.data[i]->oid, NULL),
+                     OBJECT_TABLE, find_policy, &has_policy);
+    scope_close(scope);
+    if (state->wait != ERASE_REQUEST || (has_policy && state->expiry_rounds_count < 2))
+        return 0;
+    return has_policy ? SLEEP_INTERVALS * node_setting(node, SETTING_RETENTION_INTERVAL) * 1000
+                      : INT64_MAX;
 }

@@ -28,4 +28,5 @@ static const Declaration declarations[] = {
 
 Feature retention_feature = {.declarations = declarations,
                              .open_node = open_node,
+                             .sleep_us_max = retention_sleep_us_max,
                              .erasure = &(const Erasure){session_erase, erase_describe_node}};

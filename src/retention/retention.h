@@ -27,6 +27,7 @@ typedef struct NodeRetention {
        that it has been cleared of. */
     _Atomic Timestamp erased_ts, raft_wanted_ts, raft_erased_ts;
     _Atomic(EraseWait) wait;
+    _Atomic uint32_t expiry_rounds_count;
 } NodeRetention;
 
 extern Feature retention_feature;

@@ -12,6 +12,8 @@
 
 Status expiry_start(Job *job);
 Status expiry_finish(Job *job, bool saves);
+/* The hook of the Feature. */
+int64_t retention_sleep_us_max(Node *node);
 bool eraser_is_needed(const Node *node);
 Status eraser_start(Job *job);
 /* The Erasure of session/feature/feature.h. */

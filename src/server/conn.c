@@ -8,9 +8,11 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/socket.h"
+#include "server/gateway/behind.h"
 #include "server/inner/inner.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
+#include "session/security/tenancy.h"
 
 #include <stdio.h>
 
@@ -112,6 +114,7 @@ void conn_close_session(Conn *conn)
 {
     if (conn->session == NULL)
         return;
+    suspend_postpone(conn->loop->server);
     server_remove_cancellable(conn->loop->server, conn);
     sender_close(conn);
     session_close(conn->session);
@@ -225,6 +228,8 @@ static bool gather(Conn *conn)
         conn->outbox = empty;
         mutex_unlock(&conn->mutex);
     }
+    if (conn->session && conn->sending.len && UNLIKELY(conn->loop->server->has_object_store))
+        tenancy_count_sent(conn->session, conn->sending.len);
     if (conn->tls && (conn->sending.len || conn->sealed.len))
         seal(conn);
     return conn->sending.len > 0;

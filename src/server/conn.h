@@ -67,13 +67,14 @@ struct Conn {
     uint16_t client_port;
     char local[ADDRESS_BYTES_MAX]; /* the address that it connected to */
     uint16_t local_port;
-    Tls *tls;           /* NULL: not encrypted */
-    bool has_spoken;    /* the client has sent a byte */
-    bool is_direct_tls; /* it began with the handshake */
-    StrBuf sealed;      /* encrypted, to be sent before anything else */
-    Auth *auth;         /* while start-up lasts, and */
-    StrBuf startup;     /* the StartupMessage */
-    int handles_count;  /* not closed yet: the stream, the timer */
+    struct sockaddr_in6 far_client; /* what a gateway has passed on; the family 0: none has */
+    Tls *tls;                       /* NULL: not encrypted */
+    bool has_spoken;                /* the client has sent a byte */
+    bool is_direct_tls;             /* it began with the handshake */
+    StrBuf sealed;                  /* encrypted, to be sent before anything else */
+    Auth *auth;                     /* while start-up lasts, and */
+    StrBuf startup;                 /* the StartupMessage */
+    int handles_count;              /* not closed yet: the stream, the timer */
     bool is_pipe;
     bool is_replication; /* it speaks replication/protocol.h, not SQL */
     bool is_closing;

@@ -82,6 +82,8 @@ static HbaRule find_rule(Conn *conn, Str user, Str database)
 
     if (conn->is_pipe)
         address = NULL;
+    else if (conn->far_client.sin6_family)
+        address = (const struct sockaddr *)&conn->far_client;
     else if (conn->inner)
         address = (const struct sockaddr *)&conn->inner->origin.address;
     else if (uv_tcp_getpeername(&conn->tcp, (struct sockaddr *)&storage, &length) != 0)

@@ -5,20 +5,18 @@
 // chapter 55.2.1 and 55.2.7. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/gateway/behind.h"
+#include "server/gateway/greeting.h"
 #include "server/inner/inner.h"
 #include "server/replication/protocol.h"
 #include "server/route/route.h"
+#include "server/startup_options.h"
 #include "session/audit/node_audit.h"
+#include "session/feature/feature.h"
 #include "session/monitor/replication.h"
 #include "stream/stream.h"
 
 #include <stdio.h>
-
-#define PROTOCOL_3_0      196608
-#define REQUEST_CANCEL    80877102
-#define REQUEST_SSL       80877103
-#define REQUEST_GSSENC    80877104
-#define STARTUP_BYTES_MAX 10000
 
 typedef struct Startup {
     Str user;
@@ -78,44 +76,12 @@ static Status read_startup(Ctx *ctx, WireReader reader, Startup *out)
     return OK;
 }
 
-/* "-c name=value" or "--name=value", separated by spaces; a backslash takes the next character. */
-static Status apply_options(Ctx *ctx, Scope *scope, Session *session, Str options)
+static Status apply_parameter(Ctx *ctx, void *session, Str name, Str value)
 {
-    Status st = OK;
-    char *word = scope_alloc(scope, options.len + 1);
-    bool expects_value = false;
+    bool is_branch;
+    Status st = behind_check_parameter(ctx, session_node(session), name, value, &is_branch);
 
-    for (size_t i = 0; i < options.len;) {
-        size_t length = 0;
-        while (i < options.len && options.ptr[i] == ' ')
-            i++;
-        for (; i < options.len && options.ptr[i] != ' '; i++) {
-            if (options.ptr[i] == '\\' && i + 1 < options.len)
-                i++;
-            word[length++] = options.ptr[i];
-        }
-        Str text = {word, length};
-        if (text.len == 0)
-            break;
-        if (str_is(text, "-c") && !expects_value) {
-            expects_value = true;
-            continue;
-        }
-        if (!expects_value && text.len > 2 && text.ptr[0] == '-' &&
-            (text.ptr[1] == 'c' || text.ptr[1] == '-'))
-            text = (Str){text.ptr + 2, text.len - 2};
-        else if (!expects_value)
-            FAIL(ctx, E_SYNTAX, "invalid command-line argument for server process: %.*s",
-                 (int)text.len, text.ptr);
-        expects_value = false;
-        const char *equals = memchr(text.ptr, '=', text.len);
-        if (equals == NULL)
-            FAIL(ctx, E_SYNTAX, "-c %.*s requires a value", (int)text.len, text.ptr);
-        Str name = {text.ptr, (size_t)(equals - text.ptr)};
-        TRY(session_parameter(ctx, session, name, (Str){equals + 1, text.len - name.len - 1}));
-    }
-done:
-    return st;
+    return is_branch ? st : session_parameter(ctx, session, name, value);
 }
 
 static Status apply_parameters(Ctx *ctx, Scope *scope, Session *session, const Startup *startup)
@@ -125,12 +91,12 @@ static Status apply_parameters(Ctx *ctx, Scope *scope, Session *session, const S
 
     if (startup->logical_replication)
         TRY(session_allow_replication(ctx, session));
-    TRY(apply_options(ctx, scope, session, startup->options));
+    TRY(startup_options_each(ctx, scope, startup->options, apply_parameter, session));
     while (params.rest.len > 1) {
         Str name = wire_read_string(&params);
         Str value = wire_read_string(&params);
         if (!is_own_parameter(name) && !is_protocol_option(name))
-            TRY(session_parameter(ctx, session, name, value));
+            TRY(apply_parameter(ctx, session, name, value));
     }
 done:
     return st;
@@ -371,6 +337,9 @@ bool conn_process_startup(Conn *conn)
         return answer_ssl_request(conn);
     if (code == REQUEST_GSSENC) {
         strbuf_append_char(&conn->out, 'N');
+    } else if (code == REQUEST_GATEWAY) {
+        behind_accept_greeting(conn, reader.rest);
+        return !conn->wants_close;
     } else if (code == REQUEST_CANCEL) {
         int32_t pid = wire_read_int32(&reader);
         int32_t secret = wire_read_int32(&reader);

@@ -162,6 +162,7 @@ static Status listen_pipe(Ctx *ctx, Server *server, Str dir, int port)
         failed = uv_listen(&listener->stream, BACKLOG, on_connection);
     if (failed)
         FAIL(ctx, E_IO, "could not listen on %s: %s", path, uv_strerror(failed));
+    snprintf(server->socket_path, sizeof server->socket_path, "%s", path);
     server_say(server, LOG_LEVEL_LOG, "listening on %s", path);
 done:
     return st;

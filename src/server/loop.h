@@ -57,7 +57,8 @@ struct Loop {
     uint32_t sessions_count;
     LoopCluster *cluster; /* NULL: a lone server */
     void *front_end;
-    uint32_t holds; /* handles of the front end that must close before the loop ends */
+    uint32_t holds;       /* handles of the front end that must close before the loop ends */
+    uv_timer_t idle_look; /* see gateway/suspend.c */
     LoopMetrics metrics;
 };
 
@@ -76,7 +77,9 @@ struct Server {
     Node *node;
     ServerCluster *cluster; /* NULL: a lone server */
     bool http_uses_tls;
-    char address[80]; /* that the TCP listener is bound to */
+    bool has_object_store;
+    char address[80];      /* that the TCP listener is bound to */
+    char socket_path[104]; /* likewise of the Unix socket */
     const ServerOptions *options;
     const Settings *settings; /* as at the start: what a reload does not change */
     Log *log;
@@ -102,6 +105,9 @@ struct Server {
     Mutex cancel_mutex;
     Conn *cancellable; /* linked by next_cancellable */
     _Atomic bool stopping;
+    _Atomic bool is_serving;   /* its loops exist */
+    _Atomic int64_t active_ns; /* when a client last needed it; kept only with suspend_after */
+    Ctx failure;               /* why it stops, if by itself; under config_mutex */
     void *front_end;
     MetricHistory *history;
     int64_t started_s;        /* Unix time, like the next */

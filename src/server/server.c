@@ -6,6 +6,7 @@
 #include "server/server.h"
 
 #include "base/memory.h"
+#include "bucket/bucket.h"
 #include "cluster/cluster.h"
 #include "cluster/members.h"
 #include "foreign/connection.h"
@@ -15,10 +16,12 @@
 #include "os/random.h"
 #include "os/sysinfo.h"
 #include "server/conn.h"
+#include "server/gateway/behind.h"
 #include "server/inner/inner.h"
 #include "server/ports.h"
 #include "server/replication/services.h"
 #include "server/route/route.h"
+#include "session/node_state.h"
 
 #include <stdio.h>
 
@@ -269,6 +272,17 @@ static void warn(void *arg, const char *message)
     log_write(((Server *)arg)->log, &(LogRecord){.level = LOG_LEVEL_LOG, .message = message});
 }
 
+static void fail(void *arg, const Error *error)
+{
+    Server *server = arg;
+
+    mutex_lock(&server->config_mutex);
+    error_raise(&server->failure, error->status, "%s", error->message);
+    mutex_unlock(&server->config_mutex);
+    if (atomic_load(&server->is_serving))
+        server_stop(server);
+}
+
 static bool reload_from_sql(void *arg)
 {
     server_want_reload(arg);
@@ -443,6 +457,7 @@ static void loop_open(Server *server, Loop *loop)
     uv_unref((uv_handle_t *)&loop->turn);
     loop->bind_params = mem_alloc(sizeof *loop->bind_params);
     loop->received = mem_alloc(READ_BYTES_MAX);
+    suspend_watch(loop);
 }
 
 static void close_any(uv_handle_t *handle, void *arg)
@@ -518,6 +533,8 @@ static Status serve(Ctx *ctx, Server *server)
         TRY(server->options->front_end->open(ctx, server));
     metric_history_start(server->history, &server->loops[0]);
     TRY(server_listen(ctx, server));
+    behind_announce(server);
+    atomic_store(&server->is_serving, true);
     if (is_clustered(server))
         TRY(server_cluster_open(ctx, server));
     for (; started < server->loops_count; started++)
@@ -574,6 +591,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .stop = stop_connection,
         .metrics = write_metrics,
         .warn = warn,
+        .fail = fail,
         .log_lines = each_log_line,
         .ports = server_describe_ports,
         .rules = server_write_rules,
@@ -613,6 +631,7 @@ static Status open_lone_node(Ctx *ctx, Server *server)
         FAIL(ctx, E_CONFIG_FILE, "--join, --replica and cluster credentials need --cluster-listen");
     TRY(replication_prepare(ctx, server, &options));
     TRY(node_open(ctx, &options, &node));
+    server->has_object_store = node->bucket != NULL;
     TRY(server_attach_node(ctx, server, node, (ClusterControl){0}));
 done:
     return st;
@@ -624,8 +643,26 @@ static Status close_node(Ctx *ctx, Server *server)
         return server_cluster_close(ctx, server);
     Node *node = server->node;
     server_detach_node(server);
-    node_close(node);
-    return OK;
+    Status st = node_close_checked(ctx, node);
+    error_adopt(ctx, &server->failure);
+    return st == OK ? ctx->error.status : st;
+}
+
+static Status check_object_store(Ctx *ctx, const Server *server)
+{
+    Status st = OK;
+    const Settings *settings = server->settings;
+    bool is_attached = false;
+
+    if (!is_clustered(server) && settings_string(settings, SETTING_STANDBY_OF).len == 0)
+        return OK;
+    TRY(bucket_is_attached(ctx, settings_string(settings, SETTING_DATA_DIRECTORY).ptr,
+                           &is_attached));
+    if (is_attached || bucket_is_configured(settings))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "a standby or a cluster node cannot keep its data in an object store");
+done:
+    return st;
 }
 
 static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options)
@@ -641,6 +678,7 @@ static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options
     TRY(config_load(ctx, options->settings, &server->config));
     secure_outgoing(options->settings);
     TRY(random_entropy(ctx, server->mock_key, sizeof server->mock_key));
+    TRY(check_object_store(ctx, server));
     if (!is_clustered(server))
         TRY(open_lone_node(ctx, server));
     else if (settings_string(server->settings, SETTING_STANDBY_OF).len)

@@ -7,6 +7,13 @@
 
 #include "session/session.h"
 
+/* What follows the length of a connection's first packets. */
+#define PROTOCOL_3_0      196608
+#define REQUEST_CANCEL    80877102
+#define REQUEST_SSL       80877103
+#define REQUEST_GSSENC    80877104
+#define STARTUP_BYTES_MAX 10000
+
 /* Of a column's description, behind its name. */
 #define COLUMN_BYTES 18u
 

@@ -22,6 +22,7 @@ struct Node {
     bool has_password;
     NodeControl control;
     Storage *storage;
+    struct Bucket *bucket;      /* NULL: it has no object store */
     _Atomic(TxnManager *) txns; /* NULL while storage opens: the horizon callback looks */
     CatalogManager *catalogs;
     RwLock catalogs_lock; /* storage's threads look at `catalogs` while it opens and closes */
@@ -44,6 +45,7 @@ struct Node {
     _Atomic bool is_served;         /* `control` is set */
     void *features[FEATURES_MAX];   /* their states, by slot (feature/feature.h) */
     _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
+    _Atomic int64_t sent_bytes;     /* to clients; counted only with an object store */
 };
 
 #endif

@@ -15,6 +15,7 @@
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "os/crash.h"
+#include "os/file_wait.h"
 #include "os/random.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
@@ -22,6 +23,7 @@
 #include "session/route/move.h"
 #include "session/security/residency.h"
 #include "session/watchdog.h"
+#include "storage/replica/gate.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
 #include "txn/replica.h"
@@ -599,7 +601,7 @@ static int awaits_log(Session *session)
     if (state == 2)
         error_raise(&session->ctx, E_IO, "the log could not be written");
     if (state == 3)
-        (void)outbox_outcome_unknown(&session->ctx);
+        (void)storage_outcome_unknown(&session->ctx, session->node->storage);
     return 0;
 }
 
@@ -952,6 +954,7 @@ static SessionStep step_request(Session *session, bool on_pool)
 SessionStep session_step(Session *session, bool on_pool)
 {
     const Str *outer_statement = crash_statement;
+    const _Atomic bool *outer_cancel = file_wait_watch(&session->cancel);
     SessionStep step;
 
     crash_statement = &session->request.run.text;
@@ -963,6 +966,7 @@ SessionStep session_step(Session *session, bool on_pool)
         cpu_share_switch(before);
     }
     crash_statement = outer_statement;
+    file_wait_watch(outer_cancel);
     return step;
 }
 

@@ -66,6 +66,7 @@ typedef struct NodeControl {
     /* Appends the recent metrics as a JSON object. */
     void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
     void (*warn)(void *arg, const char *message);
+    void (*fail)(void *arg, const Error *error); /* the server stops, and exits with the error */
     void (*log_lines)(void *arg, LogLineVisitor visit,
                       void *visit_arg); /* for dbaspot.server_log */
     uint32_t (*ports)(void *arg, Scope *scope, struct PortSecurity *out); /* for dbaspot.tls */

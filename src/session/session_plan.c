@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "catalog/acl.h"
+#include "os/file_wait.h"
 #include "session/session_spot.h"
 #include "sql/cypher/graph.h"
 #include "sql/ident.h"
@@ -160,6 +161,21 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
     };
 }
 
+/* An estimate that would have to wait for an object store comes out as zero. */
+static Status optimise(Session *session, BindEnv *env, PlannedStatement *plan)
+{
+    static const bool never = false;
+    FileWait outer = file_wait;
+
+    file_wait.is_committed = env->on_loop ? &never : NULL;
+    file_wait.has_refused = false;
+    Status st = sql_optimise(&session->ctx, plan->scope, env, session->node->storage, plan);
+    if (file_wait.has_refused)
+        st = STATUS_TO_POOL;
+    file_wait = outer;
+    return st;
+}
+
 Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
                     uint32_t *params_count, PlannedStatement *out)
 {
@@ -172,7 +188,7 @@ Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **pa
     env.text = text;
     env.on_loop = session->request.on_loop;
     TRY(sql_bind(&session->ctx, out->scope, &env, ast, out));
-    TRY(sql_optimise(&session->ctx, out->scope, &env, session->node->storage, out));
+    TRY(optimise(session, &env, out));
     out->catalog_version = catalog_version(session->catalog);
     *params = out->params;
     *params_count = out->params_count;

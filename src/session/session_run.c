@@ -14,7 +14,9 @@
 #include "types/numeric.h"
 
 #include "base/memory.h"
+#include "bucket/bucket.h"
 #include "exec/demand/stream.h"
+#include "os/file_wait.h"
 #include "session/audit/audit.h"
 #include "session/open_query.h"
 #include "session/route/cursors.h"
@@ -418,9 +420,12 @@ static Status execute_once(Session *session, Run *run)
     point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(session, run);
     if (session->routing.context.enabled)
         st = delegation_begin(session, run, plan);
+    const bool *outer_wait = file_wait.is_committed;
+    file_wait.is_committed = session->request.on_loop ? &run->rows_sent : NULL;
     if (st == OK)
         st = point ? run_point(session, run, point, snapshot, &sink)
                    : run_pipelines(session, run, snapshot, &exec_sink);
+    file_wait.is_committed = outer_wait;
     if (session->routing.context.enabled)
         st = delegation_end(session, st);
     if (st == OK)
@@ -627,6 +632,13 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     session_lock_wait_end(session);
     if (UNLIKELY(session->tenancy.cpu) && !on_pool && cpu_account_is_ahead(session->tenancy.cpu))
         return RUN_POOL;
+    if (UNLIKELY(session->node->bucket)) {
+        if (!on_pool && file_waiters_exist() && statement_is_planned(run->ast->kind))
+            return RUN_POOL;
+        if (!may_run_when_failed(run->ast) &&
+            bucket_check_ownership(&session->ctx, session->node->bucket) != OK)
+            return RUN_FAILED;
+    }
     if (ctx_check_cancel(&session->ctx) != OK ||
         (UNLIKELY(session->tenancy.cpu) && cpu_share_wait(&session->ctx) != OK))
         return RUN_FAILED;

@@ -9,11 +9,13 @@
 #include "session/session_temp.h"
 #include "session/session_text.h"
 
+#include "bucket/bucket.h"
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/system_views.h"
 #include "catalog/table_shards.h"
 #include "commands/options.h"
+#include "exec/pool.h"
 #include "session/monitor/events.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
@@ -544,7 +546,13 @@ static Status checkpoint(Session *session)
             &session->ctx, E_INSUFFICIENT_PRIVILEGE,
             "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT");
     usage_add(&session->usage.counters, 0, USAGE_CHECKPOINTS, 1);
-    return storage_checkpoint(&session->ctx, session->node->storage);
+    Status st = storage_checkpoint(&session->ctx, session->node->storage);
+    if (st != OK || !session->node->bucket)
+        return st;
+    exec_pool_wait_begin(session->node->pool);
+    st = bucket_publish(&session->ctx, session->node->bucket, false);
+    exec_pool_wait_end(session->node->pool);
+    return st;
 }
 
 static RunAnswer transaction_statement(Session *session, Run *run, const AstTransaction *ast)

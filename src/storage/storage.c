@@ -15,6 +15,7 @@
 #include "storage/keys/rotation.h"
 #include "storage/overflow/overflow.h"
 #include "storage/relation_bytes.h"
+#include "storage/remote_files.h"
 #include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
 #include "storage/write/appenders.h"
@@ -75,7 +76,7 @@ static Storage *make(const StorageOptions *options, Files *files)
 static Status lock_dir(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
-    char *path = mem_printf("%s/dbaspot.lock", storage->dir);
+    char *path = mem_printf("%s/" STORAGE_LOCK_NAME, storage->dir);
     uint32_t create = storage->options.read_only ? 0 : FILE_CREATE;
     bool locked;
 
@@ -225,7 +226,8 @@ static Status plan_load(Ctx *ctx, Storage *storage)
     storage->complete = false;
     storage->load_ts = storage->flushed_ts;
     storage->loading = stats.entries > 0 && bytes <= storage->options.memory_limit / 2 &&
-                       !storage->options.read_only;
+                       !storage->options.read_only &&
+                       !(storage->options.remote && storage->options.remote->is_cold);
     if (storage->loading && bytes <= LOAD_AT_OPEN_BYTES)
         st = storage_load(ctx, storage);
     if (st == E_OUT_OF_MEMORY) {
@@ -358,7 +360,8 @@ done:
 
 Status storage_open(Ctx *ctx, const StorageOptions *options, Storage **out)
 {
-    return storage_open_on(ctx, options, files_os(), out);
+    return storage_open_on(ctx, options, options->remote ? options->remote->files : files_os(),
+                           out);
 }
 
 /* --- closing ------------------------------------------------------------------------------- */

@@ -15,6 +15,9 @@
 #include "storage/report.h"
 #include "storage/write/writeset.h"
 
+/* In the data directory; locked while a storage has it open. */
+#define STORAGE_LOCK_NAME "dbaspot.lock"
+
 typedef struct Storage Storage;
 /* A key of a relation. */
 typedef struct KeyPlace {
@@ -62,6 +65,8 @@ typedef struct StorageOptions {
     bool read_only;      /* the directory stays as it is, what is committed lives in memory */
     bool replica;        /* it applies a commit stream until it is promoted (replica/replica.h) */
     KeyProvider keys;    /* encrypts the directory, which must be new or encrypted; zeros: none */
+    /* Set if its files may be in an object store; it must outlive the storage. */
+    const struct RemoteFiles *remote;
 } StorageOptions;
 
 /* Opens or creates; recovers: replays the log from the flushed position, cuts a torn tail. A second

@@ -6,6 +6,7 @@
 #include "catalog/system_views.h"
 #include "session/monitor/replication.h"
 #include "storage/export/retention.h"
+#include "storage/remote_files.h"
 #include "stream/reader.h"
 #include "stream/stream_int.h"
 #include "txn/remote.h"
@@ -199,6 +200,8 @@ Status stream_drop_slot(Session *session, FuncCall *call, const Datum *arg, Datu
     memcpy(text, name.ptr, MIN(name.len, sizeof text - 1));
     if (str_is(name, ARCHIVE_SLOT))
         FAIL(ctx, E_OBJECT_IN_USE, "the archive's slot is dropped by a restart without --archive");
+    if (str_is(name, REMOTE_SLOT))
+        FAIL(ctx, E_OBJECT_IN_USE, "the object store's slot cannot be dropped");
     if (retention_release(session_node(session)->storage, text))
         goto done;
     if (call->func->variant)

@@ -348,3 +348,22 @@ Status slots_lose_oldest(Ctx *ctx, Node *node, Slot *out)
     oldest->is_lost = st == OK;
     return unlock_durably(ctx, node, st);
 }
+
+Status slots_drop_stored(Ctx *ctx, Node *node)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "slots");
+    WriteSet *set = writeset_new();
+    SlotList slots = {0};
+    Timestamp ts;
+
+    TRY(read_rows(ctx, scope, node->storage, &slots));
+    for (uint32_t i = 0; i < slots.count; i++)
+        TRY(writeset_delete(ctx, set, RELATION_SLOTS, str_from(slots.data[i].name), TIMESTAMP_MAX));
+    if (slots.count)
+        TRY(storage_commit(ctx, node->storage, set, 0, NULL, NULL, &ts));
+done:
+    writeset_free(set);
+    scope_close(scope);
+    return st;
+}

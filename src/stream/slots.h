@@ -27,6 +27,8 @@ typedef ARRAY(Slot) SlotList;
 Slots *slots_new(Scope *scope);
 /* When the node begins to accept writes. */
 Status slots_load(Ctx *ctx, Node *node);
+/* Deletes them all. REQUIRES: they have not been loaded. */
+Status slots_drop_stored(Ctx *ctx, Node *node);
 /* On a replica, as they are stored. */
 Status slots_list(Ctx *ctx, Scope *scope, Node *node, SlotList *out);
 

@@ -57,4 +57,6 @@ Feature stream_feature = {
     .session_bytes = sizeof(StreamSession),
     .on_event = on_event,
     .binds_to_node = binds_to_node,
+    .start_branch = stream_start_branch,
+    .sleep_us_max = stream_sleep_us_max,
     .dialect = &(const CommandDialect){stream_parse_command, stream_run_command, stream_receive}};

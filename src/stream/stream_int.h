@@ -44,4 +44,8 @@ Status stream_start_journal(Job *job);
 Status stream_finish_journal(Job *job, bool saves);
 Status stream_stop_workers(Job *job, bool saves);
 
+/* branch.c: the hooks of the Feature. */
+Status stream_start_branch(Ctx *ctx, Node *node);
+int64_t stream_sleep_us_max(Node *node);
+
 #endif

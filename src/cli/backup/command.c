@@ -94,10 +94,14 @@ static Status parse(Ctx *ctx, const BackupCommandSpec *spec, char **arguments, B
     static const SettingInfo rate = {
         .name = "--max-rate", .unit = SETTING_UNIT_BYTES, .low = 1024, .high = INT64_MAX};
     Status st = OK;
+    bool is_of_branches = strstr(spec->required, "--object-store") != NULL;
     Flag flags[] = {
         {"URL", .text = &into->url},
-        {"--from", .text = &into->location},
+        {"NAME", .text = &into->branch},
+        {"--from", .text = is_of_branches ? &into->parent : &into->location},
         {"--to", .text = &into->location},
+        {"--object-store", .text = &into->object_store},
+        {"--branch", .text = &into->branch},
         {"--data", .text = &into->dir},
         {"--at", .text = &into->at},
         {"--backup", .text = &into->backup_id},
@@ -126,7 +130,10 @@ static Status parse(Ctx *ctx, const BackupCommandSpec *spec, char **arguments, B
         if (strstr(spec->required, word) || strstr(spec->optional, word))
             flags[count++] = flags[i];
     }
-    TRY(take_operand(ctx, flags, count, arguments, flags[0].text));
+    into->object_store = is_of_branches ? host_variable("DBASPOT_OBJECT_STORE") : NULL;
+    const char *none = "";
+    bool has_operand = !is_of_branches || flags[0].text == &into->branch;
+    TRY(take_operand(ctx, flags, count, arguments, has_operand ? flags[0].text : &none));
     TRY(flags_parse(ctx, into->scope, flags, count, arguments));
     for (size_t i = 0; i < count; i++) {
         bool is_unset =
@@ -155,6 +162,8 @@ Status backup_command_settings(Ctx *ctx, const BackupCommand *command, Settings 
 
     *out = settings_new();
     scope_defer(command->scope, free_settings, *out);
+    if (command->object_store)
+        TRY(settings_set(ctx, *out, SETTING_OBJECT_STORE, str_from(command->object_store)));
     if (command->key)
         TRY(settings_set(ctx, *out, SETTING_ENCRYPTION_KEY, str_from(command->key)));
     if (command->key_file)
@@ -179,12 +188,13 @@ int backup_command_main(const BackupCommandSpec *spec, char **arguments)
                              .started_ns = clock_mono_ns()};
     TRY(parse(&ctx, spec, arguments, &command));
     failure = 1;
-    if (command.location) {
+    if (command.location || command.object_store) {
         signal(SIGINT, interrupt);
         signal(SIGTERM, interrupt);
         signal(SIGPIPE, SIG_IGN);
-        TRY(repository_open(&ctx, command.scope, command.location, &command.repository));
     }
+    if (command.location)
+        TRY(repository_open(&ctx, command.scope, command.location, &command.repository));
     TRY(spec->run(&ctx, &command));
 done:
     backup_command_clear_bar(&command);

@@ -11,6 +11,7 @@ typedef struct BackupCommand {
     Scope *scope;
     const char *url, *location, *dir, *at, *backup_id, *timeline, *rate, *memory_limit;
     const char *key, *key_file, *stale_sets;
+    const char *object_store, *branch, *parent;
     int64_t keep, nodes;
     bool full, quiet, progress, json, dry_run, allows_partial, keeps_shards;
     Repository *repository; /* at `location`, if the command has one */
@@ -42,7 +43,7 @@ SizeText size_text(uint64_t bytes);
 Status backup_print_list(Ctx *ctx, BackupCommand *command);
 Status backup_print_log(Ctx *ctx, BackupCommand *command);
 
-/* New settings with the command's master keys; they live as long as its scope. */
+/* New settings with the command's master keys and object store; they live as long as its scope. */
 Status backup_command_settings(Ctx *ctx, const BackupCommand *command, Settings **out);
 
 #endif

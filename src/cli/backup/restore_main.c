@@ -3,6 +3,8 @@
 // The two ways back to a writable database: `dbaspot restore` from a repository, and
 // `dbaspot promote` for a standby. One thread, apart from the workers of a transfer.
 #include "backup/commit_time.h"
+#include "backup/staging.h"
+#include "bucket/branch.h"
 #include "cli/backup/command.h"
 #include "cli/cli.h"
 #include "server/replication/client.h"
@@ -13,9 +15,11 @@
 #include <stdlib.h>
 
 static const char restore_usage[] =
-    "Usage: dbaspot restore --from DEST --data DIR [--at TIMESTAMP] [OPTION ...]\n\n"
+    "Usage: dbaspot restore --from DEST --data DIR [--at TIMESTAMP] [OPTION ...]\n"
+    "       dbaspot restore --object-store URL [--branch NAME] --data DIR [--at TIMESTAMP]\n\n"
     "Restores the newest backup in DEST and the archived log after it into DIR, which must be\n"
-    "missing or empty. After a failure DIR is as it was.\n\n"
+    "missing or empty. After a failure DIR is as it was. The second form makes DIR an ordinary\n"
+    "data directory with the whole of a branch.\n\n"
     "  --at TIMESTAMP              Stop at this time (UTC unless it names a zone), or at this\n"
     "                              commit number from \"dbaspot backup log\"; inclusive.\n"
     "  --backup ID                 Start from this backup; given alone, apply no log.\n"
@@ -81,6 +85,29 @@ done:
     return st;
 }
 
+static Status restore_branch(Ctx *ctx, BackupCommand *command)
+{
+    Status st = OK;
+    BranchRequest request = {.parent = command->branch};
+    Settings *settings;
+    Staging *staging;
+    Timestamp end_ts;
+
+    TRY(backup_command_settings(ctx, command, &settings));
+    if (command->memory_limit)
+        TRY(settings_set(ctx, settings, SETTING_MEMORY_LIMIT, str_from(command->memory_limit)));
+    if (command->at)
+        TRY(commit_time_parse(ctx, command->at, &request.at_ts));
+    TRY(staging_open(ctx, command->scope, command->dir, false, &staging));
+    TRY(branch_export(ctx, settings, &request, staging->dir, &end_ts));
+    TRY(staging_commit(ctx, staging));
+    if (!command->quiet)
+        printf("restored branch %s: last commit %s\n",
+               command->branch ? command->branch : BRANCH_MAIN, commit_time_text(end_ts).text);
+done:
+    return st;
+}
+
 int restore_main(int argc UNUSED, char **argv)
 {
     static const BackupCommandSpec spec = {
@@ -88,7 +115,15 @@ int restore_main(int argc UNUSED, char **argv)
         "--at --backup --timeline --stale-sets --keep-shards --nodes --encryption-key-file "
         "--encryption-key --memory-limit --max-rate --progress --quiet ",
         restore};
+    static const BackupCommandSpec branch_spec = {
+        restore_usage, "--object-store --data ",
+        "--branch --at --encryption-key-file --encryption-key --memory-limit --quiet ",
+        restore_branch};
 
+    for (char **argument = argv + 1; *argument; argument++) {
+        if (str_is(str_make(*argument, strcspn(*argument, "=")), "--object-store"))
+            return backup_command_main(&branch_spec, argv + 1);
+    }
     return backup_command_main(&spec, argv + 1);
 }
 

@@ -32,6 +32,7 @@ struct CpuAccount {
     _Atomic int64_t free_ns; /* when its use so far is paid for */
     int64_t seen_ns;         /* used_ns at the start of the period */
     double cores;            /* used in the last period */
+    AccountCounts counts;
 };
 
 struct CpuShares {
@@ -221,4 +222,15 @@ Status cpu_share_wait(Ctx *ctx)
     }
     pool_set_waiting(false);
     return st;
+}
+
+AccountCounts *cpu_account_counts(CpuAccount *account)
+{
+    return &account->counts;
+}
+
+void cpu_share_count_request(void)
+{
+    if (meter.account)
+        meter.account->counts.store_requests++;
 }

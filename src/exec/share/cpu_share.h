@@ -19,6 +19,14 @@ int64_t cpu_account_used_ns(const CpuAccount *account);
 /* Its next work has to wait, which an event loop must not do. */
 bool cpu_account_is_ahead(const CpuAccount *account);
 
+/* Other things that an account is charged for. */
+typedef struct AccountCounts {
+    _Atomic int64_t sent_bytes, store_requests;
+} AccountCounts;
+AccountCounts *cpu_account_counts(CpuAccount *account);
+/* For the account that this thread works for, if any. */
+void cpu_share_count_request(void);
+
 /* From now on this thread works for `account` (NULL: for nobody). Returns the one before. */
 CpuAccount *cpu_share_switch(CpuAccount *account);
 CpuAccount *cpu_share_current(void);

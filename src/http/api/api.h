@@ -49,6 +49,12 @@ Status api_commit(Ctx *ctx, ApiCall *call);
 Status api_rollback(Ctx *ctx, ApiCall *call);
 void api_expire_transactions(HttpLoop *loop);
 
+/* branches.c */
+Status api_list_branches(Ctx *ctx, ApiCall *call);
+Status api_create_branch(Ctx *ctx, ApiCall *call);
+Status api_reset_branch(Ctx *ctx, ApiCall *call);
+Status api_drop_branch(Ctx *ctx, ApiCall *call);
+
 /* rows.c */
 Status api_select_rows(Ctx *ctx, ApiCall *call);
 Status api_insert_rows(Ctx *ctx, ApiCall *call);

@@ -4,8 +4,19 @@
 // concurrent writers of one name do not mix. Directories are created on demand. See store.h.
 #include "os/store/store.h"
 
+#include "base/hash.h"
+#include "os/clock.h"
 #include "os/file.h"
+#include "os/host.h"
 #include "os/random.h"
+
+#include <stdio.h>
+
+/* Held during a conditional write. */
+#define TURN_NAME    "turn"
+#define TURN_POLL_NS INT64_C(1000000)
+#define TURN_WAIT_NS INT64_C(10000000000)
+#define DEPTH_MAX    16
 
 typedef struct DirectoryStore {
     Store store; /* first */
@@ -71,6 +82,7 @@ static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, siz
     bytes = MIN(bytes, size - MIN(size, offset));
     TRY(file_read(ctx, file, strbuf_reserve(out, bytes + 1), bytes, offset));
     out->len += bytes;
+    store_count(store, 0, bytes);
 done:
     file_close(file);
     return st;
@@ -92,6 +104,7 @@ static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last
     }
     TRY(file_write(ctx, dir->draft, bytes.ptr, bytes.len, dir->draft_bytes));
     dir->draft_bytes += bytes.len;
+    store_count(store, bytes.len, 0);
     if (!last)
         goto done;
     TRY(file_sync(ctx, dir->draft));
@@ -158,6 +171,114 @@ done:
     return st;
 }
 
+static StoreTag tag_of(Str bytes)
+{
+    uint128_t hash = hash_xxh128(bytes.ptr, bytes.len, 0);
+    StoreTag tag;
+
+    snprintf(tag.text, sizeof tag.text, "%016llx%016llx", (unsigned long long)(hash >> 64),
+             (unsigned long long)hash);
+    return tag;
+}
+
+static Status get_tagged(Ctx *ctx, Store *store, const char *name, StrBuf *out, StoreTag *tag)
+{
+    size_t start = out->len;
+    Status st = get(ctx, store, name, 0, STORE_SMALL_BYTES_MAX, out);
+
+    *tag = st == OK ? tag_of(str_make(out->ptr + start, out->len - start)) : (StoreTag){0};
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    error_clear(ctx);
+    return OK;
+}
+
+static Status await_turn(Ctx *ctx, DirectoryStore *dir, File **out)
+{
+    Status st = OK;
+    int64_t deadline_ns = clock_mono_ns() + TURN_WAIT_NS;
+    bool locked = false;
+
+    TRY(make_parents(ctx, path_of(dir, TURN_NAME)));
+    TRY(file_open(ctx, files_os(), dir->path.ptr, FILE_WRITE | FILE_CREATE, out));
+    while ((st = file_lock(ctx, *out, &locked)) == OK && !locked) {
+        if (clock_mono_ns() > deadline_ns)
+            FAIL(ctx, E_IO, "another process has stopped while it was writing to \"%s\"",
+                 dir->store.location);
+        TRY(host_sleep_until(ctx, clock_mono_ns() + TURN_POLL_NS));
+    }
+done:
+    return st;
+}
+
+static Status put_if(Ctx *ctx, Store *store, const char *name, Str bytes, StoreTag *tag,
+                     bool *is_written)
+{
+    Status st = OK;
+    DirectoryStore *dir = (DirectoryStore *)store;
+    File *turn = NULL;
+    StrBuf present = {0};
+    StoreTag found;
+
+    *is_written = false;
+    TRY(await_turn(ctx, dir, &turn));
+    TRY(get_tagged(ctx, store, name, &present, &found));
+    if (strcmp(found.text, tag->text) != 0)
+        goto done;
+    TRY(make_parents(ctx, path_of(dir, name)));
+    TRY(files_replace(ctx, files_os(), dir->path.ptr, bytes));
+    *tag = tag_of(bytes);
+    store_count(store, bytes.len, 0);
+    *is_written = true;
+done:
+    strbuf_free(&present);
+    file_close(turn);
+    return st;
+}
+
+typedef struct TreeWalk {
+    Scope *scope;
+    Store *store;
+    StoreObjects *out;
+} TreeWalk;
+
+/* What is deleted meanwhile is left out. */
+static Status walk(Ctx *ctx, const TreeWalk *self, const char *key, uint32_t depth)
+{
+    Status st = OK;
+    Files *files = files_os();
+    const char *path = scope_printf(self->scope, "%s/%s", self->store->location, key);
+    char **names = NULL;
+    uint32_t count = 0;
+    uint64_t bytes = 0;
+    File *file = NULL;
+    bool is_folder = false;
+
+    TRY(ctx_check_cancel(ctx));
+    TRY(files_exists(ctx, files, scope_printf(self->scope, "%s/.", path), &is_folder));
+    if (is_folder && depth < DEPTH_MAX)
+        TRY(files_list(ctx, self->scope, files, path, &names, &count));
+    for (uint32_t i = 0; i < count; i++)
+        TRY(walk(ctx, self, scope_printf(self->scope, "%s%s%s", key, *key ? "/" : "", names[i]),
+                 depth + 1));
+    if (is_folder)
+        goto done;
+    TRY(file_open(ctx, files, path, FILE_READ, &file));
+    TRY(file_size(ctx, file, &bytes));
+    array_push(self->scope, self->out, (StoreObject){.key = key, .bytes = bytes});
+done:
+    file_close(file);
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    error_clear(ctx);
+    return OK;
+}
+
+static Status list_tree(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreObjects *out)
+{
+    return walk(ctx, &(TreeWalk){scope, store, out}, folder, 0);
+}
+
 static void release(void *arg)
 {
     DirectoryStore *dir = arg;
@@ -169,7 +290,8 @@ static void release(void *arg)
 
 Store *directory_store_new(Scope *scope)
 {
-    static const StoreOps ops = {get, put, discard, list, erase, lock};
+    static const StoreOps ops = {get,  put,        discard, list,     erase,
+                                 lock, get_tagged, put_if,  list_tree};
     DirectoryStore *dir = scope_new(scope, DirectoryStore);
 
     dir->store.ops = &ops;

@@ -21,6 +21,7 @@
 #define PARTS_PER_STEP      16u
 #define ATTEMPTS_MAX        7
 #define BEST_EFFORT_SECONDS 3
+#define CONDITIONAL_SECONDS 15
 #define REGION_SIZE         64
 #define LEASE_SECONDS       600
 #define RENEW_SECONDS       60
@@ -123,6 +124,8 @@ static Status exchange(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
                      out));
         if (out->failure)
             FAIL(ctx, E_IO, "%s %s failed: %s", request->method, request->url, out->failure);
+        if (!http_is_transient(out))
+            store_count(&s3->store, request->body.len, out->body.len);
         Str region = other_region(s3, out);
         if (has_moved || region.len == 0)
             break;
@@ -156,6 +159,12 @@ static void delete_quietly(S3Store *s3)
     ctx_free(&ctx);
 }
 
+static bool is_missing(const HttpReply *response)
+{
+    return response->status == 404 &&
+           !str_is(web_xml_element(response->body, "Code"), "NoSuchBucket");
+}
+
 Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t offset,
                     size_t bytes, StrBuf *out)
 {
@@ -176,8 +185,7 @@ Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t 
     TRY(exchange(ctx, s3, &request, &response));
     if (response.status == 206 || (response.status == 200 && offset == 0)) {
         strbuf_append(out, response.body.ptr, MIN(response.body.len, bytes));
-    } else if (response.status == 404 &&
-               !str_is(web_xml_element(response.body, "Code"), "NoSuchBucket")) {
+    } else if (is_missing(&response)) {
         st = store_fail_missing(ctx, store, object->key);
     } else if (response.status == 412 || (response.status == 416 && offset < object->bytes)) {
         st = error_raise(ctx, E_IO, "the object \"%s/%s\" has changed while it was being read",
@@ -310,6 +318,69 @@ static Status erase(Ctx *ctx, Store *store, const char *name)
     return perform(ctx, s3, (HttpCall){.method = "DELETE"}, NULL, &response);
 }
 
+/* --- conditional writes --------------------------------------------------------------------- */
+
+static Status take_tag(Ctx *ctx, S3Store *s3, const char *name, StoreTag *out)
+{
+    const char *etag = http_reply_header(s3->http, "ETag");
+
+    if (!*etag || strlen(etag) >= sizeof out->text)
+        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "\"%s/%s\" has no usable ETag",
+                           s3->store.location, name);
+    snprintf(out->text, sizeof out->text, "%s", etag);
+    return OK;
+}
+
+static Status get_tagged(Ctx *ctx, Store *store, const char *name, StrBuf *out, StoreTag *tag)
+{
+    Status st = OK;
+    S3Store *s3 = (S3Store *)store;
+    HttpCall request = {.method = "GET"};
+    HttpReply response;
+
+    *tag = (StoreTag){0};
+    address(s3, name);
+    TRY(exchange(ctx, s3, &request, &response));
+    if (is_missing(&response))
+        return OK;
+    if (response.status != 200)
+        return fail_response(ctx, s3, &request, &response);
+    TRY(take_tag(ctx, s3, name, tag));
+    strbuf_append_str(out, response.body);
+done:
+    return st;
+}
+
+static Status put_if(Ctx *ctx, Store *store, const char *name, Str bytes, StoreTag *tag,
+                     bool *is_written)
+{
+    Status st = OK;
+    S3Store *s3 = (S3Store *)store;
+    char condition[sizeof tag->text + 16] = "if-none-match: *";
+    HttpCall request = {.method = "PUT",
+                        .headers = {condition},
+                        .body = bytes,
+                        .timeout_seconds = CONDITIONAL_SECONDS};
+    HttpReply response;
+
+    *is_written = false;
+    if (*tag->text)
+        snprintf(condition, sizeof condition, "if-match: %s", tag->text);
+    address(s3, name);
+    TRY(exchange(ctx, s3, &request, &response));
+    if (response.status == 412 || response.status == 409 || (*tag->text && is_missing(&response)))
+        return OK;
+    if (response.status == 501)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "\"%s\" does not support conditional writes",
+             store->location);
+    if (response.status / 100 != 2)
+        return fail_response(ctx, s3, &request, &response);
+    TRY(take_tag(ctx, s3, name, tag));
+    *is_written = true;
+done:
+    return st;
+}
+
 /* --- listing and locking -------------------------------------------------------------------- */
 
 /* The elements of an entry come in any order, so it is cut from the listing first. */
@@ -381,6 +452,19 @@ static Status list(Ctx *ctx, Scope *scope, Store *store, const char *folder, Sto
         if (objects.data[i].key[prefix.len])
             array_push(scope, out, objects.data[i].key + prefix.len);
     }
+    return st;
+}
+
+static Status list_tree(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreObjects *out)
+{
+    const char *prefix = ((S3Store *)store)->prefix;
+    uint32_t first = out->count;
+    Status st = s3_store_list(
+        ctx, scope, store,
+        str_from(scope_printf(scope, "%s%s%s", prefix, folder, *folder ? "/" : "")), true, out);
+
+    for (uint32_t i = first; i < out->count; i++)
+        out->data[i].key += strlen(prefix);
     return st;
 }
 
@@ -486,7 +570,8 @@ static Status check_credentials(Ctx *ctx, S3Store *s3)
 
 Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
 {
-    static const StoreOps ops = {get, put, discard, list, erase, lock};
+    static const StoreOps ops = {get,  put,        discard, list,     erase,
+                                 lock, get_tagged, put_if,  list_tree};
     Status st = OK;
     S3Store *s3 = scope_new(scope, S3Store);
     const char *region = aws_region(scope), *endpoint = custom_endpoint(scope);

@@ -17,12 +17,21 @@ Status store_open(Ctx *ctx, Scope *scope, const char *location, Store **out)
         TRY(s3_store_open(ctx, scope, trimmed + scheme.len, out));
     else if (length == 0 || strstr(location, "://"))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
-             "a backup location must be a directory or s3://bucket/prefix");
+             "a location must be a directory or s3://bucket/prefix");
     else
         *out = directory_store_new(scope);
     (*out)->location = trimmed;
 done:
     return st;
+}
+
+void store_count(const Store *store, size_t sent_bytes, size_t received_bytes)
+{
+    if (!store->counts)
+        return;
+    store->counts->requests++;
+    store->counts->sent_bytes += sent_bytes;
+    store->counts->received_bytes += received_bytes;
 }
 
 Status store_fail_missing(Ctx *ctx, const Store *store, const char *name)

@@ -9,10 +9,23 @@
 #include "base/str.h"
 
 /* Ends the name of a file that an interrupted write left in a directory. */
-#define STORE_DRAFT_SUFFIX ".tmp"
+#define STORE_DRAFT_SUFFIX    ".tmp"
+#define STORE_SMALL_BYTES_MAX ((size_t)60 << 20)
 
 typedef struct Store Store;
 typedef ARRAY(const char *) StoreNames;
+
+typedef struct StoreObject {
+    const char *key;
+    uint64_t bytes;
+    const char *etag; /* without quotes; NULL: unknown */
+} StoreObject;
+typedef ARRAY(StoreObject) StoreObjects;
+
+/* Tells one version of an object from another with other contents. Empty: there is no object. */
+typedef struct StoreTag {
+    char text[128];
+} StoreTag;
 
 typedef struct StoreOps {
     /* Appends up to `bytes` from `offset`; fewer at the object's end. E_UNDEFINED_FILE: none. */
@@ -29,11 +42,26 @@ typedef struct StoreOps {
     /* Takes or renews the store's lock, held until its scope closes. Call it at least once a
        minute. E_OBJECT_IN_USE: another process has it. A directory's lock is always exclusive. */
     Status (*lock)(Ctx *ctx, Store *store, bool exclusive);
+    /* Appends a whole object of at most STORE_SMALL_BYTES_MAX. A missing one is no error. */
+    Status (*get_tagged)(Ctx *ctx, Store *store, const char *name, StrBuf *out, StoreTag *tag);
+    /* Writes a small object if it still has *tag, which then becomes that of the new version. It is
+       tried once. After an error it may have been written, or may still be. */
+    Status (*put_if)(Ctx *ctx, Store *store, const char *name, Str bytes, StoreTag *tag,
+                     bool *is_written);
+    /* Appends everything below a folder, or with "" everything. Keys include the folder. */
+    Status (*list_tree)(Ctx *ctx, Scope *scope, Store *store, const char *folder,
+                        StoreObjects *out);
 } StoreOps;
+
+/* Of the requests that were answered. */
+typedef struct StoreCounts {
+    _Atomic uint64_t requests, sent_bytes, received_bytes;
+} StoreCounts;
 
 struct Store {
     const StoreOps *ops;
     const char *location;
+    StoreCounts *counts; /* may be set after opening, and shared by several */
 };
 
 /* Checks the location but does not touch it. The store lives as long as `scope`. */
@@ -44,18 +72,13 @@ Status store_open(Ctx *ctx, Scope *scope, const char *location, Store **out);
 Store *directory_store_new(Scope *scope);
 /* `path` is "bucket" or "bucket/prefix". */
 Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out);
-typedef struct StoreObject {
-    const char *key;
-    uint64_t bytes;
-    const char *etag; /* without quotes; NULL: unknown */
-} StoreObject;
-typedef ARRAY(StoreObject) StoreObjects;
 /* Appends the bucket's objects whose keys start with `prefix`. */
 Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recursive,
                      StoreObjects *out);
 /* As `get`, but E_IO if the object is no longer the one that was listed. */
 Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t offset,
                     size_t bytes, StrBuf *out);
+void store_count(const Store *store, size_t sent_bytes, size_t received_bytes);
 Status store_fail_missing(Ctx *ctx, const Store *store, const char *name);
 Status store_fail_locked(Ctx *ctx, const Store *store);
 

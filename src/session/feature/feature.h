@@ -46,6 +46,11 @@ typedef struct Feature {
     /* These two are called only for sessions that have such a state. */
     void (*on_event)(Session *session, void *state, FeatureEvent event);
     bool (*binds_to_node)(const void *state); /* the session must not move to another node */
+    /* When a branch is first opened, before any job or client: ends what only its parent may go on
+       with. It is repeated after a crash. */
+    Status (*start_branch)(Ctx *ctx, Node *node);
+    /* How long the node may sleep, in microseconds; 0: it has work now. Any thread. */
+    int64_t (*sleep_us_max)(Node *node);
     const CommandDialect *dialect;
     const Erasure *erasure;
     uint32_t slot; /* set by feature_register */

@@ -60,6 +60,23 @@ static TenantUse *find_use(Tenants *tenants, Oid tenant)
     return use;
 }
 
+Status tenants_meter(Ctx *ctx, Node *node, Oid tenant, TenantMeter *out)
+{
+    TenantUse *use = find_use(node->tenants, tenant);
+    const AccountCounts *counts = cpu_account_counts(use->cpu);
+
+    *out =
+        (TenantMeter){cpu_account_used_ns(use->cpu), counts->sent_bytes, counts->store_requests, 0};
+    return storage_use_measure(ctx, node, &use->storage, (StorageQuestion){0}, &out->stored_bytes);
+}
+
+void tenancy_count_sent(const Session *session, size_t bytes)
+{
+    session->node->sent_bytes += (int64_t)bytes;
+    if (session->tenancy.cpu)
+        cpu_account_counts(session->tenancy.cpu)->sent_bytes += (int64_t)bytes;
+}
+
 // --- sessions -----------------------------------------------------------------------------------
 
 static Status measure_storage(void *arg, Ctx *ctx, bool is_thorough, int64_t *bytes)

@@ -24,6 +24,14 @@ typedef struct Tenancy {
 
 Tenants *tenants_new(Scope *scope, uint32_t cores);
 
+/* What a tenant has used on this node since it opened, and what it stores now. Any thread. */
+typedef struct TenantMeter {
+    int64_t cpu_ns, sent_bytes, store_requests, stored_bytes;
+} TenantMeter;
+Status tenants_meter(Ctx *ctx, Node *node, Oid tenant, TenantMeter *out);
+/* Bytes that go to the session's client. Any thread. */
+void tenancy_count_sent(const Session *session, size_t bytes);
+
 /* Whether the role belongs to a tenant for which the database does not exist. */
 bool tenancy_hides_database(const Catalog *catalog, const Object *role, const Object *database);
 /* When the session opens: 42501 for a database outside the role's tenant. */

@@ -8,6 +8,8 @@
 #include "storage/cache/cache.h"
 
 #include "base/memory.h"
+#include "os/clock.h"
+#include "os/file_wait.h"
 #include "os/thread.h"
 
 #define CREDIT_MAX 3
@@ -254,8 +256,14 @@ Status column_cache_pin(Ctx *ctx, ColumnCache *cache, CacheSlot *slot, ChunkLoad
     Shard *shard = shard_of(cache, slot);
 
     mutex_lock(&shard->mutex);
-    while (slot->entry && slot->entry->loading)
-        condition_wait(&shard->loaded, &shard->mutex);
+    while (slot->entry && slot->entry->loading) {
+        if (file_waiters_exist() && file_wait_for_other(ctx) != OK) {
+            mutex_unlock(&shard->mutex);
+            *out = NULL;
+            return ctx->error.status;
+        }
+        condition_wait_until(&shard->loaded, &shard->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
+    }
     *out = take_locked(shard, slot);
     CacheEntry *entry = *out ? NULL : reserve_locked(shard, slot);
     mutex_unlock(&shard->mutex);

@@ -6,6 +6,7 @@
 // as no reader can look for it there.
 #include "storage/storage_core.h"
 
+#include "base/map.h"
 #include "base/memory.h"
 
 #include <stdlib.h>
@@ -41,30 +42,12 @@ done:
     return st;
 }
 
-static bool is_named(const Manifest *manifest, Scope *scope, const RosStore *store,
-                     const char *name)
-{
-    size_t dir = strlen(store->dir) + 1;
-
-    for (uint32_t i = 0; i < manifest->tables_count; i++) {
-        const RosTable *table = manifest->tables[i];
-
-        for (uint32_t j = 0; j < table->segments_count; j++) {
-            const RosFile *file = table->segments[j].file;
-
-            if (file &&
-                strcmp(ros_file_path(scope, store, file->relation, file->id) + dir, name) == 0)
-                return true;
-        }
-    }
-    return false;
-}
-
 Status storage_sweep_files(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "sweep");
     RosStore *store = &storage->ros;
+    StrMap *named = strmap_new(scope);
     char **names;
     uint32_t count;
 
@@ -72,15 +55,21 @@ Status storage_sweep_files(Ctx *ctx, Storage *storage)
         const RosTable *table = storage->manifest->tables[i];
 
         for (uint32_t j = 0; j < table->segments_count; j++) {
-            if (table->segments[j].file)
-                store->next_id = MAX(store->next_id, table->segments[j].file->id + 1);
+            RosFile *file = table->segments[j].file;
+
+            if (!file)
+                continue;
+            store->next_id = MAX(store->next_id, file->id + 1);
+            strmap_put(named, str_from(ros_file_path(scope, store, file->relation, file->id)),
+                       file);
         }
     }
     TRY(files_list(ctx, scope, store->files, store->dir, &names, &count));
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_named(storage->manifest, scope, store, names[i]))
-            TRY(files_unlink(ctx, store->files,
-                             scope_printf(scope, "%s/%s", store->dir, names[i])));
+        const char *path = scope_printf(scope, "%s/%s", store->dir, names[i]);
+
+        if (!strmap_get(named, str_from(path)))
+            TRY(files_unlink(ctx, store->files, path));
     }
 done:
     scope_close(scope);

@@ -227,6 +227,11 @@ done:
     return st;
 }
 
+const char *checkpoint_source(const Checkpoint *checkpoint, uint32_t index)
+{
+    return ((const OpenCheckpoint *)checkpoint)->sources.data[index];
+}
+
 void checkpoint_close(Checkpoint *checkpoint)
 {
     OpenCheckpoint *open = (OpenCheckpoint *)checkpoint;

@@ -36,6 +36,8 @@ Status checkpoint_extend(Ctx *ctx, Checkpoint *checkpoint, Timestamp ts);
 /* Exactly `bytes` of files[index]. REQUIRES: they are within its size. Thread-safe. */
 Status checkpoint_read(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index, uint64_t offset,
                        void *out, size_t bytes);
+/* The path from which files[index] is read. */
+const char *checkpoint_source(const Checkpoint *checkpoint, uint32_t index);
 /* NULL allowed. */
 void checkpoint_close(Checkpoint *checkpoint);
 

@@ -110,7 +110,7 @@ Status checkpoint_writer_finish(Ctx *ctx, CheckpointWriter *writer)
 
     TRY(end_file(ctx, writer));
     /* Opening read-only does not create the lock file. */
-    TRY(file_open(ctx, files_os(), path_in(writer, "dbaspot.lock"), FILE_WRITE | FILE_CREATE,
+    TRY(file_open(ctx, files_os(), path_in(writer, STORAGE_LOCK_NAME), FILE_WRITE | FILE_CREATE,
                   &writer->file));
     TRY(end_file(ctx, writer));
     for (size_t i = 0; i < ARRAY_COUNT(subdirs); i++)

@@ -17,6 +17,7 @@ struct LogCursor {
     WalReader *commits, *pieces;
     LogPosition position;
     Timestamp ts;
+    DescribeFile describe; /* may be NULL */
 };
 
 LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts)
@@ -34,6 +35,11 @@ LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts)
                           .pieces = wal_reader_new(storage->raw_files, keys, dir),
                           .ts = after_ts};
     return cursor;
+}
+
+void log_cursor_name_files(LogCursor *cursor, DescribeFile describe)
+{
+    cursor->describe = describe;
 }
 
 void log_cursor_free(LogCursor *cursor)
@@ -87,6 +93,20 @@ Status log_cursor_peek(Ctx *ctx, LogCursor *cursor, Timestamp *out)
     return st;
 }
 
+static Status emit_object(Ctx *ctx, const LogCursor *cursor, const char *path, uint64_t id,
+                          StreamEmit emit, void *arg)
+{
+    Status st = OK;
+    StrBuf payload = {0};
+
+    bytes_put_u64(&payload, id);
+    TRY(cursor->describe(ctx, arg, path, &payload));
+    TRY(emit(ctx, arg, &(StreamRecord){.kind = STREAM_OBJECT, .payload = strbuf_str(&payload)}));
+done:
+    strbuf_free(&payload);
+    return st;
+}
+
 static Status emit_files(Ctx *ctx, LogCursor *cursor, Timestamp ts, StreamEmit emit, void *arg)
 {
     Status st = OK;
@@ -98,6 +118,10 @@ static Status emit_files(Ctx *ctx, LogCursor *cursor, Timestamp ts, StreamEmit e
 
         if (!path)
             break;
+        if (cursor->describe) {
+            st = emit_object(ctx, cursor, path, id, emit, arg);
+            continue;
+        }
         TRY(file_open(ctx, cursor->storage->files, path, FILE_READ, &file));
         st = stream_emit_file(ctx, file, id, emit, arg);
         file_close(file);

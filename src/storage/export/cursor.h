@@ -12,6 +12,10 @@ typedef struct LogCursor LogCursor;
 
 /* Starts with the first commit after `after_ts`. Free it before the storage closes. */
 LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts);
+/* From now on a loaded file is not read: `describe` appends what its STREAM_OBJECT is to say, and
+   gets the argument of `emit`. */
+typedef Status (*DescribeFile)(Ctx *ctx, void *arg, const char *path, StrBuf *out);
+void log_cursor_name_files(LogCursor *cursor, DescribeFile describe);
 /* NULL allowed. */
 void log_cursor_free(LogCursor *cursor);
 /* Emits all records of the next transaction; *found is false if no more is durable yet. After an

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "storage/remote_files.h"
 #include "storage/storage_core.h"
 #include "storage/wal/record.h"
 
@@ -200,6 +201,12 @@ static RetentionSlot *oldest_slot_locked(Retention *retention)
     return oldest;
 }
 
+/* The log that an object store lacks exists nowhere else. */
+static bool is_exempt(const RetentionSlot *slot)
+{
+    return strcmp(slot->name, REMOTE_SLOT) == 0;
+}
+
 /* Removes what no slot needs. If `changed`, also enforces the limit and saves the state. */
 static void trim_locked(Retention *retention, bool changed)
 {
@@ -213,7 +220,7 @@ static void trim_locked(Retention *retention, bool changed)
         changed |= forget_locked(scope, retention, oldest ? oldest->ts : TIMESTAMP_MAX, &unlinks);
         if (!oldest || !changed ||
             (oldest->ts >= retention->floor_ts &&
-             held_bytes_locked(scope, retention) <= retention->bytes_max))
+             (is_exempt(oldest) || held_bytes_locked(scope, retention) <= retention->bytes_max)))
             break;
         *oldest = retention->slots.data[--retention->slots.count];
     }

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What "durable" means in each role. A lone node asks its WAL; a Raft leader asks its outbox; on a
-// replica everything installed is durable at its source. Any thread.
+// What "durable" means in each role. A lone node asks its WAL, or its gate; a Raft leader asks its
+// outbox; on a replica everything installed is durable at its source. Any thread.
+#include "storage/replica/gate.h"
 #include "storage/storage_core.h"
 
 static Outbox *outbox_of(const Storage *storage)
 {
     return atomic_load(&storage->replication.outbox);
+}
+
+static CommitGate *gate_of(const Storage *storage)
+{
+    return atomic_load_explicit(&storage->replication.gate, memory_order_acquire);
 }
 
 bool storage_is_replica(const Storage *storage)
@@ -51,6 +57,11 @@ Timestamp storage_synced_ts(const Storage *storage)
     return wal_durable_ts(storage->wal);
 }
 
+Status storage_wait_synced(Ctx *ctx, Storage *storage, Timestamp ts)
+{
+    return wal_wait_durable(ctx, storage->wal, ts);
+}
+
 Timestamp storage_durable_ts(const Storage *storage)
 {
     if (UNLIKELY(storage_is_replica(storage))) {
@@ -59,6 +70,8 @@ Timestamp storage_durable_ts(const Storage *storage)
         if (storage_is_replica(storage)) /* not promoted in between */
             return installed_ts;
     }
+    if (UNLIKELY(gate_of(storage)))
+        return gate_confirmed_ts(gate_of(storage));
     const Outbox *outbox = outbox_of(storage);
     return outbox ? outbox_confirmed_ts(outbox) : wal_durable_ts(storage->wal);
 }
@@ -67,6 +80,8 @@ bool storage_on_durable(Storage *storage, DurableWaiter *waiter)
 {
     if (storage_is_replica(storage))
         return true;
+    if (UNLIKELY(gate_of(storage)))
+        return gate_on_confirmed(gate_of(storage), waiter);
     Outbox *outbox = outbox_of(storage);
     return outbox ? outbox_on_confirmed(outbox, waiter) : wal_on_durable(storage->wal, waiter);
 }
@@ -75,12 +90,14 @@ Status storage_wait_durable(Ctx *ctx, Storage *storage, Timestamp ts)
 {
     Outbox *outbox = outbox_of(storage);
 
+    if (UNLIKELY(gate_of(storage)))
+        return gate_wait_confirmed(ctx, gate_of(storage), ts);
     return outbox ? outbox_wait_confirmed(ctx, outbox, ts)
                   : wal_wait_durable(ctx, storage->wal, ts);
 }
 
 void storage_lead_flush(Storage *storage)
 {
-    if (!storage_is_replica(storage) && !outbox_of(storage))
+    if (!storage_is_replica(storage) && !outbox_of(storage) && !gate_of(storage))
         wal_lead_flush(storage->wal);
 }

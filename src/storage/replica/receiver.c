@@ -5,6 +5,7 @@
 // the next start. See replica.h.
 #include "base/array.h"
 #include "base/memory.h"
+#include "storage/remote_files.h"
 #include "storage/storage_core.h"
 #include "storage/write/load.h"
 #include "storage/write/load_image.h"
@@ -106,6 +107,25 @@ done:
     return st;
 }
 
+static Status name_object(Ctx *ctx, Receiver *receiver, Str payload)
+{
+    Status st = OK;
+    const RemoteFiles *remote = receiver->storage->options.remote;
+    RosStore *store = &receiver->storage->ros;
+    ByteReader reader = {.rest = payload};
+    SpooledFile file = {.source_id = bytes_take_u64(&reader)};
+
+    if (reader.bad || !remote)
+        FAIL(ctx, E_DATA_CORRUPTED, "malformed object record in the commit stream");
+    TRY(finish_file(ctx, receiver));
+    file.id = atomic_fetch_add(&store->next_id, 1);
+    file.path = ros_file_path(receiver->scope, store, 0, file.id);
+    TRY(remote->adopt(ctx, remote->files, file.path, reader.rest, &file.bytes));
+    array_push(receiver->scope, &receiver->files, file);
+done:
+    return st;
+}
+
 static Status adopt_file(Ctx *ctx, Receiver *receiver, RosFile *file)
 {
     Status st = OK;
@@ -196,6 +216,8 @@ static Status continue_large(Ctx *ctx, Receiver *receiver, const StreamRecord *r
         FAIL(ctx, E_DATA_CORRUPTED, "the commit stream continues a transaction that never began");
     if (record->kind == STREAM_FILE) {
         TRY(spool(ctx, receiver, record->payload));
+    } else if (record->kind == STREAM_OBJECT) {
+        TRY(name_object(ctx, receiver, record->payload));
     } else if (record->kind == STREAM_ROWS) {
         TRY(writeset_decode(ctx, receiver->decoder, record->payload.ptr, record->payload.len));
     } else {

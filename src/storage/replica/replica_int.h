@@ -13,8 +13,9 @@
 
 typedef struct Replication {
     _Atomic bool is_replica;
-    _Atomic(Outbox *) outbox; /* of a Raft leader */
-    Receiver *receiver;       /* of a replica that has received something */
+    _Atomic(Outbox *) outbox;          /* of a Raft leader */
+    _Atomic(struct CommitGate *) gate; /* of a lone node that commits to an object store */
+    Receiver *receiver;                /* of a replica that has received something */
 } Replication;
 
 /* One transaction on its way into the outbox. */

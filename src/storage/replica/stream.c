@@ -26,7 +26,7 @@ Status stream_record_decode(Ctx *ctx, Str *rest, StreamRecord *out)
         return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                            "commit stream has format %u, this program supports %u", version,
                            STREAM_VERSION);
-    if (reader.bad || kind < STREAM_COMMIT || kind > STREAM_ABORT ||
+    if (reader.bad || kind < STREAM_COMMIT || kind > STREAM_OBJECT ||
         commits != (out->commit_ts != 0))
         return error_raise(ctx, E_DATA_CORRUPTED, "malformed record in the commit stream");
     *rest = reader.rest;

@@ -25,6 +25,7 @@ typedef enum StreamKind {
     STREAM_ROWS = 4,   /* the next bytes of the encoded write set */
     STREAM_END = 5,    /* its last bytes, possibly none */
     STREAM_ABORT = 6,
+    STREAM_OBJECT = 7, /* only in an object store's log: u64 file id, then where that file lies */
 } StreamKind;
 
 typedef struct StreamRecord {

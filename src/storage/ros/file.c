@@ -6,7 +6,11 @@
 
 #include "base/crc32.h"
 #include "base/memory.h"
+#include "os/clock.h"
+#include "os/file_wait.h"
+#include "os/host.h"
 
+#define OPENER_POLL_NS        INT64_C(1000000)
 /* Interpolation leaves a random key within so many rows of its place. */
 #define NEAR_ROWS             6u
 #define INTERPOLATED_ROWS_MIN 256u
@@ -157,12 +161,29 @@ done:
     return st;
 }
 
-static Status open_file(Ctx *ctx, RosFile *file, ParquetFile **out)
+/* Whoever is opening it may be waiting for an object store. */
+static Status lock_opening(Ctx *ctx, RosFile *file)
 {
     Status st = OK;
+
+    while (file_waiters_exist()) {
+        if (mutex_try_lock(&file->opening))
+            return OK;
+        TRY(file_wait_for_other(ctx));
+        TRY(host_sleep_until(ctx, clock_mono_ns() + OPENER_POLL_NS));
+    }
+    mutex_lock(&file->opening);
+done:
+    return st;
+}
+
+static Status open_file(Ctx *ctx, RosFile *file, ParquetFile **out)
+{
+    Status st = lock_opening(ctx, file);
     ParquetFile *parquet = NULL;
 
-    mutex_lock(&file->opening);
+    if (st != OK)
+        return st;
     *out = atomic_load(&file->parquet);
     if (*out)
         goto done;

@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/file_wait.h"
 #include "os/host.h"
 
 enum { LEVELS = 7, FILTER_BITS = 10 };
@@ -25,7 +26,13 @@ Status rocks_check(Ctx *ctx, char *error)
     if (!error)
         return OK;
     /* RocksDB calls it corruption as well when the disk would not let it look. */
-    if (strstr(error, "No space left"))
+    if (strstr(error, ROCKS_CANCELED))
+        st = ctx_check_cancel(ctx) != OK ? E_QUERY_CANCELED : E_IO;
+    else if (strstr(error, ROCKS_WOULD_WAIT))
+        st = STATUS_TO_POOL;
+    else if (strstr(error, ROCKS_REMOTE))
+        st = E_IO;
+    else if (strstr(error, "No space left"))
         st = E_DISK_FULL;
     else if (strstr(error, ROCKS_DAMAGED) ||
              (strstr(error, "Corruption") && !strstr(error, "Input/output error")))
@@ -159,6 +166,7 @@ static rocksdb_compactionfilter_t *filter_make(void *state,
     Wos *wos = state;
     Filter *filter = mem_alloc_zero(sizeof *filter);
 
+    file_wait.is_patient = true; /* a failed compaction would stop all writes */
     filter->wos = wos;
     if (wos->options.horizon)
         filter->horizon = wos->options.horizon(wos->options.horizon_arg);

@@ -46,6 +46,10 @@ IOStatus status_of(int error, const char *verb, const std::string &path)
     std::string text = std::string("could not ") + verb + " \"" + path + "\"";
     if (error == EBADMSG) /* not as corruption, which RocksDB expects from no file system */
         return IOStatus::IOError(text, ROCKS_DAMAGED);
+    if (error == ECANCELED || error == EINPROGRESS)
+        return IOStatus::IOError(text, error == ECANCELED ? ROCKS_CANCELED : ROCKS_WOULD_WAIT);
+    if (error == EREMOTEIO)
+        return IOStatus::IOError(text + " " ROCKS_REMOTE, files_remote_failure());
     const char *why = strerror_r(error, reason, sizeof reason);
     if (error == ENOENT)
         return IOStatus::PathNotFound(text, why);
@@ -579,7 +583,7 @@ class FileSystem : public rocksdb::FileSystem {
 
         if (error)
             return status_of(error, "open file", path);
-        error = files_->ops->size(file, &bytes);
+        error = file->files->ops->size(file, &bytes);
         bool is_manifest = path.find("/MANIFEST-") != std::string::npos;
         result->reset(new WritableFile(file, path, bytes, is_manifest ? &manifest_ : nullptr));
         return status_of(error, "stat file", path);

@@ -14,7 +14,11 @@ extern "C" {
 struct rocksdb_env_t;
 
 /* Ends the text of an error that says that a file is not as it was written. */
-#define ROCKS_DAMAGED "it is damaged, or encrypted with another key"
+#define ROCKS_DAMAGED    "it is damaged, or encrypted with another key"
+/* These stand in the errors of files in an object store (os/file_wait.h). */
+#define ROCKS_CANCELED   "the wait was cancelled"
+#define ROCKS_WOULD_WAIT "an event loop cannot wait for the object store"
+#define ROCKS_REMOTE     "from the object store"
 
 /* An environment whose files are those of `files`. rocksdb_env_destroy ends it, after everything
    that was opened with it. */

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the Spin models of this folder exhaustively, and that each planted bug is found.
+"""Checks the Spin models of a folder exhaustively, and that each planted bug is found.
 
-    tests/shard/model_test.py"""
+    tests/tools/models.py FOLDER"""
 
 import pathlib
 import re
@@ -23,7 +23,7 @@ def check(model, bug):
 
 def main():
     results = []
-    for model in sorted(pathlib.Path(__file__).resolve().parent.glob("*.pml")):
+    for model in sorted(pathlib.Path(sys.argv[1]).resolve().glob("*.pml")):
         for bug in range(max(map(int, re.findall(r"BUG [=!]= (\d+)", model.read_text()))) + 1):
             report = check(model, bug)
             is_complete = "errors: 0" in report and "not completed" not in report and "too small" not in report

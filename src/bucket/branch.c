@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A branch is made by one write of the root, which holds its first head as its origin. The parent's
+// head is read after the root, so a collector that might delete what it names makes that write fail
+// (OBJ-3). tests/bucket/collection.pml is the model. See branch.h.
+#include "bucket/branch.h"
+
+#include "os/clock.h"
+#include "os/host.h"
+#include "os/random.h"
+
+#define MS_NS        INT64_C(1000000)
+#define POLL_NS      (100 * MS_NS)
+/* For an upload, beyond the time that an owner may wait before it starts one. */
+#define UPLOAD_NS    (400 * MS_NS)
+#define LAG_NS_MAX   (10000 * MS_NS)
+/* An owner that is behind, and writes nothing for so long, is taken to have crashed. */
+#define SILENCE_NS   (60000 * MS_NS)
+#define BRANCHES_MAX 10000u
+
+typedef struct Creation {
+    Stores *stores;
+    const BranchRequest *request;
+    uint64_t nonce;
+    bool has_waited;
+    uint32_t group, replaced_group;
+    Timestamp at_ts;
+    StrBuf origin;
+} Creation;
+
+/* --- fencing -------------------------------------------------------------------------------- */
+
+static Status fence(Ctx *ctx, Scope *scope, Stores *stores, uint32_t group)
+{
+    Status st = OK;
+    Head *head = scope_new(scope, Head);
+    StoreTag tag;
+
+    for (int attempts = 0;;) {
+        bool is_written;
+
+        *head = (Head){.group = group};
+        TRY(head_read(ctx, stores, group, head, &tag));
+        if (head->state == HEAD_DROPPED)
+            break;
+        head->state = HEAD_DROPPED;
+        st = head_write(ctx, stores, head, &tag, &is_written);
+        if (is_written)
+            break;
+        TRY(control_retry(ctx, st, key_of_group(FOLDER_HEADS, group).text, &attempts));
+    }
+done:
+    return st;
+}
+
+/* --- creating ------------------------------------------------------------------------------- */
+
+/* An owner that commits to its disk uploads a commit within lag_ms, or says that it is behind. */
+static Status await_uploads(Ctx *ctx, Creation *self, const Branch *parent, Head *head)
+{
+    Status st = OK;
+    Timestamp now_ts = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
+    Timestamp wanted_ts = self->request->at_ts ? self->request->at_ts : now_ts;
+    int64_t changed_ns = clock_mono_ns();
+    int64_t end_ns = changed_ns + MIN(head->lag_ms * MS_NS, LAG_NS_MAX) + UPLOAD_NS;
+    StoreTag tag;
+
+    if (self->has_waited || parent->group == self->request->current_group)
+        return OK;
+    self->has_waited = true;
+    while (head->state == HEAD_OWNED && !head->commits_to_store && head->through_ts < wanted_ts &&
+           clock_mono_ns() < (head->is_behind ? changed_ns + SILENCE_NS : end_ns)) {
+        uint64_t counter = head->counter;
+
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+        TRY(head_read_of(ctx, self->stores, parent, head, &tag));
+        if (head->counter != counter)
+            changed_ns = clock_mono_ns();
+    }
+done:
+    return st;
+}
+
+static Status check_time(Ctx *ctx, const Branch *parent, const Head *head, Timestamp at_ts)
+{
+    Timestamp now_ts = (Timestamp)(clock_wall_us() + 1) << TIMESTAMP_COUNTER_BITS;
+
+    if (head->state == HEAD_DROPPED || head->checkpoints_count == 0)
+        return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "branch \"%s\" %s", parent->name,
+                           head->state == HEAD_DROPPED ? "is being dropped or reset"
+                                                       : "has no database yet");
+    if (at_ts > MAX(now_ts, head->through_ts))
+        return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "a branch cannot start in the future");
+    if (at_ts == 0 || at_ts >= head->checkpoints[0].from_ts)
+        return OK;
+    error_raise(ctx, E_SNAPSHOT_TOO_OLD,
+                "the history of branch \"%s\" does not reach back to that time", parent->name);
+    error_hint(ctx,
+               "The list of branches shows where it begins; history_retention sets its length.");
+    return E_SNAPSHOT_TOO_OLD;
+}
+
+/* Turns the parent's head into the first one of a branch. */
+static void derive(Head *head, uint32_t group, Timestamp at_ts)
+{
+    uint32_t base = head->checkpoints_count - 1;
+
+    at_ts = at_ts ? MIN(at_ts, head->through_ts) : head->through_ts;
+    while (head->checkpoints[base].from_ts > at_ts)
+        base--;
+    head_drop_oldest(head, base);
+    head->checkpoints_count = 1;
+    head->through_ts = MAX(at_ts, head->checkpoints[0].end_ts);
+    head->group = group;
+    head->epoch = head->lag_ms = 0;
+    head->token = head->counter = head->sequence = 0;
+    head->state = HEAD_RELEASED;
+    head->origin = ORIGIN_BRANCH;
+    head->commits_to_store = head->is_behind = false;
+    head->address[0] = '\0';
+    head->wake_us = 0;
+    head->settled = (ObjectId){0};
+    memset(head->pins, 0, sizeof head->pins);
+}
+
+static Status find_parent(Ctx *ctx, const Creation *self, const Root *root, const Branch *old,
+                          Branch **out)
+{
+    const BranchRequest *request = self->request;
+
+    if (request->resets && !old)
+        return root_require(ctx, root, request->name, out);
+    if (!request->resets && old)
+        return error_raise(ctx, E_DUPLICATE_OBJECT, "branch \"%s\" already exists", request->name);
+    if (!old && root->branches.count >= BRANCHES_MAX)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "an object store can have %u branches",
+                           BRANCHES_MAX);
+    if (request->parent || !old)
+        return root_require(ctx, root, request->parent ? request->parent : BRANCH_MAIN, out);
+    if (*old->parent)
+        return root_require(ctx, root, old->parent, out);
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "branch \"%s\" has no parent", old->name);
+    error_hint(ctx, "Name the branch to reset it from, which may be itself.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
+static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed)
+{
+    Status st = OK;
+    Creation *self = arg;
+    const BranchRequest *request = self->request;
+    Branch *old = root_find(root, request->name), *parent;
+    Head *head = scope_new(scope, Head);
+    StoreTag tag;
+
+    if (old && old->nonce == self->nonce)
+        return OK;
+    TRY(find_parent(ctx, self, root, old, &parent));
+    TRY(head_read_of(ctx, self->stores, parent, head, &tag));
+    TRY(await_uploads(ctx, self, parent, head));
+    TRY(check_time(ctx, parent, head, request->at_ts));
+    self->group = root->next_group++;
+    self->replaced_group = old ? old->group : 0;
+    derive(head, self->group, request->at_ts);
+    self->at_ts = head->through_ts;
+    strbuf_clear(&self->origin);
+    head_encode(&self->origin, head);
+    Branch branch = {.name = request->name,
+                     .parent = parent == old ? old->parent : parent->name,
+                     .group = self->group,
+                     .parent_group = parent->group,
+                     .nonce = self->nonce,
+                     .created_us = clock_wall_us(),
+                     .at_ts = head->through_ts,
+                     .erased_ts = head->checkpoints[0].erased_ts,
+                     .origin = strbuf_str(&self->origin)};
+    if (old)
+        *old = branch;
+    else
+        array_push(scope, &root->branches, branch);
+    *is_changed = true;
+done:
+    return st;
+}
+
+static Status drop_origin(Ctx *ctx UNUSED, Scope *scope UNUSED, void *arg, Root *root,
+                          bool *is_changed)
+{
+    Branch *branch = root_find_group(root, ((const Creation *)arg)->group);
+
+    *is_changed = branch && branch->origin.len;
+    if (branch)
+        branch->origin = STR("");
+    return OK;
+}
+
+/* This only keeps the root small. The branch's first server would write the head too. */
+static Status move_origin_to_head(Ctx *ctx, Creation *self)
+{
+    Status st = OK;
+    bool is_written;
+
+    TRY(stores_put_if(ctx, self->stores, key_of_group(FOLDER_HEADS, self->group).text,
+                      strbuf_str(&self->origin), &(StoreTag){0}, &is_written));
+    if (is_written)
+        TRY(root_update(ctx, self->stores, drop_origin, self));
+done:
+    return st;
+}
+
+Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Timestamp *at_ts)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "branch");
+    Creation self = {.stores = stores, .request = request};
+
+    if (!branch_name_is_valid(str_from(request->name))) {
+        st = error_raise(ctx, E_INVALID_NAME, "invalid branch name \"%.80s\"", request->name);
+        error_hint(ctx, "Use up to 63 lower-case letters, digits, hyphens and underscores, and "
+                        "begin with a letter or digit.");
+        goto done;
+    }
+    TRY(random_entropy(ctx, &self.nonce, sizeof self.nonce));
+    self.nonce |= 1;
+    TRY(root_update(ctx, stores, add_branch, &self));
+    *at_ts = self.at_ts;
+    if (self.replaced_group && (st = fence(ctx, scope, stores, self.replaced_group)) != OK)
+        error_detail(ctx, "The branch is reset, but a server that has it open may not stop.");
+    if (st == OK && move_origin_to_head(ctx, &self) != OK)
+        error_clear(ctx);
+done:
+    strbuf_free(&self.origin);
+    scope_close(scope);
+    return st;
+}
+
+/* --- dropping ------------------------------------------------------------------------------- */
+
+typedef struct Drop {
+    Stores *stores;
+    const char *name;
+    uint32_t group; /* once it is fenced */
+} Drop;
+
+static Status remove_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed)
+{
+    Status st = OK;
+    Drop *self = arg;
+    Branch *branch = root_find_group(root, self->group);
+
+    if (self->group == 0) {
+        TRY(root_require(ctx, root, self->name, &branch));
+        if (root->branches.count == 1)
+            FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                 "branch \"%s\" is the only one, and cannot be dropped", self->name);
+        TRY(fence(ctx, scope, self->stores, branch->group));
+        self->group = branch->group;
+    }
+    if (!branch)
+        return OK;
+    root->branches.count--;
+    memmove(branch, branch + 1,
+            (size_t)(root->branches.data + root->branches.count - branch) * sizeof *branch);
+    *is_changed = true;
+done:
+    return st;
+}
+
+Status branch_drop(Ctx *ctx, Stores *stores, const char *name)
+{
+    return root_update(ctx, stores, remove_branch, &(Drop){stores, name, 0});
+}
+
+/* --- listing -------------------------------------------------------------------------------- */
+
+typedef struct Listing {
+    Stores *stores;
+    BranchInfo *infos;
+    char (*addresses)[HEAD_ADDRESS_SIZE];
+} Listing;
+
+static Status describe(Ctx *ctx, void *arg, uint32_t index)
+{
+    const Listing *self = arg;
+    Scope *scope = scope_open(NULL, "head");
+    Head *head = scope_new(scope, Head);
+    BranchInfo *info = &self->infos[index];
+    StoreTag tag;
+    Status st = head_read_of(ctx, self->stores, &info->branch, head, &tag);
+
+    if (st == E_UNDEFINED_FILE) { /* it has been dropped and collected just now */
+        error_clear(ctx);
+        st = OK;
+        head->state = HEAD_DROPPED;
+    }
+    info->state = head->state;
+    info->is_unused = head->checkpoints_count == 0 || head->origin == ORIGIN_BRANCH;
+    info->oldest_ts = head->checkpoints_count ? head->checkpoints[0].from_ts : 0;
+    info->newest_ts = head->through_ts;
+    info->wake_us = head->wake_us;
+    info->address = memcpy(self->addresses[index], head->address, sizeof head->address);
+    scope_close(scope);
+    return st;
+}
+
+Status branch_list(Ctx *ctx, Scope *scope, Stores *stores, BranchList *out)
+{
+    Status st = OK;
+    Root root;
+
+    *out = (BranchList){0};
+    TRY(root_read(ctx, scope, stores, &root, NULL));
+    for (uint32_t i = 0; i < root.branches.count; i++)
+        array_push(scope, out, (BranchInfo){.branch = root.branches.data[i]});
+    Listing listing = {stores, out->data,
+                       scope_alloc(scope, (out->count + 1) * sizeof *listing.addresses)};
+    TRY(stores_each(ctx, out->count, describe, &listing));
+done:
+    return st;
+}
+
+const char *branch_state_name(const BranchInfo *info)
+{
+    static const char *const names[HEAD_STATES_COUNT] = {
+        [HEAD_RELEASED] = "released", [HEAD_OWNED] = "open", [HEAD_DROPPED] = "dropping"};
+
+    return info->state == HEAD_RELEASED && info->is_unused ? "new" : names[info->state];
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Creating, resetting, dropping and listing branches. None of this needs a server or a key, and
+// none of it copies data. Any thread of any process.
+#ifndef DBASPOT_BUCKET_BRANCH_H
+#define DBASPOT_BUCKET_BRANCH_H
+
+#include "base/settings.h"
+#include "bucket/control.h"
+
+typedef struct BranchRequest {
+    const char *name;
+    const char *parent; /* NULL: main, or for a reset the branch's parent */
+    Timestamp at_ts;    /* 0: the parent's last commit */
+    bool resets;
+    /* The caller owns this group, and has uploaded its commits. Otherwise a running parent is given
+       the time to do that. */
+    uint32_t current_group;
+} BranchRequest;
+
+/* *at_ts: the branch has the parent's commits up to here. */
+Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Timestamp *at_ts);
+/* A server that has the branch stops. The collector frees its space. */
+Status branch_drop(Ctx *ctx, Stores *stores, const char *name);
+
+typedef struct BranchInfo {
+    Branch branch;
+    HeadState state;
+    bool is_unused;                 /* no server has opened it yet */
+    Timestamp oldest_ts, newest_ts; /* a branch of it can start between these */
+    int64_t wake_us;
+    const char *address;
+} BranchInfo;
+typedef ARRAY(BranchInfo) BranchList;
+
+/* In the order of their creation. */
+Status branch_list(Ctx *ctx, Scope *scope, Stores *stores, BranchList *out);
+/* "new", "open", "released" or "dropping". */
+const char *branch_state_name(const BranchInfo *info);
+
+/* export.c: makes an ordinary data directory of a branch at `request->at_ts`. It names only the
+   parent; a branch of its own keeps the objects meanwhile. REQUIRES: `dir` does not exist. */
+Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *request,
+                     const char *dir, Timestamp *at_ts);
+
+#endif

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The objects that this process can read, and a cache of their blocks on the local disk. The cache
+// survives restarts, and a scan does not displace blocks that are read again and again. Any thread.
+#ifndef DBASPOT_BUCKET_FILES_CACHE_H
+#define DBASPOT_BUCKET_FILES_CACHE_H
+
+#include "bucket/format/image.h"
+#include "bucket/stores.h"
+
+typedef struct BlockCache BlockCache;
+
+/* Counted references. While it has one, every checkpoint keeps it from being collected (OBJ-6). */
+typedef struct RemoteObject {
+    BlockCache *cache;
+    _Atomic uint32_t references;
+    ObjectId id;
+    uint64_t bytes;
+    uint32_t blocks_count;
+    uint32_t *checksums;
+    /* Guarded by the cache's mutex. */
+    struct Block **blocks; /* NULL before the first */
+    uint32_t next_miss, ahead;
+} RemoteObject;
+
+typedef struct BlockCacheOptions {
+    Stores *stores;
+    const char *dir;
+    uint64_t bytes_max;
+    void (*on_miss)(
+        void); /* on the reader's thread, for each block that it has fetched; may be NULL */
+} BlockCacheOptions;
+
+BlockCache *cache_new(const BlockCacheOptions *options);
+/* Takes over the blocks on disk whose objects are known by now, and removes the others. */
+Status cache_scan(Ctx *ctx, BlockCache *cache);
+/* Ends all downloads and waits, for good. From now on blocks stay on disk when their objects go. */
+void cache_halt(BlockCache *cache);
+/* REQUIRES: it is halted, and no object is left. NULL allowed. */
+void cache_free(BlockCache *cache);
+
+/* New objects belong to this group and epoch. */
+void cache_set_epoch(BlockCache *cache, uint32_t group, uint32_t epoch);
+/* A reference to an object with a new name, which the caller uploads. */
+RemoteObject *object_new(BlockCache *cache, uint64_t bytes);
+/* A reference to one that is in the store. NULL if the same id is known with other contents. */
+RemoteObject *object_adopt(BlockCache *cache, const FileObject *described);
+RemoteObject *object_ref(RemoteObject *object);
+/* A ScopeCleanup. NULL allowed. */
+void object_unref(void *object);
+FileObject object_describe(const RemoteObject *object);
+/* Appends all objects that have references. No other one before *settled will ever be named. */
+void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectId *settled);
+
+/* As the `read` of FilesOps; it waits as os/file_wait.h describes. */
+int object_read(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done);
+/* Starts to fetch a block. */
+void object_prefetch(RemoteObject *object, uint32_t index);
+/* The bytes of it that are not on disk. */
+uint64_t object_missing_bytes(RemoteObject *object);
+/* For its uploader: sets the block's checksum, and caches it. */
+void object_fill(RemoteObject *object, uint32_t index, Str bytes);
+
+typedef struct CacheStats {
+    uint64_t bytes, hits, misses;
+} CacheStats;
+CacheStats cache_stats(BlockCache *cache);
+
+#endif

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The root: the one object that lists a store's branches. It is replaced by conditional writes, and
+// holds no row of a started branch. Plain data.
+#ifndef DBASPOT_BUCKET_FORMAT_ROOT_H
+#define DBASPOT_BUCKET_FORMAT_ROOT_H
+
+#include "bucket/format/envelope.h"
+#include "storage/relation.h"
+
+#define BRANCH_MAIN       "main"
+#define BRANCH_NAME_SIZE  64u
+#define ROOT_SECRET_BYTES 32u
+
+typedef struct Branch {
+    const char *name;
+    const char *parent; /* its name at that time; empty: none */
+    uint32_t group, parent_group;
+    uint64_t nonce; /* tells its creator that a write whose reply was lost has happened */
+    int64_t created_us;
+    Timestamp at_ts;     /* it has the parent's commits up to here */
+    Timestamp erased_ts; /* the parent's last erasure that had finished in what it started from */
+    /* Its first head, encoded, which keeps that head's objects. Empty once the head is written. */
+    Str origin;
+} Branch;
+
+typedef struct Root {
+    uint64_t id;                       /* random */
+    uint64_t nonce;                    /* random for each version */
+    uint32_t next_group;               /* lower ones that are not listed are dropped for good */
+    uint8_t secret[ROOT_SECRET_BYTES]; /* by which servers know gateways */
+    ARRAY(Branch) branches;
+} Root;
+
+void root_encode(StrBuf *out, const Root *root);
+/* The result refers to `bytes`. */
+Status root_decode(Ctx *ctx, Scope *scope, Str bytes, Root *out);
+/* NULL if there is none. */
+Branch *root_find(const Root *root, const char *name);
+Branch *root_find_group(const Root *root, uint32_t group);
+/* Valid names can be labels of host names, apart from underscores, and names of directories. */
+bool branch_name_is_valid(Str name);
+
+#endif

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a data directory remembers of its branch, in the file bucket/state. One thread at a time.
+#ifndef DBASPOT_BUCKET_LOCAL_STATE_H
+#define DBASPOT_BUCKET_LOCAL_STATE_H
+
+#include "bucket/format/root.h"
+
+/* The numbers are part of the format. */
+typedef enum LocalPhase {
+    PHASE_NONE,      /* there is no such file */
+    PHASE_UPLOADING, /* it has a whole database of its own, which is being copied to the store */
+    PHASE_BUILDING,  /* it has nothing of value yet */
+    PHASE_ACTIVE,    /* it may have commits that the store lacks */
+    PHASE_SEALED,    /* the store has everything */
+    PHASES_COUNT
+} LocalPhase;
+
+typedef struct LocalState {
+    LocalPhase phase;
+    const char *url, *branch;
+    uint64_t root_id;
+    uint32_t group;
+    /* The head is this directory's if it has one of these. The first may never have been written.
+     */
+    uint64_t token, previous_token;
+    uint64_t sequence; /* no later checkpoint was made from this directory */
+    bool commits_to_store;
+} LocalState;
+
+Status local_state_read(Ctx *ctx, Scope *scope, const char *dir, LocalState *out);
+Status local_state_write(Ctx *ctx, const char *dir, const LocalState *state);
+
+static inline bool local_state_is_attached(const LocalState *state)
+{
+    return state->phase != PHASE_NONE && state->phase != PHASE_UPLOADING;
+}
+
+#endif

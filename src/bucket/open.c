@@ -1,0 +1,441 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Opening a branch: deciding what the data directory is worth, and taking the head. Nothing is
+// taken before the directory is ready, so a wrong key or a failed download leaves the branch as it
+// was. See bucket.h.
+#include "bucket/bucket_int.h"
+
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/host.h"
+#include "os/random.h"
+#include "storage/export/timeline.h"
+
+#define TAKEOVER_POLL_NS  (SECOND_NS / 2)
+#define WAITING_BYTES_MIN ((uint64_t)32 << 20)
+/* The choices of commit_to. */
+enum { COMMIT_TO_DISK, COMMIT_TO_STORE };
+
+typedef enum Plan { PLAN_CONTINUE, PLAN_UPLOAD, PLAN_BUILD } Plan;
+
+typedef struct Opening {
+    Bucket *bucket;
+    Root root;
+    Branch *branch;
+    bool is_forced, has_data;
+} Opening;
+
+/* --- the directory -------------------------------------------------------------------------- */
+
+Status bucket_is_attached(Ctx *ctx, const char *dir, bool *out)
+{
+    Scope *scope = scope_open(NULL, "bucket state");
+    LocalState state;
+    Status st = local_state_read(ctx, scope, dir, &state);
+
+    *out = local_state_is_attached(&state);
+    scope_close(scope);
+    return st;
+}
+
+Status bucket_new(Ctx *ctx, const BucketOptions *options, const char *url, Bucket **out)
+{
+    Scope *scope = scope_open(NULL, "bucket");
+    Bucket *bucket = *out = scope_new(scope, Bucket);
+    const Settings *settings = options->settings;
+
+    bucket->scope = scope;
+    bucket->options = *options;
+    bucket->head = scope_new(scope, Head);
+    bucket->commits_to_store = settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_STORE;
+    bucket->ship_ns = settings_int(settings, SETTING_ARCHIVE_TIMEOUT) * 1000000;
+    bucket->publish_ns = settings_int(settings, SETTING_OBJECT_STORE_CHECKPOINT_INTERVAL) * 1000000;
+    mutex_init(&bucket->mutex);
+    condition_init(&bucket->changed);
+    condition_init(&bucket->shipper.wakes);
+    condition_init(&bucket->publisher.wakes);
+    condition_init(&bucket->keeper.wakes);
+    condition_init(&bucket->watch.wakes);
+    return stores_open(ctx, scope, scope_strdup(scope, url), &bucket->stores);
+}
+
+static void close_files(Bucket *bucket)
+{
+    if (bucket->cache)
+        cache_halt(bucket->cache);
+    bucket_files_close(bucket->files);
+    cache_free(bucket->cache);
+    bucket->files = NULL;
+    bucket->cache = NULL;
+}
+
+Status bucket_open_files(Ctx *ctx, Bucket *bucket)
+{
+    uint64_t cache_bytes =
+        (uint64_t)settings_int(bucket->options.settings, SETTING_OBJECT_STORE_CACHE_SIZE);
+    const char *dir = bucket->options.dir;
+
+    close_files(bucket);
+    bucket->cache = cache_new(&(BlockCacheOptions){
+        bucket->stores, scope_printf(bucket->scope, "%s/" BUCKET_DIR "/cache", dir), cache_bytes,
+        bucket->options.on_miss});
+    return bucket_files_open(ctx,
+                             &(BucketFilesOptions){dir, bucket->stores, bucket->cache,
+                                                   MAX(cache_bytes / 2, WAITING_BYTES_MIN)},
+                             &bucket->files);
+}
+
+static Status take_lock(Ctx *ctx, Scope *scope, const char *dir, const char *name, File **out)
+{
+    Status st = OK;
+    bool locked = false;
+
+    TRY(file_open(ctx, files_os(), scope_printf(scope, "%s/%s", dir, name),
+                  FILE_WRITE | FILE_CREATE, out));
+    TRY(file_lock(ctx, *out, &locked));
+    if (!locked)
+        FAIL(ctx, E_LOCK_FILE_EXISTS, "data directory \"%s\" is already in use by another process",
+             dir);
+done:
+    return st;
+}
+
+/* Storage's own lock keeps out a process without the object store, until storage takes it. */
+static Status lock_directory(Ctx *ctx, Bucket *bucket, File **storage_lock)
+{
+    Status st = OK;
+    Scope *scope = bucket->scope;
+    const char *dir = bucket->options.dir;
+    bool existed;
+
+    TRY(files_exists(ctx, files_os(), dir, &existed));
+    TRY(files_make_dir(ctx, files_os(), dir));
+    if (!existed)
+        TRY(files_sync_dir(ctx, files_os(), scope_printf(scope, "%s/..", dir)));
+    TRY(take_lock(ctx, scope, dir, STORAGE_LOCK_NAME, storage_lock));
+    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, "%s/" BUCKET_DIR, dir)));
+    TRY(take_lock(ctx, scope, dir, BUCKET_DIR "/lock", &bucket->lock));
+    TRY(files_sync_dir(ctx, files_os(), dir));
+done:
+    return st;
+}
+
+/* --- deciding ------------------------------------------------------------------------------- */
+
+static bool is_mine(const LocalState *local, const Head *head)
+{
+    return local->group == head->group && head->token &&
+           (head->token == local->token || head->token == local->previous_token);
+}
+
+static Status refuse_second_database(Ctx *ctx, const Opening *self)
+{
+    error_raise(ctx, E_DUPLICATE_FILE,
+                "data directory \"%s\" holds a database, and so does branch \"%s\"",
+                self->bucket->options.dir, self->branch->name);
+    error_hint(ctx,
+               "Open the branch with an empty directory, or move this one to an unused location.");
+    return E_DUPLICATE_FILE;
+}
+
+static Status refuse_to_discard(Ctx *ctx, const Opening *self)
+{
+    const Bucket *bucket = self->bucket;
+
+    error_raise(
+        ctx, E_NOT_IN_PREREQUISITE_STATE,
+        "data directory \"%s\" may have commits of branch \"%s\" that the object store lacks",
+        bucket->options.dir, bucket->local.branch);
+    if (bucket->local.group == self->branch->group)
+        error_detail(ctx, "Another server has taken the branch since.");
+    error_hint(ctx, "Use another directory, or discard those commits with --force.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
+static Status choose_plan(Ctx *ctx, const Opening *self, Plan *out)
+{
+    const LocalState *local = &self->bucket->local;
+    const Head *head = self->bucket->head;
+    bool is_current = is_mine(local, head) && local->sequence >= head->sequence;
+
+    *out = PLAN_BUILD;
+    if (!self->has_data || local->phase == PHASE_BUILDING)
+        return OK;
+    if (!local_state_is_attached(local)) {
+        *out = PLAN_UPLOAD;
+        return head->checkpoints_count == 0 || is_current ? OK : refuse_second_database(ctx, self);
+    }
+    if (is_current)
+        *out = PLAN_CONTINUE;
+    else if (local->phase == PHASE_ACTIVE && !local->commits_to_store && !self->is_forced &&
+             root_find_group(&self->root, local->group))
+        return refuse_to_discard(ctx, self);
+    return OK;
+}
+
+static Status refuse_owned(Ctx *ctx, const Opening *self, bool is_running)
+{
+    error_raise(ctx, E_OBJECT_IN_USE,
+                is_running ? "branch \"%s\" is in use by another server"
+                           : "branch \"%s\" has not been released by its last server",
+                self->branch->name);
+    if (!is_running)
+        error_hint(ctx,
+                   "Stop that server, or start it again if it has crashed. If its disk is lost, "
+                   "give --force, which gives up the commits that it had not uploaded.");
+    return E_OBJECT_IN_USE;
+}
+
+/* The wait is only a courtesy to a live owner, and bounds its stale reads. Commits are safe without
+   it, since the owner's next write of the head fails. *has_changed: read the head again. */
+static Status await_turn(Ctx *ctx, const Opening *self, bool *has_changed)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    Head *head = bucket->head;
+    StoreTag tag = bucket->tag;
+
+    if (head->state == HEAD_DROPPED)
+        FAIL(ctx, E_UNDEFINED_OBJECT, "branch \"%s\" is being dropped or reset",
+             self->branch->name);
+    if (head->state == HEAD_RELEASED || is_mine(&bucket->local, head) || self->is_forced)
+        return OK;
+    if (!head->commits_to_store && head->checkpoints_count && head->origin != ORIGIN_BRANCH)
+        return refuse_owned(ctx, self, false);
+    for (int64_t end_ns = clock_mono_ns() + TAKEOVER_NS;
+         clock_mono_ns() < end_ns && !*has_changed;) {
+        TRY(host_sleep_until(ctx, clock_mono_ns() + TAKEOVER_POLL_NS));
+        TRY(head_read_of(ctx, bucket->stores, self->branch, head, &bucket->tag));
+        *has_changed = strcmp(tag.text, bucket->tag.text) != 0;
+    }
+    if (*has_changed && head->state == HEAD_OWNED)
+        return refuse_owned(ctx, self, true);
+done:
+    return st;
+}
+
+/* --- taking --------------------------------------------------------------------------------- */
+
+/* The directory is ready for the head as it was read. */
+static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
+{
+    static const LocalPhase phases[] = {[PLAN_CONTINUE] = PHASE_ACTIVE,
+                                        [PLAN_UPLOAD] = PHASE_UPLOADING,
+                                        [PLAN_BUILD] = PHASE_BUILDING};
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    const Head *head = bucket->head;
+    LocalState *local = &bucket->local;
+
+    if (plan != PLAN_CONTINUE || local->phase == PHASE_SEALED)
+        bucket->was_covered = true;
+    *local = (LocalState){.phase = phases[plan],
+                          .url = stores_url(bucket->stores),
+                          .branch = self->branch->name,
+                          .root_id = self->root.id,
+                          .group = head->group,
+                          .previous_token = is_mine(local, head) ? head->token : 0,
+                          .sequence = head->sequence,
+                          .commits_to_store = bucket->was_covered || local->commits_to_store};
+    TRY(random_entropy(ctx, &local->token, sizeof local->token));
+    local->token |= 1;
+    if (plan == PLAN_BUILD)
+        return build_directory(ctx, bucket);
+    TRY(local_state_write(ctx, bucket->options.dir, local));
+    TRY(bucket_open_files(ctx, bucket));
+done:
+    return st;
+}
+
+static void claim(Bucket *bucket)
+{
+    const Settings *settings = bucket->options.settings;
+    Head *head = bucket->head;
+
+    if (head->state == HEAD_OWNED && !head->commits_to_store &&
+        bucket->local.phase == PHASE_BUILDING && head->origin == ORIGIN_OWN &&
+        head->checkpoints_count)
+        head->origin = ORIGIN_FORCE;
+    head->commits_to_store = bucket->commits_to_store && bucket->local.commits_to_store;
+    head->state = HEAD_OWNED;
+    head->epoch++;
+    head->token = bucket->local.token;
+    head->is_behind = !bucket->was_covered;
+    head->lag_ms = (uint32_t)settings_int(settings, SETTING_ARCHIVE_TIMEOUT);
+    head->retention_us = settings_int(settings, SETTING_HISTORY_RETENTION) * 1000;
+    head->address[0] = '\0';
+    head->wake_us = 0;
+}
+
+/* The branch may have been dropped and collected since the root was read. */
+static Status check_still_listed(Ctx *ctx, Opening *self)
+{
+    Bucket *bucket = self->bucket;
+    Root root;
+    Status st = root_read(ctx, bucket->scope, bucket->stores, &root, NULL);
+
+    if (st == OK && !root_find_group(&root, bucket->head->group))
+        return error_raise(ctx, E_UNDEFINED_OBJECT, "branch \"%s\" has been dropped or reset",
+                           self->branch->name);
+    return st;
+}
+
+static Status take_head(Ctx *ctx, Opening *self)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    StoreKey key = key_of_group(FOLDER_HEADS, self->branch->group);
+    Plan plan;
+
+    for (int attempts = 0; !bucket->is_taken;) {
+        bool has_changed = false;
+
+        TRY(head_read_of(ctx, bucket->stores, self->branch, bucket->head, &bucket->tag));
+        TRY(choose_plan(ctx, self, &plan));
+        TRY(await_turn(ctx, self, &has_changed));
+        if (has_changed)
+            continue;
+        TRY(prepare_directory(ctx, self, plan));
+        TRY(cache_scan(ctx, bucket->cache));
+        bucket->remote = bucket_files_prepare(bucket->files);
+        claim(bucket);
+        bucket->renewed_ns = clock_boot_ns();
+        st = head_write(ctx, bucket->stores, bucket->head, &bucket->tag, &bucket->is_taken);
+        if (!bucket->is_taken)
+            TRY(control_retry(ctx, st, key.text, &attempts));
+    }
+    if (bucket->head->epoch == 1)
+        TRY(check_still_listed(ctx, self));
+done:
+    return st;
+}
+
+static Status find_branch(Ctx *ctx, Opening *self)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    const LocalState *local = &bucket->local;
+    Str wanted = settings_string(bucket->options.settings, SETTING_BRANCH);
+    const char *name = wanted.len                       ? wanted.ptr
+                       : local_state_is_attached(local) ? local->branch
+                                                        : BRANCH_MAIN;
+    bool has_value = local->phase == PHASE_ACTIVE || local->phase == PHASE_SEALED;
+
+    if (has_value || strcmp(name, BRANCH_MAIN) != 0)
+        TRY(root_read(ctx, bucket->scope, bucket->stores, &self->root, NULL));
+    else
+        TRY(root_read_or_create(ctx, bucket->scope, bucket->stores, &self->root));
+    if (has_value && local->root_id != self->root.id)
+        FAIL(ctx, E_CONFIG_FILE,
+             "data directory \"%s\" belongs to the database in \"%s\", and \"%s\" holds another",
+             bucket->options.dir, local->url, stores_url(bucket->stores));
+    if (local->root_id != self->root.id)
+        bucket->local.group = 0;
+    memcpy(bucket->secret, self->root.secret, sizeof bucket->secret);
+    TRY(root_require(ctx, &self->root, name, &self->branch));
+done:
+    return st;
+}
+
+static Status take_branch(Ctx *ctx, Bucket *bucket)
+{
+    Status st = OK;
+    const char *dir = bucket->options.dir;
+    Opening self = {.bucket = bucket,
+                    .is_forced =
+                        settings_bool(bucket->options.settings, SETTING_OBJECT_STORE_FORCE)};
+    const Head *head = bucket->head;
+    CopyMark mark;
+
+    TRY(files_exists(ctx, files_os(), scope_printf(bucket->scope, "%s/wos", dir), &self.has_data));
+    TRY(find_branch(ctx, &self));
+    TRY(take_head(ctx, &self));
+    bucket->stored_ts = head->through_ts;
+    bucket->is_new_branch = head->origin == ORIGIN_BRANCH;
+    bucket->needs_base = bucket->is_new_branch || head->checkpoints_count == 0 ||
+                         bucket->local.phase == PHASE_UPLOADING ||
+                         head->spans_count == HEAD_SPANS_MAX;
+    bucket->erased_ts = head->checkpoints_count ? head_newest(head)->erased_ts : 0;
+    cache_set_epoch(bucket->cache, head->group, head->epoch);
+    TRY(owner_start(ctx, bucket));
+    TRY(uploads_start(ctx, bucket->files));
+    if (bucket->local.phase != PHASE_UPLOADING)
+        TRY(uploads_drop_copies(ctx, bucket->files));
+    if (head->origin == ORIGIN_OWN)
+        goto done;
+    TRY(copy_mark_new(ctx, &mark));
+    mark.base_ts = head->through_ts;
+    TRY(copy_mark_write(ctx, dir, &mark));
+done:
+    return st;
+}
+
+static Status read_as_it_is(Ctx *ctx, Bucket *bucket)
+{
+    Status st = OK;
+
+    if (bucket->local.phase == PHASE_BUILDING)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "data directory \"%s\" has not finished opening its branch", bucket->options.dir);
+    TRY(bucket_open_files(ctx, bucket));
+    TRY(cache_scan(ctx, bucket->cache));
+    bucket->remote = bucket_files_prepare(bucket->files);
+done:
+    return st;
+}
+
+bool bucket_is_configured(const Settings *settings)
+{
+    return settings_string(settings, SETTING_OBJECT_STORE).len ||
+           settings_string(settings, SETTING_BRANCH).len ||
+           settings_int(settings, SETTING_COMMIT_TO) != COMMIT_TO_DISK ||
+           settings_int(settings, SETTING_SUSPEND_AFTER) ||
+           settings_bool(settings, SETTING_BEHIND_GATEWAY);
+}
+
+Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "bucket state");
+    Str url = settings_string(options->settings, SETTING_OBJECT_STORE);
+    File *storage_lock = NULL;
+    LocalState state;
+
+    *out = NULL;
+    TRY(local_state_read(ctx, scope, options->dir, &state));
+    if (!local_state_is_attached(&state) && options->read_only)
+        goto done;
+    if (!local_state_is_attached(&state) && url.len == 0) {
+        if (bucket_is_configured(options->settings))
+            FAIL(ctx, E_CONFIG_FILE,
+                 "branch, commit_to, suspend_after and behind_gateway need object_store");
+        goto done;
+    }
+    TRY(bucket_new(ctx, options, url.len ? url.ptr : state.url, out));
+    TRY(lock_directory(ctx, *out, &storage_lock));
+    TRY(local_state_read(ctx, (*out)->scope, options->dir, &(*out)->local));
+    TRY(options->read_only ? read_as_it_is(ctx, *out) : take_branch(ctx, *out));
+done:
+    file_close(storage_lock);
+    scope_close(scope);
+    return st;
+}
+
+void bucket_close(Bucket *bucket)
+{
+    if (!bucket)
+        return;
+    bucket_stop(bucket);
+    close_files(bucket);
+    gate_free(bucket->gate);
+    file_close(bucket->lock);
+    mem_free(bucket->lost);
+    Service *services[] = {&bucket->shipper, &bucket->publisher, &bucket->keeper, &bucket->watch};
+    for (size_t i = 0; i < ARRAY_COUNT(services); i++) {
+        mem_free(services[i]->failure);
+        condition_free(&services[i]->wakes);
+    }
+    condition_free(&bucket->changed);
+    mutex_free(&bucket->mutex);
+    scope_close(bucket->scope);
+}

@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Owning a head. Whenever a write of it is not known to have happened, the head is read: if it
+// still has this owner's token, the newest version in memory is written over it, and otherwise the
+// branch is lost for good (OBJ-7). tests/bucket/ownership.pml is the model. See bucket_int.h.
+#include "bucket/bucket_int.h"
+
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/file_wait.h"
+
+#define RENEW_NS (3 * SECOND_NS / 2)
+/* Without a lease, the owner only looks now and then whether it has been replaced. */
+#define LOOK_NS  (2 * SECOND_NS)
+#define WATCH_NS (SECOND_NS / 10)
+/* Releasing is given up when the store has answered nothing for so long. */
+#define STALL_NS (15 * SECOND_NS)
+
+/* --- services ------------------------------------------------------------------------------- */
+
+Status service_ask_locked(Ctx *ctx, Bucket *bucket, Service *service)
+{
+    Status st = OK;
+    uint64_t ticket = ++service->asked;
+
+    condition_signal(&service->wakes);
+    while (service->done < ticket) {
+        TRY(bucket_check_lost(ctx, bucket));
+        if (service->failed >= ticket && service->failure)
+            FAIL(ctx, service->status, "%s", service->failure);
+        if (bucket->is_stopping)
+            FAIL(ctx, E_IO, "the object store does not answer");
+        TRY(ctx_check_cancel(ctx));
+        condition_wait_until(&bucket->changed, &bucket->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
+    }
+done:
+    return st;
+}
+
+void service_report(Bucket *bucket, Service *service, uint64_t ticket, Ctx *ctx)
+{
+    mutex_lock(&bucket->mutex);
+    mem_free(service->failure);
+    service->status = ctx->error.status;
+    service->failure =
+        service->status == OK || bucket->is_stopping ? NULL : mem_strdup(ctx->error.message);
+    if (service->status == OK)
+        service->done = MAX(service->done, ticket);
+    else
+        service->failed = MAX(service->failed, ticket);
+    condition_broadcast(&bucket->changed);
+    mutex_unlock(&bucket->mutex);
+    error_clear(ctx);
+}
+
+bool service_rest(Bucket *bucket, Service *service, int64_t deadline_ns, uint64_t *ticket)
+{
+    mutex_lock(&bucket->mutex);
+    while (!bucket->is_stopping && service->asked <= MAX(service->done, service->failed) &&
+           condition_wait_until(&service->wakes, &bucket->mutex, deadline_ns)) {
+    }
+    *ticket = service->asked;
+    mutex_unlock(&bucket->mutex);
+    return !bucket->is_stopping && !bucket->lost;
+}
+
+/* --- the head ------------------------------------------------------------------------------- */
+
+Status bucket_check_lost(Ctx *ctx, Bucket *bucket)
+{
+    const char *reason = bucket->lost;
+
+    return reason ? error_raise(ctx, E_ADMIN_SHUTDOWN, "%s", reason) : OK;
+}
+
+static bool has_lease(const Bucket *bucket)
+{
+    return !bucket->lost && (!bucket->gate || clock_boot_ns() - bucket->renewed_ns < LEASE_NS);
+}
+
+Status bucket_check_ownership(Ctx *ctx, Bucket *bucket)
+{
+    if (LIKELY(has_lease(bucket)))
+        return OK;
+    if (bucket->lost)
+        return bucket_check_lost(ctx, bucket);
+    error_raise(
+        ctx, E_IO,
+        "the object store has not confirmed for %d seconds that this server owns branch \"%s\"",
+        (int)(LEASE_NS / SECOND_NS), bucket_branch(bucket));
+    error_hint(ctx, "Statements run again as soon as it answers.");
+    return E_IO;
+}
+
+static Status lose(Ctx *ctx, Bucket *bucket, const char *reason)
+{
+    char *expected = NULL, *text = mem_printf("branch \"%s\" %s", bucket_branch(bucket), reason);
+
+    if (!atomic_compare_exchange_strong(&bucket->lost, &expected, text))
+        mem_free(text);
+    if (bucket->gate)
+        gate_set_shut(bucket->gate, true);
+    return bucket_check_lost(ctx, bucket);
+}
+
+/* Sets *tag if the head is still this owner's. */
+static Status check_head(Ctx *ctx, Bucket *bucket, StoreTag *tag)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "head");
+    Head *head = scope_new(scope, Head);
+    uint32_t group = bucket->local.group;
+    StoreTag found;
+    Root root;
+
+    TRY(head_read(ctx, bucket->stores, group, head, &found));
+    if (!*found.text) {
+        TRY(root_read(ctx, scope, bucket->stores, &root, NULL));
+        if (root_find_group(&root, group))
+            FAIL(ctx, E_IO, "the head of branch \"%s\" is missing from the object store",
+                 bucket_branch(bucket));
+    }
+    if (!*found.text || head->state == HEAD_DROPPED)
+        st = lose(ctx, bucket, "has been dropped or reset");
+    else if (head->token != bucket->local.token)
+        st = lose(ctx, bucket, "has been taken by another server");
+    else if (head->state == HEAD_RELEASED) /* a collector may have changed it since */
+        st = lose(ctx, bucket, "has been released");
+    else
+        *tag = found;
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* REQUIRES: this thread has set is_writing. */
+static Status write_head(Ctx *ctx, Bucket *bucket)
+{
+    Status st = OK;
+    Head *copy = mem_alloc(sizeof *copy);
+    StoreKey key = key_of_group(FOLDER_HEADS, bucket->local.group);
+    bool is_written = false;
+    uint64_t version = 0;
+    int64_t start_ns = 0;
+
+    for (int attempts = 0;;) {
+        TRY(bucket_check_lost(ctx, bucket));
+        mutex_lock(&bucket->mutex);
+        *copy = *bucket->head;
+        bucket->head->counter++;
+        version = bucket->version;
+        mutex_unlock(&bucket->mutex);
+        start_ns = clock_boot_ns();
+        st = head_write(ctx, bucket->stores, copy, &bucket->tag, &is_written);
+        if (is_written)
+            break;
+        TRY(control_retry(ctx, st, key.text, &attempts));
+        TRY(check_head(ctx, bucket, &bucket->tag));
+    }
+    bucket->renewed_ns = start_ns;
+    mutex_lock(&bucket->mutex);
+    bucket->stored_version = version;
+    bucket->stored_ts = copy->through_ts;
+    mutex_unlock(&bucket->mutex);
+    if (bucket->gate) {
+        gate_confirm(bucket->gate, copy->through_ts);
+        gate_set_shut(bucket->gate, !has_lease(bucket));
+    }
+done:
+    mem_free(copy);
+    return st;
+}
+
+Status owner_sync(Ctx *ctx, Bucket *bucket, bool renews)
+{
+    Status st = OK;
+
+    mutex_lock(&bucket->mutex);
+    bucket->version += renews;
+    uint64_t version = bucket->version;
+    while (bucket->is_writing && bucket->stored_version < version) {
+        TRY(ctx_check_cancel(ctx));
+        condition_wait_until(&bucket->changed, &bucket->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
+    }
+    if (bucket->stored_version >= version)
+        goto done;
+    bucket->is_writing = true;
+    mutex_unlock(&bucket->mutex);
+    st = write_head(ctx, bucket);
+    mutex_lock(&bucket->mutex);
+    bucket->is_writing = false;
+    condition_broadcast(&bucket->changed);
+done:
+    mutex_unlock(&bucket->mutex);
+    return st;
+}
+
+/* --- the keeper and the watch --------------------------------------------------------------- */
+
+/* The store behind a location can be replaced, so each run tests it again, beside its start. */
+static Status probe(Ctx *ctx, Bucket *bucket)
+{
+    Status st = control_probe(ctx, bucket->stores, false);
+
+    if (st != E_FEATURE_NOT_SUPPORTED)
+        return st;
+    error_clear(ctx);
+    return lose(ctx, bucket, "cannot be owned, since the object store ignores conditional writes");
+}
+
+static Status keep(Ctx *ctx, Bucket *bucket, bool *is_probed)
+{
+    Status st = OK;
+    int64_t age_ns = clock_boot_ns() - bucket->renewed_ns;
+    StoreTag tag;
+
+    mutex_lock(&bucket->mutex);
+    bool renews = bucket->head->state == HEAD_OWNED &&
+                  (bucket->commits_to_store || bucket->head->origin == ORIGIN_BRANCH ||
+                   bucket->head->checkpoints_count == 0);
+    mutex_unlock(&bucket->mutex);
+    TRY(owner_sync(ctx, bucket, renews && age_ns >= RENEW_NS));
+    if (!*is_probed)
+        TRY(probe(ctx, bucket));
+    *is_probed = true;
+    if (renews || age_ns < LOOK_NS)
+        return OK;
+    TRY(check_head(ctx, bucket, &tag));
+    bucket->renewed_ns = clock_boot_ns();
+done:
+    return st;
+}
+
+static void run_keeper(void *arg)
+{
+    Bucket *bucket = arg;
+    Ctx ctx = {.cancel = &bucket->is_stopping};
+    bool is_probed = false;
+    uint64_t ticket = 0;
+
+    do {
+        (void)keep(&ctx, bucket, &is_probed);
+        service_report(bucket, &bucket->keeper, ticket, &ctx);
+    } while (service_rest(bucket, &bucket->keeper, clock_mono_ns() + RENEW_NS / 4, &ticket));
+}
+
+/* The other threads can all be stuck in requests. */
+static void run_watch(void *arg)
+{
+    Bucket *bucket = arg;
+    uint64_t ticket, requests = 0;
+    int64_t progress_ns = clock_mono_ns();
+
+    while (service_rest(bucket, &bucket->watch, clock_mono_ns() + WATCH_NS, &ticket)) {
+        uint64_t before = requests;
+
+        if (bucket->gate)
+            gate_set_shut(bucket->gate, !has_lease(bucket));
+        requests = stores_counts(bucket->stores)->requests;
+        mutex_lock(&bucket->mutex);
+        if (!bucket->is_releasing || requests != before)
+            progress_ns = clock_mono_ns();
+        mutex_unlock(&bucket->mutex);
+        if (clock_mono_ns() - progress_ns > STALL_NS)
+            bucket->is_stopping = true;
+    }
+}
+
+Status owner_start(Ctx *ctx, Bucket *bucket)
+{
+    Status st = thread_start(ctx, &bucket->keeper.thread, "head keeper", run_keeper, bucket);
+
+    return st == OK ? thread_start(ctx, &bucket->watch.thread, "head watch", run_watch, bucket)
+                    : st;
+}

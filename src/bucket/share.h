@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a feature needs to let other programs read the database's files in place: their names in the
+// object store, and a pin that keeps them from being collected. Any thread; every call can block.
+#ifndef DBASPOT_BUCKET_SHARE_H
+#define DBASPOT_BUCKET_SHARE_H
+
+#include "bucket/format/names.h"
+#include "os/store/store.h"
+
+typedef struct Bucket Bucket;
+
+/* "s3://bucket/prefix", or an absolute path. */
+const char *bucket_url(const Bucket *bucket);
+/* Of this branch. It changes when the branch is reset. */
+uint32_t bucket_group(const Bucket *bucket);
+/* A client for this thread, until `scope` closes. */
+Status bucket_client(Ctx *ctx, Scope *scope, Bucket *bucket, Store **out);
+
+/* Uploads the column file at `path` (ros_file_path) if the store lacks it. Its object is not
+   collected before `scope` closes. */
+Status bucket_share_file(Ctx *ctx, Scope *scope, Bucket *bucket, const char *path, ObjectId *out);
+/* Durably replaces the objects that the pin keeps; without any, it is removed. A new branch has no
+   pins. REQUIRES: each object is in the pin already, or is shared in a scope that is still open. */
+Status bucket_pin(Ctx *ctx, Bucket *bucket, PinKind pin, const ObjectId *ids, uint32_t count);
+
+#endif

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An object store for many threads: a pool of clients, each with its connection. Any thread.
+#ifndef DBASPOT_BUCKET_STORES_H
+#define DBASPOT_BUCKET_STORES_H
+
+#include "os/store/store.h"
+
+typedef struct Stores Stores;
+
+/* Checks the location but does not touch it. They live as long as `scope`. */
+Status stores_open(Ctx *ctx, Scope *scope, const char *url, Stores **out);
+/* A directory's path is absolute. */
+const char *stores_url(const Stores *stores);
+const StoreCounts *stores_counts(const Stores *stores);
+/* A client for this thread, until `scope` closes. */
+Status stores_borrow(Ctx *ctx, Scope *scope, Stores *stores, Store **out);
+
+/* Each of these borrows a client for one operation of StoreOps. The first two move whole objects.
+ */
+Status stores_get(Ctx *ctx, Stores *stores, const char *key, StrBuf *out);
+Status stores_put(Ctx *ctx, Stores *stores, const char *key, Str bytes);
+Status stores_get_tagged(Ctx *ctx, Stores *stores, const char *key, StrBuf *out, StoreTag *tag);
+Status stores_put_if(Ctx *ctx, Stores *stores, const char *key, Str bytes, StoreTag *tag,
+                     bool *is_written);
+Status stores_erase(Ctx *ctx, Stores *stores, const char *key);
+Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out);
+
+/* Calls `each` for 0 to count - 1 on several threads, so that round trips overlap. It stops at the
+   first error. */
+typedef Status (*StoresEach)(Ctx *ctx, void *arg, uint32_t index);
+Status stores_each(Ctx *ctx, uint32_t count, StoresEach each, void *arg);
+
+#endif

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The gateway: it accepts PostgreSQL clients, wakes a server for the branch that each asks for, and
+// then passes the bytes through. It holds no state that matters, so any number can share a store.
+#ifndef DBASPOT_GATEWAY_GATEWAY_H
+#define DBASPOT_GATEWAY_GATEWAY_H
+
+#include "base/settings.h"
+
+typedef struct GatewayOptions {
+    const char *object_store, *listen;
+    const char *dir;      /* for the servers' data directories, if it starts them itself */
+    const char *launcher; /* otherwise a shell command that does, which gets the branch's name */
+    const char *const *server_arguments; /* further ones, ended by NULL */
+    const char *default_branch;
+    const char *domain;        /* the TLS server name BRANCH.DOMAIN chooses a branch */
+    const char *suspend_after; /* as the setting takes it */
+    bool offers_tls;
+    int64_t connections_max, servers_max, wakes_per_second;
+    int64_t wake_timeout_ms, look_ms, collect_ms;
+    void (*log)(const char *message); /* any thread */
+    _Atomic bool *stop;
+} GatewayOptions;
+
+/* Returns after *stop is set, when the servers that it started have released their branches. */
+Status gateway_run(Ctx *ctx, const GatewayOptions *options);
+
+#endif

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds the branch in what a client sends first: the server name of a TLS ClientHello, or a
+// parameter of a startup packet. The bytes are not trusted. Any thread.
+#ifndef DBASPOT_GATEWAY_HELLO_H
+#define DBASPOT_GATEWAY_HELLO_H
+
+#include "base/str.h"
+
+#define TLS_HANDSHAKE 0x16
+
+typedef enum HelloResult { HELLO_INCOMPLETE, HELLO_MALFORMED, HELLO_READ } HelloResult;
+
+/* `records` are all bytes received so far. *name is empty if it has none, and in lower case. */
+HelloResult hello_server_name(Scope *scope, Str records, Str *name);
+/* From the name=value pairs that follow the protocol version: "branch", also within "options". NULL
+   if there is none. */
+const char *hello_startup_branch(Scope *scope, Str parameters);
+
+#endif

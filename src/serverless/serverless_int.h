@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The feature's state in a node, and the handlers of serverless.def.
+// Private to this layer.
+#ifndef DBASPOT_SERVERLESS_SERVERLESS_INT_H
+#define DBASPOT_SERVERLESS_SERVERLESS_INT_H
+
+#include "bucket/bucket.h"
+#include "serverless/serverless.h"
+
+#define DECLARATIONS "serverless/serverless.def"
+#include "catalog/declare/prototypes.def"
+
+typedef struct NodeServerless {
+    /* Of this branch, as of the last collection; -1: there has been none. */
+    _Atomic int64_t history_bytes, own_bytes;
+    Mutex mutex; /* guards the meter */
+    struct UsageMeter *meter;
+} NodeServerless;
+
+static inline NodeServerless *node_serverless(const Node *node)
+{
+    return node_feature(node, &serverless_feature);
+}
+
+/* store.c */
+bool serverless_has_store(const Node *node);
+bool serverless_collects(const Node *node);
+Status serverless_require_store(Ctx *ctx, const Node *node);
+/* As a timestamptz; 0 is NULL. */
+void serverless_write_time(RowWriter *writer, Timestamp ts);
+
+/* usage.c */
+struct UsageMeter *meter_new(Scope *scope);
+Status usage_finish(Job *job, bool saves);
+
+#endif

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Metering. Each minute, and when it stops, a server writes what it has used today to
+// usage/BRANCH/DAY-GROUP-EPOCH, where the last two name the run. The view adds up the records of
+// the last days, with this run's as it is now. A crash loses at most the last minute.
+#include "serverless/serverless_int.h"
+
+#include "bucket/format/usage.h"
+#include "bucket/share.h"
+#include "bucket/stores.h"
+#include "catalog/acl.h"
+#include "catalog/security/tenant.h"
+#include "exec/pool.h"
+#include "session/security/tenancy.h"
+
+#define DAY_US          INT64_C(86400000000)
+#define DAYS_SHOWN      93
+#define EPOCH_2000_DAYS 10957
+
+typedef struct UsageMeter {
+    Scope *scope;
+    int64_t opened_ns;
+    int32_t day;       /* that is being recorded */
+    U64Map *baselines; /* UsageRow by tenant: the sums when that day began */
+} UsageMeter;
+
+typedef struct Tenancies {
+    Scope *scope;
+    ARRAY(Oid) oids;
+} Tenancies;
+
+typedef struct Reading {
+    Stores *stores;
+    StoreNames keys;
+    StrBuf *records;
+} Reading;
+
+static int32_t today(void)
+{
+    return (int32_t)(clock_wall_us() / DAY_US);
+}
+
+UsageMeter *meter_new(Scope *scope)
+{
+    UsageMeter *meter = scope_new(scope, UsageMeter);
+
+    *meter = (UsageMeter){scope_open(scope, "meter"), clock_mono_ns(), today(), NULL};
+    meter->baselines = u64map_new(meter->scope);
+    return meter;
+}
+
+/* --- measuring ------------------------------------------------------------------------------ */
+
+static bool add_tenant(void *arg, const Object *role)
+{
+    Tenancies *found = arg;
+
+    if (role_tenant(role) == role->oid)
+        array_push(found->scope, &found->oids, role->oid);
+    return true;
+}
+
+/* The sums are those since the node opened. */
+static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
+{
+    Status st = OK;
+    const NodeServerless *state = node_serverless(node);
+    int64_t awake_ns = clock_mono_ns() - state->meter->opened_ns;
+    BucketStatus status = bucket_status(node->bucket);
+    Tenancies tenants = {.scope = scope};
+    TenantMeter used;
+
+    array_push(scope, out,
+               (UsageRow){.values = {clock_processor_ns(), awake_ns, node->sent_bytes,
+                                     (int64_t)stores_counts(bucket_stores(node->bucket))->requests,
+                                     (int64_t)status.remote_bytes, state->history_bytes,
+                                     state->own_bytes}});
+    catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_ROLE, add_tenant, &tenants);
+    for (uint32_t i = 0; i < tenants.oids.count; i++) {
+        TRY(tenants_meter(ctx, node, tenants.oids.data[i], &used));
+        array_push(scope, out,
+                   (UsageRow){.tenant = tenants.oids.data[i],
+                              .values = {used.cpu_ns, awake_ns, used.sent_bytes,
+                                         used.store_requests, used.stored_bytes, -1, -1}});
+    }
+done:
+    return st;
+}
+
+static UsageRow *baseline_locked(UsageMeter *meter, Oid tenant)
+{
+    UsageRow *row = u64map_get(meter->baselines, tenant);
+
+    if (!row)
+        u64map_put(meter->baselines, tenant, row = scope_new(meter->scope, UsageRow));
+    return row;
+}
+
+/* This run's record of the day that is being recorded, and its key. */
+static Status make_record(Ctx *ctx, Scope *scope, Node *node, UsageRows *out, const char **key)
+{
+    NodeServerless *state = node_serverless(node);
+
+    mutex_lock(&state->mutex);
+    Status st = measure(ctx, scope, node, out);
+    for (uint32_t i = 0; i < out->count; i++) {
+        UsageRow *row = &out->data[i];
+        const UsageRow *baseline = baseline_locked(state->meter, row->tenant);
+
+        row->day = state->meter->day;
+        for (UsageField field = 0; field < USED_STORED_BYTES; field++)
+            row->values[field] -= baseline->values[field];
+    }
+    *key = scope_printf(scope, USAGE_FOLDER "/%s/%07d-%08x-%08x", bucket_branch(node->bucket),
+                        state->meter->day, bucket_group(node->bucket),
+                        bucket_status(node->bucket).epoch);
+    mutex_unlock(&state->mutex);
+    return st;
+}
+
+Status usage_step(Job *job)
+{
+    Status st = OK;
+    NodeServerless *state = node_serverless(job->node);
+    UsageRows rows = {0};
+    StrBuf bytes = {0};
+    const char *key;
+
+    TRY(make_record(job->ctx, job->scope, job->node, &rows, &key));
+    usage_encode(&bytes, &rows);
+    TRY(stores_put(job->ctx, bucket_stores(job->node->bucket), key, strbuf_str(&bytes)));
+    mutex_lock(&state->mutex);
+    int32_t day = today();
+    for (uint32_t i = 0; day > state->meter->day && i < rows.count; i++) {
+        for (UsageField field = 0; field < USED_STORED_BYTES; field++)
+            baseline_locked(state->meter, rows.data[i].tenant)->values[field] +=
+                rows.data[i].values[field];
+    }
+    state->meter->day = MAX(state->meter->day, day);
+    mutex_unlock(&state->mutex);
+done:
+    strbuf_free(&bytes);
+    return st;
+}
+
+Status usage_finish(Job *job, bool saves)
+{
+    return saves ? usage_step(job) : OK;
+}
+
+/* --- the view ------------------------------------------------------------------------------- */
+
+static Status fetch_record(Ctx *ctx, void *arg, uint32_t index)
+{
+    const Reading *self = arg;
+
+    return stores_get(ctx, self->stores, self->keys.data[index], &self->records[index]);
+}
+
+/* In the order of their days and runs. */
+static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
+{
+    Status st = OK;
+    Reading reading = {.stores = bucket_stores(node->bucket)};
+    const char *folder = scope_printf(scope, USAGE_FOLDER "/%s", bucket_branch(node->bucket));
+    const char *first_key = scope_printf(scope, "%s/%07d", folder, MAX(today() - DAYS_SHOWN, 0)),
+               *own_key;
+    StoreObjects objects = {0};
+    UsageRows own = {0};
+
+    TRY(make_record(ctx, scope, node, &own, &own_key));
+    TRY(stores_list(ctx, scope, reading.stores, folder, &objects));
+    for (uint32_t i = 0; i < objects.count; i++) {
+        const char *key = objects.data[i].key;
+
+        if (strcmp(key, first_key) > 0 && strcmp(key, own_key) != 0 &&
+            strlen(key) == strlen(own_key))
+            array_push(scope, &reading.keys, key);
+    }
+    reading.records = scope_new_array(scope, StrBuf, reading.keys.count + 1);
+    for (uint32_t i = 0; i < reading.keys.count; i++)
+        strbuf_init_in(&reading.records[i], scope);
+    TRY(stores_each(ctx, reading.keys.count, fetch_record, &reading));
+    for (uint32_t i = 0; i < reading.keys.count; i++)
+        TRY(usage_decode(ctx, scope, reading.keys.data[i], strbuf_str(&reading.records[i]), out));
+    for (uint32_t i = 0; i < own.count; i++)
+        array_push(scope, out, own.data[i]);
+done:
+    return st;
+}
+
+/* Leaves one row for each day and tenant. Of a level, the last that is known counts. */
+static void add_up(Scope *scope, UsageRows *rows)
+{
+    U64Map *sums = u64map_new(scope);
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < rows->count; i++) {
+        UsageRow row = rows->data[i];
+        uint64_t key = (uint64_t)row.day << 32 | row.tenant;
+        UsageRow *sum = u64map_get(sums, key);
+
+        if (!sum) {
+            rows->data[kept] = row;
+            u64map_put(sums, key, &rows->data[kept++]);
+            continue;
+        }
+        for (UsageField field = 0; field < USED_FIELDS_COUNT; field++) {
+            if (field < USED_STORED_BYTES)
+                sum->values[field] =
+                    (int64_t)((uint64_t)sum->values[field] + (uint64_t)row.values[field]);
+            else if (row.values[field] >= 0)
+                sum->values[field] = row.values[field];
+        }
+    }
+    rows->count = kept;
+}
+
+static void write_row(RowWriter *writer, const UsageRow *row)
+{
+    const Object *tenant = row->tenant ? catalog_by_oid(writer_catalog(writer), row->tenant) : NULL;
+
+    writer_int(writer, row->day - EPOCH_2000_DAYS);
+    if (row->tenant == 0)
+        writer_null(writer);
+    else if (tenant && tenant->kind == OBJECT_ROLE)
+        writer_text(writer, tenant->name);
+    else
+        writer_c(writer, scope_printf(writer_scope(writer), "unknown (OID=%u)", row->tenant));
+    writer_real(writer, (double)row->values[USED_CPU_NS] / 1e9);
+    writer_real(writer, (double)row->values[USED_AWAKE_NS] / 1e9);
+    for (UsageField field = USED_SENT_BYTES; field < USED_FIELDS_COUNT; field++) {
+        if (row->values[field] >= 0)
+            writer_int(writer, row->values[field]);
+        else
+            writer_null(writer);
+    }
+    writer_end(writer);
+}
+
+Status usage_write_view(Session *session, Ctx *ctx, RowWriter *writer)
+{
+    Node *node = session_node(session);
+    Oid tenant = session_info(session)->tenant;
+    UsageRows rows = {0};
+
+    if (!node->bucket || (!tenant && !acl_has_privilege(session_catalog(session),
+                                                        session_role(session), FOR_MONITOR)))
+        return OK;
+    if (session_is_on_loop(session))
+        return STATUS_TO_POOL;
+    exec_pool_wait_begin(node->pool);
+    Status st = read_rows(ctx, writer_scope(writer), node, &rows);
+    exec_pool_wait_end(node->pool);
+    add_up(writer_scope(writer), &rows);
+    for (uint32_t i = 0; st == OK && i < rows.count; i++) {
+        if (!tenant || rows.data[i].tenant == tenant)
+            write_row(writer, &rows.data[i]);
+    }
+    return st;
+}

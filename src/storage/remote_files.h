@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What storage knows of an object store: a file system in which finished files may be remote, and
+// how a commit stream names such a file instead of carrying it. Any thread.
+#ifndef DBASPOT_STORAGE_REMOTE_FILES_H
+#define DBASPOT_STORAGE_REMOTE_FILES_H
+
+#include "os/file.h"
+
+/* The slot of the store's log. No limit drops it. */
+#define REMOTE_SLOT "object store"
+
+typedef struct RemoteFiles {
+    Files *files;
+    /* Makes `path` a name of the object that a STREAM_OBJECT describes. */
+    Status (*adopt)(Ctx *ctx, Files *files, const char *path, Str description, uint64_t *bytes);
+    bool is_cold; /* most of tier 3 would have to be downloaded */
+} RemoteFiles;
+
+#endif
