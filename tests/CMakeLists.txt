@@ -220,6 +220,14 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)
   endforeach()
+  foreach(test store branch faults gateway suite)
+    add_test(NAME "bucket/${test}" COMMAND tests/bucket/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("bucket/${test}" PROPERTIES LABELS crash TIMEOUT 600)
+  endforeach()
+  add_test(NAME "integration/bucket" COMMAND tests/bucket/faults_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/bucket" PROPERTIES LABELS integration TIMEOUT 1200 ENVIRONMENT SEAWEEDFS=1)
   add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)
@@ -365,7 +373,7 @@ endif()
 # tests repeat them, and are taken from the optimized build. make soak runs them under the sanitizers too.
 list(TRANSFORM configs PREPEND "sql/config/" OUTPUT_VARIABLE sql_configs)
 list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_configs)
-set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
+set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite bucket/suite
   APPEND PROPERTY LABELS optimized)
 # These start hundreds of nodes. Under the sanitizers, cluster/operations and shard/crash repair and move shards too.
 set_property(TEST shard/balance shard/placed shard/repair APPEND PROPERTY LABELS optimized)

@@ -24,6 +24,7 @@ typedef struct Target {
     uint32_t users;
     bool is_waking; /* one thread is at it, and owns `pid` */
     int pid;        /* of the server that this gateway started; 0: none runs */
+    bool is_stopping; /* a second signal would end that server at once */
 } Target;
 
 typedef struct Gateway {

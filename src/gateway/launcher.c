@@ -81,6 +81,7 @@ bool launcher_is_running_locked(Gateway *self, Target *target, bool *has_failed)
     if (target->pid == 0 || !subprocess_has_ended(target->pid, has_failed))
         return target->pid != 0;
     target->pid = 0;
+    target->is_stopping = false;
     target->address[0] = '\0';
     self->servers_count--;
     gateway_say(self,

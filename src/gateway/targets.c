@@ -296,8 +296,10 @@ uint32_t targets_reap(Gateway *gateway, bool stops)
         bool is_running =
             target->is_waking || launcher_is_running_locked(gateway, target, &has_failed);
 
-        if (is_running && !target->is_waking && stops)
+        if (is_running && !target->is_waking && stops && !target->is_stopping) {
+            target->is_stopping = true;
             subprocess_stop(target->pid);
+        }
         running_count += is_running;
         if (is_running || target->users || (!stops && root_find(&gateway->root, target->name))) {
             at = &target->next;

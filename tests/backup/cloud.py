@@ -46,6 +46,7 @@ class Cloud(http.server.ThreadingHTTPServer):
         self.keys, self.revoked, self.used = {}, set(), []
         self.aliases, self.region, self.page_keys = {}, "us-east-1", 1000
         self.token, self.lifetime, self.role_requests = "first-token", 3600, []
+        self.lock = threading.Lock()
         self.before = lambda request: None  # may wait, or raise a Refusal
 
     def issue(self, source):
@@ -149,15 +150,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "uploads" in self.query or "uploadId" in self.query:
             return self.upload(key)
         if self.command == "PUT":
-            objects[key] = self.body
-        elif self.command == "DELETE":
+            with self.server.lock:
+                require("If-None-Match" not in self.headers or key not in objects, 412, "PreconditionFailed")
+                require("If-Match" not in self.headers or key in objects, 404, "NoSuchKey")
+                require("If-Match" not in self.headers or self.headers["If-Match"] == etag(objects[key]), 412, "PreconditionFailed")
+                objects[key] = self.body
+            return 200, {"ETag": etag(self.body)}, ""
+        if self.command == "DELETE":
             objects.pop(key, None)
         else:
-            require(key in objects, 404, "NoSuchKey")
-            require("If-Match" not in self.headers or self.headers["If-Match"] == etag(objects[key]), 412, "PreconditionFailed")
+            data = objects.get(key)
+            require(data is not None, 404, "NoSuchKey")
+            require("If-Match" not in self.headers or self.headers["If-Match"] == etag(data), 412, "PreconditionFailed")
+            if "Range" not in self.headers:
+                return 200, {"ETag": etag(data)}, data
             first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
-            require(first < len(objects[key]), 416, "InvalidRange")
-            return 206, {}, objects[key][first:last + 1]
+            require(first < len(data), 416, "InvalidRange")
+            return 206, {}, data[first:last + 1]
         return ""
 
     def listing(self):

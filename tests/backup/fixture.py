@@ -117,12 +117,12 @@ class Site:
         return re.search(r"logical checksum: (\w+)", output).group(1)
 
 
-def case(test):
+def case(test, kind=Site):
     """Gives a test its Site. Servers that it leaves running must stop cleanly."""
     @functools.wraps(test)
     def run(program):
         with tempfile.TemporaryDirectory(prefix="dbaspot-backup-test-") as root:
-            site = Site(program, root)
+            site = kind(program, root)
             try:
                 test(site)
                 for server in reversed(site.servers):

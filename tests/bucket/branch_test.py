@@ -1,0 +1,200 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Branches: their contents, their independence, the collection of what none of them needs, and who may make them.
+
+    tests/bucket/branch_test.py PROGRAM [TEST...]"""
+
+import copy
+import random
+import threading
+
+from stores import ROUNDS, SEED, Workload, case, equal, error, expect, kill, sql, stored, url, value, wait_for, wire
+
+import web  # isort: skip
+from fixture import archived  # isort: skip
+
+NOW = "select clock_timestamp()"
+
+
+@case
+def test_a_branch_equals_a_restore(site):
+    server = site.open("a", "--archive", site.dest, "--object-store-checkpoint-interval", "300ms")
+    work = Workload(server)
+    site.backup(server)
+    moments = []
+    for _ in range(4 * ROUNDS):
+        work.step(server)
+        work.step(server)
+        moments.append(value(server, NOW))
+    work.insert(server, 1)
+    archived(server)
+    server.stop()
+    sums = set()
+    for i, moment in enumerate(moments):
+        site.branch("create", f"b{i}", "--at", moment)
+        site.open(f"b{i}", "--branch", f"b{i}").stop()
+        site.restore("restored", "--at", moment)
+        equal(site.checksum(f"b{i}"), site.checksum("restored"))
+        equal(site.export(f"e{i}", "--at", moment), site.checksum("restored"))
+        sums.add(site.checksum("restored"))
+    equal(len(sums), len(moments))
+
+
+@case
+def test_a_branch_copies_nothing(site):
+    server = site.open("a")
+    work = Workload(server)
+    work.load(server, 100000)
+    server.stop()
+    before = site.collect()["kept_bytes"]
+    for i in range(20):
+        site.branch("create", f"b{i}")
+    expect(site.collect()["kept_bytes"] - before < before / 20, (before, site.collect()))
+
+
+@case
+def test_reset_and_drop(site):
+    main = site.open("main")
+    sql(main, "create table t as select 1 as v", "select dbaspot_create_branch('dev')")
+    dev = site.open("dev", "--branch", "dev")
+    sql(dev, "update t set v = 2", "select dbaspot_create_branch('child')")
+    sql(main, "update t set v = 3")
+    moment = value(main, NOW)
+    equal([value(server, "table t") for server in (main, dev)], ["3", "2"])
+    equal(sql(dev, "select name, parent, is_current from dbaspot.branches order by 1"),
+          [["child", "dev", "f"], ["dev", "main", "t"], ["main", None, "f"]])
+    sql(main, "select dbaspot_reset_branch('dev')")
+    equal(dev.process.wait(timeout=30), 1)
+    dev = site.open("dev")
+    equal(value(dev, "table t"), "3")
+    dev.stop()
+    sql(main, "update t set v = 4")
+    main.stop()
+    site.branch("reset", "main", "--from", "main", "--at", moment)
+    main = site.open("main")
+    equal(value(main, "table t"), "3")
+    main.stop()
+    for name in ("main", "dev"):
+        site.branch("drop", name)
+    site.branch("drop", "child", fails="only one")
+    site.collect()
+    site.refuse("dev", fails="does not exist")
+    equal(value(site.open("child", "--branch", "child"), "table t"), "2")
+
+
+@case
+def test_bad_requests(site):
+    server = site.open("a")
+    sql(server, "select dbaspot_create_branch('dev')")
+    for call, state in (("create_branch('dev')", "42710"), ("create_branch('A b')", "42602"), ("create_branch('../x')", "42602"),
+                        ("create_branch('')", "42602"), ("create_branch(repeat('x', 64))", "42602"), ("create_branch(null)", "22004"),
+                        ("create_branch('x', 'absent')", "42704"), ("create_branch('x', null, '2001-01-01')", "72000"),
+                        ("create_branch('x', null, '-infinity')", "72000"), ("create_branch('x', null, 'infinity')", "22023"),
+                        ("create_branch('x', null, now() + interval '1 day')", "22023"), ("reset_branch('absent')", "42704"),
+                        ("drop_branch('absent')", "42704"), ("drop_branch('main')", "55006")):
+        equal((call, error(server, f"select dbaspot_{call}")), (call, state))
+    equal(sorted(site.branches()), ["dev", "main"])
+    plain = site.start("plain")
+    equal(error(plain, "select dbaspot_create_branch('x')"), "55000")
+    equal(sql(plain, "table dbaspot.branches"), [])
+
+
+@case
+def test_rest_and_privileges(site):
+    (site.root / "a").mkdir()
+    server = web.Server(site.program, "--object-store", str(site.store), directory=str(site.root / "a"))
+    site.servers.append(server)
+    server.rows(web.ROLES)
+    admin, clerk = web.Api(server), web.Api(server, "clerk")
+    admin.ok("POST /v1/branches", {"name": "dev"})
+    admin.fails(400, "42710", "POST /v1/branches", {"name": "dev"})
+    admin.fails(400, "42602", "POST /v1/branches", {"name": "x'); drop role clerk; --"})
+    admin.ok("POST /v1/branches/dev/reset", {"from": "main", "at": value(server, NOW)})
+    equal([row[0] for row in admin.ok("GET /v1/branches")["rows"]], ["main", "dev"])
+    for route, body in (("GET /v1/branches", None), ("POST /v1/branches", {"name": "mine"}), ("POST /v1/branches/dev/reset", {}),
+                        ("DELETE /v1/branches/dev", None)):
+        clerk.fails(403, "42501", route, body)
+    for statement in ("select dbaspot_collect_objects()", "select dbaspot_forget_history()", "table dbaspot.object_store"):
+        equal(error(server, statement, user="clerk"), "42501")
+    admin.ok("DELETE /v1/branches/dev")
+    equal(list(site.branches()), ["main"])
+
+
+@case
+def test_a_branch_leaves_the_streams_of_its_parent_alone(site):
+    source = site.start("source")
+    sql(source, "create table t (k int primary key)", "create publication p for table t")
+    main = site.open("main")
+    sql(main, "create table t (k int primary key)", f"create subscription s connection '{url(source)}' publication p",
+        "select pg_create_logical_replication_slot('mine', 'pgoutput')")
+    sql(source, "insert into t values (1)")
+    wait_for(lambda: sql(main, "table t") == [["1"]], "the first row")
+    sql(main, "select dbaspot_create_branch('dev')")
+    dev = site.open("dev", "--branch", "dev")
+    print(sql(dev, "table pg_replication_slots"))
+    equal(sql(dev, "select subenabled, subslotname, (select count(*) from pg_replication_slots) from pg_subscription"), [["f", None, "0"]])
+    sql(dev, "drop subscription s")
+    sql(source, "insert into t values (2)")
+    wait_for(lambda: value(main, "select count(*) from t") == "2", "the second row")
+    equal(sql(dev, "table t"), [["1"]])
+    equal(value(main, "select count(*) from pg_replication_slots"), "1")
+
+
+@case
+def test_random_branching(site):
+    """Branches come, change, crash and go while two collectors run. None loses anything, and in the end nothing is left over."""
+    flags = ("--history-retention", "0", "--object-store-checkpoint-interval", "50ms", "--object-store-cache-size", "1MB")
+    chance, servers = random.Random(SEED), {"main": site.open("main", *flags)}
+    models, done, failures = {"main": Workload(servers["main"])}, threading.Event(), []
+
+    def collect():
+        try:
+            while not done.wait(0.1):
+                site.collect()
+        except wire.Failed as failure:
+            failures.append(failure)
+    collectors = [threading.Thread(target=collect) for _ in range(2)]
+    for collector in collectors:
+        collector.start()
+    try:
+        for step in range(25 * ROUNDS):
+            name, action = chance.choice(sorted(servers)), chance.randrange(8)
+            if action < 2 and len(servers) < 4:
+                child = f"b{step}"
+                sql(servers[name], f"select dbaspot_create_branch('{child}')")
+                models[child] = copy.deepcopy(models[name])
+                name, servers[child] = child, site.open(child, "--branch", child, *flags)
+            elif action == 2 and len(servers) > 1:
+                kill(servers.pop(name))
+                site.branch("drop", name)
+                continue
+            elif action == 3:
+                stored(servers[name])
+                kill(servers[name])
+                site.lose(name)
+                servers[name] = site.open(name, "--branch", name, "--force", *flags)
+            else:
+                models[name].step(servers[name])
+            equal(sql(servers[name], Workload.QUERY), models[name].expected())
+    finally:
+        done.set()
+        for collector in collectors:
+            collector.join()
+    equal(failures, [])
+    last = chance.choice(sorted(servers))
+    sql(servers[last], "drop table t", "vacuum")
+    for name, server in servers.items():
+        if name != last:
+            equal(sql(server, Workload.QUERY), models[name].expected())
+            server.stop()
+            site.checksum(name)
+            site.branch("drop", name)
+    sql(servers[last], "vacuum", "select dbaspot_forget_history()")
+    servers[last].stop()
+    site.collect()
+    left = {str(path): path.stat().st_size for path in site.store.rglob("*") if path.is_file()}
+    expect(sum(left.values()) < 300000, left)
+
+
+if __name__ == "__main__":
+    wire.main()

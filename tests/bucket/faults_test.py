@@ -1,0 +1,207 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A server whose S3 store fails, stalls and loses answers. A proxy makes the faults. Behind it is the model of S3 in
+tests/backup/cloud.py, or SeaweedFS with SEAWEEDFS=1.
+
+    tests/bucket/faults_test.py PROGRAM [TEST...]"""
+
+import contextlib
+import functools
+import http.server
+import os
+import random
+import subprocess
+import threading
+
+from stores import ROUNDS, SEED, Client, Workload, case, equal, error, expect, kill, sql, status, stored, value, wait_for, wire
+
+import cloud  # isort: skip
+import s3_test  # isort: skip
+
+PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION = range(5)
+
+
+class Relay(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def forward(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        fault = self.server.choose(self)
+        self.server.flows.wait()
+        status_code, etag, answer = (503, None, b"") if fault in (REFUSE, DROP_REQUEST) else s3_test.request(
+            self.server.target, self.command, self.path, body, dict(self.headers))
+        if fault in (DROP_REQUEST, DROP_ANSWER):
+            self.close_connection = True
+            return
+        self.send_response(200 if fault == IGNORE_CONDITION and status_code == 412 else status_code)
+        self.send_header("Content-Length", str(len(answer)))
+        self.send_header("ETag", etag or '"none"')
+        self.end_headers()
+        self.wfile.write(answer)
+
+    def __getattr__(self, name):
+        if name.startswith("do_"):
+            return self.forward
+        raise AttributeError(name)
+
+    def log_message(self, *_):
+        pass
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def __init__(self, target):
+        super().__init__(("127.0.0.1", 0), Relay)
+        self.target, self.flows, self.choose = target, threading.Event(), lambda request: PASS
+        self.flows.set()
+
+    def handle_error(self, request, client_address):
+        pass  # a client has hung up
+
+
+def behind_proxy(test):
+    @case
+    @functools.wraps(test)
+    def run(site):
+        with contextlib.ExitStack() as stack:
+            model = stack.enter_context(cloud.running(site.root))
+            if os.environ.get("SEAWEEDFS"):
+                port, site.store = stack.enter_context(s3_test.seaweedfs(site.root / "weed"))["s3.port"], "s3://backups/a b"
+                os.environ.update(AWS_ACCESS_KEY_ID=s3_test.KEY_ID, AWS_SECRET_ACCESS_KEY=s3_test.SECRET)
+            else:
+                port, site.store, model.page_keys = model.server_port, "s3://bucket/a b", 7
+                os.environ.update(model.static_keys())
+            proxy = stack.enter_context(Proxy(port))
+            threading.Thread(target=proxy.serve_forever, args=(0.05,), daemon=True).start()
+            stack.callback(proxy.shutdown)
+            stack.callback(proxy.flows.set)
+            os.environ["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_port}"
+            test(site, proxy)
+            for server in site.servers:
+                if server.process.returncode is None:
+                    server.stop()
+    return run
+
+
+@behind_proxy
+def test_flaky_store(site, proxy):
+    """No request fails twice in a row, so retries hide every fault. A lost answer must not be taken for another owner."""
+    chance, failed = random.Random(SEED), set()
+
+    def choose(request):
+        name = request.command + request.path
+        if name in failed or chance.randrange(12):
+            failed.discard(name)
+            return PASS
+        failed.add(name)
+        return chance.choice((REFUSE, DROP_REQUEST, DROP_ANSWER, DROP_ANSWER))
+    proxy.choose = choose
+    flags = ("--commit-to", "store", "--object-store-cache-size", "1MB", "--force")
+    server = site.open("a", *flags)
+    work = Workload(server)
+    for turn in range(2 * ROUNDS):
+        work.load(server)
+        for _ in range(4):
+            work.step(server)
+        sql(server, f"select dbaspot_create_branch('b{turn}')", "select dbaspot_forget_history()")
+        kill(server)
+        site.lose("a")
+        server = site.open("a", *flags)
+        equal(sql(server, work.QUERY), work.expected())
+    server.stop()
+    equal(site.export("plain", "--branch", f"b{turn}"), site.checksum("a"))
+
+
+@behind_proxy
+def test_outage_with_commits_to_the_disk(site, proxy):
+    server = site.open("a")
+    work = Workload(server)
+    work.load(server)
+    sql(server, "create table hot (v int)")
+    server.stop()
+    server = site.open("b")
+    proxy.flows.clear()
+    sql(server, "insert into hot values (1)")
+    with Client(server) as client:
+        client.rows("set statement_timeout = 300")
+        equal(wire.error_of(client.run(work.QUERY)), "57014")
+        equal(client.rows("table hot"), [["1"]])
+    proxy.choose = lambda request: REFUSE
+    proxy.flows.set()
+    equal(error(server, work.QUERY), "58030")
+    sql(server, "insert into hot values (2)")
+    wait_for(lambda: status(server, "error"), "the view to show the error")
+    proxy.choose = lambda request: PASS
+    wait_for(lambda: error(server, work.QUERY) is None and not status(server, "error"), "the recovery")
+    stored(server)
+    kill(server)
+    server = site.open("c", "--force")
+    equal((sql(server, work.QUERY), value(server, "select sum(v) from hot")), (work.expected(), "3"))
+
+
+@behind_proxy
+def test_an_owner_that_is_cut_off_gives_way(site, proxy):
+    old = site.open("a", "--commit-to", "store")
+    sql(old, "create table t as select 1 as v")
+    site.refuse("b", "--commit-to", "store", fails="another server")
+    proxy.flows.clear()
+    equal(error(old, "update t set v = 2"), "08007")
+    equal(error(old, "table t"), "58030")
+    endpoint, os.environ["AWS_ENDPOINT_URL"] = os.environ["AWS_ENDPOINT_URL"], f"http://127.0.0.1:{proxy.target}"
+    new = site.open("b", "--commit-to", "store")
+    os.environ["AWS_ENDPOINT_URL"] = endpoint
+    sql(new, "update t set v = v + 10")
+    proxy.flows.set()
+    equal(old.process.wait(timeout=60), 1)
+    new.stop()
+    equal(value(site.open("c"), "table t"), "11")
+
+
+@behind_proxy
+def test_of_competing_servers_one_wins(site, _):
+    site.open("first").stop()
+    rivals = [subprocess.Popen([site.program, "server", "--data", site.data(f"r{i}"), "--listen", "127.0.0.1:0", "--object-store", site.store],
+                               stderr=subprocess.DEVNULL) for i in range(4)]
+    try:
+        wait_for(lambda: [rival.poll() for rival in rivals].count(1) == 3, "three to give up")
+        wait_for(lambda: site.branches()["main"]["state"] == "open", "the winner")
+        equal([rival.poll() for rival in rivals].count(None), 1)
+    finally:
+        for rival in rivals:
+            rival.kill()
+            rival.wait()
+
+
+@behind_proxy
+def test_a_store_without_conditions_is_refused(site, proxy):
+    proxy.choose = lambda request: IGNORE_CONDITION
+    site.refuse("a", fails="condition")
+
+
+@behind_proxy
+def test_an_interrupted_move_loses_nothing(site, proxy):
+    server = site.start("a")
+    work = Workload(server)
+    work.load(server)
+    server.stop()
+    before, is_uploading = site.checksum("a"), threading.Event()
+
+    def choose(request):
+        if request.command == "PUT" and "/objects/" in request.path:
+            is_uploading.set()
+        return DROP_ANSWER if is_uploading.is_set() else PASS
+    proxy.choose = choose
+    with subprocess.Popen([site.program, "server", "--data", site.data("a"), "--listen", "127.0.0.1:0", "--object-store", site.store],
+                          stderr=subprocess.DEVNULL) as mover:
+        uploaded = is_uploading.wait(60)
+        mover.kill()
+    expect(uploaded, "nothing was uploaded")
+    proxy.choose = lambda request: PASS
+    site.open("a").stop()
+    equal(site.export("b"), before)
+
+
+if __name__ == "__main__":
+    wire.main()

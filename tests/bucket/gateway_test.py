@@ -1,0 +1,212 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The gateway: waking and suspending, choosing a branch, several gateways, launchers and metering.
+
+    tests/bucket/gateway_test.py PROGRAM [TEST...]"""
+
+import concurrent.futures
+import contextlib
+import os
+import random
+import re
+import signal
+import ssl
+import subprocess
+import time
+
+from stores import ROUNDS, SEED, Client, case, equal, error, expect, sql, value, wait_for, wire
+
+
+class Gateway:
+    def __init__(self, site, name, *flags, has_rivals=False):
+        self.has_rivals = has_rivals
+        self.directory = site.root / name
+        self.log = site.root / f"{name}.log"
+        place = () if "--launcher" in flags else ("--data", self.directory)
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                [site.program, "gateway", "--object-store", site.store, "--listen", "127.0.0.1:0", *place, *map(str, flags)], stderr=log)
+        site.servers.append(self)
+        wait_for(lambda: "gateway listening" in self.text() or self.process.poll() is not None, "the gateway")
+        self.port = int(re.search(r"gateway listening on 127.0.0.1:(\d+)", self.text())[1])
+
+    def text(self):
+        return self.log.read_text()
+
+    def stop(self):
+        """A server may fail only because another gateway's was first."""
+        self.process.terminate()
+        expect(self.process.wait(timeout=60) == 0 and "Sanitizer" not in self.text(), self.text())
+        expect(self.has_rivals or "has failed" not in self.text(), self.text())
+
+
+def on(gateway, branch, statement, **parameters):
+    with Client(gateway, options=f"-c branch={branch}", **parameters) as client:
+        return client.rows(statement)
+
+
+def refusal(gateway, **parameters):
+    try:
+        Client(gateway, **parameters).close()
+    except wire.Refused as refused:
+        return refused.fields["C"]
+    return None
+
+
+def await_sleep(site, branch="main"):
+    wait_for(lambda: site.branches()[branch]["state"] == "released", f"{branch} to sleep")
+
+
+@case
+def test_wake_and_suspend(site):
+    gateway = Gateway(site, "g", "--suspend-after", "1s")
+    sql(gateway, "create table t as select 1 as v; select dbaspot_create_branch('dev')")
+    on(gateway, "dev", "update t set v = 2")
+    with Client(gateway) as idle, Client(gateway, options="-c branch=dev") as busy:
+        busy.rows("begin; update t set v = 3")
+        equal(wire.error_of(idle.until_closed()), "57P01")
+        await_sleep(site)
+        wait_for(lambda: 'branch "main" is asleep' in gateway.text(), "the server's exit")
+        time.sleep(1)
+        busy.rows("commit")
+    await_sleep(site, "dev")
+    equal((sql(gateway, "table t"), on(gateway, "dev", "table t")), ([["1"]], [["3"]]))
+    equal(refusal(gateway, options="-c branch=absent"), "3D000")
+    equal(refusal(gateway, options="-c branch=../x"), "3D000")
+
+
+@case
+def test_no_commit_is_lost_at_a_suspension(site):
+    """Clients of two gateways come just when the server goes to sleep."""
+    gateways = [Gateway(site, name, "--suspend-after", "100ms", "--wakes-per-second", "1000", has_rivals=True) for name in "gh"]
+
+    def insert(number):
+        chance, acknowledged = random.Random(SEED + number), []
+        for key in range(number, 30 * ROUNDS, 3):
+            time.sleep(chance.uniform(0, 0.6))
+            with contextlib.suppress(EOFError, ConnectionError), Client(chance.choice(gateways)) as client:
+                state = wire.error_of(client.run(f"insert into t values ({key})"))
+                expect(state in (None, "57P01"), state)
+                acknowledged += [] if state else [key]
+        return acknowledged
+    with Client(gateways[0], start=False) as client:
+        client.send(client.startup(), wire.query("create table t (k int)"))
+        equal(wire.error_of(client.until_ready() + client.until_ready()), None)
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        acknowledged = [key for keys in pool.map(insert, range(3)) for key in keys]
+    for gateway in gateways:
+        gateway.stop()
+    expect(acknowledged, "no commit")
+    equal(set(acknowledged) - {int(row[0]) for row in sql(site.open("last"), "table t")}, set())
+
+
+@case
+def test_tls_names_the_branch(site):
+    certificates = site.root / "certificates"
+    site.run("cert", "ca", certificates)
+    site.run("cert", "server", certificates, "db.test", "dev.db.test", "main.db.test")
+    gateway = Gateway(site, "g", "--domain", "db.test", "--", "--ssl-cert-file", certificates / "server.db.test.crt",
+                      "--ssl-key-file", certificates / "server.db.test.key")
+    sql(gateway, "select dbaspot_create_branch('dev')")
+    context = ssl.create_default_context(cafile=certificates / "ca.crt")
+
+    def connect(host, **parameters):
+        client = Client(gateway, start=False)
+        client.send(wire.int32(8) + wire.int32(80877103))
+        equal(client.socket.recv(1), b"S")
+        client.socket = context.wrap_socket(client.socket, server_hostname=host)
+        client.send(client.startup(**parameters))
+        return client, wire.error_of(client.until_ready())
+    for host, branch in (("dev.db.test", "dev"), ("main.db.test", "main"), ("db.test", "main")):
+        with connect(host)[0] as client:
+            equal(client.rows("select branch, ssl, host(inet_client_addr()) from dbaspot.object_store, pg_stat_ssl where pid = pg_backend_pid()"),
+                  [[branch, "t", "127.0.0.1"]])
+    client, state = connect("main.db.test", options="-c branch=dev")
+    client.close()
+    expect(state, "the client has reached another branch than it asked for")
+
+
+@case
+def test_cancel_and_authentication(site):
+    rules = site.root / "hba"
+    rules.write_text("local all all trust\nhost all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+    gateway = Gateway(site, "g", "--", "--hba-file", rules)
+    sql(gateway, "create role clerk login password 'secret'", "select dbaspot_create_branch('dev')")
+    equal(on(gateway, "dev", "select current_user", user="clerk", password="secret"), [["clerk"]])
+    with Client(gateway, start=False) as client:
+        client.send(client.startup(user="clerk"))
+        equal(client.receive().body[:4], wire.int32(10))
+    with Client(gateway, options="-c branch=dev") as client:
+        client.send(wire.query("select pg_sleep(100)"))
+        wait_for(lambda: on(gateway, "dev", "select count(*) from pg_stat_activity where query like 'select pg_sleep%'") == [["1"]], "the query")
+        wire.cancel(gateway, client)
+        equal(wire.error_of(client.until_ready()), "57014")
+
+
+@case
+def test_limits_and_garbage(site):
+    gateway = Gateway(site, "g", "--max-servers", "1")
+    sql(gateway, "select dbaspot_create_branch('dev')")
+    equal(refusal(gateway, options="-c branch=dev"), "53300")
+    chance = random.Random(SEED)
+    for opening in (b"", b"\0", wire.int32(-1) * 4, wire.int32(1 << 30) * 4, b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\xff\xff" + chance.randbytes(99),
+                    *(wire.int32(40) + wire.int32(196608) + chance.randbytes(32) for _ in range(20))):
+        with Client(gateway, start=False) as client:
+            client.send(opening)
+    equal(value(gateway, "select 1"), "1")
+
+
+@case
+def test_a_crashed_server_is_started_again(site):
+    gateway = Gateway(site, "g")
+    sql(gateway, "create table t as select 1 as v")
+    children = [pid for task in os.listdir(f"/proc/{gateway.process.pid}/task")
+                for pid in (site.root / f"/proc/{gateway.process.pid}/task/{task}/children").read_text().split()]
+    equal(len(children), 1)
+    os.kill(int(children[0]), signal.SIGKILL)
+    wait_for(lambda: "has failed" in gateway.text(), "the gateway to notice")
+    equal(value(gateway, "table t"), "1")
+    gateway.log.write_text("")
+
+
+@case
+def test_launcher(site):
+    launcher = site.root / "launch"
+    launcher.write_text(f"#!/bin/sh\n{site.program} server --data $(mktemp -d {site.root}/pod.XXXXXX) --object-store {site.store} --branch $1"
+                        f" --commit-to store --behind-gateway --suspend-after 1s --listen 127.0.0.1:0 >>{site.root}/pods.log 2>&1 &\n")
+    launcher.chmod(0o700)
+    gateway = Gateway(site, "g", "--launcher", launcher)
+    for count in "12":
+        equal(value(gateway, "create table if not exists t (); insert into t default values; select count(*) from t"), count)
+        await_sleep(site)
+    equal(len(list(site.root.glob("pod.*"))), 2)
+
+
+@case
+def test_expiry_wakes_a_branch(site):
+    gateway = Gateway(site, "g", "--suspend-after", "500ms", "--look-interval", "200ms", "--", "--retention-interval", "50ms")
+    sql(gateway, "create table t (at timestamptz) with (expire_column = at, expire_after = '3 seconds'); insert into t values (now())")
+    wait_for(lambda: gateway.text().count('branch "main" is asleep') >= 2, "a second sleep")
+    gateway.stop()
+    equal(value(site.open("a", "--retention-interval", "1d"), "select count(*) from t"), "0")
+
+
+@case
+def test_usage(site):
+    server = site.open("a")
+    sql(server, "select dbaspot.create_tenant('acme'), dbaspot.create_tenant('other')", "alter role acme login", "create database acme owner acme")
+    with Client(server, user="acme", database="acme") as client:
+        client.rows("create table t as select g, md5(g::text) from generate_series(1, 20000) g; table t")
+    server.stop()
+    server = site.open("b")
+    with Client(server, user="acme", database="acme") as client:
+        equal(client.rows("select tenant, sum(sent_bytes) > 640000, sum(cpu_seconds) > 0 from dbaspot.usage group by 1"), [["acme", "t", "t"]])
+    equal(value(server, "select sum(sent_bytes) > 640000 and sum(awake_seconds) > 0 from dbaspot.usage where tenant is null"), "t")
+    sql(server, "create role clerk login")
+    equal(error(server, "table dbaspot.object_store", user="clerk"), "42501")
+    with Client(server, user="clerk") as client:
+        equal(client.rows("table dbaspot.usage"), [])
+
+
+if __name__ == "__main__":
+    wire.main()
