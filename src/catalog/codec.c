@@ -15,9 +15,11 @@
 /* Format 1 had no privileges, limits, foreign keys and types, format 2 no check options and INCLUDE
    columns, format 3 no sampled rows, format 4 no `since`, format 5 no composite types, collations
    and index methods; they are read, not written. Format 7 adds the collations of index keys. Format
-   8 adds what PostgreSQL 16 to 18 added to columns, constraints and memberships. Only objects that
-   need format 7 or 8 are written in it, so a program that cannot maintain them refuses them. */
-#define FORMAT                        8
+   8 adds what PostgreSQL 16 to 18 added to columns, constraints and memberships, and format 9 what
+   table inheritance needs. Only objects that need one of these formats are written in it, so a
+   program that cannot maintain them refuses them. */
+#define FORMAT                        9
+#define FORMAT_POSTGRES_18            8
 #define FORMAT_KEY_COLLATIONS         7
 #define FORMAT_WITHOUT_KEY_COLLATIONS 6
 #define FORMAT_MIN                    1
@@ -213,6 +215,8 @@ static void code_column(Coder *c, Column *column)
     code(c, &column->is_virtual);
     code_str(c, &column->not_null_name);
     code_str(c, &column->not_null_comment);
+    if (c->format >= 9)
+        code(c, &column->only_inherited);
 }
 
 static void code_columns(Coder *c, uint32_t *count, const Column **columns)
@@ -434,6 +438,10 @@ static void code_checks(Coder *c, uint32_t *count, const CheckConstraint **out)
             continue;
         code(c, &checks[i].not_enforced);
         code(c, &checks[i].not_null_attnum);
+        if (c->format < 9)
+            continue;
+        code(c, &checks[i].no_inherit);
+        code(c, &checks[i].only_inherited);
     }
     keep(c, *out, checks);
 }
@@ -709,31 +717,39 @@ static void code_rest(Coder *c, Object *object)
 static char index_format(const Index *index)
 {
     if (index->is_temporal)
-        return FORMAT;
+        return FORMAT_POSTGRES_18;
     return index_is_collated(index) ? FORMAT_KEY_COLLATIONS : FORMAT_WITHOUT_KEY_COLLATIONS;
 }
 
 static char table_format(const Table *table)
 {
     char format = FORMAT_WITHOUT_KEY_COLLATIONS;
-    bool is_newest = false;
+    bool needs_18 = false;
 
     for (uint32_t i = 0; i < table->indexes_count; i++)
         format = MAX(format, index_format(table->indexes[i]));
     for (uint32_t i = 0; i < table->columns_count; i++)
-        is_newest |= table->columns[i].is_virtual || table->columns[i].not_null_name.len;
+        needs_18 |= table->columns[i].is_virtual || table->columns[i].not_null_name.len;
     for (uint32_t i = 0; i < table->checks_count; i++)
-        is_newest |= table->checks[i].not_enforced || table->checks[i].not_null_attnum;
+        needs_18 |= table->checks[i].not_enforced || table->checks[i].not_null_attnum;
     for (uint32_t i = 0; i < table->foreign_keys_count; i++)
-        is_newest |= table->foreign_keys[i].not_enforced || table->foreign_keys[i].has_period;
-    return is_newest ? FORMAT : format;
+        needs_18 |= table->foreign_keys[i].not_enforced || table->foreign_keys[i].has_period;
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].only_inherited)
+            return FORMAT;
+    }
+    for (uint32_t i = 0; i < table->checks_count; i++) {
+        if (table->checks[i].no_inherit || table->checks[i].only_inherited)
+            return FORMAT;
+    }
+    return needs_18 ? MAX(format, FORMAT_POSTGRES_18) : format;
 }
 
 static char role_format(const Role *role)
 {
     for (uint32_t i = 0; i < role->memberships_count; i++) {
         if (role->memberships[i].cannot_set || role->memberships[i].inherit != INHERIT_AS_MEMBER)
-            return FORMAT;
+            return FORMAT_POSTGRES_18;
     }
     return FORMAT_WITHOUT_KEY_COLLATIONS;
 }

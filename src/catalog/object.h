@@ -103,6 +103,7 @@ typedef struct Column {
     Oid domain;      /* its type as declared, where that is a domain; `type` is what it rests on */
     Oid collation;   /* 0: the type's default */
     bool is_virtual; /* GENERATED_STORED, but declared without STORED */
+    bool only_inherited; /* its table has it from parents and does not declare it itself */
     Str not_null_name, not_null_comment; /* catalog/constraint/not_null.h */
 } Column;
 
@@ -120,6 +121,8 @@ typedef struct CheckConstraint {
     Str comment;
     bool not_enforced;        /* implies not_valid */
     uint32_t not_null_attnum; /* it stands for NOT NULL … NOT VALID of that column; 0: it is none */
+    bool no_inherit;
+    bool only_inherited; /* as for a column */
 } CheckConstraint;
 
 /* A label's value orders it among the others. */

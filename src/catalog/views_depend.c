@@ -7,7 +7,7 @@
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/routine.h"
 #include "catalog/stream/publication.h"
@@ -16,6 +16,7 @@
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 #include "types/search/config.h"
+#include "types/range/range.h"
 
 #include <stdlib.h>
 
@@ -219,7 +220,10 @@ static void write_partition_depends(const ViewWalk *walk, const Object *table)
     const PartitionKey *key = catalog_partition_key(walk->catalog, writer_scope(w), table->oid);
     const Object *parent = view_partition_parent(w, table);
     Part self = {CLASS_RELATION, table->oid, 0};
+    ClassObjects links = inheritance_links(walk->catalog, writer_scope(w), table->oid);
 
+    for (uint32_t i = 0; i < links.count; i++)
+        write_depend(w, self, (Part){CLASS_RELATION, links.data[i]->parent, 0}, "n");
     if (parent)
         write_depend(w, self, (Part){CLASS_RELATION, parent->oid, 0}, "a");
     for (uint32_t i = 0; key && i < key->columns_count; i++)
@@ -400,6 +404,8 @@ static bool write_type_depends(void *arg, const Object *object)
     Oid base = type->base_domain ? type->base_domain : type->base.oid;
 
     write_depend(w, self, (Part){CLASS_SCHEMA, object->schema, 0}, "n");
+    if (!type->is_domain && type_is_multirange(object->oid))
+        write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "i");
     if (!type->is_domain)
         write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
     else if (base >= OID_USER_MIN)
@@ -427,6 +433,7 @@ static void write_edge(const ViewWalk *walk, Part self, Dependency edge)
     on.column = (int)edge.attnum;
     write_depend(walk->writer, self, on,
                  !edge.automatic                  ? "n"
+                 : user_range_bound_type(used->oid) ? "i"
                  : used->kind == OBJECT_EXTENSION ? "e"
                                                   : "a");
 }

@@ -421,7 +421,7 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
                                                 : 0);
     if (row->relation >= OID_USER_MIN && row->number > 0) {
         write_tuning(w, row);
-        view_partition_attribute(w, row->relation);
+        view_partition_attribute(w, row->relation, row->name);
         writer_column_acl(w, row->relation, row->number);
     } else {
         writer_null(w);

@@ -18,6 +18,7 @@
 #include "types/cast.h"
 #include "types/geometry/shape.h"
 #include "types/range/range.h"
+#include "catalog/types/collation.h"
 
 #include <stdio.h>
 
@@ -214,20 +215,36 @@ Status view_pg_type(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     return view_user_types(ctx, writer, catalog);
 }
 
-Status view_pg_range(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog UNUSED)
+static void write_range(RowWriter *writer, const TypeInfo *type)
+{
+    if (type->ops != &range_ops)
+        return;
+    const OpClass *opclass = opclass_of(METHOD_BTREE, 0, type->subtype);
+
+    writer_int(writer, type->oid);
+    writer_int(writer, type->subtype);
+    writer_int(writer, range_type_over(type->oid));
+    writer_int(writer, opclass ? opclass->oid : 0);
+    if (type_is_collatable(type->subtype))
+        writer_int(writer_override(writer, "rngcollation"), OID_COLLATION_C);
+    writer_end(writer);
+}
+
+static bool write_user_range(void *writer, const Object *type)
+{
+    if (user_range_bound_type(type->oid))
+        write_range(writer, type_info(type->oid));
+    return true;
+}
+
+Status view_pg_range(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
 {
     uint32_t count;
     const TypeInfo *types = type_rows(&count);
 
-    for (uint32_t i = 0; i < count; i++) {
-        if (types[i].ops != &range_ops)
-            continue;
-        writer_int(writer, types[i].oid);
-        writer_int(writer, types[i].subtype);
-        writer_int(writer, range_type_over(types[i].oid));
-        writer_int(writer, opclass_of(METHOD_BTREE, 0, types[i].subtype)->oid);
-        writer_end(writer);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        write_range(writer, &types[i]);
+    catalog_each(catalog, OBJECT_TYPE, write_user_range, writer);
     return OK;
 }
 

@@ -10,11 +10,12 @@
 #include "commands/class/class_ddl.h"
 #include "commands/event/ddl_log.h"
 #include "commands/incremental/incremental_ddl.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
+#include "types/range/range.h"
 
 #define REPORTED_MAX 100
 
@@ -330,6 +331,14 @@ done:
 
 static Status add_table_parts(DropSet *set, const Table *table)
 {
+    Tables children = inheritance_children(set->d->catalog, set->d->scope, table->object.oid);
+
+    for (uint32_t i = 0; i < children.count; i++) {
+        Status st =
+            add_dependent(set, &children.data[i]->object, ddl_describe(set->d, &table->object));
+        if (st != OK)
+            return st;
+    }
     for (uint32_t i = 0; i < set->sequences.count; i++) {
         if (set->sequences.data[i]->owned_by_table == table->object.oid)
             add_unasked(set, &set->sequences.data[i]->object);
@@ -487,6 +496,19 @@ done:
     return st;
 }
 
+/* The range type that came with this multirange type, constructor or cast; else 0. */
+static Oid range_owning(const Object *object)
+{
+    const ClassObject *member = object_class(object->kind) ? (const ClassObject *)object : NULL;
+    Oid type = object->kind == OBJECT_TYPE && (object->oid & RANGE_MULTIRANGE_DELTA) ? object->oid : 0;
+
+    for (uint32_t i = 0; member && i < member->depends_count; i++) {
+        if (member->depends[i].automatic && user_range_bound_type(member->depends[i].oid))
+            type = member->depends[i].oid;
+    }
+    return user_range_bound_type(type) ? type & ~RANGE_MULTIRANGE_DELTA : OID_INVALID;
+}
+
 /* What may go only together with its owner. */
 static Status check_owner(DropSet *set, const DropItem *item)
 {
@@ -513,6 +535,9 @@ static Status check_owner(DropSet *set, const DropItem *item)
         if (trigger->inherited_from &&
             catalog_partition(d->catalog, d->scope, trigger->head.parent))
             owner = ddl_describe(d, catalog_by_oid(d->catalog, trigger->inherited_from));
+    } else if (range_owning(item->object)) {
+        if (!contains(set, range_owning(item->object)))
+            owner = ddl_describe(d, catalog_by_oid(d->catalog, range_owning(item->object)));
     } else if (item->object->kind == OBJECT_SEQUENCE) {
         const Sequence *sequence = (const Sequence *)item->object;
         const Table *table =
@@ -548,6 +573,10 @@ static Status add_dependents(DropSet *set, const Object *object)
     case OBJECT_TABLE: return add_table_parts(set, (const Table *)object);
     case OBJECT_INDEX:
         return add_partitions(set, ((const Index *)object)->table, (const Index *)object);
+    case OBJECT_TYPE:
+        if (user_range_bound_type(object->oid))
+            add_unasked(set, catalog_by_oid(set->d->catalog, object->oid ^ RANGE_MULTIRANGE_DELTA));
+        return OK;
     case OBJECT_PARTITION_KEY:
         return add_dependent(set,
                              catalog_by_oid(set->d->catalog, ((const ClassObject *)object)->parent),

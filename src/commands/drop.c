@@ -6,7 +6,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/sharding.h"
@@ -350,7 +350,15 @@ Status ddl_truncate(Ddl *d, const AstTruncate *ast)
         TRY(ddl_open(d, &ref->name, spec, &object));
         if (ref->only && catalog_partition_key(d->catalog, d->scope, object->oid))
             FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot truncate only a partitioned table");
-        array_push(d->scope, &tables, object->oid);
+        OidList family = {0};
+
+        array_push(d->scope, &family, object->oid);
+        if (!ref->only)
+            TRY(ddl_open_descendants(d, object->oid, TABLE_ACCESS_EXCLUSIVE, &family));
+        for (uint32_t k = 0; k < family.count; k++) {
+            if (!is_listed(&tables, family.data[k]))
+                array_push(d->scope, &tables, family.data[k]);
+        }
     }
     for (uint32_t i = 0; i < tables.count; i++)
         TRY(ddl_open_partitions(d, tables.data[i], TABLE_ACCESS_EXCLUSIVE, &tables));

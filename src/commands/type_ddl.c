@@ -44,7 +44,7 @@ static Status open_type(Ddl *d, const AstName *name, bool domain, UserType *out)
     TRY(ddl_check_owner(d, &type->object));
     TRY(ddl_lock(d, type->object.oid, TABLE_ACCESS_EXCLUSIVE));
     TRY(ddl_find_type(d, name, false, &type));
-    if (type->is_domain != domain || type_is_composite(type->object.oid))
+    if (type->is_domain != domain || (!domain && type_info(type->object.oid)->category != 'E'))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, domain ? "%s is not a domain" : "%s is not an enum",
              ddl_written_name(d, name));
     *out = *type;
@@ -52,7 +52,7 @@ done:
     return st;
 }
 
-static Status check_new_name(Ddl *d, const AstName *name, Oid *schema)
+Status ddl_new_type_name(Ddl *d, const AstName *name, Oid *schema)
 {
     Status st = OK;
 
@@ -92,7 +92,7 @@ Status ddl_create_enum(Ddl *d, const AstCreateEnum *ast)
     UserType type = {.labels = labels};
     Oid schema;
 
-    TRY(check_new_name(d, &ast->name, &schema));
+    TRY(ddl_new_type_name(d, &ast->name, &schema));
     type.object = ddl_new_object(d, OBJECT_TYPE, schema, ast->name.name);
     type.object.oid = catalog_new_type_oid(d->catalog);
     for (uint32_t i = 0; i < ast->labels.count; i++) {
@@ -278,7 +278,7 @@ Status ddl_create_domain(Ddl *d, const AstCreateDomain *ast)
     const UserType *below;
     Oid schema;
 
-    TRY(check_new_name(d, &ast->name, &schema));
+    TRY(ddl_new_type_name(d, &ast->name, &schema));
     type.object = ddl_new_object(d, OBJECT_TYPE, schema, ast->name.name);
     TRY(sql_bind_type(d->ctx, d->scope, d->bind, ast->type, &type.base, &below));
     if (type_info(type.base.oid)->category == 'P')

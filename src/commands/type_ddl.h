@@ -17,6 +17,11 @@ Status ddl_edit_domain_check(Ddl *d, const AstObject *ast, const Str *name, cons
 /* The table of one column, "value", over which a domain's checks are bound. */
 const Table *ddl_value_table(Scope *scope, const UserType *type);
 
+/* Finds the schema for a new type; 42710 if the name is taken. */
+Status ddl_new_type_name(Ddl *d, const AstName *name, Oid *schema);
+Status ddl_create_range(Ddl *d, const AstCreateRange *ast);
+/* An unused oid for a range type over these bounds (types/range/range.h); 54000 if none is left. */
+Status ddl_new_range_oid(Ddl *d, Oid bound_type, Oid *out);
 Status ddl_create_collation(Ddl *d, const AstCreateCollation *ast);
 
 #endif

@@ -5,7 +5,7 @@
 #include "session/table_locks.h"
 
 #include "catalog/acl.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/property/property.h"
 #include "os/clock.h"
 #include "txn/delegated.h"
@@ -85,6 +85,13 @@ static Status lock_all(Session *session, const Object *relation, const AstLock *
         Oid partition = ((const Partition *)partitions.data[i])->table;
         TRY(lock_all(session, catalog_by_oid(session->catalog, partition), ast, false));
     }
+    if (only || relation->kind != OBJECT_TABLE)
+        return OK;
+    Tables family =
+        inheritance_family(session->catalog, session->request.scope, (const Table *)relation);
+
+    for (uint32_t i = 1; i < family.count; i++)
+        TRY(lock_one(session, &family.data[i]->object, ast));
 done:
     return st;
 }

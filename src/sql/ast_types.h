@@ -19,6 +19,12 @@ typedef struct AstCreateComposite {
     AstList columns; /* AstColumnDef */
 } AstCreateComposite;
 
+typedef struct AstCreateRange {
+    AstNode node;
+    AstName name;
+    AstList options; /* AstOption */
+} AstCreateRange;
+
 typedef struct AstCreateCollation {
     AstNode node;
     AstName name;

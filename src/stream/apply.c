@@ -2,6 +2,7 @@
 //
 // Tables and columns are matched by name. As in PostgreSQL, an update or delete that finds no row
 // does nothing. See apply.h.
+#include "catalog/partition/partition.h"
 #include "stream/apply.h"
 
 #include "base/network_bytes.h"
@@ -28,6 +29,7 @@ typedef struct MappedTable {
     Scope *scope, *forms_scope;
     const char *sql_name;
     uint64_t copied_lsn; /* UINT64_MAX: it is not subscribed */
+    const char *only; /* "ONLY " unless the table is partitioned */
     bool is_unique;
     uint32_t count;
     MappedColumn *columns;
@@ -118,6 +120,7 @@ static Status map_table(Applier *self, ByteReader *message)
     *mapped = (MappedTable){.scope = scope,
                             .forms_scope = scope_open(scope, "statements"),
                             .sql_name = scope_strdup(scope, strbuf_c(&self->sql)),
+                            .only = "",
                             .copied_lsn = UINT64_MAX,
                             .count = (uint32_t)network_take_uint(message, 2)};
     mapped->columns = scope_new_array(scope, MappedColumn, mapped->count + 1);
@@ -137,6 +140,8 @@ static Status map_table(Applier *self, ByteReader *message)
         mapped->copied_lsn = 0; /* its first change fails */
     if (!part)
         return OK;
+    if (!catalog_partition_key(catalog, self->scratch, table->oid))
+        mapped->only = "ONLY ";
     TRY(progress_get(self->ctx, catalog, part->head.object.oid, &mapped->copied_lsn));
     TRY(map_columns(self, (const Table *)table, mapped));
 done:
@@ -170,10 +175,11 @@ static void put_statement(StrBuf *sql, const MappedTable *table, const char *for
     uint32_t params = put_conditions(sql, table, bits);
 
     strbuf_clear(sql);
-    strbuf_printf(sql, "%s %s",
+    strbuf_printf(sql, "%s %s%s",
                   *form == 'I'   ? "INSERT INTO"
                   : *form == 'U' ? "UPDATE"
                                  : "DELETE FROM",
+                  *form == 'I' ? "" : table->only,
                   table->sql_name);
     for (uint32_t i = 0; i < table->count; i++) {
         if (!(bits[i] & FORM_SET))
@@ -327,7 +333,7 @@ static Status apply_truncate(Applier *self, ByteReader *message, uint64_t final_
         if (!table || message->bad)
             return malformed(self->ctx);
         if (final_lsn >= table->copied_lsn)
-            strbuf_printf(&self->sql, "%s %s", self->sql.len ? "," : "TRUNCATE", table->sql_name);
+            strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only, table->sql_name);
     }
     if (self->sql.len && (options & TRUNCATE_RESTARTS_IDENTITY))
         strbuf_append_c(&self->sql, " RESTART IDENTITY");

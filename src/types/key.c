@@ -26,6 +26,7 @@
 #include "types/jsonb.h"
 #include "types/ops.h"
 #include "types/record.h"
+#include "base/hash.h"
 
 #define DAY_US     INT64_C(86400000000)
 #define MONTH_DAYS 30
@@ -301,7 +302,11 @@ static void append_collated(StrBuf *out, const KeyCollation *collation, Str text
     strbuf_append(out, collated_mark, sizeof collated_mark);
     collator_append_key(collation->collator, text, &key);
     strbuf_append_char(&key, '\0');
-    strbuf_append_str(&key, text);
+    /* Equal texts need equal keys. What is decoded in their place still spreads over shards. */
+    if (locale_is_nondeterministic(collation->locale))
+        strbuf_printf(&key, "%08x", (uint32_t)hash_xxh64(key.ptr, key.len));
+    else
+        strbuf_append_str(&key, text);
     append_bytes(out, strbuf_str(&key));
     strbuf_free(&key);
 }

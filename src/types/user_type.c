@@ -4,7 +4,7 @@
 // same for every database of the process; rows are made when first asked for, and kept. Any thread.
 #include "base/hash.h"
 #include "base/memory.h"
-#include "types/ops.h"
+#include "types/range/range.h"
 
 #include <stdatomic.h>
 
@@ -17,10 +17,32 @@ typedef struct UserRow {
 
 static _Atomic(UserRow *) buckets[BUCKETS_COUNT];
 
+static TypeInfo describe_range(Oid oid)
+{
+    bool is_multirange = oid & RANGE_MULTIRANGE_DELTA;
+    TypeInfo info = {.oid = oid, .length = -1, .phys = PHYS_STRING};
+
+    if (oid & 1) {
+        info.name = is_multirange ? "_multirange" : "_range";
+        info.sql_name = is_multirange ? "multirange[]" : "range[]";
+        info.category = 'A';
+        info.element = oid - 1;
+        return info;
+    }
+    info.name = info.sql_name = is_multirange ? "multirange" : "range";
+    info.category = 'R';
+    info.array = oid + 1;
+    info.ops = is_multirange ? &multirange_ops : &range_ops;
+    info.subtype = is_multirange ? oid - RANGE_MULTIRANGE_DELTA : user_range_bound_type(oid);
+    return info;
+}
+
 static TypeInfo describe(Oid oid)
 {
     bool is_row = oid >= OID_ROW_TYPE_MIN;
 
+    if (user_range_bound_type(oid) && type_info(user_range_bound_type(oid)))
+        return describe_range(oid);
     if (type_is_composite(oid))
         return (TypeInfo){.oid = oid,
                           .name = "record",

@@ -5,7 +5,7 @@
 #include "catalog/partition/views.h"
 
 #include "catalog/constraint/not_null.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/view_keys.h"
 #include "func/index/opclass.h"
 
@@ -36,6 +36,8 @@ void view_partition_class(RowWriter *writer, const Object *relation)
         if (!is_index)
             writer_int(writer_override(writer, "relam"), 0);
     }
+    if (!is_index && inheritance_has_children(catalog, writer_scope(writer), table))
+        writer_bool(writer_override(writer, "relhassubclass"), true);
     if (view_partition_parent(writer, relation) == NULL)
         return;
     writer_bool(writer_override(writer, "relispartition"), true);
@@ -43,13 +45,33 @@ void view_partition_class(RowWriter *writer, const Object *relation)
         writer_c(writer_override(writer, "relpartbound"), PARTITION_BOUND_NODE);
 }
 
-void view_partition_attribute(RowWriter *writer, Oid relation)
+static Tables parents_of(RowWriter *writer, Oid table)
 {
-    if (relation < OID_USER_MIN ||
-        !catalog_partition(writer_catalog(writer), writer_scope(writer), relation))
+    return inheritance_parents(writer_catalog(writer), writer_scope(writer), table);
+}
+
+void view_partition_attribute(RowWriter *writer, Oid relation, Str name)
+{
+    Tables parents = parents_of(writer, relation);
+    uint32_t count = inheritance_column_count(&parents, name);
+
+    if (count) {
+        const Table *table = (const Table *)catalog_by_oid(writer_catalog(writer), relation);
+        const Column *column = table_column_named(table, name);
+        writer_bool(writer_override(writer, "attislocal"), !column || !column->only_inherited);
+        writer_int(writer_override(writer, "attinhcount"), count);
+    } else if (catalog_partition(writer_catalog(writer), writer_scope(writer), relation)) {
+        writer_bool(writer_override(writer, "attislocal"), false);
+        writer_int(writer_override(writer, "attinhcount"), 1);
+    }
+}
+
+static void write_inherited_constraint(RowWriter *writer, uint32_t count, bool only_inherited)
+{
+    if (count == 0)
         return;
-    writer_bool(writer_override(writer, "attislocal"), false);
-    writer_int(writer_override(writer, "attinhcount"), 1);
+    writer_bool(writer_override(writer, "conislocal"), !only_inherited);
+    writer_int(writer_override(writer, "coninhcount"), count);
 }
 
 void view_partition_constraint(RowWriter *writer, const Table *table, Str name, bool is_check)
@@ -57,32 +79,50 @@ void view_partition_constraint(RowWriter *writer, const Table *table, Str name, 
     Oid parent =
         partition_inherited_constraint(writer_catalog(writer), writer_scope(writer), table, name);
 
+    const CheckConstraint *check = is_check ? table_check_named(table, name) : NULL;
+
+    if (check && check->no_inherit) {
+        writer_bool(writer_override(writer, "connoinherit"), true);
+    } else if (check) {
+        Tables parents = parents_of(writer, table->object.oid);
+        write_inherited_constraint(writer, inheritance_check_count(&parents, name),
+                                   check->only_inherited);
+    }
     if (parent == 0)
         return;
     writer_int(writer_override(writer, "conparentid"), is_check ? 0 : parent);
-    writer_bool(writer_override(writer, "conislocal"), false);
-    writer_int(writer_override(writer, "coninhcount"), 1);
+    write_inherited_constraint(writer, 1, true);
 }
 
 void view_partition_not_null(RowWriter *writer, const Table *table, const Column *column)
 {
     const Table *parent =
         catalog_partition_parent(writer_catalog(writer), writer_scope(writer), table->object.oid);
+    Tables parents = parents_of(writer, table->object.oid);
 
+    write_inherited_constraint(writer, inheritance_not_null_count(&parents, column->name),
+                               column->only_inherited);
     for (uint32_t i = 0; parent && i < parent->columns_count; i++) {
         const Column *own = &parent->columns[i];
         if (!str_equal(own->name, column->name) ||
             !(own->not_null || not_null_pending(parent, own)))
             continue;
-        writer_bool(writer_override(writer, "conislocal"), false);
-        writer_int(writer_override(writer, "coninhcount"), 1);
+        write_inherited_constraint(writer, 1, true);
     }
 }
 
 static bool write_inherits(void *w, const Object *relation)
 {
     const Object *parent = view_partition_parent(w, relation);
+    ClassObjects links = inheritance_links(writer_catalog(w), writer_scope(w), relation->oid);
 
+    for (uint32_t i = 0; i < links.count; i++) {
+        writer_int(w, relation->oid);
+        writer_int(w, links.data[i]->parent);
+        writer_int(w, ((const ChildTable *)links.data[i])->position);
+        writer_bool(w, false);
+        writer_end(w);
+    }
     if (parent == NULL)
         return true;
     writer_int(w, relation->oid);

@@ -24,7 +24,7 @@ bool routine_type_is_polymorphic(Oid type)
 {
     return type == OID_ANYELEMENT || type == OID_ANYARRAY || type == OID_ANYNONARRAY ||
            type == OID_ANYENUM || type == OID_ANYRANGE || type == OID_ANYMULTIRANGE ||
-           (type >= OID_ANYCOMPATIBLE && type <= OID_ANYCOMPATIBLENONARRAY);
+           type_is_anycompatible(type);
 }
 
 Oid routine_variadic_element(Oid array)

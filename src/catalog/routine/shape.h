@@ -11,7 +11,15 @@ enum {
     OID_ANYCOMPATIBLE = 5077,
     OID_ANYCOMPATIBLEARRAY = 5078,
     OID_ANYCOMPATIBLENONARRAY = 5079,
+    OID_ANYCOMPATIBLERANGE = 5080,
+    OID_ANYCOMPATIBLEMULTIRANGE = 4538,
 };
+
+static inline bool type_is_anycompatible(Oid type)
+{
+    return (type >= OID_ANYCOMPATIBLE && type <= OID_ANYCOMPATIBLERANGE) ||
+           type == OID_ANYCOMPATIBLEMULTIRANGE;
+}
 
 typedef struct DeclaredType {
     SqlType base;

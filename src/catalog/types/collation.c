@@ -121,6 +121,12 @@ Str catalog_collation_locale(const Catalog *catalog, Oid collation)
     return str_from(property_get(database, PROPERTY_ICU_LOCALE));
 }
 
+bool catalog_is_nondeterministic(const Catalog *catalog, Oid collation)
+{
+    return collation >= OID_USER_MIN &&
+           locale_is_nondeterministic(catalog_collation_locale(catalog, collation));
+}
+
 DatabaseLocale database_locale(const Object *database)
 {
     const char *collate = database ? property_get(database, PROPERTY_LC_COLLATE) : NULL;
@@ -135,6 +141,16 @@ bool index_is_collated(const Index *index)
 {
     for (uint32_t i = 0; i < index->columns_count; i++) {
         if (key_column_collation(&index->columns[i].key))
+            return true;
+    }
+    return false;
+}
+
+bool index_is_nondeterministic(const Index *index)
+{
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        const KeyCollation *collation = key_column_collation(&index->columns[i].key);
+        if (collation && locale_is_nondeterministic(collation->locale))
             return true;
     }
     return false;
@@ -165,6 +181,10 @@ static bool write_collation(void *writer, const Object *object)
     Str locale = ((const Collation *)object)->locale;
     bool is_default = object->oid == OID_COLLATION_DEFAULT;
 
+    if (locale_is_nondeterministic(locale)) {
+        writer_bool(writer_override(writer, "collisdeterministic"), false);
+        locale = str_make(locale.ptr + 1, locale.len - 1);
+    }
     writer_int(writer, object->oid);
     writer_text(writer, object->name);
     writer_int(writer, object->schema);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Collations: the built-in ones, with one for each ICU locale, and those of CREATE COLLATION. All
-// are deterministic, so they decide order and case but never equality. Any thread.
+// Collations: the built-in ones, with one for each ICU locale, and those of CREATE COLLATION. They
+// decide order and case; a nondeterministic one also decides equality. Any thread.
 #ifndef DBASPOT_CATALOG_TYPES_COLLATION_H
 #define DBASPOT_CATALOG_TYPES_COLLATION_H
 
@@ -20,7 +20,7 @@
 
 typedef struct Collation {
     ClassObject head;
-    Str locale; /* ICU's; empty: byte order */
+    Str locale; /* ICU's, maybe after LOCALE_NONDETERMINISTIC; empty: byte order */
 } Collation;
 
 /* NULL if there is none. */
@@ -30,6 +30,8 @@ const Collation *catalog_find_collation(const Catalog *catalog, Scope *scope, Oi
 const Collation *collation_of_libc_name(Scope *scope, Str name);
 /* ICU's locale; empty for byte order. 0 and the collation "default" stand for the database's. */
 Str catalog_collation_locale(const Catalog *catalog, Oid collation);
+
+bool catalog_is_nondeterministic(const Catalog *catalog, Oid collation);
 
 typedef struct DatabaseLocale {
     Str collate, ctype; /* libc's names, which are only reported */
@@ -41,6 +43,8 @@ DatabaseLocale database_locale(const Object *database);
 
 /* True if a column of the index is ordered by an ICU collation. */
 bool index_is_collated(const Index *index);
+/* True if its entries do not hold the values of a column, but only what makes them equal. */
+bool index_is_nondeterministic(const Index *index);
 /* False if another version of ICU wrote its entries: it can be neither searched nor maintained. */
 bool index_order_is_current(const Index *index);
 /* 55000 unless index_order_is_current. */

@@ -5,7 +5,7 @@
 #include "commands/incremental/incremental_ddl.h"
 
 #include "catalog/acl.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/table_layout.h"
 
 #include "commands/acl/privilege.h"
@@ -51,6 +51,8 @@ static Status check_source(Ddl *d, Oid oid)
         return incremental_refuse(d->ctx, "sources other than tables");
     if (catalog_partition_key(d->catalog, d->scope, oid))
         return incremental_refuse(d->ctx, "partitioned tables");
+    if (inheritance_has_children(d->catalog, d->scope, oid))
+        return incremental_refuse(d->ctx, "tables with children");
 
     return ddl_check_privilege(d, object, ACL_TRIGGER);
 }

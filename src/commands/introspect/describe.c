@@ -409,7 +409,7 @@ static Status describe_constraint(Describe *call)
             append_domain_check(call, search.domain, search.check->expr_sql);
         else
             append_expr(call, search.check->expr_sql);
-        strbuf_printf(&call->out, ")%s",
+        strbuf_printf(&call->out, ")%s%s", search.check->no_inherit ? " NO INHERIT" : "",
                       constraint_state(search.check->not_enforced, search.check->not_valid));
     } else if (search.index) {
         append_index_constraint(call, search.table, search.index);

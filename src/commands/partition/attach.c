@@ -8,7 +8,7 @@
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "func/hash/partition_hash.h"
@@ -50,6 +50,8 @@ static Status key_column(Ddl *d, const Table *table, const AstNode *ast, Partiti
     }
     out->type = out->attnum ? bound->type : sql_type(bound->type.oid);
     TRY(ddl_check_key_type(d, out->type));
+    if (catalog_is_nondeterministic(d->catalog, bound->collation))
+        return ddl_unsupported(d, -1, "a nondeterministic collation in a partition key is", NULL);
     if (key->strategy == PARTITION_RANGE && type_is_collatable(out->type.oid) &&
         out->type.oid != OID_NAME && !type_info(out->type.oid)->extension)
         *locale = catalog_collation_locale(d->catalog, bound->collation);
@@ -286,6 +288,9 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
 
     if (catalog_partition(d->catalog, d->scope, table->object.oid))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", name);
+    if (ddl_is_in_family(d, table->object.oid))
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot attach inheritance %s as partition",
+             inheritance_has_children(d->catalog, d->scope, table->object.oid) ? "parent" : "child");
     if (table->definition ||
         catalog_is_temp(d->catalog, &table->object) != catalog_is_temp(d->catalog, &parent->object))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is not a table of the same persistence as \"%s\"",

@@ -5,7 +5,7 @@
 #include "catalog/constraint/not_null.h"
 #include "commands/acl/privilege.h"
 #include "commands/introspect/describe.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "sql/parse/parse.h"
@@ -172,6 +172,12 @@ Status ddl_propagate(Ddl *d, Oid table, OidList older, bool only)
     if (key == NULL)
         return OK;
     const Table *now = alter_table_now(d, table);
+    for (uint32_t i = 0; i < now->checks_count; i++) {
+        if (now->checks[i].no_inherit)
+            FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+                 "cannot add NO INHERIT constraint to partitioned table \"%s\"",
+                 now->object.name.ptr);
+    }
     for (uint32_t i = 0; i < now->indexes_count; i++) {
         const Index *index = now->indexes[i];
 
@@ -208,7 +214,7 @@ static bool is_repeated(AstAlterKind kind)
 }
 
 /* The partitions of a serial column draw from the parent's sequence. */
-static Status inherit_column(Ddl *d, Oid parent, AstAlterCommand *command)
+Status ddl_pass_on_column(Ddl *d, Oid parent, AstAlterCommand *command)
 {
     Status st = OK;
     const Table *table = alter_table_now(d, parent);
@@ -233,15 +239,6 @@ done:
     return st;
 }
 
-static const CheckConstraint *find_check(const Table *table, Str name)
-{
-    for (uint32_t i = 0; i < table->checks_count; i++) {
-        if (str_equal(table->checks[i].name, name))
-            return &table->checks[i];
-    }
-    return NULL;
-}
-
 static bool is_not_null_everywhere(Ddl *d, const OidList *partitions, Str column)
 {
     for (uint32_t i = 0; i < partitions->count; i++) {
@@ -261,7 +258,7 @@ static const char *only_obstacle(Ddl *d, const Table *table, const AstAlterComma
     const char *adds = "constraint must be added to child tables too";
     const char *removes =
         "cannot remove constraint from only the partitioned table when partitions exist";
-    const CheckConstraint *check = find_check(table, command->name);
+    const CheckConstraint *check = table_check_named(table, command->name);
     const AstConstraint *added = command->constraint;
 
     switch (command->kind) {
@@ -344,7 +341,7 @@ static Status alter_with_partitions(Ddl *d, Oid oid, const AstAlterCommand *comm
         AstAlterCommand copy = *command;
         copy.if_exists = true;
         if (copy.kind == AST_ALTER_ADD_COLUMN)
-            TRY(inherit_column(d, oid, &copy));
+            TRY(ddl_pass_on_column(d, oid, &copy));
         for (uint32_t k = 0; copy.kind == AST_ALTER_DROP_CONSTRAINT && k < table->indexes_count;
              k++) {
             const Index *index = partition_matching_index(table, table->indexes[k],
@@ -386,6 +383,8 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
                                        command->constraint->name))
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot alter inherited constraint \"%s\"",
              command->constraint->name.ptr);
+    if (ddl_is_in_family(d, table))
+        return ddl_alter_family(d, table, command, only, action);
     if (!catalog_partition_key(d->catalog, d->scope, table))
         return action(d, table, command);
     if (only)
@@ -420,10 +419,17 @@ Status ddl_rename_hierarchy(Ddl *d, const AstRename *ast,
     Status st = OK;
     bool is_column = ast->type == AST_OBJ_COLUMN;
     Str from = ast->object->member;
+    const Object *table = ddl_find(d, &ast->object->name);
     OidList tables = {0};
 
+    if (table && ddl_is_in_family(d, table->oid))
+        return ddl_rename_family(d, (const Table *)table, ast, rename_one);
     TRY(rename_one(d, ast));
-    const Object *table = ddl_find(d, &ast->object->name);
+    table = ddl_find(d, &ast->object->name);
+    if (table && ast->object->only && is_column &&
+        catalog_partitions(d->catalog, d->scope, table->oid).count)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+             "inherited column \"%s\" must be renamed in child tables too", from.ptr);
     if (table == NULL || table->kind != OBJECT_TABLE ||
         (!is_column && catalog_relation(d->catalog, table->schema, ast->new_name)))
         return OK; /* the name of a key is each partition's own */

@@ -33,6 +33,9 @@ Status ddl_inherit_triggers(Ddl *d, Oid parent, Oid partition);
 Status ddl_parse_definition(Ddl *d, DefinitionKind kind, Oid object, const char *prefix,
                             AstNode **out);
 
+/* Makes ADD COLUMN, which has run on `parent`, fit for its partitions or children. */
+Status ddl_pass_on_column(Ddl *d, Oid parent, AstAlterCommand *command);
+
 typedef Status (*AlterAction)(Ddl *d, Oid table, const AstAlterCommand *command);
 
 /* These run the command on the table and, where it is inherited, on its partitions. */

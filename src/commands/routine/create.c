@@ -117,10 +117,15 @@ done:
     return st;
 }
 
-/* Bits for the anyelement and anycompatible families. */
+/* Bits for the anyelement and anycompatible families, and for the ranges of each: the type of the
+   bounds does not tell that of a range. */
 static unsigned family_of(Oid type)
 {
-    return !routine_type_is_polymorphic(type) ? 0 : type >= OID_ANYCOMPATIBLE ? 2 : 1;
+    if (type == OID_ANYRANGE || type == OID_ANYMULTIRANGE)
+        return 1 | 4;
+    if (type == OID_ANYCOMPATIBLERANGE || type == OID_ANYCOMPATIBLEMULTIRANGE)
+        return 2 | 8;
+    return !routine_type_is_polymorphic(type) ? 0 : type_is_anycompatible(type) ? 2 : 1;
 }
 
 static unsigned families(const Routine *routine, bool inputs)

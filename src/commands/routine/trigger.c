@@ -7,7 +7,7 @@
 #include "catalog/retention/policy.h"
 #include "catalog/sync/versions.h"
 #include "commands/acl/privilege.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/retention/hold_settings.h"
 #include "commands/routine/routine_ddl.h"
 #include "sql/stored/stored.h"
@@ -223,6 +223,11 @@ Status ddl_create_trigger(Ddl *d, const AstCreateTrigger *ast)
         catalog_partition_key(d->catalog, d->scope, relation->oid))
         return ddl_unsupported(
             d, -1, "row triggers with transition tables on a partitioned table are", NULL);
+    if ((ast->type & TRIGGER_ROW) && (ast->old_table.ptr || ast->new_table.ptr) &&
+        (inheritance_links(d->catalog, d->scope, relation->oid).count ||
+         catalog_partition(d->catalog, d->scope, relation->oid)))
+        return ddl_unsupported(
+            d, -1, "row triggers with transition tables on a partition or child table are", NULL);
     if (ast->referenced)
         TRY(ddl_open(d, &ast->referenced->name, spec, &referenced));
     TRY(ddl_find_support(d, &ast->function, &(OidList){0}, &trigger.head, &function));

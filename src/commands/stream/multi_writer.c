@@ -4,7 +4,7 @@
 // the option and a primary key; a dump adds the key last. RESET keeps the versions, so that after
 // another SET an unchanged row does not conflict with offline writes. See stream_ddl.h.
 #include "base/map.h"
-#include "catalog/partition/partition.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "catalog/property/property.h"
 #include "catalog/routine/routine.h"
 #include "catalog/sync/versions.h"
@@ -262,6 +262,8 @@ static const char *find_obstacle(Ddl *d, const Table *table)
         return "be temporary or a materialized view";
     if (catalog_partition_key(d->catalog, d->scope, table->object.oid))
         return "be partitioned; set the option on its partitions";
+    if (ddl_is_in_family(d, table->object.oid))
+        return "take part in inheritance";
     if (table->foreign_keys_count || table->referrers_count)
         return "take part in a foreign key";
     if (str_is(layout.multi_writer, "function") != (layout.conflict_function.len > 0))

@@ -4,7 +4,7 @@
 // been captured, so that a slot created afterwards misses nothing.
 #include "base/map.h"
 #include "catalog/acl.h"
-#include "catalog/partition/partition.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "catalog/stream/change_entry.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -207,6 +207,29 @@ static const ClassObject *find_member(Ddl *d, Oid publication, const Object *pub
     return NULL;
 }
 
+/* Without ONLY, a table stands for the descendants that it has now, too. */
+static Status change_descendants(Ddl *d, const Publication *publication, const AstPublished *item,
+                                 Oid table, bool drops)
+{
+    Status st = OK;
+    OidList below = {0};
+
+    TRY(ddl_open_descendants(d, table, TABLE_SHARE_UPDATE_EXCLUSIVE, &below));
+    for (uint32_t i = 0; i < below.count; i++) {
+        const Object *child = catalog_by_oid(d->catalog, below.data[i]);
+        const ClassObject *member = find_member(d, publication->head.object.oid, child);
+
+        if (drops && member) {
+            TRY(remove_member(d, member));
+        } else if (!drops && !member) {
+            TRY(ddl_check_owner(d, child));
+            TRY(add_member(d, publication, child, item));
+        }
+    }
+done:
+    return st;
+}
+
 static Status change_members(Ddl *d, const Publication *publication, const AstReplication *ast)
 {
     Status st = OK;
@@ -236,6 +259,8 @@ static Status change_members(Ddl *d, const Publication *publication, const AstRe
         TRY(drops    ? remove_member(d, member)
             : member ? OK
                      : add_member(d, publication, published, item));
+        if (item->table && !item->table->only)
+            TRY(change_descendants(d, publication, item, published->oid, drops));
     }
 done:
     return st;

@@ -7,6 +7,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/sharding.h"
+#include "commands/table/index_order.h"
 
 // --- ADD ----------------------------------------------------------------------------------------
 
@@ -45,12 +46,13 @@ static Status add_primary_key(Ddl *d, Oid table, TableDraft *draft, const IndexS
     Status st = OK;
     const Table *from = alter_table_now(d, table);
     const Index **indexes = scope_new_array(d->scope, const Index *, from->indexes_count + 1);
+    bool clusters = ddl_key_can_cluster(d, draft, spec);
 
     alter_change(d, table)->rewrites = true;
     draft->key_count = 0;
-    for (uint32_t i = 0; spec->unique && i < spec->columns_count; i++)
+    for (uint32_t i = 0; clusters && i < spec->columns_count; i++)
         draft->key_ids[draft->key_count++] = spec->columns[i].column;
-    indexes[0] = ddl_new_index(d, &draft->table, spec, true);
+    indexes[0] = ddl_new_index(d, &draft->table, spec, clusters || !spec->unique);
     for (uint32_t i = 0; i < from->indexes_count; i++)
         indexes[i + 1] = from->indexes[i];
     draft->table.indexes = indexes;

@@ -7,7 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/options.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/property/properties.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
@@ -269,6 +269,8 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
         return ddl_attach_partition(d, oid, (const AstPartitionBound *)command->expr);
     case AST_ALTER_DETACH:
         return ddl_detach_partition(d, oid, (const AstPartitionBound *)command->expr);
+    case AST_ALTER_INHERIT: return ddl_add_parent(d, oid, (const AstTableRef *)command->expr);
+    case AST_ALTER_NO_INHERIT: return ddl_drop_parent(d, oid, (const AstTableRef *)command->expr);
     case AST_ALTER_OWNER: return alter_owner(d, catalog_by_oid(d->catalog, oid), command->role);
     case AST_ALTER_SET_OPTIONS:
     case AST_ALTER_RESET_OPTIONS: return alter_options(d, oid, command);
@@ -370,6 +372,8 @@ static const char *action_words(AstAlterKind kind)
     case AST_ALTER_DROP_NOT_NULL: return "ALTER COLUMN ... DROP NOT NULL";
     case AST_ALTER_ADD_CONSTRAINT: return "ADD CONSTRAINT";
     case AST_ALTER_DROP_CONSTRAINT: return "DROP CONSTRAINT";
+    case AST_ALTER_INHERIT: return "INHERIT";
+    case AST_ALTER_NO_INHERIT: return "NO INHERIT";
     case AST_ALTER_SET_OPTIONS: return "SET";
     case AST_ALTER_RESET_OPTIONS: return "RESET";
     default: return NULL;
@@ -436,7 +440,8 @@ static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object
     if (ast->commands.count == 1 && online_is_possible(d, object)) {
         const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[0];
 
-        TRY(alter_is_widening(d, (const Table *)object, command, &d->defers_copy));
+        if (!ddl_is_in_family(d, object->oid))
+            TRY(alter_is_widening(d, (const Table *)object, command, &d->defers_copy));
         d->defers_copy |= txn_can_shard(d->txn) && (command->kind == AST_ALTER_SET_OPTIONS ||
                                                     command->kind == AST_ALTER_RESET_OPTIONS);
     }

@@ -4,7 +4,7 @@
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
 #include "commands/constraint/not_null_ddl.h"
-#include "commands/partition/partition_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
@@ -12,6 +12,7 @@
 #include "commands/table/temporary.h"
 #include "commands/type_ddl.h"
 #include "sql/parse/parse.h"
+#include "commands/table/index_order.h"
 
 typedef struct KeyItem {
     const AstConstraint *ast;
@@ -34,6 +35,7 @@ typedef struct ComputedItem {
 typedef struct CreateTable {
     Ddl *d;
     TableDraft draft;
+    Heritage heritage;
     ARRAY(KeyItem) keys;
     ARRAY(KeyItem) references;
     ARRAY(KeyItem) not_nulls; /* those of the table, and those with a name */
@@ -47,8 +49,6 @@ static Status check_supported(Ddl *d, const AstCreateTable *ast)
 {
     Status st = OK;
 
-    if (ast->inherits.count && !ast->partition_of)
-        return ddl_unsupported(d, -1, "table inheritance is", NULL);
     if (ast->of_type)
         return ddl_unsupported(d, -1, "CREATE TABLE OF is", NULL);
     if (ast->access_method.ptr != NULL && !str_is(ast->access_method, "heap"))
@@ -80,6 +80,31 @@ static Status amend_column(CreateTable *t, const AstColumnDef *ast, const Column
                : OK;
 }
 
+/* The place of a new column: a new one, or that of the inherited column of this name. */
+static Status place_column(CreateTable *t, Column *column, int32_t location, uint32_t *out)
+{
+    TableDraft *draft = &t->draft;
+
+    *out = ddl_column_at(draft->columns.data, draft->columns.count, column->name);
+    if (*out != UINT32_MAX && draft->columns.data[*out].only_inherited) {
+        column->id = draft->columns.data[*out].id;
+        return OK;
+    }
+    *out = draft->columns.count;
+    column->id = draft->table.next_column_id;
+    return ddl_draft_add_column(t->d, draft, column, location);
+}
+
+static Status set_column(CreateTable *t, uint32_t at, const Column *column)
+{
+    Column *place = &t->draft.columns.data[at];
+
+    if (place->only_inherited)
+        return ddl_merge_own_column(t->d, &t->heritage, place, column);
+    *place = *column;
+    return OK;
+}
+
 static Status add_column(CreateTable *t, const AstColumnDef *ast)
 {
     Status st = OK;
@@ -87,19 +112,22 @@ static Status add_column(CreateTable *t, const AstColumnDef *ast)
     TableDraft *draft = &t->draft;
     Column column = {.name = ast->name};
     ColumnParts parts = {0};
+    uint32_t at = 0;
 
     if (ast->type)
         TRY(ddl_column_type(d, ast, &column, &parts.serial));
     TRY(ddl_column_parts(d, draft->table.object.name, ast, &parts));
     if (ast->type) {
-        TRY(ddl_draft_add_column(d, draft, &column, ast->node.location));
-        TRY(ddl_column_finish(d, &draft->table.object, &parts, &array_last(&draft->columns)));
+        TRY(place_column(t, &column, ast->node.location, &at));
+        TRY(ddl_column_finish(d, &draft->table.object, &parts, &column));
+        if (parts.computed)
+            column.generated = GENERATED_STORED;
+        TRY(set_column(t, at, &column));
     } else {
         TRY(amend_column(t, ast, &parts));
     }
     if (parts.computed)
-        array_push(d->scope, &t->computed,
-                   (ComputedItem){draft->columns.count - 1, parts.computed});
+        array_push(d->scope, &t->computed, (ComputedItem){at, parts.computed});
     if (parts.named_not_null)
         array_push(d->scope, &t->not_nulls, (KeyItem){parts.named_not_null, ast->name});
     for (uint32_t i = 0; i < parts.keys.count; i++)
@@ -121,6 +149,7 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
                      .not_null = from->not_null,
                      .domain = from->domain,
                      .collation = from->collation};
+    uint32_t at;
 
     if (options & AST_LIKE_COMMENTS)
         column.comment = from->comment;
@@ -132,9 +161,9 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
         column.default_sql = from->default_sql;
     }
     column.missing = datum_null(column.type);
-    TRY(ddl_draft_add_column(d, &t->draft, &column, -1));
+    TRY(place_column(t, &column, -1, &at));
     if (column_is_identity(from) && (options & AST_LIKE_IDENTITY)) {
-        Column *copy = &array_last(&t->draft.columns);
+        Column *copy = &column;
         copy->generated = from->generated;
         TRY(ddl_owned_sequence(d, &t->draft.table.object, copy, NULL, &copy->sequence));
         const Sequence *old = (const Sequence *)catalog_by_oid(d->catalog, from->sequence);
@@ -147,15 +176,17 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
         made.cycle = old->cycle;
         TRY(catalog_put(d->ctx, d->catalog, &made.object));
     }
+    TRY(set_column(t, at, &column));
 done:
     return st;
 }
 
-/* For the last column of the draft. The new table has no rows, so the constraint is valid. */
+/* The new table has no rows, so the constraint is valid. */
 static void like_not_null(CreateTable *t, const Table *table, const Column *from, uint32_t options)
 {
     const CheckConstraint *pending = not_null_pending(table, from);
-    Column *column = &array_last(&t->draft.columns);
+    Column *column = &t->draft.columns.data[ddl_column_at(t->draft.columns.data,
+                                                          t->draft.columns.count, from->name)];
     Str name = pending ? pending->name : from->not_null_name;
 
     column->not_null |= pending != NULL;
@@ -166,6 +197,33 @@ static void like_not_null(CreateTable *t, const Table *table, const Column *from
     column->not_null_name = name;
     if (options & AST_LIKE_COMMENTS)
         column->not_null_comment = from->not_null_comment;
+}
+
+static Status like_check(CreateTable *t, const Table *from, CheckConstraint check, uint32_t options)
+{
+    Ddl *d = t->d;
+
+    if (check.not_null_attnum)
+        return OK;
+    for (uint32_t i = 0; i < t->draft.checks.count; i++) {
+        CheckConstraint *earlier = &t->draft.checks.data[i];
+
+        if (!str_equal(earlier->name, check.name))
+            continue;
+        if (!earlier->only_inherited ||
+            !ddl_same_check(d, from, earlier->expr_sql, from, check.expr_sql))
+            return error_raise(d->ctx, E_DUPLICATE_OBJECT,
+                               "constraint \"%s\" for relation \"%.*s\" already exists",
+                               check.name.ptr, STR_ARGS(t->draft.table.object.name));
+        earlier->only_inherited = false;
+        return OK;
+    }
+    check.oid = catalog_new_oid(d->catalog);
+    check.only_inherited = false;
+    if (!(options & AST_LIKE_COMMENTS))
+        check.comment = (Str){0};
+    array_push(d->scope, &t->draft.checks, check);
+    return OK;
 }
 
 /* The composite type that the name means, if no relation has it. */
@@ -207,15 +265,8 @@ static Status add_like(CreateTable *t, const AstTableLike *ast)
         TRY(like_column(t, &from->columns[i], ast->options));
         like_not_null(t, from, &from->columns[i], ast->options);
     }
-    if (ast->options & AST_LIKE_CONSTRAINTS) {
-        for (uint32_t i = 0; i < from->checks_count; i++) {
-            CheckConstraint check = from->checks[i];
-            if (check.not_null_attnum)
-                continue;
-            check.oid = catalog_new_oid(d->catalog);
-            array_push(d->scope, &t->draft.checks, check);
-        }
-    }
+    for (uint32_t i = 0; (ast->options & AST_LIKE_CONSTRAINTS) && i < from->checks_count; i++)
+        TRY(like_check(t, from, from->checks[i], ast->options));
     for (uint32_t i = 0; (ast->options & AST_LIKE_INDEXES) && i < from->indexes_count; i++)
         array_push(d->scope, &t->likes,
                    (LikeIndex){from, from->indexes[i], ast->options & AST_LIKE_COMMENTS});
@@ -270,7 +321,7 @@ done:
     return st;
 }
 
-/* A partition may repeat a check that it inherits; those are the draft's first ones. */
+/* A table may repeat a check that it inherits; those are the draft's first ones. */
 static Status add_check(CreateTable *t, const AstConstraint *ast, uint32_t inherited_count)
 {
     Status st = OK;
@@ -278,15 +329,18 @@ static Status add_check(CreateTable *t, const AstConstraint *ast, uint32_t inher
     Str sql;
 
     for (uint32_t i = 0; ast->name.ptr && i < inherited_count; i++) {
-        const CheckConstraint *inherited = &t->draft.checks.data[i];
+        CheckConstraint *inherited = &t->draft.checks.data[i];
 
         if (!str_equal(inherited->name, ast->name))
             continue;
         TRY(ddl_draft_seal(d, &t->draft, false));
         TRY(ddl_store_check(d, &t->draft.table, ast->expr, &sql, NULL));
-        if (!str_equal(ddl_show_expr(d, &t->draft.table, sql),
-                       ddl_show_expr(d, &t->draft.table, inherited->expr_sql)))
+        if (!ddl_same_check(d, &t->draft.table, sql, &t->draft.table, inherited->expr_sql))
             break;
+        if (ast->no_inherit)
+            FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+                 "constraint \"%.*s\" conflicts with inherited constraint", STR_ARGS(ast->name));
+        inherited->only_inherited = false;
         ddl_notice(d, "00000", "merging constraint \"%.*s\" with inherited definition",
                    STR_ARGS(ast->name));
         return OK;
@@ -336,13 +390,15 @@ static Status add_spec(CreateTable *t, const IndexSpec *spec, int32_t location)
     Status st = OK;
     Ddl *d = t->d;
 
-    /* Primary keys come first. A deferrable one may hold duplicates, so it does not cluster. */
+    /* Primary keys come first. */
     if (spec->primary && t->specs.count)
         TRY(ddl_at(d, location,
                    error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
                                "multiple primary keys for table \"%.*s\" are not allowed",
                                STR_ARGS(t->draft.table.object.name))));
-    for (uint32_t i = 0; spec->primary && spec->unique && i < spec->columns_count; i++)
+    bool clusters = spec->primary && ddl_key_can_cluster(d, &t->draft, spec);
+
+    for (uint32_t i = 0; clusters && i < spec->columns_count; i++)
         t->draft.key_ids[t->draft.key_count++] = spec->columns[i].column;
     array_push(d->scope, &t->specs, *spec);
 done:
@@ -471,11 +527,11 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         TRY(add_like(&t, &(AstTableLike){.table = (AstTableRef *)ast->inherits.items[0],
                                          .options = AST_LIKE_DEFAULTS | AST_LIKE_GENERATED |
                                                     AST_LIKE_CONSTRAINTS | AST_LIKE_INDEXES}));
+    else
+        TRY(ddl_inherit_definition(d, ast, &t.draft, &t.heritage));
     uint32_t inherited_checks = t.draft.checks.count;
 
     TRY(add_elements(&t, &ast->elements));
-    for (uint32_t i = 0; i < t.computed.count; i++)
-        t.draft.columns.data[t.computed.data[i].at].generated = GENERATED_STORED;
     for (uint32_t i = 0; i < t.computed.count; i++)
         TRY(ddl_store_generated(d, &t.draft, t.computed.data[i].at, t.computed.data[i].constraint));
     TRY(add_not_nulls(&t, ast->partition_of != NULL));
@@ -488,6 +544,7 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     for (uint32_t i = 0; i < t.draft.checks.count; i++)
         t.draft.checks.data[i].not_valid = t.draft.checks.data[i].not_enforced; /* no rows */
     TRY(put_table(&t));
+    TRY(ddl_link_new_child(d, &t.heritage, t.draft.table.object.oid));
     TRY(ddl_create_partitioning(d, t.draft.table.object.oid, ast));
     ddl_set_on_commit(d, &t.draft.table, ast->on_commit);
 done:

@@ -7,6 +7,8 @@
 #include "catalog/types/collation.h"
 #include "func/index/opclass.h"
 #include "types/collation/key_collation.h"
+#include "catalog/table_layout.h"
+#include "types/ops.h"
 
 static Oid collation_of(Ddl *d, const Table *table, const IndexColumn *column)
 {
@@ -51,4 +53,90 @@ bool ddl_settle_index_order(Ddl *d, const Table *table, Index *index)
     }
     index->columns = columns;
     return changes;
+}
+
+static bool is_nondeterministic(Ddl *d, const Column *columns, uint32_t count, uint32_t id)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (columns[i].id == id)
+            return catalog_is_nondeterministic(d->catalog, columns[i].collation);
+    }
+    return false;
+}
+
+bool ddl_key_can_cluster(Ddl *d, const TableDraft *draft, const IndexSpec *key)
+{
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        if (is_nondeterministic(d, draft->columns.data, draft->columns.count,
+                                key->columns[i].column))
+            return false;
+    }
+    return key->unique;
+}
+
+static Status check_foreign_key(Ddl *d, const Table *table, const ForeignKey *key)
+{
+    const Table *other = key->references == table->object.oid
+                             ? table
+                             : (const Table *)catalog_by_oid(d->catalog, key->references);
+
+    for (uint32_t i = 0; other && i < key->columns_count; i++) {
+        uint32_t at = ddl_column_by_id(table, key->columns[i]);
+        uint32_t other_at = ddl_column_by_id(other, key->referenced_columns[i]);
+        if (at == UINT32_MAX || other_at == UINT32_MAX)
+            continue;
+        Oid own = table->columns[at].collation, theirs = other->columns[other_at].collation;
+        if (own != theirs && (catalog_is_nondeterministic(d->catalog, own) ||
+                              catalog_is_nondeterministic(d->catalog, theirs)))
+            return error_raise(d->ctx, E_COLLATION_MISMATCH,
+                               "the columns of foreign key \"%.*s\" need the same collation, "
+                               "because one of them is nondeterministic",
+                               STR_ARGS(key->name));
+    }
+    return OK;
+}
+
+static Status check_table(Ddl *d, const Table *table)
+{
+    Status st = OK;
+    Str ids = table_layout(table->options).shard_key;
+    uint32_t id;
+
+    while (table_layout_next_id(&ids, &id)) {
+        if (is_nondeterministic(d, table->columns, table->columns_count, id))
+            return ddl_unsupported(d, -1, "a nondeterministic collation in a shard key is", NULL);
+    }
+    for (uint32_t i = 0; i < table->key_columns_count; i++) {
+        if (catalog_is_nondeterministic(d->catalog,
+                                        table->columns[table->key_column_at[i]].collation))
+            return ddl_unsupported(
+                d, -1, "changing a column of the primary key to a nondeterministic collation is",
+                "Drop the primary key, change the column, and add the key again.");
+    }
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
+        TRY(check_foreign_key(d, table, &table->foreign_keys[i]));
+done:
+    return st;
+}
+
+static Status check_index(Ddl *d, const Index *index)
+{
+    const Table *table = (const Table *)catalog_by_oid(d->catalog, index->table);
+    bool decides = index->unique || index->constraint || index->exclusion;
+
+    for (uint32_t i = 0; table && decides && !index->clustered && i < index->columns_count; i++) {
+        const IndexColumn *column = &index->columns[i];
+        if (type_is_collatable(column->key.type.oid) && !key_column_collation(&column->key) &&
+            catalog_is_nondeterministic(d->catalog, collation_of(d, table, column)))
+            return ddl_unsupported(d, -1, "a nondeterministic collation in this kind of key is",
+                                   NULL);
+    }
+    return OK;
+}
+
+Status ddl_check_nondeterministic(Ddl *d, const Object *object)
+{
+    if (object->kind == OBJECT_TABLE)
+        return check_table(d, (const Table *)object);
+    return object->kind == OBJECT_INDEX ? check_index(d, (const Index *)object) : OK;
 }

@@ -9,5 +9,10 @@
 
 /* Gives the index new columns with today's collations. True if its entries must be made anew. */
 bool ddl_settle_index_order(Ddl *d, const Table *table, Index *index);
+/* A deferrable primary key may hold duplicates, and equal values of a nondeterministic collation
+   differ in their bytes. Neither can order the rows. */
+bool ddl_key_can_cluster(Ddl *d, const TableDraft *draft, const IndexSpec *key);
+/* Refuses a table or index that would compare values of a nondeterministic collation as bytes. */
+Status ddl_check_nondeterministic(Ddl *d, const Object *object);
 
 #endif

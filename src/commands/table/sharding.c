@@ -15,6 +15,7 @@
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 #include "txn/remote.h"
+#include "commands/table/index_order.h"
 
 /* A larger table is sharded in the background (shard/balance/convert.c). */
 #define REWRITTEN_ROWS_MAX 100000u
@@ -298,6 +299,7 @@ Status sharding_place(Ddl *d, const Object *object)
     const Index *index = (const Index *)object;
 
     TRY(check_not_partitioned(d, object));
+    TRY(ddl_check_nondeterministic(d, object));
     if (object->kind == OBJECT_INDEX && relation_is_sharded(index->relation_id) &&
         !index->clustered)
         return place(d, (const Table *)catalog_by_oid(d->catalog, index->table), index);

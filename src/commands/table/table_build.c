@@ -396,7 +396,8 @@ Status ddl_add_check(Ddl *d, TableDraft *draft, const AstConstraint *ast)
     StrList taken = {0};
     CheckConstraint check = {.name = ast->name,
                              .not_valid = ast->not_valid || ast->not_enforced,
-                             .not_enforced = ast->not_enforced};
+                             .not_enforced = ast->not_enforced,
+                             .no_inherit = ast->no_inherit};
 
     TRY(ddl_draft_seal(d, draft, false));
     TRY(ddl_store_check(d, &draft->table, ast->expr, &check.expr_sql, &columns));

@@ -9,6 +9,8 @@
 #include "commands/table/sharding.h"
 #include "commands/template/template.h"
 #include "sql/parse/parse.h"
+#include "commands/type_ddl.h"
+#include "types/range/range.h"
 
 typedef struct Copied {
     const Object *from;
@@ -141,6 +143,23 @@ done:
     return st;
 }
 
+static Status choose_number(DatabaseCopy *c, Oid old)
+{
+    Status st = OK;
+    Oid bound_type = user_range_bound_type(old), number;
+
+    if (bound_type == OID_INVALID) {
+        renumbering_add(&c->numbers, old, catalog_new_oid(c->d->catalog));
+        return OK;
+    }
+    if (old & RANGE_MULTIRANGE_DELTA) /* it follows its range type */
+        return OK;
+    TRY(ddl_new_range_oid(c->d, bound_type, &number));
+    renumbering_add(&c->numbers, old, number);
+done:
+    return st;
+}
+
 static Status copy_all(DatabaseCopy *c)
 {
     Status st = OK;
@@ -148,7 +167,7 @@ static Status copy_all(DatabaseCopy *c)
     Copied *end = c->objects.data + c->objects.count;
 
     for (Copied *o = c->objects.data; o < end; o++) {
-        renumbering_add(&c->numbers, o->from->oid, catalog_new_oid(d->catalog));
+        TRY(choose_number(c, o->from->oid));
         if (o->from->kind != OBJECT_TABLE)
             continue;
         TRY(ddl_lock(d, o->from->oid, TABLE_SHARE));

@@ -2,7 +2,7 @@
 //
 // Replaces oids in catalog objects and in their resolved text. Constraints and enum labels keep
 // their oids, which only need to be unique in a database.
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 
 #include "catalog/external/external.h"
 #include "catalog/incremental/incremental.h"
@@ -10,11 +10,14 @@
 #include "catalog/types/domain.h"
 #include "commands/template/template.h"
 #include "sql/lex/lexer.h"
+#include "types/range/range.h"
 
 #include <stdlib.h>
 
 static Oid number_of(Oid oid)
 {
+    if (user_range_bound_type(oid))
+        return oid & ~3u;
     return !type_is_user(oid)
                ? domain_without_array(oid)
                : (oid - (oid >= OID_ROW_TYPE_MIN ? OID_ROW_TYPE_MIN : OID_USER_TYPE_MIN)) / 2;
@@ -37,8 +40,12 @@ static void renumber(const Renumbering *r, const void *field)
     const Oid *number = number_of(oid) ? u64map_get(r->oids, number_of(oid)) : NULL;
     if (number == NULL)
         return;
-    oid = type_is_user(oid) ? oid + 2 * (*number - number_of(oid))
-                            : *number | (oid & DOMAIN_ARRAY_BIT);
+    if (user_range_bound_type(oid))
+        oid = *number + (oid - number_of(oid));
+    else if (type_is_user(oid))
+        oid += 2 * (*number - number_of(oid));
+    else
+        oid = *number | (oid & DOMAIN_ARRAY_BIT);
     memcpy((void *)field, &oid, sizeof oid);
 }
 
@@ -175,6 +182,8 @@ static void renumber_class_object(const Renumbering *r, ClassObject *object)
             cast_object_name(r->scope, ((UserCast *)object)->source, ((UserCast *)object)->target);
     if (object->object.kind == OBJECT_PARTITION)
         object->object.name = partition_object_name(r->scope, ((Partition *)object)->table);
+    if (object->object.kind == OBJECT_CHILD_TABLE)
+        object->object.name = partition_object_name(r->scope, ((ChildTable *)object)->table);
 }
 
 void renumber_object(const Renumbering *r, Object *object)

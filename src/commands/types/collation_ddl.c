@@ -61,9 +61,11 @@ static Status choose_locale(Ddl *d, const AstList *list, Str *out)
     if (options[OPTION_DETERMINISTIC].ptr)
         TRY(type_input(d->ctx, d->scope, sql_type(OID_BOOL), options[OPTION_DETERMINISTIC], NULL,
                        &deterministic));
-    if (!deterministic.boolean)
-        return ddl_unsupported(d, -1, "nondeterministic collations are",
-                               "Use the citext extension, or an index on lower(column).");
+    if (!deterministic.boolean && !icu)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+             "nondeterministic collations not supported with this provider");
+    if (locale_is_nondeterministic(locale))
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid locale \"%.*s\"", STR_ARGS(locale));
     const Collation *plain =
         catalog_find_collation(d->catalog, d->scope, OID_SCHEMA_PG_CATALOG, locale);
     if (!icu && plain && plain->locale.len == 0)
@@ -74,6 +76,8 @@ static Status choose_locale(Ddl *d, const AstList *list, Str *out)
              STR_ARGS(locale));
     locale = mapped ? mapped->locale : locale;
     *out = locale.len ? locale : STR("und");
+    if (!deterministic.boolean)
+        *out = str_from(scope_printf(d->scope, "%c%.*s", LOCALE_NONDETERMINISTIC, STR_ARGS(*out)));
     TRY(collator_open(d->ctx, d->scope, str_to_c(d->scope, *out), &collator));
 done:
     return st;

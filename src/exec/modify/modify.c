@@ -82,7 +82,8 @@ Status returning_add(const RowWriter *writer, Returning *returning, const Batch 
     Batch seen = *rows;
 
     if (returning->positions || returning->key_at != UINT32_MAX)
-        seen = rows_reorder(worker->batch, rows, returning->positions, returning->positions_count,
+        seen = rows_narrow(worker->batch, rows, returning->positions, returning->positions_count,
+                           returning->positions ? writer->table->columns_count : 0,
                             writer->plan->kind == MODIFY_UPDATE ? 2 : 1);
     if (returning->key_at != UINT32_MAX)
         written_keys(writer, rows->rows_count, &seen.columns[returning->key_at]);

@@ -51,6 +51,13 @@ Status row_route_finish(RowWriter *root);
 /* Permutes the first `copies` groups of `count` columns. */
 Batch rows_reorder(Scope *scope, const Batch *rows, const uint32_t *positions, uint32_t count,
                    uint32_t copies);
+/* The same for groups of `width` columns, of which `count` remain. */
+Batch rows_narrow(Scope *scope, const Batch *rows, const uint32_t *positions, uint32_t count,
+                  uint32_t width, uint32_t copies);
+/* Turns the rows of an UPDATE or DELETE of a parent into those of the child that has them. */
+struct PartitionLeaf;
+Status rows_for_child(RowWriter *root, const struct PartitionLeaf *leaf, const Batch *rows,
+                      Batch *out);
 /* Sets xmax or tableoid, which an INSERT's rows may have from column `first` on. */
 void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type, int64_t value);
 

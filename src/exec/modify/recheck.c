@@ -40,7 +40,7 @@ Rechecker *rechecker_new(Worker *worker, const Recheck *recheck, const Plan *inp
     for (uint32_t i = 0; i < count; i++) {
         self->tables[i].table = tables[i];
         self->tables[i].is_partitioned =
-            catalog && catalog_partition_key(catalog, worker->scope, tables[i]->object.oid);
+            catalog && table_spans_relations(catalog, worker->scope, tables[i]->object.oid);
     }
     return self;
 }
@@ -71,7 +71,7 @@ void rechecker_skip(Rechecker *self, uint32_t table)
 
 // --- the newest version -------------------------------------------------------------------------
 
-/* The table, or the partition below it, that has this relation. */
+/* The table, or the partition or child below it, that has this relation. */
 static const Table *find_leaf(const Worker *worker, const Table *table, RelationId relation)
 {
     const Catalog *catalog = worker->query->env->catalog;
@@ -79,7 +79,13 @@ static const Table *find_leaf(const Worker *worker, const Table *table, Relation
     if (table->relation_id == relation)
         return table;
     ClassObjects all = catalog_parts(catalog, worker->batch, OBJECT_PARTITION, table->object.oid);
+    Tables family = inheritance_family(catalog, worker->batch, table);
     const Table *found = NULL;
+
+    for (uint32_t i = 0; i < family.count; i++) {
+        if (family.data[i]->relation_id == relation)
+            return family.data[i];
+    }
     for (uint32_t i = 0; i < all.count && found == NULL; i++) {
         const Object *part = catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
         found = find_leaf(worker, (const Table *)part, relation);

@@ -141,16 +141,23 @@ done:
     return st;
 }
 
+Batch rows_narrow(Scope *scope, const Batch *rows, const uint32_t *positions, uint32_t count,
+                  uint32_t width, uint32_t copies)
+{
+    uint32_t removed = (width - count) * copies;
+    Batch out = {rows->rows_count, rows->columns_count - removed,
+                 scope_new_array(scope, Vector, rows->columns_count + 1)};
+
+    for (uint32_t i = 0; i < out.columns_count; i++)
+        out.columns[i] = rows->columns[i < count * copies ? i / count * width + positions[i % count]
+                                                          : i + removed];
+    return out;
+}
+
 Batch rows_reorder(Scope *scope, const Batch *rows, const uint32_t *positions, uint32_t count,
                    uint32_t copies)
 {
-    Batch out = {rows->rows_count, rows->columns_count,
-                 scope_new_array(scope, Vector, rows->columns_count + 1)};
-
-    for (uint32_t i = 0; i < rows->columns_count; i++)
-        out.columns[i] =
-            rows->columns[i < count * copies ? i - i % count + positions[i % count] : i];
-    return out;
+    return rows_narrow(scope, rows, positions, count, count, copies);
 }
 
 void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type, int64_t value)
@@ -201,7 +208,16 @@ static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const
     TRY(open_leaf(root, at, kind, applied->returning));
     LeafWriters *open = root->router->leaves[at];
     Applied own = {.returning = applied->returning ? &open->returning : NULL};
-    Batch mapped =
+    Batch mapped;
+
+    if (root->plan->routing->root == NULL) {
+        TRY(rows_for_child(root, leaf, rows, &mapped));
+        TRY(rows_drop_rewritten(worker, leaf->plans[kind], &mapped));
+        st = row_writer_apply(open->writers[kind], &mapped, &own);
+        applied->count += own.count;
+        return st;
+    }
+    mapped =
         rows_reorder(worker->batch, rows, leaf->from_root, count, kind == MODIFY_UPDATE ? 2 : 1);
     if (root->plan->kind == MODIFY_INSERT)
         rows_set_system_column(worker->batch, &mapped, count, OID_OID, leaf->table->object.oid);
@@ -338,7 +354,7 @@ Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
     Batch all = *rows, run;
 
     router_of(root);
-    if (plan->kind == MODIFY_UPDATE && plan->routing->has_before_row) {
+    if (plan->kind == MODIFY_UPDATE && plan->routing->root && plan->routing->has_before_row) {
         TRY(find_routes(root, &all, routes));
         for (uint32_t i = 0; i < count; i++)
             TRY(update_with_triggers(root, routes[i], &all, applied));

@@ -2,6 +2,7 @@
 //
 // See foreign_key_sql.h. The referencing table is `fk`, the referenced one `pk`, the keys in
 // question `k`, whose columns are k1 … kn (and n1 … nn, the new keys).
+#include "catalog/partition/inheritance.h"
 #include "exec/referential/foreign_key_sql.h"
 
 #include "sql/deparse.h"
@@ -66,12 +67,23 @@ bool foreign_key_converts(Oid own, Oid referenced)
            cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE;
 }
 
-static void add_table(Writer *w, const Table *table, const char *alias)
+static void add_name(Writer *w, const Table *table, const char *alias)
 {
     const Object *schema = catalog_by_oid(w->tables->catalog, table->object.schema);
 
     sql_quote_name(&w->out, &(AstName){.schema = schema->name, .name = table->object.name});
     strbuf_printf(&w->out, " %s", alias);
+}
+
+/* A foreign key covers a table's partitions, but not its children. */
+static void add_table(Writer *w, const Table *table, const char *alias)
+{
+    Scope *scope = scope_open(NULL, "children");
+
+    if (inheritance_has_children(w->tables->catalog, scope, table->object.oid))
+        strbuf_append_c(&w->out, "ONLY ");
+    scope_close(scope);
+    add_name(w, table, alias);
 }
 
 static void add_column(Writer *w, const char *alias, const Table *table, uint32_t column_id)
@@ -184,7 +196,7 @@ static void add_validate_period(Writer *w)
 {
     add_list(w, "SELECT ", w->key->columns_count, add_own);
     strbuf_append_c(&w->out, " FROM ONLY ");
-    add_table(w, w->tables->table, "fk");
+    add_name(w, w->tables->table, "fk");
     strbuf_append_c(&w->out, " WHERE ");
     add_has_reference(w);
     strbuf_append_c(&w->out, " AND ");

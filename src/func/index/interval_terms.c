@@ -9,6 +9,8 @@
 #include "types/scalar/inet.h"
 
 /* Each class holds intervals up to 8 times as long as the one before. */
+#include <math.h>
+
 #define CLASS_BITS 3
 #define CLASSES    ((64 + CLASS_BITS - 1) / CLASS_BITS + 1)
 #define SIGN_BIT   (UINT64_C(1) << 63)
@@ -26,14 +28,27 @@ static uint64_t number_of(const Datum *bound, uint64_t if_infinite)
 
     if (value.is_null)
         return if_infinite;
-    if (value.type.oid != OID_NUMERIC)
-        return (uint64_t)(type_phys(value.type) == PHYS_INT32 ? value.int32 : value.int64) ^
-               SIGN_BIT;
-    double real = numeric_to_double(&value.numeric) + 0.0;
+    double real;
+
+    switch (value.type.oid) {
+    case OID_NUMERIC:
+        if (value.numeric.kind == NUMERIC_NAN)
+            return UINT64_MAX;
+        real = numeric_to_double(&value.numeric);
+        break;
+    case OID_FLOAT4: real = value.float32; break;
+    case OID_FLOAT8: real = value.float64; break;
+    case OID_INT4:
+    case OID_DATE: return (uint64_t)value.int32 ^ SIGN_BIT;
+    case OID_INT8:
+    case OID_TIME:
+    case OID_TIMESTAMP:
+    case OID_TIMESTAMPTZ: return (uint64_t)value.int64 ^ SIGN_BIT;
+    default: return SIGN_BIT; /* all bounds of other types look alike */
+    }
+    real += 0.0;
     memcpy(&bits, &real, sizeof bits);
-    return value.numeric.kind == NUMERIC_NAN ? UINT64_MAX
-           : bits & SIGN_BIT                 ? ~bits
-                                             : bits | SIGN_BIT;
+    return isnan(real) ? UINT64_MAX : bits & SIGN_BIT ? ~bits : bits | SIGN_BIT;
 }
 
 static Extent extent_of(const Datum *value)

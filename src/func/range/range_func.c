@@ -32,18 +32,21 @@ static bool below(const RangeBound *a, const RangeBound *b)
     return range_compare_bounds(a, b) < 0;
 }
 
+/* With a variant of 1, a first argument only gives the result's type. */
 DATUM_KERNEL(func_range_construct)
 {
     Status st = OK;
     RangeSpans spans = {0};
+    bool has_flags = call->args_count - call->func->variant > 2;
 
-    if (call->args_count > 2 && arg[2].is_null)
+    arg += call->func->variant;
+    if (has_flags && arg[2].is_null)
         FAIL(call->ctx, E_DATA_EXCEPTION, "range constructor flags argument must not be null");
-    Str flags = call->args_count > 2 ? datum_str(&arg[2]) : STR("[)");
+    Str flags = has_flags ? datum_str(&arg[2]) : STR("[)");
     if (flags.len != 2 || !strchr("[(", flags.ptr[0]) || !strchr("])", flags.ptr[1]))
         FAIL(call->ctx, E_SYNTAX, "invalid range bound flags");
     TRY(range_add(
-        call->ctx, call->scope,
+        call->ctx, call->scope, out->type.oid,
         (RangeSpan){{arg[0], flags.ptr[0] == '[', true}, {arg[1], flags.ptr[1] == ']', false}},
         &spans));
     TRY(range_make(call->ctx, call->scope, &spans, out));
@@ -77,6 +80,29 @@ DATUM_KERNEL(func_range_union)
         range_spans(call->scope, datum_str(&parts.data[i]), &spans);
     }
     TRY(make_result(call, &spans, "union", out));
+done:
+    return st;
+}
+
+/* (a value of the result's type, an array of its ranges) */
+DATUM_KERNEL(func_multirange_of)
+{
+    Status st = OK;
+    DatumList parts = {0};
+    RangeSpans spans = {0};
+
+    if (type_info(arg[1].type.oid)->element != type_info(out->type.oid)->subtype)
+        FAIL(call->ctx, E_DATATYPE_MISMATCH, "a multirange is made of an array of its ranges");
+    if (arg[1].is_null)
+        return kernel_return_null(out);
+    TRY(kernel_elements(call, &arg[1], &parts));
+    for (uint32_t i = 0; i < parts.count; i++) {
+        if (parts.data[i].is_null)
+            FAIL(call->ctx, E_NULL_VALUE_NOT_ALLOWED,
+                 "multirange values cannot contain null members");
+        range_spans(call->scope, datum_str(&parts.data[i]), &spans);
+    }
+    TRY(range_make(call->ctx, call->scope, &spans, out));
 done:
     return st;
 }

@@ -3,6 +3,7 @@
 // The functions that the binder puts around collated values (sql/plan/collation_key.h). The key of
 // a text is text too: ICU's sort key in hexadecimal, a blank, and the original, which breaks ties
 // and can be taken back out. The key of an array or row has such keys in place of its texts.
+// Under a nondeterministic collation the original is left out, so that equal texts have equal keys.
 #include "func/datum_kernel.h"
 #include "types/collation/icu.h"
 #include "types/record.h"
@@ -12,10 +13,11 @@
 /* A parsed order. With neither a collator nor fields it is bytewise. */
 typedef struct Order {
     Collator *collator;
+    bool is_nondeterministic;
     ARRAY(struct Order *) fields;
 } Order;
 
-typedef Status (*TextMapping)(FuncCall *call, Collator *collator, Datum *text);
+typedef Status (*TextMapping)(FuncCall *call, const Order *order, Datum *text);
 
 static Status open_collator(Ctx *ctx, Scope *scope, Str locale, void **out)
 {
@@ -37,6 +39,7 @@ static Status parse_order(Ctx *ctx, Scope *scope, const char **at, int depth, Or
     *out = scope_new(scope, Order);
     if (length)
         TRY(collator_open(ctx, scope, scope_strndup(scope, *at, length), &(*out)->collator));
+    (*out)->is_nondeterministic = locale_is_nondeterministic(str_make(*at, length));
     *at += length;
     if (length || **at != '(')
         return OK;
@@ -58,25 +61,26 @@ static Status compile_order(Ctx *ctx, Scope *scope, Str text, void **out)
     return parse_order(ctx, scope, &text.ptr, 0, (Order **)out);
 }
 
-static Status text_to_key(FuncCall *call, Collator *collator, Datum *value)
+static Status text_to_key(FuncCall *call, const Order *order, Datum *value)
 {
     Status st = OK;
     StrBuf *key = kernel_buffer(call), *text = kernel_buffer(call);
 
     TRY(scope_charge(call->ctx, call->scope, 8 * (size_t)value->string.len));
-    TRY(collator_sort_key(call->ctx, collator, datum_str(value), key));
+    TRY(collator_sort_key(call->ctx, order->collator, datum_str(value), key));
     char *digits = strbuf_reserve(text, 2 * key->len + 1);
     for (; text->len < 2 * key->len; text->len++)
         digits[text->len] =
             "0123456789abcdef"[(uint8_t)key->ptr[text->len / 2] >> (text->len % 2 ? 0 : 4) & 15];
     strbuf_append_char(text, ' ');
-    strbuf_append_str(text, datum_str(value));
+    if (!order->is_nondeterministic)
+        strbuf_append_str(text, datum_str(value));
     TRY(type_keep_bytes(call->ctx, call->scope, strbuf_str(text), value));
 done:
     return st;
 }
 
-static Status key_to_text(FuncCall *call UNUSED, Collator *collator UNUSED, Datum *value)
+static Status key_to_text(FuncCall *call UNUSED, const Order *order UNUSED, Datum *value)
 {
     Str key = datum_str(value);
     const char *blank = memchr(key.ptr, ' ', key.len);
@@ -128,7 +132,7 @@ static Status map_texts(FuncCall *call, TextMapping mapping, const Order *order,
     if (type_is_row(value->type.oid))
         return map_fields(call, mapping, order, value);
     if (order->collator && type_phys(value->type) == PHYS_STRING)
-        return mapping(call, order->collator, value);
+        return mapping(call, order, value);
     return OK;
 }
 

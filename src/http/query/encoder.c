@@ -52,7 +52,7 @@ static void put_column(Encoder *encoder, Str name, const TypeInfo *type)
     strbuf_append_c(encoder->out, ",\"type\":\"");
     strbuf_append_c(encoder->out, !base                     ? "unknown"
                                   : type_is_row(base->oid)  ? "record"
-                                  : type_is_user(base->oid) ? "enum"
+                                  : base->category == 'E' ? "enum"
                                                             : base->name);
     strbuf_append_c(encoder->out, is_array ? "[]\"}" : "\"}");
 }

@@ -2,6 +2,7 @@
 //
 // Looks names up in the session's catalog. Privileges are checked later, when the statement that
 // COPY makes from them is planned. See copy_target.h.
+#include "catalog/partition/partition.h"
 #include "session/copy/copy_target.h"
 #include "catalog/routine/routine.h"
 
@@ -97,4 +98,10 @@ Status copy_find_columns(Session *session, Scope *scope, const Table *table, con
         (*out)[(*count)++] = at;
     }
     return OK;
+}
+
+const char *copy_from_words(Session *session, Scope *scope, const Table *table)
+{
+    return catalog_partition_key(session->catalog, scope, table->object.oid) ? " FROM "
+                                                                             : " FROM ONLY ";
 }

@@ -11,5 +11,7 @@ Status copy_find_table(Session *session, const AstCopy *ast, const Table **out);
 /* Positions of the named columns, or of all. */
 Status copy_find_columns(Session *session, Scope *scope, const Table *table, const AstNames *names,
                          uint32_t **out, uint32_t *count);
+/* COPY TO reads a table's partitions, but not its children. */
+const char *copy_from_words(Session *session, Scope *scope, const Table *table);
 
 #endif

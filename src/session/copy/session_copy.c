@@ -865,7 +865,7 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
             strbuf_append_c(&text, ", ");
         sql_quote_identifier(&text, table->columns[column_at[i]].name);
     }
-    strbuf_append_c(&text, " FROM ");
+    strbuf_append_c(&text, copy_from_words(session, scope, table));
     append_table(session, &text, table);
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
 done:

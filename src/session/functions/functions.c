@@ -61,7 +61,7 @@ static Status current_key(Session *session, FuncCall *call, Str name, const Tabl
     TRY(result_store_row(call->ctx, portal->rows, &row, &batch));
     Str key = vector_str(&batch.columns[column], (uint32_t)row);
     KeyPlace at = {table->relation_id, key};
-    if (catalog_partition_key(session->catalog, call->scope, table->object.oid))
+    if (table_spans_relations(session->catalog, call->scope, table->object.oid))
         at.relation = partition_split_key(&at.key);
     size_t prefix_bytes = key.len - at.key.len;
     *out = (Str){0};

@@ -6,6 +6,7 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
 {
@@ -61,7 +62,8 @@ static bool primary_key_grouped(const Grouping *grouping, const RangeItem *item)
 static void add_group(Binder *b, Grouping *grouping, Expr *expr)
 {
     bool own = expr->kind == EXPR_COLUMN && grouping->sets.count == 0 &&
-               bind_column_info(b, expr->column.id)->level == grouping->level;
+               bind_column_info(b, expr->column.id)->level == grouping->level &&
+               bind_equality_key(b, expr) == expr;
     ColumnId id = own ? expr->column.id : bind_column_for(b, grouping->level, expr);
 
     if (!own)
@@ -179,7 +181,7 @@ typedef struct Regrouping {
 
 static void regroup_plan(Regrouping *r, Plan *plan);
 
-/* With grouping sets, groups have ids of their own, which a subquery must use too. */
+/* With grouping sets or a nondeterministic collation, groups have ids of their own, which a subquery must use too. */
 static Expr *regroup_outer(void *arg, Expr *expr)
 {
     Regrouping *r = arg;
@@ -256,7 +258,7 @@ Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
         TRY(regroup_row_test(b, grouping, expr));
     if ((*expr)->kind == EXPR_SUBQUERY)
         TRY(check_subquery(b, grouping, *expr));
-    if ((*expr)->kind == EXPR_SUBQUERY && grouping->sets.count)
+    if ((*expr)->kind == EXPR_SUBQUERY && (grouping->sets.count || b->collated))
         *expr = regroup_outer(&(Regrouping){b, grouping}, expr_copy(b->scope, *expr));
     if ((*expr)->args_count == 0)
         goto done;
@@ -344,5 +346,7 @@ Plan *bind_aggregate_plan(Binder *b, Grouping *grouping, Plan *child)
     if (grouping->set_column)
         plan->columns[groups + aggs] =
             (PlanColumn){grouping->set_column, sql_type(OID_INT4), "grouping set"};
+    if (grouping->sets.count == 0)
+        bind_groups_by_keys(b, grouping->level, plan);
     return plan;
 }

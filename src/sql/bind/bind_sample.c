@@ -2,7 +2,7 @@
 //
 // TABLESAMPLE: a condition on the rows' keys, so that the same seed chooses the same rows. There
 // are no pages to choose from: SYSTEM takes single rows as well.
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "sql/bind/query_int.h"
 
 static Status check_method(Binder *b, const AstTableSample *ast)
@@ -56,7 +56,7 @@ Status bind_sample(Binder *b, Level *level, const AstTableSample *ast, Plan **ou
         rows = rows->children[0];
     if (item->table == NULL ||
         (rows->kind != PLAN_SCAN &&
-         !catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid)))
+         !table_spans_relations(b->env->catalog, b->scope, item->table->object.oid)))
         BIND_FAIL(b, ast->relation->location, E_FEATURE_NOT_SUPPORTED,
                   "TABLESAMPLE clause can only be applied to tables and materialized views");
     TRY(check_method(b, ast));

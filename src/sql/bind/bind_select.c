@@ -4,6 +4,7 @@
 // the plan is put together: FROM, WHERE, aggregate, HAVING, set-returning functions, projection
 // and what bind_tail.c adds.
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 typedef struct Select {
     const AstSelect *ast;
@@ -113,6 +114,12 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     level->joins_open = false;
     take_grouped_sets(b, &select, &early);
     TRY(regroup_all(b, &select));
+    for (uint32_t i = 0; select.grouping.sets.count && i < select.grouping.groups.count; i++) {
+        Expr *group = select.grouping.groups.data[i];
+        if (bind_equality_key(b, group) != group)
+            return bind_unsupported(b, group->location,
+                                    "grouping sets under a nondeterministic collation are");
+    }
     Plan *plan = select.from ? select.from : bind_one_row(b);
     plan = bind_sets_plan(b, &early, bind_filter(b, plan, select.where));
     if (select.aggregated)

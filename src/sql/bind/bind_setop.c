@@ -196,6 +196,7 @@ static Status combine(Binder *b, Level *level, const AstSelect *ast, BoundQuery 
         column->type = types[i];
         plan->columns[i] = (PlanColumn){column->id, types[i], bind_c(b, column->name)};
     }
+    TRY(bind_setop_by_keys(b, &left->plan));
 done:
     return st;
 }

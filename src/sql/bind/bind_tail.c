@@ -85,8 +85,10 @@ static Plan *add_distinct(Binder *b, const Tail *tail, const ColumnId *ids, Plan
     plan = bind_over(b, PLAN_DISTINCT, plan);
     for (uint32_t i = 0; i < tail->distinct_on.count; i++) {
         Expr *key = column_of(b, tail, ids, tail->distinct_on.data[i]);
-        array_push(b->scope, &plan->distinct.on, key);
+        array_push(b->scope, &plan->distinct.on, bind_equality_key(b, key));
     }
+    if (tail->distinct_on.count == 0)
+        bind_distinct_by_keys(b, plan);
     return plan;
 }
 

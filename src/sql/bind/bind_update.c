@@ -23,15 +23,19 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     const Table *table = target->table;
     Str name = ref->alias ? ref->alias->name : table->object.name;
 
+    const AstTableRef *base = ref;
+
     level->want_keys = true;
-    for (const ViewTarget *at = target->view; at; at = at->inner)
+    for (const ViewTarget *at = target->view; at; at = at->inner) {
         level->want_stamps |= bind_view_may_use_xmin(at->view);
+        base = at->from;
+    }
     level->filtered = (AstList){scope_new(b->scope, AstNode *), target->view ? 0 : 1};
     level->filtered.items[0] = (AstNode *)ref;
     if (table->object.kind == OBJECT_VIEW)
         TRY(bind_instead_rows(b, level, ref, table, out));
     else
-        TRY(bind_partitions(b, level, bind_scan_table(b, level, table, name), ref));
+        TRY(bind_partitions(b, level, bind_scan_table(b, level, table, name), base));
     RangeItem *item = array_last(&level->items);
     level->want_keys = level->want_stamps = false;
     *out = item->scan;
@@ -158,7 +162,7 @@ static Status returning_level(Binder *b, Level *level, const ChangedTable *targe
     RangeItem *row = bind_row_item(b, returning, table, level->items.data[0]->name, ids);
 
     row->key = level->items.data[0]->key; /* the executor replaces it with the new key */
-    TRY(bind_update_identity(b, row));
+    TRY(bind_update_identity(b, row, level->items.data[0]));
 
     for (uint32_t i = 0; i < table->columns_count; i++)
         returning->items.data[0]->columns[i].name = level->items.data[0]->columns[i].name;

@@ -50,6 +50,8 @@ static Status bind_own_keys(Binder *b, Level *level, Window *window)
     for (uint32_t i = 0; i < ast->partition.count; i++)
         TRY(add_key(b, level, ast->partition.items[i], window->partition,
                     &window->partition_count));
+    for (uint32_t i = 0; i < window->partition_count; i++)
+        window->partition[i].expr = bind_equality_key(b, window->partition[i].expr);
     if (ast->order.count > 0)
         window->order = scope_new_array(b->scope, SortKey, ast->order.count);
     for (uint32_t i = 0; i < ast->order.count; i++) {

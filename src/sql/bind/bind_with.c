@@ -5,6 +5,7 @@
 // PLAN_CTE keeps its rows for all of them. WITH RECURSIVE makes a PLAN_RECURSIVE of it.
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 Cte *bind_find_cte(Level *level, Str name)
 {
@@ -230,6 +231,8 @@ static Status recursive_plan(Binder *b, Recursion *r, BoundQuery *out)
         TRY(bind_traversal_step(b, &r->traversal, &r->step));
         TRY(bind_retype_query(b, r->level, &r->step, types, CAST_IMPLICIT));
     }
+    if (!r->query->setop_all && bind_has_equality_keys(b, r->base.plan))
+        return bind_unsupported(b, -1, "a recursive UNION under a nondeterministic collation is");
     Plan *plan = plan_new(b->scope, PLAN_RECURSIVE, count);
     plan->children[0] = r->base.plan;
     plan->children[1] = r->step.plan;

@@ -6,6 +6,7 @@
 #include "sql/optimise/access.h"
 #include "sql/optimise/join_operands.h"
 #include "sql/plan/recheck.h"
+#include "catalog/types/collation.h"
 
 static void need_exprs(Optimiser *o, IdSet *need, const ExprList *list)
 {
@@ -352,7 +353,7 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
             prune_scan(o, plan, need);
         plan->scan.index_only = plan->scan.method == SCAN_INDEX && !plan->scan.unique_match &&
                                 !o->env->planner.as_written &&
-                                access_is_covered(plan, plan->scan.index, NULL);
+ !index_is_nondeterministic(plan->scan.index) &&                               access_is_covered(plan, plan->scan.index, NULL);
         break;
     case PLAN_VIRTUAL:
         below = copy_set(o, need);

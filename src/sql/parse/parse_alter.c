@@ -228,8 +228,8 @@ static const struct {
     {AT_EnableAlwaysRule, AST_ALTER_UNSUPPORTED, "ENABLE ALWAYS RULE"},
     {AT_EnableReplicaRule, AST_ALTER_UNSUPPORTED, "ENABLE REPLICA RULE"},
     {AT_DisableRule, AST_ALTER_UNSUPPORTED, "DISABLE RULE"},
-    {AT_AddInherit, AST_ALTER_UNSUPPORTED, "INHERIT"},
-    {AT_DropInherit, AST_ALTER_UNSUPPORTED, "NO INHERIT"},
+    {AT_AddInherit, AST_ALTER_INHERIT, "INHERIT"},
+    {AT_DropInherit, AST_ALTER_NO_INHERIT, "NO INHERIT"},
     {AT_AddOf, AST_ALTER_UNSUPPORTED, "OF"},
     {AT_DropOf, AST_ALTER_UNSUPPORTED, "NOT OF"},
     {AT_ReplicaIdentity, AST_ALTER_REPLICA_IDENTITY, "REPLICA IDENTITY"},
@@ -303,6 +303,8 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
                          ->node;
         ((AstPartitionBound *)out->expr)->concurrently = ((const PartitionCmd *)def)->concurrent;
         break;
+    case AST_ALTER_INHERIT:
+    case AST_ALTER_NO_INHERIT: out->expr = &parse_table_ref(p, (const RangeVar *)def)->node; break;
     case AST_ALTER_REPLICA_IDENTITY:
         out->number = ((const ReplicaIdentityStmt *)def)->identity_type;
         out->name = parse_str(p, ((const ReplicaIdentityStmt *)def)->name);

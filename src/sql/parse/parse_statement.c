@@ -106,7 +106,6 @@ static const struct {
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
     {T_AlterTypeStmt, "ALTER TYPE"},
     {T_RuleStmt, "CREATE RULE"},
-    {T_CreateRangeStmt, "CREATE TYPE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},

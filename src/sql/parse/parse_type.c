@@ -88,12 +88,22 @@ static AstNode *convert_create_collation(Parse *p, const DefineStmt *create)
     return &out->node;
 }
 
+static AstNode *convert_create_range(Parse *p, const CreateRangeStmt *create)
+{
+    AstCreateRange *out = PARSE_NEW(p, AST_CREATE_RANGE, AstCreateRange, -1);
+
+    out->name = parse_name(p, create->typeName, -1);
+    out->options = parse_options(p, create->params);
+    return &out->node;
+}
+
 AstNode *parse_type_statement(Parse *p, const Node *node)
 {
     switch (nodeTag(node)) {
     case T_DefineStmt: return convert_create_collation(p, (const DefineStmt *)node);
     case T_CompositeTypeStmt: return convert_create_composite(p, (const CompositeTypeStmt *)node);
     case T_CreateEnumStmt: return convert_create_enum(p, (const CreateEnumStmt *)node);
+    case T_CreateRangeStmt: return convert_create_range(p, (const CreateRangeStmt *)node);
     case T_AlterEnumStmt: return convert_alter_enum(p, (const AlterEnumStmt *)node);
     case T_CreateDomainStmt: return convert_create_domain(p, (const CreateDomainStmt *)node);
     case T_AlterDomainStmt: return convert_alter_domain(p, (const AlterDomainStmt *)node);

@@ -5,6 +5,7 @@
 #include "sql/plan/collation_key.h"
 
 #include "catalog/types/collation.h"
+#include "types/collation/icu.h"
 
 Expr *collation_call(Scope *scope, Oid function, Expr *value, Str order)
 {
@@ -39,4 +40,21 @@ Str collation_key_order(const Expr *expr)
         expr->args[1]->kind != EXPR_CONST || expr->args[1]->constant.is_null)
         return (Str){0};
     return datum_str(&expr->args[1]->constant);
+}
+
+bool collation_order_is_lossy(Str order)
+{
+    return order.len && memchr(order.ptr, LOCALE_NONDETERMINISTIC, order.len);
+}
+
+Str collation_order_reversible(Scope *scope, Str order)
+{
+    char *text = scope_alloc(scope, order.len + 1);
+    size_t length = 0;
+
+    for (size_t i = 0; i < order.len; i++) {
+        if (order.ptr[i] != LOCALE_NONDETERMINISTIC)
+            text[length++] = order.ptr[i];
+    }
+    return str_make(text, length);
 }

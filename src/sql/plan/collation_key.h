@@ -19,5 +19,9 @@ Expr *collation_key_value(Scope *scope, Expr *key, Str order);
 Str collation_key_order(const Expr *expr);
 /* A call of a function of collation.def on `value` and `order`. */
 Expr *collation_call(Scope *scope, Oid function, Expr *value, Str order);
+/* True if the order has a nondeterministic collation, whose keys do not contain the values. */
+bool collation_order_is_lossy(Str order);
+/* The same order, with ties broken by bytes: its keys can be turned back into values. */
+Str collation_order_reversible(Scope *scope, Str order);
 
 #endif

@@ -2,14 +2,16 @@
 //
 // What plans hold about partitioned tables. A scan is a UNION ALL of the leaf partitions, whose row
 // keys are prefixed with their relation ids. A modification routes each row to a leaf's own plan.
+// A table with children is treated alike: its leaves are itself and its descendants.
 #ifndef DBASPOT_SQL_PLAN_PARTITION_H
 #define DBASPOT_SQL_PLAN_PARTITION_H
 
 #include "base/map.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "sql/plan/plan.h"
 
 #define SATISFIES_HASH_FUNC_OID 5028
+#define NO_ROOT_COLUMN          UINT32_MAX
 
 /* One level above a scanned leaf, for pruning. */
 typedef struct ScanPartition {
@@ -22,7 +24,10 @@ typedef struct ScanPartition {
 
 typedef struct PartitionLeaf {
     const Table *table;
-    uint32_t *from_root, *to_root;   /* by leaf column, its position in the root; and the reverse */
+    /* By leaf column, its position in the root; and the reverse. A child's further columns have
+       NO_ROOT_COLUMN. */
+    uint32_t *from_root, *to_root;
+    Expr **generated; /* of a child under UPDATE: by column, over its new row; may be NULL */
     ModifyPlan *plans[MODIFY_MERGE]; /* by ModifyKind; NULL where the statement needs none */
 } PartitionLeaf;
 
@@ -36,7 +41,8 @@ typedef struct RoutingNode {
 } RoutingNode;
 
 typedef struct PartitionRouting {
-    RoutingNode *root; /* its keys and those below are over the root's columns as parameters */
+    /* Its keys and those below are over the root's columns as parameters. NULL for inheritance. */
+    RoutingNode *root;
     ARRAY(PartitionLeaf) leaves;
     U64Map *by_relation; /* RoutingNode */
     bool moves_rows;     /* an UPDATE that may change a key column */

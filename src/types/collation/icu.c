@@ -36,6 +36,7 @@ Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out)
 
     if (strnlen(locale, LOCALE_BYTES_MAX + 1) > LOCALE_BYTES_MAX)
         return check(ctx, U_ILLEGAL_ARGUMENT_ERROR);
+    locale += *locale == LOCALE_NONDETERMINISTIC;
     *out = scope_new(scope, Collator);
     (*out)->order = ucol_open(locale, &code);
     (*out)->cases = ucasemap_open(locale, 0, &code);

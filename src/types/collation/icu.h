@@ -9,6 +9,14 @@
 
 typedef struct Collator Collator;
 
+/* Before a locale: texts with the same sort key are equal, whatever their bytes. */
+#define LOCALE_NONDETERMINISTIC '~'
+
+static inline bool locale_is_nondeterministic(Str locale)
+{
+    return locale.len && locale.ptr[0] == LOCALE_NONDETERMINISTIC;
+}
+
 /* It is closed with the scope. 22023 for a locale that ICU rejects. */
 Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out);
 /* Appends bytes whose memcmp order is the locale's order of the texts. */

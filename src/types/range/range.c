@@ -17,6 +17,8 @@ Oid range_type_over(Oid subtype)
     uint32_t count;
     const TypeInfo *types = type_rows(&count);
 
+    if (user_range_bound_type(subtype) && type_info(subtype)->ops == &range_ops)
+        return subtype + RANGE_MULTIRANGE_DELTA;
     for (uint32_t i = 0; subtype && i < count; i++) {
         if (types[i].subtype == subtype)
             return types[i].oid;
@@ -138,7 +140,7 @@ static Status canonicalize(Ctx *ctx, RangeBound *bound)
     return OK;
 }
 
-Status range_add(Ctx *ctx, Scope *scope, RangeSpan span, RangeSpans *spans)
+Status range_add(Ctx *ctx, Scope *scope, Oid type, RangeSpan span, RangeSpans *spans)
 {
     Status st = OK;
 
@@ -149,8 +151,10 @@ Status range_add(Ctx *ctx, Scope *scope, RangeSpan span, RangeSpans *spans)
              "range lower bound must be less than or equal to range upper bound");
     if (range_compare_bounds(&span.lower, &span.upper) > 0)
         return OK;
-    TRY(canonicalize(ctx, &span.lower));
-    TRY(canonicalize(ctx, &span.upper));
+    if (!type_is_user(type)) {
+        TRY(canonicalize(ctx, &span.lower));
+        TRY(canonicalize(ctx, &span.upper));
+    }
     TRY(scope_charge(ctx, scope, sizeof span));
     if (range_compare_bounds(&span.lower, &span.upper) <= 0)
         array_push(scope, spans, span);

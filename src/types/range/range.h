@@ -31,7 +31,28 @@ static inline Oid range_bound_type(Oid type)
     return type_info(type_is_multirange(type) ? type_info(type)->subtype : type)->subtype;
 }
 
-/* The range type over a type, or the multirange type over a range type; 0 if there is none. */
+/* The oid of a user's range type holds the type of its bounds and a serial number, so that values
+   can be handled without the catalog. The next three oids are those of its array type, its
+   multirange type, and that one's array type. These oids lie above those of enums. */
+#define OID_RANGE_TYPE_MIN     0x58000000u
+#define RANGE_TYPE_SERIALS     2048u
+#define RANGE_BOUND_OID_END    16384u
+#define RANGE_MULTIRANGE_DELTA 2u
+
+static inline Oid user_range_oid(Oid bound_type, uint32_t serial)
+{
+    return OID_RANGE_TYPE_MIN + 4 * (bound_type * RANGE_TYPE_SERIALS + serial);
+}
+
+/* The bounds' type for any of the four oids; 0 for other types. */
+static inline Oid user_range_bound_type(Oid type)
+{
+    return type >= OID_RANGE_TYPE_MIN && type < OID_ROW_TYPE_MIN
+               ? (type - OID_RANGE_TYPE_MIN) / 4 / RANGE_TYPE_SERIALS
+               : OID_INVALID;
+}
+
+/* The built-in range type over a type, or the multirange type over a range type; 0 if there is none. */
 Oid range_type_over(Oid subtype);
 
 typedef struct RangeReader {
@@ -55,9 +76,9 @@ static inline RangeBound range_flip(RangeBound bound)
 /* True if `lower` begins exactly where `upper` ends. */
 bool range_bounds_touch(const RangeBound *upper, const RangeBound *lower);
 
-/* Appends a span as a user gave it: checks its order, makes discrete bounds [), drops it if empty.
- */
-Status range_add(Ctx *ctx, Scope *scope, RangeSpan span, RangeSpans *spans);
+/* Appends a span as a user gave it: checks its order, makes the bounds of a discrete `type` [),
+   and drops it if it is empty. */
+Status range_add(Ctx *ctx, Scope *scope, Oid type, RangeSpan span, RangeSpans *spans);
 /* Sorts and merges the spans, which are not empty, and packs them as a value of out->type. */
 Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out);
 

@@ -78,7 +78,7 @@ static Status parse_range(Parser *p)
     span.upper.inclusive = take(p, "]");
     if (!span.upper.inclusive && !take(p, ")"))
         return malformed(p, "Too many commas.");
-    TRY(range_add(p->ctx, p->scope, span, &p->spans));
+    TRY(range_add(p->ctx, p->scope, p->type, span, &p->spans));
 done:
     return st;
 }
@@ -167,7 +167,7 @@ static Status receive_span(Parser *p, Str bytes)
     }
     TRY(wire_finish(p->ctx, &reader));
     if (!(flags & WIRE_EMPTY))
-        TRY(range_add(p->ctx, p->scope, (RangeSpan){bounds[0], bounds[1]}, &p->spans));
+        TRY(range_add(p->ctx, p->scope, p->type, (RangeSpan){bounds[0], bounds[1]}, &p->spans));
 done:
     return st;
 }

@@ -6,6 +6,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
+#include "sql/bind/derived/derived.h"
 
 /* Set-returning functions may not stand in conditional parts; restores by leave_conditional. */
 static bool enter_conditional(Level *level, const char *words)
@@ -164,6 +165,9 @@ Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)
                     operand_type(op->right, sides[1], sides[0]->type.oid)};
     for (int i = 0; i < 2; i++)
         TRY(bind_coerce(b, sides[i], sql_type(types[i]), CAST_IMPLICIT, location, &sides[i]));
+    if (bind_equality_key(b, sides[0]) != sides[0] || bind_equality_key(b, sides[1]) != sides[1])
+        return bind_template(b, level, "CASE WHEN $1 = $2 THEN NULL ELSE $1 END",
+                             (AstNode *[]){ast->left, ast->right}, out);
     expr->type = sides[0]->type;
     memcpy(expr->args, sides, sizeof sides);
     expr->func.info = op->func;

@@ -173,6 +173,10 @@ static Status in_of_one_type(Binder *b, Expr *left, Expr *const *items, uint32_t
         if (!bind_can_coerce(in->args[i]->type.oid, type, CAST_IMPLICIT))
             goto done;
     }
+    for (uint32_t i = 0; i <= count; i++) {
+        if (bind_equality_key(b, in->args[i]) != in->args[i])
+            goto done;
+    }
     in->location = ast->node.location;
     in->test.negated = ast->negated;
     for (uint32_t i = 0; i <= count; i++)

@@ -6,6 +6,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
+#include "sql/plan/collation_key.h"
 
 /* Planning may run on an event loop: anything more expensive is left to the executor. */
 #define EVALUATION_WORK_MAX (UINT64_C(1) << 21)
@@ -73,6 +74,9 @@ static bool fold_value(_Atomic bool *cancel, Scope *scope, const BindEnv *env, c
 static Expr *fold_until(_Atomic bool *cancel, Scope *scope, const BindEnv *env, Expr *expr)
 {
     Datum value;
+
+    if (collation_order_is_lossy(collation_key_order(expr))) /* an index is searched by the value */
+        return expr;
 
     if (expr->kind == EXPR_CONST || !expr_is_constant(expr) ||
         !fold_value(cancel, scope, env, expr, &value))

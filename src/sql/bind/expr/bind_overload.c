@@ -80,8 +80,13 @@ bool overload_polymorphic(const Oid *declared, const Oid *inputs, uint32_t count
         Oid element = inputs[i];
         if (declared[i] == OID_ANYARRAY || declared[i] == OID_ANYCOMPATIBLEARRAY)
             element = type_info(inputs[i])->element;
-        if (is_any_range(declared[i]))
+        if (is_any_range(declared[i])) {
+            Oid range = type_is_multirange(element) ? type_info(element)->subtype : element;
+            if (out->range && out->range != range)
+                return false;
+            out->range = range;
             element = range_bound_type(inputs[i]);
+        }
         if (element == OID_INVALID || !poly_agree(out, element, compatible))
             return false;
     }
@@ -102,8 +107,8 @@ Oid overload_actual(Oid declared, const PolyTypes *poly)
     case OID_ANYNONARRAY: return poly->element;
     case OID_ANYCOMPATIBLEARRAY:
     case OID_ANYARRAY: return poly->element ? type_info(poly->element)->array : OID_INVALID;
-    case OID_ANYRANGE: return range_type_over(poly->element);
-    case OID_ANYMULTIRANGE: return range_type_over(range_type_over(poly->element));
+    case OID_ANYRANGE: return poly->range ? poly->range : range_type_over(poly->element);
+    case OID_ANYMULTIRANGE: return range_type_over(overload_actual(OID_ANYRANGE, poly));
     default: return declared;
     }
 }

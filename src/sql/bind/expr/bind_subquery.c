@@ -145,6 +145,29 @@ done:
     return st;
 }
 
+/* The same for the columns that are tested for equality under a nondeterministic collation. */
+static Status equate_keys(Binder *b, Level *level, ExprList *left, BoundQuery *query)
+{
+    Status st = OK;
+    TargetList columns = {0};
+    bool changes = false;
+    Str order;
+
+    bind_query_values(b, query, &columns);
+    for (uint32_t i = 0; i < left->count; i++) {
+        TRY(bind_equality_order(b, (Expr *[]){left->data[i], columns.data[i].expr}, 2, &order));
+        if (order.len == 0)
+            continue;
+        left->data[i] = collation_key_new(b->scope, left->data[i], order);
+        columns.data[i].expr = collation_key_new(b->scope, columns.data[i].expr, order);
+        changes = true;
+    }
+    if (changes)
+        bind_reproject(b, level, &columns, query);
+done:
+    return st;
+}
+
 static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, BoundQuery *query,
                              Expr **out)
 {
@@ -175,6 +198,8 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     TRY(bind_retype_query(b, level, query, types, CAST_IMPLICIT));
     if (bind_compares_by_order(compare[0]->func))
         TRY(compare_keys(b, level, &left.data[0], query));
+    else if (str_is(op, "=") || str_is(op, "<>"))
+        TRY(equate_keys(b, level, &left, query));
     SubqueryKind kind = (ast->kind == AST_SUBLINK_ALL) != negates ? SUBQUERY_ALL : SUBQUERY_ANY;
     Expr *expr = make_subquery(b, kind, query, sql_type(OID_BOOL), left.count);
     memcpy(expr->args, left.data, left.count * sizeof *expr->args);

@@ -73,6 +73,7 @@ bool overload_accepts(Oid input, Oid declared);
 typedef struct PolyTypes {
     bool used;
     Oid element; /* 0: only unknowns were given */
+    Oid range;   /* 0: no range or multirange was given */
 } PolyTypes;
 bool overload_polymorphic(const Oid *declared, const Oid *inputs, uint32_t count, PolyTypes *out);
 Oid overload_actual(Oid declared, const PolyTypes *poly);

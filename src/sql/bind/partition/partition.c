@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Expands a partitioned table into its leaves. Privileges are those on the table that the statement
+// Expands a partitioned table into its leaves, and a parent into its family. Privileges are those on the table that the statement
 // names. See sql/plan/partition.h.
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
+#include "sql/plan/recheck.h"
 
 /* A partition that is being detached stays for older snapshots, but not for foreign keys. */
 static bool is_visible(const Binder *b, const Partition *partition)
@@ -42,9 +43,10 @@ done:
 static Status check_layout(Binder *b, const Table *root, const Table *leaf)
 {
     RowShape shape = row_shape_of_relation(&leaf->object);
-    bool same = root->columns_count == shape.count;
+    bool same = root->columns_count == shape.count ||
+                inheritance_has_children(b->env->catalog, b->scope, root->object.oid);
 
-    for (uint32_t i = 0; same && i < shape.count; i++) {
+    for (uint32_t i = 0; same && i < root->columns_count; i++) {
         uint32_t at = row_shape_find(&shape, root->columns[i].name);
         same = at < shape.count && type_equal(shape.columns[at].type, root->columns[i].type);
     }
@@ -53,17 +55,18 @@ static Status check_layout(Binder *b, const Table *root, const Table *leaf)
                               root->object.name.ptr);
 }
 
-/* For each column of `table`, the position of its namesake in `other`. */
+/* For each column of `table`, the position of its namesake in `other`, or NO_ROOT_COLUMN. */
 static uint32_t *positions_in(Binder *b, const Table *table, const Table *other)
 {
     uint32_t *positions = scope_new_array(b->scope, uint32_t, table->columns_count + 1);
     RowShape shape = row_shape_of_relation(&other->object);
 
     for (uint32_t i = 0; i < table->columns_count; i++) {
-        positions[i] = str_equal(table->columns[i].name, other->columns[i].name)
+        positions[i] = i < shape.count && str_equal(table->columns[i].name, other->columns[i].name)
                            ? i
                            : row_shape_find(&shape, table->columns[i].name);
-        ASSERT(positions[i] < shape.count);
+        if (positions[i] >= shape.count)
+            positions[i] = NO_ROOT_COLUMN;
     }
     return positions;
 }
@@ -107,7 +110,7 @@ static Status add_leaf_scan(Expansion *e, const Table *leaf, const ScanPartition
         item->scan->scan.partition = step;
         TRY(bind_keys(b, step->key, leaf, &step->keys));
     }
-    for (uint32_t i = 0; i < leaf->columns_count; i++)
+    for (uint32_t i = 0; i < e->item->table->columns_count; i++)
         array_push(b->scope, &arm->project.exprs, item->columns[positions[i]].expr);
     if (e->item->stamp)
         array_push(b->scope, &arm->project.exprs,
@@ -150,6 +153,22 @@ done:
     return st;
 }
 
+/* With ONLY, the one scan still prefixes the keys. */
+static Status add_family_scans(Expansion *e, bool only)
+{
+    Status st = OK;
+    Binder *b = e->b;
+    Tables family = inheritance_family(b->env->catalog, b->scope, e->item->table);
+
+    for (uint32_t i = 0; i < (only ? 1 : family.count); i++) {
+        TRY(ctx_check_cancel(b->ctx));
+        TRY(check_layout(b, e->item->table, family.data[i]));
+        TRY(add_leaf_scan(e, family.data[i], NULL));
+    }
+done:
+    return st;
+}
+
 /* Balanced, so that the depth stays small. */
 static Plan *union_of(Expansion *e, Plan **arms, uint32_t count)
 {
@@ -169,19 +188,25 @@ Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableR
     uint32_t count = item->scan->columns_count;
     Oid table = item->table->object.oid;
 
-    if (ref->only || (b->env->defines && !b->env->reads_rows) ||
-        !catalog_partition_key(b->env->catalog, b->scope, table))
+    if (b->env->defines && !b->env->reads_rows)
+        return OK;
+    bool is_partitioned = catalog_partition_key(b->env->catalog, b->scope, table) != NULL;
+
+    if (is_partitioned ? ref->only
+                       : (ref->only && item->key == 0) ||
+                             !inheritance_has_children(b->env->catalog, b->scope, table))
         return OK;
     Expansion e = {.b = b,
                    .level = level,
                    .item = item,
-                   .known = partition_rows_wanted(b, level, item, ref),
                    .columns = scope_new_array(b->scope, PlanColumn, count + 1),
                    .columns_count = count + 1};
     for (uint32_t i = 0; i < count; i++)
         e.columns[i] = item->scan->columns[i];
     e.columns[count] = (PlanColumn){bind_new_column(b, level), sql_type(OID_OID), "tableoid"};
-    TRY(add_scans(&e, table, NULL));
+    if (is_partitioned)
+        e.known = partition_rows_wanted(b, level, item, ref);
+    TRY(is_partitioned ? add_scans(&e, table, NULL) : add_family_scans(&e, ref->only));
     if (e.arms.count == 0)
         return OK;
     item->scan = union_of(&e, e.arms.data, e.arms.count);
@@ -355,7 +380,8 @@ static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, 
         modify->new_columns[i] = bind_new_column(b, NULL);
         rows->columns[i] = (PlanColumn){modify->new_columns[i], table->columns[i].type, ""};
         if (modify->updated)
-            modify->updated[i] = root->updated[leaf->from_root[i]];
+            modify->updated[i] =
+                leaf->from_root[i] != NO_ROOT_COLUMN && root->updated[leaf->from_root[i]];
     }
     if (root->conflict)
         TRY(bind_leaf_conflict(b, root, modify));
@@ -389,11 +415,77 @@ done:
     return st;
 }
 
+/* Over the leaf's new row as parameters. BEFORE triggers compute the columns after they have run. */
+static Status bind_leaf_generated(Binder *b, PartitionLeaf *leaf)
+{
+    Status st = OK;
+    const Table *table = leaf->table;
+    Expr **row = scope_new_array(b->scope, Expr *, table->columns_count + 1);
+
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        row[i] = bind_param_at(b, i, table->columns[i].type);
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].generated != GENERATED_STORED)
+            continue;
+        if (leaf->generated == NULL)
+            leaf->generated = scope_new_array(b->scope, Expr *, table->columns_count);
+        if (modify_has_before_row(leaf->plans[MODIFY_UPDATE]))
+            leaf->generated[i] = expr_null(b->scope, table->columns[i].type);
+        else
+            TRY(bind_generated_value(b, table, i, row, &leaf->generated[i]));
+    }
+done:
+    return st;
+}
+
+bool bind_routes_to_children(Binder *b, const ModifyPlan *modify)
+{
+    return modify->kind != MODIFY_INSERT && !modify->is_leaf &&
+           inheritance_has_children(b->env->catalog, b->scope, modify->table->object.oid);
+}
+
+/* Rows stay in the tables where they were found. */
+static Status bind_family_routing(Binder *b, ModifyPlan *modify)
+{
+    Status st = OK;
+    uint32_t accesses = b->accesses.count;
+    Tables family = inheritance_family(b->env->catalog, b->scope, modify->table);
+    PartitionRouting *routing = scope_new(b->scope, PartitionRouting);
+
+    routing->by_relation = u64map_new(b->scope);
+    for (uint32_t i = 0; i < family.count; i++) {
+        const Table *table = family.data[i];
+        if (i > 0 && !is_scanned(b, table->object.oid))
+            continue;
+        RoutingNode *node = scope_new(b->scope, RoutingNode);
+        PartitionLeaf leaf = {.table = table,
+                              .from_root = positions_in(b, table, modify->table),
+                              .to_root = positions_in(b, modify->table, table)};
+
+        bind_use_table(b, table->object.oid, TABLE_ROW_EXCLUSIVE);
+        TRY(check_layout(b, modify->table, table));
+        TRY(bind_leaf(b, modify, &leaf, modify->kind));
+        if (modify->kind == MODIFY_UPDATE)
+            TRY(bind_leaf_generated(b, &leaf));
+        routing->has_before_row |= modify_has_before_row(leaf.plans[modify->kind]);
+        *node = (RoutingNode){.table = table, .leaf = routing->leaves.count};
+        u64map_put(routing->by_relation, table->relation_id, node);
+        array_push(b->scope, &routing->leaves, leaf);
+    }
+    b->accesses.count = accesses;
+    routing->has_triggers = b->runs_routines;
+    modify->routing = routing;
+done:
+    return st;
+}
+
 Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values)
 {
     Status st = OK;
     uint32_t accesses = b->accesses.count;
 
+    if (!modify->routing && bind_routes_to_children(b, modify))
+        return bind_family_routing(b, modify);
     if (modify->routing ||
         !catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid))
         return OK;

@@ -13,6 +13,8 @@
 Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableRef *ref);
 /* Adds a partition's bound to the checks of a new row, which `level` shows. */
 Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckList *checks);
+/* True if the plan only passes its rows on to the plans of its table and of the descendants. */
+bool bind_routes_to_children(Binder *b, const ModifyPlan *modify);
 /* `values`: the VALUES node that has all of an INSERT's rows, or NULL. */
 Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values);
 
@@ -50,6 +52,6 @@ void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert
 /* The oid of the leaf in which the item's row belongs. */
 Status bind_leaf_of_row(Binder *b, RangeItem *item, Expr **out);
 /* Gives the item of an UPDATE's RETURNING its tableoid, which is that of the new row. */
-Status bind_update_identity(Binder *b, RangeItem *item);
+Status bind_update_identity(Binder *b, RangeItem *item, const RangeItem *scanned);
 
 #endif

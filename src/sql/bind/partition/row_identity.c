@@ -99,11 +99,14 @@ void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert
         item->key = add_column(b, level, insert, OID_BYTEA, "ctid")->column.id;
 }
 
-Status bind_update_identity(Binder *b, RangeItem *item)
+Status bind_update_identity(Binder *b, RangeItem *item, const RangeItem *scanned)
 {
-    if (!mentions(b, STR("tableoid")) ||
-        !catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
+    if (!mentions(b, STR("tableoid")))
         return OK;
+    if (!catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid)) {
+        item->tableoid = scanned->tableoid; /* a child's row stays in its table */
+        return OK;
+    }
     return bind_leaf_of_row(b, item, &item->tableoid);
 }
 
@@ -238,8 +241,7 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
         return bind_xmin(b, item);
     if (!str_is(name, "ctid") || (item->key == 0 && b->view == NULL))
         return NULL;
-    bool is_partitioned =
-        catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid) != NULL;
+    bool is_partitioned = table_spans_relations(b->env->catalog, b->scope, item->table->object.oid);
     if (item->key == 0) /* a column of a view that is written through */
         return ctid_expr(b->scope, item->table, is_partitioned, NULL);
     bind_need(b, item->table->object.oid, ACL_SELECT);

@@ -6,6 +6,7 @@
 #include "catalog/routine/builtin.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/stored/trace.h"
+#include "types/range/range.h"
 
 Status routine_find_visible(Ctx *ctx, Scope *scope, const BindEnv *env, ObjectKind kind,
                             const AstName *name, ClassObjects *out)
@@ -87,6 +88,14 @@ static bool widen(Oid *known, Oid given)
     return bind_can_coerce(narrow, given, CAST_IMPLICIT);
 }
 
+/* Ranges cannot be converted, so the common type must be that of their bounds. */
+static bool widen_compatible(Polymorphs *polymorphs, Oid given)
+{
+    return widen(&polymorphs->compatible, given) &&
+           (polymorphs->compatible_range == OID_INVALID ||
+            type_info(polymorphs->compatible_range)->subtype == polymorphs->compatible);
+}
+
 bool bind_unify(Polymorphs *polymorphs, Oid declared, Oid given)
 {
     const TypeInfo *info = type_info(given);
@@ -103,9 +112,14 @@ bool bind_unify(Polymorphs *polymorphs, Oid declared, Oid given)
     case OID_ANYMULTIRANGE:
         return of_ranges && agree(&polymorphs->multirange, given) &&
                bind_unify(polymorphs, OID_ANYRANGE, info->subtype);
-    case OID_ANYCOMPATIBLE: return widen(&polymorphs->compatible, given);
-    case OID_ANYCOMPATIBLENONARRAY: return !info->element && widen(&polymorphs->compatible, given);
-    case OID_ANYCOMPATIBLEARRAY: return widen(&polymorphs->compatible, info->element);
+    case OID_ANYCOMPATIBLE: return widen_compatible(polymorphs, given);
+    case OID_ANYCOMPATIBLENONARRAY: return !info->element && widen_compatible(polymorphs, given);
+    case OID_ANYCOMPATIBLEARRAY: return widen_compatible(polymorphs, info->element);
+    case OID_ANYCOMPATIBLERANGE:
+        return !of_ranges && agree(&polymorphs->compatible_range, given) &&
+               widen_compatible(polymorphs, info->subtype);
+    case OID_ANYCOMPATIBLEMULTIRANGE:
+        return of_ranges && bind_unify(polymorphs, OID_ANYCOMPATIBLERANGE, info->subtype);
     default: return true;
     }
 }
@@ -118,9 +132,13 @@ Status bind_actual_type(Binder *b, const Polymorphs *polymorphs, Oid declared, D
     if (!routine_type_is_polymorphic(declared))
         return OK;
     Oid actual = declared == OID_ANYRANGE        ? polymorphs->range
-                 : declared == OID_ANYMULTIRANGE ? polymorphs->multirange
+                 : declared == OID_ANYMULTIRANGE ? range_type_over(polymorphs->range)
                                                  : polymorphs->element;
-    if (declared >= OID_ANYCOMPATIBLE)
+    if (declared == OID_ANYCOMPATIBLERANGE)
+        actual = polymorphs->compatible_range;
+    else if (declared == OID_ANYCOMPATIBLEMULTIRANGE)
+        actual = range_type_over(polymorphs->compatible_range);
+    else if (type_is_anycompatible(declared))
         actual = polymorphs->compatible ? polymorphs->compatible : OID_TEXT;
     if (actual == OID_INVALID)
         FAIL(b->ctx, E_DATATYPE_MISMATCH,

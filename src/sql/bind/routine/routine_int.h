@@ -22,7 +22,7 @@ typedef struct CallSite {
 
 /* What the polymorphic types stand for; 0: not determined. */
 typedef struct Polymorphs {
-    Oid element, compatible, range, multirange;
+    Oid element, compatible, range, multirange, compatible_range;
 } Polymorphs;
 
 typedef struct RoutineMatch {

@@ -2,7 +2,7 @@
 //
 // Attaches triggers to a modification. A stored WHEN condition names columns by id, as in new."#3",
 // so that renaming a column does not change it.
-#include "catalog/partition/partition.h"
+#include "sql/bind/partition/partition.h"
 #include "catalog/retention/policy.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/routine/routine_int.h"
@@ -206,7 +206,8 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
             continue;
         /* Of a partitioned table the statement triggers fire; of its leaves, the row triggers. */
         if (trigger->type & TRIGGER_ROW
-                ? catalog_partition_key(b->env->catalog, b->scope, table->object.oid) != NULL
+                ? catalog_partition_key(b->env->catalog, b->scope, table->object.oid) != NULL ||
+                      bind_routes_to_children(b, modify)
                 : modify->is_leaf)
             continue;
         if (trigger->when_sql.len)

@@ -195,11 +195,13 @@ Status bind_collate_call(Binder *b, Expr **call)
         answer_collation_for(b, call);
     const struct CollatedFunction *function = chooses ? NULL : collated_function(expr->func.info);
     if (!chooses && function == NULL)
-        return OK;
+        return bind_collate_equality(b, expr);
     bool sorts = function && function->sorts;
     TRY(bind_order_of(b, expr->args, sorts ? 1 : expr->args_count, &order));
     if (order.len == 0)
         return OK;
+    if (chooses || sorts || function->maps_case)
+        order = collation_order_reversible(b->scope, order);
     if (function && function->maps_case) {
         *call = collation_call(b->scope, function->maps_case, expr->args[0], order);
         return OK;
@@ -252,12 +254,27 @@ static void add_argument(Binder *b, Expr *agg, Expr *key)
     agg->args[agg->args_count++] = key;
 }
 
+/* Only count can take keys in place of the values. */
+static Status distinct_by_keys(Binder *b, Expr *agg)
+{
+    for (uint32_t i = 0; i < agg->args_count; i++) {
+        Expr *key = bind_equality_key(b, agg->args[i]);
+        if (key != agg->args[i] && agg->agg.info->known != AGG_COUNT)
+            return bind_unsupported(b, agg->location,
+                                    "DISTINCT under a nondeterministic collation in this aggregate is");
+        agg->args[i] = key;
+    }
+    return OK;
+}
+
 Status bind_collate_aggregate(Binder *b, Expr *agg)
 {
     Status st = OK;
 
     if (agg->kind != EXPR_AGG)
         return OK;
+    if (agg->agg.distinct && !picks_by_order(agg))
+        TRY(distinct_by_keys(b, agg));
     if (agg->agg.distinct && agg->agg.order_count == 0 && agg->agg.info->ordered)
         spell_out_order(b, agg);
     if (agg->agg.distinct && !agg->agg.info->ordered)
@@ -274,7 +291,9 @@ Status bind_collate_aggregate(Binder *b, Expr *agg)
         DerivedCollation derived = bind_derive_collation(b, *value);
         if (derived.collation == COLLATION_CONFLICT)
             return conflict(b, derived, (*value)->location);
-        *value = bind_collation_key(b, *value);
+        Str order = collation_key_order(bind_collation_key(b, *value));
+        if (order.len)
+            *value = collation_key_new(b->scope, *value, collation_order_reversible(b->scope, order));
     }
 done:
     return st;

@@ -9,6 +9,7 @@
 #include "types/array.h"
 #include "types/cast.h"
 #include "types/compare.h"
+#include "types/collation/icu.h"
 
 typedef struct Match {
     const AccessSearch *s;
@@ -192,6 +193,24 @@ static bool compares_part(const Match *m, const Expr *conjunct, Comparison *out)
     return false;
 }
 
+/* A collated part is bounded by comparisons of its collation key. The bound is the plain value. */
+static bool bounds_part(const Match *m, const Expr *conjunct, Comparison *out)
+{
+    Optimiser *o = m->s->o;
+    Str locale = key_part_locale(m->s, m->key, m->part);
+
+    if (locale.len == 0)
+        return compares_part(m, conjunct, out);
+    for (int side = 0; side < 2 && predicate_compare(conjunct) != COMPARE_NONE; side++) {
+        if (!key_part_orders(m->s, m->key, m->part, conjunct->args[side]) ||
+            !read_comparison(o->scope, conjunct, side, out))
+            continue;
+        out->value = sql_fold(o->scope, o->env, collation_key_value(o->scope, out->value, locale));
+        return true;
+    }
+    return false;
+}
+
 // --- matchers: each takes one conjunct into the bounds, or returns false ---
 
 static bool match_equal(Match *m, const Expr *conjunct)
@@ -199,7 +218,9 @@ static bool match_equal(Match *m, const Expr *conjunct)
     KeyBounds *bounds = &m->path->bounds;
     Comparison c;
 
-    if (!compares_part(m, conjunct, &c) || c.op != COMPARE_EQ || !may_replace_filter(m->s, c.value))
+    bool by_key = locale_is_nondeterministic(key_part_locale(m->s, m->key, m->part));
+
+    if (!(by_key ? bounds_part : compares_part)(m, conjunct, &c) || c.op != COMPARE_EQ || !may_replace_filter(m->s, c.value))
         return false;
     Expr *value = bound_value(m->s->o, c.value, m->type);
     /* An integer that the key cannot hold becomes NULL. */
@@ -241,24 +262,6 @@ static bool match_array(Match *m, const Expr *any)
     m->path->bounds.array = any->args[1];
     m->path->ranges = estimate_array_length(any->args[1]);
     return true;
-}
-
-/* A collated part is bounded by comparisons of its collation key. The bound is the plain value. */
-static bool bounds_part(const Match *m, const Expr *conjunct, Comparison *out)
-{
-    Optimiser *o = m->s->o;
-    Str locale = key_part_locale(m->s, m->key, m->part);
-
-    if (locale.len == 0)
-        return compares_part(m, conjunct, out);
-    for (int side = 0; side < 2 && predicate_compare(conjunct) != COMPARE_NONE; side++) {
-        if (!key_part_orders(m->s, m->key, m->part, conjunct->args[side]) ||
-            !read_comparison(o->scope, conjunct, side, out))
-            continue;
-        out->value = sql_fold(o->scope, o->env, collation_key_value(o->scope, out->value, locale));
-        return true;
-    }
-    return false;
 }
 
 static bool match_end(Match *m, const Expr *conjunct)

@@ -65,7 +65,7 @@ bool key_is_usable(const AccessSearch *s, KeyInfo *key)
     return conjuncts_imply(s->conjuncts, &key->predicate);
 }
 
-bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
+static bool is_part(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
 {
     if (key->ids[part])
         return expr_is_column(expr_uncast(expr), key->ids[part]);
@@ -90,12 +90,18 @@ Str key_part_locale(const AccessSearch *s, const KeyInfo *key, uint32_t part)
     return collation ? collation->locale : (Str){0};
 }
 
+bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
+{
+    return is_part(s, key, part, expr) &&
+           !locale_is_nondeterministic(key_part_locale(s, key, part));
+}
+
 bool key_part_orders(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
 {
     Str locale = key_part_locale(s, key, part);
 
     if (locale.len == 0)
-        return key_part_matches(s, key, part, expr);
+        return is_part(s, key, part, expr);
     return str_equal(collation_key_order(expr), locale) &&
-           key_part_matches(s, key, part, expr->args[0]);
+           is_part(s, key, part, expr->args[0]);
 }
