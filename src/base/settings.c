@@ -325,7 +325,11 @@ int setting_find_choice(const SettingInfo *info, Str text)
 
 static Status parse_choice(Ctx *ctx, const SettingInfo *info, Str text, int64_t *out)
 {
+    int64_t is_on;
+
     *out = setting_find_choice(info, text);
+    if (*out < 0 && setting_find_choice(info, STR("off")) >= 0 && parse_bool(text, &is_on))
+        *out = setting_find_choice(info, is_on ? STR("on") : STR("off"));
     if (*out >= 0)
         return OK;
     fail_value(ctx, info, text);

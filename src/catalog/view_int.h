@@ -61,6 +61,8 @@ uint32_t view_text_columns(const Table *table, Str sql, int64_t *out);
 /* A column's default is a row of pg_attrdef, but no object of its own: its oid is made of the
    table's and the column's number. */
 Oid view_default_oid(const Table *table, const Column *column);
+/* A table as it is, or a view's columns in the form of a table. */
+Table view_column_holder(const Object *relation);
 
 /* 1-based position of a column id in its table; 0 if dropped. attnum itself is id + 1. */
 int view_attnum(uint32_t column_id);

@@ -15,8 +15,8 @@
 #include "catalog/types/text_search.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
-#include "types/search/config.h"
 #include "types/range/range.h"
+#include "types/search/config.h"
 
 #include <stdlib.h>
 
@@ -130,6 +130,16 @@ static void write_in_schema(RowWriter *w, const Object *object)
 {
     write_depend(w, (Part){CLASS_RELATION, object->oid, 0}, (Part){CLASS_SCHEMA, object->schema, 0},
                  "n");
+}
+
+Table view_column_holder(const Object *relation)
+{
+    const View *view = (const View *)relation;
+
+    if (relation->kind == OBJECT_TABLE)
+        return *(const Table *)relation;
+    return (Table){
+        .object = *relation, .columns = view->columns, .columns_count = view->columns_count};
 }
 
 Oid view_default_oid(const Table *table, const Column *column)
@@ -328,8 +338,16 @@ static bool write_view_depends(void *arg, const Object *object)
 
     if (view == NULL)
         return true;
-    if (object->kind == OBJECT_VIEW)
+    if (object->kind == OBJECT_VIEW) {
+        Table holder = view_column_holder(object);
+
         write_in_schema(w, object);
+        write_expression_depends(arg, &holder);
+        for (uint32_t i = 0; i < view->columns_count; i++) {
+            if (view->columns[i].default_sql.len)
+                write_default_depends(w, &holder, &view->columns[i]);
+        }
+    }
     write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
     for (uint32_t i = 0; i < view->depends_count; i++) {
         const Object *used = catalog_by_oid(((ViewWalk *)arg)->catalog, view->depends[i]);
@@ -432,10 +450,10 @@ static void write_edge(const ViewWalk *walk, Part self, Dependency edge)
     Part on = part_of(used);
     on.column = (int)edge.attnum;
     write_depend(walk->writer, self, on,
-                 !edge.automatic                  ? "n"
+                 !edge.automatic                    ? "n"
                  : user_range_bound_type(used->oid) ? "i"
-                 : used->kind == OBJECT_EXTENSION ? "e"
-                                                  : "a");
+                 : used->kind == OBJECT_EXTENSION   ? "e"
+                                                    : "a");
 }
 
 /* As members of their extension, they stay out of dumps. */

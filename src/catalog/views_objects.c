@@ -636,7 +636,7 @@ done:
 static bool write_attrdefs(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    const Table *table = (const Table *)object;
+    const Table holder = view_column_holder(object), *table = &holder;
 
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
@@ -653,7 +653,9 @@ static bool write_attrdefs(void *arg, const Object *object)
 
 Status view_pg_attrdef(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    return walk(ctx, writer, catalog, OBJECT_TABLE, write_attrdefs);
+    Status st = walk(ctx, writer, catalog, OBJECT_TABLE, write_attrdefs);
+
+    return st == OK ? walk(ctx, writer, catalog, OBJECT_VIEW, write_attrdefs) : st;
 }
 
 static void write_index_vectors(RowWriter *w, const Index *index)

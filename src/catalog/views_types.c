@@ -8,6 +8,7 @@
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/routine.h"
 #include "catalog/routine/views.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
@@ -18,7 +19,6 @@
 #include "types/cast.h"
 #include "types/geometry/shape.h"
 #include "types/range/range.h"
-#include "catalog/types/collation.h"
 
 #include <stdio.h>
 

@@ -12,6 +12,7 @@
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/stored/stored.h"
+#include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
@@ -346,22 +347,22 @@ static Status add_table_parts(DropSet *set, const Table *table)
     return add_partitions(set, table->object.oid, NULL);
 }
 
-static Status add_default(DropSet *set, const Table *table, const Column *column, const char *on)
+static Status add_default(DropSet *set, const Object *owner, const Column *column, const char *on)
 {
     Status st = OK;
     Ddl *d = set->d;
 
-    if (contains(set, table->object.oid) ||
-        (set->subject_table && table->object.oid == set->subject_table->object.oid &&
+    if (contains(set, owner->oid) ||
+        (set->subject_table && owner->oid == set->subject_table->object.oid &&
          column->id == set->subject_column))
         return OK;
     if (set->cascade)
-        TRY(ddl_lock(d, table->object.oid, TABLE_ACCESS_EXCLUSIVE));
+        TRY(ddl_lock(d, owner->oid, TABLE_ACCESS_EXCLUSIVE));
     report(set,
            scope_printf(d->scope, "default value for column %.*s of %s", STR_ARGS(column->name),
-                        ddl_describe(d, &table->object)),
+                        ddl_describe(d, owner)),
            on);
-    array_push(d->scope, &set->defaults, (DefaultItem){table->object.oid, column->id});
+    array_push(d->scope, &set->defaults, (DefaultItem){owner->oid, column->id});
 done:
     return st;
 }
@@ -392,7 +393,7 @@ static Status add_expr_owner(DropSet *set, const Object *owner, const StoredExpr
     if (expr->column && expr->column->generated == GENERATED_STORED)
         return add_column_of_type(set, owner, expr->column, on);
     if (expr->column)
-        return add_default(set, (const Table *)owner, expr->column, on);
+        return add_default(set, owner, expr->column, on);
     if (set->cascade)
         TRY(ddl_lock(set->d, whole, TABLE_ACCESS_EXCLUSIVE));
     TRY(add_dependent(set, owner, on));
@@ -500,7 +501,8 @@ done:
 static Oid range_owning(const Object *object)
 {
     const ClassObject *member = object_class(object->kind) ? (const ClassObject *)object : NULL;
-    Oid type = object->kind == OBJECT_TYPE && (object->oid & RANGE_MULTIRANGE_DELTA) ? object->oid : 0;
+    Oid type =
+        object->kind == OBJECT_TYPE && (object->oid & RANGE_MULTIRANGE_DELTA) ? object->oid : 0;
 
     for (uint32_t i = 0; member && i < member->depends_count; i++) {
         if (member->depends[i].automatic && user_range_bound_type(member->depends[i].oid))
@@ -617,6 +619,8 @@ static Status clear_default(Ddl *d, const DefaultItem *item)
     const Table *table = (const Table *)catalog_by_oid(d->catalog, item->table);
     TableDraft draft;
 
+    if (table && table->object.kind == OBJECT_VIEW)
+        return alter_put_view_default(d, item->table, item->column_id, (Str){0});
     if (table == NULL || ddl_column_by_id(table, item->column_id) == UINT32_MAX)
         return OK;
     ddl_draft_from(d, table, &draft);

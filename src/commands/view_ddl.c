@@ -130,6 +130,7 @@ static Status check_replacement(Ddl *d, const View *old, const View *new)
                  "cannot change data type of view column \"%.*s\" from %s to %s", STR_ARGS(a->name),
                  ddl_type_name(d, a->type), ddl_type_name(d, b->type));
         b->comment = a->comment;
+        b->default_sql = a->default_sql;
     }
 done:
     return st;

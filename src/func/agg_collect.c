@@ -3,6 +3,7 @@
 // Aggregates that keep every value: string_agg and array_agg. Rows come in the order that the call
 // asked for. Buffers double in the aggregate's memory. See agg.h.
 #include "func/agg_values.h"
+#include "types/xml/xml.h"
 
 /* --- string_agg --- */
 
@@ -95,6 +96,50 @@ AGG_FINISH(string_agg, TextState, !s->any,
                                                            ? s->text.bytes + s->first_delimiter
                                                            : "",
                                                        s->text.count - s->first_delimiter))
+
+/* --- xmlagg: the same without delimiters, and without the values' declarations --- */
+
+AGG_BYTES(xmlagg, TextState)
+
+static Status add_xml(AggCall *call, TextState *s, const Vector *values, uint32_t row)
+{
+    if (vector_is_null(values, row))
+        return OK;
+    Str text = strview_str(&vector_at(values, StrView, row));
+    size_t skipped = xml_declaration(text).bytes;
+
+    s->any = true;
+    return agg_text_append(call, &s->text, str_make(text.ptr + skipped, text.len - skipped));
+}
+
+Status agg_xmlagg_update(AggCall *call, const Vector *const *in, uint32_t rows, void *const *states)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < rows; i++)
+        TRY(add_xml(call, states[i], in[0], i));
+done:
+    return st;
+}
+
+Status agg_xmlagg_update_one(AggCall *call, const Vector *const *in, uint32_t rows, void *state)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < rows; i++)
+        TRY(add_xml(call, state, in[0], i));
+done:
+    return st;
+}
+
+Status agg_xmlagg_combine(AggCall *call, void *into, const void *from)
+{
+    return agg_string_agg_combine(call, into, from);
+}
+
+AGG_FINISH(xmlagg, TextState, !s->any,
+           vector_flat(out, StrView)[i] = strview_make(s->text.count ? s->text.bytes : "",
+                                                       s->text.count))
 
 /* --- array_agg --- */
 

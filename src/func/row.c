@@ -2,6 +2,7 @@
 //
 // Row values: ROW(…) with any fields, comparisons, and IS [NOT] NULL, which looks at the fields.
 // See kernel.h and types/record.h.
+#include "func/datum_kernel.h"
 #include "func/rows.h"
 #include "types/record.h"
 
@@ -79,3 +80,42 @@ RECORD_KERNEL(func_record_lt, <)
 RECORD_KERNEL(func_record_le, <=)
 RECORD_KERNEL(func_record_gt, >)
 RECORD_KERNEL(func_record_ge, >=)
+
+/* NULL is the greatest. Fixed-size values compare as unsigned numbers, as in PostgreSQL. */
+static int compare_images(const Datum *a, const Datum *b)
+{
+    Str x = datum_flat_bytes(a), y = datum_flat_bytes(b);
+    uint64_t numbers[2] = {0};
+
+    if (a->is_null || b->is_null)
+        return a->is_null - b->is_null;
+    if (type_phys(a->type) == PHYS_STRING || x.len != y.len || x.len > sizeof *numbers)
+        return str_compare(x, y);
+    memcpy(&numbers[0], x.ptr, x.len);
+    memcpy(&numbers[1], y.ptr, y.len);
+    return (numbers[0] > numbers[1]) - (numbers[0] < numbers[1]);
+}
+
+/* The variant has a bit for each outcome that is true: 1 less, 2 equal, 4 greater. */
+DATUM_KERNEL(func_record_image)
+{
+    RecordReader left = record_read(datum_str(&arg[0])), right = record_read(datum_str(&arg[1]));
+    int order = 0;
+    Datum a, b;
+
+    while (order == 0) {
+        bool has_left = record_next(&left, &a), has_right = record_next(&right, &b);
+        if (has_left != has_right)
+            return error_raise(call->ctx, E_DATATYPE_MISMATCH,
+                               "cannot compare record types with different numbers of columns");
+        if (!has_left)
+            break;
+        if (a.type.oid != b.type.oid)
+            return error_raise(call->ctx, E_DATATYPE_MISMATCH,
+                               "cannot compare dissimilar column types %s and %s",
+                               type_info(a.type.oid)->sql_name, type_info(b.type.oid)->sql_name);
+        order = compare_images(&a, &b);
+    }
+    out->boolean = call->func->variant & (order < 0 ? 1 : order == 0 ? 2 : 4);
+    return OK;
+}

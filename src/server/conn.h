@@ -169,6 +169,8 @@ Status conn_auth_message(Ctx *ctx, Conn *conn, char type, Str payload, bool *don
 void conn_auth_free(Conn *conn);
 /* The method's name, while start-up lasts. */
 const char *conn_auth_method(const Conn *conn);
+/* False for a client that was trusted, and for the connections behind HTTP. */
+bool conn_is_authenticated(const Conn *conn);
 
 /* conn_timer.c: starts or stops the timer, after the phase or a deadline changed. */
 void conn_timer_open(Conn *conn);

@@ -283,3 +283,8 @@ const char *conn_auth_method(const Conn *conn)
         return "http";
     return conn->auth ? names[conn->auth->rule.method] : "";
 }
+
+bool conn_is_authenticated(const Conn *conn)
+{
+    return !conn->inner && conn->auth && conn->auth->rule.method != HBA_TRUST;
+}

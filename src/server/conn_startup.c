@@ -255,6 +255,8 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
     Scope *scope = scope_open(NULL, "startup");
 
     TRY(conn_open_session(ctx, conn, startup->user, startup->database, origin_of(scope, conn)));
+    if (conn_is_authenticated(conn))
+        session_set_system_user(conn->session, conn_auth_method(conn), startup->user);
     TRY(apply_parameters(ctx, scope, conn->session, startup));
     session_keep_parameters(conn->session);
     greet(conn);

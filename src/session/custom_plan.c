@@ -83,7 +83,7 @@ Status custom_plan_try(Session *session, Run *run)
         if (datum_stalls_loop(&run->params[i]))
             return OK;
     }
-    session_bind_env(session, &env, prepared->params, prepared->params_count);
+    session_bind_env_for(session, &env, prepared);
     env.text = prepared->text;
     env.on_loop = session->request.on_loop;
     env.param_values = run->params;

@@ -23,6 +23,8 @@ typedef struct Prepared {
     Str text;                      /* the whole text: AST locations point into it */
     const AstStatement *statement; /* NULL: an empty query */
     SqlType *params;
+    AstList declared;   /* PREPARE's AstTypeNames */
+    const Oid *domains; /* by declared type, once bound; 0: it is no domain */
     uint32_t params_count;
     PlannedStatement plan;    /* plan.scope NULL: not planned (yet), or a utility */
     struct PointQuery *point; /* the plan made ready, if it looks a row up by its key */
@@ -37,6 +39,11 @@ typedef struct Prepared {
     PreparedTwin twin;
     NestedQuery *call; /* of CALL and DO, once run */
 } Prepared;
+
+/* session_bind_env and session_plan with the statement's parameters and their domains. */
+void session_bind_env_for(Session *session, BindEnv *env, const Prepared *prepared);
+Status session_plan_prepared(Session *session, const Prepared *prepared, SqlType **params,
+                             uint32_t *params_count, PlannedStatement *out);
 
 /* What DECLARE makes of a portal. */
 typedef struct Cursor {

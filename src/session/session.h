@@ -164,6 +164,8 @@ typedef enum SessionStep {
 Status session_parameter(Ctx *ctx, Session *session, Str name, Str value);
 /* RESET goes back to the settings as they are now. */
 void session_keep_parameters(Session *session);
+/* Records how the client has proved who it is, for system_user. */
+void session_set_system_user(Session *session, const char *method, Str user);
 
 /* Requests. One at a time; follow each by session_step until STEP_DONE. Text is copied. */
 void session_start_query(Session *session, Str text); /* the simple protocol: many statements */

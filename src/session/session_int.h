@@ -126,6 +126,7 @@ struct Session {
     uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
     bool plans_past;          /* PlannerSettings.reads_past, as of plan_epoch */
     uint64_t plan_epoch;      /* identifies the role, search path and planner settings */
+    Str system_user;          /* empty: the client was trusted */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */

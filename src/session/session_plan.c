@@ -160,15 +160,27 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
     };
 }
 
-Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
-                    uint32_t *params_count, PlannedStatement *out)
+void session_bind_env_for(Session *session, BindEnv *env, const Prepared *prepared)
+{
+    session_bind_env(session, env, prepared->params, prepared->params_count);
+    env->param_domains = prepared->domains;
+    env->param_domains_count = prepared->domains ? prepared->declared.count : 0;
+}
+
+/* `prepared` may be NULL. */
+static Status plan_statement(Session *session, const Prepared *prepared, const AstNode *ast,
+                             Str text, SqlType **params, uint32_t *params_count,
+                             PlannedStatement *out)
 {
     Status st = OK;
     BindEnv env;
 
     *out = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
     catalog_pin(session->catalog, out->scope);
-    session_bind_env(session, &env, *params, *params_count);
+    if (prepared)
+        session_bind_env_for(session, &env, prepared);
+    else
+        session_bind_env(session, &env, *params, *params_count);
     env.text = text;
     env.on_loop = session->request.on_loop;
     TRY(sql_bind(&session->ctx, out->scope, &env, ast, out));
@@ -183,6 +195,19 @@ done:
         session_plan_free(out);
     }
     return st;
+}
+
+Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
+                    uint32_t *params_count, PlannedStatement *out)
+{
+    return plan_statement(session, NULL, ast, text, params, params_count, out);
+}
+
+Status session_plan_prepared(Session *session, const Prepared *prepared, SqlType **params,
+                             uint32_t *params_count, PlannedStatement *out)
+{
+    return plan_statement(session, prepared, prepared->statement->body, prepared->text, params,
+                          params_count, out);
 }
 
 void session_plan_free(PlannedStatement *plan)

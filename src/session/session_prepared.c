@@ -64,6 +64,26 @@ Status session_prepared_add(Session *session, Prepared *prepared)
 }
 
 /* Binds and plans a statement that has a plan; parameters left unknown become text. */
+static Status find_domains(Session *session, Prepared *prepared)
+{
+    Status st = OK;
+    Oid *domains = scope_new_array(prepared->scope, Oid, prepared->declared.count);
+    const UserType *domain;
+    SqlType type;
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    env.text = prepared->text;
+    for (uint32_t i = 0; i < prepared->declared.count; i++) {
+        TRY(sql_bind_type(&session->ctx, prepared->scope, &env,
+                          (const AstTypeName *)prepared->declared.items[i], &type, &domain));
+        domains[i] = domain ? domain->object.oid : OID_INVALID;
+    }
+    prepared->domains = domains;
+done:
+    return st;
+}
+
 static Status plan_prepared(Session *session, Prepared *prepared)
 {
     Status st = OK;
@@ -73,8 +93,10 @@ static Status plan_prepared(Session *session, Prepared *prepared)
     if (!statement_is_planned(kind))
         return session_describe_utility(session, prepared);
     catalog_refresh(session->catalog);
-    TRY(session_plan(session, prepared->statement->body, prepared->text, &prepared->params,
-                     &prepared->params_count, &prepared->plan));
+    if (prepared->declared.count && prepared->domains == NULL)
+        TRY(find_domains(session, prepared));
+    TRY(session_plan_prepared(session, prepared, &prepared->params, &prepared->params_count,
+                              &prepared->plan));
     prepared->plan_epoch = session->plan_epoch;
     /* The types live with the plan: keep them when it is made anew. */
     SqlType *params = scope_new_array(prepared->scope, SqlType, MAX(prepared->params_count, 1));
@@ -324,8 +346,10 @@ static Status parse_dormant(Session *session, Prepared *prepared)
     if (!prepared->twin.is_dormant) /* an empty query */
         goto done;
     AstStatement *statement = (AstStatement *)statements.items[prepared->twin.position];
-    if (prepared->from_sql && ast_is(statement->body, AST_PREPARE))
+    if (prepared->from_sql && ast_is(statement->body, AST_PREPARE)) {
+        prepared->declared = ((const AstPrepare *)statement->body)->types;
         statement->body = inner_statement(statement->body);
+    }
     prepared->statement = statement;
 done:
     return st;
@@ -379,6 +403,8 @@ Status session_prepare_inner(Session *session, const Run *run, Str name, const S
     *inner = *statement;
     inner->body = inner_statement(statement->body);
     prepared->statement = inner;
+    if (ast_is(statement->body, AST_PREPARE))
+        prepared->declared = ((const AstPrepare *)statement->body)->types;
     prepared->params = scope_new_array(prepared->scope, SqlType, MAX(params_count, 1));
     prepared->params_count = params_count;
     for (uint32_t i = 0; i < params_count; i++)
@@ -475,6 +501,11 @@ Status session_execute_statement(Session *session, Run *run)
         if (!type_equal(params[i].type, prepared->params[i]))
             TRY(cast_datum(&session->ctx, session->request.scope, &params[i], prepared->params[i],
                            false, &session->io, &params[i]));
+        if (prepared->domains && i < prepared->declared.count && prepared->domains[i])
+            TRY(nested_cast(
+                session, session->request.scope,
+                (DeclaredType){.base = prepared->params[i], .domain = prepared->domains[i]},
+                &params[i]));
     }
     run->prepared = statement_is_planned(prepared->statement->body->kind) ? prepared : NULL;
     run->held = session_prepared_ref(prepared);

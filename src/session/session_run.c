@@ -98,8 +98,7 @@ static Status plan_again(Session *session, Prepared *prepared)
     uint32_t params_count = prepared->params_count;
     PlannedStatement plan;
 
-    TRY(session_plan(session, prepared->statement->body, prepared->text, &params, &params_count,
-                     &plan));
+    TRY(session_plan_prepared(session, prepared, &params, &params_count, &plan));
     if (prepared->plan.scope && !same_columns(&prepared->plan, &plan)) {
         session_plan_free(&plan);
         return session_result_changed(session);

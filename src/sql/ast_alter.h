@@ -117,7 +117,6 @@ typedef enum AstAlterKind {
     AST_ALTER_DETACH,       /* the same */
     AST_ALTER_INHERIT,      /* expr: the parent's AstTableRef */
     AST_ALTER_NO_INHERIT,   /* the same */
-    AST_ALTER_OF,           /* expr: an AstTypeName; none for NOT OF */
     AST_ALTER_UNSUPPORTED   /* value: what it is, "ENABLE RULE" */
 } AstAlterKind;
 

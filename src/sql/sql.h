@@ -33,6 +33,8 @@ typedef struct BindEnv {
     SqlType *params;       /* known parameter types by position; OID_UNKNOWN: to be inferred */
     uint32_t params_count; /* grows while binding */
     uint32_t params_cap;
+    const Oid *param_domains; /* of the first parameters, as PREPARE declared them; 0: none */
+    uint32_t param_domains_count;
     PlannerSettings planner;
     const View *view;  /* whose stored query is bound: names mean what they meant then */
     bool on_loop;      /* binding that would read files raises STATUS_TO_POOL instead */

@@ -2,8 +2,8 @@
 //
 // Tables and columns are matched by name. As in PostgreSQL, an update or delete that finds no row
 // does nothing. See apply.h.
-#include "catalog/partition/partition.h"
 #include "stream/apply.h"
+#include "catalog/partition/partition.h"
 
 #include "base/network_bytes.h"
 #include "catalog/stream/publication.h"
@@ -29,7 +29,7 @@ typedef struct MappedTable {
     Scope *scope, *forms_scope;
     const char *sql_name;
     uint64_t copied_lsn; /* UINT64_MAX: it is not subscribed */
-    const char *only; /* "ONLY " unless the table is partitioned */
+    const char *only;    /* "ONLY " unless the table is partitioned */
     bool is_unique;
     uint32_t count;
     MappedColumn *columns;
@@ -179,8 +179,7 @@ static void put_statement(StrBuf *sql, const MappedTable *table, const char *for
                   *form == 'I'   ? "INSERT INTO"
                   : *form == 'U' ? "UPDATE"
                                  : "DELETE FROM",
-                  *form == 'I' ? "" : table->only,
-                  table->sql_name);
+                  *form == 'I' ? "" : table->only, table->sql_name);
     for (uint32_t i = 0; i < table->count; i++) {
         if (!(bits[i] & FORM_SET))
             continue;
@@ -333,7 +332,8 @@ static Status apply_truncate(Applier *self, ByteReader *message, uint64_t final_
         if (!table || message->bad)
             return malformed(self->ctx);
         if (final_lsn >= table->copied_lsn)
-            strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only, table->sql_name);
+            strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only,
+                          table->sql_name);
     }
     if (self->sql.len && (options & TRUNCATE_RESTARTS_IDENTITY))
         strbuf_append_c(&self->sql, " RESTART IDENTITY");

@@ -20,13 +20,13 @@
 #include "types/key.h"
 
 #include "base/array.h"
+#include "base/hash.h"
 #include "types/array.h"
 #include "types/collation/key_collation.h"
 #include "types/decimal/digits.h"
 #include "types/jsonb.h"
 #include "types/ops.h"
 #include "types/record.h"
-#include "base/hash.h"
 
 #define DAY_US     INT64_C(86400000000)
 #define MONTH_DAYS 30

@@ -24,21 +24,20 @@ OUT_OF_SCOPE = {
 # These are missing, and applications may need them.
 NOT_BUILT = {
     "the BRIN operator class of box": r"opclass brin box",
-    "xmlagg and the mapping of tables to XML": r"function (xmlagg|\w+_to_xml)",
+    "the mapping of tables to XML": r"function \w+_to_xml",
     "snapshots, and the status and commit times of transactions": (
         r"(type|binary) _?(pg|txid)_snapshot|function (pg_current_snapshot|pg_snapshot_|pg_visible_in|txid_|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
     "the event table_rewrite": r"function pg_event_trigger_table_rewrite",
     "extended statistics on expressions, and their lists of common values": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
     "regcollation": r".*regcollation",
-    "anycompatiblerange": r"type anycompatible(multi)?range",
     "replication origins, messages, text decoding, and moving or copying slots": (
         r"function pg_(replication_(origin|slot_advance)|show_replication_origin|logical_(emit|slot_(get|peek)_changes)|copy_logical)"),
     "views of configuration files, base backups and SQL conformance": (
         r"(readable|function|extra rows) (pg_hba_file|pg_file_settings|pg_show_all_file|pg_stat_progress_basebackup|sql_)"),
     "resetting single counters; details of progress": r"function pg_(stat_reset_|stat_have_stats|stat_get_progress_info|indexam_progress)",
-    "comparison of rows by their bytes": r"operator \*|function record_image|opclass btree record_image",
+    "indexes over the bytes of rows": r"function (bt)?record_?image_?cmp|opclass btree record_image",
     "transition functions of the averages, regressions and range aggregates": r"function .*#aggregate",
-    "casts work, also as calls, but their functions and length casts are not listed": r"function (.*#cast|text\(xml|pg_lsn\()|cast \((bit|time with)",
+    "casts work, also as calls, but their functions and length casts are not listed": r"function (.*#cast|text\(xml)|cast \((bit|time with)",
     "these work, but are listed with other types or not at all": (
         r"function (array_(append|prepend|position|remove|replace)|lag|lead|width_bucket|(percent_|dense_)?rank|cume_dist|pg_create_logical)|"
         r"operator \|\|\(anycompatible|column _pg_foreign_table_columns|type refcursor"),
@@ -46,7 +45,7 @@ NOT_BUILT = {
     "binary arrays of int2vector and oidvector": r"binary (int2|oid)vector\[\]",
     "writes to foreign tables, and their system columns": r"(extra )?rows (columns|tables) \S+\|fx_remote|rows fact1 fx_remote",
     "other functions and operators": (
-        r"function (aclcontains|like_escape|m(ax|in)\((pg_lsn|xid8)|oidvector[gl]|pg_get_catalog_foreign_keys|pg_promote|pg_terminate_backend|"
+        r"function (aclcontains|like_escape|oidvector[gl]|pg_get_catalog_foreign_keys|pg_promote|pg_terminate_backend|"
         r"pg_settings_get_flags|to_ascii|ts_rewrite)|operator ([<>]=?\(oidvector|@>\(aclitem)"),
     "restrict_nonsystem_relation_kind": r"setting restrict_nonsystem",
 }

@@ -9,6 +9,9 @@ NOT_COMPARED = {
     "depends on earlier calls (tests/sql/types/large_objects.slt)": r"lo_|loread|lowrite",
     "transaction IDs do not age": r"(mxid_)?age\(xid",
     "PostgreSQL does not have it": r"dbaspot_|row\(|row_is_",
+    "PostgreSQL has only the special syntax, which tests/generate/objects compares": (
+        r"xml(concat|element|forest|parse|pi|root|serialize|_is_document)\("),
+    "row constructors are compared field by field; see sql/expr/assorted_functions.slt": r"\*[<=>]+\(record",
     "depends on the catalog, the session or the server (tests/sql/catalog)": (
         r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"
         r"session_user|getpgusername|version|inet_(client|server)|txid_|set_config|format_type|lastval|"

@@ -88,6 +88,13 @@ def test_operators_agree_with_jsonb(server):
         expect("Index" in c.value("""EXPLAIN SELECT id FROM doc WHERE a @> '{"a": 1}'"""), "the index is not used")
 
 
+def test_operators_on_maps_and_lists(server):
+    with fresh(server) as c:
+        same(flat(c, "MATCH (p) WHERE properties(p) @> {n: 2} RETURN p.n"), [2])
+        same(flat(c, "WITH {a: {b: [7]}} AS m RETURN [m ? 'a', m ?| ['x'], m ?& ['a', 'b'], {} <@ m, m #> ['a', 'b', 0], null ? 'a']"),
+             [[True, False, False, True, 7, None]])
+
+
 def test_names_stay_free_until_installed(server):
     with Client(server) as c:
         c.rows("CREATE DATABASE own")

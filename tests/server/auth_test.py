@@ -49,6 +49,7 @@ def test_passwords(program):
     with Server(program) as server:
         with_users(server)
         with Client(server, user="ann", password="secret") as c:
+            expect(c.value("SELECT system_user") == "scram-sha-256:ann", "system_user")
             expect(c.value("SELECT current_user") == "ann", "another user")
             expect(dict(m.body.decode().split("\0")[:2] for m in c.greeting if m.kind == "S")
                    ["is_superuser"] == "off", "a superuser")

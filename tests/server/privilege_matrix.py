@@ -133,6 +133,7 @@ STATEMENTS = {
     "TRUNCATE": each("TRUNCATE {}", "s.t", "s.blind", "s.serial RESTART IDENTITY"),
     "CREATE_TABLE": [
         "CREATE TABLE open.new PARTITION OF s.whole DEFAULT",
+        "CREATE TABLE open.new () INHERITS (s.t)",
         "CREATE TABLE open.new (id int) PARTITION BY LIST (id);"
         " ALTER TABLE open.new ATTACH PARTITION s.serial DEFAULT",
     ] + each("CREATE TABLE {}", "s.new ()", "public.new ()", "pg_catalog.new ()",
@@ -157,6 +158,7 @@ STATEMENTS = {
                     "ALTER TEXT SEARCH DICTIONARY s.plain (accept = false)", "DROP TEXT SEARCH DICTIONARY s.plain"],
     "EVENT_TRIGGER": ["CREATE EVENT TRIGGER new ON sql_drop EXECUTE FUNCTION open.watch()", "ALTER EVENT TRIGGER watch DISABLE",
                       "DROP EVENT TRIGGER watch"],
+    "CREATE_RANGE": each("CREATE TYPE {}.new AS RANGE (subtype = float8)", "s", "open"),
     "CREATE_COMPOSITE": ["CREATE TYPE s.new AS (a int)"],
     "ALTER_ENUM": each("ALTER TYPE s.e {}", "ADD VALUE 'b'", "RENAME VALUE 'a' TO 'b'"),
     "CREATE_DOMAIN": ["CREATE DOMAIN s.new AS int", "CREATE DOMAIN open.new AS s.d"],
@@ -250,7 +252,7 @@ STATEMENTS = {
 
 # These must be refused for every role. Implementing one means moving it to STATEMENTS.
 UNSUPPORTED = {
-    "CREATE_TABLE": ["CREATE TABLE open.new () INHERITS (s.t)"],
+    "CREATE_TABLE": ["CREATE TABLE open.new OF s.pair"],
 }
 
 # What PostgreSQL lacks, as statement: the roles that may run it and get a row from it. The others

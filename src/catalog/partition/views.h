@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What partitioning and inheritance change in the rows of pg_class, pg_attribute and pg_constraint. Each function
-// amends the row that is being written. Private to the catalog layer.
+// What partitioning and inheritance change in the rows of pg_class, pg_attribute and pg_constraint.
+// Each function amends the row that is being written. Private to the catalog layer.
 #ifndef DBASPOT_CATALOG_PARTITION_VIEWS_H
 #define DBASPOT_CATALOG_PARTITION_VIEWS_H
 

@@ -181,11 +181,11 @@ static bool write_collation(void *writer, const Object *object)
     Str locale = ((const Collation *)object)->locale;
     bool is_default = object->oid == OID_COLLATION_DEFAULT;
 
+    writer_int(writer, object->oid);
     if (locale_is_nondeterministic(locale)) {
         writer_bool(writer_override(writer, "collisdeterministic"), false);
         locale = str_make(locale.ptr + 1, locale.len - 1);
     }
-    writer_int(writer, object->oid);
     writer_text(writer, object->name);
     writer_int(writer, object->schema);
     writer_int(writer, object->owner);

@@ -290,7 +290,8 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", name);
     if (ddl_is_in_family(d, table->object.oid))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot attach inheritance %s as partition",
-             inheritance_has_children(d->catalog, d->scope, table->object.oid) ? "parent" : "child");
+             inheritance_has_children(d->catalog, d->scope, table->object.oid) ? "parent"
+                                                                               : "child");
     if (table->definition ||
         catalog_is_temp(d->catalog, &table->object) != catalog_is_temp(d->catalog, &parent->object))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is not a table of the same persistence as \"%s\"",

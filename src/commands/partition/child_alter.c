@@ -347,7 +347,8 @@ static Status drop_not_null(const Descent *s, Oid table)
 
     if (catalog_is_postgres_18(s->d->catalog) &&
         inheritance_not_null_count(&parents, s->command->name))
-        return refuse(s->d, "cannot drop inherited not-null constraint of column", s->command->name);
+        return refuse(s->d, "cannot drop inherited not-null constraint of column",
+                      s->command->name);
     return repeat(s, table);
 }
 

@@ -137,7 +137,8 @@ Status ddl_merge_own_column(Ddl *d, Heritage *heritage, Column *inherited, const
 {
     Status st = OK;
 
-    ddl_notice(d, "00000", "merging column \"%.*s\" with inherited definition", STR_ARGS(own->name));
+    ddl_notice(d, "00000", "merging column \"%.*s\" with inherited definition",
+               STR_ARGS(own->name));
     TRY(check_same_type(d, "column", inherited, own));
     TRY(check_generation(d, inherited, own));
     inherited->only_inherited = false;

@@ -4,13 +4,13 @@
 // cuts such links. See inheritance_ddl.h.
 #include "commands/partition/inheritance_ddl.h"
 
+#include "base/map.h"
 #include "catalog/incremental/incremental.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
-#include "base/map.h"
 
 Status ddl_open_children(Ddl *d, Oid table, TableLock lock, OidList *out)
 {
@@ -203,8 +203,9 @@ static Status check_may_have_parents(Ddl *d, const Table *table)
                            ? "partitioned table"
                            : NULL;
 
-    return kind ? error_raise(d->ctx, E_WRONG_OBJECT_TYPE, "cannot change inheritance of a %s", kind)
-                : OK;
+    return kind
+               ? error_raise(d->ctx, E_WRONG_OBJECT_TYPE, "cannot change inheritance of a %s", kind)
+               : OK;
 }
 
 Status ddl_add_parent(Ddl *d, Oid table, const AstTableRef *ref)

@@ -29,8 +29,8 @@ Status ddl_link_new_child(Ddl *d, const Heritage *heritage, Oid table);
 Status ddl_open_parent(Ddl *d, const AstTableRef *ref, const Object *child, const Table **out);
 Status ddl_link_child(Ddl *d, const Table *parent, const Object *child);
 /* ALTER TABLE … INHERIT and NO INHERIT. */
-Status ddl_add_parent(Ddl *d, Oid table, const AstTableRef *parent);
-Status ddl_drop_parent(Ddl *d, Oid table, const AstTableRef *parent);
+Status ddl_add_parent(Ddl *d, Oid table, const AstTableRef *ref);
+Status ddl_drop_parent(Ddl *d, Oid table, const AstTableRef *ref);
 /* Appends the table's children, locked, and permits the statement to change them. */
 Status ddl_open_children(Ddl *d, Oid table, TableLock lock, OidList *out);
 /* The same for all its descendants, each once. */

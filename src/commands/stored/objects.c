@@ -56,6 +56,13 @@ StoredExprs ddl_stored_exprs(Ddl *d, Scope *scope, const Object *object)
             (StoredExpr){&index->predicate_sql, table, sql_type(OID_BOOL), NULL, NULL});
         index->columns = columns;
         list.copy = &index->object;
+    } else if (object->kind == OBJECT_VIEW) {
+        View *view = duplicate(scope, object, sizeof *view);
+        Column *columns = duplicate(scope, view->columns, view->columns_count * sizeof *columns);
+        for (Column *c = columns; c < columns + view->columns_count; c++)
+            add(scope, &list, (StoredExpr){.sql = &c->default_sql, .target = c->type, .column = c});
+        view->columns = columns;
+        list.copy = &view->object;
     } else if (object->kind == OBJECT_TYPE) {
         UserType *type = duplicate(scope, object, sizeof *type);
         add(scope, &list, (StoredExpr){.sql = &type->default_sql, .target = type->base});

@@ -4,12 +4,12 @@
 // the option and a primary key; a dump adds the key last. RESET keeps the versions, so that after
 // another SET an unchanged row does not conflict with offline writes. See stream_ddl.h.
 #include "base/map.h"
-#include "commands/partition/inheritance_ddl.h"
 #include "catalog/property/property.h"
 #include "catalog/routine/routine.h"
 #include "catalog/sync/versions.h"
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "sync/counter.h"
 #include "txn/journal/sync.h"

@@ -4,10 +4,10 @@
 // been captured, so that a slot created afterwards misses nothing.
 #include "base/map.h"
 #include "catalog/acl.h"
-#include "commands/partition/inheritance_ddl.h"
 #include "catalog/stream/change_entry.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/partition/inheritance_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "foreign/foreign.h"
 #include "sql/ident.h"

@@ -285,9 +285,43 @@ static Status is_generated(Ddl *d, const Table *table, const Column *column)
                        STR_ARGS(column->name), STR_ARGS(table->object.name));
 }
 
+Status alter_put_view_default(Ddl *d, Oid oid, uint32_t column_id, Str sql)
+{
+    View view = *(const View *)catalog_by_oid(d->catalog, oid);
+    Column *columns = scope_new_array(d->scope, Column, view.columns_count + 1);
+
+    for (uint32_t i = 0; i < view.columns_count; i++) {
+        columns[i] = view.columns[i];
+        if (columns[i].id == column_id)
+            columns[i].default_sql = sql;
+    }
+    view.columns = columns;
+    return catalog_put(d->ctx, d->catalog, &view.object);
+}
+
+static Status set_view_default(Ddl *d, const View *view, const AstAlterCommand *command)
+{
+    Status st = OK;
+    uint32_t at = ddl_column_at(view->columns, view->columns_count, command->name);
+    Str sql = {0};
+
+    if (at == UINT32_MAX)
+        FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" of relation \"%.*s\" does not exist",
+             STR_ARGS(command->name), STR_ARGS(view->object.name));
+    if (command->expr)
+        TRY(ddl_store_default(d, &view->columns[at], command->expr, &sql));
+    TRY(alter_put_view_default(d, view->object.oid, view->columns[at].id, sql));
+done:
+    return st;
+}
+
 Status alter_set_default(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
+    const Object *object = catalog_by_oid(d->catalog, table);
+
+    if (object->kind == OBJECT_VIEW)
+        return set_view_default(d, (const View *)object, command);
     const Table *from = alter_table_now(d, table);
     TableDraft draft;
     uint32_t at;

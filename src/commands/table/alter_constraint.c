@@ -6,8 +6,8 @@
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
-#include "commands/table/sharding.h"
 #include "commands/table/index_order.h"
+#include "commands/table/sharding.h"
 
 // --- ADD ----------------------------------------------------------------------------------------
 

@@ -54,6 +54,7 @@ Status alter_reads_retyped(Ddl *d, const TableChange *change, Str sql, SqlType t
 Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_drop_column(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_set_default(Ddl *d, Oid table, const AstAlterCommand *command);
+Status alter_put_view_default(Ddl *d, Oid view, uint32_t column_id, Str sql);
 Status alter_set_not_null(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_drop_not_null(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_identity(Ddl *d, Oid table, const AstAlterCommand *command);

@@ -389,12 +389,13 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
 
     if (object->kind == OBJECT_TABLE || command->kind == AST_ALTER_OWNER ||
         ddl_alters_property(object, command) ||
+        (object->kind == OBJECT_VIEW && !is_foreign_table(object) &&
+         (command->kind == AST_ALTER_SET_DEFAULT || command->kind == AST_ALTER_DROP_DEFAULT)) ||
         (object->kind == OBJECT_INDEX &&
          (command->kind == AST_ALTER_ATTACH || command->kind == AST_ALTER_SET_OPTIONS ||
           command->kind == AST_ALTER_RESET_OPTIONS)))
         return OK;
-    if (words == NULL || object->kind == OBJECT_INDEX || is_foreign_table(object) ||
-        (object->kind == OBJECT_VIEW && command->kind == AST_ALTER_SET_DEFAULT))
+    if (words == NULL || object->kind == OBJECT_INDEX || is_foreign_table(object))
         return unsupported_action(d, command);
     Status st = error_raise(d->ctx, E_WRONG_OBJECT_TYPE,
                             "ALTER action %s cannot be performed on relation \"%.*s\"", words,

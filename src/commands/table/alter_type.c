@@ -9,6 +9,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_method.h"
+#include "commands/table/index_order.h"
 #include "commands/table/online.h"
 #include "commands/types/attribute_users.h"
 #include "sql/parse/parse.h"
@@ -430,6 +431,7 @@ static Status rebind_index(Ddl *d, TableChange *change, const Index *old)
         TRY(rebind_index_expr(d, change, &key->expr_sql, &key->key.type));
         TRY(ddl_check_index_column(d, index->method, key));
     }
+    change->rewrites |= ddl_settle_index_order(d, alter_table_now(d, index->table), index);
     TRY(catalog_put(d->ctx, d->catalog, &index->object));
 done:
     return st;

@@ -8,11 +8,11 @@
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
+#include "commands/table/index_order.h"
 #include "commands/table/sharding.h"
 #include "commands/table/temporary.h"
 #include "commands/type_ddl.h"
 #include "sql/parse/parse.h"
-#include "commands/table/index_order.h"
 
 typedef struct KeyItem {
     const AstConstraint *ast;
@@ -185,8 +185,9 @@ done:
 static void like_not_null(CreateTable *t, const Table *table, const Column *from, uint32_t options)
 {
     const CheckConstraint *pending = not_null_pending(table, from);
-    Column *column = &t->draft.columns.data[ddl_column_at(t->draft.columns.data,
-                                                          t->draft.columns.count, from->name)];
+    Column *column =
+        &t->draft.columns
+             .data[ddl_column_at(t->draft.columns.data, t->draft.columns.count, from->name)];
     Str name = pending ? pending->name : from->not_null_name;
 
     column->not_null |= pending != NULL;

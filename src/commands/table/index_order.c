@@ -4,10 +4,10 @@
 // cannot be found again if a new version of ICU makes other keys. See index_order.h.
 #include "commands/table/index_order.h"
 
+#include "catalog/table_layout.h"
 #include "catalog/types/collation.h"
 #include "func/index/opclass.h"
 #include "types/collation/key_collation.h"
-#include "catalog/table_layout.h"
 #include "types/ops.h"
 
 static Oid collation_of(Ddl *d, const Table *table, const IndexColumn *column)
@@ -74,12 +74,9 @@ bool ddl_key_can_cluster(Ddl *d, const TableDraft *draft, const IndexSpec *key)
     return key->unique;
 }
 
-static Status check_foreign_key(Ddl *d, const Table *table, const ForeignKey *key)
+static Status check_foreign_key(Ddl *d, const Table *table, const ForeignKey *key,
+                                const Table *other)
 {
-    const Table *other = key->references == table->object.oid
-                             ? table
-                             : (const Table *)catalog_by_oid(d->catalog, key->references);
-
     for (uint32_t i = 0; other && i < key->columns_count; i++) {
         uint32_t at = ddl_column_by_id(table, key->columns[i]);
         uint32_t other_at = ddl_column_by_id(other, key->referenced_columns[i]);
@@ -113,8 +110,22 @@ static Status check_table(Ddl *d, const Table *table)
                 d, -1, "changing a column of the primary key to a nondeterministic collation is",
                 "Drop the primary key, change the column, and add the key again.");
     }
-    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
-        TRY(check_foreign_key(d, table, &table->foreign_keys[i]));
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
+        const ForeignKey *key = &table->foreign_keys[i];
+        TRY(check_foreign_key(d, table, key,
+                              key->references == table->object.oid
+                                  ? table
+                                  : (const Table *)catalog_by_oid(d->catalog, key->references)));
+    }
+    for (uint32_t i = 0; i < table->referrers_count; i++) {
+        const Table *referrer = (const Table *)catalog_by_oid(d->catalog, table->referrers[i]);
+        if (referrer == NULL || referrer->object.oid == table->object.oid)
+            continue;
+        for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
+            if (referrer->foreign_keys[k].references == table->object.oid)
+                TRY(check_foreign_key(d, referrer, &referrer->foreign_keys[k], table));
+        }
+    }
 done:
     return st;
 }
@@ -124,10 +135,12 @@ static Status check_index(Ddl *d, const Index *index)
     const Table *table = (const Table *)catalog_by_oid(d->catalog, index->table);
     bool decides = index->unique || index->constraint || index->exclusion;
 
-    for (uint32_t i = 0; table && decides && !index->clustered && i < index->columns_count; i++) {
+    for (uint32_t i = 0; table && !index->clustered && i < index->columns_count; i++) {
         const IndexColumn *column = &index->columns[i];
-        if (type_is_collatable(column->key.type.oid) && !key_column_collation(&column->key) &&
-            catalog_is_nondeterministic(d->catalog, collation_of(d, table, column)))
+        bool of_patterns = index->method == METHOD_BTREE && column->opclass;
+        if ((decides || of_patterns) && type_is_collatable(column->key.type.oid) &&
+            catalog_is_nondeterministic(d->catalog, collation_of(d, table, column)) &&
+            order_of(d, table, index, column) == NULL)
             return ddl_unsupported(d, -1, "a nondeterministic collation in this kind of key is",
                                    NULL);
     }

@@ -10,12 +10,13 @@
 #include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/index_order.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 #include "txn/remote.h"
-#include "commands/table/index_order.h"
 
 /* A larger table is sharded in the background (shard/balance/convert.c). */
 #define REWRITTEN_ROWS_MAX 100000u
@@ -190,9 +191,10 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     table->relation_id =
         (table->relation_id & ~RELATION_SHARDED_BIT) | (shards ? RELATION_SHARDED_BIT : 0);
     table->relation.id = table->relation_id;
-    for (; primary && primary->unique && relation_is_sharded(primary->relation_id) &&
-           draft->key_count < primary->columns_count;
-         draft->key_count++)
+    bool may_cluster = primary && primary->unique && relation_is_sharded(primary->relation_id) &&
+                       !index_is_nondeterministic(primary);
+
+    for (; may_cluster && draft->key_count < primary->columns_count; draft->key_count++)
         draft->key_ids[draft->key_count] = primary->columns[draft->key_count].column;
     while (shards && table_layout_next_id(&layout.shard_key, &id)) {
         bool is_in_key = false;

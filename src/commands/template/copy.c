@@ -8,8 +8,8 @@
 #include "commands/acl/privilege.h"
 #include "commands/table/sharding.h"
 #include "commands/template/template.h"
-#include "sql/parse/parse.h"
 #include "commands/type_ddl.h"
+#include "sql/parse/parse.h"
 #include "types/range/range.h"
 
 typedef struct Copied {

@@ -14,9 +14,9 @@ enum { SUBTYPE, OPCLASS, COLLATION, CANONICAL, SUBTYPE_DIFF, MULTIRANGE_NAME, OP
 
 static Status read_options(Ddl *d, const AstList *options, const AstTypeName **out)
 {
-    static const char *const names[OPTIONS_COUNT] = {
-        "subtype", "subtype_opclass", "collation", "canonical", "subtype_diff",
-        "multirange_type_name"};
+    static const char *const names[OPTIONS_COUNT] = {"subtype",      "subtype_opclass",
+                                                     "collation",    "canonical",
+                                                     "subtype_diff", "multirange_type_name"};
     Status st = OK;
     AstTypeName *parsed;
     Str text;
@@ -28,7 +28,8 @@ static Status read_options(Ddl *d, const AstList *options, const AstTypeName **o
         while (at < OPTIONS_COUNT && !str_is(option->name, names[at]))
             at++;
         if (at == OPTIONS_COUNT)
-            FAIL(d->ctx, E_SYNTAX, "type attribute \"%.*s\" not recognized", STR_ARGS(option->name));
+            FAIL(d->ctx, E_SYNTAX, "type attribute \"%.*s\" not recognized",
+                 STR_ARGS(option->name));
         if (out[at])
             FAIL(d->ctx, E_SYNTAX, "conflicting or redundant options");
         if (option->value && ast_is(option->value, AST_TYPE_NAME)) {
@@ -58,14 +59,20 @@ static Status find_bound_type(Ddl *d, const AstTypeName *ast, Oid *out)
         FAIL(d->ctx, E_DATATYPE_MISMATCH, "range subtype cannot be %s", info->sql_name);
     if (domain || type.oid >= RANGE_BOUND_OID_END || info->subtype || info->is_oid_alias)
         return ddl_unsupported(d, ast->node.location,
-                               "a range over a user-defined type, a range or an oid alias is", NULL);
+                               "a range over a user-defined type, a range or an oid alias is",
+                               NULL);
+    if (opclass_of(METHOD_BTREE, OID_INVALID, type.oid) == NULL)
+        FAIL(d->ctx, E_UNDEFINED_OBJECT,
+             "data type %s has no default operator class for access method \"btree\"",
+             info->sql_name);
     TRY(ddl_check_key_type(d, type));
     *out = type.oid;
 done:
     return st;
 }
 
-/* Bounds compare as their type does without the catalog: in its default order, and text by bytes. */
+/* Bounds compare as their type does without the catalog: in its default order, and text by bytes.
+ */
 static Status check_order(Ddl *d, const AstTypeName **options, Oid bound_type)
 {
     Status st = OK;
@@ -142,7 +149,8 @@ done:
 static AstName default_multirange_name(Ddl *d, const Object *range)
 {
     const char *name = str_to_c(d->scope, range->name), *at = strstr(name, "range");
-    const char *made = at ? scope_printf(d->scope, "%.*smulti%s", (int)(at - name), name, at) : NULL;
+    const char *made =
+        at ? scope_printf(d->scope, "%.*smulti%s", (int)(at - name), name, at) : NULL;
 
     return (AstName){
         .schema = catalog_by_oid(d->catalog, range->schema)->name,
@@ -196,11 +204,13 @@ static Status make_constructors(Ddl *d, const UserType *range, const UserType *m
                       "RETURN pg_catalog.dbaspot_range(NULL::%s, $1, $2, %s);",
                       r, bound, bound, flags ? ", pg_catalog.text" : "", r, traits, r,
                       flags ? "$3" : "'[)'");
-    strbuf_printf(sql, "CREATE FUNCTION %s() RETURNS %s %s RETURN '{}'::%s;", m, m, traits, m);
-    strbuf_printf(sql, "CREATE FUNCTION %s(%s) RETURNS %s %s RETURN pg_catalog.multirange($1);", m, r,
-                  m, traits);
+    strbuf_printf(sql, "CREATE FUNCTION %s() RETURNS %s %s STRICT RETURN '{}'::%s;", m, m, traits,
+                  m);
     strbuf_printf(sql,
-                  "CREATE FUNCTION %s(VARIADIC %s[]) RETURNS %s %s "
+                  "CREATE FUNCTION %s(%s) RETURNS %s %s STRICT RETURN pg_catalog.multirange($1);",
+                  m, r, m, traits);
+    strbuf_printf(sql,
+                  "CREATE FUNCTION %s(VARIADIC %s[]) RETURNS %s %s STRICT "
                   "RETURN pg_catalog.dbaspot_multirange(NULL::%s, $1);",
                   m, r, m, traits, m);
     strbuf_printf(sql, "CREATE CAST (%s AS %s) WITH FUNCTION %s(%s)", r, m, m, r);

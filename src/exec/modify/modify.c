@@ -84,7 +84,7 @@ Status returning_add(const RowWriter *writer, Returning *returning, const Batch 
     if (returning->positions || returning->key_at != UINT32_MAX)
         seen = rows_narrow(worker->batch, rows, returning->positions, returning->positions_count,
                            returning->positions ? writer->table->columns_count : 0,
-                            writer->plan->kind == MODIFY_UPDATE ? 2 : 1);
+                           writer->plan->kind == MODIFY_UPDATE ? 2 : 1);
     if (returning->key_at != UINT32_MAX)
         written_keys(writer, rows->rows_count, &seen.columns[returning->key_at]);
     if (returning->plan->modify.returned)
@@ -394,7 +394,10 @@ static Status insert_step(Inserter *inserter, const void *rows)
     Applied applied = {0};
 
     TRY(row_writer_apply(inserter->writer, rows, &applied));
-    inserter->rows += applied.count;
+    /* As in PostgreSQL, a row counts even if an INSTEAD OF trigger returns NULL. */
+    inserter->rows += inserter->writer->table->object.kind == OBJECT_VIEW
+                          ? ((const Batch *)rows)->rows_count
+                          : applied.count;
 done:
     return st;
 }

@@ -85,8 +85,8 @@ Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows)
         TRY(triggers_after_rows(writer->triggers, event_of(kind), rows));
     if (writer->root && writer->root->triggers) {
         Batch reordered = rows_narrow(writer->worker->batch, rows, writer->to_root,
-                                       writer->root->table->columns_count,
-                                       writer->table->columns_count, kind == MODIFY_UPDATE ? 2 : 1);
+                                      writer->root->table->columns_count,
+                                      writer->table->columns_count, kind == MODIFY_UPDATE ? 2 : 1);
         TRY(row_writer_after(writer->root, kind, &reordered));
     }
 done:

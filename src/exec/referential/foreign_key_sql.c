@@ -2,8 +2,8 @@
 //
 // See foreign_key_sql.h. The referencing table is `fk`, the referenced one `pk`, the keys in
 // question `k`, whose columns are k1 … kn (and n1 … nn, the new keys).
-#include "catalog/partition/inheritance.h"
 #include "exec/referential/foreign_key_sql.h"
+#include "catalog/partition/inheritance.h"
 
 #include "sql/deparse.h"
 #include "types/cast.h"
@@ -230,8 +230,7 @@ static void add_validate(Writer *w)
 
     add_list(w, "SELECT ", count, add_own);
     strbuf_append_c(&w->out, " FROM ONLY "); /* each partition validates its own copy */
-
-    add_table(w, w->tables->table, "fk");
+    add_name(w, w->tables->table, "fk");
     strbuf_append_c(&w->out, " LEFT JOIN ");
     add_table(w, w->tables->referenced, "pk");
     for (uint32_t i = 0; i < count; i++) {

@@ -31,27 +31,6 @@ DATUM_KERNEL(func_xml_comment)
     return kernel_return(strbuf_str(comment), out);
 }
 
-/* The result declares what both parts do. */
-DATUM_KERNEL(func_xml_concat)
-{
-    if (arg[0].is_null || arg[1].is_null) {
-        *out = arg[arg[0].is_null];
-        return OK;
-    }
-    Str a = datum_str(&arg[0]), b = datum_str(&arg[1]);
-    XmlDeclaration first = xml_declaration(a), second = xml_declaration(b), both = {0};
-    StrBuf *text = kernel_buffer(call);
-
-    if (first.bytes && second.bytes && str_equal(first.version, second.version))
-        both.version = first.version;
-    if (first.standalone.ptr && second.standalone.ptr)
-        both.standalone = str_is(first.standalone, "no") ? first.standalone : second.standalone;
-    xml_append_declaration(text, both);
-    strbuf_append_str(text, (Str){a.ptr + first.bytes, a.len - first.bytes});
-    strbuf_append_str(text, (Str){b.ptr + second.bytes, b.len - second.bytes});
-    return kernel_return(strbuf_str(text), out);
-}
-
 static Status read_prefixes(FuncCall *call, const Datum *pairs, XmlQuery *query)
 {
     Status st = OK;

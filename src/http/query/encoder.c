@@ -50,10 +50,10 @@ static void put_column(Encoder *encoder, Str name, const TypeInfo *type)
     strbuf_append_c(encoder->out, "{\"name\":");
     json_append_string(encoder->out, name);
     strbuf_append_c(encoder->out, ",\"type\":\"");
-    strbuf_append_c(encoder->out, !base                     ? "unknown"
-                                  : type_is_row(base->oid)  ? "record"
-                                  : base->category == 'E' ? "enum"
-                                                            : base->name);
+    strbuf_append_c(encoder->out, !base                    ? "unknown"
+                                  : type_is_row(base->oid) ? "record"
+                                  : base->category == 'E'  ? "enum"
+                                                           : base->name);
     strbuf_append_c(encoder->out, is_array ? "[]\"}" : "\"}");
 }
 

@@ -28,14 +28,17 @@ static Status open_command(PlRun *r, Scope *scope, const PlSource *source, Comma
         FAIL(r->ctx, E_NULL_VALUE_NOT_ALLOWED, "query string argument of EXECUTE is null");
     Str text = str_copy(scope, pl_text(r, &value));
     Datum *params = scope_new_array(scope, Datum, source->params.count + 1);
+    DeclaredType *types = scope_new_array(scope, DeclaredType, source->params.count + 1);
     for (uint32_t i = 0; i < source->params.count; i++) {
         TRY(pl_eval(r, source->params.data[i], &value));
         params[i] = datum_copy(scope, &value);
+        types[i] = nested_result_type(r->session, &source->params.data[i]->query);
     }
     TRY(sql_parse(r->ctx, scope, text, &parsed));
     *out =
         (Command){scope_new_array(scope, NestedQuery, parsed.count + 1), parsed.count,
                   &out->arguments.variables, routine_arguments(NULL, params, source->params.count)};
+    out->arguments.types = types;
     for (uint32_t i = 0; i < parsed.count; i++)
         nested_query_init(&out->queries[i], scope, text, ((AstStatement *)parsed.items[i])->body);
 done:

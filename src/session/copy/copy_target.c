@@ -2,9 +2,10 @@
 //
 // Looks names up in the session's catalog. Privileges are checked later, when the statement that
 // COPY makes from them is planned. See copy_target.h.
-#include "catalog/partition/partition.h"
 #include "session/copy/copy_target.h"
+#include "catalog/partition/partition.h"
 #include "catalog/routine/routine.h"
+#include "func/quote.h"
 
 /* The columns of a view whose trigger takes inserted rows, as a table; NULL for other relations. */
 static const Table *trigger_target(Session *session, const Object *object)
@@ -104,4 +105,36 @@ const char *copy_from_words(Session *session, Scope *scope, const Table *table)
 {
     return catalog_partition_key(session->catalog, scope, table->object.oid) ? " FROM "
                                                                              : " FROM ONLY ";
+}
+
+Status copy_check_row_ids(Ctx *ctx, const PlannedStatement *plan, const Batch *rows)
+{
+    for (uint32_t i = 0; i < plan->result_columns_count; i++) {
+        const Vector *ids = &rows->columns[i];
+        bool fits = true;
+
+        if (strcmp(plan->result_columns[i].name, "ctid") != 0)
+            continue;
+        for (uint32_t row = 0; fits && row < rows->rows_count; row++)
+            fits = vector_is_null(ids, row) ||
+                   (ids->type.oid == OID_TID ? (uint64_t)vector_at(ids, int64_t, row) >> 48 == 0
+                                             : ids->type.oid != OID_TEXT);
+        if (fits)
+            continue;
+        error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                    "the ctid of this table does not fit the six bytes of a binary tid");
+        error_hint(ctx, "Identify the rows by their primary key. In DuckDB, send the UPDATE or "
+                        "DELETE with postgres_execute.");
+        return E_FEATURE_NOT_SUPPORTED;
+    }
+    return OK;
+}
+
+void copy_append_table(Session *session, StrBuf *out, const Table *table)
+{
+    const Object *schema = catalog_by_oid(session->catalog, table->object.schema);
+
+    sql_quote_identifier(out, schema->name);
+    strbuf_append_char(out, '.');
+    sql_quote_identifier(out, table->object.name);
 }

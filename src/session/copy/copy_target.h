@@ -11,7 +11,11 @@ Status copy_find_table(Session *session, const AstCopy *ast, const Table **out);
 /* Positions of the named columns, or of all. */
 Status copy_find_columns(Session *session, Scope *scope, const Table *table, const AstNames *names,
                          uint32_t **out, uint32_t *count);
+void copy_append_table(Session *session, StrBuf *out, const Table *table);
 /* COPY TO reads a table's partitions, but not its children. */
 const char *copy_from_words(Session *session, Scope *scope, const Table *table);
+/* Readers of binary COPY take a column named ctid for PostgreSQL's six bytes, as DuckDB's scanner
+   does before an UPDATE or DELETE. 0A000 if a row's key does not fit them. */
+Status copy_check_row_ids(Ctx *ctx, const PlannedStatement *plan, const Batch *rows);
 
 #endif

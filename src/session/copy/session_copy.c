@@ -75,15 +75,6 @@ done:
     return st;
 }
 
-static void append_table(Session *session, StrBuf *out, const Table *table)
-{
-    const Object *schema = catalog_by_oid(session->catalog, table->object.schema);
-
-    sql_quote_identifier(out, schema->name);
-    strbuf_append_char(out, '.');
-    sql_quote_identifier(out, table->object.name);
-}
-
 static Status bind_default(Session *session, CopyIn *copy, uint32_t at)
 {
     Status st = OK;
@@ -517,7 +508,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
         copy->options.encoding = session->encoding;
     TRY(copy_find_table(session, ast, &copy->table));
     strbuf_append_c(&text, "INSERT INTO ");
-    append_table(session, &text, copy->table);
+    copy_append_table(session, &text, copy->table);
     strbuf_append_c(&text, " DEFAULT VALUES");
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &copy->target));
     TRY(check_no_policies(session, &copy->target));
@@ -665,7 +656,7 @@ static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
     TRY(copy_find_table(session, ast, &table));
     TRY(copy_find_columns(session, scope, table, &ast->columns, &column_at, &count));
     strbuf_append_c(&text, "INSERT INTO ");
-    append_table(session, &text, table);
+    copy_append_table(session, &text, table);
     CopyTarget target = {session->catalog, table, column_at, count};
     TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
@@ -778,6 +769,7 @@ void session_copy_fail(Session *session, Str reason)
 typedef struct CopyOut {
     Session *session;
     CopyOptions options;
+    const PlannedStatement *plan;
     const bool *force_quote;
     uint32_t columns_count;
     StrBuf buffer;
@@ -824,6 +816,8 @@ static Status copy_out_batch(void *arg, Ctx *ctx, const Batch *batch)
         out->rows += batch->rows_count;
         return copy_parquet_write(ctx, out->parquet, &columns, &out->session->io);
     }
+    if (out->options.format == COPY_BINARY)
+        TRY(copy_check_row_ids(ctx, out->plan, batch));
     for (uint32_t row = 0; row < batch->rows_count; row++) {
         size_t start = out->buffer.len;
         copy_write_row(&out->buffer, &out->options, batch, row, out->columns_count,
@@ -866,7 +860,7 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
         sql_quote_identifier(&text, table->columns[column_at[i]].name);
     }
     strbuf_append_c(&text, copy_from_words(session, scope, table));
-    append_table(session, &text, table);
+    copy_append_table(session, &text, table);
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
 done:
     strbuf_free(&text);
@@ -955,6 +949,7 @@ static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
     if (out.options.encoding == NULL)
         out.options.encoding = session->encoding;
     TRY(plan_copy_to(session, run, ast, &plan));
+    out.plan = &plan;
     out.columns_count = plan.result_columns_count;
     force_quote = scope_new_array(scope, bool, out.columns_count + 1);
     for (uint32_t i = 0; i < out.columns_count; i++)

@@ -184,3 +184,17 @@ void session_register_declarations(void)
     declarations_register(describe_privilege_functions);
     declarations_register(declarations);
 }
+
+void session_set_system_user(Session *session, const char *method, Str user)
+{
+    session->system_user =
+        str_from(scope_printf(session->scope, "%s:%.*s", method, (int)user.len, user.ptr));
+}
+
+Status session_system_user(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+                           Datum *out)
+{
+    *out = session->system_user.len ? datum_string(OID_TEXT, session->system_user)
+                                    : datum_null(sql_type(OID_TEXT));
+    return OK;
+}

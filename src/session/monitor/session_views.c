@@ -127,7 +127,9 @@ Status session_write_prepared(Session *session, Ctx *ctx UNUSED, RowWriter *writ
             continue;
         int64_t *types = scope_new_array(scope, int64_t, prepared->params_count + 1);
         for (uint32_t i = 0; i < prepared->params_count; i++)
-            types[i] = prepared->params[i].oid;
+            types[i] = prepared->domains && i < prepared->declared.count && prepared->domains[i]
+                           ? prepared->domains[i]
+                           : prepared->params[i].oid;
         writer_text(writer, name);
         writer_text(writer, prepared->text);
         writer_int(writer, prepared->made_us);

@@ -9,6 +9,7 @@
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
+#include "sql/parse/parse.h"
 #include "txn/rows/row_lock.h"
 #include "types/cast.h"
 
@@ -129,6 +130,35 @@ const char *nested_type_name(Session *session, Scope *scope, SqlType type)
     return sql_type_format(&env, scope, type);
 }
 
+static Status convert_by_user_cast(Session *session, Scope *scope, SqlType type, Datum *value)
+{
+    Status st = OK;
+    Scope *own = scope_open(scope, "cast");
+    Str text = str_from(
+        scope_printf(own, "SELECT $1::%s", nested_type_name(session, own, sql_type(type.oid))));
+    Arguments args = routine_arguments(NULL, value, 1);
+    NestedQuery *query = scope_new(own, NestedQuery);
+    AstList parsed;
+    Datum result;
+
+    TRY(sql_parse(&session->ctx, own, text, &parsed));
+    nested_query_init(query, own, text, ((AstStatement *)parsed.items[0])->body);
+    TRY(nested_value(session, own, query, &args.variables, &result));
+    *value = datum_copy(scope, &result);
+    if (!value->is_null && !type_equal(value->type, type))
+        TRY(cast_datum(&session->ctx, scope, value, type, false, &session->io, value));
+done:
+    scope_close(own);
+    return st;
+}
+
+static bool has_user_cast(Session *session, Scope *scope, Oid from, Oid to)
+{
+    const UserCast *cast = catalog_cast(session->catalog, scope, from, to);
+
+    return cast && cast->context != 'e';
+}
+
 static Status convert(Session *session, Scope *scope, SqlType type, Datum *value)
 {
     Status st = OK;
@@ -145,6 +175,8 @@ static Status convert(Session *session, Scope *scope, SqlType type, Datum *value
     }
     if (cast_find(from.type.oid, type.oid, CAST_ASSIGNMENT) != CAST_NONE) {
         TRY(cast_datum(&session->ctx, scope, &from, type, false, &session->io, value));
+    } else if (has_user_cast(session, scope, from.type.oid, type.oid)) {
+        TRY(convert_by_user_cast(session, scope, type, value));
     } else {
         type_output_datum(&text, &from, &session->io);
         TRY(type_input(&session->ctx, scope, type, str_copy(scope, strbuf_str(&text)), &session->io,

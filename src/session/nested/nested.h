@@ -64,6 +64,9 @@ typedef struct NestedQuery {
 /* The plan is released when `scope` ends. */
 void nested_query_init(NestedQuery *query, Scope *scope, Str text, const AstNode *ast);
 
+/* The domain of the first column of a query that has just run, with the domain's collation. */
+DeclaredType nested_result_type(Session *session, const NestedQuery *query);
+
 typedef enum NestedKeep {
     KEEP_NONE,
     KEEP_FIRST, /* a query stops after its first row */

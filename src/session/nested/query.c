@@ -501,3 +501,11 @@ Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variable
 done:
     return st;
 }
+
+DeclaredType nested_result_type(Session *session, const NestedQuery *query)
+{
+    const Oid *domains = query->plan ? query->plan->statement.result_domains : NULL;
+
+    return domains && domains[0] ? catalog_declared_type(session->catalog, domains[0])
+                                 : (DeclaredType){0};
+}

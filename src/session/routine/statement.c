@@ -147,7 +147,7 @@ Status routine_describe_call(Session *session, Prepared *prepared)
     BindEnv env;
 
     catalog_refresh(session->catalog);
-    session_bind_env(session, &env, prepared->params, prepared->params_count);
+    session_bind_env_for(session, &env, prepared);
     env.text = prepared->text;
     TRY(sql_bind(&session->ctx, prepared->scope, &env, prepared->statement->body, &bound));
     prepared->plan.params = prepared->params = bound.params;

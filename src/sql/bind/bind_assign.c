@@ -124,7 +124,7 @@ static Status assign(Binder *b, SetList *set, const AstTarget *target, Expr *val
     if (part && column->generated != GENERATED_STORED)
         return assign_part(b, set, target, at, value);
     if (value == NULL) {
-        TRY(bind_default(b, column, &set->new_row[at]));
+        TRY(bind_target_default(b, set->table, set->view, at, &set->new_row[at]));
         goto done;
     }
     if (column->generated == GENERATED_ALWAYS_IDENTITY || column->generated == GENERATED_STORED)

@@ -181,7 +181,8 @@ typedef struct Regrouping {
 
 static void regroup_plan(Regrouping *r, Plan *plan);
 
-/* With grouping sets or a nondeterministic collation, groups have ids of their own, which a subquery must use too. */
+/* With grouping sets or a nondeterministic collation, groups have ids of their own, which a
+ * subquery must use too. */
 static Expr *regroup_outer(void *arg, Expr *expr)
 {
     Regrouping *r = arg;

@@ -93,7 +93,7 @@ static Status default_of(Binder *b, Insert *insert, uint32_t at, Expr **out)
     Status st = OK;
 
     if (insert->defaults[at] == NULL)
-        TRY(bind_default(b, &insert->table->columns[at], &insert->defaults[at]));
+        TRY(bind_target_default(b, insert->table, insert->view, at, &insert->defaults[at]));
     *out = insert->defaults[at];
 done:
     return st;
@@ -579,11 +579,11 @@ done:
     return st;
 }
 
-Status bind_insert_row(Binder *b, Level *level, const Table *table, const AstInsert *ast,
-                       const AstValuesRow *values, Expr **row)
+Status bind_insert_row(Binder *b, Level *level, const Table *table, ViewTarget *view,
+                       const AstInsert *ast, const AstValuesRow *values, Expr **row)
 {
     Status st = OK;
-    Insert insert = {.ast = ast, .table = table, .level = level};
+    Insert insert = {.ast = ast, .table = table, .view = view, .level = level};
     ExprList list;
 
     insert.defaults = scope_new_array(b->scope, Expr *, table->columns_count + 1);

@@ -5,18 +5,26 @@
 // clause, where it is the one. What is then left to do is writing. WHEN NOT MATCHED BY SOURCE adds
 // the target's rows without a match. One thread.
 #include "catalog/acl.h"
+#include "catalog/property/property.h"
+#include "catalog/security/policy.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/security/policies.h"
+#include "sql/bind/view_target.h"
 #include "sql/plan/recheck.h"
 
 typedef struct Merge {
     const AstMerge *ast;
     const Table *table;
     Level *level;
-    RangeItem *target;
+    RangeItem *target;        /* the table */
+    RangeItem *named;         /* the same, or the view over it that the statement names */
+    Plan *rows;               /* the target's, as far as the view shows them */
+    ViewTarget *view;         /* NULL: none */
+    ViewTarget **views;       /* the same by clause, with its verb */
+    uint32_t first_source;    /* among the level's items */
     PlanColumn key;           /* the target row's; NULL: there is none */
     PlanColumn action;        /* int4 */
     PlanColumn source;        /* with BY SOURCE: NULL if there is no source row */
@@ -47,16 +55,14 @@ static Status bind_target(Binder *b, Merge *m)
     const AstTableRef *ref = m->ast->table;
     const Object *object;
     const SystemView *system;
-    ViewTarget *view;
 
+    m->views = scope_new_array(b->scope, ViewTarget *, m->ast->when.count + 1);
     TRY(bind_find_relation(b, &ref->name, ref->node.location, &object, &system));
-    if (system == NULL && object->kind != OBJECT_TABLE) {
+    if (system == NULL && object->kind != OBJECT_TABLE && object->kind != OBJECT_VIEW) {
         st = error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED,
                          "cannot execute MERGE on relation \"%.*s\"", STR_ARGS(object->name));
         error_detail(b->ctx, "This operation is not supported for %s.",
-                     object->kind == OBJECT_VIEW       ? "views"
-                     : object->kind == OBJECT_SEQUENCE ? "sequences"
-                                                       : "indexes");
+                     object->kind == OBJECT_SEQUENCE ? "sequences" : "indexes");
         goto done;
     }
     m->table = (const Table *)object;
@@ -66,10 +72,16 @@ static Status bind_target(Binder *b, Merge *m)
         modifies = modifies || action != AST_MERGE_NOTHING;
         if (action != AST_MERGE_NOTHING)
             TRY(bind_target_table(b, ref, verbs[action], system ? NULL : &when_at(m, i)->targets,
-                                  &m->table, &view));
+                                  &m->table, &m->views[i]));
+        m->view = m->views[i] ? m->views[i] : m->view;
+        if (action != AST_MERGE_NOTHING && object->kind == OBJECT_VIEW && !m->views[i])
+            return bind_unsupported(b, -1, "MERGE into a view with INSTEAD OF triggers is");
     }
     if (!modifies)
         bind_need(b, object->oid, ACL_SELECT);
+    if (object->kind == OBJECT_VIEW && (!modifies || m->table->object.kind != OBJECT_TABLE ||
+                                        property_is_true(&m->table->object, PROPERTY_ROW_SECURITY)))
+        return bind_unsupported(b, -1, "this MERGE into a view is");
 done:
     return st;
 }
@@ -103,17 +115,15 @@ static Plan *join_sources(Binder *b, Merge *m, Plan *source)
 {
     bool keeps_source = has_clause(m, AST_MERGE_SOURCE_ONLY);
 
-    for (uint32_t i = 1; i < m->level->items.count; i++)
+    for (uint32_t i = m->first_source; i < m->level->items.count; i++)
         array_push(b->scope, &m->sources, *m->level->items.data[i]);
     if (!has_clause(m, AST_MERGE_TARGET_ONLY))
-        return bind_join_plan(b, m->level, keeps_source ? JOIN_LEFT : JOIN_INNER, source,
-                              m->target->scan);
+        return bind_join_plan(b, m->level, keeps_source ? JOIN_LEFT : JOIN_INNER, source, m->rows);
     m->source = (PlanColumn){bind_new_column(b, m->level), sql_type(OID_BOOL), "source"};
     source = with_column(b, source, &m->source, expr_bool(b->scope, true));
-    for (uint32_t i = 1; i < m->level->items.count; i++)
+    for (uint32_t i = m->first_source; i < m->level->items.count; i++)
         m->level->items.data[i]->exists = column_of(b, &m->source);
-    return bind_join_plan(b, m->level, keeps_source ? JOIN_FULL : JOIN_RIGHT, source,
-                          m->target->scan);
+    return bind_join_plan(b, m->level, keeps_source ? JOIN_FULL : JOIN_RIGHT, source, m->rows);
 }
 
 /* source [LEFT | RIGHT | FULL] JOIN target ON condition */
@@ -128,22 +138,29 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
     level->want_keys = true;
     m->target = bind_scan_table(b, level, m->table, ref->alias ? ref->alias->name : ref->name.name);
     level->want_keys = false;
-    TRY(bind_partitions(b, level, m->target, ref));
-    TRY(bind_apply_alias(b, m->target, ref->alias, ref->node.location));
-    m->target->lateral_ok = false;
+    const AstTableRef *base = ref;
+    for (const ViewTarget *at = m->view; at; at = at->inner)
+        base = at->from;
+    TRY(bind_partitions(b, level, m->target, base));
+    m->rows = m->target->scan;
+    TRY(m->view ? bind_view_rows(b, m->view, level, ref, &m->rows)
+                : bind_apply_alias(b, m->target, ref->alias, ref->node.location));
+    m->named = array_last(&level->items);
+    m->first_source = level->items.count;
+    m->named->lateral_ok = false;
     level->in_from = true;
     TRY(bind_from_item(b, level, m->ast->source, &source));
     level->in_from = false;
-    for (uint32_t i = 1; i < level->items.count; i++) {
+    for (uint32_t i = m->first_source; i < level->items.count; i++) {
         if (!level->items.data[i]->rel_visible ||
-            !str_equal(level->items.data[i]->name, m->target->name))
+            !str_equal(level->items.data[i]->name, m->named->name))
             continue;
         st = error_raise(b->ctx, E_DUPLICATE_ALIAS, "name \"%.*s\" specified more than once",
-                         STR_ARGS(m->target->name));
+                         STR_ARGS(m->named->name));
         error_detail(b->ctx, "The name is used both as MERGE target table and data source.");
         goto done;
     }
-    m->target->lateral_ok = true;
+    m->named->lateral_ok = true;
     m->key = m->target->scan->columns[m->table->columns_count + (m->target->stamp != 0)];
     *out = join_sources(b, m, source);
     TRY(bind_condition(b, level, CLAUSE_JOIN_ON, m->ast->condition, "JOIN/ON", &condition));
@@ -157,9 +174,9 @@ done:
 /* A clause cannot see the side that has no row. */
 static void show_sides(Merge *m, AstMergeMatch match)
 {
-    m->target->rel_visible = m->target->cols_visible = match != AST_MERGE_SOURCE_ONLY;
+    m->named->rel_visible = m->named->cols_visible = match != AST_MERGE_SOURCE_ONLY;
     for (uint32_t i = 0; i < m->sources.count; i++) {
-        RangeItem *item = m->level->items.data[1 + i];
+        RangeItem *item = m->level->items.data[m->first_source + i];
         item->rel_visible = m->sources.data[i].rel_visible && match != AST_MERGE_TARGET_ONLY;
         item->cols_visible = m->sources.data[i].cols_visible && match != AST_MERGE_TARGET_ONLY;
     }
@@ -265,7 +282,8 @@ static Status bind_update_row(Binder *b, Merge *m, const AstMergeWhen *when, boo
                               Expr **row)
 {
     Status st = OK;
-    SetList set = {.level = m->level, .table = m->table, .new_row = row, .updated = updated};
+    SetList set = {
+        .level = m->level, .table = m->table, .view = m->view, .new_row = row, .updated = updated};
 
     for (uint32_t i = 0; i < m->table->columns_count; i++)
         row[i] = bind_range_ref(b, &m->target->columns[i], -1);
@@ -299,7 +317,7 @@ static Status bind_when(Binder *b, Merge *m, uint32_t at, MergeAction *out)
             modify->assignment_lock = table_assignment_lock(m->table, modify->updated);
         } else {
             AstInsert insert = {.columns = when->targets, .overriding = when->overriding};
-            TRY(bind_insert_row(b, m->level, m->table, &insert, when->values, row));
+            TRY(bind_insert_row(b, m->level, m->table, m->views[at], &insert, when->values, row));
         }
         TRY(add_new_row(b, m, (int32_t)at, row, modify->new_columns));
     }
@@ -409,13 +427,15 @@ static Status returning_level(Binder *b, Merge *m, ModifyPlan *modify, Level *le
     uint32_t count = m->table->columns_count;
     ColumnId *written = scope_new_array(b->scope, ColumnId, count + 1),
              *old = scope_new_array(b->scope, ColumnId, count + 1);
-    RowVersions rows = {
-        .targets = &m->ast->returning, .names = &m->ast->row_names, .table = m->table};
+    RowVersions rows = {.targets = &m->ast->returning,
+                        .names = &m->ast->row_names,
+                        .table = m->table,
+                        .view = m->view};
 
     show_sides(m, AST_MERGE_MATCHED);
     level_init(level, NULL);
     level->ctes = m->level->ctes;
-    for (uint32_t i = 1; i < m->level->items.count; i++)
+    for (uint32_t i = m->first_source; i < m->level->items.count; i++)
         array_push(b->scope, &level->items, m->level->items.data[i]);
     modify->returned_count = count;
     modify->returned = scope_new_array(b->scope, PlanColumn, count + 1);
@@ -425,7 +445,17 @@ static Status returning_level(Binder *b, Merge *m, ModifyPlan *modify, Level *le
         modify->returned[i] = (PlanColumn){written[i], m->table->columns[i].type,
                                            bind_c(b, m->table->columns[i].name)};
     }
-    bind_row_item(b, level, m->table, m->target->name, written);
+    RangeItem *row = bind_row_item(b, level, m->table, m->named->name, written);
+
+    if (m->view) {
+        row->rel_visible = row->cols_visible = false;
+        TRY(bind_view_columns(b, m->view, level, row, m->named->name, &(ViewConditions){0}, &row));
+    } else if (m->target->tableoid &&
+               inheritance_has_children(b->env->catalog, b->scope, m->table->object.oid)) {
+        Datum own = {.type = sql_type(OID_OID), .int64 = m->table->object.oid};
+        Target choices[] = {{.expr = m->target->tableoid}, {.expr = expr_const(b->scope, &own)}};
+        TRY(bind_over_values(b, "coalesce(c0, c1)", &(TargetList){choices, 2, 2}, &row->tableoid));
+    }
     TRY(bind_name_row_versions(b, level, &rows));
     rows.before.ids = old;
     rows.before.exists = null_test(b, &m->key, true);
@@ -514,6 +544,8 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, Plan *plan, BoundQuery
         /* In PostgreSQL's MERGE, every generated column counts for UPDATE OF. */
         bind_update_generated(modify->actions[i].modify);
         TRY(bind_row_checks(b, modify->actions[i].modify));
+        if (m->view && modify->actions[i].modify->kind != MODIFY_DELETE)
+            TRY(bind_view_checks(b, m->view, modify->actions[i].modify));
     }
     TRY(bind_merge_returning(b, m, child, plan, out));
     Plan *project = plan_new(b->scope, PLAN_PROJECT, m->columns.count);
@@ -547,6 +579,8 @@ Status bind_merge(Binder *b, const AstMerge *ast, BoundQuery *out)
     plan->modify.has_unmatched_target = m.source.id != 0;
     TRY(bind_rows(b, &m, child, plan, out));
     TRY(bind_merge_policies(b, m.target, &plan->modify));
+    for (uint32_t i = 0; i < ast->when.count; i++)
+        bind_view_privileges(b, m.views[i], &when_at(&m, i)->targets);
     if (ast->with)
         out->plan = bind_with_wrap(b, m.level, ast->with, out->plan);
 done:

@@ -174,7 +174,7 @@ done:
 
 typedef struct ComputedSearch {
     const Level *level;
-    bool agg;
+    bool agg, window;
     int32_t location; /* of the aggregate */
 } ComputedSearch;
 
@@ -184,6 +184,8 @@ static bool find_computed(void *arg, Expr *expr)
 
     if (expr->kind != EXPR_COLUMN)
         return true;
+    for (uint32_t i = 0; i < search->level->window_calls.count; i++)
+        search->window |= search->level->window_calls.data[i].id == expr->column.id;
     for (uint32_t i = 0; i < search->level->aggs.count; i++) {
         if (search->level->aggs.data[i].id != expr->column.id)
             continue;
@@ -204,6 +206,8 @@ static Status check_group(Binder *b, Level *level, Expr *expr)
     if (search.agg)
         BIND_FAIL(b, search.location, E_GROUPING,
                   "aggregate functions are not allowed in GROUP BY");
+    if (search.window)
+        BIND_FAIL(b, expr->location, E_WINDOWING, "window functions are not allowed in GROUP BY");
 done:
     return st;
 }

@@ -414,6 +414,8 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
     TRY(bind_find_item(b, level, (Str){0}, name, location, &item));
     if (item != NULL)
         return bind_whole_row(b, item, location, out);
+    if (str_is(name, "system_user")) /* a keyword since PostgreSQL 16; columns of this name win */
+        return bind_call(b, name, NULL, 0, location, out);
     TRY(missing_column(b, level, (Str){0}, name, location));
 done:
     return st;

@@ -287,6 +287,25 @@ done:
     return st;
 }
 
+Status bind_target_default(Binder *b, const Table *table, const ViewTarget *t, uint32_t at,
+                           Expr **out)
+{
+    Column column = table->columns[at];
+
+    for (; t; t = t->inner) {
+        for (uint32_t i = 0; i < t->view->columns_count; i++) {
+            if (t->positions[i] != at || t->view->columns[i].default_sql.len == 0)
+                continue;
+            if (column.generated == GENERATED_STORED ||
+                column.generated == GENERATED_ALWAYS_IDENTITY)
+                return bind_generated_always(b, &column);
+            column.default_sql = t->view->columns[i].default_sql;
+            return bind_default(b, &column, out);
+        }
+    }
+    return bind_default(b, &column, out);
+}
+
 Status bind_view_column(Binder *b, const ViewTarget *t, Str name, int32_t location, uint32_t *out)
 {
     uint32_t at = 0;

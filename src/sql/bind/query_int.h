@@ -194,8 +194,9 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out);
 Status bind_merge(Binder *b, const AstMerge *ast, BoundQuery *out);
 /* One whole row, by table column; `ast` gives the columns and OVERRIDING, `values` NULL: defaults.
  */
-Status bind_insert_row(Binder *b, Level *level, const Table *table, const AstInsert *ast,
-                       const AstValuesRow *values, Expr **row);
+struct ViewTarget;
+Status bind_insert_row(Binder *b, Level *level, const Table *table, struct ViewTarget *view,
+                       const AstInsert *ast, const AstValuesRow *values, Expr **row);
 /* bind_generated.c */
 /* Ids for new rows whose generated columns are not computed yet; `ids` are those of the whole row.
  */

@@ -32,6 +32,9 @@ Status bind_view_target(Binder *b, const View *view, const char *verb, const Ast
                         int32_t location, ViewTarget **out);
 /* The table column behind a view column; 0A000 if it is computed. */
 Status bind_view_column(Binder *b, const ViewTarget *t, Str name, int32_t location, uint32_t *out);
+/* The default of a table's column: that of the outermost view that has one, else its own. */
+Status bind_target_default(Binder *b, const Table *table, const ViewTarget *t, uint32_t at,
+                           Expr **out);
 /* Adds the view to the level, over the table's columns in `base`; its conditions go to `where`. */
 Status bind_view_columns(Binder *b, const ViewTarget *t, Level *level, const RangeItem *base,
                          Str name, ViewConditions *where, RangeItem **out);

@@ -179,7 +179,8 @@ static size_t quoted_end(Str text, size_t at)
 /* Blanks and comments are TOKEN_END. Returns 0 for an unterminated token. */
 static size_t token_end(Str text, size_t at, CypherTokenKind *kind)
 {
-    static const char *const pairs[] = {"<>", "!=", "<=", ">=", "=~", "..", "+="};
+    static const char *const pairs[] = {"<>", "!=", "<=", ">=", "=~", "..",
+                                        "+=", "?|", "?&", "@>", "<@", "#>"};
     const char *found;
     char c = text.ptr[at];
 

@@ -517,10 +517,26 @@ static Term *parse_comparisons(Parser *p, Term *left)
     return all->args.count > 1 ? all : all->args.count ? all->args.data[0] : left;
 }
 
+/* The function behind the operator; NULL if none follows. */
+static const char *take_container_operator(Parser *p)
+{
+    static const char *const operators[][2] = {
+        {"?", "agtype_exists"}, {"?|", "agtype_exists_any"},   {"?&", "agtype_exists_all"},
+        {"@>", "agtype_holds"}, {"<@", "agtype_contained_by"}, {"#>", "agtype_extract_path"},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(operators); i++) {
+        if (parser_take(p, operators[i][0]))
+            return operators[i][1];
+    }
+    return NULL;
+}
+
 static Term *parse_level(Parser *p, Precedence level)
 {
     static const char *const words[] = {"OR", "XOR", "AND"};
     static const TermKind kinds[] = {TERM_OR, TERM_XOR, TERM_AND};
+    const char *function;
     CypherOp op;
 
     if (level == AT_UNARY) {
@@ -542,6 +558,9 @@ static Term *parse_level(Parser *p, Precedence level)
             term = apply(p, op, term, parse_level(p, level + 1));
         } else if (level == AT_PREDICATE && parser_take(p, "=~")) {
             term = add(p, make(p, TERM_REGEX, term), parse_level(p, level + 1));
+        } else if (level == AT_PREDICATE && (function = take_container_operator(p))) {
+            term = add(p, make(p, TERM_CONTAINER, term), parse_level(p, level + 1));
+            term->name = str_from(function);
         } else if (level == AT_PREDICATE && parser_take(p, "IS")) {
             term = make(p, TERM_IS_NULL, term);
             term = parser_take(p, "NOT") ? make(p, TERM_NOT, term) : term;

@@ -48,9 +48,10 @@ typedef enum TermKind {
     TERM_NOT,
     TERM_IS_NULL,
     TERM_REGEX,
-    TERM_CALL,     /* name(args), in lower case; count(*) has no arguments */
-    TERM_SQL_CALL, /* args[0].name(the other args), where args[0] is a constant with the schema */
-    TERM_CASE,     /* conditions and results in turn, then the default; op: CY_EQ with a subject */
+    TERM_CONTAINER, /* one of AGE's operators on maps and lists; the name is its function's */
+    TERM_CALL,      /* name(args), in lower case; count(*) has no arguments */
+    TERM_SQL_CALL,  /* args[0].name(the other args), where args[0] is a constant with the schema */
+    TERM_CASE,      /* conditions and results in turn, then the default; op: CY_EQ with a subject */
     /* These five bind `name` to each item of args[0], for the filter args[1]. */
     TERM_COMPREHENSION, /* args[2] is the result */
     TERM_ALL,

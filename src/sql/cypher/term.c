@@ -301,6 +301,18 @@ static Value compile_regex(Compiler *c, Value text, Value pattern)
     return truth(build_op(b, CALL_AGE(b, "agtype_if_string", compile_sql(c, text)), "~", whole));
 }
 
+static Value compile_lookup(Compiler *c, Str function, Value container, Value operand)
+{
+    const Builder *b = &c->b;
+    AstNode *right = compile_sql(c, operand);
+
+    if (str_is(function, "agtype_exists"))
+        right = CALL_AGE(b, "agtype_if_string", right);
+    AstNode *call = CALL_AGE(b, function.ptr, compile_sql(c, container), right);
+
+    return str_is(function, "agtype_extract_path") ? (Value){IS_ANY, .sql = call} : truth(call);
+}
+
 /* After grouping, a term that was computed below. An inner variable of the same name hides it. */
 static const Variable *find_computed(const Block *block, const Term *term)
 {
@@ -329,6 +341,8 @@ static Value compile_strict(Compiler *c, Block *block, const Term *term)
         return compile_operator(c, term->op, args);
     if (term->kind == TERM_PROPERTY)
         return property_of(c, args.data[0], term->name);
+    if (term->kind == TERM_CONTAINER)
+        return compile_lookup(c, term->name, args.data[0], array_last(&args));
     if (term->kind == TERM_REGEX)
         return compile_regex(c, args.data[0], array_last(&args));
     return truth(value_is_null(c, args.data[0]));
@@ -361,6 +375,7 @@ Value compile_term(Compiler *c, Block *block, const Term *term)
     case TERM_PROPERTY:
     case TERM_OPERATOR:
     case TERM_IS_NULL:
+    case TERM_CONTAINER:
     case TERM_REGEX: return compile_strict(c, block, term);
     case TERM_AND:
     case TERM_OR:

@@ -3,10 +3,10 @@
 // Columns that nobody reads are not made: from the top down every node is told what is needed of
 // it. Scans then decode only columns that are used, joins carry only what is read above them, and
 // projections that do nothing vanish. Where columns match by position (`exact`) they stay.
+#include "catalog/types/collation.h"
 #include "sql/optimise/access.h"
 #include "sql/optimise/join_operands.h"
 #include "sql/plan/recheck.h"
-#include "catalog/types/collation.h"
 
 static void need_exprs(Optimiser *o, IdSet *need, const ExprList *list)
 {
@@ -353,7 +353,8 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
             prune_scan(o, plan, need);
         plan->scan.index_only = plan->scan.method == SCAN_INDEX && !plan->scan.unique_match &&
                                 !o->env->planner.as_written &&
- !index_is_nondeterministic(plan->scan.index) &&                               access_is_covered(plan, plan->scan.index, NULL);
+                                !index_is_nondeterministic(plan->scan.index) &&
+                                access_is_covered(plan, plan->scan.index, NULL);
         break;
     case PLAN_VIRTUAL:
         below = copy_set(o, need);

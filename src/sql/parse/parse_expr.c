@@ -519,10 +519,8 @@ static AstNode *convert_expr(Parse *p, const Node *node)
     case T_MultiAssignRef: return convert_multi_assign(p, (const MultiAssignRef *)node);
     case T_CurrentOfExpr: return convert_current_of(p, (const CurrentOfExpr *)node);
     case T_MergeSupportFunc: return convert_merge_action(p, (const MergeSupportFunc *)node);
-    case T_XmlExpr: parse_unsupported(p, ((const XmlExpr *)node)->location, "XML"); return NULL;
-    case T_XmlSerialize:
-        parse_unsupported(p, ((const XmlSerialize *)node)->location, "XML");
-        return NULL;
+    case T_XmlExpr: return parse_xml_expr(p, (const XmlExpr *)node);
+    case T_XmlSerialize: return parse_xml_serialize(p, (const XmlSerialize *)node);
     default: return parse_json_expr(p, node);
     }
 }

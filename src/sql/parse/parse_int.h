@@ -90,6 +90,8 @@ AstNode *parse_window(Parse *p, const Node *node);
 
 /* parse_json.c: any other node is 0A000. */
 AstNode *parse_json_expr(Parse *p, const Node *node);
+AstNode *parse_xml_expr(Parse *p, const XmlExpr *raw);
+AstNode *parse_xml_serialize(Parse *p, const XmlSerialize *raw);
 AstNode *parse_json_table(Parse *p, const JsonTable *raw);
 
 /* parse_select.c */

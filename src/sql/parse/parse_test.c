@@ -310,7 +310,8 @@ static void hints_arrive(void **state)
 
 static void clauses_without_a_node_are_refused(void **state)
 {
-    check_error(*state, "select xmlelement(name a)", "0A000", "XML is not supported", 8);
+    check_error(*state, "select xmlforest(1)", "42601",
+                "unnamed XML element value must be a column reference", 18);
     check_error(*state, "select * from xmltable('x' passing y columns a int)", "0A000",
                 "XMLTABLE is not supported", 15);
     check_error(*state, "alter table t alter column 1 set statistics 3", "0A000",

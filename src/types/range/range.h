@@ -52,7 +52,8 @@ static inline Oid user_range_bound_type(Oid type)
                : OID_INVALID;
 }
 
-/* The built-in range type over a type, or the multirange type over a range type; 0 if there is none. */
+/* The built-in range type over a type, or the multirange type over a range type; 0 if there is
+ * none. */
 Oid range_type_over(Oid subtype);
 
 typedef struct RangeReader {

@@ -116,20 +116,35 @@ done:
     return st;
 }
 
-/* The text of the built-in bound types needs quotes only for its blanks. */
+static bool needs_quotes(Str text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (strchr("\"\\()[], \t\n\r\v\f", text.ptr[i]))
+            return true;
+    }
+    return text.len == 0;
+}
+
 static void print_bound(StrBuf *out, const Datum *value, const TypeIoContext *io)
 {
     size_t start = out->len;
+    StrBuf text = {0};
 
     if (value->is_null)
         return;
     type_output_datum(out, value, io);
-    if (memchr(out->ptr + start, ' ', out->len - start) == NULL)
+    if (!needs_quotes(str_make(out->ptr + start, out->len - start)))
         return;
     out->len = start;
+    type_output_datum(&text, value, io);
     strbuf_append_char(out, '"');
-    type_output_datum(out, value, io);
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] == '"' || text.ptr[i] == '\\')
+            strbuf_append_char(out, text.ptr[i]);
+        strbuf_append_char(out, text.ptr[i]);
+    }
     strbuf_append_char(out, '"');
+    strbuf_free(&text);
 }
 
 static void range_output(TYPE_WRITE_PARAMS)

@@ -35,7 +35,7 @@ CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null'
 """
 
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
-MISSING = intended("extension-functions") and "^(dmetaphone\\x7cquerytree\\x7c_intbig_\\x7cltree_gist_\\x7cfile_fdw\\x7cpostgres_fdw)"
+MISSING = intended("extension-functions") and "^(querytree\\x7c_intbig_\\x7cltree_gist_\\x7cfile_fdw\\x7cpostgres_fdw)"
 NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proargtypes)"
 NOT_A_COPY = intended("referenced-partitions") and "(contype <> 'f' OR conparentid = 0)"
 
@@ -99,7 +99,7 @@ call:
     SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
     SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
     SELECT {n ### id|n <+> 2|<+> n|m::int|m + 1|abs(m)|sum(m) OVER ()|n OPERATOR(public.###) 1} FROM t
-    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13
+    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13 AND proname !~ '^span'
     SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND prolang <> 13
     SELECT oid::regprocedure, prolang, probin, prorettype::regtype, provolatile, proisstrict, proparallel FROM pg_proc WHERE pronamespace OWN AND prolang = 13 AND NOT_MISSING
     SELECT pg_get_triggerdef(oid{|, true}), tgenabled FROM pg_trigger WHERE NOT tgisinternal
@@ -295,7 +295,7 @@ external:
     SELECT pubname, pubowner::regrole, puballtables, pubinsert, pubupdate, pubtruncate, pubviaroot FROM pg_publication
     SELECT {srvname, srvtype, srvversion, srvoptions FROM pg_foreign_server|srvname, usename, umoptions FROM pg_user_mappings|ftrelid::regclass, ftoptions FROM pg_foreign_table}
 forget:
-    ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor); ALTER TABLE IF EXISTS w RESET (fillfactor); ALTER TABLE IF EXISTS doc RESET (fillfactor); ALTER TABLE IF EXISTS big RESET (fillfactor)
+    ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor); ALTER TABLE IF EXISTS w RESET (fillfactor); ALTER TABLE IF EXISTS doc RESET (fillfactor); ALTER TABLE IF EXISTS big RESET (fillfactor); ALTER TABLE IF EXISTS kid RESET (fillfactor)
 published:
     {t|u|t, u|t (id, n)|t WHERE (id > 1)|t (s) WHERE (n > 1)|v}
 
@@ -304,7 +304,7 @@ parts:
     UPDATE u SET {tags[{1|3|0|-1}] = '{c|a}'|tags[{1:2|2:|:1|4:5}] = ARRAY['x', 'y']|tags[1] = 'a', tags[2] = NULL|j['{a|b}'] = '{2|[3]}'|j[{0|2}] = 'null'|j['c']['d'] = to_jsonb(id)} WHERE id = {1|2} RETURNING tags, j
     INSERT INTO {t (id, p.a, p.b) VALUES ({4|5}, 7, 'q')|u (id, tags[2], tags[3]) VALUES (3, 'm', 'n')} RETURNING *
     {UPDATE u SET k = k + 1|DELETE FROM u} WHERE ctid {= (SELECT ctid FROM u WHERE id = 2 ORDER BY k LIMIT 1)|IN (SELECT ctid FROM u WHERE id > 1)|= ANY (ARRAY(SELECT ctid FROM u WHERE id = 1))}
-    SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+    SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid AND a.tableoid = b.tableoid WHERE b.n > {0|1}
     SELECT t.id, {t|u}.tableoid::regclass, {t|u}.{ctid|xmin|xmax} IS NULL FROM t {LEFT|RIGHT|FULL} JOIN u ON t.id = u.id + {0|2}
     {INSERT INTO u (id, k) VALUES (3, 1)|UPDATE u SET k = k + 1|UPDATE t SET n = 2|DELETE FROM u WHERE id = 3} RETURNING {ctid|xmin|xmax|tableoid} IS NULL
     CREATE TRIGGER idle BEFORE UPDATE ON u FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()
@@ -332,6 +332,65 @@ match:
     words @@ '{w1|w2 & v1|w1:*|!v1 & w3|w5 <-> v2}'
     span {&& '[{5,9|100,101})'|@> {7|250}|<@ '[20,40]'}
 
+family:
+    CREATE TABLE kid ({extra text|extra int DEFAULT 7|n int DEFAULT 2, extra int CHECK (extra > 0)|extra int GENERATED ALWAYS AS (n * 2) STORED}{|, PRIMARY KEY (id)|, UNIQUE (n)}) INHERITS (t); INSERT INTO kid (id, n, s) VALUES (21, 5, 'k'), (27, 6, NULL)
+    CREATE TABLE side (n int, note text DEFAULT 'side' CHECK (note <> '')); CREATE TABLE grandkid () INHERITS ({kid|kid, side|t, kid|side, t}); INSERT INTO grandkid (id, n) VALUES (28, 3)
+    ALTER TABLE {kid|grandkid|side} {INHERIT|NO INHERIT} {t|kid|side}
+    ALTER TABLE {|ONLY }@relative {ADD {z|extra|note} {int|text}{| DEFAULT '4'| NOT NULL DEFAULT '5'}|DROP {z|extra|s|note}@cascade|RENAME {z|s|extra} TO {y|z}|ALTER {z|extra} TYPE bigint USING 3}
+    ALTER TABLE {|ONLY }@relative {ALTER {n|s} {SET NOT NULL|DROP NOT NULL|DROP DEFAULT}|ALTER n SET DEFAULT 9|ADD CONSTRAINT {c1|c2} CHECK (n < {6|99}){| NO INHERIT| NOT VALID}|{DROP|VALIDATE} CONSTRAINT {c1|c2}|RENAME CONSTRAINT c1 TO c2}
+    {GRANT {SELECT|UPDATE|ALL} ON @relative TO ann|SET ROLE ann|RESET ROLE|ALTER TABLE @relative ENABLE ROW LEVEL SECURITY}
+    {TRUNCATE {|ONLY }{kid|side}|DROP TABLE {kid|side|grandkid}@cascade|LOCK @relative}
+    SELECT attrelid::regclass, attname, attnotnull, attislocal, attinhcount FROM pg_attribute WHERE attrelid::regclass::text IN ('t', 'kid', 'grandkid') AND attnum > 0 AND NOT attisdropped
+    SELECT conrelid::regclass, conname, conislocal, coninhcount, pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace OWN AND contype = 'c'
+    SELECT inhrelid::regclass, inhparent::regclass, inhseqno FROM pg_inherits
+family_rows:
+    SELECT tableoid::regclass, * FROM {|ONLY }@relative{| WHERE n > 2| WHERE n = 5 FOR UPDATE}
+    UPDATE {|ONLY }@relative SET n = {n + 10|3|NULL} WHERE n {> 2|= 1|= 6} RETURNING tableoid::regclass, *
+    DELETE FROM {|ONLY }@relative WHERE n = {3|5|16} RETURNING *
+    {UPDATE v SET n = n + 20|TABLE v|SELECT count(*) FROM t JOIN u USING (id)|INSERT INTO u (id) VALUES (27)|SELECT k::t FROM kid k}
+    MERGE INTO {|ONLY }t USING (VALUES (1), (21), (27)) x (k) ON id = k WHEN MATCHED AND k = 27 THEN DELETE WHEN MATCHED THEN UPDATE SET n = n + 30 WHEN NOT MATCHED THEN INSERT (id) VALUES (k + 100)
+    ALTER VIEW v ALTER {n SET DEFAULT @default|n DROP DEFAULT}
+    INSERT INTO v (id) VALUES ({11|12}) RETURNING *
+relative:
+    {t|t|kid|grandkid|side}
+
+range:
+    CREATE TYPE span AS RANGE (subtype = {int|float8|numeric|text, collation = "C"}{|, multirange_type_name = span_multirange}); CREATE TABLE spans (r span{| UNIQUE}, m span_multirange{|, EXCLUDE USING gist (r WITH &&)})
+    INSERT INTO spans VALUES (@span, {NULL|span_multirange(@span, @span)|@span::span_multirange})
+    SELECT r {&&|@>|<@|<<|&<|=|<|*|+|-} @span, lower(r), upper_inc(r) FROM spans
+    SELECT {range_agg(r)|range_intersect_agg(r)|count(DISTINCT r)|range_agg(m) - multirange(@span)|array_agg(r ORDER BY r)} FROM spans
+    {ALTER TYPE {span|span_multirange} {SET SCHEMA other|OWNER TO ann}|DROP TYPE {span|span_multirange}@cascade|CREATE INDEX ON spans USING {btree|gist|hash} (r)}
+    SELECT rngtypid::regtype, rngsubtype::regtype, rngmultitypid::regtype FROM pg_range
+span:
+    {span('{1|2|4}', '{4|5|8}')|span({NULL|'3'}, '6', '{[]|(]|()}')|'{empty|[2,3]|(7,)}'::span}
+
+caseless:
+    CREATE COLLATION nocase (provider = icu, locale = '\x40colStrength={primary|secondary}', deterministic = false); CREATE TABLE names (k int, w text COLLATE nocase{| UNIQUE| PRIMARY KEY}); INSERT INTO names VALUES (1, 'Ab'), (2, 'c')
+    INSERT INTO names VALUES ({3|4|5}, @word){| ON CONFLICT DO NOTHING| ON CONFLICT (w) DO UPDATE SET k = names.k + 10}
+    SELECT k FROM names WHERE w {{=|<>|<|>=|IS DISTINCT FROM|LIKE} @word|{|NOT }IN (@word, @word)|= @word COLLATE "C"|{|NOT }IN (SELECT s FROM t WHERE s IS NOT NULL UNION ALL SELECT @word)}
+    SELECT {count(*), sum(k) FROM names GROUP BY w|count(DISTINCT w) FROM names|k, rank() OVER (ORDER BY w), sum(k) OVER (PARTITION BY w) FROM names|a.k, b.k FROM names a {|LEFT |FULL }JOIN names b USING (w)}
+    SELECT count(*) FROM (SELECT {DISTINCT w FROM names|w FROM names {UNION|INTERSECT|EXCEPT} SELECT @word}) x
+    {UPDATE names SET w = upper(w)|DELETE FROM names WHERE w = @word|CREATE {|UNIQUE }INDEX ON names (w{| DESC|, k})}
+word:
+    '{ab|AB|Äb|a|C|ç|}'
+
+markup:
+    CREATE TABLE page (id int, x xml); INSERT INTO page VALUES (1, '<a n="1"><b>x</b><b>y &amp; z</b></a>'), (2, 'text<c/>')
+    INSERT INTO page VALUES (3, '{<a/>|<a>|<a n="2">ü</a>|<b></a>}')
+    SELECT id, {x|x::text|x IS DOCUMENT|xml_is_well_formed_document(x::text)} FROM page
+    SELECT {xpath|xpath_exists}('{/a/b|//b/text()|/a/\x40n|count(//b)}', x) FROM page WHERE x IS DOCUMENT
+    SELECT {xmlelement(NAME {a|"b c"}{|, xmlattributes(id, s AS z)}{|, s|, n, m, p})|xmlforest(id, s, d AS "1")|xmlconcat(xmlpi(NAME p, s), xmlcomment(s))} FROM t
+    SELECT {xmlagg(x ORDER BY id, x::text)|string_agg(xmlserialize({CONTENT|DOCUMENT} x AS text), '' ORDER BY id, x::text)} FROM page
+    SELECT {xmlelement(NAME u, xmlattributes(at), k, tags, j)|xmlroot(xmlparse(CONTENT j::text), VERSION {'1.1'|NO VALUE}{|, STANDALONE YES})} FROM u
+shapes:
+    SELECT @shape {&&|\x40>|<\x40|<<|>>|~=|<->} @shape
+    SELECT {area|center|box|circle|npoints}(@shape)
+    CREATE EXTENSION IF NOT EXISTS cube; SELECT @cube {&&|\x40>|<\x40|=|<->} @cube, cube_union(@cube, @cube), cube_size(@cube)
+shape:
+    {box '(0,0),({1|2|4},2)'|circle '<({0|3},0),{1|2}>'|polygon '((0,0),({2|4},0),(0,4))'|point '({0|1|5},1)'}
+cube:
+    '{(1,2)|(0,0),(2,3)|1|(1,1,1),(4,0,2)}'::cube
+
 load:
     CREATE TABLE big (id int{| PRIMARY KEY| PRIMARY KEY}, n int{| REFERENCES t}, s text); INSERT INTO big SELECT {i|-i|i * 7919 % 40009}, 1 + i % 3, 'v' || i % 5000 FROM generate_series(1, 36000) i
     SET work_mem = '{64kB|4MB}'
@@ -345,7 +404,8 @@ TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privileg
           "loads": ("load", "parts", "search", "call"),
           "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
           "extensions": ("extension",), "movements": ("movement",), "analysis": ("analysis",),
-          "events": ("event", "event", "definition")}
+          "events": ("event", "event", "definition"), "families": ("family", "family_rows"), "ranges": ("range",),
+          "collations": ("caseless",), "values": ("markup", "shapes")}
 
 
 def read_rules(text):

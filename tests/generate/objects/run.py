@@ -30,7 +30,7 @@ ONLY_THEY_REFUSE = {
     "cannot alter (type|table) .* because function .* uses": intended("stored-types-change"),
     "unsafe use of new value": intended("new-enum-label"),
     "forward and inverse transition functions": intended("moving-aggregates"),
-    "operator is not unique: mood": intended("user-casts-last"),
+    "operator is not unique: (mood|feeling)": intended("user-casts-last"),
 }
 Outcome = collections.namedtuple("Outcome", "error message tag rows")
 

@@ -3,10 +3,10 @@
 // CASE, COALESCE, NULLIF, GREATEST, LEAST: expressions whose branches meet in one type
 // (bind_types.c). CASE x WHEN v becomes CASE WHEN x = v. Set-returning functions may not stand in
 // what is evaluated only sometimes. One thread.
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
-#include "sql/bind/derived/derived.h"
 
 /* Set-returning functions may not stand in conditional parts; restores by leave_conditional. */
 static bool enter_conditional(Level *level, const char *words)

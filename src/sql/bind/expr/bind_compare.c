@@ -163,6 +163,10 @@ static Status in_of_one_type(Binder *b, Expr *left, Expr *const *items, uint32_t
         if (items[i]->kind == EXPR_PARAM && items[i]->type.oid == OID_UNKNOWN)
             TRY(bind_param_type(b, items[i], type));
     }
+    for (uint32_t i = 0; type && type_info(type)->is_oid_alias && i < count; i++) {
+        if (items[i]->type.oid == OID_UNKNOWN) /* a name, which = would read as a number */
+            TRY(bind_coerce(b, items[i], sql_type(type), CAST_IMPLICIT, -1, (Expr **)&items[i]));
+    }
     const OperatorInfo *equals = operator_exact("=", type, type);
 
     /* Rows may be of different types, which only their operator sees. */

@@ -6,6 +6,8 @@
 #include "sql/bind/expr/expr_int.h"
 
 #include "catalog/routine/shape.h"
+#include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 #include "types/numeric.h"
 
 Expr *bind_unknown_literal(Binder *b, Str text, int32_t location)
@@ -127,6 +129,12 @@ Status bind_param(Binder *b, const AstParam *ast, Expr **out)
                   type.oid);
     *out = expr_new(b->scope, EXPR_PARAM, sql_type(type.oid), 0);
     (*out)->param.at = (uint32_t)ast->number - 1;
+    if ((*out)->param.at < b->env->param_domains_count && b->env->param_domains[ast->number - 1]) {
+        DeclaredType declared =
+            catalog_declared_type(b->env->catalog, b->env->param_domains[ast->number - 1]);
+        bind_mark_domain(*out, declared.domain);
+        bind_mark_collation(b, *out, declared.collation);
+    }
     (*out)->location = ast->node.location;
 done:
     return st;

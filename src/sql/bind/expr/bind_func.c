@@ -333,7 +333,14 @@ static Status bind_bound_call(Binder *b, Level *level, const Call *call, Expr **
     if (call->args_count > CALL_ARGS_MAX)
         BIND_FAIL(b, call->location, E_TOO_MANY_ARGUMENTS,
                   "cannot pass more than %d arguments to a function", CALL_ARGS_MAX);
-    TRY(choose(b, call, &info, &declared));
+    st = choose(b, call, &info, &declared);
+    if (st == E_AMBIGUOUS_FUNCTION && call->args_count == 1 &&
+        call->args[0]->type.oid == OID_UNKNOWN && type_by_name(call->name)) {
+        error_clear(b->ctx); /* box('0,0,1,1') */
+        st = call_as_cast(b, call, out);
+        return st == OK && *out == NULL ? no_function(b, call, true) : st;
+    }
+    TRY(st);
     if (info != NULL) {
         TRY(make_call(b, level, call, info, declared, out));
         goto done;

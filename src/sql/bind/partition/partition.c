@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Expands a partitioned table into its leaves, and a parent into its family. Privileges are those on the table that the statement
-// names. See sql/plan/partition.h.
+// Expands a partitioned table into its leaves, and a parent into its family. Privileges are those
+// on the table that the statement names. See sql/plan/partition.h.
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
 #include "sql/plan/recheck.h"
@@ -415,7 +415,8 @@ done:
     return st;
 }
 
-/* Over the leaf's new row as parameters. BEFORE triggers compute the columns after they have run. */
+/* Over the leaf's new row as parameters. BEFORE triggers compute the columns after they have run.
+ */
 static Status bind_leaf_generated(Binder *b, PartitionLeaf *leaf)
 {
     Status st = OK;

@@ -2,6 +2,9 @@
 //
 // Binds the objects that are defined in terms of functions. An operator or cast becomes a call of
 // its function; an aggregate gets bound calls of its support functions.
+#include "sql/bind/derived/derived.h"
+#include "catalog/partition/inheritance.h"
+#include "func/quote.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 
@@ -103,6 +106,55 @@ done:
     return st;
 }
 
+/* The row of a child or partition converts to that of an ancestor. Such a cast has no oid. */
+static const UserCast *ancestor_cast(Binder *b, Oid from, Oid to)
+{
+    const Catalog *catalog = b->env->catalog;
+    const Object *child = catalog_by_oid(catalog, type_relation(from));
+    const Object *above = catalog_by_oid(catalog, type_relation(to));
+
+    if (!child || !above || child->kind != OBJECT_TABLE || above->kind != OBJECT_TABLE)
+        return NULL;
+    Tables family = inheritance_family(catalog, b->scope, (const Table *)above);
+    const Table *table = (const Table *)child;
+
+    while (table && !tables_contain(&family, table->object.oid))
+        table = catalog_partition_parent(catalog, b->scope, table->object.oid);
+    if (table == NULL)
+        return NULL;
+    UserCast *cast = scope_new(b->scope, UserCast);
+
+    *cast = (UserCast){.source = from, .target = to, .context = 'i'};
+    return cast;
+}
+
+static Status convert_to_ancestor(Binder *b, Oid type, Expr *row, Expr **out)
+{
+    Status st = OK;
+    const Table *table = (const Table *)catalog_by_oid(b->env->catalog, type_relation(type));
+    StrBuf *sql = scope_new(b->scope, StrBuf);
+
+    if (expr_is_volatile(row) || expr_has_subquery(row))
+        return bind_unsupported(b, row->location,
+                                "converting a volatile row or a subquery to its parent's type is");
+    strbuf_init_in(sql, b->scope);
+    strbuf_append_c(sql, "ROW(");
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        strbuf_append_c(sql, i ? ", (c0)." : "(c0).");
+        sql_quote_identifier(sql, table->columns[i].name);
+    }
+    strbuf_append_char(sql, ')');
+    Target operands[] = {{.expr = row}, {0}};
+
+    TRY(bind_over_values(b, strbuf_c(sql), &(TargetList){operands, 1, 2}, &operands[1].expr));
+    TRY(bind_coerce(b, operands[1].expr, sql_type(type), CAST_EXPLICIT, row->location,
+                    &operands[1].expr));
+    TRY(bind_over_values(b, "CASE WHEN pg_catalog.num_nulls(c0) = 0 THEN c1 END",
+                         &(TargetList){operands, 2, 2}, out));
+done:
+    return st;
+}
+
 const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext context)
 {
     static const char *const allowed[] = {
@@ -112,6 +164,8 @@ const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext con
                                ? NULL
                                : catalog_cast(b->env->catalog, b->scope, from, to);
 
+    if (cast == NULL && from != to && type_is_composite(from) && type_is_composite(to))
+        return ancestor_cast(b, from, to);
     return cast && strchr(allowed[context], cast->context) ? cast : NULL;
 }
 
@@ -129,6 +183,8 @@ Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out)
 {
     Status st = OK;
 
+    if (cast->head.object.oid == OID_INVALID)
+        return convert_to_ancestor(b, cast->target, value, out);
     if (cast->function == 0) {
         *out = io_cast(b, io_cast(b, value, OID_TEXT), cast->target);
         return OK;

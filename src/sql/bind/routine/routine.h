@@ -46,6 +46,7 @@ typedef struct Arguments {
     Variables variables;
     const Datum *values;
     uint32_t count;
+    const DeclaredType *types; /* of EXECUTE's USING values; else NULL */
 } Arguments;
 
 Arguments routine_arguments(const Routine *routine, const Datum *values, uint32_t count);

@@ -48,6 +48,15 @@ bool routine_returns_column(const RoutineCall *call, const RowShape *result)
            bind_can_coerce(result->columns[0].type.oid, wanted, CAST_ASSIGNMENT);
 }
 
+static bool is_assignable(Scope *scope, const BindEnv *env, Oid from, Oid to)
+{
+    if (bind_can_coerce(from, to, CAST_ASSIGNMENT))
+        return true;
+    const UserCast *cast = catalog_cast(env->catalog, scope, from, to);
+
+    return cast && cast->context != 'e';
+}
+
 static const char *result_mismatch(Scope *scope, const BindEnv *env, const RoutineCall *call,
                                    const RowShape *result)
 {
@@ -59,14 +68,14 @@ static const char *result_mismatch(Scope *scope, const BindEnv *env, const Routi
         if (result->count != 1)
             return "Final statement must return exactly one column.";
         Oid type = result->columns[0].type.oid;
-        return bind_can_coerce(type, call->result.base.oid, CAST_ASSIGNMENT)
+        return is_assignable(scope, env, type, call->result.base.oid)
                    ? NULL
                    : scope_printf(scope, "Actual return type is %s.",
                                   sql_type_format(env, scope, sql_type(type)));
     }
     for (uint32_t i = 0; wanted && i < MIN(wanted->count, result->count); i++) {
         Oid from = result->columns[i].type.oid, to = wanted->columns[i].type.oid;
-        if (!bind_can_coerce(from, to, CAST_ASSIGNMENT))
+        if (!is_assignable(scope, env, from, to))
             return scope_printf(scope, "Final statement returns %s instead of %s at column %u.",
                                 sql_type_format(env, scope, sql_type(from)),
                                 sql_type_format(env, scope, sql_type(to)), i + 1);

@@ -2,9 +2,9 @@
 //
 // Attaches triggers to a modification. A stored WHEN condition names columns by id, as in new."#3",
 // so that renaming a column does not change it.
-#include "sql/bind/partition/partition.h"
 #include "catalog/retention/policy.h"
 #include "sql/ast_walk.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/partition.h"

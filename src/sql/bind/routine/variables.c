@@ -20,7 +20,11 @@ static VariableMatch find_argument(Variables *self, const Str *path, uint32_t co
     if (path[0].len > 1 && path[0].ptr[0] == '$') {
         unsigned long at = strtoul(path[0].ptr + 1, NULL, 10) - 1;
         if (at < args->count)
-            return (VariableMatch){.used = 1, .slot = (uint32_t)at, .type = args->values[at].type};
+            return (VariableMatch){.used = 1,
+                                   .slot = (uint32_t)at,
+                                   .type = args->values[at].type,
+                                   .domain = args->types ? args->types[at].domain : 0,
+                                   .collation = args->types ? args->types[at].collation : 0};
     }
     for (uint32_t i = 0, at = 0; routine && i < routine->params_count; i++) {
         const RoutineParam *param = &routine->params[i];
@@ -50,7 +54,7 @@ Arguments routine_arguments(const Routine *routine, const Datum *values, uint32_
                            .conflict = CONFLICT_USE_COLUMN,
                            .routine = routine};
 
-    return (Arguments){variables, values, count};
+    return (Arguments){.variables = variables, .values = values, .count = count};
 }
 
 Arguments routine_null_arguments(Scope *scope, const RoutineCall *call)
@@ -192,7 +196,7 @@ static Status bind_variable(Binder *b, const AstNames *path, const VariableMatch
         TRY(reference(b, (VariableRef){.slot = match->slot, .type = match->type}, out));
         bind_mark_collation(b, *out,
                             match->collation ? match->collation : b->env->variables->collation);
-        bool is_argument = b->env->variables->find == find_argument;
+        bool is_argument = b->env->variables->find == find_argument && match->domain == 0;
         bind_mark_domain(*out, is_argument ? argument_domain(b, match->slot) : match->domain);
     }
     for (; used < path->count; used++)

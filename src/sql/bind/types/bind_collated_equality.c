@@ -14,9 +14,9 @@ typedef struct OidRange {
 
 /* The built-in functions that test their first two arguments, or their elements, for equality. */
 static const OidRange equalities[] = {
-    {62, 62},     {659, 659},               /* name */
-    {67, 67},     {157, 157},               /* text */
-    {240, 240},   {245, 245},   {247, 247}, /* name and text */
+    {62, 62},     {659, 659},                 /* name */
+    {67, 67},     {157, 157},                 /* text */
+    {240, 240},   {245, 245},   {247, 247},   /* name and text */
     {252, 252},   {1048, 1048}, {1053, 1053}, /* char(n) */
     {390, 390},   {744, 744},   {2747, 2749}, /* arrays */
     {3277, 3279},                             /* array_position */
@@ -127,8 +127,9 @@ static Plan *filter_left_rows(Binder *b, const Plan *setop)
 
         for (int side = 0; side < 2; side++) {
             Expr *value = column_value(b, &setop->children[side]->columns[i]);
-            same->args[side] =
-                key == result ? value : collation_key_new(b->scope, value, collation_key_order(key));
+            same->args[side] = key == result
+                                   ? value
+                                   : collation_key_new(b->scope, value, collation_key_order(key));
         }
         same->test.negated = true;
         array_push(b->scope, &join->join.conditions, same);

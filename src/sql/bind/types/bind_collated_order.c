@@ -260,8 +260,9 @@ static Status distinct_by_keys(Binder *b, Expr *agg)
     for (uint32_t i = 0; i < agg->args_count; i++) {
         Expr *key = bind_equality_key(b, agg->args[i]);
         if (key != agg->args[i] && agg->agg.info->known != AGG_COUNT)
-            return bind_unsupported(b, agg->location,
-                                    "DISTINCT under a nondeterministic collation in this aggregate is");
+            return bind_unsupported(
+                b, agg->location,
+                "DISTINCT under a nondeterministic collation in this aggregate is");
         agg->args[i] = key;
     }
     return OK;
@@ -293,7 +294,8 @@ Status bind_collate_aggregate(Binder *b, Expr *agg)
             return conflict(b, derived, (*value)->location);
         Str order = collation_key_order(bind_collation_key(b, *value));
         if (order.len)
-            *value = collation_key_new(b->scope, *value, collation_order_reversible(b->scope, order));
+            *value =
+                collation_key_new(b->scope, *value, collation_order_reversible(b->scope, order));
     }
 done:
     return st;

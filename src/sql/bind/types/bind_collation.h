@@ -48,7 +48,8 @@ Status bind_check_collation(Binder *b, const Expr *expr);
 Expr *bind_collation_key(Binder *b, Expr *expr);
 /* True if the function's result depends on the order of its arguments. */
 bool bind_compares_by_order(const FuncInfo *info);
-/* The order by which these values are equal, if they have a nondeterministic collation; else empty. */
+/* The order by which these values are equal, if they have a nondeterministic collation; else empty.
+ */
 Status bind_equality_order(Binder *b, Expr *const *values, uint32_t count, Str *out);
 /* What to group the expression by: its key under a nondeterministic collation, else itself. */
 Expr *bind_equality_key(Binder *b, Expr *expr);
@@ -58,7 +59,7 @@ bool bind_has_equality_keys(Binder *b, const Plan *plan);
 /* Replaces a set operation that compares such values. */
 Status bind_setop_by_keys(Binder *b, Plan **plan);
 /* Groups by the keys of such values, and keeps one value of each group. No grouping sets. */
-void bind_groups_by_keys(Binder *b, Level *level, Plan *aggregate);
+void bind_groups_by_keys(Binder *b, Level *level, Plan *plan);
 /* For a call that does not order its arguments: compares their keys, or refuses to search them. */
 Status bind_collate_equality(Binder *b, Expr *call);
 /* Applies its arguments' collation to a function, an operator, ANY, GREATEST or LEAST. */

@@ -8,8 +8,8 @@
 #include "sql/plan/effects.h"
 #include "types/array.h"
 #include "types/cast.h"
-#include "types/compare.h"
 #include "types/collation/icu.h"
+#include "types/compare.h"
 
 typedef struct Match {
     const AccessSearch *s;
@@ -205,6 +205,9 @@ static bool bounds_part(const Match *m, const Expr *conjunct, Comparison *out)
         if (!key_part_orders(m->s, m->key, m->part, conjunct->args[side]) ||
             !read_comparison(o->scope, conjunct, side, out))
             continue;
+        if (locale_is_nondeterministic(locale) &&
+            !str_equal(collation_key_order(out->value), locale)) /* the value cannot be recovered */
+            continue;
         out->value = sql_fold(o->scope, o->env, collation_key_value(o->scope, out->value, locale));
         return true;
     }
@@ -220,7 +223,8 @@ static bool match_equal(Match *m, const Expr *conjunct)
 
     bool by_key = locale_is_nondeterministic(key_part_locale(m->s, m->key, m->part));
 
-    if (!(by_key ? bounds_part : compares_part)(m, conjunct, &c) || c.op != COMPARE_EQ || !may_replace_filter(m->s, c.value))
+    if (!(by_key ? bounds_part : compares_part)(m, conjunct, &c) || c.op != COMPARE_EQ ||
+        !may_replace_filter(m->s, c.value))
         return false;
     Expr *value = bound_value(m->s->o, c.value, m->type);
     /* An integer that the key cannot hold becomes NULL. */

@@ -102,6 +102,5 @@ bool key_part_orders(const AccessSearch *s, KeyInfo *key, uint32_t part, const E
 
     if (locale.len == 0)
         return is_part(s, key, part, expr);
-    return str_equal(collation_key_order(expr), locale) &&
-           is_part(s, key, part, expr->args[0]);
+    return str_equal(collation_key_order(expr), locale) && is_part(s, key, part, expr->args[0]);
 }

@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Child tables, users' range types and nondeterministic collations where SQL files do not reach: dumps, copies of
+databases, COPY, concurrent writers, publications and privileges."""
+
+import pathlib
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tools"))
+
+from postgres import BIN, Postgres
+from wire import Client, Server, error_of, expect, main, message, query, wait_for
+
+SCHEMA = """
+CREATE TYPE hours AS RANGE (subtype = time);
+CREATE TYPE words AS RANGE (subtype = text, collation = "C", multirange_type_name = pages);
+CREATE COLLATION nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+CREATE TABLE shop (id serial PRIMARY KEY, name text COLLATE nocase UNIQUE, open hours DEFAULT '[8:00,18:00)',
+                   n int NOT NULL DEFAULT 0 CHECK (n >= 0), CONSTRAINT own CHECK (id < 50) NO INHERIT);
+CREATE TABLE stock (range pages, n int NOT NULL DEFAULT 0);
+CREATE TABLE bookshop (name text COLLATE nocase PRIMARY KEY, shelves int, twice int GENERATED ALWAYS AS (n * 2) STORED)
+    INHERITS (shop, stock);
+ALTER TABLE shop ADD late int;
+ALTER TABLE ONLY bookshop ALTER n SET DEFAULT 5;
+CREATE VIEW names AS SELECT id, name FROM ONLY shop;
+ALTER VIEW names ALTER name SET DEFAULT 'unnamed';
+INSERT INTO shop (name) VALUES ('Corner');
+INSERT INTO bookshop (id, name, range, shelves) VALUES (70, 'Folio', pages(words('a', 'f g')), 3);
+"""
+FACTS = """
+SELECT tableoid::regclass, name, open, n FROM shop ORDER BY id;
+SELECT range, shelves, twice FROM bookshop WHERE name = 'FOLIO';
+SELECT attname, attislocal, attinhcount FROM pg_attribute WHERE attrelid = 'bookshop'::regclass AND attnum > 0 ORDER BY 1;
+SELECT conname, conislocal, connoinherit FROM pg_constraint WHERE connamespace = 'public'::regnamespace ORDER BY 1, 2;
+SELECT hours('1:00', '2:00')::hours_multirange;
+BEGIN; INSERT INTO names DEFAULT VALUES RETURNING name; INSERT INTO bookshop (name) VALUES ('x') RETURNING n; ROLLBACK
+"""
+
+
+def database(server, name, script=SCHEMA):
+    with Client(server) as c:
+        c.rows(f"CREATE DATABASE {name}")
+    c = Client(server, database=name)
+    c.rows(script)
+    return c
+
+
+def tool(program, where, name, *arguments, text=None):
+    command = [f"{BIN}/{program}", "-h", str(where[0]), "-p", str(where[1]), "-U", "postgres", "-d", name, *arguments]
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    expect(done.returncode == 0, done.stderr)
+    return done.stdout
+
+
+def test_dumps_restore_here_and_into_postgresql(server):
+    here = ("127.0.0.1", server.port)
+    with Postgres() as peer, database(peer, "original") as theirs, database(server, "original") as ours:
+        dump = tool("pg_dump", here, "original")
+        wanted = theirs.rows(FACTS)
+        expect(ours.rows(FACTS) == wanted, "the original")
+        for target, where in ((server, here), (peer, peer.where)):
+            with database(target, "restored", "SELECT") as c:
+                tool("psql", where, "restored", "-X", "-v", "ON_ERROR_STOP=1", text=dump)
+                expect(c.rows(FACTS) == wanted, f"{where}: {c.rows(FACTS)}")
+
+
+def test_a_copied_database_has_its_own_types_and_family(server):
+    with database(server, "model") as c:
+        wanted = c.rows(FACTS)
+    with Client(server) as c:
+        c.rows("CREATE DATABASE twin TEMPLATE model")
+        c.rows("DROP DATABASE model")
+    with Client(server, database="twin") as c:
+        expect(c.rows(FACTS) == wanted, c.rows(FACTS))
+
+
+def test_copy_leaves_out_children(server):
+    with database(server, "copied") as c:
+        rows = [m.body for m in c.run("COPY shop (name) TO STDOUT") if m.kind == "d"]
+        expect(rows == [b"Corner\n"], rows)
+
+
+def test_copy_counts_rows_that_a_view_trigger_drops(server):
+    script = """CREATE VIEW v AS SELECT 1 AS a;
+        CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+        CREATE TRIGGER t INSTEAD OF INSERT ON v FOR EACH ROW EXECUTE FUNCTION nothing()"""
+    with database(server, "counted", script) as c:
+        c.send(query("COPY v FROM STDIN"), message("d", b"1\n2\n"), message("c"))
+        expect([m.body for m in c.until_ready() if m.kind == "C"] == [b"COPY 2\0"], "the tag")
+
+
+def test_binary_copy_refuses_a_ctid_that_is_no_tid(server):
+    script = """CREATE TABLE small (id int PRIMARY KEY); CREATE TABLE large (id bigint PRIMARY KEY);
+        CREATE TABLE named (id text PRIMARY KEY);
+        INSERT INTO small VALUES (1); INSERT INTO large VALUES (1::bigint << 60); INSERT INTO named VALUES ('a')"""
+    with database(server, "scanned", script) as c:
+        for table, error in (("small", None), ("large", "0A000"), ("named", "0A000")):
+            expect(error_of(c.run(f"COPY (SELECT ctid FROM {table}) TO STDOUT (FORMAT binary)")) == error, table)
+
+
+def test_a_waiting_update_keeps_the_newest_columns_of_a_child(server):
+    with database(server, "raced") as first, Client(server, database="raced") as second:
+        first.rows("BEGIN; UPDATE bookshop SET shelves = 4, n = n + 1")
+        second.send(query("UPDATE shop SET n = n + 10 WHERE id = 70"))
+        wait_for(lambda: first.value("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0", "the wait")
+        first.rows("COMMIT")
+        expect(error_of(second.until_ready()) is None, "the second update")
+        expect(first.rows("SELECT shelves, n, twice FROM bookshop") == [["4", "16", "32"]], "a change is lost")
+
+
+def test_a_publication_takes_the_children_of_the_moment(server):
+    with database(server, "published") as c:
+        c.rows("CREATE PUBLICATION every FOR TABLE shop; CREATE PUBLICATION one FOR TABLE ONLY shop")
+        c.rows("CREATE TABLE kiosk () INHERITS (shop)")
+        found = c.rows("SELECT pubname, tablename FROM pg_publication_tables ORDER BY 1, 2")
+        expect(found == [["every", "bookshop"], ["every", "shop"], ["one", "shop"]], found)
+
+
+def test_privileges_and_policies_are_those_of_the_named_table(server):
+    with database(server, "guarded") as c:
+        c.rows("""CREATE ROLE clerk; GRANT SELECT, UPDATE ON shop TO clerk; GRANT CREATE ON SCHEMA public TO clerk;
+            ALTER TABLE bookshop ENABLE ROW LEVEL SECURITY; ALTER TABLE shop ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY big ON shop USING (id > 9) WITH CHECK (n < 9); SET ROLE clerk""")
+        expect(c.rows("UPDATE shop SET n = 6 RETURNING name") == [["Folio"]], "the parent's policy")
+        for statement in ("UPDATE shop SET n = 9", "TABLE bookshop", "CREATE TABLE mine () INHERITS (shop)"):
+            expect(error_of(c.run(statement)) == "42501", statement)
+
+
+if __name__ == "__main__":
+    main(Server)
