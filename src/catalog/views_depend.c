@@ -7,7 +7,7 @@
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/routine.h"
 #include "catalog/stream/publication.h"
@@ -15,6 +15,7 @@
 #include "catalog/types/text_search.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
+#include "types/range/range.h"
 #include "types/search/config.h"
 
 #include <stdlib.h>
@@ -131,6 +132,16 @@ static void write_in_schema(RowWriter *w, const Object *object)
                  "n");
 }
 
+Table view_column_holder(const Object *relation)
+{
+    const View *view = (const View *)relation;
+
+    if (relation->kind == OBJECT_TABLE)
+        return *(const Table *)relation;
+    return (Table){
+        .object = *relation, .columns = view->columns, .columns_count = view->columns_count};
+}
+
 Oid view_default_oid(const Table *table, const Column *column)
 {
     static_assert(COLUMNS_MAX < 1 << DEFAULT_OID_COLUMN_BITS, "a column's number fits");
@@ -219,7 +230,10 @@ static void write_partition_depends(const ViewWalk *walk, const Object *table)
     const PartitionKey *key = catalog_partition_key(walk->catalog, writer_scope(w), table->oid);
     const Object *parent = view_partition_parent(w, table);
     Part self = {CLASS_RELATION, table->oid, 0};
+    ClassObjects links = inheritance_links(walk->catalog, writer_scope(w), table->oid);
 
+    for (uint32_t i = 0; i < links.count; i++)
+        write_depend(w, self, (Part){CLASS_RELATION, links.data[i]->parent, 0}, "n");
     if (parent)
         write_depend(w, self, (Part){CLASS_RELATION, parent->oid, 0}, "a");
     for (uint32_t i = 0; key && i < key->columns_count; i++)
@@ -324,8 +338,16 @@ static bool write_view_depends(void *arg, const Object *object)
 
     if (view == NULL)
         return true;
-    if (object->kind == OBJECT_VIEW)
+    if (object->kind == OBJECT_VIEW) {
+        Table holder = view_column_holder(object);
+
         write_in_schema(w, object);
+        write_expression_depends(arg, &holder);
+        for (uint32_t i = 0; i < view->columns_count; i++) {
+            if (view->columns[i].default_sql.len)
+                write_default_depends(w, &holder, &view->columns[i]);
+        }
+    }
     write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
     for (uint32_t i = 0; i < view->depends_count; i++) {
         const Object *used = catalog_by_oid(((ViewWalk *)arg)->catalog, view->depends[i]);
@@ -400,6 +422,8 @@ static bool write_type_depends(void *arg, const Object *object)
     Oid base = type->base_domain ? type->base_domain : type->base.oid;
 
     write_depend(w, self, (Part){CLASS_SCHEMA, object->schema, 0}, "n");
+    if (!type->is_domain && type_is_multirange(object->oid))
+        write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "i");
     if (!type->is_domain)
         write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
     else if (base >= OID_USER_MIN)
@@ -426,9 +450,10 @@ static void write_edge(const ViewWalk *walk, Part self, Dependency edge)
     Part on = part_of(used);
     on.column = (int)edge.attnum;
     write_depend(walk->writer, self, on,
-                 !edge.automatic                  ? "n"
-                 : used->kind == OBJECT_EXTENSION ? "e"
-                                                  : "a");
+                 !edge.automatic                    ? "n"
+                 : user_range_bound_type(used->oid) ? "i"
+                 : used->kind == OBJECT_EXTENSION   ? "e"
+                                                    : "a");
 }
 
 /* As members of their extension, they stay out of dumps. */

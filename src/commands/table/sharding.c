@@ -10,8 +10,10 @@
 #include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/index_order.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 #include "txn/remote.h"
@@ -189,9 +191,10 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     table->relation_id =
         (table->relation_id & ~RELATION_SHARDED_BIT) | (shards ? RELATION_SHARDED_BIT : 0);
     table->relation.id = table->relation_id;
-    for (; primary && primary->unique && relation_is_sharded(primary->relation_id) &&
-           draft->key_count < primary->columns_count;
-         draft->key_count++)
+    bool may_cluster = primary && primary->unique && relation_is_sharded(primary->relation_id) &&
+                       !index_is_nondeterministic(primary);
+
+    for (; may_cluster && draft->key_count < primary->columns_count; draft->key_count++)
         draft->key_ids[draft->key_count] = primary->columns[draft->key_count].column;
     while (shards && table_layout_next_id(&layout.shard_key, &id)) {
         bool is_in_key = false;
@@ -298,6 +301,7 @@ Status sharding_place(Ddl *d, const Object *object)
     const Index *index = (const Index *)object;
 
     TRY(check_not_partitioned(d, object));
+    TRY(ddl_check_nondeterministic(d, object));
     if (object->kind == OBJECT_INDEX && relation_is_sharded(index->relation_id) &&
         !index->clustered)
         return place(d, (const Table *)catalog_by_oid(d->catalog, index->table), index);

@@ -78,7 +78,7 @@ static Status parse_range(Parser *p)
     span.upper.inclusive = take(p, "]");
     if (!span.upper.inclusive && !take(p, ")"))
         return malformed(p, "Too many commas.");
-    TRY(range_add(p->ctx, p->scope, span, &p->spans));
+    TRY(range_add(p->ctx, p->scope, p->type, span, &p->spans));
 done:
     return st;
 }
@@ -116,20 +116,35 @@ done:
     return st;
 }
 
-/* The text of the built-in bound types needs quotes only for its blanks. */
+static bool needs_quotes(Str text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (strchr("\"\\()[], \t\n\r\v\f", text.ptr[i]))
+            return true;
+    }
+    return text.len == 0;
+}
+
 static void print_bound(StrBuf *out, const Datum *value, const TypeIoContext *io)
 {
     size_t start = out->len;
+    StrBuf text = {0};
 
     if (value->is_null)
         return;
     type_output_datum(out, value, io);
-    if (memchr(out->ptr + start, ' ', out->len - start) == NULL)
+    if (!needs_quotes(str_make(out->ptr + start, out->len - start)))
         return;
     out->len = start;
+    type_output_datum(&text, value, io);
     strbuf_append_char(out, '"');
-    type_output_datum(out, value, io);
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] == '"' || text.ptr[i] == '\\')
+            strbuf_append_char(out, text.ptr[i]);
+        strbuf_append_char(out, text.ptr[i]);
+    }
     strbuf_append_char(out, '"');
+    strbuf_free(&text);
 }
 
 static void range_output(TYPE_WRITE_PARAMS)
@@ -167,7 +182,7 @@ static Status receive_span(Parser *p, Str bytes)
     }
     TRY(wire_finish(p->ctx, &reader));
     if (!(flags & WIRE_EMPTY))
-        TRY(range_add(p->ctx, p->scope, (RangeSpan){bounds[0], bounds[1]}, &p->spans));
+        TRY(range_add(p->ctx, p->scope, p->type, (RangeSpan){bounds[0], bounds[1]}, &p->spans));
 done:
     return st;
 }

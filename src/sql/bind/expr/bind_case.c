@@ -3,6 +3,7 @@
 // CASE, COALESCE, NULLIF, GREATEST, LEAST: expressions whose branches meet in one type
 // (bind_types.c). CASE x WHEN v becomes CASE WHEN x = v. Set-returning functions may not stand in
 // what is evaluated only sometimes. One thread.
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
@@ -164,6 +165,9 @@ Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)
                     operand_type(op->right, sides[1], sides[0]->type.oid)};
     for (int i = 0; i < 2; i++)
         TRY(bind_coerce(b, sides[i], sql_type(types[i]), CAST_IMPLICIT, location, &sides[i]));
+    if (bind_equality_key(b, sides[0]) != sides[0] || bind_equality_key(b, sides[1]) != sides[1])
+        return bind_template(b, level, "CASE WHEN $1 = $2 THEN NULL ELSE $1 END",
+                             (AstNode *[]){ast->left, ast->right}, out);
     expr->type = sides[0]->type;
     memcpy(expr->args, sides, sizeof sides);
     expr->func.info = op->func;
