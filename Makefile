@@ -24,6 +24,10 @@ run:  ## build, start a server with a TPC-H database in it, show some queries (S
 cluster:  ## start three nodes with sharded TPC-H, kill the leader under writes, and add a node
 	@tools/run-cluster
 
+.PHONY: serverless
+serverless:  ## keep TPC-H in a directory as object store, branch it, and wake its servers through a gateway
+	@tools/run-serverless
+
 .PHONY: stop
 stop:  ## stop the servers that make run and make cluster started
 	@tools/run --stop

@@ -25,7 +25,8 @@ COLORS = {"dbaspot": "#d55e00", "postgres": "#0072b2", "sqlite": "#56b4e9", "duc
           "myrocks": "#009e73", "clickhouse": "#cc79a7",
           "etcd": "#009e73", "kuzu": "#009e73", "limit": "#888888",
           "encrypted": "#d55e00", "plain": "#0072b2", "on": "#d55e00", "off": "#0072b2",
-          "secured": "#d55e00", "device": "#d55e00", "cpu": "#0072b2"}
+          "secured": "#d55e00", "device": "#d55e00", "cpu": "#0072b2",
+          "store": "#d55e00", "disk": "#0072b2"}
 
 
 def enter_venv(*modules):

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a data directory remembers of its branch, in the file bucket/state. One thread at a time.
+// What a data directory remembers of its branch, in the file bucket/state. Opening decides from it
+// whether the directory can be used or discarded. One thread at a time.
 #ifndef DBASPOT_BUCKET_LOCAL_STATE_H
 #define DBASPOT_BUCKET_LOCAL_STATE_H
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Clients are made when all are in use, and kept until the end. See stores.h.
+// Clients are made when all are in use, and kept until the end, so that their connections are
+// reused. See stores.h.
 #include "bucket/stores.h"
 
 #include "os/file.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An object store for many threads: a pool of clients, each with its connection. Any thread.
+// An object store for many threads: a pool of clients, each with its connection. All requests of
+// this layer go through it, and are counted here. Any thread.
 #ifndef DBASPOT_BUCKET_STORES_H
 #define DBASPOT_BUCKET_STORES_H
 

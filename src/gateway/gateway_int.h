@@ -22,8 +22,8 @@ typedef struct Target {
     uint64_t wakes_count;            /* that have ended */
     int64_t failed_ns;               /* when the last of them failed; 0: it did not */
     uint32_t users;
-    bool is_waking; /* one thread is at it, and owns `pid` */
-    int pid;        /* of the server that this gateway started; 0: none runs */
+    bool is_waking;   /* one thread is at it, and owns `pid` */
+    int pid;          /* of the server that this gateway started; 0: none runs */
     bool is_stopping; /* a second signal would end that server at once */
 } Target;
 

@@ -240,6 +240,37 @@ paths:
       summary: Delete the matching rows, and return them
       parameters: *required_filters
       responses: *result
+  /v1/branches:
+    get: {operationId: listBranches, summary: List the branches in this server's object store, responses: *result}
+    post:
+      operationId: createBranch
+      summary: Create a branch
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: *name
+                from: *name
+                at: &time {type: string, description: A time within the parent's history.}
+      responses: {"201": {$ref: "#/components/responses/Result"}, default: *error}
+  /v1/branches/{name}:
+    parameters: &branch [{name: name, in: path, required: true, schema: *name, example: dev}]
+    delete: {operationId: dropBranch, summary: Drop a branch, responses: *result}
+  /v1/branches/{name}/reset:
+    parameters: *branch
+    post:
+      operationId: resetBranch
+      summary: Discard a branch's contents, and start it again
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false, properties: {from: *name, at: *time}}
+      responses: *result
   /v1/ws:
     get:
       operationId: openSocket

@@ -32,7 +32,7 @@ def request(port, method, path, body=None, headers=None):
 
 
 @contextlib.contextmanager
-def seaweedfs(root):
+def seaweedfs(root, volumes_max=32):
     """Its ports by flag name, once the bucket "backups" exists."""
     with contextlib.ExitStack() as stack:
         ports = {name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
@@ -44,7 +44,7 @@ def seaweedfs(root):
     command = [WEED, "server", f"-dir={root}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3",
                "-master.telemetry=false", "-s3.port.iceberg=0", f"-s3.config={root}/s3.json",
                f"-s3.localSocket={root}/s3.sock", f"-filer.localSocket={root}/filer.sock",
-               "-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.preStopSeconds=0",
+               "-master.volumeSizeLimitMB=64", f"-volume.max={volumes_max}", "-volume.preStopSeconds=0",
                *(f"-{name}={port}" for name, port in ports.items())]
 
     def is_up():

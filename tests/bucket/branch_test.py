@@ -131,13 +131,14 @@ def test_a_branch_leaves_the_streams_of_its_parent_alone(site):
     wait_for(lambda: sql(main, "table t") == [["1"]], "the first row")
     sql(main, "select dbaspot_create_branch('dev')")
     dev = site.open("dev", "--branch", "dev")
-    print(sql(dev, "table pg_replication_slots"))
-    equal(sql(dev, "select subenabled, subslotname, (select count(*) from pg_replication_slots) from pg_subscription"), [["f", None, "0"]])
+    equal(sql(dev, "select subenabled, subslotname from pg_subscription"), [["f", None]])
+    equal(sql(dev, "select slot_name from pg_replication_slots"), [["object store"]])
+    expect(error(dev, "select pg_drop_replication_slot('object store')"), "the store has lost its hold on the WAL")
     sql(dev, "drop subscription s")
     sql(source, "insert into t values (2)")
     wait_for(lambda: value(main, "select count(*) from t") == "2", "the second row")
     equal(sql(dev, "table t"), [["1"]])
-    equal(value(main, "select count(*) from pg_replication_slots"), "1")
+    equal(value(main, "select count(*) from pg_replication_slots"), "2")
 
 
 @case

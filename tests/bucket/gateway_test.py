@@ -60,7 +60,7 @@ def await_sleep(site, branch="main"):
 @case
 def test_wake_and_suspend(site):
     gateway = Gateway(site, "g", "--suspend-after", "1s")
-    sql(gateway, "create table t as select 1 as v; select dbaspot_create_branch('dev')")
+    sql(gateway, "create table t as select 1 as v", "select dbaspot_create_branch('dev')")
     on(gateway, "dev", "update t set v = 2")
     with Client(gateway) as idle, Client(gateway, options="-c branch=dev") as busy:
         busy.rows("begin; update t set v = 3")
@@ -200,12 +200,12 @@ def test_usage(site):
     server.stop()
     server = site.open("b")
     with Client(server, user="acme", database="acme") as client:
-        equal(client.rows("select tenant, sum(sent_bytes) > 640000, sum(cpu_seconds) > 0 from dbaspot.usage group by 1"), [["acme", "t", "t"]])
-    equal(value(server, "select sum(sent_bytes) > 640000 and sum(awake_seconds) > 0 from dbaspot.usage where tenant is null"), "t")
+        equal(client.rows("select tenant, sum(sent_bytes) > 640000, sum(cpu_seconds) > 0 from dbaspot.metering group by 1"), [["acme", "t", "t"]])
+    equal(value(server, "select sum(sent_bytes) > 640000 and sum(awake_seconds) > 0 from dbaspot.metering where tenant is null"), "t")
     sql(server, "create role clerk login")
     equal(error(server, "table dbaspot.object_store", user="clerk"), "42501")
     with Client(server, user="clerk") as client:
-        equal(client.rows("table dbaspot.usage"), [])
+        equal(client.rows("table dbaspot.metering"), [])
 
 
 if __name__ == "__main__":

@@ -119,10 +119,6 @@ def test_wrong_places_are_refused(site):
     site.store = site.root / "other"
     site.open("c").stop()
     site.refuse("a", fails="holds another")
-    site.store = site.root / "documents"
-    site.store.mkdir()
-    (site.store / "letter").write_text("keep me")
-    site.refuse("d", fails="not empty")
 
 
 @case

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The names of everything in an object store. They are never reused (OBJ-1). Plain data.
+// The names of everything in an object store. They are made from numbers that only rise, so none
+// is ever reused (OBJ-1). Plain data.
 #ifndef DBASPOT_BUCKET_FORMAT_NAMES_H
 #define DBASPOT_BUCKET_FORMAT_NAMES_H
 
