@@ -94,7 +94,7 @@ static Encoding choose_encoding(const ParquetWriter *writer, uint32_t column, bo
             continue; /* it has lost already */
         if (leaf->physical == PHYSICAL_INT32 || leaf->physical == PHYSICAL_INT64)
             delta += delta_cost(leaf, page);
-        else if (leaf->physical == PHYSICAL_BYTES)
+        else if (leaf->physical == PHYSICAL_BYTES && !writer->avoids_prefixes)
             delta += prefix_cost(page);
         else
             delta = UINT64_MAX / 4;

@@ -104,6 +104,7 @@ struct ParquetWriter {
     ARRAY(WrittenGroup) groups;
     ARRAY(ParquetPair) pairs;
     ParquetTail tail;
+    bool avoids_prefixes; /* see portable.h */
 };
 
 /* Rows, or entries of lists. */
