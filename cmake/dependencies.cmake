@@ -32,6 +32,7 @@ dbaspot_find(LIBPQ libpq)
 dbaspot_find(LIBEDIT libedit)
 dbaspot_find(CURL libcurl>=7.88) # headers only: the library is loaded on first use
 dbaspot_find(LIBXML libxml-2.0>=2.9.11) # the same
+dbaspot_find(AVRO avro-c>=1.11) # the same
 dbaspot_find(CMOCKA cmocka)
 
 # libstemmer has no pkg-config file.

@@ -7,6 +7,7 @@
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/iceberg/option.h"
 #include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
 #include "catalog/postgres18/shapes.h"
@@ -224,20 +225,22 @@ static uint32_t count_checks(RowWriter *w, const Table *table)
 static bool write_table_class(void *arg, const Object *object)
 {
     const ViewWalk *walk = arg;
+    Scope *scope = writer_scope(((ViewWalk *)arg)->writer);
     const Table *table = (const Table *)object;
 
     write_class_row(
-        arg, &(ClassRow){.object = object,
-                         .am = 2,
-                         .tuples = table->rows_estimate,
-                         .storage = table->rows_estimate > 0 ? table->relation_id : 0,
-                         .has_index = table->indexes_count > 0,
-                         .has_triggers = table->foreign_keys_count + table->referrers_count > 0,
-                         .kind = table->definition ? 'm' : 'r',
-                         .columns = table->columns_count,
-                         .checks = count_checks(((ViewWalk *)arg)->writer, table),
-                         .options = retention_shown_options(walk->catalog,
-                                                            writer_scope(walk->writer), table)});
+        arg, &(ClassRow){
+                 .object = object,
+                 .am = 2,
+                 .tuples = table->rows_estimate,
+                 .storage = table->rows_estimate > 0 ? table->relation_id : 0,
+                 .has_index = table->indexes_count > 0,
+                 .has_triggers = table->foreign_keys_count + table->referrers_count > 0,
+                 .kind = table->definition ? 'm' : 'r',
+                 .columns = table->columns_count,
+                 .checks = count_checks(((ViewWalk *)arg)->writer, table),
+                 .options = iceberg_shown_options(
+                     walk->catalog, scope, retention_shown_options(walk->catalog, scope, table))});
     return true;
 }
 

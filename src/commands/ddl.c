@@ -10,6 +10,7 @@
 #include "commands/event/ddl_log.h"
 #include "commands/event/event_ddl.h"
 #include "commands/external/external_ddl.h"
+#include "commands/iceberg/iceberg_ddl.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
@@ -224,6 +225,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
         st = incremental_ddl_guard(d, before, after);
     if (st == OK && after)
         st = ddl_guard_published(d, before, after);
+    if (st == OK && after)
+        st = ddl_guard_iceberg(d, before, after);
     if (st == OK)
         st = ddl_guard_retention(d, before, after);
     if (st == OK)

@@ -38,6 +38,8 @@ static const OptionInfo known_options[] = {
     {"expire_column", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"expire_after", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"expire_awaits", OPTION_TABLE, VALUE_NUMBER, 1, INT32_MAX},
+    {"iceberg", OPTION_TABLE, VALUE_BOOL_OR_AUTO, 0, 0},
+    {"iceberg_retention_seconds", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"multi_writer", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"conflict_function", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"counter_columns", OPTION_TABLE, VALUE_TEXT, 0, 0},

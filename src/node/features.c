@@ -5,6 +5,7 @@
 #include "admin/admin.h"
 #include "edge/edge.h"
 #include "graph/graph.h"
+#include "iceberg/iceberg.h"
 #include "large/large.h"
 #include "node/node_int.h"
 #include "plpgsql/plpgsql.h"
@@ -28,8 +29,9 @@ Feature upkeep_feature = {.declarations = declarations, .open_node = open_node};
 
 static void register_all(void)
 {
-    Feature *const features[] = {&upkeep_feature, &admin_feature, &large_feature,    &graph_feature,
-                                 &stream_feature, &edge_feature,  &retention_feature};
+    Feature *const features[] = {&upkeep_feature,  &admin_feature,    &large_feature,
+                                 &graph_feature,   &stream_feature,   &edge_feature,
+                                 &iceberg_feature, &retention_feature};
 
     session_register_declarations();
     routine_register_plpgsql(&plpgsql_language);

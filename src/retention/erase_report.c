@@ -7,6 +7,7 @@
 #include "audit/keys.h"
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
+#include "iceberg/iceberg.h"
 #include "os/clock.h"
 #include "retention/erase_copies.h"
 #include "retention/retention_int.h"
@@ -226,6 +227,20 @@ static Status add_returns(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, Eras
     return st;
 }
 
+/* A table that is published after the erasure has nothing that it removed. */
+static Status add_snapshots(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *report)
+{
+    IcebergNames names = {0};
+
+    if (node_retention(node)->erased_ts >= ts)
+        return OK;
+    Status st = iceberg_list_unerased(ctx, scope, node, ts, &names);
+    for (uint32_t i = 0; i < names.count; i++)
+        add(scope, report, "Iceberg snapshot", names.data[i],
+            "it is deleted when the node has erased its own files");
+    return st;
+}
+
 Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *out)
 {
     ClusterNodeRow *members;
@@ -251,6 +266,8 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
     Status st = copies_report(ctx, scope, node, ts, out);
     if (st == OK)
         st = add_returns(ctx, scope, node, ts, out);
+    if (st == OK)
+        st = add_snapshots(ctx, scope, node, ts, out);
     return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
 }
 

@@ -6,6 +6,7 @@
 
 #include "audit/keys.h"
 #include "base/memory.h"
+#include "iceberg/iceberg.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/node_state.h"
@@ -56,6 +57,8 @@ static Status erase(Ctx *ctx, Node *node, EraseRequest request)
     state->raft_wanted_ts = ts;
     TRY(storage_erase(ctx, node->storage, MIN(ts, storage_installed_ts(node->storage)),
                       &state->wait));
+    state->wait = ERASE_WORKING;
+    TRY(iceberg_erase(ctx, node, ts));
     state->wait = ERASE_RAFT_LOG;
     while (node->is_clustered && state->raft_erased_ts < ts)
         TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));

@@ -283,6 +283,7 @@ OWN_STATEMENTS = {
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
     "SELECT dbaspot_metrics(1) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "TABLE dbaspot.retention_policies": {*ROLES, "read-only"},
+    "TABLE dbaspot.iceberg_tables": {*ROLES, "read-only"},
     "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
     # Creating a model needs ONNX Runtime, so tests/inference/model_test.py checks the functions.
     "TABLE dbaspot.models": set(),

@@ -8,6 +8,7 @@
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "commands/ddl_int.h"
+#include "commands/iceberg/iceberg_ddl.h"
 #include "commands/options.h"
 #include "commands/retention/retention_ddl.h"
 #include "commands/security/security_ddl.h"
@@ -694,6 +695,7 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
             TRY(ast_option_bool(d->ctx, option, &layout.is_incremental));
             value = layout.is_incremental ? STR("true") : STR("false");
         }
+        TRY(iceberg_stored_value(d, option, &value));
         TRY(retention_stored_value(d, draft, option->name, &value));
         TRY(sharding_stored_value(d, draft, option, &value));
         if (str_is(option->name, "colocate_with")) {

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Options are stored as "name=value,name=value".
+// See option.h.
+#include "catalog/iceberg/option.h"
+
+#include "catalog/property/property.h"
+#include "catalog/security/policy.h"
+#include "catalog/table_layout.h"
+
+#define RETENTION_SECONDS 600u
+
+static IcebergTarget (*target_of_session)(Session *session);
+
+void iceberg_register_target(IcebergTarget (*of_session)(Session *session))
+{
+    target_of_session = of_session;
+}
+
+IcebergTarget iceberg_target(const Catalog *catalog)
+{
+    const SessionInfo *info = catalog_session(catalog);
+
+    if (!target_of_session || !info || !info->session)
+        return (IcebergTarget){.refusal = "only a session can publish a table"};
+    return target_of_session(info->session);
+}
+
+static Str next_option(Str *rest)
+{
+    const char *comma = memchr(rest->ptr, ',', rest->len);
+    Str option = {rest->ptr, comma ? (size_t)(comma - rest->ptr) : rest->len};
+    size_t taken = option.len + (comma != NULL);
+
+    *rest = str_make(rest->ptr + taken, rest->len - taken);
+    return option;
+}
+
+static bool read_option(Str option, Str prefix, uint32_t *out)
+{
+    if (option.len < prefix.len || memcmp(option.ptr, prefix.ptr, prefix.len) != 0)
+        return false;
+    return table_layout_next_id(&(Str){option.ptr + prefix.len, option.len - prefix.len}, out);
+}
+
+static uint32_t find_number(Str options, Str prefix, uint32_t otherwise)
+{
+    uint32_t number;
+
+    while (options.len) {
+        if (read_option(next_option(&options), prefix, &number))
+            return number;
+    }
+    return otherwise;
+}
+
+bool iceberg_is_published(const Table *table, uint32_t group)
+{
+    return group && find_number(table->options, STR(ICEBERG_OPTION "="), 0) == group;
+}
+
+uint32_t iceberg_retention_seconds(const Table *table)
+{
+    return find_number(table->options, STR(ICEBERG_RETENTION_OPTION "="), RETENTION_SECONDS);
+}
+
+bool iceberg_is_protected(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    return property_is_true(&table->object, PROPERTY_ROW_SECURITY) ||
+           catalog_parts(catalog, scope, OBJECT_ROW_POLICY, table->object.oid).count > 0;
+}
+
+Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options)
+{
+    const char *shown = "";
+    uint32_t group;
+
+    if (find_number(options, STR(ICEBERG_OPTION "="), UINT32_MAX) == UINT32_MAX)
+        return options;
+    while (options.len) {
+        Str option = next_option(&options);
+        if (read_option(option, STR(ICEBERG_OPTION "="), &group)) {
+            if (group == 0 || group != iceberg_target(catalog).group)
+                continue;
+            option = STR(ICEBERG_OPTION "=auto");
+        }
+        shown =
+            scope_printf(scope, "%s%s%.*s", shown, *shown ? "," : "", (int)option.len, option.ptr);
+    }
+    return str_from(shown);
+}

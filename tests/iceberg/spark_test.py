@@ -1,0 +1,60 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Spark gives SQL's answers, through the metadata files and the REST catalog, from a directory and from S3."""
+
+import os
+import tempfile
+import time
+
+import histories
+from bucket import KEY_ID, REGION, SECRET, bucket
+from lake import PASSWORD, ROOT, SEED, equal, run, wire
+from pyspark.sql import SparkSession
+
+
+def exercise(spark, name, lake, options):
+    options = {"type": "rest", "uri": lake.catalog_url(), "credential": f"postgres:{PASSWORD}", "cache-enabled": "false",
+               "oauth2-server-uri": f"{lake.catalog_url()}/v1/oauth/tokens", **options}
+    spark.conf.set(f"spark.sql.catalog.{name}", "org.apache.iceberg.spark.SparkCatalog")
+    for key, value in options.items():
+        spark.conf.set(f"spark.sql.catalog.{name}.{key}", value)
+
+    def rows_of(frame):
+        return frame.columns, frame.collect()
+
+    def through_catalog(table):
+        return rows_of(spark.table(f"{name}.`{table.schema}`.`{table.name}`"))
+
+    def through_files(table):
+        return rows_of(spark.read.format("iceberg").load(table.location))
+
+    # Without Hadoop's S3 connector, Spark opens tables in S3 only through a catalog.
+    readers = [through_catalog] if "io-impl" in options else [through_catalog, through_files]
+    for history in [*(history(lake) for history in histories.FIXED), histories.RandomHistory(lake, SEED * 100).steps(8)]:
+        for table in history:
+            lake.check(table, *readers)
+    equal([row.tableName for row in spark.sql(f"SHOW TABLES IN {name}.elsewhere").collect()], ["renamed"])
+    where = "c14 < '1970-03-01' AND c6 > -120 AND c11 >= 'v2'"
+    lake.compare("kinds", lambda _: rows_of(spark.table(f"{name}.public.kinds").where(where)), where)
+
+
+def test_spark(program):
+    os.environ.update(TZ="UTC", SPARK_LOCAL_IP="127.0.0.1")
+    time.tzset()
+    jars = ":".join(map(str, (ROOT / "build/iceberg/java").glob("*.jar")))
+    with tempfile.TemporaryDirectory() as scratch, SparkSession.builder.master("local[2]").config(map={
+            "spark.driver.extraClassPath": jars, "spark.ui.enabled": "false", "spark.ui.showConsoleProgress": "false",
+            "spark.driver.host": "127.0.0.1", "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1",
+            "spark.local.dir": scratch, "spark.sql.warehouse.dir": scratch, "spark.sql.session.timeZone": "UTC",
+            "spark.sql.catalog.default_iceberg": "org.apache.iceberg.spark.SparkCatalog",
+            "spark.sql.catalog.default_iceberg.type": "hadoop", "spark.sql.catalog.default_iceberg.warehouse": scratch,
+            "spark.sql.catalog.default_iceberg.cache-enabled": "false"}).getOrCreate() as spark:
+        run(program, lambda lake: exercise(spark, "directory", lake, {}))
+        with bucket() as (store, endpoint):
+            options = {"io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "s3.endpoint": endpoint, "s3.path-style-access": "true",
+                       "s3.access-key-id": KEY_ID, "s3.secret-access-key": SECRET, "client.region": REGION}
+            run(program, lambda lake: exercise(spark, "s3", lake, options), store)
+
+
+if __name__ == "__main__":
+    wire.main()
