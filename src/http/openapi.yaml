@@ -240,6 +240,70 @@ paths:
       summary: Delete the matching rows, and return them
       parameters: *required_filters
       responses: *result
+  /iceberg/{database}/v1/oauth/tokens:
+    parameters:
+      - &database_in_path {name: database, in: path, required: true, schema: *name, example: postgres}
+    post:
+      operationId: icebergToken
+      summary: Exchange a role's name and password for a token, as Iceberg clients do
+      description: The credentials may instead be sent with HTTP Basic authentication.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [grant_type]
+              properties:
+                grant_type: {type: string, enum: [client_credentials]}
+                client_id: {type: string, maxLength: 63}
+                client_secret: {type: string, maxLength: 1024}
+      responses:
+        "200":
+          description: The token.
+          content: {application/json: {schema: {type: object, required: [access_token, token_type, expires_in]}}}
+        default:
+          description: An OAuth error.
+          content: {application/json: {schema: {type: object, required: [error]}}}
+  /iceberg/{database}/v1/config:
+    parameters: [*database_in_path]
+    get:
+      operationId: icebergConfig
+      summary: The settings and endpoints of a database's Iceberg REST catalog
+      responses: &iceberg
+        "200":
+          description: As in the Iceberg REST catalog specification.
+          content: {application/json: {schema: {type: object}}}
+        default: *error
+  /iceberg/{database}/v1/namespaces:
+    parameters: [*database_in_path]
+    get:
+      operationId: icebergListNamespaces
+      summary: The schemas with published tables that the role may read
+      parameters:
+        - {name: parent, in: query, schema: {type: string}, description: "Schemas are not nested, so the list is empty."}
+      responses: *iceberg
+  /iceberg/{database}/v1/namespaces/{namespace}:
+    parameters:
+      - *database_in_path
+      - &namespace_in_path {name: namespace, in: path, required: true, schema: *name, example: public}
+    get:
+      operationId: icebergLoadNamespace
+      summary: One of those schemas; HEAD answers 204 if it exists
+      responses: *iceberg
+  /iceberg/{database}/v1/namespaces/{namespace}/tables:
+    parameters: [*database_in_path, *namespace_in_path]
+    get:
+      operationId: icebergListTables
+      summary: The published tables of a schema that the role may read
+      responses: *iceberg
+  /iceberg/{database}/v1/namespaces/{namespace}/tables/{table}:
+    parameters: [*database_in_path, *namespace_in_path, {name: table, in: path, required: true, schema: *name}]
+    get:
+      operationId: icebergLoadTable
+      summary: A table's Iceberg metadata; HEAD answers 204 if it exists
+      responses: *iceberg
   /v1/ws:
     get:
       operationId: openSocket

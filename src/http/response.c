@@ -25,6 +25,7 @@ static const char *status_line(int status)
     switch (status) {
     case 200: return "200 OK\r\n";
     case 201: return "201 Created\r\n";
+    case 204: return "204 No Content\r\n";
     case 304: return "304 Not Modified\r\n";
     case 400: return "400 Bad Request\r\n";
     case 401: return "401 Unauthorized\r\nWWW-Authenticate: Bearer\r\n";
@@ -86,8 +87,10 @@ void http_respond(HttpConnection *connection, int status, const char *media_type
                   const char *headers, Str body)
 {
     put_head(connection, status, media_type, headers);
-    strbuf_printf(&connection->out, "Content-Length: %zu\r\n\r\n", body.len);
-    if (wants_body(connection) && status != 304)
+    if (status != 204)
+        strbuf_printf(&connection->out, "Content-Length: %zu\r\n", body.len);
+    strbuf_append_c(&connection->out, "\r\n");
+    if (wants_body(connection) && status != 204 && status != 304)
         strbuf_append_str(&connection->out, body);
     connection->phase = PHASE_ANSWERED;
     http_connection_wake(connection);
@@ -100,13 +103,18 @@ static void respond_error(HttpConnection *connection, int status, const Failure 
     http_respond(connection, status, MEDIA_JSON, NULL, str_from(body));
 }
 
-void http_respond_failure(HttpConnection *connection, const Failure *failure)
+int http_failure_status(const Failure *failure)
 {
     size_t at = 0;
 
     while (strncmp(failure->sqlstate, statuses[at].sqlstate, strlen(statuses[at].sqlstate)) != 0)
         at++;
-    respond_error(connection, statuses[at].status, failure);
+    return statuses[at].status;
+}
+
+void http_respond_failure(HttpConnection *connection, const Failure *failure)
+{
+    respond_error(connection, http_failure_status(failure), failure);
 }
 
 void http_refuse(HttpConnection *connection, int status, Status error, const char *message)

@@ -12,6 +12,7 @@
 /* `headers`: whole lines, in place of "Cache-Control: no-store"; may be NULL. */
 void http_respond(HttpConnection *connection, int status, const char *media_type,
                   const char *headers, Str body);
+int http_failure_status(const Failure *failure);
 void http_respond_failure(HttpConnection *connection, const Failure *failure);
 void http_refuse(HttpConnection *connection, int status, Status error, const char *message);
 

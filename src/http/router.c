@@ -65,40 +65,57 @@ static Status serve_asset(Ctx *ctx UNUSED, ApiCall *call)
 
 typedef struct HttpRoute {
     const char *method;
-    const char *path;   /* NULL: any asset's */
-    const char *suffix; /* if not NULL, one variable segment stands between `path` and this */
+    const char *path; /* "*" stands for any segment; NULL: any asset's */
     enum { OPEN, RATE_LIMITED, WITH_TOKEN } access;
     Status (*serve)(Ctx *ctx, ApiCall *call);
+    ApiRefuse refuse; /* for errors in another protocol's form; may be NULL */
 } HttpRoute;
 
+#define ICEBERG "/iceberg/*/v1"
+
 static const HttpRoute routes[] = {
-    {"POST", "/v1/sql", NULL, WITH_TOKEN, api_sql},
-    {"POST", "/v1/batch", NULL, WITH_TOKEN, api_batch},
-    {"GET", "/v1/tables/", "/rows", WITH_TOKEN, api_select_rows},
-    {"POST", "/v1/tables/", "/rows", WITH_TOKEN, api_insert_rows},
-    {"PATCH", "/v1/tables/", "/rows", WITH_TOKEN, api_update_rows},
-    {"DELETE", "/v1/tables/", "/rows", WITH_TOKEN, api_delete_rows},
-    {"POST", "/v1/transactions", NULL, WITH_TOKEN, api_begin},
-    {"POST", "/v1/transactions/", "/sql", WITH_TOKEN, api_continue},
-    {"POST", "/v1/transactions/", "/commit", WITH_TOKEN, api_commit},
-    {"POST", "/v1/transactions/", "/rollback", WITH_TOKEN, api_rollback},
-    {"POST", "/v1/login", NULL, RATE_LIMITED, api_login},
-    {"POST", "/v1/logout", NULL, WITH_TOKEN, api_logout},
-    {"GET", "/v1/ws", NULL, RATE_LIMITED, websocket_accept},
-    {"GET", "/healthz", NULL, OPEN, serve_health},
-    {"GET", "/readyz", NULL, OPEN, serve_readiness},
-    {"GET", "/metrics", NULL, OPEN, serve_metrics},
-    {"GET", NULL, NULL, OPEN, serve_asset},
+    {"POST", "/v1/sql", WITH_TOKEN, api_sql, NULL},
+    {"POST", "/v1/batch", WITH_TOKEN, api_batch, NULL},
+    {"GET", "/v1/tables/*/rows", WITH_TOKEN, api_select_rows, NULL},
+    {"POST", "/v1/tables/*/rows", WITH_TOKEN, api_insert_rows, NULL},
+    {"PATCH", "/v1/tables/*/rows", WITH_TOKEN, api_update_rows, NULL},
+    {"DELETE", "/v1/tables/*/rows", WITH_TOKEN, api_delete_rows, NULL},
+    {"POST", "/v1/transactions", WITH_TOKEN, api_begin, NULL},
+    {"POST", "/v1/transactions/*/sql", WITH_TOKEN, api_continue, NULL},
+    {"POST", "/v1/transactions/*/commit", WITH_TOKEN, api_commit, NULL},
+    {"POST", "/v1/transactions/*/rollback", WITH_TOKEN, api_rollback, NULL},
+    {"POST", "/v1/login", RATE_LIMITED, api_login, NULL},
+    {"POST", "/v1/logout", WITH_TOKEN, api_logout, NULL},
+    {"GET", "/v1/ws", RATE_LIMITED, websocket_accept, NULL},
+    {"POST", ICEBERG "/oauth/tokens", RATE_LIMITED, api_iceberg_token, api_iceberg_refuse_grant},
+    {"GET", ICEBERG "/config", WITH_TOKEN, api_iceberg_config, api_iceberg_refuse},
+    {"GET", ICEBERG "/namespaces", WITH_TOKEN, api_iceberg_namespaces, api_iceberg_refuse},
+    {"GET", ICEBERG "/namespaces/*", WITH_TOKEN, api_iceberg_namespace, api_iceberg_refuse},
+    {"GET", ICEBERG "/namespaces/*/tables", WITH_TOKEN, api_iceberg_tables, api_iceberg_refuse},
+    {"GET", ICEBERG "/namespaces/*/tables/*", WITH_TOKEN, api_iceberg_table, api_iceberg_refuse},
+    {"GET", "/healthz", OPEN, serve_health, NULL},
+    {"GET", "/readyz", OPEN, serve_readiness, NULL},
+    {"GET", "/metrics", OPEN, serve_metrics, NULL},
+    {"GET", NULL, OPEN, serve_asset, NULL},
 };
 
+/* *segment: the last variable one. */
 static bool matches(const HttpRoute *route, Str path, Str *segment)
 {
-    if (route->suffix == NULL)
-        return route->path ? str_is(path, route->path) : find_asset(path) != NULL;
-    if (!http_skip(&path, route->path))
+    Str pattern = str_from(route->path);
+
+    if (route->path == NULL)
+        return find_asset(path) != NULL;
+    if (path.len == 0 || path.ptr[path.len - 1] == '/')
         return false;
-    *segment = http_split(&path, '/');
-    return segment->len && str_is(path, route->suffix + 1);
+    while (pattern.len) {
+        Str wanted = http_split(&pattern, '/'), given = http_split(&path, '/');
+        if (str_is(wanted, "*") && given.len)
+            *segment = given;
+        else if (!str_equal(wanted, given))
+            return false;
+    }
+    return path.len == 0;
 }
 
 bool http_admit_origin(HttpConnection *connection)
@@ -144,9 +161,11 @@ static void serve(HttpConnection *connection, const HttpRoute *route, Str segmen
     ApiCall *call = api_call_new(connection, segment);
     Ctx ctx;
 
+    if (route->refuse)
+        call->refuse = route->refuse;
     ctx_init(&ctx);
     if (admit(&ctx, route, call) != OK || route->serve(&ctx, call) != OK)
-        http_respond_failure(connection, failure_of_error(call->query.scope, &ctx.error));
+        call->refuse(connection, failure_of_error(call->query.scope, &ctx.error));
     ctx_free(&ctx);
 }
 

@@ -8,7 +8,11 @@
 #include "http/query/fields.h"
 #include "http/response.h"
 
+#define PASSWORD_BYTES_MAX 1024
+
 typedef struct ApiCall ApiCall;
+/* Responds with an error. */
+typedef void (*ApiRefuse)(HttpConnection *connection, const Failure *failure);
 
 /* Lives in the request's scope. */
 struct ApiCall {
@@ -20,6 +24,7 @@ struct ApiCall {
     bool is_streaming;
     /* Optional: runs before the response, and may replace the output or set the failure. */
     void (*finish)(ApiCall *call);
+    ApiRefuse refuse;
     void *state; /* the handler's */
 };
 
@@ -54,5 +59,15 @@ Status api_select_rows(Ctx *ctx, ApiCall *call);
 Status api_insert_rows(Ctx *ctx, ApiCall *call);
 Status api_update_rows(Ctx *ctx, ApiCall *call);
 Status api_delete_rows(Ctx *ctx, ApiCall *call);
+
+/* iceberg.c */
+Status api_iceberg_token(Ctx *ctx, ApiCall *call);
+Status api_iceberg_config(Ctx *ctx, ApiCall *call);
+Status api_iceberg_namespaces(Ctx *ctx, ApiCall *call);
+Status api_iceberg_namespace(Ctx *ctx, ApiCall *call);
+Status api_iceberg_tables(Ctx *ctx, ApiCall *call);
+Status api_iceberg_table(Ctx *ctx, ApiCall *call);
+void api_iceberg_refuse(HttpConnection *connection, const Failure *failure);
+void api_iceberg_refuse_grant(HttpConnection *connection, const Failure *failure);
 
 #endif

@@ -38,7 +38,7 @@ static void on_done(Query *query)
         http_stream_end(call->connection,
                         !query->failure || (format != RESULT_CSV && format != RESULT_SPREADSHEET));
     } else if (query->failure) {
-        http_respond_failure(call->connection, query->failure);
+        call->refuse(call->connection, query->failure);
     } else {
         http_respond(call->connection, call->status, encoder_media_type(&query->encoder), NULL,
                      strbuf_str(query->encoder.out));
@@ -54,6 +54,7 @@ ApiCall *api_call_new(HttpConnection *connection, Str segment)
     call->connection = connection;
     call->segment = segment;
     call->status = 200;
+    call->refuse = http_respond_failure;
     query_init(&call->query, connection->request->scope, connection->loop, &call->events);
     call->query.access.peer = &connection->peer;
     return call;

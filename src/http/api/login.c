@@ -4,8 +4,6 @@
 // A logout records the token's id with its role, which replicates like any DDL. See api.h.
 #include "http/api/api.h"
 
-#define PASSWORD_BYTES_MAX 1024
-
 static void put_token(ApiCall *call)
 {
     if (call->query.failure == NULL)
