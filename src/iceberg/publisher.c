@@ -6,6 +6,7 @@
 #include "iceberg/iceberg_int.h"
 
 #include "base/hash.h"
+#include "bucket/bucket.h"
 #include "iceberg/history.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -68,7 +69,9 @@ static Status add_snapshot(Round *round, Scope *scope, const Source *source, Pub
     PublishedFiles known = state->files;
     uint64_t random;
 
+    /* Readers must get no commit that the loss of the disk, or of the branch, would undo. */
     TRY(storage_wait_durable(ctx, node->storage, round->snapshot->read_ts));
+    TRY(bucket_ship(ctx, node->bucket));
     TRY(random_entropy(ctx, &random, sizeof random));
     if (state->snapshots.count == 0) {
         TRY(random_entropy(ctx, state->uuid, sizeof state->uuid));
@@ -219,6 +222,7 @@ static Status begin_round(Ctx *ctx, Node *node, Round *round)
     round->node = node;
     round->group = iceberg_node_target(node).group;
     TRY(turn_begin(ctx, all, &round->turn));
+    TRY(bucket_check_lost(ctx, node->bucket));
     TRY(take_snapshot(round));
     if (all->catalog_version != catalog_version(round->catalog)) {
         all->catalog_version = catalog_version(round->catalog);
