@@ -30,8 +30,8 @@ Feature upkeep_feature = {.declarations = declarations, .open_node = open_node};
 
 static void register_all(void)
 {
-    Feature *const features[] = {&upkeep_feature,    &admin_feature,     &large_feature,
-                                 &graph_feature,     &stream_feature,    &edge_feature,
+    Feature *const features[] = {&upkeep_feature,  &admin_feature,     &large_feature,
+                                 &graph_feature,   &stream_feature,    &edge_feature,
                                  &iceberg_feature, &retention_feature, &serverless_feature};
 
     session_register_declarations();

@@ -6,9 +6,9 @@
 
 #include "audit/keys.h"
 #include "base/memory.h"
-#include "iceberg/iceberg.h"
 #include "bucket/bucket.h"
 #include "bucket/collect.h"
+#include "iceberg/iceberg.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/node_state.h"

@@ -3,6 +3,7 @@
 """Publications in a directory store, read by specification.py. DBASPOT_SEED replays a run; SOAK=1 runs longer."""
 
 import base64
+import contextlib
 import os
 import random
 import subprocess
@@ -22,6 +23,10 @@ TABLE = ("CREATE TABLE t (id int PRIMARY KEY, v text) WITH (iceberg = true)",
 def expect_no_garbage(lake, table):
     needed = specification.reachable(lake.published(table))
     equal([path for path in lake.own_files() if path.suffix in (".parquet", ".avro", ".tmp") and path not in needed], [])
+
+
+def collect(lake):
+    lake.rows("SELECT dbaspot_forget_history()", "SELECT dbaspot_collect_objects()")
 
 
 def dump(server):
@@ -92,13 +97,19 @@ def test_old_snapshots_stay_until_they_expire(lake):
     lake.rows(*TABLE)
     table = lake.publish("t")
     first, rows = int(lake.status("t", "snapshot_id")[0]), read(table)
+    replaced = specification.reachable(table)
     lake.rows("UPDATE t SET v = 'new'", "VACUUM t", "DELETE FROM t WHERE id = 1")
     lake.check("t", read)
+    lake.stop()
+    lake.start()
+    collect(lake)
     equal(read(table, first), rows)
     lake.rows("ALTER TABLE t SET (iceberg_retention_seconds = 0)")
     lake.check("t", read)
     equal(lake.status("t", "snapshots"), ["1"])
     expect_no_garbage(lake, "t")
+    collect(lake)
+    equal([path for path in replaced if path.exists()], [])
     lake.rows("ALTER TABLE t RESET (iceberg)")
     wait_for(lambda: not lake.own_files(), "the withdrawal")
 
@@ -220,6 +231,25 @@ def test_a_branch_starts_without_publications(lake):
 
 
 @case
+def test_a_deposed_server_publishes_nothing(lake):
+    lake.rows(*TABLE)
+    lake.publish("t")
+    deposed, client = lake.server, lake.client
+    try:
+        lake.start("--force", name="b")
+        lake.rows("DELETE FROM t WHERE id > 5")
+        lake.publish("t")
+        with contextlib.suppress(OSError, EOFError):  # it may have stopped
+            client.run("DELETE FROM t")
+            expect(wire.error_of(client.run("SELECT dbaspot_iceberg_publish('t')")), "no error")
+        lake.compare("t", read)
+    finally:
+        client.close()
+        deposed.process.kill()
+        deposed.process.wait()
+
+
+@case
 def test_erasure_replaces_snapshots(lake):
     lake.rows(*TABLE, "UPDATE t SET v = 'zz secret' WHERE id = 5", "VACUUM t", "INSERT INTO t VALUES (0, 'zz secret too')")
     table = lake.publish("t")
@@ -233,7 +263,8 @@ def test_erasure_replaces_snapshots(lake):
         expect(int(lake.value(listed)) >= 2, "the snapshots are not listed")
     wait_for(lambda: lake.value("SELECT erased FROM dbaspot.erasure WHERE kind = 'node'") == "t", "the erasure")
     equal((lake.value(listed), lake.status("t", "snapshots")), ("0", ["1"]))
-    equal([path for path in {*lake.own_files(), *specification.reachable(table)} if b"zz secret" in path.read_bytes()], [])
+    collect(lake)
+    equal([path for path in Path(lake.store).rglob("*") if path.is_file() and b"zz secret" in path.read_bytes()], [])
     lake.compare("t", read)
 
 
