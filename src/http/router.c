@@ -71,8 +71,6 @@ typedef struct HttpRoute {
     ApiRefuse refuse; /* for errors in another protocol's form; may be NULL */
 } HttpRoute;
 
-#define ICEBERG "/iceberg/*/v1"
-
 static const HttpRoute routes[] = {
     {"POST", "/v1/sql", WITH_TOKEN, api_sql, NULL},
     {"POST", "/v1/batch", WITH_TOKEN, api_batch, NULL},
@@ -91,12 +89,15 @@ static const HttpRoute routes[] = {
     {"POST", "/v1/login", RATE_LIMITED, api_login, NULL},
     {"POST", "/v1/logout", WITH_TOKEN, api_logout, NULL},
     {"GET", "/v1/ws", RATE_LIMITED, websocket_accept, NULL},
-    {"POST", ICEBERG "/oauth/tokens", RATE_LIMITED, api_iceberg_token, api_iceberg_refuse_grant},
-    {"GET", ICEBERG "/config", WITH_TOKEN, api_iceberg_config, api_iceberg_refuse},
-    {"GET", ICEBERG "/namespaces", WITH_TOKEN, api_iceberg_namespaces, api_iceberg_refuse},
-    {"GET", ICEBERG "/namespaces/*", WITH_TOKEN, api_iceberg_namespace, api_iceberg_refuse},
-    {"GET", ICEBERG "/namespaces/*/tables", WITH_TOKEN, api_iceberg_tables, api_iceberg_refuse},
-    {"GET", ICEBERG "/namespaces/*/tables/*", WITH_TOKEN, api_iceberg_table, api_iceberg_refuse},
+    {"POST", "/iceberg/*/v1/oauth/tokens", RATE_LIMITED, api_iceberg_token,
+     api_iceberg_refuse_grant},
+    {"GET", "/iceberg/*/v1/config", WITH_TOKEN, api_iceberg_config, api_iceberg_refuse},
+    {"GET", "/iceberg/*/v1/namespaces", WITH_TOKEN, api_iceberg_namespaces, api_iceberg_refuse},
+    {"GET", "/iceberg/*/v1/namespaces/*", WITH_TOKEN, api_iceberg_namespace, api_iceberg_refuse},
+    {"GET", "/iceberg/*/v1/namespaces/*/tables", WITH_TOKEN, api_iceberg_tables,
+     api_iceberg_refuse},
+    {"GET", "/iceberg/*/v1/namespaces/*/tables/*", WITH_TOKEN, api_iceberg_table,
+     api_iceberg_refuse},
     {"GET", "/healthz", OPEN, serve_health, NULL},
     {"GET", "/readyz", OPEN, serve_readiness, NULL},
     {"GET", "/metrics", OPEN, serve_metrics, NULL},

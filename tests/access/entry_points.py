@@ -57,12 +57,14 @@ def routes(server, login, names, texts, transaction):
     bodies = [None, {}, {"s": "x"}, {"user": "zebra", "password": "wrong"}, *({"sql": text} for text in texts),
               *({"script": text} for text in texts), {"statements": [{"sql": text} for text in texts]}]
     api = web.Api(server, token="")
-    for method, path, suffix in found(r'^    \{"(\w+)", "([^"]+)", (?:NULL|"([^"]+)"),', source("http/router.c"), 16):
+    for method, path in found(r'^    \{"(\w+)", "([^"]+)",', source("http/router.c"), 16):
         api.token = None
         api.token = api.ok("POST /v1/login", login)["token"]  # the last route may have ended it
         own = api.begin().rpartition("/")[2]
-        paths = [path + name + suffix for name in (*names, transaction, own)] if suffix else [path]
+        paths = dict.fromkeys(path.replace("iceberg/*", "iceberg/{}").replace("namespaces/*", "namespaces/public").replace("*", name)
+                              for name in (*names, transaction, own))
         for target, database in itertools.product(paths, ("", "zebra")):
+            target = target.replace("{}", database or login["database"])
             for body in bodies if method in ("POST", "PATCH") else [None]:
                 if body and "password" in body and "login" not in path:
                     continue

@@ -283,7 +283,8 @@ OWN_STATEMENTS = {
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
     "SELECT dbaspot_metrics(1) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "TABLE dbaspot.retention_policies": {*ROLES, "read-only"},
-    "TABLE dbaspot.iceberg_tables": {*ROLES, "read-only"},
+    # Publishing needs an object store, so tests/iceberg/publish_test.py checks the options and functions.
+    "TABLE dbaspot.iceberg_tables": set(),
     "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
     # Creating a model needs ONNX Runtime, so tests/inference/model_test.py checks the functions.
     "TABLE dbaspot.models": set(),
