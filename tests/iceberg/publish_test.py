@@ -218,6 +218,16 @@ def test_encrypted_databases_are_refused(lake):
 
 
 @case
+def test_an_embedded_database_publishes_when_it_closes(lake):
+    lake.rows(*TABLE)
+    table = lake.publish("t")
+    lake.stop()
+    subprocess.run([lake.program, "shell", "-X", lake.root / "a/data", "-c", "DELETE FROM t WHERE id > 7"], check=True, capture_output=True)
+    equal(len(read(table)[1]), 7)
+    lake.start()
+
+
+@case
 def test_a_branch_starts_without_publications(lake):
     lake.rows(*TABLE)
     parent = lake.publish("t")
