@@ -6,8 +6,8 @@ import importlib.resources
 
 import duckdb
 import histories
-from bucket import KEY_ID, REGION, SECRET, bucket
-from lake import PASSWORD, SEED, arrow_rows, equal, literal, quoted, run, wire
+from bucket import KEY_ID, REGION, SECRET, bucket, refusals
+from lake import PASSWORD, SEED, arrow_rows, equal, expect, literal, quoted, run, wire
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.table import StaticTable
 
@@ -77,6 +77,21 @@ def test_directory(program):
 def test_s3(program):
     with bucket() as (store, endpoint):
         run(program, lambda lake: exercise(lake, endpoint), store)
+
+
+def test_failing_s3(program):
+    def persist(lake):
+        readers, failures = Readers(lake, endpoint), 0
+        for table in histories.RandomHistory(lake, SEED * 100 + 1).steps(30):
+            while lake.code(f"SELECT dbaspot_iceberg_publish('{table}')"):
+                failures += 1
+                expect(failures < 1000, "it does not recover")
+            lake.compare(table, readers.pyiceberg_files)
+            lake.compare(table, readers.duckdb_catalog)
+        expect(failures > 5, "too few requests have failed")
+
+    with bucket() as (store, endpoint), refusals(endpoint):
+        run(program, persist, store)
 
 
 if __name__ == "__main__":
