@@ -20,6 +20,7 @@
 #include "types/key.h"
 
 #include "base/array.h"
+#include "base/hash.h"
 #include "types/array.h"
 #include "types/collation/key_collation.h"
 #include "types/decimal/digits.h"
@@ -301,7 +302,11 @@ static void append_collated(StrBuf *out, const KeyCollation *collation, Str text
     strbuf_append(out, collated_mark, sizeof collated_mark);
     collator_append_key(collation->collator, text, &key);
     strbuf_append_char(&key, '\0');
-    strbuf_append_str(&key, text);
+    /* Equal texts need equal keys. What is decoded in their place still spreads over shards. */
+    if (locale_is_nondeterministic(collation->locale))
+        strbuf_printf(&key, "%08x", (uint32_t)hash_xxh64(key.ptr, key.len));
+    else
+        strbuf_append_str(&key, text);
     append_bytes(out, strbuf_str(&key));
     strbuf_free(&key);
 }

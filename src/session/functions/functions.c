@@ -61,7 +61,7 @@ static Status current_key(Session *session, FuncCall *call, Str name, const Tabl
     TRY(result_store_row(call->ctx, portal->rows, &row, &batch));
     Str key = vector_str(&batch.columns[column], (uint32_t)row);
     KeyPlace at = {table->relation_id, key};
-    if (catalog_partition_key(session->catalog, call->scope, table->object.oid))
+    if (table_spans_relations(session->catalog, call->scope, table->object.oid))
         at.relation = partition_split_key(&at.key);
     size_t prefix_bytes = key.len - at.key.len;
     *out = (Str){0};
@@ -183,4 +183,18 @@ void session_register_declarations(void)
     declarations_register(describe_number_functions);
     declarations_register(describe_privilege_functions);
     declarations_register(declarations);
+}
+
+void session_set_system_user(Session *session, const char *method, Str user)
+{
+    session->system_user =
+        str_from(scope_printf(session->scope, "%s:%.*s", method, (int)user.len, user.ptr));
+}
+
+Status session_system_user(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+                           Datum *out)
+{
+    *out = session->system_user.len ? datum_string(OID_TEXT, session->system_user)
+                                    : datum_null(sql_type(OID_TEXT));
+    return OK;
 }
