@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Field ids are the column ids of the published table. A partition's columns are matched by name.
+// Field ids are the column ids of the published table. Other tables' columns are matched by name.
 // DDL keeps row security away from published tables; it is checked here again (ICEBERG-5).
 #include "iceberg/source.h"
 
 #include "base/hash.h"
 #include "catalog/fill_time.h"
 #include "catalog/iceberg/option.h"
-#include "catalog/partition/partition.h"
 #include "iceberg/format/metadata.h"
-
-#define PROTECTED "the table, a parent or a partition has row security or policies"
 
 static void add_leaf(Scope *scope, Source *self, const Table *table)
 {
@@ -33,8 +30,11 @@ static void add_leaves(const Catalog *catalog, Scope *scope, Source *self, const
         self->refusal = "the rows of a foreign or sharded table are not in this server's files";
         return;
     }
-    if (iceberg_is_protected(catalog, scope, table))
-        self->refusal = PROTECTED;
+    Tables lineage = iceberg_lineage(catalog, scope, table);
+    for (uint32_t i = 0; i < lineage.count; i++) {
+        if (iceberg_is_protected(catalog, scope, lineage.data[i]))
+            self->refusal = "some of its rows are under row security or policies";
+    }
     if (!catalog_partition_key(catalog, scope, object->oid)) {
         add_leaf(scope, self, table);
         return;
@@ -60,11 +60,9 @@ Source source_describe(const Catalog *catalog, Scope *scope, const Table *table)
     }
     if (self.schema.fields.count == 0)
         self.refusal = "no column has a type that Iceberg readers can read";
-    add_leaves(catalog, scope, &self, &table->object);
-    while ((table = catalog_partition_parent(catalog, scope, table->object.oid)) != NULL) {
-        if (iceberg_is_protected(catalog, scope, table))
-            self.refusal = PROTECTED;
-    }
+    Tables family = inheritance_family(catalog, scope, table);
+    for (uint32_t i = 0; i < family.count; i++)
+        add_leaves(catalog, scope, &self, &family.data[i]->object);
     return self;
 }
 

@@ -8,7 +8,7 @@
 #include "catalog/catalog.h"
 #include "iceberg/format/state.h"
 
-/* The table itself, or a partition without partitions. */
+/* The table itself, a table that inherits from it, or a partition without partitions. */
 typedef struct SourceLeaf {
     const Table *table;
     const uint32_t *positions; /* by field: in its columns */

@@ -63,6 +63,16 @@ def partitions(lake):
     yield "p"
 
 
+def inheritance(lake):
+    """The child's own column has the id that the parent's next one gets."""
+    lake.rows("CREATE TABLE base (id int) WITH (iceberg = true)", "CREATE TABLE child (own text) INHERITS (base)",
+              "INSERT INTO base VALUES (0)", "INSERT INTO child SELECT g, 'own' FROM generate_series(1, 100) g", "VACUUM child",
+              "ALTER TABLE base ADD v text", "UPDATE base SET v = 'new' WHERE id < 3")
+    yield "base"
+    lake.rows("ALTER TABLE child NO INHERIT base")
+    yield "base"
+
+
 def large_values(lake):
     large = "(SELECT string_agg(md5((g * i)::text), '') FROM generate_series(1, 1500) i)"
     lake.rows("CREATE TABLE docs (id int PRIMARY KEY, n int, body text) WITH (iceberg = true)",
@@ -84,7 +94,7 @@ def load_into_a_file(lake):
     equal(lake.value("SELECT dbaspot_iceberg_metadata('gaps') #>> '{metadata,snapshots,-1,summary,total-position-deletes}'"), "51")
 
 
-FIXED = [every_type, schema_changes, partitions, large_values, load_into_a_file]
+FIXED = [every_type, schema_changes, partitions, inheritance, large_values, load_into_a_file]
 
 
 class RandomHistory:

@@ -173,6 +173,8 @@ def test_what_may_be_published(lake):
             ("ALTER TABLE guarded SET (iceberg)", "55000"), ("CREATE POLICY p ON t USING (true)", "55000"),
             ("ALTER TABLE t ENABLE ROW LEVEL SECURITY", "55000"), ("CREATE POLICY p ON part USING (true)", "55000"),
             ("ALTER TABLE whole ATTACH PARTITION guarded FOR VALUES IN (2)", "55000"),
+            ("CREATE TABLE x () INHERITS (t, guarded)", "55000"), ("CREATE TABLE x () INHERITS (guarded) WITH (iceberg)", "55000"),
+            ("CREATE TABLE x () INHERITS (t); ALTER TABLE x ENABLE ROW LEVEL SECURITY", "55000"),
             ("CREATE TEMP TABLE x (id int) WITH (iceberg)", "42809"), ("ALTER TABLE t SET (iceberg = maybe)", "22023"),
             ("ALTER TABLE t SET (iceberg_retention_seconds = -1)", "22023"), ("SELECT dbaspot_iceberg_publish('guarded')", "55000"),
             ("SELECT dbaspot_iceberg_publish('pg_class')", "42P01"),

@@ -70,6 +70,25 @@ bool iceberg_is_protected(const Catalog *catalog, Scope *scope, const Table *tab
            catalog_parts(catalog, scope, OBJECT_ROW_POLICY, table->object.oid).count > 0;
 }
 
+Tables iceberg_lineage(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    Tables all = {0};
+
+    array_push(scope, &all, table);
+    for (uint32_t i = 0; i < all.count; i++) {
+        Oid oid = all.data[i]->object.oid;
+        const Table *partitioned = catalog_partition_parent(catalog, scope, oid);
+        Tables parents = inheritance_parents(catalog, scope, oid);
+        if (partitioned)
+            array_push(scope, &all, partitioned);
+        for (uint32_t k = 0; k < parents.count; k++) {
+            if (!tables_contain(&all, parents.data[k]->object.oid))
+                array_push(scope, &all, parents.data[k]);
+        }
+    }
+    return all;
+}
+
 Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options)
 {
     const char *shown = "";

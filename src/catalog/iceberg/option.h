@@ -6,7 +6,7 @@
 #ifndef DBASPOT_CATALOG_ICEBERG_OPTION_H
 #define DBASPOT_CATALOG_ICEBERG_OPTION_H
 
-#include "catalog/catalog.h"
+#include "catalog/partition/inheritance.h"
 
 #define ICEBERG_OPTION           "iceberg"
 #define ICEBERG_RETENTION_OPTION "iceberg_retention_seconds"
@@ -27,6 +27,8 @@ bool iceberg_is_published(const Table *table, uint32_t group);
 uint32_t iceberg_retention_seconds(const Table *table);
 /* Whether it has policies, or row security is enabled. */
 bool iceberg_is_protected(const Catalog *catalog, Scope *scope, const Table *table);
+/* The table, then all tables through which its rows can be read: as a partition or a child. */
+Tables iceberg_lineage(const Catalog *catalog, Scope *scope, const Table *table);
 /* Options as pg_class shows them. A publication is "iceberg=auto", which every server accepts, so
    that a dump can be restored anywhere. */
 Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options);

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A partition's rows are also those of its ancestors, so publications and row security exclude each
-// other along every path of a partition tree. See iceberg_ddl.h.
+// The rows of a partition or child table are also those of its ancestors, so publications and row
+// security exclude each other in the lineage of every table. See iceberg_ddl.h.
 #include "commands/iceberg/iceberg_ddl.h"
 
 #include "catalog/acl.h"
 #include "catalog/iceberg/option.h"
-#include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "storage/parquet/portable.h"
 
@@ -60,56 +59,67 @@ Status iceberg_stored_value(Ddl *d, const AstOption *option, Str *value)
 
 // --- row security -------------------------------------------------------------------------------
 
-/* The tables on a path of a partition tree that are published, and under row security. */
+/* The tables through which some rows can be read that are published, and under row security. */
 typedef struct Path {
     uint32_t group;
     const Table *published, *protected;
 } Path;
 
-static void extend(Ddl *d, Path *path, const Table *table)
+static const Table *table_by_oid(const Ddl *d, Oid oid)
 {
-    if (iceberg_is_published(table, path->group))
-        path->published = table;
-    if (iceberg_is_protected(d->catalog, d->scope, table))
-        path->protected = table;
+    const Object *object = catalog_by_oid(d->catalog, oid);
+
+    return object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
 }
 
-static Status check_downwards(Ddl *d, Path path, const Table *table)
+/* Adds the table's lineage, except for the stored form of a table that is being changed. */
+static Path extended(Ddl *d, Path path, const Table *table, const Table *changed)
 {
-    Status st = OK;
-    ClassObjects partitions = catalog_all_partitions(d->catalog, d->scope, table->object.oid);
+    Tables lineage = iceberg_lineage(d->catalog, d->scope, table);
 
-    extend(d, &path, table);
-    if (path.published && path.protected) {
-        error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
-                    "table \"%s\" cannot be published to Iceberg while table \"%s\" has row "
-                    "security or policies",
-                    path.published->object.name.ptr, path.protected->object.name.ptr);
-        error_detail(d->ctx, "Iceberg readers get the files, to which no policy applies.");
-        return E_NOT_IN_PREREQUISITE_STATE;
+    for (uint32_t i = 0; i < lineage.count; i++) {
+        const Table *each =
+            lineage.data[i]->object.oid == changed->object.oid ? changed : lineage.data[i];
+        if (iceberg_is_published(each, path.group))
+            path.published = each;
+        if (iceberg_is_protected(d->catalog, d->scope, each))
+            path.protected = each;
     }
-    for (uint32_t i = 0; i < partitions.count; i++) {
-        const Object *child =
-            catalog_by_oid(d->catalog, ((const Partition *)partitions.data[i])->table);
-        if (child && child->kind == OBJECT_TABLE)
-            TRY(check_downwards(d, path, (const Table *)child));
+    return path;
+}
+
+/* Checks the table and its descendants, to each of which `above` applies too. */
+static Status check_tree(Ddl *d, Path above, const Table *table)
+{
+    Tables family = inheritance_family(d->catalog, d->scope, table);
+
+    for (uint32_t i = 0; i < family.count; i++) {
+        Path path = extended(d, above, family.data[i], table);
+        if (path.published && path.protected) {
+            error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                        "table \"%s\" cannot be published to Iceberg while table \"%s\" has row "
+                        "security or policies",
+                        path.published->object.name.ptr, path.protected->object.name.ptr);
+            error_detail(d->ctx, "Iceberg readers get the files, to which no policy applies.");
+            return E_NOT_IN_PREREQUISITE_STATE;
+        }
+        ClassObjects partitions =
+            catalog_all_partitions(d->catalog, d->scope, family.data[i]->object.oid);
+        for (uint32_t k = 0; k < partitions.count; k++) {
+            const Table *partition =
+                table_by_oid(d, ((const Partition *)partitions.data[k])->table);
+            if (partition)
+                array_push(d->scope, &family, partition);
+        }
     }
-done:
-    return st;
+    return OK;
 }
 
-/* `table` as a partition of `parent`, which may be NULL. */
-static Status check_paths(Ddl *d, Path path, const Table *parent, const Table *table)
+static Status check_link(Ddl *d, Path path, const ClassObject *link, Oid child)
 {
-    for (; parent; parent = catalog_partition_parent(d->catalog, d->scope, parent->object.oid))
-        extend(d, &path, parent);
-    return check_downwards(d, path, table);
-}
+    const Table *parent = table_by_oid(d, link->parent), *table = table_by_oid(d, child);
 
-static Status check_tree(Ddl *d, Path path, const Table *table)
-{
-    return check_paths(d, path, catalog_partition_parent(d->catalog, d->scope, table->object.oid),
-                       table);
+    return parent && table ? check_tree(d, extended(d, path, parent, table), table) : OK;
 }
 
 // --- tables -------------------------------------------------------------------------------------
@@ -164,28 +174,20 @@ done:
     return st;
 }
 
-static const Table *table_by_oid(const Ddl *d, Oid oid)
-{
-    const Object *object = catalog_by_oid(d->catalog, oid);
-
-    return object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
-}
-
 Status ddl_guard_iceberg(Ddl *d, const Object *before, const Object *after)
 {
     Path path = {.group = iceberg_target(d->catalog).group};
+    const ClassObject *part = (const ClassObject *)after;
 
     if (path.group == 0)
         return OK;
-    if (after->kind == OBJECT_TABLE)
-        return check_table(d, path, (const Table *)before, (const Table *)after);
-    if (after->kind != OBJECT_ROW_POLICY && after->kind != OBJECT_PARTITION)
-        return OK;
-    const Table *owner = table_by_oid(d, ((const ClassObject *)after)->parent);
-    if (after->kind == OBJECT_ROW_POLICY) {
-        path.protected = owner;
-        return owner ? check_tree(d, path, owner) : OK;
+    switch (after->kind) {
+    case OBJECT_TABLE: return check_table(d, path, (const Table *)before, (const Table *)after);
+    case OBJECT_PARTITION: return check_link(d, path, part, ((const Partition *)after)->table);
+    case OBJECT_CHILD_TABLE: return check_link(d, path, part, ((const ChildTable *)after)->table);
+    case OBJECT_ROW_POLICY:
+        path.protected = table_by_oid(d, part->parent);
+        return path.protected ? check_tree(d, path, path.protected) : OK;
+    default: return OK;
     }
-    const Table *partition = table_by_oid(d, ((const Partition *)after)->table);
-    return partition ? check_paths(d, path, owner, partition) : OK;
 }
