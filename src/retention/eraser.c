@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "bucket/bucket.h"
 #include "bucket/collect.h"
+#include "iceberg/iceberg.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/node_state.h"
@@ -74,6 +75,7 @@ static Status erase(Ctx *ctx, Node *node, EraseRequest request)
     TRY(storage_erase(ctx, node->storage, MIN(ts, storage_installed_ts(node->storage)),
                       &state->wait));
     state->wait = ERASE_WORKING;
+    TRY(iceberg_erase(ctx, node, ts));
     if (node->bucket)
         TRY(erase_in_store(ctx, node->bucket, ts));
     state->wait = ERASE_RAFT_LOG;
