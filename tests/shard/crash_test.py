@@ -157,6 +157,19 @@ def test_moves_resume(program):
                 expect_equal(cluster.rows("SELECT count(*), v FROM t GROUP BY v"), [list(map(str, wanted))])
 
 
+def gather_newest_replicas(cluster, survivor):
+    """As docs/sharding.md asks. A commit waits for two of three replicas, and the survivor's can be the third."""
+    ends = {}
+    for node in cluster.nodes:
+        for replica in json.loads(cluster.run("cluster", "recover", "--data", node.data, "--json").stdout)["sets"]:
+            ends.setdefault(str(replica["set"]), []).append((replica["term"], replica["index"], node is survivor, node.data))
+    for name, replicas in ends.items():
+        newest = max(replicas)[-1]
+        if newest != survivor.data:
+            shutil.rmtree(survivor.data / "sets" / name)
+            shutil.copytree(newest / "sets" / name, survivor.data / "sets" / name)
+
+
 def test_one_survivor_is_recovered(program):
     """With transactions that have committed, but that their sets have only prepared."""
     with ShardedCluster(program, flags=FLAGS) as cluster:
@@ -172,6 +185,7 @@ def test_one_survivor_is_recovered(program):
                 cluster.stopped_at(leader, "decision-received", lambda: anchored.run("COMMIT")):
             for node in cluster.nodes:
                 node.kill()
+        gather_newest_replicas(cluster, leader)
         result = cluster.run("cluster", "recover", "--data", leader.data, "--force")
         expect(result.returncode == 0, result.stderr)
         cluster.expect_equal([leader])
