@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The adapter of CUDA's driver API and NVRTC. Sources become PTX for the device's architecture,
-// which the driver translates. Every call first makes the device's primary context current on its
-// thread. Declarations are repeated here from NVIDIA's reference. See backend.h.
+// The adapter of CUDA's driver API and NVRTC. Sources become machine code (CUBIN), because a driver
+// refuses the PTX of a newer NVRTC. Only a device that NVRTC does not know gets PTX. Every call
+// first makes the device's primary context current on its thread. Declarations are repeated here
+// from NVIDIA's reference. See backend.h.
 #include "base/memory.h"
 #include "gpu/backend.h"
 #include "os/host.h"
@@ -13,6 +14,7 @@ enum { ATTRIBUTE_MULTIPROCESSORS = 16, ATTRIBUTE_MAJOR = 75, ATTRIBUTE_MINOR = 7
 
 #define DRIVER_FUNCTIONS(F)                               \
     F(Init, (unsigned))                                   \
+    F(DriverGetVersion, (int *))                          \
     F(DeviceGetCount, (int *))                            \
     F(DeviceGet, (int *, int))                            \
     F(DeviceGetName, (char *, int, int))                  \
@@ -41,6 +43,8 @@ enum { ATTRIBUTE_MULTIPROCESSORS = 16, ATTRIBUTE_MAJOR = 75, ATTRIBUTE_MINOR = 7
     F(GetProgramLog, (void *, char *))                                           \
     F(GetPTXSize, (void *, size_t *))                                            \
     F(GetPTX, (void *, char *))                                                  \
+    F(GetCUBINSize, (void *, size_t *))                                          \
+    F(GetCUBIN, (void *, char *))                                                \
     F(DestroyProgram, (void **))
 
 #define F(name, parameters) int(*name) parameters; /* NOLINT: a declarator */
@@ -54,17 +58,24 @@ static struct {
 
 static bool load(void)
 {
-    static const char *const compilers[] = {"libnvrtc.so.13", "libnvrtc.so.12", "libnvrtc.so.11.2"};
+    static const struct {
+        const char *file;
+        int driver_min; /* its code needs a driver of its own major version or later */
+    } compilers[] = {
+        {"libnvrtc.so.13", 13000}, {"libnvrtc.so.12", 12000}, {"libnvrtc.so.11.2", 11000}};
+    int version = 0;
     bool has_driver = true, has_compiler = false;
 
 #define F(name, parameters) \
     has_driver = has_driver && host_load_function("libcuda.so.1", "cu" #name, &cu.name);
     DRIVER_FUNCTIONS(F)
 #undef F
+    has_driver = has_driver && cu.DriverGetVersion(&version) == 0;
     for (size_t i = 0; has_driver && !has_compiler && i < ARRAY_COUNT(compilers); i++) {
-        has_compiler = true;
+        has_compiler = version >= compilers[i].driver_min;
 #define F(name, parameters) \
-    has_compiler = has_compiler && host_load_function(compilers[i], "nvrtc" #name, &nvrtc.name);
+    has_compiler =          \
+        has_compiler && host_load_function(compilers[i].file, "nvrtc" #name, &nvrtc.name);
         COMPILER_FUNCTIONS(F)
 #undef F
     }
@@ -144,15 +155,24 @@ static int clear(GpuDevice *device, uintptr_t buffer, size_t bytes)
     return IN_CONTEXT(device, cu.MemsetD8_v2(buffer, 0, bytes));
 }
 
-static int load_module(GpuDevice *device, void *program, GpuProgram *out)
+/* Machine code runs on the devices of its major version. */
+static bool has_machine_code(int id)
+{
+    int major = 0;
+
+    return cu.DeviceGetAttribute(&major, ATTRIBUTE_MAJOR, id) == 0 &&
+           architecture(id) / 10 == major;
+}
+
+static int load_module(GpuDevice *device, void *program, bool is_cubin, GpuProgram *out)
 {
     size_t bytes = 0;
-    int code = nvrtc.GetPTXSize(program, &bytes);
-    char *ptx = mem_alloc(bytes + 1);
+    int code = (is_cubin ? nvrtc.GetCUBINSize : nvrtc.GetPTXSize)(program, &bytes);
+    char *image = mem_alloc(bytes + 1);
 
-    code = code ? code : nvrtc.GetPTX(program, ptx);
-    code = code ? code : IN_CONTEXT(device, cu.ModuleLoadData(&out->module, ptx));
-    mem_free(ptx);
+    code = code ? code : (is_cubin ? nvrtc.GetCUBIN : nvrtc.GetPTX)(program, image);
+    code = code ? code : IN_CONTEXT(device, cu.ModuleLoadData(&out->module, image));
+    mem_free(image);
     if (code)
         return code;
     code = cu.ModuleGetFunction(&out->entry, out->module, "run");
@@ -167,14 +187,16 @@ static int compile(GpuDevice *device, const char *source, StrBuf *log, GpuProgra
     const char *options[] = {target, "--fmad=false", "-w"};
     void *program = NULL;
     size_t bytes = 0;
+    bool is_cubin = has_machine_code((int)device->id);
 
-    snprintf(target, sizeof target, "--gpu-architecture=compute_%d", architecture((int)device->id));
+    snprintf(target, sizeof target, "--gpu-architecture=%s_%d", is_cubin ? "sm" : "compute",
+             architecture((int)device->id));
     int code = nvrtc.CreateProgram(&program, source, "pipeline.cu", 0, NULL, NULL);
     if (code)
         return code;
     code = nvrtc.CompileProgram(program, ARRAY_COUNT(options), options);
     if (code == 0) {
-        code = load_module(device, program, out);
+        code = load_module(device, program, is_cubin, out);
     } else if (nvrtc.GetProgramLogSize(program, &bytes) == 0) {
         char *text = mem_alloc(bytes + 1);
         if (nvrtc.GetProgramLog(program, text) == 0)

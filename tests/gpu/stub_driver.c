@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A stand-in for libcuda.so.1 on machines without a GPU. It reports one device and accepts the PTX
-// that the real NVRTC makes, but a launch does nothing; with STUB_FAILS set, it fails.
+// A stand-in for libcuda.so.1 on machines without a GPU. It reports one device and accepts the
+// machine code that the real NVRTC makes. Like an older driver, it refuses PTX. But a launch does
+// nothing; with STUB_FAILS set, it fails.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
 #pragma GCC visibility push(default)
 
-enum { INVALID_VALUE = 1, NO_CONTEXT = 201, INVALID_PTX = 218, LAUNCH_FAILED = 719 };
+enum { INVALID_VALUE = 1, NO_CONTEXT = 201, UNSUPPORTED_PTX = 222, LAUNCH_FAILED = 719 };
 
 static int context;
 static _Thread_local void *current;
@@ -88,10 +89,15 @@ int cuMemsetD8_v2(void *to, unsigned char byte, size_t bytes)
     memset(to, byte, bytes);
     return in_context();
 }
-int cuModuleLoadData(void **module, const char *ptx)
+int cuDriverGetVersion(int *version)
+{
+    *version = 12020;
+    return 0;
+}
+int cuModuleLoadData(void **module, const char *image)
 {
     *module = &context;
-    return strstr(ptx, ".entry run(") && strstr(ptx, ".target sm_86") ? in_context() : INVALID_PTX;
+    return memcmp(image, "\177ELF", 4) == 0 ? in_context() : UNSUPPORTED_PTX;
 }
 int cuModuleGetFunction(void **function, void *module, const char *name)
 {
