@@ -20,9 +20,8 @@ Status exec_pool_open(Ctx *ctx, uint32_t threads, WorkerPool **out);
 void exec_pool_close(WorkerPool *pool);
 /* Runs fn(arg) on a pool thread: how the server hands over a long statement. */
 void exec_pool_submit(WorkerPool *pool, void (*fn)(void *arg), void *arg);
-/* A short statement has run beside the pool, at this time on the monotonic clock, give or take some
-   milliseconds: the pool's threads give way for a while. */
-void exec_pool_note_short(WorkerPool *pool, int64_t now_ns);
+/* A short statement has run beside the pool, whose threads give way to the next one. */
+void exec_pool_note_short(WorkerPool *pool);
 /* One of its threads has something to do. Any thread; a moment ago. */
 bool exec_pool_is_busy(const WorkerPool *pool);
 /* Around a wait of a pool thread that others cannot end soon (a client that does not read, a
@@ -73,6 +72,7 @@ typedef struct ExecEnv {
     const bool *rows_sent;
     const StatementPlanner *planner;
     struct DeferredKeys *deferred;        /* the transaction's; NULL: nothing is deferred */
+    struct KeptOverlays *overlays;        /* the transaction's; NULL: none are kept */
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */
     WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
     struct TriggerQueue *triggers;   /* likewise */

@@ -17,8 +17,9 @@
 #define LONG_TASKS_MAX 64
 /* A surplus thread is kept so long for the next wait. */
 #define PARKED_NS      1000000000
-/* Short statements are expected for so long after one has run. */
-#define SHORT_NS       20000000
+/* For each short statement a thread gives way this long, which covers its client too. */
+#define SHORT_NS       100000
+#define OWED_NS_MAX    20000000
 /* A thread that gave way for a time then keeps its core for this part of it, at least. */
 enum { KEEP_SHARE = 8 };
 
@@ -34,8 +35,10 @@ typedef struct PoolThread {
     Thread thread;
     int64_t since_ns; /* when its task began; 0: it has none */
     int64_t keeps_ns; /* until when it does not give way; its own */
-    bool waits;       /* between wait_begin and wait_end */
-    bool is_long;     /* its task */
+    int64_t owed_ns;  /* to short statements; its own */
+    uint32_t shorts_seen;
+    bool waits;   /* between wait_begin and wait_end */
+    bool is_long; /* its task */
     bool ended;
 } PoolThread;
 
@@ -44,7 +47,7 @@ static _Thread_local PoolThread *pool_self;
 struct WorkerPool {
     _Atomic uint32_t references;
     _Atomic uint32_t submitted_count; /* queued or running */
-    _Atomic int64_t short_ns;         /* when a short statement has run, about */
+    _Atomic uint32_t shorts_count;    /* short statements while a thread had a task; it wraps */
     _Atomic uint32_t busy_count;      /* threads with a task */
     Mutex lock;
     Condition work;
@@ -132,6 +135,8 @@ static PoolTask *take_task(PoolThread *self)
         task->queued = false;
         pool->queued_count--;
         self->since_ns = clock_mono_ns();
+        self->shorts_seen = atomic_load_explicit(&pool->shorts_count, memory_order_relaxed);
+        self->owed_ns = 0;
         atomic_fetch_add_explicit(&pool->busy_count, 1, memory_order_relaxed);
     }
     if (task == NULL)
@@ -145,7 +150,6 @@ static void pool_thread(void *arg)
     PoolTask *task;
 
     pool_self = arg;
-    thread_lower_priority();
     while (!pool_self->ended) {
         task = take_task(arg);
         if (task == NULL)
@@ -350,11 +354,11 @@ void pool_set_waiting(bool waits)
     (waits ? exec_pool_wait_begin : exec_pool_wait_end)(pool_self->pool);
 }
 
-void exec_pool_note_short(WorkerPool *pool, int64_t now_ns)
+void exec_pool_note_short(WorkerPool *pool)
 {
-    /* Mostly the same again: the line stays shared. */
-    if (atomic_load_explicit(&pool->short_ns, memory_order_relaxed) != now_ns)
-        atomic_store_explicit(&pool->short_ns, now_ns, memory_order_relaxed);
+    /* An idle pool costs the event loops no write to a shared cache line. */
+    if (exec_pool_is_busy(pool))
+        atomic_fetch_add_explicit(&pool->shorts_count, 1, memory_order_relaxed);
 }
 
 bool exec_pool_is_busy(const WorkerPool *pool)
@@ -362,22 +366,27 @@ bool exec_pool_is_busy(const WorkerPool *pool)
     return atomic_load_explicit(&pool->busy_count, memory_order_relaxed) > 0;
 }
 
-/* Low priority alone is not enough: a thread that has the core keeps it to the end of its time
-   slice, some milliseconds, while event loops and their clients wait. Without them it would only
-   trade places with its like. */
+/* A thread that has the core keeps it to the end of its time slice, some milliseconds, while event
+   loops and their clients wait. A lower priority would rank it below other programs too. So it
+   yields, but only for as long as the short statements of this node have earned. */
 bool pool_give_way(void)
 {
     PoolThread *self = pool_self;
-    int64_t now_ns, back_ns;
 
     if (self == NULL)
         return false;
-    now_ns = clock_mono_ns();
-    if (now_ns < self->keeps_ns ||
-        now_ns - atomic_load_explicit(&self->pool->short_ns, memory_order_relaxed) > SHORT_NS)
+    uint32_t shorts = atomic_load_explicit(&self->pool->shorts_count, memory_order_relaxed);
+    self->owed_ns =
+        MIN(self->owed_ns + (int64_t)(shorts - self->shorts_seen) * SHORT_NS, OWED_NS_MAX);
+    self->shorts_seen = shorts;
+    if (self->owed_ns <= 0)
+        return false;
+    int64_t now_ns = clock_mono_ns();
+    if (now_ns < self->keeps_ns)
         return false;
     thread_yield();
-    back_ns = clock_mono_ns();
+    int64_t back_ns = clock_mono_ns();
+    self->owed_ns -= MAX(back_ns - now_ns, SHORT_NS);
     self->keeps_ns = back_ns + (back_ns - now_ns) / KEEP_SHARE;
     return true;
 }

@@ -10,38 +10,46 @@
 
 #include <cmocka.h>
 
-#define LONG_AGO_NS INT64_C(1000000000)
+#define ATTEMPTS 1000
+
+typedef struct Trial {
+    WorkerPool *pool;
+    uint32_t shorts; /* statements that run beside the task */
+    uint32_t yields;
+} Trial;
 
 static void try_to_give_way(void *arg)
 {
-    *(bool *)arg = pool_give_way();
+    Trial *trial = arg;
+
+    for (uint32_t i = 0; i < trial->shorts; i++)
+        exec_pool_note_short(trial->pool);
+    for (uint32_t i = 0; i < ATTEMPTS; i++)
+        trial->yields += pool_give_way();
 }
 
-/* Whether a task gives way if the last short statement ran at this time. */
-static bool gives_way(int64_t short_ns)
+static uint32_t yields_for(uint32_t shorts)
 {
-    WorkerPool *pool;
+    Trial trial = {.shorts = shorts};
     PoolTask task;
-    bool gave_way = false;
     Ctx ctx;
 
     ctx_init(&ctx);
-    assert_int_equal(exec_pool_open(&ctx, 1, &pool), OK);
-    exec_pool_note_short(pool, short_ns);
-    pool_task_start(pool, &task, try_to_give_way, &gave_way);
+    assert_int_equal(exec_pool_open(&ctx, 1, &trial.pool), OK);
+    exec_pool_note_short(trial.pool); /* before the task, so it does not count */
+    pool_task_start(trial.pool, &task, try_to_give_way, &trial);
     event_wait(&task.done);
-    exec_pool_close(pool);
+    exec_pool_close(trial.pool);
     ctx_free(&ctx);
-    return gave_way;
+    return trial.yields;
 }
 
 static void a_long_task_gives_way_to_short_statements(void **state)
 {
-    int64_t now = clock_mono_ns();
-
     (void)state;
-    assert_true(gives_way(now + LONG_AGO_NS)); /* however slow this test runs */
-    assert_false(gives_way(now - LONG_AGO_NS));
+    assert_int_equal(yields_for(0), 0);
+    assert_int_equal(yields_for(1), 1);
+    assert_in_range(yields_for(5), 1, 5);
 }
 
 static void other_threads_never_do(void **state)

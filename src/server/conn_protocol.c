@@ -223,8 +223,7 @@ static void step_request(Conn *conn, ConnRequest request)
     conn->request = request;
     step = session_step(conn->session, false);
     if (step != STEP_POOL && (request == CONN_QUERY || request == CONN_EXECUTE))
-        exec_pool_note_short(node_pool(conn->loop->server->node),
-                             (int64_t)uv_now(&conn->loop->uv) * 1000000);
+        exec_pool_note_short(node_pool(conn->loop->server->node));
     after_step(conn, step);
 }
 

@@ -62,7 +62,6 @@ static void run_main(void *arg)
 {
     FragmentRun *run = arg;
 
-    thread_lower_priority();
     Status st = fragment_run(&run->ctx, run->scope, &run->env, run->pieces, run->request,
                              &(FragmentHost){put_output, offer_outbox, pull_chunk, run});
     if (st != OK) /* keeps the error that it has raised */
