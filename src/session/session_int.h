@@ -137,6 +137,7 @@ struct Session {
     Catalog *catalog; /* of the transaction, or of the request when there is none */
     Savepoint *savepoints;
     struct DeferredKeys *deferred; /* of the transaction */
+    struct KeptOverlays *overlays; /* likewise */
     struct InternalPlans *internal_plans;
     bool plans_referential; /* one of them is being made */
     Isolation isolation;

@@ -226,6 +226,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .usage = &session->usage.counters,
         .planner = session_planner(session),
         .deferred = session->deferred,
+        .overlays = session->overlays,
         .quota = tenancy_quota(session),
         .gpu = (uint8_t)settings_int(session->settings, SETTING_GPU),
         .gpu_hash = (uint8_t)settings_int(session->settings, SETTING_GPU_HASH),

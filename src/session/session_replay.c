@@ -4,6 +4,7 @@
 // lost by is its own the next time. What cannot be done twice (settings, cursors, COPY, functions
 // that change something outside the transaction) makes it one that is not run again.
 #include "session/session_replay.h"
+#include "exec/incremental/incremental.h"
 
 #include "session/session_concurrency.h"
 
@@ -280,6 +281,7 @@ static Status repeat_all(Session *session)
     open_queries_end(session);
     txn_restart(session->txn);
     session->deferred = deferred_keys_new(session->txn_scope);
+    session->overlays = kept_overlays_new(session->txn_scope);
     catalog_refresh(session->catalog);
     for (const Told *told = session->replay->first; told; told = told->next)
         TRY(repeat(session, told));

@@ -14,6 +14,7 @@
 #include "catalog/prepared.h"
 #include "catalog/replica.h"
 #include "catalog/temporary.h"
+#include "exec/incremental/incremental.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
@@ -69,6 +70,7 @@ Status session_txn_ensure(Session *session)
     catalog_set_temp(session->catalog, session->temp);
     catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
+    session->overlays = kept_overlays_new(session->txn_scope);
     if (session->tenancy.use)
         tenancy_begin(session);
     if (session->suits_one_snapshot) {
@@ -139,6 +141,7 @@ static void back_to_defaults(Session *session)
     session->txn = NULL;
     replay_end(session);
     session->deferred = NULL;
+    session->overlays = NULL;
     session->nested.deferred = NULL;
     notify_reset(session);
     drop_savepoints(session);

@@ -283,6 +283,25 @@ def test_types_and_query_forms(site):
                     client.rows(f"refresh materialized view concurrently v{number}")
 
 
+def test_a_transaction_that_alternates_writes_and_reads(program):
+    """Each read extends the overlay of the one before, unless a rollback or a cursor is in the way."""
+    writes = ["insert into a values ({i}, {g}, {n}, {n}.5, {n}, 's{n}')", "insert into b values ({i}, {g}, {n}, '1 day')",
+              "insert into c values ({g}, 't{g}')", "update a set n = {n}, g = {g} where id % 5 = {g}",
+              "update b set p = {n} where g = {g}", "delete from a where id % 11 = {g}", "delete from c where g = {g} + 3",
+              "release s; savepoint s", "rollback to s", "declare c{i} cursor for table grouped; fetch 1 from c{i}"]
+    choices = random.Random(SEED)
+    with wire.Server(program) as server, Client(server) as client:
+        for first, start in (0, []), (60, ["refresh materialized view concurrently grouped"]):
+            client.rows("begin")
+            for statement in [*(schema() if first == 0 else []), *start, "savepoint s"]:
+                client.rows(statement)
+            for i in range(first, first + 60):
+                client.rows(choices.choice(writes[:3] + writes).format(i=i, g=choices.randrange(6), n=choices.randrange(60)))
+                check(client)
+            client.rows("commit")
+            check(client)
+
+
 def test_failover(program):
     with Cluster(program) as cluster:
         leader = cluster.leader()

@@ -55,6 +55,15 @@ KeyRange change_log_range(Scope *scope, Timestamp floor)
                       str_make(&end, 1), true};
 }
 
+KeyRange change_log_own_range(Scope *scope, Txn *txn)
+{
+    AppendPosition next = txn_append_position(txn), first = next;
+
+    first.mark = 0;
+    return (KeyRange){entry_key(scope_alloc(scope, KEY_BYTES), first),
+                      entry_key(scope_alloc(scope, KEY_BYTES), next), true};
+}
+
 Str incremental_value_bytes(Datum *value)
 {
     if (value->type.oid == OID_NUMERIC && type_phys(value->type) == PHYS_NUMERIC) {

@@ -309,7 +309,7 @@ static Status write_state(Maintenance *m, Group *group)
         TRY(view_store_replace(m, group->row_id, old, (Str){0}));
         group->row_id = 0;
     }
-    if (m->overlay)
+    if (!m->keeps_state)
         return OK;
     if (!exists(groups, group))
         return group->is_stored ? view_store_write(m, m->state, group->key, (Str){0}) : OK;

@@ -14,6 +14,10 @@ ChangeLog *change_log_new(Scope *scope, const ExecEnv *env, const Table *table);
 /* `rows` starts with the new row, the old row, or both in that order. */
 Status change_log_add(Ctx *ctx, Txn *txn, ChangeLog *log, ModifyKind kind, const Batch *rows);
 
+/* Overlays that a transaction's next statement can extend. They end with `scope`. */
+typedef struct KeptOverlays KeptOverlays;
+KeptOverlays *kept_overlays_new(Scope *scope);
+
 /* What brings the statement's incremental views up to env->snapshot; NULL if they are current. */
 Status incremental_overlays(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
                             const ExecEnv *env, const SnapshotOverlay **out);

@@ -33,7 +33,11 @@ typedef struct Maintenance {
     const Table *view;
     RelationId state;
     WriteSet *overlay; /* takes the writes; NULL: the transaction does */
+    bool keeps_state;  /* the states are written too, since later changes will need them */
     Timestamp floor;   /* no log entry has a lower stamp */
+    /* The entries to apply, and a snapshot without overlays to read them. */
+    KeyRange log;
+    const Snapshot *log_snapshot;
     uint64_t last_row_id;
     bool rebuilds;   /* the view is computed from its tables alone */
     ViewQuery shape; /* never run */
@@ -43,9 +47,18 @@ typedef struct Maintenance {
     struct Groups *groups;
 } Maintenance;
 
+// --- maintain.c ---------------------------------------------------------------------------------
+
+Status maintenance_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
+                        Maintenance *m, bool *is_behind);
+/* Applies m->log, or rebuilds the view and sets m->rebuilds. */
+Status maintenance_run(Maintenance *m);
+
 // --- change_log.c -------------------------------------------------------------------------------
 
 KeyRange change_log_range(Scope *scope, Timestamp floor);
+/* The entries that the transaction has written so far. */
+KeyRange change_log_own_range(Scope *scope, Txn *txn);
 /* Reads entries until about `bytes_max`. deltas[source number] gets the table's columns and a
    boolean that is true for a removed row. */
 Status change_log_read(Maintenance *m, Scope *scope, RawScan *scan, size_t bytes_max, Batch *deltas,

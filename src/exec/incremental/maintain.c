@@ -68,8 +68,7 @@ static Status add_log(Maintenance *m)
     uint32_t all_changed = 0;
     RawScan *scan;
 
-    TRY(table_raw_scan_open(m->ctx, m->scope, m->env.snapshot, m->state,
-                            change_log_range(m->scope, m->floor), false, &scan));
+    TRY(table_raw_scan_open(m->ctx, m->scope, m->log_snapshot, m->state, m->log, false, &scan));
     for (bool is_first = true, is_last = false; !is_last; is_first = false) {
         Batch deltas[INCREMENTAL_SCANS_MAX] = {0};
         uint32_t changed = 0;
@@ -96,7 +95,8 @@ static Status add_everything(Maintenance *m)
     TRY(view_store_erase(m, m->view->relation_id, (KeyRange){0}));
     for (uint32_t i = 0; i < m->view->indexes_count; i++)
         TRY(view_store_erase(m, m->view->indexes[i]->relation_id, (KeyRange){0}));
-    if (!m->overlay)
+    m->keeps_state = !m->overlay;
+    if (m->keeps_state)
         TRY(view_store_erase(m, m->state, (KeyRange){.high = {&log_start, 1}, .has_high = true}));
     TRY(add_term(m, NULL, 0));
 done:
@@ -151,7 +151,7 @@ static bool has_hidden_versions(const Maintenance *m)
     return m->env.snapshot->hidden & sources;
 }
 
-static Status maintain(Maintenance *m)
+Status maintenance_run(Maintenance *m)
 {
     TxnSavepoint start = m->overlay ? (TxnSavepoint){.writes = writeset_mark(m->overlay)}
                                     : txn_savepoint(m->env.txn);
@@ -184,7 +184,7 @@ static Str signature(const Maintenance *m)
     return str_make((const char *)words, (definition->sources_count + 1) * sizeof *words);
 }
 
-static Status open_view(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
+Status maintenance_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
                         Maintenance *m, bool *is_behind)
 {
     Status st = OK;
@@ -213,8 +213,9 @@ static Status open_view(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table 
     m->floor = bytes_take_u64(&meta);
     m->last_row_id = bytes_take_u64(&meta);
     m->rebuilds = meta.bad || !str_equal(meta.rest, signature(m)) || has_hidden_versions(m);
-    TRY(table_raw_scan_open(ctx, scope, snapshot, m->state, change_log_range(scope, m->floor),
-                            false, &scan));
+    m->log = change_log_range(scope, m->floor);
+    m->log_snapshot = snapshot;
+    TRY(table_raw_scan_open(ctx, scope, snapshot, m->state, m->log, false, &scan));
     TRY(table_raw_scan_next(ctx, scan, &key, &value, 1, &count));
 done:
     *is_behind = m->rebuilds || count;
@@ -229,92 +230,17 @@ Status incremental_fold(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table 
     Maintenance m;
     bool is_behind;
 
-    TRY(open_view(ctx, scope, env, view, &m, &is_behind));
+    TRY(maintenance_open(ctx, scope, env, view, &m, &is_behind));
     if (!is_behind)
         return OK;
-    TRY(maintain(&m));
-    TRY(view_store_erase(&m, m.state, change_log_range(scope, m.floor))); /* INCREMENTAL-1 */
+    m.keeps_state = true;
+    TRY(maintenance_run(&m));
+    TRY(view_store_erase(&m, m.state, m.log)); /* INCREMENTAL-1 */
     bytes_put_u64(&meta, MAX(floor, m.floor));
     bytes_put_u64(&meta, m.last_row_id);
     strbuf_append_str(&meta, signature(&m));
     TRY(view_store_write(&m, m.state, str_make(&meta_key, 1), strbuf_str(&meta)));
 done:
     strbuf_free(&meta);
-    return st;
-}
-
-// --- readers ------------------------------------------------------------------------------------
-
-static void free_overlay(void *writes)
-{
-    writeset_free(writes);
-}
-
-/* An overlay hides the transaction's own writes, which exist if it created or refreshed the view.
- */
-static Status copy_own_writes(Maintenance *m, RelationId relation)
-{
-    Status st = OK;
-    const Snapshot *snapshot = m->env.snapshot;
-    WriteItem item;
-
-    if (!snapshot->own || !writeset_has_relation(snapshot->own, relation))
-        return OK;
-    for (WriteIter *iter = writeset_iter_new(m->scope, snapshot->own);
-         writeset_iter_next(iter, &item);) {
-        TRY(ctx_check_cancel(m->ctx));
-        if (item.relation != relation)
-            continue;
-        WriteFound found =
-            writeset_get_at(snapshot->own, relation, item.key, snapshot->own_mark, &item.row);
-        if (found != WRITE_ABSENT)
-            TRY(view_store_write(m, relation, item.key, found == WRITE_ROW ? item.row : (Str){0}));
-    }
-done:
-    return st;
-}
-
-static Status add_overlay(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
-                          const SnapshotOverlay **list)
-{
-    Status st = OK;
-    Maintenance m;
-    bool is_behind;
-
-    TRY(open_view(ctx, scope, env, view, &m, &is_behind));
-    if (!is_behind)
-        return OK;
-    if (env->rows_sent && !*env->rows_sent)
-        return STATUS_TO_POOL;
-    m.overlay = writeset_new();
-    scope_defer(scope, free_overlay, m.overlay);
-    writeset_use_pool(m.overlay, env->memory);
-    for (uint32_t i = 0; i <= view->indexes_count; i++) {
-        SnapshotOverlay *overlay = scope_new(scope, SnapshotOverlay);
-        *overlay = (SnapshotOverlay){i ? view->indexes[i - 1]->relation_id : view->relation_id,
-                                     m.overlay, *list};
-        *list = overlay;
-        TRY(copy_own_writes(&m, overlay->relation));
-    }
-    TRY(maintain(&m));
-done:
-    return st;
-}
-
-Status incremental_overlays(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
-                            const ExecEnv *env, const SnapshotOverlay **out)
-{
-    Status st = OK;
-
-    *out = NULL;
-    /* A statement that reads such a view also lists the view's tables. */
-    if (statement->tables_count < 2 || !statement->authorized || !env->catalog || !env->snapshot)
-        return OK;
-    for (uint32_t i = 0; i < statement->tables_count; i++) {
-        const Object *object = catalog_by_oid(env->catalog, statement->tables[i]);
-        if (incremental_state_relation(object))
-            TRY(add_overlay(ctx, scope, env, (const Table *)object, out));
-    }
-done:
     return st;
 }

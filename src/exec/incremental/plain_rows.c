@@ -25,7 +25,7 @@ static Status insert_row(Maintenance *m, Str row)
 
     TRY(ctx_check_cancel(m->ctx));
     TRY(view_store_replace(m, ++m->last_row_id, (Str){0}, row));
-    if (!m->overlay)
+    if (m->keeps_state)
         TRY(view_store_write(m, m->state, locator(key, row, m->last_row_id), STR("")));
 done:
     return st;
@@ -57,7 +57,7 @@ static Status remove_rows(Maintenance *m, Str row, int64_t count)
         if (!str_equal(stored, row))
             continue;
         TRY(view_store_replace(m, row_id, row, (Str){0}));
-        if (!m->overlay)
+        if (m->keeps_state)
             TRY(view_store_write(m, m->state, key, (Str){0}));
         count--;
     }
