@@ -338,6 +338,14 @@ def test_rand_is_drawn_once_for_each_use(server):
             same(len({value for value, in flat(c, text)}), count, text)
 
 
+def test_many_rows_are_looked_up_in_one_long_list(server):
+    """Of 1 to 300, the list has the hundred multiples of 3, as floats. With a NULL in it the others are unknown."""
+    with fresh(server) as c:
+        for more, counts in ("[]", [100, 200]), ("[null, [1], 'a']", [100, 0]):
+            text = f"WITH [x IN range(1, 100) | x * 3.0] + {more} AS l UNWIND range(1, 300) AS i WITH i, l WHERE "
+            same([flat(c, text + test + " RETURN count(i)")[0] for test in ("i IN l", "NOT i IN l")], counts, more)
+
+
 def test_more_hops_than_one_block_has_relations(server):
     """A chain of 42 edges has three paths of 40."""
     with fresh(server) as c:

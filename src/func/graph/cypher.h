@@ -28,6 +28,13 @@ typedef enum CypherOp {
          : GROWTH_LINEAR)
 
 /* One row's call. A body appends its result to `out`; appending nothing means null. */
+/* The items of the list that the rows of one batch were last looked up in. */
+typedef struct ListIndex {
+    Str list;
+    struct U64Map *items; /* by hash, a Str; NULL until the list is met a second time */
+    bool has_null;
+} ListIndex;
+
 typedef struct CypherCall {
     Ctx *ctx;
     Scope *scope;
@@ -35,6 +42,7 @@ typedef struct CypherCall {
     const Str *arg;
     uint32_t count;
     StrBuf *out;
+    ListIndex *index; /* may be NULL */
 } CypherCall;
 
 typedef struct CypherFunction {

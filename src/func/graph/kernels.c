@@ -89,8 +89,9 @@ Status func_cypher(KERNEL_PARAMS)
     const CypherFunction *function = &cypher_functions[call->func->variant];
     Str *arg = scope_new_array(call->scope, Str, call->args_count + 1);
     StrBuf result = {0}, room = {0};
-    CypherCall c = {call->ctx, call->scope,      (CypherOp)call->func->variant,
-                    arg,       call->args_count, &result};
+    ListIndex index = {0};
+    CypherCall c = {call->ctx, call->scope, (CypherOp)call->func->variant, arg, call->args_count,
+                    &result,   &index};
 
     for (uint32_t row = 0; row < rows; row++) {
         bool is_null = false;

@@ -2,6 +2,7 @@
 //
 // Cypher's arithmetic, comparisons and conversions: bodies of cypher.def, whose arguments have been
 // checked. Comparisons are three-valued, also inside lists and maps.
+#include "base/map.h"
 #include "func/graph/cypher.h"
 
 #include <math.h>
@@ -164,14 +165,57 @@ Status cypher_eval_compare(const CypherCall *c)
     return OK;
 }
 
+/* Searching a shorter list costs less than hashing. */
+#define INDEXED_LIST_BYTES_MIN 256
+
+static void index_list(Scope *scope, ListIndex *index)
+{
+    index->items = u64map_new(scope);
+    for (Str items = ag_items(index->list), item; ag_next(&items, &item);) {
+        Str *copy = scope_new(scope, Str);
+        *copy = item;
+        index->has_null |= ag_is_null(item);
+        u64map_put(index->items, ag_hash(item) | 1, copy);
+    }
+}
+
+/* False if the list must be searched. Containers may hold NULLs, so hashes cannot rule them out. */
+static bool look_up(const CypherCall *c, Outcome *out)
+{
+    ListIndex *index = c->index;
+    Str value = c->arg[0], list = c->arg[1];
+
+    if (index == NULL || list.len < INDEXED_LIST_BYTES_MIN || ag_is_null(value) ||
+        ag_is(value, IS_LIST | IS_MAP))
+        return false;
+    if (index->list.ptr != list.ptr || index->list.len != list.len) {
+        *index = (ListIndex){.list = list};
+        return false;
+    }
+    if (index->items == NULL)
+        index_list(c->scope, index);
+    const Str *item = u64map_get(index->items, ag_hash(value) | 1);
+    if (item == NULL)
+        *out = index->has_null ? UNKNOWN : UNEQUAL;
+    else
+        *out = equality(value, *item);
+    return item == NULL || *out == EQUAL;
+}
+
 Status cypher_eval_in_list(const CypherCall *c)
 {
     bool unknown = false, found = false;
 
     if (ag_is_null(c->arg[1]))
         return OK;
+    Outcome outcome;
+    if (look_up(c, &outcome)) {
+        if (outcome != UNKNOWN)
+            ag_put_bool(c->out, outcome == EQUAL);
+        return OK;
+    }
     for (Str items = ag_items(c->arg[1]), item; !found && ag_next(&items, &item);) {
-        Outcome outcome = equality(c->arg[0], item);
+        outcome = equality(c->arg[0], item);
         found = outcome == EQUAL;
         unknown |= outcome == UNKNOWN;
     }
@@ -265,8 +309,8 @@ Status cypher_eval_convert_list(const CypherCall *c)
     Status st = OK;
     StrBuf converted = {0};
     Str item;
-    CypherCall one = {c->ctx, c->scope, CY_TO_BOOLEAN + (c->op - CY_TO_BOOLEAN_LIST),
-                      &item,  1,        &converted};
+    CypherCall one = {c->ctx,     c->scope, CY_TO_BOOLEAN + (c->op - CY_TO_BOOLEAN_LIST), &item, 1,
+                      &converted, NULL};
     size_t list = ag_open(c->out, AG_LIST);
 
     static_assert(CY_TO_STRING - CY_TO_BOOLEAN == CY_TO_STRING_LIST - CY_TO_BOOLEAN_LIST,
