@@ -132,20 +132,39 @@ done:
     return st;
 }
 
-Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
+static Status apply_row(RowWriter *writer, const Batch *rows, uint32_t at, Applied *applied)
 {
     Status st = OK;
     Batch row;
 
+    batch_range(&row, writer->worker->batch, rows, at, 1);
+    TRY(row_writer_before(writer, writer->plan->kind, &row));
+    TRY(row_writer_write(writer, &row, applied));
+done:
+    return st;
+}
+
+Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
+{
+    Status st = OK;
+    Worker *worker = writer->worker;
+    Scope *batch_scope = worker->batch;
+
     if (writer->plan->routing)
         return row_route_apply(writer, rows, applied);
-    if (!has_before_row(writer, writer->plan->kind))
+    if (!has_before_row(writer, writer->plan->kind) || rows->rows_count == 0)
         return row_writer_write(writer, rows, applied);
-    for (uint32_t i = 0; i < rows->rows_count; i++) {
-        batch_range(&row, writer->worker->batch, rows, i, 1);
-        TRY(row_writer_before(writer, writer->plan->kind, &row));
-        TRY(row_writer_write(writer, &row, applied));
+    if (rows->rows_count == 1)
+        return apply_row(writer, rows, 0, applied);
+    /* A row takes hundreds of bytes for each column, so a batch of wide ones would take gigabytes.
+     */
+    worker->batch = scope_open(batch_scope, "triggered row");
+    for (uint32_t i = 0; i < rows->rows_count && st == OK; i++) {
+        scope_reset(worker->batch);
+        st = apply_row(writer, rows, i, applied);
     }
-done:
+    scope_close(worker->batch);
+    worker->batch = batch_scope;
+    applied->last = (Batch){0};
     return st;
 }
