@@ -56,6 +56,7 @@ struct TempCatalog {
     CatalogVersion *current; /* NULL: nothing was made yet */
     Oid schema;
     ARRAY(CommitAction) actions;
+    bool may_have_users; /* a permanent object was written while the schema existed */
 };
 
 struct Catalog {
@@ -511,13 +512,14 @@ static void collect(const Catalog *catalog, const CatalogVersion *version, Objec
     }
 }
 
-void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *arg, const Object *),
-                  void *arg)
+void catalog_each_of(const Catalog *catalog, ObjectKind kind, bool for_temp_users,
+                     bool (*visit)(void *arg, const Object *), void *arg)
 {
     Scope *scope = scope_open(NULL, "catalog_each");
     ObjectList found = {0};
 
-    collect(catalog, catalog->base, kind, scope, &found);
+    if (!for_temp_users || catalog->temp->may_have_users)
+        collect(catalog, catalog->base, kind, scope, &found);
     if (catalog->local)
         collect(catalog, catalog->local, kind, scope, &found);
     for (uint32_t i = 0; i < catalog->changes.count; i++) {
@@ -536,6 +538,12 @@ void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *a
     scope_close(scope);
 }
 
+void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *arg, const Object *),
+                  void *arg)
+{
+    catalog_each_of(catalog, kind, false, visit, arg);
+}
+
 // --- temporary objects --------------------------------------------------------------------------
 
 Oid catalog_temp_schema(const Catalog *catalog)
@@ -546,13 +554,6 @@ Oid catalog_temp_schema(const Catalog *catalog)
 bool catalog_has_temp_objects(const Catalog *catalog)
 {
     return catalog_temp_schema(catalog) && u64map_count(catalog->temp->current->by_oid) > 1;
-}
-
-bool catalog_is_temp(const Catalog *catalog, const Object *object)
-{
-    if (object->kind == OBJECT_ROUTINE && property_is_true(object, PROPERTY_TEMPORARY))
-        return true;
-    return object->schema != 0 && object->schema == catalog_temp_schema(catalog);
 }
 
 /* The schema is outside transactions: it costs nobody anything, and stays. */
@@ -837,6 +838,8 @@ static Status put_row(Ctx *ctx, Catalog *catalog, const Object *object)
 
     ASSERT(catalog->txn != NULL);
     strbuf_init(&row);
+    if (!local && catalog_temp_schema(catalog))
+        catalog->temp->may_have_users = true;
     if (local)
         TRY(claim_local(ctx, catalog, object));
     else

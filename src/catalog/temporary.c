@@ -5,10 +5,18 @@
 #include "catalog/temporary.h"
 
 #include "catalog/manager_int.h"
+#include "catalog/property/property.h"
 
 /* Each change of a temporary object writes this row: a transaction that writes nothing has no
    commit for the change to be part of. */
 #define TOUCHED 0u
+
+bool catalog_is_temp(const Catalog *catalog, const Object *object)
+{
+    if (object->kind == OBJECT_ROUTINE && property_is_true(object, PROPERTY_TEMPORARY))
+        return true;
+    return object->schema != 0 && object->schema == catalog_temp_schema(catalog);
+}
 
 static Str note_key(RelationId relation, char bytes[4])
 {

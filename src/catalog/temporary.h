@@ -20,5 +20,9 @@ Status temp_drop_leftovers(Ctx *ctx, CatalogManager *manager);
 
 /* The session has committed temporary objects. */
 bool catalog_has_temp_objects(const Catalog *catalog);
+/* catalog_each. With `for_temp_users`, it may leave out the objects that are not temporary and
+ * cannot depend on one that is; that REQUIRES a temporary schema. */
+void catalog_each_of(const Catalog *catalog, ObjectKind kind, bool for_temp_users,
+                     bool (*visit)(void *arg, const Object *), void *arg);
 
 #endif

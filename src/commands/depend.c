@@ -4,6 +4,7 @@
 // columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
+#include "catalog/temporary.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
@@ -650,13 +651,16 @@ done:
 
 static void gather(DropSet *set)
 {
-    catalog_pin(set->d->catalog, set->d->scope);
-    catalog_each(set->d->catalog, OBJECT_TABLE, collect, set);
-    catalog_each(set->d->catalog, OBJECT_INDEX, collect, set);
-    catalog_each(set->d->catalog, OBJECT_VIEW, collect, set);
-    catalog_each(set->d->catalog, OBJECT_SEQUENCE, collect, set);
-    catalog_each(set->d->catalog, OBJECT_TYPE, collect, set);
-    catalog_each(set->d->catalog, OBJECT_ANY_CLASS, collect, set);
+    static const ObjectKind kinds[] = {OBJECT_TABLE,    OBJECT_INDEX, OBJECT_VIEW,
+                                       OBJECT_SEQUENCE, OBJECT_TYPE,  OBJECT_ANY_CLASS};
+    Catalog *catalog = set->d->catalog;
+    bool are_temp = set->subject == NULL && set->items.count > 0 && catalog_temp_schema(catalog);
+
+    for (uint32_t i = 0; are_temp && i < set->items.count; i++)
+        are_temp = catalog_is_temp(catalog, set->items.data[i].object);
+    catalog_pin(catalog, set->d->scope);
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        catalog_each_of(catalog, kinds[i], are_temp, collect, set);
 }
 
 static Status drop_all(DropSet *set)
