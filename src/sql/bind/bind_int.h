@@ -197,7 +197,8 @@ typedef struct Binder {
     Oid role; /* whose privileges are asked for */
     ARRAY(Access) accesses;
     const struct PolicyFrame *policies;
-    const Expr *merge_action; /* in the RETURNING list of MERGE, else NULL */
+    struct KnownView *known_view; /* partition/partition.h; of the view that is being bound */
+    const Expr *merge_action;     /* in the RETURNING list of MERGE, else NULL */
 } Binder;
 
 typedef struct BoundColumn {

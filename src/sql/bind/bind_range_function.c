@@ -7,6 +7,7 @@
 #include "sql/bind/graph/bind_cypher.h"
 #include "sql/bind/json/bind_json.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
@@ -423,6 +424,7 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
         return bind_cypher(b, level, ast, out);
     if (bind_is_file_function(function))
         return bind_file_function(b, level, ast, function, out);
+    bool ran_routines = b->runs_routines;
     TRY(bind_the_call(b, level, ast, &call));
     TRY(check_nested_sets(b, call));
     TargetList defined = {0};
@@ -439,6 +441,9 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
                                   : bind_new_column(b, level);
     query.plan = function_plan(b, call, &query, ast->ordinality);
     TRY(expand_row(b, level, call, &defined, &query));
+    if (!ast->ordinality)
+        TRY(bind_inline_table(b, call, &query));
+    b->runs_routines |= ran_routines;
     RangeItem *item = bind_add_query_item(b, level, ast->alias ? ast->alias->name : name, &query);
     item->is_subquery = false;
     item->row_type = type_is_composite(call->type.oid) ? call->type.oid : OID_INVALID;

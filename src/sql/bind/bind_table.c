@@ -422,7 +422,10 @@ Status bind_view_query(Binder *b, const View *view, BoundQuery *out)
     if (statements.count != 1)
         FAIL(b->ctx, E_DATA_CORRUPTED, "view \"%.*s\" holds %u statements",
              STR_ARGS(view->object.name), statements.count);
-    TRY(bind_query(b, NULL, ((const AstStatement *)statements.items[0])->body, false, out));
+    const AstNode *query = ((const AstStatement *)statements.items[0])->body;
+    if (b->known_view && b->known_view->view == view && !b->known_view->query)
+        b->known_view->query = (const AstSelect *)query;
+    TRY(bind_query(b, NULL, query, false, out));
 done:
     bind_leave_view(b, &place);
     return st;
@@ -439,8 +442,12 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         system ? NULL : bind_offer_lock(b, level, ast->alias ? ast->alias->name : ast->name.name);
     if (lock && is_foreign_table(&view->object))
         TRY(bind_unsupported(b, ast->node.location, "row locks on a foreign table are"));
-    TRY(is_foreign_table(&view->object) ? bind_foreign_table(b, level, view, &query)
-                                        : bind_view_query(b, view, &query));
+    KnownView *around = b->known_view;
+    b->known_view = partition_view_rows_wanted(b, level, view, ast);
+    st = is_foreign_table(&view->object) ? bind_foreign_table(b, level, view, &query)
+                                         : bind_view_query(b, view, &query);
+    b->known_view = around;
+    TRY(st);
     if (property_is_true(&view->object, PROPERTY_OPTION "security_barrier"))
         query.plan = plan_barrier(b->scope, query.plan);
     if (query.columns_count != view->columns_count + system)

@@ -26,8 +26,11 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     level->want_keys = true;
     for (const ViewTarget *at = target->view; at; at = at->inner)
         level->want_stamps |= bind_view_may_use_xmin(at->view);
-    level->filtered = (AstList){scope_new(b->scope, AstNode *), target->view ? 0 : 1};
+    level->filtered = (AstList){scope_new_array(b->scope, AstNode *, from->count + 1),
+                                target->view ? 0 : from->count + 1};
     level->filtered.items[0] = (AstNode *)ref;
+    for (uint32_t i = 0; i < from->count; i++)
+        level->filtered.items[i + 1] = from->items[i];
     if (table->object.kind == OBJECT_VIEW)
         TRY(bind_instead_rows(b, level, ref, table, out));
     else

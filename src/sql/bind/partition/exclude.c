@@ -1,17 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Excludes partitions before they are bound or locked, from comparisons of a plain key column with
-// constants. The optimiser prunes what is left by more general conditions (partition_prune.c).
+// constants, also from those on the columns of a view. The optimiser prunes what is left by more
+// general conditions (partition_prune.c).
 #include "func/hash/partition_hash.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/partition/partition.h"
+#include "types/array.h"
 
 // --- the conditions ---
 
 typedef struct Survey {
     const Binder *b;
+    bool sees_all; /* no other table of the statement is in sight */
     bool is_simple;
 } Survey;
+
+/* In an SQL function, the column of a table that is not in sight here would hide an argument. */
+static bool is_doubtful(const Survey *survey, const AstColumnRef *ref)
+{
+    Variables *variables = survey->b->env->variables;
+
+    return !survey->sees_all && bind_has_variables(survey->b) && ref->path.count &&
+           variables->conflict == CONFLICT_USE_COLUMN &&
+           variables->find(variables, ref->path.items, ref->path.count).used;
+}
 
 /* Binding these nodes a second time has no effect on the statement. */
 static bool survey_node(void *arg, AstNode **node)
@@ -20,28 +33,32 @@ static bool survey_node(void *arg, AstNode **node)
 
     switch ((*node)->kind) {
     case AST_CONST:
-    case AST_COLUMN_REF:
     case AST_CAST:
     case AST_TYPE_NAME:
     case AST_OP:
+    case AST_OP_ANY:
+    case AST_ARRAY:
     case AST_BOOL_EXPR:
     case AST_BETWEEN:
     case AST_IN_LIST: break;
-    case AST_PARAM: survey->is_simple &= survey->b->env->param_values != NULL; break;
+    case AST_COLUMN_REF: survey->is_simple &= !is_doubtful(survey, (AstColumnRef *)*node); break;
+    case AST_PARAM:
+        survey->is_simple &= survey->b->env->param_values || bind_has_variables(survey->b);
+        break;
     default: survey->is_simple = false;
     }
     return survey->is_simple;
 }
 
-static void add_conjuncts(Binder *b, Level *level, AstNode *node, ExprList *out)
+static void add_conjuncts(Binder *b, Level *level, AstNode *node, bool sees_all, ExprList *out)
 {
-    Survey survey = {b, true};
+    Survey survey = {b, sees_all, true};
     Expr *bound;
 
     if (ast_is(node, AST_BOOL_EXPR) && ((AstBoolExpr *)node)->op == AST_AND) {
         const AstList *args = &((AstBoolExpr *)node)->args;
         for (uint32_t i = 0; i < args->count; i++)
-            add_conjuncts(b, level, args->items[i], out);
+            add_conjuncts(b, level, args->items[i], sees_all, out);
         return;
     }
     ast_walk(&node, survey_node, &survey);
@@ -60,26 +77,149 @@ static bool is_exposed(const AstNode *item, const AstTableRef *ref)
     return item == &ref->node && !(ref->alias && ref->alias->columns.count);
 }
 
-KnownRows partition_rows_wanted(Binder *b, const Level *level, const RangeItem *item,
-                                const AstTableRef *ref)
+// --- the conditions on a view ---
+
+static bool find_window(void *found, AstNode **node)
 {
-    const Table *table = item->table;
+    *(bool *)found |= ast_is(*node, AST_FUNC_CALL) && ((const AstFuncCall *)*node)->over;
+    return !*(bool *)found;
+}
+
+/* Whether dropping rows of its tables that have some value drops only results with that value. */
+static bool passes_conditions(const AstSelect *query)
+{
+    bool has_window = false;
+
+    for (uint32_t i = 0; i < query->targets.count; i++)
+        ast_walk(&query->targets.items[i], find_window, &has_window);
+    return !has_window && !query->limit && !query->offset && !query->distinct_on.count;
+}
+
+/* The view whose query the level is, if conditions on it reach the level's tables. */
+static const KnownView *view_above(const Binder *b, const Level *level)
+{
+    const KnownView *above = b->known_view;
+
+    return above && above->query && above->query->from.items == level->filtered.items &&
+                   passes_conditions(above->query)
+               ? above
+               : NULL;
+}
+
+typedef struct Renaming {
+    const KnownView *above;
+    ColumnId *ids; /* by column of the view; 0: it is no column of the relation */
+} Renaming;
+
+static Expr *rename_column(void *arg, Expr *expr)
+{
+    const Renaming *r = arg;
+
+    for (uint32_t i = 0; expr->kind == EXPR_COLUMN && i < r->above->view->columns_count; i++) {
+        if (r->ids[i] && r->above->rows.ids[i] == expr->column.id) {
+            expr->column.id = r->ids[i];
+            break;
+        }
+    }
+    return expr;
+}
+
+static void map_column(Binder *b, Renaming *r, uint32_t at, const Expr *column)
+{
+    if (at >= r->above->view->columns_count || column->kind != EXPR_COLUMN)
+        return;
+    const Column *shown = &r->above->view->columns[at];
+    if (type_equal(shown->type, column->type) &&
+        shown->collation == bind_column_info(b, column->column.id)->collation)
+        r->ids[at] = column->column.id;
+}
+
+/* `own` has the relation as its only item. */
+static void add_view_conditions(Binder *b, const KnownView *above, Level *own, bool is_alone,
+                                ExprList *out)
+{
+    const AstList *targets = &above->query->targets;
+    const RangeItem *item = own->items.data[0];
+    Renaming r = {above, scope_new_array(b->scope, ColumnId, above->view->columns_count + 1)};
+    Expr *column;
+
+    for (uint32_t i = 0, at = 0; i < targets->count; i++) {
+        const AstNode *value = ((const AstTarget *)targets->items[i])->value;
+        bool is_name = ast_is(value, AST_COLUMN_REF);
+        bool is_star = is_name && ((const AstColumnRef *)value)->star;
+        if (ast_is(value, AST_INDIRECTION) || (is_star && !is_alone))
+            break; /* it may stand for any number of columns */
+        for (uint32_t k = 0; is_star && k < item->columns_count; k++)
+            map_column(b, &r, at + k, item->columns[k].expr);
+        if (is_name && !is_star && bind_expr_in(b, own, CLAUSE_WHERE, value, &column) == OK)
+            map_column(b, &r, at, column);
+        error_clear(b->ctx);
+        at += is_star ? item->columns_count : 1;
+    }
+    for (uint32_t i = 0; i < above->rows.conditions.count; i++)
+        array_push(b->scope, out,
+                   expr_rewrite(b->scope, above->rows.conditions.data[i], rename_column, &r));
+}
+
+static KnownRows rows_wanted(Binder *b, const Level *level, const Table *table, Str name,
+                             const AstTableRef *ref)
+{
+    const KnownView *above = view_above(b, level);
     KnownRows known = {.table = table};
     bool exposed = false;
 
     for (uint32_t i = 0; i < level->filtered.count; i++)
         exposed |= is_exposed(level->filtered.items[i], ref);
-    /* A view's text may know the columns by former names. */
-    if (!exposed || !level->where || b->view || b->env->trace || b->env->defines ||
+    if (!exposed || (!level->where && !above) || b->env->trace || b->env->defines ||
         b->env->planner.as_written)
         return known;
+    bool is_alone = level->filtered.count == 1 && level->filtered.items[0] == &ref->node;
     Level *own = scope_new(b->scope, Level);
     known.ids = scope_new_array(b->scope, ColumnId, table->columns_count + 1);
     for (uint32_t i = 0; i < table->columns_count; i++)
         known.ids[i] = bind_new_column(b, own);
-    bind_row_item(b, own, table, item->name, known.ids);
-    add_conjuncts(b, own, level->where, &known.conditions);
+    /* A view's text may know the columns by former names. */
+    bind_apply_source(b, &ref->name, table->columns, bind_row_item(b, own, table, name, known.ids));
+    if (level->where)
+        add_conjuncts(b, own, level->where, is_alone && !level->up, &known.conditions);
+    if (above)
+        add_view_conditions(b, above, own, is_alone, &known.conditions);
     return known;
+}
+
+KnownRows partition_rows_wanted(Binder *b, const Level *level, const RangeItem *item,
+                                const AstTableRef *ref)
+{
+    return rows_wanted(b, level, item->table, item->name, ref);
+}
+
+static bool reads_partitions(const Binder *b, const View *view, uint32_t depth)
+{
+    for (uint32_t i = 0; i < view->sources_count && depth > 0; i++) {
+        const Object *source = catalog_by_oid(b->env->catalog, view->sources[i].oid);
+        if (source && (source->kind == OBJECT_VIEW
+                           ? reads_partitions(b, (const View *)source, depth - 1)
+                           : catalog_partition_key(b->env->catalog, b->scope, source->oid) != NULL))
+            return true;
+    }
+    return false;
+}
+
+KnownView *partition_view_rows_wanted(Binder *b, const Level *level, const View *view,
+                                      const AstTableRef *ref)
+{
+    enum { DEPTH_MAX = 4 };
+
+    if ((!level->where && !b->known_view) || !reads_partitions(b, view, DEPTH_MAX))
+        return NULL;
+    Table *shape = scope_new(b->scope, Table);
+    shape->object = view->object;
+    shape->columns = view->columns;
+    shape->columns_count = view->columns_count;
+    KnownView *known = scope_new(b->scope, KnownView);
+    known->view = view;
+    known->rows = rows_wanted(b, level, shape, ref->alias ? ref->alias->name : ref->name.name, ref);
+    return known->rows.conditions.count ? known : NULL;
 }
 
 // --- the values of the first key column ---
@@ -169,6 +309,22 @@ static void mark_comparison(const Search *s, const char *op, const Expr *operand
     memset(marks, true, s->partitions.count);
 }
 
+static void mark_any(const Search *s, const char *op, const Expr *operand, bool *marks)
+{
+    const Expr *array = expr_rewrite(s->b->scope, operand, put_parameter, s->b);
+    ArrayView view = {0};
+
+    if (array->kind != EXPR_CONST)
+        memset(marks, true, s->partitions.count);
+    else if (!array->constant.is_null)
+        array_view(datum_str(&array->constant), &view);
+    for (uint32_t i = 0; i < view.count && memchr(marks, false, s->partitions.count); i++) {
+        Datum element = array_get(&view, i);
+        if (!element.is_null)
+            mark_comparison(s, op, expr_const(s->b->scope, &element), marks);
+    }
+}
+
 static bool is_key(const Search *s, const Expr *test, uint32_t side)
 {
     const Expr *operand = expr_without_text_cast(test->args[side]);
@@ -193,6 +349,9 @@ static bool *test_condition(const Search *s, const Expr *test)
     } else if (test->kind == EXPR_IN && !test->test.negated && is_key(s, test, 0)) {
         for (uint32_t i = 1; i < test->args_count; i++)
             mark_comparison(s, "=", test->args[i], marks);
+    } else if (test->kind == EXPR_ANY && !test->func.all && test->func.op &&
+               test->func.op->oid < OID_USER_MIN && is_key(s, test, 0)) {
+        mark_any(s, test->func.op->name, test->args[1], marks);
     } else if (op && op->oid < OID_USER_MIN && (is_key(s, test, 0) || is_key(s, test, 1))) {
         bool is_left = is_key(s, test, 0);
         mark_comparison(s, is_left ? op->name : op->commutator, test->args[is_left], marks);

@@ -24,6 +24,16 @@ typedef struct KnownRows {
     const Plan *values; /* or the rows themselves */
 } KnownRows;
 
+/* The same for the rows of a view. */
+typedef struct KnownView {
+    const View *view;
+    const AstSelect *query; /* its own, once that has been parsed */
+    KnownRows rows;
+} KnownView;
+
+/* NULL if nothing is known, or if it could not exclude a partition. */
+KnownView *partition_view_rows_wanted(Binder *b, const Level *level, const View *view,
+                                      const AstTableRef *ref);
 KnownRows partition_rows_wanted(Binder *b, const Level *level, const RangeItem *item,
                                 const AstTableRef *ref);
 /* For each partition, whether it can hold such a row; NULL: all can. */

@@ -39,6 +39,9 @@ struct Variables {
     size_t stride; /* if not 0, the scalar variables are Datums this many bytes apart */
 
     const Routine *routine; /* whose body_path applies; may be NULL */
+    /* Set once a variable has been changed in place: the cell of a scalar variable, else NULL. */
+    struct ScalarCell *(*cell)(Variables *self, const VariableRef *ref);
+    Expr *const *inlined; /* by slot, the expression that stands for it; NULL: parameters do */
 };
 
 /* Values known as $1, $2 ... and, if there is a routine, by its parameters' names. */

@@ -64,6 +64,9 @@ Status bind_check_plain_call(Binder *b, const AstFuncCall *ast);
 
 /* sql_body.c: replaces a call by the function's body where that means the same. */
 Status bind_inline(Binder *b, Expr **call);
+/* inline_table.c: the same for a set-returning call in FROM, whose columns `query` has. If the body
+ * becomes query->plan, b->runs_routines tells only of the body and the arguments. */
+Status bind_inline_table(Binder *b, const Expr *call, BoundQuery *query);
 
 /* derived.c */
 Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right, int32_t location,

@@ -132,6 +132,10 @@ static Status reference(Binder *b, VariableRef ref, Expr **out)
     const Datum *value;
     uint32_t at = 0;
 
+    if (b->env->variables->inlined) {
+        *out = expr_copy(b->scope, b->env->variables->inlined[ref.slot]);
+        return OK;
+    }
     if (refs == NULL) {
         TRY(b->env->variables->fetch(b->env->variables, b->scope, &ref, &value));
         *out = expr_const(b->scope, (Datum[]){datum_copy(b->scope, value)});
