@@ -5,13 +5,16 @@
 #include "exec/exec_int.h"
 
 #include "exec/demand/pace.h"
+#include "exec/eval/eval.h"
 #include "exec/fast_paths.h"
 #include "exec/file_scan.h"
 #include "exec/fragment/fragment_int.h"
+#include "exec/guard.h"
 #include "exec/node_time.h"
 #include "exec/offload/offload.h"
 #include "exec/set_expand.h"
 #include "exec/window/top_filter.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/traits.h"
 
 #define COST_MAX 1e12 /* beyond it estimates are wild, and progress has no use for them */
@@ -48,17 +51,48 @@ static Stage *count_stage_new(Query *query, ExecCounter *counter, Stage *to)
     return stage_init(query, &self->stage, &count_ops, to, false);
 }
 
-/* A partition that the parameters rule out is not opened. */
-static Status build_guarded_scan(Query *query, const Plan *plan, Stage *to)
+static Status test_guard(Query *query, const Expr *guard, bool *holds)
 {
     Status st = OK;
-    Vector wanted;
+    Eval *eval;
+    Datum value;
 
-    TRY(exec_eval(query->ctx, query->scope, plan->scan.guard, query->env, NULL, &wanted));
-    if (!vector_is_null(&wanted, 0) && vector_at(&wanted, uint8_t, 0))
-        TRY(build_scan(query, plan, to));
+    *holds = true;
+    if (guard == NULL)
+        return OK;
+    TRY(eval_compile(query->caller, guard, &(Visible){0}, &eval));
+    st = eval_datum(query->caller, eval, &value);
+    /* The scan's filter raises it again, if a row gets that far. */
+    if (st != OK && eval_is_value_error(st)) {
+        error_clear(query->ctx);
+        return OK;
+    }
+    TRY(st);
+    *holds = !value.is_null && value.boolean;
 done:
     return st;
+}
+
+static Status build_guarded_scan(Query *query, const Plan *plan, Stage *to)
+{
+    bool holds;
+    Status st = test_guard(query, plan->scan.guard, &holds);
+
+    return st == OK && holds ? build_scan(query, plan, to) : st;
+}
+
+Status build_unless_pruned(Query *query, const Plan *plan, Stage *to)
+{
+    const Plan *source = plan_guarded(plan);
+    const Expr *guard = NULL;
+    bool holds;
+
+    if (source->kind == PLAN_SCAN)
+        guard = source->scan.guard;
+    else if (source->kind == PLAN_SETOP)
+        guard = source->setop.guard;
+    Status st = test_guard(query, guard, &holds);
+    return st == OK && holds ? build_plan(query, plan, to) : st;
 }
 
 Status build_node(Query *query, const Plan *plan, Stage *to)

@@ -4,6 +4,7 @@
 // parallel, workers take morsels by a counter. Where the chain has a sequential stage (a limit, the
 // result, a modification), a gate stands before it (gate.h).
 #include "exec/gate.h"
+#include "exec/limit.h"
 #include "exec/node_time.h"
 #include "exec/pool.h"
 #include "exec/share/cpu_share.h"
@@ -177,6 +178,9 @@ static Status pipeline_run(Query *query, void *arg)
     Status st = OK;
     Pipeline *pipeline = arg;
 
+    /* An earlier arm of a UNION ALL has given a LIMIT its rows. */
+    if (limit_batch_rows(query->caller, pipeline->first, 0, 1) == 0)
+        return OK;
     TRY(pipeline->source->ops->prepare(query, pipeline->source, &pipeline->morsels));
     if (pipeline->morsels == 0)
         goto done;

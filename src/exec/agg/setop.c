@@ -7,6 +7,7 @@
 #include "base/scratch.h"
 #include "exec/agg/agg_files.h"
 #include "exec/agg/distinct.h"
+#include "exec/guard.h"
 
 typedef struct Counts {
     uint64_t side[2];
@@ -225,8 +226,9 @@ Status build_setop(Query *query, const Plan *plan, Stage *to)
     }
     if (plan->setop.op != SETOP_UNION_ALL)
         return build_counted(query, plan, to);
-    TRY(build_plan(query, plan->children[0], to));
-    TRY(build_plan(query, plan->children[1], to));
+    for (int i = 0; i < 2; i++)
+        TRY(plan->setop.of_partitions ? build_unless_pruned(query, plan->children[i], to)
+                                      : build_plan(query, plan->children[i], to));
 done:
     return st;
 }

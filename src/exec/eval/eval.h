@@ -46,6 +46,13 @@ static inline Status eval_run(Worker *worker, Eval *eval, const Batch *in, const
 /* Evaluates without columns, to one value (string bytes as long as the batch). */
 Status eval_datum(Worker *worker, Eval *eval, Datum *out);
 
+/* An error that depends on the values, which another condition may be there to prevent. */
+static inline bool eval_is_value_error(Status st)
+{
+    return st == E_CARDINALITY_VIOLATION || st == E_SYNTAX ||
+           strncmp(error_sqlstate(st), "22", 2) == 0;
+}
+
 /* Rows of a boolean vector that are true: indexes into `out` (room for `rows`); how many. */
 uint32_t eval_select_true(const Vector *v, uint32_t rows, uint32_t *out);
 

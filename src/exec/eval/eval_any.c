@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // x op ANY (array), x op ALL (array): the operator's kernel runs over all rows for each element of
-// a constant array, or over all elements for each row. Equality with a constant array is a set.
-// Also ARRAY[…] and a[i].
+// a constant array, or over all elements for each row. Equality with a constant array, or with one
+// that is the same for a whole batch, is a set. Also ARRAY[…] and a[i].
 #include "exec/eval/eval.h"
 #include "exec/eval/value_set.h"
 
@@ -11,6 +11,8 @@
 
 /* Memory for longer arrays is released after each row, not with the batch. */
 #define SHORT_ARRAY_MAX 256
+/* A set for one batch pays from so many rows and elements. */
+#define BATCH_SET_MIN   16
 
 typedef struct AnyState {
     ValueSet *set; /* = ANY(constant), <> ALL(constant) */
@@ -69,6 +71,34 @@ static void any_write(Worker *worker, Eval *eval, const uint8_t *answers, uint32
     }
 }
 
+static bool suits_set(const Eval *eval)
+{
+    return eval->call.func->args[0] == eval->call.func->args[1] &&
+           is_operator(eval->expr, eval->expr->func.all ? "<>" : "=");
+}
+
+static Status get_elements(Ctx *ctx, Scope *scope, const ArrayView *view, Datum **out)
+{
+    Status st = OK;
+
+    *out = scope_new_array(scope, Datum, MAX(view->count, 1));
+    for (uint32_t i = 0; i < view->count; i++) {
+        if (i % BATCH_ROWS_MAX == BATCH_ROWS_MAX - 1)
+            TRY(ctx_check_cancel(ctx));
+        (*out)[i] = array_get(view, i);
+    }
+done:
+    return st;
+}
+
+static void probe_set(Worker *worker, Eval *eval, ValueSet *set, const Vector *x, uint32_t rows)
+{
+    eval_result_flat(worker, eval, rows);
+    value_set_probe(set, x, rows, eval->values, eval_result_validity(worker, eval, rows));
+    for (uint32_t row = 0; eval->expr->func.all && row < rows; row++)
+        ((uint8_t *)eval->values)[row] ^= 1;
+}
+
 static Status run_any_constant(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
@@ -80,11 +110,7 @@ static Status run_any_constant(Worker *worker, Eval *eval, const Batch *in, cons
 
     TRY(eval_run(worker, eval->args[0], in, &args[0]));
     if (any->set) {
-        eval_result_flat(worker, eval, rows);
-        uint64_t *validity = eval_result_validity(worker, eval, rows);
-        value_set_probe(any->set, args[0], rows, eval->values, validity);
-        for (uint32_t row = 0; all && row < rows; row++)
-            ((uint8_t *)eval->values)[row] ^= 1;
+        probe_set(worker, eval, any->set, args[0], rows);
     } else {
         memset(any->answers, any->array_is_null ? 2 : all, rows);
         for (uint32_t i = 0; i < any->count; i++) {
@@ -150,13 +176,47 @@ done:
     return st;
 }
 
+/* True if all rows have one long array, as from a subquery or the other side of a join. */
+static bool is_one_array(const Vector *arrays, uint32_t rows, ArrayView *out)
+{
+    if (rows < BATCH_SET_MIN || vector_is_null(arrays, 0))
+        return false;
+    Str first = strview_str(&vector_at(arrays, StrView, 0));
+    for (uint32_t row = 1; arrays->form != VECTOR_CONST && row < rows; row++) {
+        if (vector_is_null(arrays, row) ||
+            strview_str(&vector_at(arrays, StrView, row)).ptr != first.ptr)
+            return false;
+    }
+    array_view(first, out);
+    return out->count >= BATCH_SET_MIN;
+}
+
+static Status probe_batch_set(Worker *worker, Eval *eval, const ArrayView *array, uint32_t rows)
+{
+    Status st = OK;
+    Scope *scope = scope_open(worker->batch, "array elements");
+    Datum *values;
+    ValueSet *set;
+
+    TRY(get_elements(worker->ctx, scope, array, &values));
+    TRY(value_set_new(worker->ctx, scope, array->element, values, array->count, &set));
+    probe_set(worker, eval, set, eval->vectors[0], rows);
+done:
+    scope_close(scope);
+    return st;
+}
+
 static Status run_any(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
     AnyState *any = eval->special;
+    ArrayView array;
     bool constant;
 
     TRY(eval_args(worker, eval, in, &constant));
+    *out = &eval->result;
+    if (is_one_array(eval->vectors[1], in->rows_count, &array) && suits_set(eval))
+        return probe_batch_set(worker, eval, &array, in->rows_count);
     for (uint32_t row = 0; row < in->rows_count; row++) {
         if (vector_is_null(eval->vectors[1], row))
             any->answers[row] = 2;
@@ -164,7 +224,6 @@ static Status run_any(Worker *worker, Eval *eval, const Batch *in, const Vector 
             TRY(any_one_row(worker, eval, eval->vectors[0], eval->vectors[1], row));
     }
     any_write(worker, eval, any->answers, in->rows_count);
-    *out = &eval->result;
 done:
     return st;
 }
@@ -174,9 +233,8 @@ static Status any_prepare(Worker *worker, Eval *eval)
 {
     Status st = OK;
     AnyState *any = eval->special;
-    bool all = eval->expr->func.all;
     ArrayView view;
-    Datum array;
+    Datum array, *values;
 
     TRY(eval_datum(worker, eval->args[1], &array));
     array = datum_copy(worker->scope, &array);
@@ -184,14 +242,8 @@ static Status any_prepare(Worker *worker, Eval *eval)
     if (array.is_null)
         goto done;
     array_view(strview_str(&array.string), &view);
-    Datum *values = scope_new_array(worker->scope, Datum, MAX(view.count, 1));
-    for (uint32_t i = 0; i < view.count; i++) {
-        if (i % BATCH_ROWS_MAX == BATCH_ROWS_MAX - 1)
-            TRY(ctx_check_cancel(worker->ctx));
-        values[i] = array_get(&view, i);
-    }
-    bool same = eval->call.func->args[0] == eval->call.func->args[1];
-    if (view.count && same && is_operator(eval->expr, all ? "<>" : "=")) {
+    TRY(get_elements(worker->ctx, worker->scope, &view, &values));
+    if (view.count && suits_set(eval)) {
         TRY(value_set_new(worker->ctx, worker->scope, view.element, values, view.count, &any->set));
         goto done;
     }

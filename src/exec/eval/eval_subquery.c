@@ -9,6 +9,7 @@
 #include "exec/row_store.h"
 
 #include "exec/join/look_ahead.h"
+#include "exec/join/memo.h"
 #include "func/datum_kernel.h"
 #include "sql/plan/effects.h"
 #include "types/array.h"
@@ -36,17 +37,26 @@ typedef struct SubqueryState {
     FuncCall *calls; /* ANY, ALL: one operator a column */
     ValueSet *set;   /* of a shared IN; NULL: not hashed */
     LookAhead look_ahead;
+    Memo memo;
 } SubqueryState;
 
 /* --- the shared ones ---------------------------------------------------------------------------
  */
+
+/* Copies of an expression, such as those in the scans of partitions, share its plan. */
+static bool gives_same_rows(const Expr *a, const Expr *b)
+{
+    return a->subquery.plan == b->subquery.plan && a->subquery.kind == b->subquery.kind &&
+           a->subquery.reads_present == b->subquery.reads_present;
+}
 
 static SharedSubquery *shared_get(Query *query, const Expr *expr)
 {
     SharedSubquery *found;
 
     mutex_lock(&query->lock);
-    for (found = query->subqueries; found && found->expr != expr; found = found->next)
+    for (found = query->subqueries; found && !gives_same_rows(found->expr, expr);
+         found = found->next)
         ;
     if (found == NULL) {
         Scope *scope = scope_open(NULL, "subquery");
@@ -398,11 +408,15 @@ static Status run_correlated(Worker *worker, Eval *eval, const Batch *in, const 
     run.scope = state->scope;
     for (uint32_t row = 0; row < in->rows_count; row++) {
         frame.row = row;
-        row_store_init(&rows, run.scope, state->types, plan->columns_count);
-        if (!eval->expr->subquery.reads_present)
-            TRY(look_ahead_prepare(worker, &state->look_ahead, &run));
-        TRY(run_subquery(worker, eval, &run, &rows));
-        TRY(one_result(worker, eval, &rows, row, &datum));
+        const RowStore *known = memo_find(worker, &state->memo, &run);
+        if (known == NULL) {
+            row_store_init(&rows, run.scope, state->types, plan->columns_count);
+            if (!eval->expr->subquery.reads_present)
+                TRY(look_ahead_prepare(worker, &state->look_ahead, &run));
+            TRY(run_subquery(worker, eval, &run, &rows));
+            TRY(memo_keep(worker, &state->memo, &rows));
+        }
+        TRY(one_result(worker, eval, known ? known : &rows, row, &datum));
         set_row(worker, eval, row, &datum);
         scope_reset(state->scope);
     }

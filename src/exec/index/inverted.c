@@ -70,22 +70,23 @@ Status inverted_append_entries(RowWriter *writer, IndexWriter *index, Str row_ke
     Worker *worker = writer->worker;
     FuncCall call =
         inverted_call(worker->ctx, scope_open(worker->scope, "terms"), worker->query->env);
-    StrBuf *out = &index->keys.bytes, key;
+    StrBuf *out = &index->keys.bytes;
 
-    strbuf_init_in(&key, call.scope);
     for (uint32_t column = 0; column < index->index->columns_count; column++) {
         Datum value = datum_from_vector(index->values[column], row);
         Terms terms = {0};
         if (!value.is_null)
-            TRY(index_opclass(index->index, column)->terms->extract(&call, &value, &terms));
+            TRY(index->terms[column]->extract(&call, &value, &terms));
         TRY(sort_array(worker->ctx, terms.data, terms.count, sizeof *terms.data, compare_terms));
         for (uint32_t i = 0; i < terms.count; i++) {
             if (i > 0 && str_equal(terms.data[i], terms.data[i - 1]))
                 continue;
-            strbuf_clear(&key);
-            inverted_append_term(&key, str_make(&(char){(char)(column + 1)}, 1), terms.data[i]);
-            strbuf_append_str(&key, row_key);
-            packed_append(out, strbuf_str(&key));
+            size_t start = out->len;
+            packed_append(out, STR(""));
+            inverted_append_term(out, str_make(&(char){(char)(column + 1)}, 1), terms.data[i]);
+            strbuf_append_str(out, row_key);
+            uint32_t length = (uint32_t)(out->len - start - sizeof length);
+            memcpy(out->ptr + start, &length, sizeof length);
             packed_append(out, row_key);
         }
     }

@@ -6,6 +6,7 @@
 #include "exec/index/term_search.h"
 #include "base/scratch.h"
 #include "exec/spill.h"
+#include "types/array.h"
 
 #include <stdlib.h>
 
@@ -51,23 +52,52 @@ static void attach(Search *s, const TermPlan *leaf, TermSearch *search)
     search->source = postings;
 }
 
+static Status search_value(Search *s, const TermPlan *leaf, const Datum *value, TermSearch *out)
+{
+    out->needed = value->is_null;
+    if (value->is_null)
+        return OK;
+    return index_opclass(leaf->index, leaf->column)->terms->search(&s->call, leaf->op, value, out);
+}
+
+static Status search_operand(Search *s, const TermPlan *leaf, TermSearch *out)
+{
+    Status st = OK;
+    ArrayView array;
+    Eval *eval;
+    Datum operand;
+
+    TRY(eval_compile(s->query->caller, leaf->operand, &(Visible){0}, &eval));
+    TRY(eval_datum(s->query->caller, eval, &operand));
+    if (!leaf->is_array || operand.is_null)
+        return search_value(s, leaf, &operand, out);
+    array_view(datum_str(&operand), &array);
+    out->needed = 1;
+    for (uint32_t i = 0; i < array.count; i++) {
+        Datum element = array_get(&array, i);
+        TRY(ctx_check_cancel(s->call.ctx));
+        TRY(search_value(s, leaf, &element, search_add(&s->call, out, false)));
+    }
+done:
+    return st;
+}
+
 static Status prepare(Search *s, const TermPlan *plan, TermSearch *out)
 {
     Status st = OK;
-    Eval *eval;
-    Datum operand;
 
     out->needed = plan->any;
     for (uint32_t i = 0; i < plan->parts.count; i++)
         TRY(prepare(s, plan->parts.data[i], search_add(&s->call, out, !plan->any)));
     if (plan->index == NULL)
         return OK;
-    TRY(eval_compile(s->query->caller, plan->operand, &(Visible){0}, &eval));
-    TRY(eval_datum(s->query->caller, eval, &operand));
-    out->needed = operand.is_null;
-    if (!operand.is_null)
-        TRY(index_opclass(plan->index, plan->column)
-                ->terms->search(&s->call, plan->op, &operand, out));
+    st = search_operand(s, plan, out);
+    if (st != OK && plan->may_fail && eval_is_value_error(st)) {
+        error_clear(s->call.ctx);
+        *out = (TermSearch){0};
+        return OK;
+    }
+    TRY(st);
     attach(s, plan, out);
     usage_add(s->query->env->usage, plan->index->object.oid, USAGE_INDEX_SCANS, 1);
 done:

@@ -8,6 +8,7 @@
 #include "exec/demand/producer.h"
 #include "exec/join/join.h"
 #include "exec/join/look_ahead.h"
+#include "exec/join/memo.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
 
@@ -29,6 +30,7 @@ typedef struct DependentState {
     uint8_t *matched;
     uint32_t *kept;
     LookAhead look_ahead;
+    Memo memo;
 } DependentState;
 
 static Status dependent_open(Worker *worker, Stage *stage, void **out)
@@ -123,13 +125,17 @@ static Status meet_all(DependentState *state, const OuterFrame *frame)
 {
     const Plan *right = state->self->plan->children[1];
     NestedRun run = {.plan = right, .row = frame, .scope = state->scope};
+    const RowStore *known = memo_find(state->worker, &state->memo, &run);
     RowStore rows;
 
+    if (known)
+        return meet_stored(state, frame->batch, frame->row, known);
     row_store_init(&rows, state->scope, state->types, right->columns_count);
     Status st = look_ahead_prepare(state->worker, &state->look_ahead, &run);
     if (st == OK)
         st = query_run_nested(state->worker, &run, &rows);
-
+    if (st == OK)
+        st = memo_keep(state->worker, &state->memo, &rows);
     return st == OK ? meet_stored(state, frame->batch, frame->row, &rows) : st;
 }
 

@@ -263,6 +263,35 @@ static uint32_t advance(ProbeState *state, uint32_t active, bool satisfied_leave
     return count;
 }
 
+/* True if only the build side's rows come out, and equal keys decide which. */
+static bool only_marks_build(const ProbeState *state)
+{
+    const HashJoin *self = state->self;
+
+    return self->mark_build && (self->rest_matched || self->plan->join.type == JOIN_ANTI) &&
+           !state->residual && !self->null_aware && !self->keep_probe && !self->marks;
+}
+
+/* Whoever marks a tuple goes on to the others with its key, so a row that meets a mark is done. */
+static Status mark_chains(ProbeState *state)
+{
+    Status st = OK;
+
+    for (uint32_t active = find_chains(state); active;) {
+        TRY(ctx_check_cancel(state->worker->ctx));
+        uint32_t count = compare_round(state, active);
+        for (uint32_t i = 0; i < count; i++) {
+            uint32_t row = state->candidates[i];
+            state->matched[row] = build_tuple_is_matched(state->current[row]);
+            if (!state->matched[row])
+                build_tuple_set_matched(state->current[row]);
+        }
+        active = state->self->table.is_unique ? 0 : advance(state, active, true);
+    }
+done:
+    return st;
+}
+
 static Status walk_chains(ProbeState *state, const Batch *in)
 {
     Status st = OK;
@@ -418,7 +447,7 @@ Status hash_probe_batch(Worker *worker, Stage *stage, void *arg, const Batch *in
         goto done;
     }
     memset(state->matched, 0, in->rows_count);
-    TRY(walk_chains(state, in));
+    TRY(only_marks_build(state) ? mark_chains(state) : walk_chains(state, in));
     if (self->null_aware)
         TRY(find_unknown(state, in));
     if (self->marks)

@@ -61,10 +61,15 @@ static inline BuildTuple *build_tuple(Tuple tuple)
     return (BuildTuple *)tuple;
 }
 
+static inline bool build_tuple_is_matched(Tuple tuple)
+{
+    return __atomic_load_n(&build_tuple(tuple)->matched, __ATOMIC_RELAXED);
+}
+
 static inline void build_tuple_set_matched(Tuple tuple)
 {
     /* A store would take the cache line from the other probers. */
-    if (!__atomic_load_n(&build_tuple(tuple)->matched, __ATOMIC_RELAXED))
+    if (!build_tuple_is_matched(tuple))
         __atomic_store_n(&build_tuple(tuple)->matched, 1, __ATOMIC_RELAXED);
 }
 

@@ -58,6 +58,9 @@ Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWrite
     if (index_is_inverted(index)) {
         strbuf_reserve(&out->keys.bytes, 1); /* a row may have no entries, but needs an address */
         strbuf_reserve(&out->old_keys.bytes, 1);
+        out->terms = scope_new_array(worker->scope, const TermOps *, count);
+        for (uint32_t i = 0; i < count; i++)
+            out->terms[i] = index_opclass(index, i)->terms;
     }
     for (uint32_t i = 0; i < count; i++) {
         out->column_at[i] = column_position(writer->table, index->columns[i].column);

@@ -27,12 +27,13 @@ static inline Str byte_list_at(const ByteList *list, uint32_t at)
 /* A secondary index. */
 typedef struct IndexWriter {
     const Index *index;
-    uint32_t *column_at;   /* positions in the table, UINT32_MAX: an expression */
-    Eval **exprs;          /* by index column; NULL: a plain column */
-    Eval *predicate;       /* NULL: all rows have an entry */
-    bool touched;          /* UPDATE: a column it reads may change */
-    const Vector **values; /* by index column, of the batch at hand */
-    const Vector *kept;    /* the predicate's, of the batch at hand */
+    uint32_t *column_at;          /* positions in the table, UINT32_MAX: an expression */
+    Eval **exprs;                 /* by index column; NULL: a plain column */
+    Eval *predicate;              /* NULL: all rows have an entry */
+    bool touched;                 /* UPDATE: a column it reads may change */
+    const struct TermOps **terms; /* by column of an inverted index */
+    const Vector **values;        /* by index column, of the batch at hand */
+    const Vector *kept;           /* the predicate's, of the batch at hand */
     ByteList keys, old_keys;
     bool *present, *old_present; /* by row: it has an entry */
     uint32_t present_capacity;

@@ -3,6 +3,7 @@
 // Access paths: what reading a table through each of its keys costs (paths/ finds the bounds), and
 // the choice among them. A conjunct that the bounds say in full is no filter any more.
 #include "catalog/types/collation.h"
+#include "sql/optimise/condition_order.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/paths.h"
 
@@ -249,47 +250,6 @@ void access_add_trials(Optimiser *o, Plan *scan)
     }
 }
 
-/* What a condition costs, roughly, in comparisons of integers. */
-static double condition_cost(const Expr *expr)
-{
-    double cost = 0;
-
-    if (expr->kind == EXPR_SUBQUERY)
-        return expr->subquery.outer_count ? 10000 : 1;
-    if (expr->kind == EXPR_IN)
-        cost = 1;
-    else if (expr->kind == EXPR_FUNC)
-        cost = expr->func.info->cost;
-    for (uint32_t i = 0; i < expr->args_count && (expr->kind != EXPR_IN || i == 0); i++) {
-        cost += condition_cost(expr->args[i]);
-        if (expr->kind == EXPR_FUNC && type_phys(expr->args[i]->type) == PHYS_STRING)
-            cost += 1;
-    }
-    return cost;
-}
-
-/* Cheap ones that keep few rows first. */
-static void sort_filters(Optimiser *o, ExprList *filters)
-{
-    double *ranks = scope_new_array(o->scope, double, filters->count + 1);
-
-    for (uint32_t i = 0; i < filters->count; i++) {
-        if (expr_can_fail(filters->data[i]))
-            return;
-    }
-    for (uint32_t i = 0; i < filters->count; i++) {
-        Expr *filter = filters->data[i];
-        double rank = (selectivity_of(o, filter) - 1) / MAX(condition_cost(filter), 1);
-        uint32_t at = i;
-        for (; at > 0 && ranks[at - 1] > rank; at--) {
-            ranks[at] = ranks[at - 1];
-            filters->data[at] = filters->data[at - 1];
-        }
-        ranks[at] = rank;
-        filters->data[at] = filter;
-    }
-}
-
 void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path)
 {
     ExprList rest = {0};
@@ -307,6 +267,6 @@ void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const Acc
     scan->scan.unique_match = path->unique;
     scan->scan.rows_read = path->rows;
     scan->scan.filters = rest;
-    sort_filters(o, &scan->scan.filters);
+    conditions_sort(o, &scan->scan.filters, scan->scan.is_protected);
     scan->cost = path->cost;
 }

@@ -10,7 +10,9 @@
 #include "types/compare.h"
 
 /* An index is made for selective searches; the executor notices when one is not. */
-#define TERM_SHARE_MAX 0.002
+#define TERM_SHARE_MAX  0.002
+/* A join searches many times, and its result is rarely far larger than its inputs. */
+#define TERM_JOIN_SHARE 0.0002
 
 typedef struct Mapping {
     const Plan *scan;
@@ -207,52 +209,64 @@ typedef struct Indexed {
     uint32_t column;
     const Expr *expr;
 } Indexed;
-typedef ARRAY(Indexed) IndexedList;
+
+typedef struct TermMatch {
+    Optimiser *o;
+    ARRAY(Indexed) indexed;
+    IdSet own;      /* the scan's columns */
+    bool is_joined; /* an operand reads a column of another relation */
+} TermMatch;
 
 static bool is_integer(Oid type)
 {
     return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
 }
 
-static const TermPlan *match_operator(Optimiser *o, const Indexed *indexed, const Expr *call,
-                                      int side)
+static TermPlan *match_operator(TermMatch *m, const Indexed *indexed, const Expr *call, int side)
 {
+    Scope *scope = m->o->scope;
     const OperatorInfo *op = call->func.op;
     const char *name = side == 0 ? op->name : op->commutator;
     const Expr *operand = call->args[!side];
 
     if (name == NULL || op->oid >= OID_USER_MIN ||
+        (call->kind == EXPR_ANY && (side == 1 || call->func.all)) ||
         !expr_equal(uncast(call->args[side]), uncast(indexed->expr)))
         return NULL;
     const OpClass *opclass = index_opclass(indexed->index, indexed->column);
-    IdSet used = idset_of_expr(o->scope, operand);
-    if (!opclass_searches(opclass, name) || !idset_empty(&used) || expr_is_volatile(operand) ||
-        expr_has_subquery(operand) ||
+    IdSet used = idset_of_expr(scope, operand);
+    if (!opclass_searches(opclass, name) || idset_overlaps(&used, &m->own) ||
+        expr_is_volatile(operand) ||
         (opclass->terms == &scalar_terms && op->left != op->right &&
          !(is_integer(op->left) && is_integer(op->right))))
         return NULL;
-    TermPlan *leaf = scope_new(o->scope, TermPlan);
+    TermPlan *leaf = scope_new(scope, TermPlan);
     *leaf = (TermPlan){.index = indexed->index,
                        .column = indexed->column,
                        .op = name,
-                       .operand = expr_copy(o->scope, operand)};
+                       .operand = expr_copy(scope, operand),
+                       .is_array = call->kind == EXPR_ANY,
+                       .may_fail = !idset_empty(&used) || expr_has_subquery(operand)};
+    m->is_joined |= !idset_empty(&used);
     return leaf;
 }
 
-static const TermPlan *match(Optimiser *o, const IndexedList *all, const Expr *condition)
+static TermPlan *match(TermMatch *m, const Expr *condition)
 {
-    const TermPlan *part = NULL;
+    Optimiser *o = m->o;
+    TermPlan *part = NULL;
 
-    if (condition->kind == EXPR_FUNC && condition->func.op && condition->args_count == 2) {
-        for (uint32_t i = 0; i < 2 * all->count && part == NULL; i++)
-            part = match_operator(o, &all->data[i / 2], condition, i % 2);
+    if ((condition->kind == EXPR_FUNC || condition->kind == EXPR_ANY) && condition->func.op &&
+        condition->args_count == 2) {
+        for (uint32_t i = 0; i < 2 * m->indexed.count && part == NULL; i++)
+            part = match_operator(m, &m->indexed.data[i / 2], condition, i % 2);
     }
     if (condition->kind != EXPR_AND && condition->kind != EXPR_OR)
         return part;
     TermPlan *plan = scope_new(o->scope, TermPlan);
     plan->any = condition->kind == EXPR_OR;
     for (uint32_t i = 0; i < condition->args_count; i++) {
-        part = match(o, all, condition->args[i]);
+        part = match(m, condition->args[i]);
         if (part)
             array_push(o->scope, &plan->parts, part);
         else if (plan->any)
@@ -265,7 +279,7 @@ const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList 
                                  double *share)
 {
     const Table *table = scan->scan.table;
-    IndexedList all = {0};
+    TermMatch m = {.o = o};
 
     for (uint32_t i = 0;
          i < table->indexes_count && conjuncts->count && !o->env->planner.as_written; i++) {
@@ -275,9 +289,28 @@ const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList 
         for (uint32_t k = 0; k < index->columns_count; k++) {
             Indexed indexed = {index, k, index_column_expr(o, scan, index, k)};
             if (indexed.expr)
-                array_push(o->scope, &all, indexed);
+                array_push(o->scope, &m.indexed, indexed);
         }
     }
-    *share = TERM_SHARE_MAX;
-    return all.count ? match(o, &all, expr_and(o->scope, conjuncts->data, conjuncts->count)) : NULL;
+    if (m.indexed.count == 0)
+        return NULL;
+    m.own = idset_of_plan(o->scope, scan);
+    const TermPlan *plan = match(&m, expr_and(o->scope, conjuncts->data, conjuncts->count));
+    *share = m.is_joined ? TERM_JOIN_SHARE : TERM_SHARE_MAX;
+    return plan;
+}
+
+bool index_serves_join(Optimiser *o, const Plan *scan, const ExprList *conditions)
+{
+    ExprList all = {0};
+    double share = TERM_SHARE_MAX;
+    bool has_inverted = false;
+
+    for (uint32_t i = 0; i < scan->scan.table->indexes_count; i++)
+        has_inverted |= index_is_inverted(scan->scan.table->indexes[i]);
+    if (!has_inverted)
+        return false;
+    list_append(o->scope, &all, &scan->scan.filters);
+    list_append(o->scope, &all, conditions);
+    return index_plan_terms(o, scan, &all, &share) && share < TERM_SHARE_MAX;
 }

@@ -20,5 +20,7 @@ bool conjuncts_imply(const ExprList *known, const ExprList *wanted);
 /* NULL if no inverted index answers a conjunct. *share: the estimated share of rows found. */
 const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList *conjuncts,
                                  double *share);
+/* True if an inverted index answers one of these conditions with another relation. */
+bool index_serves_join(Optimiser *o, const Plan *scan, const ExprList *conditions);
 
 #endif

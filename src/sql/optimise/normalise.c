@@ -34,6 +34,7 @@ static Expr *own_subquery(void *arg, Expr *expr)
     }
     u64map_put(n->seen, (uintptr_t)plan, plan);
     normalise_plan(n, &expr->subquery.plan);
+    expr->subquery.is_stable = !plan_is_volatile(expr->subquery.plan);
     return expr;
 }
 

@@ -284,17 +284,20 @@ static bool plan_subquery(void *arg, Expr *expr)
 
     if (expr->kind != EXPR_SUBQUERY || nested->status != OK)
         return nested->status == OK;
-    Plan *before = expr->subquery.plan, *known = u64map_get(o->done, (uintptr_t)before);
-    if (known == NULL) {
-        bool exact = expr->subquery.kind != SUBQUERY_EXISTS;
-        if (!exact && !o->env->planner.as_written && !plan_is_volatile(before))
-            expr->subquery.plan = early_first_row(o, before);
-        nested->status = plan_query(o, &expr->subquery.plan, &need, exact);
-        known = expr->subquery.plan;
-        u64map_put(o->done, (uintptr_t)before, known);
-        u64map_put(o->done, (uintptr_t)known, known);
+    Plan *before = expr->subquery.plan;
+    const Expr *known = u64map_get(o->done, (uintptr_t)before);
+    if (known) {
+        expr->subquery.plan = known->subquery.plan;
+        expr->subquery.outer = known->subquery.outer;
+        expr->subquery.outer_count = known->subquery.outer_count;
+        return true;
     }
-    expr->subquery.plan = known;
+    bool exact = expr->subquery.kind != SUBQUERY_EXISTS;
+    if (!exact && !o->env->planner.as_written && !plan_is_volatile(before))
+        expr->subquery.plan = early_first_row(o, before);
+    nested->status = plan_query(o, &expr->subquery.plan, &need, exact);
+    u64map_put(o->done, (uintptr_t)before, expr);
+    u64map_put(o->done, (uintptr_t)expr->subquery.plan, expr);
     subquery_renew_outer(o, expr);
     return true;
 }
@@ -442,6 +445,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     }
     TRY(plan_verify_output(ctx, statement, o.bound, "optimisation"));
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
+    guard_unions(&o, statement->plan);
     unread_mark_columns(scope, statement->plan);
     statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);
     statement->is_short = statement->is_small && !o.distributed;

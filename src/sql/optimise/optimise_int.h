@@ -49,9 +49,9 @@ typedef struct Optimiser {
     U64Map *origins;     /* ColumnId -> ColumnOrigin *: columns that are a table's */
     U64Map *tables;      /* oid -> TableSize * */
     U64Map *ctes;        /* id -> Plan * that is materialised */
-    U64Map *done;        /* plans of subqueries that are planned already */
+    U64Map *done;        /* a subquery's Plan * -> the Expr * that it was planned for */
     U64Map *tried;       /* Expr * -> SampleShare * */
-    U64Map *distributed; /* as `done`; NULL: the statement reaches no shard */
+    U64Map *distributed; /* subqueries' plans; NULL: the statement reaches no shard */
     U64Map *keys;        /* a scan's first ColumnId -> its KeyInfo array */
     U64Map *joins;       /* Plan * -> JoinChoice * */
     U64Map *listed;      /* see list_add_once; NULL until a list is long */
@@ -59,6 +59,7 @@ typedef struct Optimiser {
     IdSet two_valued;    /* marks whose UNKNOWN counts as false */
     uint32_t trials;     /* subtrees planned once more, to compare costs */
     double page_rows;    /* while unnesting: the LIMIT above the node; 0: none */
+    bool has_guards;     /* some partition is pruned at run time */
     const char *broken;  /* the first invariant that a rewrite found broken; NULL: none */
 } Optimiser;
 
@@ -285,5 +286,7 @@ void join_choose_keys(Optimiser *o, Plan *join);
 Plan *prune(Optimiser *o, Plan *plan, const IdSet *need, bool exact);
 /* The node without the partitions that its filters rule out. */
 Plan *prune_partitions(Optimiser *o, Plan *plan);
+/* Gives the unions of a finished plan their guards (partition_hull.c). */
+void guard_unions(Optimiser *o, Plan *plan);
 
 #endif

@@ -3,6 +3,7 @@
 // Orders that keys give for free: carries a wanted order down through the nodes that keep it, to
 // scans and joins. See paths/early.h.
 #include "sql/optimise/paths/early.h"
+#include "sql/plan/partition.h"
 
 #include <math.h>
 
@@ -37,6 +38,16 @@ Goal order_goal_below(Optimiser *o, const Goal *goal, const Plan *plan, const Ex
     return order_goal_within(o, &below, &columns);
 }
 
+Goal order_goal_of_arm(Optimiser *o, const Goal *goal, const Plan *setop, int arm)
+{
+    Plan over = {.columns = setop->columns, .children = {setop->children[arm]}};
+    ExprList exprs = {0};
+
+    for (uint32_t i = 0; i < setop->columns_count; i++)
+        array_push(o->scope, &exprs, plan_column_expr(o->scope, &setop->children[arm]->columns[i]));
+    return order_goal_below(o, goal, &over, &exprs);
+}
+
 Plan *order_rebuild(Optimiser *o, const Plan *plan, Plan *child)
 {
     if (child == NULL)
@@ -54,6 +65,44 @@ double order_stream_cost(const Stream *stream)
     return stream->plan ? estimate_partial_cost(stream->plan, stream->share) : INFINITY;
 }
 
+/* True if the scan reads a range of the goal's first key, in which no other partition has rows. */
+static bool is_ranged_by(const Plan *scan, const Goal *goal)
+{
+    const ScanPartition *level = scan->scan.partition;
+
+    if (level == NULL || level->above || level->key->strategy != PARTITION_RANGE ||
+        level->key->columns_count != 1 || level->partition->is_default ||
+        partition_key_locale(level->key, 0).len || level->keys[0]->kind != EXPR_PARAM ||
+        goal->keys_count == 0)
+        return false;
+    for (uint32_t i = 0; i + scan->scan.with_key < scan->columns_count; i++) {
+        if (expr_is_column(goal->keys[0].expr, scan->columns[i].id))
+            return scan->scan.column_at[i] == level->keys[0]->param.at;
+    }
+    return false;
+}
+
+/* The arms of a union of partitions are in the order of their bounds, and run one after the other.
+ */
+static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    Stream both = {.sorted = goal->keys_count, .share = goal->share};
+    Plan copy = *plan;
+
+    for (int i = 0; i < 2; i++) {
+        Goal below = order_goal_of_arm(o, goal, plan, i);
+        below.spans_partitions = true;
+        Stream arm = order_stream(o, plan->children[i], &below);
+        if (arm.plan == NULL)
+            return (Stream){0};
+        copy.children[i ^ goal->keys[0].descending] = arm.plan;
+        both.sorted = MIN(both.sorted, arm.sorted);
+        both.share = MAX(both.share, arm.share);
+    }
+    both.plan = order_rebuild(o, &copy, copy.children[0]);
+    return both;
+}
+
 Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
 {
     Goal below = *goal;
@@ -61,7 +110,10 @@ Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
     if (paths_are_off(o) || (goal->needs_ties && (goal->keys_count == 0 || goal->needs_all_keys)))
         return (Stream){0};
     if (plan->kind == PLAN_SCAN)
-        return ordered_scan(o, plan, goal);
+        return goal->spans_partitions && !is_ranged_by(plan, goal) ? (Stream){0}
+                                                                   : ordered_scan(o, plan, goal);
+    if (plan->kind == PLAN_SETOP && plan->setop.of_partitions && goal->keys_count)
+        return ordered_union(o, plan, goal);
     if (u64map_get(o->joins, (uintptr_t)plan))
         return ordered_join(o, plan, goal);
     if (plan->kind == PLAN_PROJECT) {

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Derives from a partition's filters a guard: a condition without columns that must hold if the
-// partition has a matching row. A constant false guard removes the scan; others are tested when it
-// starts.
+// Derives from a partition's filters a guard: a condition on parameters and outer rows that must
+// hold if the partition has a matching row. A constant false guard removes the scan; others are
+// tested when it starts.
 #include "sql/optimise/optimise_int.h"
 #include "sql/plan/collation_key.h"
+#include "sql/plan/effects.h"
 #include "sql/plan/partition.h"
 
 typedef struct Pruning {
     Optimiser *o;
     const Plan *scan;
+    IdSet own; /* its columns */
     const ScanPartition *level;
+    bool is_late;
     Expr *key; /* its first column, over the scan's */
 } Pruning;
 
@@ -27,18 +30,24 @@ static Expr *to_scan_column(void *arg, Expr *expr)
     return expr->kind == EXPR_PARAM ? expr_column(p->o->scope, 0, expr->type, "") : expr;
 }
 
-static bool find_varying(void *found, Expr *expr)
+/* A guard is tested before any step has run, so its subqueries cannot read a WITH. */
+static bool find_late_subquery(void *arg, Expr *expr)
 {
-    *(bool *)found |= expr->kind == EXPR_COLUMN || expr->kind == EXPR_SUBQUERY;
+    Pruning *p = arg;
+
+    p->is_late |= expr->kind == EXPR_SUBQUERY && (expr->subquery.outer_count || p->o->cte_next > 1);
     return true;
 }
 
-static bool is_fixed(const Expr *expr)
+/* The same for all rows of the scan. With an outer row, another filter may keep it from failing. */
+static bool is_fixed(const Pruning *p, const Expr *expr)
 {
-    bool varies = expr_is_volatile(expr);
+    IdSet used = idset_of_expr(p->o->scope, expr);
+    Pruning search = *p;
 
-    expr_walk((Expr *)expr, find_varying, &varies);
-    return !varies;
+    expr_walk((Expr *)expr, find_late_subquery, &search);
+    return !expr_is_volatile(expr) && !search.is_late &&
+           (idset_empty(&used) || (!idset_overlaps(&used, &p->own) && !expr_is_partial(expr)));
 }
 
 /* NULL stands for true, also in the result. */
@@ -154,7 +163,7 @@ static Expr *guard_operator(const Pruning *p, ExprKind kind, const OperatorInfo 
                  .args_count = 2,
                  .args = (Expr *[]){left, right}};
 
-    if (op == NULL || !expr_equal(left, in_key_order(p, p->key)) || !is_fixed(right))
+    if (op == NULL || !expr_equal(left, in_key_order(p, p->key)) || !is_fixed(p, right))
         return NULL;
     test.func.op = op;
     test.func.info = op->func;
@@ -185,7 +194,7 @@ static Expr *guard_of(const Pruning *p, const Expr *filter)
         !filter->func.op || filter->func.all)
         return NULL;
     const OperatorInfo *op = filter->func.op;
-    if (filter->kind == EXPR_FUNC && op->commutator && is_fixed(args[0]))
+    if (filter->kind == EXPR_FUNC && op->commutator && is_fixed(p, args[0]))
         return guard_operator(p, EXPR_FUNC, operator_exact(op->commutator, op->right, op->left),
                               args[1], args[0]);
     return guard_operator(p, filter->kind, op, args[0], args[1]);
@@ -193,21 +202,26 @@ static Expr *guard_of(const Pruning *p, const Expr *filter)
 
 static Plan *prune_scan(Optimiser *o, Plan *scan)
 {
-    Pruning p = {.o = o, .scan = scan};
+    Pruning p = {.o = o, .scan = scan, .own = idset_of_plan(o->scope, scan)};
     ExprList guards = {0};
 
+    scan->scan.is_picked = true;
     for (p.level = scan->scan.partition; p.level; p.level = p.level->above) {
+        bool is_point = false;
         p.key = expr_rewrite(o->scope, p.level->keys[0], to_scan_column, &p);
         for (uint32_t i = 0; i < scan->scan.filters.count; i++) {
             Expr *guard = guard_of(&p, scan->scan.filters.data[i]);
+            is_point |= guard && predicate_compare(scan->scan.filters.data[i]) == COMPARE_EQ;
             guard = guard ? sql_fold(o->scope, o->env, guard) : NULL;
             if (guard && guard->kind != EXPR_CONST)
                 array_push(o->scope, &guards, guard);
             else if (guard && (guard->constant.is_null || !guard->constant.boolean))
                 return plan_empty(o->scope, scan);
         }
+        scan->scan.is_picked &= is_point && p.level->key->columns_count == 1;
     }
     scan->scan.guard = junction(o->scope, EXPR_AND, &guards);
+    o->has_guards |= guards.count > 0;
     return scan;
 }
 

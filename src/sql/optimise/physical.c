@@ -3,6 +3,7 @@
 // Physical choices that need no columns' places: how tables are read, LIMIT and ORDER BY as one
 // top-N sort or as a scan in order, aggregation methods.
 #include "sql/optimise/access.h"
+#include "sql/optimise/condition_order.h"
 #include "sql/optimise/duplicates.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/effects.h"
@@ -94,6 +95,13 @@ void physical_plan(Optimiser *o, Plan **slot)
     }
     if (plan->kind == PLAN_SCAN)
         choose_scan(o, plan);
+    /* Policies may have become conditions of these. */
+    if (plan->kind == PLAN_FILTER)
+        conditions_defer_costly(o, &plan->filter.conditions, true);
+    if (plan->kind == PLAN_JOIN) {
+        conditions_defer_costly(o, &plan->join.conditions, true);
+        conditions_defer_costly(o, &plan->join.residual, true);
+    }
     if (plan->kind == PLAN_AGGREGATE) {
         plan->aggregate.method = plan->aggregate.groups.count ? AGG_HASH : AGG_PLAIN;
         drop_needless_distinct(o, plan);

@@ -256,7 +256,8 @@ static bool find_volatile(void *arg, Expr *expr)
 
     if (expr->kind == EXPR_FUNC && expr->func.info->volatility == VOLATILE)
         *found = true;
-    else if (expr->kind == EXPR_SUBQUERY && plan_is_volatile(expr->subquery.plan))
+    else if (expr->kind == EXPR_SUBQUERY && !expr->subquery.is_stable &&
+             plan_is_volatile(expr->subquery.plan))
         *found = true;
     return !*found;
 }

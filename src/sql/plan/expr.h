@@ -95,6 +95,7 @@ struct Expr {
             /* Part of a policy while the past is read: it sees the present, so it is never joined.
              */
             bool reads_present;
+            bool is_stable; /* the optimiser has found that its plan is not volatile */
             Plan *plan;
             ColumnId *outputs; /* the subquery's columns: 1 for SCALAR and ARRAY */
             uint32_t outputs_count;

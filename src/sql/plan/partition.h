@@ -43,6 +43,22 @@ typedef struct PartitionRouting {
     bool has_triggers, has_before_row;
 } PartitionRouting;
 
+/* The nodes that stand between a union of partitions and its arms. Without input they give no rows.
+ */
+static inline bool plan_passes_guard(const Plan *plan)
+{
+    return plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER || plan->kind == PLAN_SORT ||
+           plan->kind == PLAN_LIMIT;
+}
+
+/* The first node below those. */
+static inline const Plan *plan_guarded(const Plan *plan)
+{
+    while (plan_passes_guard(plan))
+        plan = plan->children[0];
+    return plan;
+}
+
 /* The key of a partition's row, as its partitioned table gives it. */
 static inline Str partition_join_key(Scope *scope, RelationId relation, Str key)
 {

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "sql/plan/published.h"
 #include "sql/plan/recheck.h"
+#include "sql/plan/term_plan.h"
 
 typedef void (*VisitExpr)(void *arg, Expr **expr);
 
@@ -53,6 +54,21 @@ void plan_each_bound(ScanPlan *scan, VisitExpr visit, void *arg)
         key_bounds_each_expr(&scan->branches.data[i].bounds, visit, arg);
         each_one(&scan->branches.data[i].matches_all, visit, arg);
     }
+}
+
+static void each_operand(TermPlan *terms, VisitExpr visit, void *arg)
+{
+    each_one(&terms->operand, visit, arg);
+    for (uint32_t i = 0; i < terms->parts.count; i++)
+        each_operand(terms->parts.data[i], visit, arg);
+}
+
+/* What else is evaluated before the scan begins: its guard, and the operands of its terms. */
+void plan_each_guard(ScanPlan *scan, VisitExpr visit, void *arg)
+{
+    each_one(&scan->guard, visit, arg);
+    if (scan->terms)
+        each_operand((TermPlan *)scan->terms, visit, arg);
 }
 
 static void each_of_join(JoinPlan *join, VisitExpr visit, void *arg)
@@ -112,6 +128,7 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
     case PLAN_SCAN:
         each_in_list(&plan->scan.filters, visit, arg);
         plan_each_bound(&plan->scan, visit, arg);
+        plan_each_guard(&plan->scan, visit, arg);
         break;
     case PLAN_VIRTUAL:
         each_in_list(&plan->virtual_table.filters, visit, arg);

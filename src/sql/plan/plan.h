@@ -37,7 +37,8 @@ typedef struct ScanPlan {
     double rows_read;   /* estimate: within the bounds, whether they pass the filters or not */
     const struct TermPlan *terms;          /* of a scan without bounds (term_plan.h); may be NULL */
     const struct ScanPartition *partition; /* set when reached through a partitioned table */
-    Expr *guard;       /* without columns; unless it is true, the scan is skipped */
+    Expr *guard;       /* without own columns; unless it is true, the scan is skipped */
+    bool is_picked;    /* the guard holds for at most one partition of the table */
     bool is_ordered;   /* a node above relies on the order of its rows */
     bool stops_early;  /* a LIMIT above is expected to need few rows: one thread reads them */
     bool index_only;   /* the columns are decoded from the index entries */
@@ -201,7 +202,9 @@ struct Plan {
         struct {
             SetOp op;
             bool of_partitions;
-        } setop; /* columns match by position */
+            bool picks_one; /* the guards of its partitions hold for at most one */
+            Expr *guard;    /* follows from each of theirs; may be NULL */
+        } setop;            /* columns match by position */
         struct {
             uint32_t id;
             const char *name; /* for EXPLAIN */
@@ -279,6 +282,7 @@ void plan_outer_columns(Scope *scope, const Plan *plan, ColumnList *out);
 /* Calls visit for each expression the node itself holds (not its children's, not inside nested
    subqueries' plans); visit may replace it. */
 void plan_each_expr(Plan *plan, void (*visit)(void *arg, Expr **expr), void *arg);
+void plan_each_guard(ScanPlan *scan, void (*visit)(void *arg, Expr **expr), void *arg);
 void plan_each_bound(ScanPlan *scan, void (*visit)(void *arg, Expr **expr), void *arg);
 /* Gives every EXPR_COLUMN its slot (in a private copy of the expression) and every node, with those
    of subqueries, its id; returns their number in *nodes_count (may be NULL).

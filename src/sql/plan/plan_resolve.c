@@ -141,6 +141,8 @@ static void resolve_scan(Resolver *r, Plan *plan, const Visible *index)
     resolve_list(r, &plan->scan.filters, view_of(plan));
     r->view = index ? *index : (Visible){0};
     plan_each_bound(&plan->scan, resolve_expr, r);
+    r->view = (Visible){0};
+    plan_each_guard(&plan->scan, resolve_expr, r);
 }
 
 static PlanColumn *conflict_columns(Resolver *r, const Table *table, const ColumnId *ids)

@@ -40,6 +40,7 @@ typedef struct AggregateStep {
     Expr *call; /* NULL: there is none */
     bool strict;
     struct Scalar *compiled;
+    struct CellChange *change; /* if the call appends its argument to the state; else NULL */
 } AggregateStep;
 
 /* Expr.agg.info points at `info`, whose is_routine is set. */

@@ -13,10 +13,12 @@ typedef struct TermPlan {
     const Index *index;
     uint32_t column;
     const char *op;
-    const Expr *operand; /* reads no column */
+    Expr *operand; /* reads no column of the scan */
+    bool is_array; /* `op` ANY (operand) */
+    bool may_fail; /* the filters decide whether an error of the operand is raised */
     /* Otherwise all of the parts, or any. */
     bool any;
-    ARRAY(const struct TermPlan *) parts;
+    ARRAY(struct TermPlan *) parts;
 } TermPlan;
 
 #endif

@@ -52,6 +52,7 @@ static void add_plan(PlanTraits *traits, const Plan *plan)
     traits->has_table |= plan->kind == PLAN_SCAN || plan->kind == PLAN_MODIFY;
     traits->has_virtual_table |= plan->kind == PLAN_VIRTUAL;
     traits->is_recursive |= plan->kind == PLAN_RECURSIVE;
+    traits->reads_cte |= plan->kind == PLAN_CTE_REF;
     plan_each_expr((Plan *)plan, add_expr, traits);
     add_plan(traits, plan->children[0]);
     add_plan(traits, plan->children[1]);

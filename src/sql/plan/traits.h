@@ -9,7 +9,7 @@
 
 typedef struct PlanTraits {
     bool has_placement[ON_CLIENT_NODE + 1];
-    bool has_table, has_virtual_table, is_recursive;
+    bool has_table, has_virtual_table, is_recursive, reads_cte;
     /* Something in it changes state or asks the session, which belongs to one thread. */
     bool needs_session_thread;
 } PlanTraits;

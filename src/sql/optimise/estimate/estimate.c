@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "foreign/foreign.h"
 #include "sql/optimise/access.h"
+#include "sql/plan/partition.h"
 #include "storage/parquet/set.h"
 #include "types/array.h"
 
@@ -155,10 +156,24 @@ static void estimate_distinct(Optimiser *o, Plan *plan)
     plan->cost = child->cost + child->rows_estimate * COST_GROUP_ROW;
 }
 
+static bool is_picked(const Plan *arm)
+{
+    arm = plan_guarded(arm);
+    return arm->kind == PLAN_SCAN ? arm->scan.is_picked
+                                  : arm->kind == PLAN_SETOP && arm->setop.picks_one;
+}
+
 static void estimate_setop(Plan *plan)
 {
     double left = plan->children[0]->rows_estimate, right = plan->children[1]->rows_estimate;
 
+    plan->setop.picks_one =
+        plan->setop.of_partitions && is_picked(plan->children[0]) && is_picked(plan->children[1]);
+    if (plan->setop.picks_one) {
+        plan->cost = MAX(plan->children[0]->cost, plan->children[1]->cost) + COST_LOOKUP;
+        plan->rows_estimate = MAX(left, right);
+        return;
+    }
     plan->cost = plan->children[0]->cost + plan->children[1]->cost;
     if (plan->setop.op != SETOP_UNION_ALL)
         plan->cost += (left + right) * COST_GROUP_ROW;
@@ -237,6 +252,8 @@ static double startup_cost(const Plan *plan)
     case PLAN_PROJECT_SET:
     case PLAN_LIMIT:
     case PLAN_LOCK_ROWS: return startup_cost(plan->children[0]);
+    case PLAN_SETOP:
+        return plan->setop.of_partitions ? startup_cost(plan->children[0]) : plan->cost;
     case PLAN_JOIN: break;
     default: return plan->children[0] ? plan->cost : 0;
     }

@@ -9,6 +9,7 @@
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/probe.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/partition.h"
 
 #include <math.h>
 
@@ -121,10 +122,7 @@ static Plan *cut_union(Optimiser *o, const Plan *plan, const Goal *goal)
     Plan both = *plan;
 
     for (int i = 0; i < 2; i++) {
-        Plan over = {.columns = plan->columns, .children = {plan->children[i]}};
-        ExprList exprs = column_exprs(o, plan->children[i]);
-        exprs.count = plan->columns_count;
-        Goal below = order_goal_below(o, goal, &over, &exprs);
+        Goal below = order_goal_of_arm(o, goal, plan, i);
         if (plan->setop.op == SETOP_UNION)
             below.needs_ties = below.counts_groups = true;
         both.children[i] = cheaper(plan->children[i], cut(o, plan->children[i], &below));
@@ -218,7 +216,7 @@ static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal)
     own.share = MIN(
         MAX(goal->counts_groups ? goal->share : 0, goal->rows / MAX(plan->rows_estimate, 1)), 1);
     Plan *best = cut_below(o, plan, &own);
-    if (plan->kind != PLAN_PROJECT)
+    if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_SETOP)
         best = cheaper(best, cut_stream(o, plan, &own));
     return cheaper(best, cut_by_sort(o, plan, &own));
 }
@@ -289,7 +287,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         *slot = stream.plan;
         cost = streamed;
     }
-    if (!goal.limit || !goal.keys_count || cost < COST_TRIVIAL || plan_is_volatile(plan))
+    bool appends = *slot != plan && plan_guarded(*slot)->kind == PLAN_SETOP;
+    if (!goal.limit || !goal.keys_count || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
         return cost;
     IdSet columns = idset_of_plan(o->scope, input);
     goal = order_goal_within(o, &goal, &columns);

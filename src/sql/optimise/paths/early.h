@@ -14,9 +14,10 @@
 typedef struct Goal {
     const SortKey *keys; /* over the plan's columns */
     uint32_t keys_count;
-    bool needs_ties;     /* rows with the same keys as a wanted one are wanted too */
-    bool counts_groups;  /* `rows` counts distinct keys; implies needs_ties */
-    bool needs_all_keys; /* an order by the first keys only is of no use */
+    bool needs_ties;       /* rows with the same keys as a wanted one are wanted too */
+    bool counts_groups;    /* `rows` counts distinct keys; implies needs_ties */
+    bool needs_all_keys;   /* an order by the first keys only is of no use */
+    bool spans_partitions; /* of an arm of a union: the first key must order the partitions */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
@@ -37,6 +38,8 @@ double order_stream_cost(const Stream *stream);
 Goal order_goal_below(Optimiser *o, const Goal *goal, const Plan *plan, const ExprList *exprs);
 /* The goal with only its leading keys that are over these columns. */
 Goal order_goal_within(Optimiser *o, const Goal *goal, const IdSet *columns);
+/* The same for one arm of a set operation. */
+Goal order_goal_of_arm(Optimiser *o, const Goal *goal, const Plan *setop, int arm);
 /* A copy of the node over another first child, with new estimates. */
 Plan *order_rebuild(Optimiser *o, const Plan *plan, Plan *child);
 /* Removes a sort if its input is cheaper to read in order. */

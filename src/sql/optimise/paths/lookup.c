@@ -3,6 +3,7 @@
 // Joins that work row by row. A table is looked up through its indexes. Any other relation, such as
 // the aggregate that unnesting makes of a subquery, is planned again as a probe. See join_order.h.
 #include "sql/optimise/access.h"
+#include "sql/optimise/index_match.h"
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/probe.h"
@@ -12,7 +13,8 @@
    counts more, and one run must be much cheaper than computing the whole relation. */
 #define PROBE_RISK     2.0
 #define PROBE_GAIN_MIN 10.0
-#define SEMI_ROWS      4.0 /* read before the first match */
+#define SEMI_ROWS      4.0  /* read before the first match */
+#define MISS_SHARE     0.25 /* of outer rows, which have no match at all */
 
 typedef struct Probe {
     struct Probe *next;
@@ -109,6 +111,27 @@ static bool are_same(const ExprList *a, const ExprList *b)
     return same;
 }
 
+/* Of the sources that no outer value narrows. A probe that finds nothing reads them to their end.
+ */
+static double unbounded_cost(Optimiser *o, const Plan *plan)
+{
+    AccessPath path;
+
+    if (plan == NULL || plan->kind == PLAN_LIMIT)
+        return 0;
+    if (plan->kind == PLAN_CTE_REF)
+        return plan->cost;
+    if (plan->kind != PLAN_SCAN) {
+        double left = unbounded_cost(o, plan->children[0]),
+               right = unbounded_cost(o, plan->children[1]);
+        return plan->kind == PLAN_SETOP && plan->setop.picks_one ? MAX(left, right) : left + right;
+    }
+    if (plan->scan.method != SCAN_METHOD_NONE)
+        return 0;
+    access_choose(o, plan, &plan->scan.filters, &path);
+    return path.method == SCAN_FULL && !path.terms && !path.branches.count ? plan->cost : 0;
+}
+
 static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
 {
     ExprList all = {0};
@@ -120,7 +143,9 @@ static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
     Probe *probe = scope_new(o->scope, Probe);
     *probe = (Probe){.next = rel->probes, .conditions = *conditions};
     rel->probes = probe;
-    for (uint32_t i = 0; i < conditions->count; i++) {
+    /* A scan's only condition meets the same pairs of rows as in a join, after the filters. */
+    bool is_alone = conditions->count == 1 && rel->plan->kind == PLAN_SCAN;
+    for (uint32_t i = 0; !is_alone && i < conditions->count; i++) {
         if (expr_is_partial(conditions->data[i]))
             return NULL;
     }
@@ -130,6 +155,9 @@ static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
     if (probe_is_possible(logical))
         probe->plan = probe_plan(
             o, needs_one_match(rel->op) ? early_first_row(o, logical) : logical, &(ExprList){0});
+    if (probe->plan && probe->plan->kind == PLAN_LIMIT && needs_one_match(rel->op))
+        probe->plan->cost =
+            MAX(probe->plan->cost, MISS_SHARE * unbounded_cost(o, probe->plan->children[0]));
     return probe->plan;
 }
 
@@ -152,10 +180,13 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
         graph_offer(best, node);
         return;
     }
+    bool is_scan = rel->plan->kind == PLAN_SCAN;
+    bool has_terms = is_scan && index_serves_join(o, rel->plan, &conditions);
     /* Without a rival, as when the order must be kept, any probe will do. */
-    double cost_max = best->left && !paths_are_forced(o) ? rel->cost / PROBE_GAIN_MIN : best->cost;
-    if (rel->logical == NULL || (best->left && rel->plan->kind == PLAN_SCAN) ||
-        cost_max < COST_NESTED_RUN ||
+    double cost_max =
+        best->left && !has_terms && !paths_are_forced(o) ? rel->cost / PROBE_GAIN_MIN : best->cost;
+    if (rel->logical == NULL || (best->left && is_scan && !has_terms) ||
+        cost_max < COST_NESTED_RUN || best->cost < probe_planning_cost(rel->logical) ||
         left->cost + left->rows * COST_NESTED_RUN * PROBE_RISK >= best->cost)
         return;
     node.method = JOIN_NESTED_LOOP;

@@ -7,6 +7,7 @@
 #define TRIALS_MAX      48 /* trials nest, so their number could grow exponentially */
 #define NODES_MAX       64
 #define COST_ROUND_TRIP 200.0
+#define COST_PLAN_ARM   10.0
 
 /* An uncorrelated subquery would run again with every probe. */
 static bool find_repeated(void *found, Expr *expr)
@@ -31,6 +32,8 @@ static bool is_repeatable(const Plan *plan, uint32_t *nodes)
         plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE || plan->kind == PLAN_FUNCTION ||
         plan->kind == PLAN_PROJECT_SET || (plan->kind == PLAN_VIRTUAL && !plan->virtual_table.view))
         return false;
+    if (plan->kind == PLAN_SETOP && plan->setop.of_partitions) /* its arms are alike */
+        return is_repeatable(plan->children[0], nodes);
     plan_each_expr((Plan *)plan, check_expr, &found);
     return !found && is_repeatable(plan->children[0], nodes) &&
            is_repeatable(plan->children[1], nodes);
@@ -51,6 +54,15 @@ Plan *probe_plan(Optimiser *o, const Plan *logical, const ExprList *conditions)
         return plan;
     error_clear(o->ctx);
     return NULL;
+}
+
+double probe_planning_cost(const Plan *logical)
+{
+    if (logical == NULL)
+        return 0;
+    bool is_arm = logical->kind == PLAN_SCAN && logical->scan.partition;
+    return (is_arm ? COST_PLAN_ARM : 0) + probe_planning_cost(logical->children[0]) +
+           probe_planning_cost(logical->children[1]);
 }
 
 static double remote_cost(const Plan *plan)

@@ -11,6 +11,8 @@
 bool probe_is_possible(const Plan *plan);
 /* Optimises a copy of the plan with the conditions. NULL once the statement has had many trials. */
 Plan *probe_plan(Optimiser *o, const Plan *logical, const ExprList *conditions);
+/* Of probe_plan itself, where that matters: for the partitions of a table. */
+double probe_planning_cost(const Plan *logical);
 /* Of one run of such a plan. */
 double probe_cost(const Plan *plan);
 
