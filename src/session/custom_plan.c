@@ -54,15 +54,34 @@ static bool add_subquery(void *cost, Expr *expr)
     return true;
 }
 
-static bool is_due(Prepared *prepared)
+static int64_t cache_mode(const Session *session)
 {
-    double cost = prepared->plan.is_short ? 0 : total_cost(prepared->plan.plan);
+    return settings_int(session->settings, SETTING_PLAN_CACHE_MODE);
+}
 
-    if (prepared->plan.tables_count < PARTITIONS_MIN &&
-        (cost < GENERIC_COST_MIN || adapts_itself(prepared->plan.plan)))
+CustomPlanning custom_plan_assess(const PlannedStatement *generic)
+{
+    double cost = generic->is_short ? 0 : total_cost(generic->plan);
+
+    return (CustomPlanning){cost, cost >= GENERIC_COST_MIN && !adapts_itself(generic->plan)};
+}
+
+bool custom_plan_is_due(const Session *session, CustomPlanning planning, uint32_t *misses)
+{
+    if (cache_mode(session) != CACHE_MODE_AUTO)
+        return cache_mode(session) == CACHE_MODE_CUSTOM;
+    if (!planning.may_gain)
         return false;
-    uint32_t misses = prepared->custom_misses++;
-    return misses < MISSES_MAX || misses % RETRY_RUNS == 0 || cost > GENERIC_COST_ALWAYS;
+    uint32_t before = (*misses)++;
+    return before < MISSES_MAX || before % RETRY_RUNS == 0 ||
+           planning.generic_cost > GENERIC_COST_ALWAYS;
+}
+
+bool custom_plan_pays(const Session *session, const PlannedStatement *custom,
+                      const PlannedStatement *generic)
+{
+    return cache_mode(session) == CACHE_MODE_CUSTOM ||
+           total_cost(custom->plan) * GAIN_MIN < total_cost(generic->plan);
 }
 
 Status custom_plan_try(Session *session, Run *run)
@@ -76,8 +95,10 @@ Status custom_plan_try(Session *session, Run *run)
         (run->portal && (run->portal->rows || run->portal->done)))
         return OK;
     uint32_t misses = prepared->custom_misses;
-    int64_t mode = settings_int(session->settings, SETTING_PLAN_CACHE_MODE);
-    if (mode == CACHE_MODE_GENERIC || (mode == CACHE_MODE_AUTO && !is_due(prepared)))
+    CustomPlanning planning = custom_plan_assess(&prepared->plan);
+    /* Unlike a routine's statement, it usually has to lock its tables for each run. */
+    planning.may_gain |= prepared->plan.tables_count >= PARTITIONS_MIN;
+    if (!custom_plan_is_due(session, planning, &prepared->custom_misses))
         return OK;
     for (uint32_t i = 0; i < run->params_count; i++) {
         if (datum_stalls_loop(&run->params[i]))
@@ -92,9 +113,8 @@ Status custom_plan_try(Session *session, Run *run)
     Status st = sql_bind(&session->ctx, plan->scope, &env, prepared->statement->body, plan);
     if (st == OK &&
         sql_optimise(&session->ctx, plan->scope, &env, session->node->storage, plan) == OK)
-        run->has_plan = mode == CACHE_MODE_CUSTOM ||
-                        plan->tables_count * GAIN_MIN < prepared->plan.tables_count ||
-                        total_cost(plan->plan) * GAIN_MIN < total_cost(prepared->plan.plan);
+        run->has_plan = plan->tables_count * GAIN_MIN < prepared->plan.tables_count ||
+                        custom_plan_pays(session, plan, &prepared->plan);
     error_clear(&session->ctx); /* the prepared plan serves then */
     if (run->has_plan)
         prepared->custom_misses = 0;

@@ -7,12 +7,12 @@
 #include "types/array.h"
 
 #include "base/hash.h"
+#include "types/array_editor.h"
 #include "types/compare.h"
 #include "types/ops.h"
 
 #define HEADER_BYTES 12
 #define FLAG_NULLS   1
-#define BYTES_MAX    ((size_t)1 << 30)
 
 static uint32_t get_u32(const uint8_t *bytes)
 {
@@ -232,6 +232,26 @@ static void pack_elements(uint8_t *at, const Datum *elements, uint32_t count, ui
     put_u32(at, offset);
 }
 
+size_t array_header_bytes(int32_t dimensions)
+{
+    return HEADER_BYTES + 8 * (size_t)dimensions;
+}
+
+uint8_t *array_put_header(uint8_t *at, const ArrayView *array, bool has_nulls)
+{
+    at = put_u32(at, array->element.oid);
+    *at++ = (uint8_t)array->dimensions;
+    *at++ = has_nulls ? FLAG_NULLS : 0;
+    *at++ = (uint8_t)array->width;
+    *at++ = 0;
+    at = put_u32(at, array->count);
+    for (int i = 0; i < array->dimensions; i++) {
+        at = put_u32(at, (uint32_t)array->lengths[i]);
+        at = put_u32(at, (uint32_t)array->lower[i]);
+    }
+    return at;
+}
+
 Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *shape,
                   const Datum *elements, StrView *out)
 {
@@ -253,7 +273,7 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
         if (datum_payload(&elements[i]))
             width = 0;
     }
-    size_t bytes = HEADER_BYTES + 8 * (size_t)shape->dimensions;
+    size_t bytes = array_header_bytes(shape->dimensions);
     bytes += width ? count * width : (count + 1) * 4;
     for (uint64_t i = 0; i < count; i++) {
         if (i % 65536 == 65535)
@@ -263,23 +283,19 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
             bytes += variable_bytes(&elements[i]).len;
     }
     bytes += nulls ? (count + 7) / 8 : 0;
-    if (bytes > BYTES_MAX)
+    if (bytes > ARRAY_BYTES_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "array size exceeds the maximum allowed (%d)",
-             (int)BYTES_MAX);
+             (int)ARRAY_BYTES_MAX);
     if (count > BATCH_ROWS_MAX)
         TRY(ctx_check_cancel(ctx));
     TRY(scope_alloc_data(ctx, scope, bytes, &start));
-    uint8_t *at = put_u32(start, element.oid);
-    *at++ = (uint8_t)shape->dimensions;
-    *at++ = nulls ? FLAG_NULLS : 0;
-    *at++ = (uint8_t)width;
-    *at++ = 0;
-    at = put_u32(at, (uint32_t)count);
-    for (int i = 0; i < shape->dimensions; i++) {
-        at = put_u32(at, (uint32_t)shape->lengths[i]);
-        at = put_u32(at, (uint32_t)shape->lower[i]);
-    }
-    pack_elements(at, elements, (uint32_t)count, width, nulls);
+    ArrayView view = {.element = element,
+                      .dimensions = shape->dimensions,
+                      .count = (uint32_t)count,
+                      .width = width};
+    memcpy(view.lengths, shape->lengths, sizeof view.lengths);
+    memcpy(view.lower, shape->lower, sizeof view.lower);
+    pack_elements(array_put_header(start, &view, nulls), elements, view.count, width, nulls);
     *out = strview_make(start, bytes);
 done:
     return st;

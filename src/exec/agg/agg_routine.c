@@ -4,7 +4,7 @@
 // PostgreSQL's rules for strict functions and missing initial values.
 #include "exec/agg/agg_routine.h"
 
-#include "exec/eval/scalar.h"
+#include "exec/eval/cell_change.h"
 #include "sql/plan/routine_call.h"
 #include "types/cast.h"
 
@@ -25,17 +25,28 @@ static Datum current(const RoutineAggregate *agg, const State *state)
     return state->started ? state->cell.value : agg->initial;
 }
 
+static void compile(const RoutineAggregate *agg, AggregateStep *step)
+{
+    ExprList operands;
+
+    step->compiled = scalar_compile(agg->scope, step->call);
+    step->change = cell_change_new(agg->scope, step->call, 0, &operands);
+    if (step->change && (operands.count != 1 || operands.data[0]->kind != EXPR_PARAM ||
+                         operands.data[0]->param.at != 1))
+        step->change = NULL;
+}
+
 static Status run_step(AggCall *call, AggregateStep *step, Scope *scope, const Datum *args,
                        Datum *out)
 {
     const RoutineAggregate *agg = (const RoutineAggregate *)call->agg;
     const Datum *params[STEP_ARGS_MAX];
-    ScalarEnv env = {call->ctx, scope, call->io, agg->session, params, STEP_ARGS_MAX};
+    ScalarEnv env = {call->ctx, scope, call->io, agg->session, params, STEP_ARGS_MAX, NULL};
 
     for (size_t i = 0; i < STEP_ARGS_MAX; i++)
         params[i] = &args[i];
     if (step->compiled == NULL)
-        step->compiled = scalar_compile(agg->scope, step->call);
+        compile(agg, step);
     return scalar_run(&env, step->compiled, out);
 }
 
@@ -51,13 +62,22 @@ static Status keep(AggCall *call, State *state, const Datum *value)
 static Status advance(AggCall *call, AggregateStep *step, Scope *scratch, Datum *args, State *state)
 {
     Status st = OK;
+    const RoutineAggregate *agg = (const RoutineAggregate *)call->agg;
+    CellTarget target = {.cell = &state->cell, .scope = call->scope};
     Datum next = args[1];
 
-    args[0] = current((const RoutineAggregate *)call->agg, state);
     for (size_t i = 1; step->strict && i < STEP_ARGS_MAX; i++) {
         if (args[i].is_null)
             return OK;
     }
+    if (step->change && state->started && !call->states_are_copied) {
+        ScalarEnv env = {
+            .ctx = call->ctx, .scope = scratch, .io = call->io, .session = agg->session};
+        TRY(cell_change_apply(&env, step->change, &args[1], &target, &next));
+        return target.is_changed ? OK : keep(call, state, &next);
+    }
+    TRY(scalar_cell_refresh(call->ctx, &state->cell));
+    args[0] = current(agg, state);
     if (step->strict && args[0].is_null && !state->started)
         TRY(cast_datum(call->ctx, scratch, &args[1], args[0].type, false, call->io, &next));
     else
@@ -93,11 +113,12 @@ done:
 static Status combine(AggCall *call, void *into, const void *from)
 {
     RoutineAggregate *agg = (RoutineAggregate *)call->agg;
-    const State *other = from;
-    Datum values[STEP_ARGS_MAX] = {[1] = other->cell.value};
+    State other = *(const State *)from;
+    Status st = scalar_cell_refresh(call->ctx, &other.cell);
+    Datum values[STEP_ARGS_MAX] = {[1] = other.cell.value};
 
-    if (!other->started)
-        return OK;
+    if (st != OK || !other.started)
+        return st;
     if (!((State *)into)->started)
         return keep(call, into, &values[1]);
     if (agg->combine.call == NULL)
@@ -115,6 +136,7 @@ static Status finish(AggCall *call, void *const *states, uint32_t count, Vector 
     for (uint32_t i = 0; i < agg->info.args_count; i++)
         values[i + 1] = datum_null(sql_type(agg->info.args[i]));
     for (uint32_t i = 0; i < count; i++) {
+        TRY(scalar_cell_refresh(call->ctx, &((State *)states[i])->cell));
         Datum result = values[0] = current(agg, states[i]);
         if (agg->final.call)
             TRY(run_step(call, &agg->final, call->scope, values, &result));

@@ -4,9 +4,17 @@
 // vectors on the stack, and the remaining node kinds go to the vectorized evaluator. See scalar.h.
 #include "exec/eval/scalar.h"
 
+#include "types/array_editor.h"
 #include "types/cast.h"
 
 #define STACK_ARGS_MAX 6
+
+enum {
+    ARRAY_LOWER_FUNC_OID = 2091,
+    ARRAY_UPPER_FUNC_OID = 2092,
+    ARRAY_LENGTH_FUNC_OID = 2176,
+    CARDINALITY_FUNC_OID = 3179
+};
 
 typedef enum IntegerOp {
     ADD,
@@ -41,10 +49,34 @@ static Status run_const(const ScalarEnv *env UNUSED, Scalar *self, Datum *out)
     return OK;
 }
 
+static ArrayEditor *editor_of(const ScalarEnv *env, const Expr *expr)
+{
+    return env->editors && expr->kind == EXPR_PARAM ? env->editors[expr->param.at] : NULL;
+}
+
 static Status run_param(const ScalarEnv *env, Scalar *self, Datum *out)
 {
+    ArrayEditor *editor = editor_of(env, self->expr);
+
     *out = *env->params[self->expr->param.at];
-    return OK;
+    return editor ? array_editor_read(env->ctx, editor, &out->string) : OK;
+}
+
+typedef struct EditedParams {
+    const ScalarEnv *env;
+    Datum *params;
+    Status status;
+} EditedParams;
+
+static bool read_edited(void *arg, Expr *expr)
+{
+    EditedParams *edited = arg;
+    ArrayEditor *editor = editor_of(edited->env, expr);
+
+    if (editor && edited->status == OK)
+        edited->status =
+            array_editor_read(edited->env->ctx, editor, &edited->params[expr->param.at].string);
+    return true;
 }
 
 static Status run_vectorized(const ScalarEnv *env, Scalar *self, Datum *out)
@@ -60,6 +92,10 @@ static Status run_vectorized(const ScalarEnv *env, Scalar *self, Datum *out)
 
     for (uint32_t i = 0; i < env->params_count; i++)
         params[i] = *env->params[i];
+    EditedParams edited = {env, params, OK};
+    if (env->editors)
+        expr_walk((Expr *)self->expr, read_edited, &edited);
+    TRY(edited.status);
     TRY(exec_eval(env->ctx, env->scope, self->expr, &exec, NULL, &result));
     *out = datum_from_vector(&result, 0);
 done:
@@ -173,6 +209,64 @@ done:
     return st;
 }
 
+static Status run_subscript(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    const ArrayEditor *editor = editor_of(env, self->expr->args[0]);
+    Datum array = {0}, subscript;
+    ArrayView view = {0};
+    int64_t at = 0;
+
+    if (editor == NULL)
+        TRY(scalar_run(env, self->args[0], &array));
+    if (editor == NULL && !array.is_null)
+        array_view(datum_str(&array), &view);
+    ArrayShape shape = editor ? *array_editor_shape(editor) : array_shape(&view);
+    bool exists = (uint32_t)shape.dimensions == self->expr->args_count - 1;
+    for (uint32_t d = 0; d + 1 < self->expr->args_count; d++) {
+        TRY(scalar_run(env, self->args[d + 1], &subscript));
+        int64_t place =
+            exists && !subscript.is_null ? (int64_t)subscript.int32 - shape.lower[d] : -1;
+        exists = place >= 0 && place < shape.lengths[d];
+        at = exists ? at * shape.lengths[d] + place : 0;
+    }
+    if (exists)
+        *out = editor ? array_editor_get(editor, (uint32_t)at) : array_get(&view, (uint32_t)at);
+    if (!exists || out->is_null)
+        *out = datum_null(self->expr->type);
+    out->type = self->expr->type;
+done:
+    return st;
+}
+
+/* The functions that read only an array's shape need not have an edited array made compact. */
+static Status run_shape_func(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    const ArrayEditor *editor = editor_of(env, self->expr->args[0]);
+    Oid func = self->expr->func.info->oid;
+    Datum dimension;
+
+    if (editor == NULL)
+        return run_func(env, self, out);
+    *out = (Datum){.type = self->expr->type, .int32 = (int32_t)array_editor_count(editor)};
+    if (func == CARDINALITY_FUNC_OID)
+        return OK;
+    const ArrayShape *shape = array_editor_shape(editor);
+    TRY(scalar_run(env, self->args[1], &dimension));
+    if (dimension.is_null || dimension.int32 < 1 || dimension.int32 > shape->dimensions) {
+        *out = datum_null(self->expr->type);
+        return OK;
+    }
+    int32_t lower = shape->lower[dimension.int32 - 1], length = shape->lengths[dimension.int32 - 1];
+    if (func == ARRAY_UPPER_FUNC_OID)
+        out->int32 = lower + (length - 1);
+    else
+        out->int32 = func == ARRAY_LOWER_FUNC_OID ? lower : length;
+done:
+    return st;
+}
+
 static Status run_cast(const ScalarEnv *env, Scalar *self, Datum *out)
 {
     Status st = OK;
@@ -273,7 +367,10 @@ static void choose_func(Scalar *self)
 
     if (expr->func.info->kernel == NULL || expr->args_count > STACK_ARGS_MAX)
         return;
-    self->run = run_func;
+    Oid oid = expr->func.info->oid;
+    bool reads_shape = oid == ARRAY_LOWER_FUNC_OID || oid == ARRAY_UPPER_FUNC_OID ||
+                       oid == ARRAY_LENGTH_FUNC_OID || oid == CARDINALITY_FUNC_OID;
+    self->run = reads_shape ? run_shape_func : run_func;
     /* A compiled constant pattern is worth keeping; other state could grow with every call. */
     self->keeps_state = expr->func.info->volatility == IMMUTABLE && !expr->func.info->is_routine &&
                         expr->args_count > 1;
@@ -286,6 +383,15 @@ static void choose_func(Scalar *self)
         self->op++;
     if (self->op != NO_INTEGER_OP)
         self->run = run_integer;
+}
+
+static bool has_int4_subscripts(const Expr *expr)
+{
+    for (uint32_t i = 1; i < expr->args_count; i++) {
+        if (expr->args[i]->type.oid != OID_INT4)
+            return false;
+    }
+    return expr->args_count > 1;
 }
 
 Scalar *scalar_compile(Scope *scope, const Expr *expr)
@@ -301,6 +407,9 @@ Scalar *scalar_compile(Scope *scope, const Expr *expr)
     case EXPR_PARAM: self->run = run_param; break;
     case EXPR_FUNC: choose_func(self); break;
     case EXPR_CAST: self->run = run_cast; break;
+    case EXPR_SUBSCRIPT:
+        self->run = has_int4_subscripts(expr) ? run_subscript : run_vectorized;
+        break;
     case EXPR_AND:
     case EXPR_OR: self->run = run_junction; break;
     case EXPR_NOT: self->run = run_not; break;
@@ -406,6 +515,20 @@ Status scalar_cell_set(Ctx *ctx, Scope *scope, ScalarCell *cell, const Datum *va
     cell->value = *value;
     if (payload)
         cell->value.string.ptr = cell->buffer;
+    if (UNLIKELY(cell->editor != NULL))
+        scalar_cell_drop_editor(cell);
 done:
     return st;
+}
+
+Status scalar_cell_refresh(Ctx *ctx, ScalarCell *cell)
+{
+    return cell->editor ? array_editor_read(ctx, cell->editor, &cell->value.string) : OK;
+}
+
+void scalar_cell_drop_editor(ScalarCell *cell)
+{
+    if (cell->editor)
+        array_editor_close(cell->editor);
+    cell->editor = NULL;
 }

@@ -16,6 +16,8 @@ typedef struct ScalarEnv {
     const SessionInfo *session;
     const Datum *const *params;
     uint32_t params_count;
+    /* By parameter, the editor that has its value, or NULL. The list itself may be NULL. */
+    struct ArrayEditor *const *editors;
 } ScalarEnv;
 
 /* REQUIRES: no columns or subqueries. */
@@ -30,9 +32,14 @@ typedef struct ScalarCell {
     Datum value;
     char *buffer;
     size_t capacity;
+    struct ArrayEditor *editor; /* if set, it has the array, and value.string may be stale */
 } ScalarCell;
 
 Status scalar_cell_set(Ctx *ctx, Scope *scope, ScalarCell *cell, const Datum *value);
+/* Brings cell->value up to date. */
+Status scalar_cell_refresh(Ctx *ctx, ScalarCell *cell);
+/* Before cell->value is overwritten. */
+void scalar_cell_drop_editor(ScalarCell *cell);
 
 /* An expression of integer arithmetic and comparisons alone, which runs in registers. */
 typedef struct IntegerExpr IntegerExpr;

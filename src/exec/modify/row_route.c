@@ -60,7 +60,8 @@ static Status key_value(RowWriter *root, const Expr *key, const Batch *rows, uin
                      worker->query->env->io,
                      worker->query->env->session,
                      router->params,
-                     root->table->columns_count};
+                     root->table->columns_count,
+                     NULL};
     if (u64map_get(router->compiled, (uintptr_t)key) == NULL)
         u64map_put(router->compiled, (uintptr_t)key, scalar_compile(worker->scope, key));
     for (uint32_t i = 0; i < env.params_count; i++)

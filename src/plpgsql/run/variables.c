@@ -2,6 +2,7 @@
 //
 // Stores variables and serves them to embedded SQL. A row variable is kept as separate fields, so
 // reading or assigning one does not touch the others.
+#include "exec/eval/cell_change.h"
 #include "plpgsql/run/run.h"
 
 static SqlType current_type(const PlSlot *slot)
@@ -25,12 +26,12 @@ static VariableMatch find(Variables *self, const Str *path, uint32_t count)
 static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out)
 {
     PlRun *r = (PlRun *)self;
-    const PlSlot *slot = &r->slots[ref->slot];
+    PlSlot *slot = &r->slots[ref->slot];
     const RowShape *shape = slot->shape;
 
     if (shape == NULL) {
         *out = ref->field.len ? NULL : &slot->cell.value;
-        return OK;
+        return slot->cell.editor ? scalar_cell_refresh(r->ctx, &slot->cell) : OK;
     }
     if (ref->field.len) {
         *out = ref->field_at < shape->count &&
@@ -42,6 +43,13 @@ static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const
     Datum *row = scope_new(scope, Datum);
     *out = row;
     return pl_read(r, scope, ref->slot, row);
+}
+
+static ScalarCell *cell_of(Variables *self, const VariableRef *ref)
+{
+    PlSlot *slot = &((PlRun *)self)->slots[ref->slot];
+
+    return slot->shape || ref->field.len ? NULL : &slot->cell;
 }
 
 Variables pl_variables(const PlProgram *program)
@@ -61,8 +69,11 @@ Datum *pl_read_fields(Scope *scope, const PlSlot *slot)
 
 Status pl_read(PlRun *r, Scope *scope, uint32_t slot, Datum *out)
 {
-    const PlSlot *from = &r->slots[slot];
+    PlSlot *from = &r->slots[slot];
+    Status st = scalar_cell_refresh(r->ctx, &from->cell);
 
+    if (st != OK)
+        return st;
     *out = from->shape ? datum_null(current_type(from)) : from->cell.value;
     return from->shape && !from->cell.value.is_null
                ? row_shape_pack(r->ctx, scope, from->shape, pl_read_fields(scope, from), out)
@@ -76,6 +87,7 @@ static Scope *scope_of(const PlRun *r, const PlSlot *slot)
 
 static void clear(PlSlot *slot)
 {
+    scalar_cell_drop_editor(&slot->cell);
     slot->cell.value = datum_null(slot->type.base);
     for (uint32_t i = 0; slot->shape && i < slot->shape->count; i++)
         slot->fields[i].value = datum_null(slot->shape->columns[i].type);
@@ -313,8 +325,17 @@ Status pl_assign_expr(PlRun *r, const PlTarget *target, PlExpr *expr)
     if (!target->field.len && !slot->type.domain &&
         set_integer(r, expr, slot->type.base.oid, &slot->cell.value))
         return OK;
-    TRY(pl_eval(r, expr, &value));
-    TRY(pl_assign(r, *target, &value));
+    CellTarget in_place = {.cell = &slot->cell, .scope = r->invocation->scope};
+    NestedAssignment assignment = {.slot = target->slot};
+    if (!target->field.len && !slot->type.domain && !slot->shape)
+        assignment.target = &in_place;
+    r->names = expr->names;
+    st = nested_assigned_value(r->session, r->scratch, &expr->query, &r->variables, assignment,
+                               &value);
+    if (slot->cell.editor)
+        r->variables.cell = cell_of;
+    if (st == OK && !in_place.is_changed)
+        TRY(pl_assign(r, *target, &value));
 done:
     return st;
 }

@@ -95,10 +95,23 @@ typedef struct NestedResult {
 } NestedResult;
 
 Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result);
+
+typedef struct NestedAssignment {
+    uint32_t slot;
+    struct CellTarget *target; /* exec/eval/cell_change.h; NULL: the value is not assigned */
+} NestedAssignment;
+
 /* The value of a query of one column and at most one row. It may share the bytes of a variable or
- * of the plan. */
-Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variables *variables,
-                    Datum *out);
+ * of the plan. An array or string that gets the value may be changed in its cell instead. */
+Status nested_assigned_value(Session *session, Scope *scope, NestedQuery *query,
+                             Variables *variables, NestedAssignment assignment, Datum *out);
+
+static inline Status nested_value(Session *session, Scope *scope, NestedQuery *query,
+                                  Variables *variables, Datum *out)
+{
+    return nested_assigned_value(session, scope, query, variables, (NestedAssignment){0}, out);
+}
+
 /* Computes rows until result->count is above `at`, or there are no more. */
 Status nested_reach_row(const Session *session, NestedResult *result, uint64_t at);
 /* Row `at` of a KEEP_ALL result, valid until the next call. */

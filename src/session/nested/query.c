@@ -7,12 +7,15 @@
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
 #include "session/audit/audit.h"
+#include "session/custom_plan.h"
+#include "session/nested/assignment.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "sql/plan/effects.h"
 #include "txn/undo.h"
 
 #define STACK_PARAMS_MAX 8
@@ -33,6 +36,9 @@ typedef struct NestedPlan {
     PointQuery *point;
     uint64_t locked_txn, locked_at;
     bool needs_leader; /* in a cluster with shards */
+    SplitAssignment assignment;
+    CustomPlanning planning;
+    uint32_t custom_misses;
 } NestedPlan;
 
 typedef struct Execution {
@@ -40,7 +46,10 @@ typedef struct Execution {
     Scope *scope;
     NestedQuery *query;
     Variables *variables;
+    NestedAssignment assignment; /* without a target: it is none */
+    const NestedPlan *attempted;
     const Datum **params;
+    struct ArrayEditor **editors; /* see ScalarEnv */
     const Datum *room[STACK_PARAMS_MAX];
 } Execution;
 
@@ -100,7 +109,7 @@ static const IntegerExpr *compile_integer(const NestedPlan *plan, size_t stride)
 {
     const VariableRefs *refs = &plan->variables;
     size_t *offsets = scope_new_array(plan->statement.scope, size_t, refs->count + 1);
-    bool applies = stride && plan->scalars && plan->shape.count == 1;
+    bool applies = stride && plan->scalars && plan->shape.count == 1 && !plan->assignment.change;
 
     for (uint32_t i = 0; i < refs->count; i++) {
         applies &= refs->data[i].field.len == 0;
@@ -109,49 +118,131 @@ static const IntegerExpr *compile_integer(const NestedPlan *plan, size_t stride)
     return applies ? scalar_as_integer(plan->statement.scope, plan->scalars[0], offsets) : NULL;
 }
 
-static Status make_plan(Execution *e)
+static NestedPlan *new_plan(const Execution *e, BindEnv *env)
 {
-    Status st = OK;
     Session *session = e->session;
     Scope *scope = scope_open(session->scope, "nested plan");
     NestedPlan *plan = scope_new(scope, NestedPlan);
-    PlannedStatement *statement = &plan->statement;
-    BindEnv env;
 
-    catalog_refresh(session->catalog);
+    plan->refs = 1;
+    plan->statement.scope = scope;
     catalog_pin(session->catalog, scope);
-    session_bind_env(session, &env, NULL, 0);
-    env.text = e->query->text;
-    routine_use_variables(&env, e->variables, &plan->variables);
-    st = sql_bind(&session->ctx, scope, &env, e->query->ast, statement);
-    if (st != OK && session_coordinates(session)) { /* it may name one of the leader's files */
-        error_clear(&session->ctx);
-        st = move_to_leader(session, &session->ctx);
-    }
-    TRY(st);
+    session_bind_env(session, env, NULL, 0);
+    env->text = e->query->text;
+    routine_use_variables(env, e->variables, &plan->variables);
+    return plan;
+}
+
+/* What follows binding. */
+static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *env)
+{
+    Status st = OK;
+    Session *session = e->session;
+    PlannedStatement *statement = &plan->statement;
+    Scope *scope = statement->scope;
+
     plan->needs_leader =
         txn_manager_has_shards(session->node->txns) && !delegation_suits_plan(session, statement);
     statement->params_count = plan->variables.count;
     statement->params = scope_new_array(scope, SqlType, plan->variables.count + 1);
     for (uint32_t i = 0; i < plan->variables.count; i++)
         statement->params[i] = plan->variables.data[i].type;
+    if (e->assignment.target && env->planner.fast_paths != FAST_PATHS_OFF)
+        plan->assignment = assignment_split(statement, &plan->variables, e->assignment.slot);
     plan->shape = routine_result_shape(scope, statement);
-    if (env.planner.fast_paths != FAST_PATHS_OFF)
-        compile_scalars(plan, &env);
+    if (env->planner.fast_paths != FAST_PATHS_OFF)
+        compile_scalars(plan, env);
     if (plan->scalars == NULL) {
-        TRY(sql_optimise(&session->ctx, scope, &env, session->node->storage, statement));
+        TRY(sql_optimise(&session->ctx, scope, env, session->node->storage, statement));
         plan->point = point_query_new(scope, statement, &session->info);
+        plan->planning = custom_plan_assess(statement);
     }
+done:
+    return st;
+}
+
+static Status make_plan(Execution *e)
+{
+    Status st = OK;
+    Session *session = e->session;
+    BindEnv env;
+
+    catalog_refresh(session->catalog);
+    NestedPlan *plan = new_plan(e, &env);
+    Scope *scope = plan->statement.scope;
+    st = sql_bind(&session->ctx, scope, &env, e->query->ast, &plan->statement);
+    if (st != OK && session_coordinates(session)) { /* it may name one of the leader's files */
+        error_clear(&session->ctx);
+        st = move_to_leader(session, &session->ctx);
+    }
+    TRY(st);
+    TRY(finish_plan(e, plan, &env));
     plan->integer = compile_integer(plan, e->variables->stride);
     e->query->integer_type = plan->integer ? plan->shape.columns[0].type.oid : 0;
-    plan->refs = 1;
-    plan->epoch = statement->reads_outside ? PLAN_EPOCH_NONE : session->plan_epoch;
+    plan->epoch = plan->statement.reads_outside ? PLAN_EPOCH_NONE : session->plan_epoch;
     release_plan(e->query->plan);
     e->query->plan = plan;
     return OK;
 done:
     scope_close(scope);
     return st;
+}
+
+/* A plan for the variables' present values if that is clearly cheaper; else the generic one. It has
+ * the same parameters and result. */
+static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
+{
+    Session *session = e->session;
+    const VariableRefs *refs = &generic->variables;
+    BindEnv env;
+
+    if (refs->count == 0 || generic->point || generic->statement.procedure ||
+        generic->statement.reads_outside ||
+        !custom_plan_is_due(session, generic->planning, &generic->custom_misses))
+        return generic;
+    for (uint32_t i = 0; i < refs->count; i++) {
+        if (datum_stalls_loop(e->params[i])) /* copying it would cost too much */
+            return generic;
+    }
+    NestedPlan *plan = new_plan(e, &env);
+    Scope *scope = plan->statement.scope;
+    Datum *values = scope_new_array(scope, Datum, refs->count);
+    for (uint32_t i = 0; i < refs->count; i++) {
+        values[i] = datum_copy(scope, e->params[i]);
+        array_push(scope, &plan->variables, refs->data[i]);
+    }
+    env.param_values = values;
+    if (sql_bind(&session->ctx, scope, &env, e->query->ast, &plan->statement) != OK ||
+        plan->variables.count != refs->count || finish_plan(e, plan, &env) != OK || plan->scalars ||
+        plan->needs_leader != generic->needs_leader ||
+        !custom_plan_pays(session, &plan->statement, &generic->statement)) {
+        error_clear(&session->ctx);
+        scope_close(scope);
+        return generic;
+    }
+    generic->custom_misses = 0;
+    scope_defer(e->scope, release_plan, plan);
+    return plan;
+}
+
+/* Making an edited array compact can take long, so it is left to the expressions that need it. */
+static Status fetch_edited(Execution *e, uint32_t at)
+{
+    const NestedPlan *plan = e->query->plan;
+    const VariableRef *ref = &plan->variables.data[at];
+    ScalarCell *cell = e->variables->cell(e->variables, ref);
+    bool is_unread =
+        plan->assignment.change && plan->assignment.param == at && !plan->assignment.is_read;
+
+    if (cell == NULL || cell->editor == NULL || !(plan->scalars || is_unread))
+        return e->variables->fetch(e->variables, e->scope, ref, &e->params[at]);
+    Datum *stand_in = scope_new(e->scope, Datum);
+    *stand_in = (Datum){.type = cell->value.type, .is_null = is_unread};
+    e->params[at] = stand_in;
+    if (e->editors == NULL)
+        e->editors = scope_new_array(e->scope, struct ArrayEditor *, plan->variables.count);
+    e->editors[at] = cell->editor;
+    return OK;
 }
 
 static inline Status fetch_params(Execution *e, bool *fit)
@@ -162,9 +253,13 @@ static inline Status fetch_params(Execution *e, bool *fit)
     e->params = refs->count <= STACK_PARAMS_MAX
                     ? e->room
                     : scope_new_array(e->scope, const Datum *, refs->count);
-    *fit = true;
+    e->editors = NULL;
+    *fit = e->assignment.target || !e->query->plan->assignment.change;
     for (uint32_t i = 0; *fit && i < refs->count; i++) {
-        TRY(e->variables->fetch(e->variables, e->scope, &refs->data[i], &e->params[i]));
+        if (e->variables->cell)
+            TRY(fetch_edited(e, i));
+        else
+            TRY(e->variables->fetch(e->variables, e->scope, &refs->data[i], &e->params[i]));
         *fit = e->params[i] && type_equal(e->params[i]->type, refs->data[i].type);
     }
 done:
@@ -209,12 +304,18 @@ done:
     return st;
 }
 
+static inline ScalarEnv scalar_env(const Execution *e, const NestedPlan *plan)
+{
+    Session *session = e->session;
+
+    return (ScalarEnv){&session->ctx,         e->scope,  &session->io, &session->info, e->params,
+                       plan->variables.count, e->editors};
+}
+
 static inline Status run_scalars(const Execution *e, NestedPlan *plan, Datum *out)
 {
     Status st = OK;
-    Session *session = e->session;
-    ScalarEnv env = {&session->ctx,  e->scope,  &session->io,
-                     &session->info, e->params, plan->variables.count};
+    ScalarEnv env = scalar_env(e, plan);
 
     for (uint32_t i = 0; i < plan->shape.count; i++)
         TRY(scalar_run(&env, plan->scalars[i], &out[i]));
@@ -394,6 +495,7 @@ static Status attempt(Execution *e, NestedResult *result)
 
     TRY(prepare(e));
     NestedPlan *plan = e->query->plan;
+    e->attempted = plan;
     plan->refs++;
     scope_defer(e->scope, release_plan, plan);
     nested_reset_result(session, result);
@@ -405,6 +507,7 @@ static Status attempt(Execution *e, NestedResult *result)
     if (plan->scalars)
         return run_simple(e, plan, result);
     TRY(lock_tables(e, plan));
+    plan = choose_plan(e, plan);
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     bool has_shards = txn_manager_has_shards(session->node->txns);
     if (has_shards)
@@ -458,22 +561,55 @@ done:
     return st;
 }
 
-Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result)
+static Status run_in_frame(Execution *e, NestedResult *result)
 {
-    Execution e = {
-        .session = session, .scope = result->scope, .query = query, .variables = variables};
+    Session *session = e->session;
+    NestedQuery *query = e->query;
     NestedFrame *frame = session->nested.frame;
 
     frame->running = query;
-    Status st = dispatch(&e, result);
+    Status st = dispatch(e, result);
     frame->running = NULL;
     if (st != OK && frame->describe && query->text.len)
         error_add_context(&session->ctx, "SQL statement \"%.*s\"", STR_ARGS(query->text));
     return st;
 }
 
-Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variables *variables,
-                    Datum *out)
+Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result)
+{
+    Execution e = {
+        .session = session, .scope = result->scope, .query = query, .variables = variables};
+
+    return run_in_frame(&e, result);
+}
+
+/* The plan's columns are the operands of the change. */
+static Status run_change(Execution *e, NestedPlan *plan, Datum *out)
+{
+    Status st = OK;
+    NestedResult result = {.scope = e->scope, .keep = KEEP_FIRST};
+
+    e->attempted = plan; /* a wait for a lock may lead to another */
+    if (plan->scalars) {
+        plan->refs++;
+        scope_defer(e->scope, release_plan, plan);
+        result.first = scope_new_array(e->scope, Datum, plan->shape.count);
+        TRY(run_scalars(e, plan, result.first));
+    } else {
+        TRY(run_in_frame(e, &result));
+    }
+    ASSERT(result.first != NULL);
+    const CellChange *change = e->attempted->assignment.change;
+    ScalarEnv env = scalar_env(e, e->attempted);
+    *out = result.first[0];
+    if (change)
+        TRY(cell_change_apply(&env, change, result.first, e->assignment.target, out));
+done:
+    return st;
+}
+
+Status nested_assigned_value(Session *session, Scope *scope, NestedQuery *query,
+                             Variables *variables, NestedAssignment assignment, Datum *out)
 {
     Status st = OK;
     Execution e; /* not cleared: this is the interpreter's inner loop */
@@ -482,8 +618,11 @@ Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variable
     e.scope = scope;
     e.query = query;
     e.variables = variables;
+    e.assignment = assignment;
     TRY(prepare(&e));
     NestedPlan *plan = query->plan;
+    if (plan->assignment.change)
+        return run_change(&e, plan, out);
     if (plan->shape.count != 1)
         FAIL(&session->ctx, E_SYNTAX, "query returned %u columns", plan->shape.count);
     if (plan->scalars && !plan->statement.runs_routines)

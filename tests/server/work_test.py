@@ -1,0 +1,146 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Statements do no more work than they need, by their plans, locks and counts of calls.
+
+    tests/server/work_test.py DBASPOT [TEST...]
+"""
+
+import contextlib
+import re
+import sys
+
+sys.dont_write_bytecode = True
+
+from wire import Client, Server, expect, main
+
+ITEMS = """
+    CREATE TABLE item (id int PRIMARY KEY, shop int, tags int[], span int4range);
+    INSERT INTO item SELECT i, i % 2000, ARRAY[i % 5000], int4range(i, i + 2) FROM generate_series(1, 20000) i;
+    CREATE INDEX by_shop ON item (shop);
+    CREATE INDEX by_tags ON item USING gin (tags);
+    CREATE INDEX by_span ON item USING gist (span)"""
+READINGS = """
+    CREATE TABLE reading (sensor int, at int, PRIMARY KEY (sensor, at)) PARTITION BY RANGE (sensor);
+    DO $$ BEGIN FOR i IN 0..63 LOOP
+        EXECUTE format('CREATE TABLE reading_%s PARTITION OF reading FOR VALUES FROM (%s) TO (%s)', i, i * 10, i * 10 + 10);
+    END LOOP; END $$;
+    INSERT INTO reading SELECT i % 640, i FROM generate_series(1, 128000) i"""
+
+
+@contextlib.contextmanager
+def database(program, schema):
+    with Server(program) as server, Client(server) as client:
+        client.rows(schema + "; CREATE TABLE few AS SELECT generate_series(1, 5) AS n; ANALYZE")
+        yield client
+
+
+def plan(client, query, options="COSTS OFF"):
+    return "\n".join(line for line, in client.rows(f"EXPLAIN ({options}) {query}"))
+
+
+def expect_plan(client, query, wanted):
+    found = plan(client, query)
+    expect(wanted in found, f"{query} lacks {wanted}:\n{found}")
+
+
+def test_inverted_indexes_take_any_operand(program):
+    with database(program, ITEMS) as client:
+        for index, query in (
+                ("by_tags", "SELECT id FROM few JOIN item ON tags @> ARRAY[n]"),
+                ("by_span", "SELECT id FROM few LEFT JOIN item ON span @> n"),
+                ("by_tags", "SELECT n FROM few WHERE EXISTS (SELECT FROM item WHERE tags && ARRAY[n])"),
+                ("by_tags", "SELECT id FROM item WHERE tags && ARRAY(SELECT n FROM few)"),
+                ("by_span", "SELECT id FROM item WHERE span && ANY (ARRAY[int4range(1, 3), int4range(8, 9)])")):
+            expect_plan(client, query, index)
+
+
+def test_conditions_reach_the_tables_of_sql_functions(program):
+    with database(program, ITEMS) as client:
+        for name, traits in ("plain", "STABLE"), ("changing", "VOLATILE"), ("owned", "STABLE SECURITY DEFINER"):
+            client.rows(f"CREATE FUNCTION {name}(k int) RETURNS SETOF item LANGUAGE sql {traits} "
+                        "AS 'SELECT * FROM item WHERE id > k'")
+        expect_plan(client, "SELECT * FROM plain(3) WHERE shop = 7", "by_shop")
+        expect_plan(client, "SELECT * FROM changing(3) WHERE shop = 7", "Function Scan")
+        expect_plan(client, "SELECT * FROM owned(3) WHERE shop = 7", "Function Scan")
+
+
+def test_cheap_conditions_come_first(program):
+    with database(program, ITEMS) as client:
+        client.rows("""CREATE FUNCTION checked(k int) RETURNS bool LANGUAGE plpgsql STABLE AS
+                       $$ BEGIN RAISE NOTICE 'called'; RETURN k > 0; END $$""")
+        for condition in "tags IS NULL", "id % 10000 = 0", "(id + 1) * 2 < 7":
+            calls = sum(m.kind == "N" for m in client.run(f"SELECT id FROM item WHERE checked(id) AND {condition}"))
+            expect(calls <= 2, f"{calls} calls beside {condition}")
+        # A division stays behind the function that guards it.
+        expect(client.rows("SELECT n FROM few WHERE checked(n - 1) AND 4 / (n - 1) = 1") == [["4"], ["5"]], "rows")
+
+
+def test_a_routine_plans_with_its_values(program):
+    with database(program, ITEMS) as client:
+        client.rows("""CREATE FUNCTION seen(k int) RETURNS bool LANGUAGE plpgsql STABLE COST 1 AS
+                       $$ BEGIN RAISE NOTICE 'row'; RETURN true; END $$;
+                       CREATE FUNCTION items(s int) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
+                       RETURN (SELECT count(*) FROM item WHERE seen(id) AND CASE WHEN s IS NULL THEN true ELSE shop = 100 / s END);
+                       END $$""")
+        answer = client.run("SELECT items(5)")
+        expect(sum(m.kind == "N" for m in answer) == 10, "it read more than the shop's rows")
+        expect(client.rows("SELECT items(NULL), items(200)") == [["20000", "10"]], "a plan served other values")
+
+
+def test_outer_rows_prune_partitions(program):
+    with database(program, READINGS) as client:
+        for query in ("SELECT * FROM few, LATERAL (SELECT at FROM reading WHERE sensor = n * 100 ORDER BY at DESC LIMIT 1) r",
+                      "SELECT * FROM few JOIN reading ON sensor = n * 100 AND at = n"):
+            found = plan(client, query, "ANALYZE, COSTS OFF, TIMING OFF")
+            runs = sum(int(loops) for loops in re.findall(r"Scan.* on reading_\d+.* loops=(\d+)", found))
+            expect(runs == 5, f"{runs} scans:\n{found}")
+
+
+def test_views_and_functions_lock_only_their_partitions(program):
+    with database(program, READINGS) as client:
+        client.rows("""CREATE VIEW recent AS SELECT at, sensor AS s FROM reading WHERE at > 5;
+                       CREATE VIEW counted AS SELECT s, count(*) FROM recent GROUP BY s;
+                       CREATE VIEW low AS SELECT * FROM reading WHERE sensor < 10;
+                       CREATE FUNCTION of(k int) RETURNS SETOF reading LANGUAGE sql STABLE
+                       AS 'SELECT * FROM reading WHERE sensor = k'""")
+        for source in "recent WHERE s = 77", "counted WHERE s IN (71, 72)", "low", "of(77)", "reading WHERE sensor = ANY (ARRAY[71, 72])":
+            client.rows(f"BEGIN; SELECT count(*) FROM {source}")
+            locked = client.value(r"SELECT count(*) FROM pg_locks WHERE relation::regclass::text ~ '^reading_\d+$'")
+            client.rows("COMMIT")
+            expect(locked == "1", f"{source} locks {locked} partitions")
+
+
+def test_a_probe_does_not_scan_a_large_cte(program):
+    """Most orders have no refund, so a LIMIT 1 would not end the scan."""
+    with database(program, """CREATE TABLE line AS SELECT i / 120 AS o, i % 7 AS w, i % 1800 AS d FROM generate_series(1, 60000) i;
+                              CREATE TABLE refund AS SELECT o FROM line WHERE d < 90""") as client:
+        found = plan(client, """WITH c AS (SELECT a.o FROM line a, line b WHERE a.o = b.o AND a.w <> b.w)
+                                SELECT count(*) FROM line WHERE d < 20 AND o IN (SELECT o FROM c)
+                                AND o IN (SELECT r.o FROM refund r, c WHERE r.o = c.o)""")
+        expect("Nested Loop" not in found, found)
+
+
+def test_repeated_outer_values_run_a_subquery_once_more(program):
+    with database(program, ITEMS) as client:
+        for query in ("SELECT sum(id) FROM generate_series(1, 3000) g, LATERAL (SELECT g % 3 AS k OFFSET 0) o, "
+                      "LATERAL (SELECT id FROM item WHERE shop = k ORDER BY id LIMIT 1) i",
+                      "SELECT sum((SELECT id FROM item WHERE shop = k ORDER BY id LIMIT 1)) "
+                      "FROM (SELECT g % 3 AS k FROM generate_series(1, 3000) g OFFSET 0) o"):
+            expect(client.value(query) == str(1000 * (2000 + 1 + 2)), query)
+            found = plan(client, query, "ANALYZE, COSTS OFF, TIMING OFF")
+            expect(int(re.search(r" item.* loops=(\d+)", found)[1]) < 100, found)
+
+
+def test_partitions_are_read_in_the_order_of_their_key(program):
+    with database(program, READINGS) as client:
+        for order, rows in ("sensor DESC, at DESC", [["639", "127999"]]), ("sensor, at", [["0", "640"]]):
+            query = f"SELECT * FROM reading ORDER BY {order} LIMIT 1"
+            expect(client.rows(query) == rows, query)
+            expect("Sort" not in plan(client, query), f"{query} sorts")
+        query = "SELECT count(*) FROM reading WHERE sensor = (SELECT max(n) * 50 FROM few)"
+        found = plan(client, query, "ANALYZE, COSTS OFF, TIMING OFF")
+        expect(client.value(query) == "200" and len(re.findall(r"on reading_\d+.* loops=1", found)) == 1, found)
+
+
+if __name__ == "__main__":
+    main()
