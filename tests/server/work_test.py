@@ -68,10 +68,10 @@ def test_cheap_conditions_come_first(program):
     with database(program, ITEMS) as client:
         client.rows("""CREATE FUNCTION checked(k int) RETURNS bool LANGUAGE plpgsql STABLE AS
                        $$ BEGIN RAISE NOTICE 'called'; RETURN k > 0; END $$""")
-        for condition in "tags IS NULL", "id % 10000 = 0", "(id + 1) * 2 < 7":
+        for condition in "tags IS NULL", "id % 10000 = 0", "(id + 1) * 2 < 7", "id::text::int < 3", "id = (SELECT min(n) FROM few)":
             calls = sum(m.kind == "N" for m in client.run(f"SELECT id FROM item WHERE checked(id) AND {condition}"))
             expect(calls <= 2, f"{calls} calls beside {condition}")
-        # A division stays behind the function that guards it.
+        # The function still guards the division.
         expect(client.rows("SELECT n FROM few WHERE checked(n - 1) AND 4 / (n - 1) = 1") == [["4"], ["5"]], "rows")
 
 
@@ -124,8 +124,8 @@ def test_repeated_outer_values_run_a_subquery_once_more(program):
     with database(program, ITEMS) as client:
         for query in ("SELECT sum(id) FROM generate_series(1, 3000) g, LATERAL (SELECT g % 3 AS k OFFSET 0) o, "
                       "LATERAL (SELECT id FROM item WHERE shop = k ORDER BY id LIMIT 1) i",
-                      "SELECT sum((SELECT id FROM item WHERE shop = k ORDER BY id LIMIT 1)) "
-                      "FROM (SELECT g % 3 AS k FROM generate_series(1, 3000) g OFFSET 0) o"):
+                      "SELECT sum(first) FROM (SELECT (SELECT id FROM item WHERE shop = g ORDER BY id LIMIT 1) AS first "
+                      "FROM (SELECT g % 3 AS g FROM generate_series(1, 3000) g OFFSET 0) o OFFSET 0) f"):
             expect(client.value(query) == str(1000 * (2000 + 1 + 2)), query)
             found = plan(client, query, "ANALYZE, COSTS OFF, TIMING OFF")
             expect(int(re.search(r" item.* loops=(\d+)", found)[1]) < 100, found)

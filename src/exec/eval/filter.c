@@ -4,10 +4,12 @@
 // as long as these are many and it only compares numbers, on all rows, which is faster than to pick
 // some. Their order adapts: now and then they are sorted by what a row costs over what share it
 // drops, as measured so far. If one of them can fail (division, casts) the written order stays:
-// users protect one condition by the one before it.
+// users protect one condition by the one before it. Cheap ones are still tried before a routine or
+// a correlated subquery, until one of them fails there.
 #include "exec/eval/eval.h"
 
 #include "base/scratch.h"
+#include "exec/fast_paths.h"
 #include "os/clock.h"
 
 #define REORDER_BATCHES 64
@@ -16,6 +18,7 @@
 #define MEASURE_ROWS    64
 /* All rows are looked at while more than one of so many is left. */
 #define DENSE_SHARE     4
+#define COSTLY_MIN      50 /* the declared cost of a routine */
 
 typedef struct Conjunct {
     Eval *eval;
@@ -29,6 +32,8 @@ struct Filter {
     uint32_t batches;
     bool adaptive; /* no conjunct can raise an error */
     Conjunct *conjuncts;
+    Conjunct *written;  /* NULL unless `conjuncts` has another order, on trial */
+    uint32_t tried_end; /* in that order, the first costly one */
     uint32_t *select[2];
     uint8_t *passed; /* by row: all conjuncts so far are true */
 };
@@ -48,6 +53,53 @@ static bool compares_numbers(const Expr *expr)
            is_plain_number(expr->args[1]);
 }
 
+static bool find_costly(void *found, Expr *expr)
+{
+    *(bool *)found |= (expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count) ||
+                      (expr->kind == EXPR_FUNC && expr->func.info->is_routine &&
+                       expr->func.info->cost >= COSTLY_MIN);
+    return true;
+}
+
+static bool find_routine(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_FUNC && expr->func.info->is_routine;
+    return find_costly(found, expr);
+}
+
+static bool has(const Conjunct *c, bool (*find)(void *found, Expr *expr))
+{
+    bool found = false;
+
+    expr_walk((Expr *)c->eval->expr, find, &found);
+    return found;
+}
+
+/* Routines stay behind, since they could reveal a row that an earlier condition hides. */
+static void try_cheap_first(Scope *scope, Filter *filter)
+{
+    Conjunct *all = filter->conjuncts;
+    uint32_t first = 0;
+
+    while (first + 1 < filter->count && !has(&all[first], find_costly))
+        first++;
+    for (uint32_t i = first; first + 1 < filter->count && i < filter->count; i++) {
+        if (expr_is_volatile(all[i].eval->expr))
+            return;
+    }
+    for (uint32_t i = first + 1; i < filter->count; i++) {
+        Conjunct moved = all[i];
+        if (has(&moved, find_routine))
+            continue;
+        if (filter->written == NULL)
+            filter->written = memcpy(scope_new_array(scope, Conjunct, filter->count), all,
+                                     filter->count * sizeof *all);
+        memmove(all + first + 1, all + first, (i - first) * sizeof *all);
+        all[first++] = moved;
+    }
+    filter->tried_end = first;
+}
+
 Status filter_new(Worker *worker, Expr *const *conjuncts, uint32_t count, const Visible *visible,
                   Filter **out)
 {
@@ -63,6 +115,8 @@ Status filter_new(Worker *worker, Expr *const *conjuncts, uint32_t count, const 
         filter->adaptive &= !expr_can_fail(conjuncts[i]);
         filter->conjuncts[i].dense = compares_numbers(conjuncts[i]);
     }
+    if (!filter->adaptive && query_has_fast_paths(worker->query))
+        try_cheap_first(worker->scope, filter);
     *out = filter;
 done:
     return st;
@@ -175,6 +229,14 @@ static bool is_measured(Filter *filter)
     return filter->batches <= REORDER_BATCHES || filter->batches % MEASURE_BATCHES == 0;
 }
 
+/* Any error of the expression itself, whose message could also show a row that a policy hides. */
+static bool is_own_error(Status st)
+{
+    return st != STATUS_TO_POOL && st != STATUS_RETRY && st != STATUS_LOCK_WAIT &&
+           st != E_QUERY_CANCELED && strncmp(error_sqlstate(st), "40", 2) != 0 &&
+           strncmp(error_sqlstate(st), "57", 2) != 0;
+}
+
 Status filter_run(Worker *worker, Filter *filter, const Batch *in, Batch *out,
                   const uint32_t **selected)
 {
@@ -202,7 +264,14 @@ Status filter_run(Worker *worker, Filter *filter, const Batch *in, Batch *out,
         Conjunct *c = &filter->conjuncts[i];
         uint32_t rows = out->rows_count;
         const Vector *v;
-        TRY(run_conjunct(worker, c, measured, out, &v));
+        st = run_conjunct(worker, c, measured, out, &v);
+        if (st != OK && filter->written && i < filter->tried_end && is_own_error(st)) {
+            error_clear(worker->ctx);
+            filter->conjuncts = filter->written;
+            filter->written = NULL;
+            return filter_run(worker, filter, &input, out, selected);
+        }
+        TRY(st);
         uint32_t *now = filter_indexes(worker, filter, which, rows);
         count = eval_select_true(v, rows, now);
         c->rows_in += measured ? rows : 0;

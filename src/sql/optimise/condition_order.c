@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Users protect a condition that can fail by the ones written before it. So a condition overtakes
-// another only if it cannot fail, or if the other is far dearer and it fails only by overflow, or
-// if both call routines whose declared costs ask for it. See condition_order.h.
+// another only if it cannot fail, or if both call routines whose declared costs ask for it. The
+// executor tries further orders, since it can return to the written one. See condition_order.h.
 #include "sql/optimise/condition_order.h"
 
-#include "sql/plan/effects.h"
 #include "sql/plan/leakproof.h"
 
 #define COST_CORRELATED 10000.0
@@ -51,11 +50,9 @@ static bool may_overtake(const Expr *later, const Expr *earlier, bool is_protect
     if (condition_cost(later) * OVERTAKE_FACTOR > condition_cost(earlier) ||
         expr_is_volatile(later) || expr_is_volatile(earlier))
         return false;
-    if (is_protected)
-        return expr_is_leakproof(later);
-    if (routines_cost(later) > 0)
+    if (!is_protected && routines_cost(later) > 0)
         return routines_cost(later) * OVERTAKE_FACTOR <= routines_cost(earlier);
-    return !expr_is_partial(later) && !expr_has_subquery(later);
+    return expr_is_leakproof(later);
 }
 
 void conditions_defer_costly(Optimiser *o, ExprList *conditions, bool is_protected)

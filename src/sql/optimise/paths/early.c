@@ -14,8 +14,9 @@
 #include <math.h>
 
 /* The wanted rows may lie further in than an even spread suggests. */
-#define EARLY_RISK   1.5
-#define COST_TRIVIAL 10.0 /* cheaper than planning it again */
+#define EARLY_RISK          1.5
+#define COST_PARTITIONS_FEW 100.0 /* cheaper than planning each partition again */
+#define COST_TRIVIAL        10.0  /* cheaper than planning it again */
 
 static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal);
 
@@ -123,6 +124,7 @@ static Plan *cut_union(Optimiser *o, const Plan *plan, const Goal *goal)
 
     for (int i = 0; i < 2; i++) {
         Goal below = order_goal_of_arm(o, goal, plan, i);
+        below.is_in_union = plan->setop.of_partitions;
         if (plan->setop.op == SETOP_UNION)
             below.needs_ties = below.counts_groups = true;
         both.children[i] = cheaper(plan->children[i], cut(o, plan->children[i], &below));
@@ -215,7 +217,10 @@ static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal)
         return NULL;
     own.share = MIN(
         MAX(goal->counts_groups ? goal->share : 0, goal->rows / MAX(plan->rows_estimate, 1)), 1);
-    Plan *best = cut_below(o, plan, &own);
+    Plan *best = plan->kind == PLAN_SETOP && !goal->is_in_union ? cut_stream(o, plan, &own) : NULL;
+    if (best && (sorted_cost(best) < COST_PARTITIONS_FEW || paths_are_forced(o)))
+        return best;
+    best = cheaper(best, cut_below(o, plan, &own));
     if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_SETOP)
         best = cheaper(best, cut_stream(o, plan, &own));
     return cheaper(best, cut_by_sort(o, plan, &own));

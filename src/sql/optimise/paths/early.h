@@ -18,6 +18,7 @@ typedef struct Goal {
     bool counts_groups;    /* `rows` counts distinct keys; implies needs_ties */
     bool needs_all_keys;   /* an order by the first keys only is of no use */
     bool spans_partitions; /* of an arm of a union: the first key must order the partitions */
+    bool is_in_union;      /* of an arm of a union that is cut arm by arm */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
