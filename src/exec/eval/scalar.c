@@ -4,8 +4,10 @@
 // vectors on the stack, and the remaining node kinds go to the vectorized evaluator. See scalar.h.
 #include "exec/eval/scalar.h"
 
+#include "sql/plan/effects.h"
 #include "types/array_editor.h"
 #include "types/cast.h"
+#include "types/compare.h"
 
 #define STACK_ARGS_MAX 6
 
@@ -79,6 +81,28 @@ static bool read_edited(void *arg, Expr *expr)
     return true;
 }
 
+static Status run_subscript(const ScalarEnv *env, Scalar *self, Datum *out);
+static Status run_shape_func(const ScalarEnv *env, Scalar *self, Datum *out);
+
+/* Computes the elements and bounds of edited arrays beforehand, which needs no compact form. A part
+ * that fails stays, since its branch may not be taken. */
+static Expr *fold_edited(void *arg, Expr *expr)
+{
+    const ScalarEnv *env = ((EditedParams *)arg)->env;
+    Datum value;
+
+    if (expr->args_count == 0 || !editor_of(env, expr->args[0]) || expr_is_volatile(expr) ||
+        expr_is_partial(expr))
+        return expr;
+    Scalar *part = scalar_compile(env->scope, expr);
+    if (part->run != run_subscript && part->run != run_shape_func)
+        return expr;
+    if (scalar_run(env, part, &value) == OK)
+        return expr_const(env->scope, &value);
+    error_clear(env->ctx);
+    return expr;
+}
+
 static Status run_vectorized(const ScalarEnv *env, Scalar *self, Datum *out)
 {
     Status st = OK;
@@ -93,10 +117,13 @@ static Status run_vectorized(const ScalarEnv *env, Scalar *self, Datum *out)
     for (uint32_t i = 0; i < env->params_count; i++)
         params[i] = *env->params[i];
     EditedParams edited = {env, params, OK};
-    if (env->editors)
-        expr_walk((Expr *)self->expr, read_edited, &edited);
+    const Expr *expr = self->expr;
+    if (env->editors) {
+        expr = expr_rewrite(env->scope, expr, fold_edited, &edited);
+        expr_walk((Expr *)expr, read_edited, &edited);
+    }
     TRY(edited.status);
-    TRY(exec_eval(env->ctx, env->scope, self->expr, &exec, NULL, &result));
+    TRY(exec_eval(env->ctx, env->scope, expr, &exec, NULL, &result));
     *out = datum_from_vector(&result, 0);
 done:
     return st;
@@ -359,6 +386,140 @@ done:
     return st;
 }
 
+static Status run_is_bool(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    BoolTest test = self->expr->test.test;
+
+    TRY(scalar_run(env, self->args[0], out));
+    bool holds = out->is_null ? test == IS_UNKNOWN : test == (out->boolean ? IS_TRUE : IS_FALSE);
+    *out = (Datum){.type = self->expr->type, .boolean = holds != self->expr->test.negated};
+done:
+    return st;
+}
+
+static Status run_distinct(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    Datum a, b;
+
+    TRY(scalar_run(env, self->args[0], &a));
+    TRY(scalar_run(env, self->args[1], &b));
+    bool differ = a.is_null || b.is_null ? a.is_null != b.is_null : datum_compare(&a, &b) != 0;
+    *out = (Datum){.type = self->expr->type, .boolean = differ != self->expr->test.negated};
+done:
+    return st;
+}
+
+static Status run_extreme(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    bool is_greatest = self->expr->kind == EXPR_GREATEST;
+    Datum value;
+
+    *out = datum_null(self->expr->type);
+    for (uint32_t i = 0; i < self->expr->args_count; i++) {
+        TRY(scalar_run(env, self->args[i], &value));
+        if (value.is_null)
+            continue;
+        int order = out->is_null ? 0 : datum_compare(&value, out);
+        if (out->is_null || (is_greatest ? order > 0 : order < 0))
+            *out = value;
+    }
+    out->type = self->expr->type;
+done:
+    return st;
+}
+
+static Status run_in(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    bool found = false, unknown = false;
+    Datum value, item;
+
+    TRY(scalar_run(env, self->args[0], &value));
+    for (uint32_t i = 1; i < self->expr->args_count; i++) {
+        TRY(scalar_run(env, self->args[i], &item));
+        unknown |= value.is_null || item.is_null;
+        found |= !value.is_null && !item.is_null && datum_compare(&value, &item) == 0;
+    }
+    *out = (Datum){.type = self->expr->type,
+                   .is_null = unknown && !found,
+                   .boolean = found != self->expr->test.negated};
+done:
+    return st;
+}
+
+/* REQUIRES: elements of a fixed width, and no NULLs. */
+static bool has_element(const ArrayView *array, const Datum *value)
+{
+    for (const uint8_t *at = array->values, *end = at + (size_t)array->count * array->width;
+         at < end; at += array->width) {
+        if (memcmp(at, value->bytes, sizeof(int32_t)) == 0 &&
+            memcmp(at, value->bytes, array->width) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* x = ANY (array), of an array that is a constant or a variable. */
+static Status run_equals_any(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    bool is_text = self->args[0]->phys == PHYS_STRING; /* others are made compact at no cost */
+    const ArrayEditor *editor = is_text ? editor_of(env, self->expr->args[1]) : NULL;
+    Datum value, array = {0};
+    ArrayView view = {0};
+    bool found = false;
+
+    TRY(scalar_run(env, self->args[0], &value));
+    if (editor == NULL)
+        TRY(scalar_run(env, self->args[1], &array));
+    if (editor == NULL && !array.is_null)
+        array_view(datum_str(&array), &view);
+    uint32_t count = editor ? array_editor_count(editor) : view.count;
+    bool unknown = array.is_null || (value.is_null && count > 0);
+    if (view.width && !view.validity && !value.is_null) {
+        *out = (Datum){.type = self->expr->type, .boolean = has_element(&view, &value)};
+        return OK;
+    }
+    for (uint32_t i = 0; i < count && !value.is_null && !found; i++) {
+        Datum item = editor ? array_editor_get(editor, i) : array_get(&view, i);
+        if (i % BATCH_ROWS_MAX == BATCH_ROWS_MAX - 1)
+            TRY(ctx_check_cancel(env->ctx));
+        unknown |= item.is_null;
+        found = !item.is_null && str_equal(datum_flat_bytes(&value), datum_flat_bytes(&item));
+    }
+    *out = (Datum){.type = self->expr->type, .is_null = unknown && !found, .boolean = found};
+done:
+    return st;
+}
+
+/* True if the arguments have one built-in type, whose equal values are identical. */
+static bool compares_plainly(const Expr *expr)
+{
+    SqlType type = expr->args[0]->type;
+
+    for (uint32_t i = 1; i < expr->args_count; i++) {
+        if (!type_equal(expr->args[i]->type, type))
+            return false;
+    }
+    return type.oid < OID_USER_MIN && type_has_one_form(type);
+}
+
+static bool is_equals_any(const Expr *expr)
+{
+    const OperatorInfo *op = expr->func.op;
+    const Expr *array = expr->args[1];
+    SqlType type = expr->args[0]->type;
+
+    return op && op->oid < OID_USER_MIN && strcmp(op->name, "=") == 0 && !expr->func.all &&
+           (array->kind == EXPR_PARAM || array->kind == EXPR_CONST) &&
+           (is_integer(type.oid) || type.oid == OID_TEXT || type.oid == OID_UUID) &&
+           op->left == type.oid && op->right == type.oid &&
+           type_info(array->type.oid)->element == type.oid;
+}
+
 static void choose_func(Scalar *self)
 {
     static const char *const names[NO_INTEGER_OP] = {"+",  "-", "*",  "/", "%", "=",
@@ -413,6 +574,15 @@ Scalar *scalar_compile(Scope *scope, const Expr *expr)
     case EXPR_AND:
     case EXPR_OR: self->run = run_junction; break;
     case EXPR_NOT: self->run = run_not; break;
+    case EXPR_IS_BOOL: self->run = run_is_bool; break;
+    case EXPR_DISTINCT: self->run = compares_plainly(expr) ? run_distinct : run_vectorized; break;
+    case EXPR_IN: self->run = compares_plainly(expr) ? run_in : run_vectorized; break;
+    case EXPR_ANY: self->run = is_equals_any(expr) ? run_equals_any : run_vectorized; break;
+    case EXPR_GREATEST:
+    case EXPR_LEAST:
+        if (compares_plainly(expr) && type_equal(expr->type, expr->args[0]->type))
+            self->run = run_extreme;
+        break;
     case EXPR_CASE: self->run = run_case; break;
     case EXPR_COALESCE: self->run = run_coalesce; break;
     case EXPR_IS_NULL:

@@ -163,10 +163,11 @@ Status pl_run_return(PlRun *r, const PlStatement *s)
         r->flow = FLOW_RETURN;
     if (s->expr == NULL)
         return s->kind == PL_RETURN && invocation->set ? OK : return_outputs(r);
+    Datum *fields = NULL;
+    if (slot && slot->shape && !ignored)
+        TRY(pl_read_fields(r, r->scratch, slot, &fields));
     if (slot && slot->shape && !slot->cell.value.is_null && invocation->columns)
-        return ignored ? OK
-                       : routine_return_row(invocation, r->scratch, slot->shape,
-                                            pl_read_fields(r->scratch, slot));
+        return ignored ? OK : routine_return_row(invocation, r->scratch, slot->shape, fields);
     if (slot && slot->shape && slot->shape->count == 1 && invocation->set &&
         !type_is_row(invocation->call->result.base.oid))
         return routine_return_value(invocation, r->scratch, slot->fields[0].value);

@@ -60,7 +60,7 @@ void pl_define(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape
 /* The same with the variable's declared type. */
 Status pl_reset(PlRun *r, uint32_t slot);
 Status pl_read(PlRun *r, Scope *scope, uint32_t slot, Datum *out);
-Datum *pl_read_fields(Scope *scope, const PlSlot *slot);
+Status pl_read_fields(PlRun *r, Scope *scope, const PlSlot *slot, Datum **out);
 Status pl_assign(PlRun *r, PlTarget target, Datum *value);
 Status pl_assign_expr(PlRun *r, const PlTarget *target, PlExpr *expr);
 /* To one row variable or a list of scalars. `fields` NULL: all are NULL. */

@@ -23,33 +23,32 @@ static VariableMatch find(Variables *self, const Str *path, uint32_t count)
                            slot->shape, slot->type.domain, slot->type.collation};
 }
 
+/* NULL for a whole row, and for a field that no longer exists. */
+static ScalarCell *cell_of(Variables *self, const VariableRef *ref)
+{
+    PlSlot *slot = &((PlRun *)self)->slots[ref->slot];
+    const RowShape *shape = slot->shape;
+
+    if (shape == NULL)
+        return ref->field.len ? NULL : &slot->cell;
+    return ref->field.len && ref->field_at < shape->count &&
+                   str_equal(shape->columns[ref->field_at].name, ref->field)
+               ? &slot->fields[ref->field_at]
+               : NULL;
+}
+
 static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out)
 {
     PlRun *r = (PlRun *)self;
-    PlSlot *slot = &r->slots[ref->slot];
-    const RowShape *shape = slot->shape;
+    ScalarCell *cell = cell_of(self, ref);
 
-    if (shape == NULL) {
-        *out = ref->field.len ? NULL : &slot->cell.value;
-        return slot->cell.editor ? scalar_cell_refresh(r->ctx, &slot->cell) : OK;
-    }
-    if (ref->field.len) {
-        *out = ref->field_at < shape->count &&
-                       str_equal(shape->columns[ref->field_at].name, ref->field)
-                   ? &slot->fields[ref->field_at].value
-                   : NULL;
-        return OK;
+    if (cell || ref->field.len) {
+        *out = cell ? &cell->value : NULL;
+        return cell && cell->editor ? scalar_cell_refresh(r->ctx, cell) : OK;
     }
     Datum *row = scope_new(scope, Datum);
     *out = row;
     return pl_read(r, scope, ref->slot, row);
-}
-
-static ScalarCell *cell_of(Variables *self, const VariableRef *ref)
-{
-    PlSlot *slot = &((PlRun *)self)->slots[ref->slot];
-
-    return slot->shape || ref->field.len ? NULL : &slot->cell;
 }
 
 Variables pl_variables(const PlProgram *program)
@@ -58,26 +57,34 @@ Variables pl_variables(const PlProgram *program)
         .find = find, .fetch = fetch, .conflict = program->conflict, .stride = sizeof(PlSlot)};
 }
 
-Datum *pl_read_fields(Scope *scope, const PlSlot *slot)
+Status pl_read_fields(PlRun *r, Scope *scope, const PlSlot *slot, Datum **out)
 {
-    Datum *fields = scope_new_array(scope, Datum, slot->shape->count + 1);
+    Status st = OK;
 
-    for (uint32_t i = 0; i < slot->shape->count; i++)
-        fields[i] = slot->fields[i].value;
-    return fields;
+    *out = scope_new_array(scope, Datum, slot->shape->count + 1);
+    for (uint32_t i = 0; i < slot->shape->count; i++) {
+        if (slot->fields[i].editor)
+            TRY(scalar_cell_refresh(r->ctx, &slot->fields[i]));
+        (*out)[i] = slot->fields[i].value;
+    }
+done:
+    return st;
 }
 
 Status pl_read(PlRun *r, Scope *scope, uint32_t slot, Datum *out)
 {
+    Status st = OK;
     PlSlot *from = &r->slots[slot];
-    Status st = scalar_cell_refresh(r->ctx, &from->cell);
+    Datum *fields;
 
-    if (st != OK)
-        return st;
+    TRY(scalar_cell_refresh(r->ctx, &from->cell));
     *out = from->shape ? datum_null(current_type(from)) : from->cell.value;
-    return from->shape && !from->cell.value.is_null
-               ? row_shape_pack(r->ctx, scope, from->shape, pl_read_fields(scope, from), out)
-               : OK;
+    if (from->shape == NULL || from->cell.value.is_null)
+        return OK;
+    TRY(pl_read_fields(r, scope, from, &fields));
+    TRY(row_shape_pack(r->ctx, scope, from->shape, fields, out));
+done:
+    return st;
 }
 
 static Scope *scope_of(const PlRun *r, const PlSlot *slot)
@@ -89,8 +96,11 @@ static void clear(PlSlot *slot)
 {
     scalar_cell_drop_editor(&slot->cell);
     slot->cell.value = datum_null(slot->type.base);
-    for (uint32_t i = 0; slot->shape && i < slot->shape->count; i++)
+    for (uint32_t i = 0; slot->shape && i < slot->shape->count; i++) {
+        if (slot->fields[i].editor)
+            scalar_cell_drop_editor(&slot->fields[i]);
         slot->fields[i].value = datum_null(slot->shape->columns[i].type);
+    }
 }
 
 void pl_define(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape)
@@ -316,6 +326,17 @@ static inline bool set_integer(const PlRun *r, const PlExpr *expr, Oid type, Dat
     return true;
 }
 
+/* NULL if the target cannot be changed in place: a row, or a value that a domain must check. */
+static ScalarCell *changeable_cell(PlSlot *slot, Str field)
+{
+    if (slot->type.domain || (slot->shape == NULL) != (field.len == 0))
+        return NULL;
+    if (slot->shape == NULL)
+        return &slot->cell;
+    uint32_t at = row_shape_find(slot->shape, field);
+    return at < slot->shape->count && !slot->shape->columns[at].domain ? &slot->fields[at] : NULL;
+}
+
 Status pl_assign_expr(PlRun *r, const PlTarget *target, PlExpr *expr)
 {
     PlSlot *slot = &r->slots[target->slot];
@@ -325,14 +346,13 @@ Status pl_assign_expr(PlRun *r, const PlTarget *target, PlExpr *expr)
     if (!target->field.len && !slot->type.domain &&
         set_integer(r, expr, slot->type.base.oid, &slot->cell.value))
         return OK;
-    CellTarget in_place = {.cell = &slot->cell, .scope = r->invocation->scope};
-    NestedAssignment assignment = {.slot = target->slot};
-    if (!target->field.len && !slot->type.domain && !slot->shape)
-        assignment.target = &in_place;
+    CellTarget in_place = {.cell = changeable_cell(slot, target->field),
+                           .scope = scope_of(r, slot)};
+    NestedAssignment assignment = {target->slot, target->field, in_place.cell ? &in_place : NULL};
     r->names = expr->names;
     st = nested_assigned_value(r->session, r->scratch, &expr->query, &r->variables, assignment,
                                &value);
-    if (slot->cell.editor)
+    if (in_place.cell && in_place.cell->editor)
         r->variables.cell = cell_of;
     if (st == OK && !in_place.is_changed)
         TRY(pl_assign(r, *target, &value));

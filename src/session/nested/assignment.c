@@ -55,13 +55,13 @@ static void replace_columns(PlannedStatement *statement, const ExprList *exprs)
 }
 
 SplitAssignment assignment_split(PlannedStatement *statement, const VariableRefs *refs,
-                                 uint32_t slot)
+                                 uint32_t slot, Str field)
 {
     ExprList *exprs = row_exprs(statement->plan), operands;
     SplitAssignment split = {0};
 
-    while (split.param < refs->count &&
-           (refs->data[split.param].slot != slot || refs->data[split.param].field.len))
+    while (split.param < refs->count && (refs->data[split.param].slot != slot ||
+                                         !str_equal(refs->data[split.param].field, field)))
         split.param++;
     if (exprs == NULL || exprs->count != 1 || split.param == refs->count)
         return split;

@@ -14,9 +14,9 @@ typedef struct SplitAssignment {
     bool is_read;       /* by an operand */
 } SplitAssignment;
 
-/* If the bound statement computes a change of the variable in `slot`, makes it compute the operands
+/* If the bound statement computes a change of the variable or field, makes it compute the operands
  * of that change instead. */
 SplitAssignment assignment_split(PlannedStatement *statement, const VariableRefs *refs,
-                                 uint32_t slot);
+                                 uint32_t slot, Str field);
 
 #endif

@@ -98,6 +98,7 @@ Status nested_run(Session *session, NestedQuery *query, Variables *variables, Ne
 
 typedef struct NestedAssignment {
     uint32_t slot;
+    Str field;                 /* empty: the whole variable */
     struct CellTarget *target; /* exec/eval/cell_change.h; NULL: the value is not assigned */
 } NestedAssignment;
 

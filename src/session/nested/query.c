@@ -148,7 +148,8 @@ static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *e
     for (uint32_t i = 0; i < plan->variables.count; i++)
         statement->params[i] = plan->variables.data[i].type;
     if (e->assignment.target && env->planner.fast_paths != FAST_PATHS_OFF)
-        plan->assignment = assignment_split(statement, &plan->variables, e->assignment.slot);
+        plan->assignment =
+            assignment_split(statement, &plan->variables, e->assignment.slot, e->assignment.field);
     plan->shape = routine_result_shape(scope, statement);
     if (env->planner.fast_paths != FAST_PATHS_OFF)
         compile_scalars(plan, env);
