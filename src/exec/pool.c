@@ -11,17 +11,23 @@
 #include "exec/share/cpu_share.h"
 #include "os/clock.h"
 #include "os/crash.h"
+#include "os/host.h"
 
 /* A task that waits longer than this gets a thread of its own, if there are not too many. */
 #define PATIENCE_NS    10000000
 #define LONG_TASKS_MAX 64
 /* A surplus thread is kept so long for the next wait. */
 #define PARKED_NS      1000000000
-/* For each short statement a thread gives way this long, which covers its client too. */
-#define SHORT_NS       100000
-#define OWED_NS_MAX    20000000
-/* A thread that gave way for a time then keeps its core for this part of it, at least. */
-enum { KEEP_SHARE = 8 };
+/* For each short statement a thread gives way this long. That is far more than it takes, so that
+   statements which the pool has slowed down still earn enough to recover. */
+#define SHORT_NS       500000
+#define OWED_NS_MAX    100000000
+/* A yield that takes longer has let another thread run. */
+#define CONTENDED_NS   20000
+/* A younger task may be a transaction's statement, so it only yields. */
+#define PAUSE_AGE_NS   5000000
+/* A thread that gives way pauses for at most so many times as long as it has worked. */
+enum { PAUSE_FACTOR = 8 };
 
 typedef struct Submitted {
     PoolTask task;
@@ -33,9 +39,9 @@ typedef struct PoolThread {
     struct PoolThread *next;
     WorkerPool *pool;
     Thread thread;
-    int64_t since_ns; /* when its task began; 0: it has none */
-    int64_t keeps_ns; /* until when it does not give way; its own */
-    int64_t owed_ns;  /* to short statements; its own */
+    int64_t since_ns;   /* when its task began; 0: it has none */
+    int64_t resumed_ns; /* when it last gave way, or its task began; its own */
+    int64_t owed_ns;    /* to short statements; its own */
     uint32_t shorts_seen;
     bool waits;   /* between wait_begin and wait_end */
     bool is_long; /* its task */
@@ -137,6 +143,7 @@ static PoolTask *take_task(PoolThread *self)
         self->since_ns = clock_mono_ns();
         self->shorts_seen = atomic_load_explicit(&pool->shorts_count, memory_order_relaxed);
         self->owed_ns = 0;
+        self->resumed_ns = self->since_ns;
         atomic_fetch_add_explicit(&pool->busy_count, 1, memory_order_relaxed);
     }
     if (task == NULL)
@@ -366,9 +373,20 @@ bool exec_pool_is_busy(const WorkerPool *pool)
     return atomic_load_explicit(&pool->busy_count, memory_order_relaxed) > 0;
 }
 
-/* A thread that has the core keeps it to the end of its time slice, some milliseconds, while event
-   loops and their clients wait. A lower priority would rank it below other programs too. So it
-   yields, but only for as long as the short statements of this node have earned. */
+/* Pauses are too short to need cancelling. */
+static void pause_until(int64_t deadline_ns)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (host_sleep_until(&ctx, deadline_ns) != OK)
+        error_clear(&ctx);
+    ctx_free(&ctx);
+}
+
+/* A lower priority would rank the pool below other programs too, and a yield alone leaves it a fair
+   share. So a thread whose core is in demand pauses, but only for as long as the short statements
+   of this node have earned. */
 bool pool_give_way(void)
 {
     PoolThread *self = pool_self;
@@ -382,12 +400,13 @@ bool pool_give_way(void)
     if (self->owed_ns <= 0)
         return false;
     int64_t now_ns = clock_mono_ns();
-    if (now_ns < self->keeps_ns)
-        return false;
+    int64_t pause_ns = MIN(self->owed_ns, (now_ns - self->resumed_ns) * PAUSE_FACTOR);
     thread_yield();
-    int64_t back_ns = clock_mono_ns();
-    self->owed_ns -= MAX(back_ns - now_ns, SHORT_NS);
-    self->keeps_ns = back_ns + (back_ns - now_ns) / KEEP_SHARE;
+    int64_t away_ns = clock_mono_ns() - now_ns;
+    if (away_ns > CONTENDED_NS && away_ns < pause_ns && now_ns - self->since_ns > PAUSE_AGE_NS)
+        pause_until(now_ns + pause_ns);
+    self->resumed_ns = clock_mono_ns();
+    self->owed_ns -= MAX(self->resumed_ns - now_ns, SHORT_NS);
     return true;
 }
 
