@@ -9,6 +9,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { Problem } from "./components/panel";
 import { Activity } from "./pages/activity";
 import { Backups } from "./pages/backups";
+import { Branches } from "./pages/branches";
 import { Console } from "./pages/console";
 import { Metrics } from "./pages/metrics";
 import { Overview } from "./pages/overview";
@@ -17,7 +18,7 @@ import { Streams } from "./pages/streams";
 import { Tutorial } from "./pages/tutorial";
 import { BASE_URL, type Login, SessionContext, useAction, useRows, useSession, useStored } from "./session";
 
-const PAGES = Object.entries({ Overview, Metrics, Activity, Storage, Backups, Streams, Console, Tutorial });
+const PAGES = Object.entries({ Overview, Metrics, Activity, Storage, Branches, Backups, Streams, Console, Tutorial });
 
 function SignIn({ onLogin }: { onLogin: (login: Login) => void }) {
     const action = useAction();

@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A server whose S3 store fails, stalls and loses answers. A proxy makes the faults. Behind it is the model of S3 in
-tests/backup/cloud.py, or SeaweedFS with SEAWEEDFS=1.
+tests/backup/cloud.py, or with SEAWEEDFS=1 a delay of 30 ms and SeaweedFS.
 
     tests/bucket/faults_test.py PROGRAM [TEST...]"""
 
 import contextlib
 import functools
 import http.server
+import itertools
 import os
 import random
 import subprocess
 import threading
+import time
 
 from stores import ROUNDS, SEED, Client, Workload, case, equal, error, expect, kill, sql, status, stored, value, wait_for, wire
 
@@ -19,6 +21,7 @@ import cloud  # isort: skip
 import s3_test  # isort: skip
 
 PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION = range(5)
+DELAY = 0.03 if os.environ.get("SEAWEEDFS") else 0
 
 
 class Relay(http.server.BaseHTTPRequestHandler):
@@ -29,6 +32,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         fault = self.server.choose(self)
         self.server.flows.wait()
+        time.sleep(DELAY)
         status_code, etag, answer = (503, None, b"") if fault in (REFUSE, DROP_REQUEST) else s3_test.request(
             self.server.target, self.command, self.path, body, dict(self.headers))
         if fault in (DROP_REQUEST, DROP_ANSWER):
@@ -83,6 +87,13 @@ def behind_proxy(test):
                 if server.process.returncode is None:
                     server.stop()
     return run
+
+
+def open_past(site, proxy, name, *flags):
+    """A server whose requests do not go through the proxy."""
+    site.servers.append(wire.Server(site.program, "--object-store", site.store, *flags, directory=str(site.data(name).parent),
+                                    before=("env", f"AWS_ENDPOINT_URL=http://127.0.0.1:{proxy.target}")))
+    return site.servers[-1]
 
 
 @behind_proxy
@@ -149,14 +160,74 @@ def test_an_owner_that_is_cut_off_gives_way(site, proxy):
     proxy.flows.clear()
     equal(error(old, "update t set v = 2"), "08007")
     equal(error(old, "table t"), "58030")
-    endpoint, os.environ["AWS_ENDPOINT_URL"] = os.environ["AWS_ENDPOINT_URL"], f"http://127.0.0.1:{proxy.target}"
-    new = site.open("b", "--commit-to", "store")
-    os.environ["AWS_ENDPOINT_URL"] = endpoint
+    new = open_past(site, proxy, "b", "--commit-to", "store")
     sql(new, "update t set v = v + 10")
     proxy.flows.set()
     equal(old.process.wait(timeout=60), 1)
     new.stop()
     equal(value(site.open("c"), "table t"), "11")
+
+
+def insert_some(server, keys, acknowledged):
+    with contextlib.suppress(OSError, EOFError, wire.Refused), Client(server) as client:
+        for statement in ("", "checkpoint", "select dbaspot_forget_history()"):
+            client.run(statement)
+            key = next(keys)
+            if wire.error_of(client.run(f"insert into t values ({key})")) is None:
+                acknowledged.add(key)
+
+
+def overtake(site, proxy, step, keys, acknowledged):
+    """Holds back one request of a server, while another takes the branch by force and commits. False: it makes no such request."""
+    flags = ("--commit-to", "store", "--force")
+    counter, is_held, may_go, rivals = itertools.count(), threading.Event(), threading.Event(), []
+
+    def choose(_):
+        if next(counter) == step:
+            is_held.set()
+            may_go.wait()
+        return PASS
+
+    def run_slow():
+        with contextlib.suppress(wire.Failed):
+            rivals.append(site.open(f"slow{step}", *flags))
+            insert_some(rivals[-1], keys, acknowledged)
+    proxy.choose = choose
+    slow = threading.Thread(target=run_slow)
+    slow.start()
+    try:
+        wait_for(lambda: is_held.is_set() or not slow.is_alive(), "the request")
+        had_step, count = is_held.is_set(), len(acknowledged)
+        with contextlib.suppress(wire.Failed):
+            fast = open_past(site, proxy, f"fast{step}", *flags)
+            insert_some(fast, keys, acknowledged)
+            may_go.set()
+            slow.join()
+            insert_some(fast, keys, acknowledged)
+        expect(len(acknowledged) > count, f"nobody could commit at step {step}")
+    finally:
+        may_go.set()
+        slow.join()
+        for server in site.servers:
+            kill(server)
+    return had_step
+
+
+@behind_proxy
+def test_owners_overtake_each_other_at_every_request(site, proxy):
+    """Without SOAK=1, at every seventh."""
+    keys, acknowledged, stride = itertools.count(), set(), 1 if ROUNDS > 1 else 7
+    server = site.open("first")
+    sql(server, "create table t (k int primary key)")
+    server.stop()
+    for step in range(SEED % stride, 100, stride):
+        if not overtake(site, proxy, step, keys, acknowledged):
+            break
+    proxy.choose = lambda request: PASS
+    server = site.open("last", "--force")
+    equal(acknowledged - {int(row[0]) for row in sql(server, "table t")}, set())
+    server.stop()
+    site.checksum("last")
 
 
 @behind_proxy

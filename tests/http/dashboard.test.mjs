@@ -85,6 +85,28 @@ await scenario("the tutorial", single, async () => {
     await see("Create sandbox");
 });
 
+await scenario("branches", single, async () => {
+    const row = panel("Branches").getByRole("row", { name: "staging" });
+    page.on("dialog", (dialog) => dialog.accept());
+    await signIn("postgres");
+    await open("Branches");
+    await see("this server");
+    await page.getByLabel("Name").fill(MARKUP);
+    await click("Create branch");
+    await see("42602");
+    await page.getByLabel("Name").fill("staging");
+    await page.getByLabel("As of").fill("2001-01-01T00:00");
+    await click("Create branch");
+    await see("72000");
+    await page.getByLabel("As of").fill("");
+    await click("Create branch");
+    await row.waitFor();
+    await shot("branches");
+    await Promise.all([page.waitForResponse((r) => r.request().postData()?.includes("reset_branch") && r.ok()), click("Reset")]);
+    await click("Drop");
+    await row.waitFor({ state: "detached" });
+});
+
 await scenario("the console", nodes[2].url, async () => {
     await signIn("postgres");
     await open("Console");
@@ -165,6 +187,7 @@ await scenario("a narrow screen", nodes[2].url, async () => {
         Metrics: "Node 3",
         Activity: "Calls",
         Storage: "leads",
+        Branches: "its own disk",
         Console: "spread",
     })) {
         await open(name);

@@ -13,7 +13,8 @@ import web
 
 
 def test_dashboard(program):
-    with web.Cluster(program, flags=("--region", "eu")) as cluster, web.Server(program) as single:
+    with web.Cluster(program, flags=("--region", "eu")) as cluster, \
+            web.Server(program, "--object-store", str(cluster.directory / "store")) as single:
         nodes = cluster.roles()
         subprocess.run(["pgbench", "-iq", nodes[0].url], check=True, capture_output=True)
         backup = cluster.run("backup", nodes[0].url, "--to", cluster.directory / "backups")

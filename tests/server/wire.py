@@ -24,6 +24,9 @@ from discovery import find_tests  # noqa: E402
 
 START_SECONDS_MAX = 60
 ANSWER_SECONDS_MAX = 60
+# With IN_STORE=1, a server keeps its database in an object store beside its directory, with next to no cache and no history.
+STORE_FLAGS = ("--object-store-cache-size=64KiB", "--object-store-checkpoint-interval=100ms", "--history-retention=0",
+               "--object-store-collect-interval=300ms", "--archive-timeout=20ms")
 
 
 class Failed(Exception):
@@ -65,6 +68,8 @@ class Server:
         self.log = log or own_log  # what log_file names, if it does
         self.process = None
         self.port = 0
+        if os.environ.get("IN_STORE"):
+            flags = ("--object-store", os.path.join(self.directory, "store"), *STORE_FLAGS, *flags)
 
         def limit_files():
             if files_max:

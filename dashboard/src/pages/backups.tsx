@@ -10,7 +10,9 @@ import { useRows } from "../session";
 export function Backups() {
     const { current, error } = useHistory(2);
     const archive = useRows<Row>(sql`SELECT * FROM dbaspot.archive`);
-    const standbys = useRows<Row>(sql`SELECT * FROM dbaspot.replication_slots WHERE slot_name <> 'archive'`);
+    const standbys = useRows<Row>(
+        sql`SELECT * FROM dbaspot.replication_slots WHERE slot_name NOT IN ('archive', 'object store')`,
+    );
     const backups = current.flatMap((history) => {
         const time = latest(history, "backup_start_time_seconds");
         return time
