@@ -112,24 +112,49 @@ done:
     return st;
 }
 
+/* Each row's memory is released before the next, as in row_writer_apply. */
+static Status push_one_by_one(RowClaims *self, const Batch *in)
+{
+    Status st = OK;
+    Worker *worker = self->worker;
+    Scope *batch_scope = worker->batch;
+    RowState state;
+
+    if (in->rows_count > 1)
+        worker->batch = scope_open(batch_scope, "triggered row");
+    for (uint32_t row = 0; row < in->rows_count; row++) {
+        if (row > 0)
+            scope_reset(worker->batch);
+        TRY(claim(self, in, row, ROW_WAIT, &state));
+        TRY(state == ROW_CURRENT ? write_current(self, in, row, row + 1)
+                                 : write_changed(self, in, row));
+    }
+done:
+    if (worker->batch != batch_scope)
+        scope_close(worker->batch);
+    worker->batch = batch_scope;
+    return st;
+}
+
 Status row_claims_push(RowClaims *self, const Batch *in)
 {
     Status st = OK;
     uint32_t from = 0; /* the first row that is locked and not yet written */
     RowState state;
 
+    if (self->one_by_one)
+        return push_one_by_one(self, in);
     for (uint32_t row = 0; row < in->rows_count; row++) {
         TRY(claim(self, in, row, row > from ? ROW_SKIP_LOCKED : ROW_WAIT, &state));
-        if (state == ROW_CURRENT && !self->one_by_one)
+        if (state == ROW_CURRENT)
             continue;
         TRY(write_current(self, in, from, row));
         if (state == ROW_BUSY)
             TRY(claim(self, in, row, ROW_WAIT, &state));
         from = row;
-        if (state == ROW_CURRENT && !self->one_by_one)
+        if (state == ROW_CURRENT)
             continue;
-        TRY(state == ROW_CURRENT ? write_current(self, in, row, row + 1)
-                                 : write_changed(self, in, row));
+        TRY(write_changed(self, in, row));
         from = row + 1;
     }
     TRY(write_current(self, in, from, in->rows_count));
