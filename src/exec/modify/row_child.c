@@ -49,7 +49,8 @@ static Status generate_column(Worker *worker, const Expr *expr, const Batch *row
     const ExecEnv *exec = worker->query->env;
     Datum *values = scope_new_array(scope, Datum, rows->columns_count), result;
     const Datum **params = scope_new_array(scope, const Datum *, rows->columns_count);
-    ScalarEnv env = {worker->ctx, scope, exec->io, exec->session, params, rows->columns_count};
+    ScalarEnv env = {worker->ctx,         scope, exec->io, exec->session, params,
+                     rows->columns_count, NULL};
     Scalar *scalar = scalar_compile(scope, expr);
     Vector made;
 
