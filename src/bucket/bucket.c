@@ -73,6 +73,7 @@ Status bucket_start(Ctx *ctx, Bucket *bucket)
     if (was_forced || bucket->commits_to_store)
         TRY(owner_sync(ctx, bucket, clock_boot_ns() - bucket->renewed_ns > LEASE_NS / 2));
     bucket->local.phase = PHASE_ACTIVE;
+    bucket->local.counter = bucket->stored_counter;
     bucket->local.commits_to_store = bucket->commits_to_store;
     TRY(local_state_write(ctx, bucket->options.dir, &bucket->local));
     TRY(uploads_drop_copies(ctx, bucket->files));
@@ -105,6 +106,7 @@ static Status release_head(Ctx *ctx, Bucket *bucket, int64_t wake_us)
 
     if (state.phase == PHASE_ACTIVE) {
         state.phase = PHASE_SEALED;
+        state.counter = bucket->stored_counter;
         TRY(local_state_write(ctx, bucket->options.dir, &state));
     }
     mutex_lock(&bucket->mutex);

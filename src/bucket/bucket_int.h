@@ -54,6 +54,7 @@ struct Bucket {
     Condition changed;
     Head *head;
     uint64_t version, stored_version; /* of `head`, and of what the store is known to have */
+    _Atomic uint64_t stored_counter;  /* of the last head that is known to be written */
     Timestamp stored_ts;
     StoreTag tag;
     bool is_writing; /* a thread writes the head, and owns `tag` */

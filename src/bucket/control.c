@@ -31,6 +31,8 @@ static Status read_if_present(Ctx *ctx, Scope *scope, Stores *stores, Root *out,
 
     strbuf_init_in(bytes, scope);
     Status st = stores_get_tagged(ctx, stores, ROOT_NAME, bytes, tag);
+    if (st == OK && *tag->text)
+        stores_set_landmark(stores, ROOT_NAME);
     return st == OK && *tag->text ? root_decode(ctx, scope, strbuf_str(bytes), out) : st;
 }
 
@@ -58,6 +60,8 @@ Status root_write(Ctx *ctx, Stores *stores, Root *root, StoreTag *tag, bool *is_
     if (bytes.len > STORE_SMALL_BYTES_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "the object store has too many branches");
     TRY(stores_put_if(ctx, stores, ROOT_NAME, strbuf_str(&bytes), tag, is_written));
+    if (*is_written)
+        stores_set_landmark(stores, ROOT_NAME);
 done:
     strbuf_free(&bytes);
     return st;

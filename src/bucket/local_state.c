@@ -32,6 +32,7 @@ Status local_state_read(Ctx *ctx, Scope *scope, const char *dir, LocalState *out
     out->token = bytes_take_u64(&reader);
     out->previous_token = bytes_take_u64(&reader);
     out->sequence = bytes_take_u64(&reader);
+    out->counter = bytes_take_u64(&reader);
     out->commits_to_store = bytes_take_u8(&reader);
     reader.bad |= out->phase == PHASE_NONE || out->phase >= PHASES_COUNT;
     TRY(envelope_close(ctx, path, &reader));
@@ -53,6 +54,7 @@ Status local_state_write(Ctx *ctx, const char *dir, const LocalState *state)
     bytes_put_u64(&bytes, state->token);
     bytes_put_u64(&bytes, state->previous_token);
     bytes_put_u64(&bytes, state->sequence);
+    bytes_put_u64(&bytes, state->counter);
     bytes_put_u8(&bytes, state->commits_to_store);
     envelope_end(&bytes, start);
     Status st = files_replace(ctx, files_os(), path, strbuf_str(&bytes));

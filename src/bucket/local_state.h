@@ -26,6 +26,7 @@ typedef struct LocalState {
      */
     uint64_t token, previous_token;
     uint64_t sequence; /* no later checkpoint was made from this directory */
+    uint64_t counter;  /* the store has had this version of the head */
     bool commits_to_store;
 } LocalState;
 

@@ -152,6 +152,16 @@ static Status refuse_to_discard(Ctx *ctx, const Opening *self)
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
+static Status refuse_older_store(Ctx *ctx, const Opening *self)
+{
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "the object store has an older state of branch \"%s\" than data directory \"%s\"",
+                self->branch->name, self->bucket->options.dir);
+    error_hint(ctx, "If the store was restored from a copy, use another directory, or discard this "
+                    "one with --force.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
 static Status choose_plan(Ctx *ctx, const Opening *self, Plan *out)
 {
     const LocalState *local = &self->bucket->local;
@@ -165,6 +175,8 @@ static Status choose_plan(Ctx *ctx, const Opening *self, Plan *out)
         *out = PLAN_UPLOAD;
         return head->checkpoints_count == 0 || is_current ? OK : refuse_second_database(ctx, self);
     }
+    if (local->group == head->group && local->counter > head->counter)
+        return self->is_forced ? OK : refuse_older_store(ctx, self);
     if (is_current)
         *out = PLAN_CONTINUE;
     else if (local->phase == PHASE_ACTIVE && !local->commits_to_store && !self->is_forced &&
@@ -236,6 +248,7 @@ static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
                           .group = head->group,
                           .previous_token = is_mine(local, head) ? head->token : 0,
                           .sequence = head->sequence,
+                          .counter = head->counter,
                           .commits_to_store = bucket->was_covered || local->commits_to_store};
     TRY(random_entropy(ctx, &local->token, sizeof local->token));
     local->token |= 1;
@@ -351,6 +364,7 @@ static Status take_branch(Ctx *ctx, Bucket *bucket)
     TRY(find_branch(ctx, &self));
     TRY(take_head(ctx, &self));
     bucket->stored_ts = head->through_ts;
+    bucket->stored_counter = head->counter;
     bucket->is_new_branch = head->origin == ORIGIN_BRANCH;
     bucket->needs_base = bucket->is_new_branch || head->checkpoints_count == 0 ||
                          bucket->local.phase == PHASE_UPLOADING ||

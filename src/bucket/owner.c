@@ -158,6 +158,7 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         TRY(check_head(ctx, bucket, &bucket->tag));
     }
     bucket->renewed_ns = start_ns;
+    bucket->stored_counter = copy->counter;
     mutex_lock(&bucket->mutex);
     bucket->stored_version = version;
     bucket->stored_ts = copy->through_ts;

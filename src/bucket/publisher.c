@@ -178,6 +178,7 @@ static Status publish(Ctx *ctx, Publication *self)
     mutex_unlock(&bucket->mutex);
     TRY(capture(ctx, self));
     bucket->local.sequence = sequence;
+    bucket->local.counter = bucket->stored_counter;
     TRY(local_state_write(ctx, bucket->options.dir, &bucket->local));
     uint32_t required_count = self->objects.count;
     cache_list_objects(bucket->cache, self->scope, &self->objects, &self->settled); /* OBJ-6 */

@@ -20,6 +20,7 @@ typedef struct Client {
 struct Stores {
     const char *url;
     StoreCounts counts;
+    _Atomic(const char *) landmark;
     Mutex mutex;
     Client *idle;
 };
@@ -42,8 +43,10 @@ static Status take(Ctx *ctx, Stores *stores, Client **out)
     if (client)
         stores->idle = client->next;
     mutex_unlock(&stores->mutex);
-    if (client)
+    if (client) {
+        client->store->landmark = stores->landmark;
         return OK;
+    }
     Scope *scope = scope_open(NULL, "store client");
     client = scope_new(scope, Client);
     *client = (Client){.stores = stores, .scope = scope};
@@ -53,8 +56,14 @@ static Status take(Ctx *ctx, Stores *stores, Client **out)
         return st;
     }
     client->store->counts = &stores->counts;
+    client->store->landmark = stores->landmark;
     *out = client;
     return OK;
+}
+
+void stores_set_landmark(Stores *stores, const char *key)
+{
+    stores->landmark = key;
 }
 
 /* NULL allowed. */

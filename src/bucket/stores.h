@@ -12,6 +12,8 @@ typedef struct Stores Stores;
 /* Checks the location but does not touch it. They live as long as `scope`. */
 Status stores_open(Ctx *ctx, Scope *scope, const char *url, Stores **out);
 /* A directory's path is absolute. */
+/* From now on that object must exist; see Store. `key` is not copied. */
+void stores_set_landmark(Stores *stores, const char *key);
 const char *stores_url(const Stores *stores);
 const StoreCounts *stores_counts(const Stores *stores);
 /* A client for this thread, until `scope` closes. */

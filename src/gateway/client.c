@@ -66,9 +66,11 @@ static bool read_tls_hello(Client *self)
         if (!receive(self))
             return false;
     }
-    const char *dot = memchr(name.ptr, '.', name.len);
-    if (dot && str_equal_nocase(str_from(dot + 1), str_from(domain)))
-        self->branch = scope_strndup(self->scope, name.ptr, (size_t)(dot - name.ptr));
+    name.len -= name.len && name.ptr[name.len - 1] == '.';
+    size_t dot = name.len - strlen(domain) - 1;
+    if (name.len > strlen(domain) && name.ptr[dot] == '.' &&
+        str_equal_nocase(str_make(name.ptr + dot + 1, strlen(domain)), str_from(domain)))
+        self->branch = scope_strndup(self->scope, name.ptr, dot);
     return result == HELLO_READ;
 }
 
@@ -151,6 +153,21 @@ static Status hand_over(Ctx *ctx, const Client *self, int server)
                        "the server of branch \"%s\" has closed the connection", self->branch);
 }
 
+/* libpq tries again without TLS, and so without its host name, when a branch has refused it. */
+static Status choose_branch(Ctx *ctx, Client *self)
+{
+    const GatewayOptions *options = &self->gateway->options;
+
+    if (!self->branch && options->offers_tls && !self->speaks_tls) {
+        error_raise(ctx, E_INVALID_AUTHORIZATION, "a connection without TLS must name its branch");
+        error_hint(ctx, "Use sslmode=require, or the option \"-c branch=NAME\".");
+        return E_INVALID_AUTHORIZATION;
+    }
+    if (!self->branch)
+        self->branch = options->default_branch;
+    return OK;
+}
+
 void client_serve(Gateway *gateway, int fd, const DialPeer *peer)
 {
     static const KeepAlive keep_alive = {.idle_s = 300, .interval_s = 15, .count = 6};
@@ -164,11 +181,10 @@ void client_serve(Gateway *gateway, int fd, const DialPeer *peer)
     strbuf_init_in(&self.in, self.scope);
     socket_keep_alive(fd, &keep_alive);
     bool is_client = read_hello(&self);
-    if (!self.branch)
-        self.branch = gateway->options.default_branch;
     if (is_client && self.cancels) {
         targets_broadcast(gateway, peer, strbuf_str(&self.in));
-    } else if (is_client && targets_connect(&ctx, gateway, self.branch, peer, &server) == OK &&
+    } else if (is_client && choose_branch(&ctx, &self) == OK &&
+               targets_connect(&ctx, gateway, self.branch, peer, &server) == OK &&
                hand_over(&ctx, &self, server) == OK) {
         socket_keep_alive(server, &keep_alive);
         dial_relay(fd, server, &gateway->cuts_clients);

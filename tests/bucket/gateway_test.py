@@ -107,7 +107,11 @@ def test_tls_names_the_branch(site):
     site.run("cert", "server", certificates, "db.test", "dev.db.test", "main.db.test")
     gateway = Gateway(site, "g", "--domain", "db.test", "--", "--ssl-cert-file", certificates / "server.db.test.crt",
                       "--ssl-key-file", certificates / "server.db.test.key")
-    sql(gateway, "select dbaspot_create_branch('dev')")
+    on(gateway, "main", "select dbaspot_create_branch('dev')")
+    for host in ("absent.db.test", "x.dev.db.test"):
+        result = subprocess.run(["psql", "-XAtc", "show branch", f"hostaddr=127.0.0.1 host={host} port={gateway.port} user=postgres"],
+                                capture_output=True, text=True, check=False)
+        expect(result.returncode == 2 and "must name its branch" in result.stderr, result)
     context = ssl.create_default_context(cafile=certificates / "ca.crt")
 
     def connect(host, **parameters):

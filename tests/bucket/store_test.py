@@ -7,6 +7,7 @@
 import contextlib
 import itertools
 import random
+import shutil
 import threading
 import time
 
@@ -119,6 +120,36 @@ def test_wrong_places_are_refused(site):
     site.store = site.root / "other"
     site.open("c").stop()
     site.refuse("a", fails="holds another")
+
+
+@case
+def test_a_restored_store_is_not_mixed_with_a_newer_directory(site):
+    for run in range(2):
+        server = site.open("a")
+        sql(server, "create table if not exists t (); insert into t default values")
+        server.stop()
+        if run == 0:
+            shutil.copytree(site.store, site.root / "copy")
+    site.store = site.root / "copy"
+    site.refuse("a", fails="has an older state")
+    equal(value(site.open("a", "--force"), "select count(*) from t"), "1")
+
+
+@case
+def test_a_store_that_is_away(site):
+    server = site.open("a")
+    work = Workload(server)
+    stored(server)
+    site.store.rename(site.root / "away")
+    site.store.mkdir()  # as its mount point would be
+    work.insert(server, 300, width=200)
+    work.load(server)
+    wait_for(lambda: "unmounted" in (status(server, "error") or ""), "the error")
+    shutil.rmtree(site.store)
+    (site.root / "away").rename(site.store)
+    wait_for(lambda: not status(server, "error"), "the recovery")
+    sql(server, "select dbaspot_create_branch('dev')")
+    equal(sql(site.open("b", "--branch", "dev"), work.QUERY), work.expected())
 
 
 @case
@@ -237,8 +268,10 @@ def test_encryption(site):
 def test_erasure(site):
     name = random.Random(SEED).randbytes(12).hex()
     server = site.open("a", "--commit-to", "store")
-    sql(server, "create table t (k int primary key, v text)", f"insert into t values (1, '{name}'), (2, 'stays')", "checkpoint",
-        "select dbaspot_create_branch('copy')", "delete from t where k = 1", "vacuum (erase)")
+    sql(server, "create table t (k int primary key, v text)", f"insert into t values (1, '{name}'), (2, 'stays')", "checkpoint")
+    kill(server)
+    server = site.open("a", "--commit-to", "store")
+    sql(server, "select dbaspot_create_branch('copy')", "delete from t where k = 1", "vacuum (erase)")
     pending = "select kind, name from dbaspot.erasure where not erased order by 1"
     equal([row[0] for row in sql(server, pending)], ["branch", "history"])
     expect(site.has_text(name.encode()), "the search finds nothing")

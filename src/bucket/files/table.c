@@ -132,6 +132,26 @@ done:
     return st;
 }
 
+/* A crash can lose the removal of entries, but not that of their folder. Storage must find them to
+   remove them again. */
+static void restore_folders(Scope *scope, const BucketFiles *self)
+{
+    StrMap *seen = strmap_new(scope);
+    void *value;
+    Str name;
+
+    for (uint32_t at = 0; strmap_next(self->names, &at, &name, &value);) {
+        for (Str folder = {name.ptr, 0}; folder.len < name.len; folder.len++) {
+            if (name.ptr[folder.len] != '/' || strmap_get(seen, folder))
+                continue;
+            strmap_put(seen, folder, value);
+            (void)files_os()->ops->make_dir(
+                files_os(),
+                scope_printf(scope, "%s/%s", self->options.dir, str_to_c(scope, folder)));
+        }
+    }
+}
+
 Status table_read(Ctx *ctx, BucketFiles *self)
 {
     Status st = OK;
@@ -154,6 +174,7 @@ Status table_read(Ctx *ctx, BucketFiles *self)
         TRY(st);
         TRY(apply_entries(ctx, scope, self, &reader));
     }
+    restore_folders(scope, self);
 done:
     strbuf_clear(&self->unsynced);
     scope_close(scope);

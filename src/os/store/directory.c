@@ -5,6 +5,7 @@
 #include "os/store/store.h"
 
 #include "base/hash.h"
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/host.h"
@@ -65,6 +66,18 @@ done:
     return st;
 }
 
+static Status check_present(Ctx *ctx, const Store *store)
+{
+    bool exists = true;
+    char *path = store->landmark ? mem_printf("%s/%s", store->location, store->landmark) : NULL;
+    Status st = path ? files_exists(ctx, files_os(), path, &exists) : OK;
+
+    mem_free(path);
+    if (st == OK && !exists)
+        return error_raise(ctx, E_IO, "\"%s\" has been moved or unmounted", store->location);
+    return st;
+}
+
 static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
                   StrBuf *out)
 {
@@ -75,7 +88,8 @@ static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, siz
 
     if (st == E_UNDEFINED_FILE) {
         error_clear(ctx);
-        return store_fail_missing(ctx, store, name);
+        st = check_present(ctx, store);
+        return st != OK ? st : store_fail_missing(ctx, store, name);
     }
     TRY(st);
     TRY(file_size(ctx, file, &size));
@@ -95,6 +109,7 @@ static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last
     unsigned long long unique = 0;
 
     if (!dir->draft) {
+        TRY(check_present(ctx, store));
         TRY(random_entropy(ctx, &unique, sizeof unique));
         TRY(make_parents(ctx, path_of(dir, name)));
         strbuf_printf(&dir->path, ".%016llx" STORE_DRAFT_SUFFIX, unique);
@@ -112,6 +127,7 @@ static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last
     file_close(dir->draft);
     dir->draft = NULL;
     TRY(sync_parent(ctx, dir->path.ptr));
+    TRY(check_present(ctx, store));
 done:
     return st;
 }
@@ -199,6 +215,7 @@ static Status await_turn(Ctx *ctx, DirectoryStore *dir, File **out)
     int64_t deadline_ns = clock_mono_ns() + TURN_WAIT_NS;
     bool locked = false;
 
+    TRY(check_present(ctx, &dir->store));
     TRY(make_parents(ctx, path_of(dir, TURN_NAME)));
     TRY(file_open(ctx, files_os(), dir->path.ptr, FILE_WRITE | FILE_CREATE, out));
     while ((st = file_lock(ctx, *out, &locked)) == OK && !locked) {
@@ -276,7 +293,9 @@ done:
 
 static Status list_tree(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreObjects *out)
 {
-    return walk(ctx, &(TreeWalk){scope, store, out}, folder, 0);
+    Status st = walk(ctx, &(TreeWalk){scope, store, out}, folder, 0);
+
+    return st != OK ? st : check_present(ctx, store);
 }
 
 static void release(void *arg)

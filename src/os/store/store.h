@@ -62,6 +62,9 @@ struct Store {
     const StoreOps *ops;
     const char *location;
     StoreCounts *counts; /* may be set after opening, and shared by several */
+    /* NULL, or an object that is known to exist. A directory without it has been moved or
+       unmounted, so that requests fail with E_IO. */
+    const char *landmark;
 };
 
 /* Checks the location but does not touch it. The store lives as long as `scope`. */

@@ -295,7 +295,7 @@ external:
     SELECT pubname, pubowner::regrole, puballtables, pubinsert, pubupdate, pubtruncate, pubviaroot FROM pg_publication
     SELECT {srvname, srvtype, srvversion, srvoptions FROM pg_foreign_server|srvname, usename, umoptions FROM pg_user_mappings|ftrelid::regclass, ftoptions FROM pg_foreign_table}
 forget:
-    ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor); ALTER TABLE IF EXISTS w RESET (fillfactor); ALTER TABLE IF EXISTS doc RESET (fillfactor); ALTER TABLE IF EXISTS big RESET (fillfactor); ALTER TABLE IF EXISTS kid RESET (fillfactor)
+    ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor); ALTER TABLE IF EXISTS w RESET (fillfactor); ALTER TABLE IF EXISTS doc RESET (fillfactor); ALTER TABLE IF EXISTS big RESET (fillfactor); ALTER TABLE IF EXISTS kid RESET (fillfactor); ALTER TABLE IF EXISTS side RESET (fillfactor); ALTER TABLE IF EXISTS grandkid RESET (fillfactor); ALTER TABLE IF EXISTS seen RESET (fillfactor)
 published:
     {t|u|t, u|t (id, n)|t WHERE (id > 1)|t (s) WHERE (n > 1)|v}
 
