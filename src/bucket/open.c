@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "os/path.h"
 #include "os/random.h"
 #include "storage/export/timeline.h"
 
@@ -427,6 +428,12 @@ Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
     }
     TRY(bucket_new(ctx, options, url.len ? url.ptr : state.url, out));
     TRY(lock_directory(ctx, *out, &storage_lock));
+    if (url.len && !strstr(url.ptr, "://") &&
+        (path_is_within(url.ptr, options->dir) || path_is_within(options->dir, url.ptr)))
+        FAIL(ctx, E_CONFIG_FILE,
+             "the object store and the data directory must not contain each other");
+    if (url.len && str_equal(url, settings_string(options->settings, SETTING_ARCHIVE)))
+        FAIL(ctx, E_CONFIG_FILE, "the object store and the log archive need different locations");
     TRY(local_state_read(ctx, (*out)->scope, options->dir, &(*out)->local));
     TRY(options->read_only ? read_as_it_is(ctx, *out) : take_branch(ctx, *out));
 done:

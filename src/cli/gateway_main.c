@@ -107,7 +107,15 @@ static Status read_server_settings(Ctx *ctx, Scope *scope, int count, char **arg
     if (count > 1)
         FAIL(ctx, E_CONFIG_FILE, "unexpected argument \"%s\"", copy[1]);
     if (settings_bool(settings, SETTING_OBJECT_STORE_FORCE))
-        FAIL(ctx, E_CONFIG_FILE, "a gateway's servers must not take branches by force");
+        FAIL(ctx, E_CONFIG_FILE,
+             "a gateway's servers must not take branches by force; run \"dbaspot server --force\" "
+             "once");
+    if (settings_string(settings, SETTING_HTTP_LISTEN).len)
+        FAIL(ctx, E_CONFIG_FILE, "a gateway's servers cannot share an HTTP port");
+    Str audit_dir = settings_string(settings, SETTING_AUDIT_DIR),
+        archive = settings_string(settings, SETTING_ARCHIVE);
+    out->audit_dir = audit_dir.len && !str_is(audit_dir, "off") ? str_to_c(scope, audit_dir) : NULL;
+    out->archive = archive.len ? str_to_c(scope, archive) : NULL;
     TRY(settings_set(ctx, settings, SETTING_SUSPEND_AFTER, str_from(out->suspend_after)));
     TRY(log_configure(ctx, gateway_log, settings));
     out->offers_tls |= settings_string(settings, SETTING_SSL_CERT_FILE).len > 0;

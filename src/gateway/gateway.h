@@ -12,6 +12,8 @@ typedef struct GatewayOptions {
     const char *dir;      /* for the servers' data directories, if it starts them itself */
     const char *launcher; /* otherwise a shell command that does, which gets the branch's name */
     const char *const *server_arguments; /* further ones, ended by NULL */
+    /* NULL, or those settings among them. Each branch gets a folder of its own there. */
+    const char *audit_dir, *archive;
     const char *default_branch;
     const char *domain;        /* the TLS server name BRANCH.DOMAIN chooses a branch */
     const char *suspend_after; /* as the setting takes it */

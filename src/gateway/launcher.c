@@ -43,6 +43,15 @@ static Status start_process(Ctx *ctx, Scope *scope, Gateway *self, Target *targe
     array_push(scope, &arguments, "server");
     for (const char *const *given = options->server_arguments; *given; given++)
         array_push(scope, &arguments, *given);
+    if (options->audit_dir) {
+        TRY(files_make_dir(ctx, files_os(), options->audit_dir));
+        array_push(scope, &arguments,
+                   scope_printf(scope, "--audit-dir=%s/%s.%u", options->audit_dir, target->name,
+                                target->group));
+    }
+    if (options->archive)
+        array_push(scope, &arguments,
+                   scope_printf(scope, "--archive=%s/%s", options->archive, target->name));
     for (size_t i = 0; i < ARRAY_COUNT(own); i++)
         array_push(scope, &arguments, own[i]);
     TRY(files_make_dir(ctx, files_os(), scope_printf(scope, BRANCHES_DIR, options->dir)));

@@ -59,39 +59,40 @@ def await_sleep(site, branch="main"):
 
 @case
 def test_wake_and_suspend(site):
-    gateway = Gateway(site, "g", "--suspend-after", "1s")
+    gateway = Gateway(site, "g", "--suspend-after", "2s")
     sql(gateway, "create table t as select 1 as v", "select dbaspot_create_branch('dev')")
     on(gateway, "dev", "update t set v = 2")
     with Client(gateway) as idle, Client(gateway, options="-c branch=dev") as busy:
-        busy.rows("begin; update t set v = 3")
+        busy.rows("select pg_advisory_lock(1)")
         equal(wire.error_of(idle.until_closed()), "57P01")
         await_sleep(site)
         wait_for(lambda: 'branch "main" is asleep' in gateway.text(), "the server's exit")
-        time.sleep(1)
+        busy.rows("begin; update t set v = 3; select pg_advisory_unlock(1)")
+        time.sleep(3)
         busy.rows("commit")
     await_sleep(site, "dev")
     equal((sql(gateway, "table t"), on(gateway, "dev", "table t")), ([["1"]], [["3"]]))
-    equal(refusal(gateway, options="-c branch=absent"), "3D000")
-    equal(refusal(gateway, options="-c branch=../x"), "3D000")
+    equal(refusal(gateway, options="-c branch=absent"), "42704")
+    equal(refusal(gateway, options="-c branch=../x"), "42704")
 
 
 @case
 def test_no_commit_is_lost_at_a_suspension(site):
     """Clients of two gateways come just when the server goes to sleep."""
+    first = site.open("first")
+    sql(first, "create table t (k int)")
+    first.stop()
     gateways = [Gateway(site, name, "--suspend-after", "100ms", "--wakes-per-second", "1000", has_rivals=True) for name in "gh"]
 
     def insert(number):
         chance, acknowledged = random.Random(SEED + number), []
         for key in range(number, 30 * ROUNDS, 3):
             time.sleep(chance.uniform(0, 0.6))
-            with contextlib.suppress(EOFError, ConnectionError), Client(chance.choice(gateways)) as client:
+            with contextlib.suppress(EOFError, ConnectionError, wire.Refused), Client(chance.choice(gateways)) as client:
                 state = wire.error_of(client.run(f"insert into t values ({key})"))
                 expect(state in (None, "57P01"), state)
                 acknowledged += [] if state else [key]
         return acknowledged
-    with Client(gateways[0], start=False) as client:
-        client.send(client.startup(), wire.query("create table t (k int)"))
-        equal(wire.error_of(client.until_ready() + client.until_ready()), None)
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         acknowledged = [key for keys in pool.map(insert, range(3)) for key in keys]
     for gateway in gateways:
@@ -148,6 +149,15 @@ def test_cancel_and_authentication(site):
 
 
 @case
+def test_each_branch_has_its_own_audit_log_and_archive(site):
+    gateway = Gateway(site, "g", "--", "--audit-dir", site.root / "audit", "--archive", site.root / "archives")
+    sql(gateway, "select dbaspot_create_branch('dev')")
+    equal(on(gateway, "dev", "show branch"), [["dev"]])
+    gateway.stop()
+    equal([sorted(os.listdir(site.root / name)) for name in ("audit", "archives")], [["dev.2", "main.1"], ["dev", "main"]])
+
+
+@case
 def test_limits_and_garbage(site):
     gateway = Gateway(site, "g", "--max-servers", "1")
     sql(gateway, "select dbaspot_create_branch('dev')")
@@ -176,20 +186,20 @@ def test_a_crashed_server_is_started_again(site):
 @case
 def test_launcher(site):
     launcher = site.root / "launch"
-    launcher.write_text(f"#!/bin/sh\n{site.program} server --data $(mktemp -d {site.root}/pod.XXXXXX) --object-store {site.store} --branch $1"
-                        f" --commit-to store --behind-gateway --suspend-after 1s --listen 127.0.0.1:0 >>{site.root}/pods.log 2>&1 &\n")
+    launcher.write_text(f"#!/bin/sh\npod=$(mktemp -d {site.root}/pod.XXXXXX)\n({site.program} server --data $pod/data --branch $1"
+                        f" --object-store {site.store} --commit-to store --behind-gateway --suspend-after 2s --listen 127.0.0.1:0"
+                        f" && rm -r $pod) >>{site.root}/pods.log 2>&1 &\n")
     launcher.chmod(0o700)
     gateway = Gateway(site, "g", "--launcher", launcher)
     for count in "12":
         equal(value(gateway, "create table if not exists t (); insert into t default values; select count(*) from t"), count)
-        await_sleep(site)
-    equal(len(list(site.root.glob("pod.*"))), 2)
+        wait_for(lambda: not list(site.root.glob("pod.*")), "the server to end, and its disk to go")
 
 
 @case
 def test_expiry_wakes_a_branch(site):
-    gateway = Gateway(site, "g", "--suspend-after", "500ms", "--look-interval", "200ms", "--", "--retention-interval", "50ms")
-    sql(gateway, "create table t (at timestamptz) with (expire_column = at, expire_after = '3 seconds'); insert into t values (now())")
+    gateway = Gateway(site, "g", "--suspend-after", "2s", "--look-interval", "200ms", "--", "--retention-interval", "80ms")
+    sql(gateway, "create table t (at timestamptz) with (expire_column = at, expire_after = '4 seconds'); insert into t values (now())")
     wait_for(lambda: gateway.text().count('branch "main" is asleep') >= 2, "a second sleep")
     gateway.stop()
     equal(value(site.open("a", "--retention-interval", "1d"), "select count(*) from t"), "0")

@@ -115,6 +115,9 @@ def test_wrong_places_are_refused(site):
     site.refuse("b", "--branch", "../x", fails="does not exist")
     site.refuse("b", "--standby-of", "postgresql://127.0.0.1:1/x", fails="cannot keep its data")
     site.refuse_start("b", "--commit-to", "store", fails="need object_store")
+    site.refuse("b", "--archive", site.store, fails="different locations")
+    for inner in ("", "tmp"):
+        site.refuse_start("b", "--object-store", site.data("b") / inner, fails="contain each other")
     site.start("plain").stop()
     site.refuse("plain", fails="plain")
     site.store = site.root / "other"

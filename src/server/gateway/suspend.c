@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Stops a server that has been idle for suspend_after. Each loop looks at its own connections now
-// and then, so statements pay nothing. Open transactions, LISTEN and replication keep the server
-// awake, as does work of the node; other idle connections are closed. See behind.h.
+// and then, so statements pay nothing. Open transactions, LISTEN, advisory locks and replication
+// keep the server awake, as does work of the node; other idle connections are closed. See behind.h.
 #include "server/gateway/behind.h"
 
 #include "os/clock.h"
-#include "session/notify/notify.h"
+#include "session/route/route.h"
 
 #define MS_NS       INT64_C(1000000)
 #define LOOK_MS_MAX 1000
@@ -32,7 +32,7 @@ static int64_t last_active_ns(const Conn *conn)
     if (conn->phase == CONN_STARTUP || conn->phase == CONN_AUTH || !conn->session)
         return conn->far_client.sin6_family ? conn->opened_ns : 0;
     if (conn->phase != CONN_IDLE || conn->is_replication ||
-        session_transaction_status(conn->session) != 'I' || notify_is_listening(conn->session))
+        session_transaction_status(conn->session) != 'I' || session_is_on_duty(conn->session))
         return clock_mono_ns();
     return conn->idle_ns;
 }

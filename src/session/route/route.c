@@ -193,7 +193,12 @@ bool session_is_bound(const Session *session)
             return true;
     }
     return features_bind_to_node(session) || catalog_has_temp_objects(session->catalog) ||
-           advisory_holds_any(session->advisory) || notify_is_listening(session);
+           session_is_on_duty(session);
+}
+
+bool session_is_on_duty(const Session *session)
+{
+    return advisory_holds_any(session->advisory) || notify_is_listening(session);
 }
 
 bool route_has_named_portals(const Session *session)

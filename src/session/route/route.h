@@ -54,6 +54,8 @@ void session_abandon_query(Session *session);
 
 /* It has temporary objects, session advisory locks or held cursors, which cannot move. */
 bool session_is_bound(const Session *session);
+/* Others rely on it while it is idle: it holds an advisory lock, or listens. */
+bool session_is_on_duty(const Session *session);
 /* Its transaction, if any, can move: it has no portals, and no writes, locks or snapshot that
  * only this node knows of. */
 bool session_can_move(const Session *session);
