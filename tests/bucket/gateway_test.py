@@ -174,8 +174,7 @@ def test_limits_and_garbage(site):
 def test_a_crashed_server_is_started_again(site):
     gateway = Gateway(site, "g")
     sql(gateway, "create table t as select 1 as v")
-    children = [pid for task in os.listdir(f"/proc/{gateway.process.pid}/task")
-                for pid in (site.root / f"/proc/{gateway.process.pid}/task/{task}/children").read_text().split()]
+    children = subprocess.run(["pgrep", "-P", str(gateway.process.pid)], capture_output=True, text=True, check=True).stdout.split()
     equal(len(children), 1)
     os.kill(int(children[0]), signal.SIGKILL)
     wait_for(lambda: "has failed" in gateway.text(), "the gateway to notice")

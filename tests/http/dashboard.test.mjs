@@ -102,7 +102,10 @@ await scenario("branches", single, async () => {
     await click("Create branch");
     await row.waitFor();
     await shot("branches");
-    await Promise.all([page.waitForResponse((r) => r.request().postData()?.includes("reset_branch") && r.ok()), click("Reset")]);
+    await Promise.all([
+        page.waitForResponse((r) => r.request().postData()?.includes("reset_branch") && r.ok()),
+        click("Reset"),
+    ]);
     await click("Drop");
     await row.waitFor({ state: "detached" });
 });
