@@ -89,9 +89,9 @@ void service_report(Bucket *bucket, Service *service, uint64_t ticket, Ctx *ctx)
 /* Waits for a request or the deadline. False: the thread is to end. */
 bool service_rest(Bucket *bucket, Service *service, int64_t deadline_ns, uint64_t *ticket);
 
-/* shipper.c, publisher.c: their threads. */
-void shipper_run(void *bucket);
-void publisher_run(void *bucket);
+/* shipper.c, publisher.c: their threads, which get the Bucket. */
+void shipper_run(void *arg);
+void publisher_run(void *arg);
 /* Waits until the store has the commits so far, and with `closes_segment` none in the head. */
 Status shipper_flush(Ctx *ctx, Bucket *bucket, bool closes_segment);
 /* True if the newest checkpoint is not the database as it is. */

@@ -11,7 +11,7 @@
 static const char *const folders[] = {"wos", "ros", "log"};
 /* What else describes the database that is replaced. */
 static const char *const others[] = {"export", "tmp",          KEYRING_NAME,
-                                     "erased", "dbaspot.copy", BUCKET_TABLE_PATH};
+                                     "erased", "dbaspot.copy", (BUCKET_TABLE_PATH)};
 
 typedef struct PieceWrite {
     const ImagePiece *piece;

@@ -52,17 +52,17 @@ Status gateway_find_branch(Ctx *ctx, Scope *scope, Gateway *self, const char *na
                            Greeting *greeting, Branch *out);
 
 /* client.c: serves the connection to its end. */
-void client_serve(Gateway *self, int fd, const DialPeer *peer);
+void client_serve(Gateway *gateway, int fd, const DialPeer *peer);
 /* Says that there are too many, without waiting for the client to speak. */
 void client_refuse_crowded(int fd);
 
 /* targets.c: a connection to the branch's server, which has accepted the greeting. */
-Status targets_connect(Ctx *ctx, Gateway *self, const char *name, const DialPeer *peer, int *fd);
+Status targets_connect(Ctx *ctx, Gateway *gateway, const char *name, const DialPeer *peer, int *fd);
 /* Sends the packet to each server that is awake. */
-void targets_broadcast(Gateway *self, const DialPeer *peer, Str packet);
+void targets_broadcast(Gateway *gateway, const DialPeer *peer, Str packet);
 /* Takes note of servers that have ended, and with `stops` asks the others to. Returns how many run.
  */
-uint32_t targets_reap(Gateway *self, bool stops);
+uint32_t targets_reap(Gateway *gateway, bool stops);
 /* False if the connection fails or stalls. */
 bool gateway_send(int fd, Str bytes);
 

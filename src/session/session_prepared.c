@@ -466,6 +466,20 @@ done:
     return st;
 }
 
+/* Its constraints can call routines, so they need a frame. */
+static Status check_domain(Session *session, Oid domain, Datum *value)
+{
+    NestedFrame frame = {0};
+    Status st = nested_enter(session, &frame);
+
+    if (st != OK)
+        return st;
+    st = nested_cast(session, session->request.scope,
+                     (DeclaredType){.base = value->type, .domain = domain}, value);
+    nested_leave(session);
+    return st;
+}
+
 /* EXECUTE name (args): the arguments are evaluated once, then the prepared statement is run. */
 Status session_execute_statement(Session *session, Run *run)
 {
@@ -485,6 +499,11 @@ Status session_execute_statement(Session *session, Run *run)
                      ast->args.count);
         return E_SYNTAX;
     }
+    /* Before an argument has had any effect. */
+    for (uint32_t i = 0; prepared->domains && i < prepared->declared.count; i++) {
+        if (prepared->domains[i] && session->request.on_loop)
+            return STATUS_TO_POOL;
+    }
     TRY(session_txn_ensure(session));
     Datum *params = scope_new_array(session->request.scope, Datum, MAX(ast->args.count, 1));
     session_bind_env(session, &env, NULL, 0);
@@ -502,10 +521,7 @@ Status session_execute_statement(Session *session, Run *run)
             TRY(cast_datum(&session->ctx, session->request.scope, &params[i], prepared->params[i],
                            false, &session->io, &params[i]));
         if (prepared->domains && i < prepared->declared.count && prepared->domains[i])
-            TRY(nested_cast(
-                session, session->request.scope,
-                (DeclaredType){.base = prepared->params[i], .domain = prepared->domains[i]},
-                &params[i]));
+            TRY(check_domain(session, prepared->domains[i], &params[i]));
     }
     run->prepared = statement_is_planned(prepared->statement->body->kind) ? prepared : NULL;
     run->held = session_prepared_ref(prepared);

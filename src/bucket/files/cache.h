@@ -47,7 +47,7 @@ RemoteObject *object_new(BlockCache *cache, uint64_t bytes);
 RemoteObject *object_adopt(BlockCache *cache, const FileObject *described);
 RemoteObject *object_ref(RemoteObject *object);
 /* A ScopeCleanup. NULL allowed. */
-void object_unref(void *object);
+void object_unref(void *arg);
 FileObject object_describe(const RemoteObject *object);
 /* Appends all objects that have references. No other one before *settled will ever be named. */
 void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectId *settled);

@@ -26,36 +26,37 @@ typedef struct BucketFilesOptions {
 /* Reads the table of remote files, if there is one. Close it after an error too. */
 Status bucket_files_open(Ctx *ctx, const BucketFilesOptions *options, BucketFiles **out);
 /* REQUIRES: every file is closed, and the cache is halted. NULL allowed. */
-void bucket_files_close(BucketFiles *files);
+void bucket_files_close(BucketFiles *self);
 /* Starts to fetch what opening the database reads, and returns what storage is to use. */
-const RemoteFiles *bucket_files_prepare(BucketFiles *files);
+const RemoteFiles *bucket_files_prepare(BucketFiles *self);
 
 /* Whether a file with this path, relative to the directory, can be remote. */
 bool bucket_files_is_table(const char *path);
 /* Gives an object that relative path. */
-Status bucket_files_adopt(Ctx *ctx, BucketFiles *files, const char *path, const FileObject *object);
+Status bucket_files_adopt(Ctx *ctx, BucketFiles *self, const char *path,
+                          const FileObject *described);
 /* Makes the table of remote files durable. */
-Status bucket_files_sync(Ctx *ctx, BucketFiles *files);
+Status bucket_files_sync(Ctx *ctx, BucketFiles *self);
 /* Appends the relative paths of the files that have no local copy. */
-void bucket_files_list_remote(BucketFiles *files, Scope *scope, StoreNames *out);
+void bucket_files_list_remote(BucketFiles *self, Scope *scope, StoreNames *out);
 
 /* upload.c. REQUIRES: the cache has an epoch. */
-Status uploads_start(Ctx *ctx, BucketFiles *files);
+Status uploads_start(Ctx *ctx, BucketFiles *self);
 /* Gives up those that are under way. */
-void uploads_stop(BucketFiles *files);
+void uploads_stop(BucketFiles *self);
 /* Removes the local copies of uploaded files, and from now on after each upload (OBJ-4). */
-Status uploads_drop_copies(Ctx *ctx, BucketFiles *files);
+Status uploads_drop_copies(Ctx *ctx, BucketFiles *self);
 /* Queues a finished file, by its whole path. */
-void upload_request(BucketFiles *files, const char *path);
+void upload_request(BucketFiles *self, const char *path);
 /* Waits for its object, which has a reference until `scope` closes. */
-Status upload_await(Ctx *ctx, Scope *scope, BucketFiles *files, const char *path,
+Status upload_await(Ctx *ctx, Scope *scope, BucketFiles *self, const char *path,
                     RemoteObject **out);
 
 typedef struct BucketFilesStats {
     uint64_t files_count, remote_bytes, local_bytes;
 } BucketFilesStats;
-BucketFilesStats bucket_files_stats(BucketFiles *files);
+BucketFilesStats bucket_files_stats(BucketFiles *self);
 /* Rises when a table file appears or goes. */
-uint64_t bucket_files_changes(const BucketFiles *files);
+uint64_t bucket_files_changes(const BucketFiles *self);
 
 #endif

@@ -84,7 +84,7 @@ Inode *inode_new(RemoteObject *object, uint64_t bytes);
 /* Frees it if it has neither names nor users. */
 void inode_settle_locked(Inode *inode);
 /* Replaces what has that name. `inode` NULL: removes the name. */
-void name_bind_locked(BucketFiles *self, const char *name, Inode *inode);
+void name_bind_locked(BucketFiles *self, const char *path, Inode *inode);
 /* From now on the table has its names. REQUIRES: it has an object. */
 void inode_list_locked(BucketFiles *self, Inode *inode);
 
