@@ -482,12 +482,12 @@ static void rest_locked(Storage *storage)
         condition_wait(&storage->changed, &storage->structure_mutex);
 }
 
+/* It keeps the priority of the writers, since the layers that it joins cannot be evicted. */
 void storage_merger_main(void *arg)
 {
     Storage *storage = arg;
     Ctx ctx;
 
-    thread_lower_priority();
     if (storage->loading) {
         ctx_init(&ctx);
         if (storage_load(&ctx, storage) != OK)
