@@ -132,6 +132,7 @@ static Status look_at_head(Ctx *ctx, Wake *self, Head *head, int64_t *rest_ns)
         self->launched_at = tag;
         self->failed_ns = 0;
         *rest_ns = CHILD_POLL_NS;
+        TRY(ctx_check_cancel(ctx)); /* the gateway is stopping its servers */
         TRY(admit_launch(ctx, self->gateway));
         TRY(launcher_start(ctx, self->gateway, self->target));
     } else if (self->failed_ns &&
