@@ -57,8 +57,9 @@ struct dbaspot_conn {
     dbaspot_result *result; /* being filled by dbaspot_query */
     dbaspot_stmt *stmt;     /* whose rows come, on this thread or through the feed */
     Feed feed;
-    bool copies_in; /* the running COPY … FROM STDIN is fed by dbaspot_ingest */
-    char state;     /* dbaspot_transaction_state */
+    bool copies_in;       /* the running COPY … FROM STDIN is fed by dbaspot_ingest */
+    char state;           /* dbaspot_transaction_state */
+    bool describes_types; /* Arrow results have the form of arrow/arrow_describe.c */
     dbaspot_notice_fn notice;
     void *notice_arg;
     dbaspot_progress_fn progress;
@@ -155,6 +156,8 @@ void result_take_tag(dbaspot_conn *conn, const char *tag);
 
 /* arrow_stream.c: the statement goes before its stream. */
 void stream_forget_stmt(dbaspot_stmt *stmt);
+/* Of the error that a statement's stream has reported; NULL if it has reported none. */
+const char *stream_sqlstate(const struct ArrowArrayStream *stream);
 
 /* load.c: rows into a table as COPY brings them. */
 typedef struct Load {

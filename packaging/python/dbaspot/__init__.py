@@ -1,19 +1,55 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The embedded dbaspot database, with a DB-API 2.0 and Arrow interface through ADBC."""
+"""The embedded dbaspot database, with a DB-API 2.0 and Arrow interface through ADBC. See docs/python.md."""
 
-import os
-import pathlib
+import ctypes
+import functools
+from typing import Any
 
-from adbc_driver_manager import dbapi
+from adbc_driver_manager import dbapi as dbapi
 from adbc_driver_manager.dbapi import *  # noqa: F403 -- PEP 249's exceptions and type constructors
 
-paramstyle = "numeric_dollar"
+from . import _connection
+from ._connection import Connection as Connection  # type: ignore[assignment]
+from ._connection import connect as connect  # type: ignore[assignment]
+from ._cursor import Cursor as Cursor  # type: ignore[assignment]
+from ._result import Result as Result
+from ._values import Parameters
+
+paramstyle = "qmark"
 Binary = bytes
+__version__: str
 
 
-def connect(  # type: ignore[no-redef]
-        path: str | os.PathLike[str] = ":memory:", *, autocommit: bool = False, **settings: object) -> dbapi.Connection:
-    """Opens or creates a data directory. Keywords are settings, such as memory_limit="1GB"."""
-    options = {name: str(value) for name, value in settings.items()}
-    return dbapi.connect(driver=str(pathlib.Path(__file__).with_name("libdbaspot.so")), entrypoint="dbaspot_adbc_init",
-                         db_kwargs={**options, "uri": os.fspath(path)}, autocommit=autocommit)
+def __getattr__(name: str) -> str:
+    """Loads the library only on demand, since `dbaspot.encryption` works without it."""
+    if name != "__version__":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    version = ctypes.CDLL(_connection.LIBRARY).dbaspot_version
+    version.restype = ctypes.c_char_p
+    return str(version().decode())
+
+
+@functools.cache
+def default_connection() -> Connection:
+    """The database in memory that the functions of this module use."""
+    return connect(autocommit=True)
+
+
+def sql(query: str, params: Parameters | None = None) -> Result:
+    """`Connection.sql` on the default connection."""
+    return default_connection().sql(query, params)
+
+
+def execute(query: str, parameters: Parameters | None = None) -> Cursor:
+    """`Connection.execute` on the default connection."""
+    return default_connection().execute(query, parameters)
+
+
+def register(name: str, frame: Any) -> Connection:
+    """`Connection.register` on the default connection."""
+    return default_connection().register(name, frame)
+
+
+def unregister(name: str) -> Connection:
+    """`Connection.unregister` on the default connection."""
+    return default_connection().unregister(name)

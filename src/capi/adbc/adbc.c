@@ -3,6 +3,7 @@
 // An ADBC driver over the C API: the entry point, databases and connections. A driver manager calls
 // each handle from one thread at a time; cancelling may come from any.
 #include "capi/adbc/adbc.h"
+#include "capi/capi_int.h"
 
 #include "base/memory.h"
 #include "base/str.h"
@@ -41,7 +42,7 @@ AdbcStatusCode adbc_fail(AdbcError *error, AdbcStatusCode code, const char *sqls
 }
 
 /* By the SQLSTATE, longest prefix first. */
-static AdbcStatusCode code_of(const char *sqlstate)
+AdbcStatusCode adbc_code_of(const char *sqlstate)
 {
     static const struct {
         const char *prefix;
@@ -65,7 +66,7 @@ static AdbcStatusCode code_of(const char *sqlstate)
 AdbcStatusCode adbc_fail_conn(AdbcError *error, const dbaspot_conn *conn)
 {
     const char *sqlstate = dbaspot_sqlstate(conn);
-    return adbc_fail(error, code_of(sqlstate), sqlstate, dbaspot_errmsg(conn));
+    return adbc_fail(error, adbc_code_of(sqlstate), sqlstate, dbaspot_errmsg(conn));
 }
 
 AdbcStatusCode adbc_run(AdbcError *error, dbaspot_conn *conn, const char *sql)
@@ -167,6 +168,7 @@ static AdbcStatusCode connection_init(AdbcHandle *handle, AdbcHandle *database, 
 
     if (dbaspot_connect(opened->db, &conn->conn) != DBASPOT_OK)
         return adbc_fail(error, ADBC_STATUS_INTERNAL, NULL, dbaspot_open_error());
+    conn->conn->describes_types = conn->describes_types;
     return use_schema(error, conn);
 }
 
@@ -231,6 +233,13 @@ static AdbcStatusCode connection_set_option(AdbcHandle *handle, const char *key,
         conn->schema = mem_strdup(value);
         return conn->conn ? use_schema(error, conn) : ADBC_STATUS_OK;
     }
+    if (strcmp(key, "dbaspot.describe_types") == 0) {
+        if (conn->conn)
+            return adbc_fail(error, ADBC_STATUS_INVALID_STATE, NULL,
+                             "the connection is open already");
+        conn->describes_types = strcmp(value, "true") == 0;
+        return ADBC_STATUS_OK;
+    }
     message = mem_printf("there is no connection option %s", key);
     adbc_fail(error, ADBC_STATUS_NOT_IMPLEMENTED, NULL, message);
     mem_free(message);
@@ -238,6 +247,16 @@ static AdbcStatusCode connection_set_option(AdbcHandle *handle, const char *key,
 }
 
 /* The value with its NUL if there is room; *length says how much is needed. */
+static AdbcStatusCode give_option(const char *text, char *value, size_t *length)
+{
+    size_t needed = strlen(text) + 1;
+
+    if (needed <= *length)
+        memcpy(value, text, needed);
+    *length = needed;
+    return ADBC_STATUS_OK;
+}
+
 static AdbcStatusCode connection_get_option(AdbcHandle *handle, const char *key, char *value,
                                             size_t *length, AdbcError *error)
 {
@@ -249,15 +268,14 @@ static AdbcStatusCode connection_get_option(AdbcHandle *handle, const char *key,
                           : NULL;
     dbaspot_result *result;
 
+    if (strcmp(key, "dbaspot.transaction_state") == 0 && conn->conn)
+        return give_option((char[]){dbaspot_transaction_state(conn->conn), '\0'}, value, length);
     if (sql == NULL)
         return adbc_fail(error, ADBC_STATUS_NOT_FOUND, NULL, "there is no such connection option");
     if (dbaspot_query(conn->conn, sql, &result) != DBASPOT_OK)
         return adbc_fail_conn(error, conn->conn);
     const char *text = dbaspot_value(result, 0, 0);
-    size_t needed = strlen(text ? text : "") + 1;
-    if (needed <= *length)
-        memcpy(value, text ? text : "", needed);
-    *length = needed;
+    give_option(text ? text : "", value, length);
     dbaspot_result_free(result);
     return ADBC_STATUS_OK;
 }
@@ -292,6 +310,7 @@ uint8_t dbaspot_adbc_init(int version, void *driver, void *error)
         .ConnectionRollback = connection_rollback,
         .ConnectionCancel = connection_cancel,
         .ConnectionGetOption = connection_get_option,
+        .ErrorFromArrayStream = adbc_stream_error,
     };
 
     if (version != ADBC_VERSION_1_0_0 && version != ADBC_VERSION_1_1_0)

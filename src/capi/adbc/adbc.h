@@ -100,7 +100,9 @@ typedef struct AdbcDriver {
     AdbcNone StatementSetSubstraitPlan;
 
     /* Since 1.1.0. */
-    AdbcNone ErrorGetDetailCount, ErrorGetDetail, ErrorFromArrayStream;
+    AdbcNone ErrorGetDetailCount, ErrorGetDetail;
+    const AdbcError *(*ErrorFromArrayStream)(struct ArrowArrayStream *stream,
+                                             AdbcStatusCode *status);
     AdbcNone DatabaseGetOption, DatabaseGetOptionBytes, DatabaseGetOptionDouble,
         DatabaseGetOptionInt, DatabaseSetOptionBytes, DatabaseSetOptionDouble, DatabaseSetOptionInt;
     AdbcCall ConnectionCancel;
@@ -120,17 +122,24 @@ typedef struct AdbcConn {
     dbaspot_conn *conn; /* NULL until initialised */
     char *schema;       /* to be current */
     bool autocommit;
+    bool describes_types; /* the option dbaspot.describe_types */
 } AdbcConn;
 
 /* adbc.c */
 /* Writes the error, if one is wanted, and returns `code`. `sqlstate` may be NULL. */
 AdbcStatusCode adbc_fail(AdbcError *error, AdbcStatusCode code, const char *sqlstate,
                          const char *message);
+AdbcStatusCode adbc_code_of(const char *sqlstate);
 /* The connection's last error. */
 AdbcStatusCode adbc_fail_conn(AdbcError *error, const dbaspot_conn *conn);
 AdbcStatusCode adbc_run(AdbcError *error, dbaspot_conn *conn, const char *sql);
 /* Without autocommit, every statement is in a transaction block. */
 AdbcStatusCode adbc_begin(AdbcError *error, AdbcConn *conn);
+
+/* adbc_stream.c */
+void adbc_stream_open(dbaspot_stmt *stmt, struct ArrowArrayStream *out);
+/* NULL if the stream has not failed, or is not from adbc_stream_open. */
+const AdbcError *adbc_stream_error(struct ArrowArrayStream *self, AdbcStatusCode *status);
 
 /* adbc_stmt.c, adbc_info.c: fill in their functions. */
 void adbc_statement_functions(AdbcDriver *driver);

@@ -290,6 +290,33 @@ done:
     return st;
 }
 
+/* For a statement such as SELECT $1 + $2, which cannot be prepared without the types of the bound
+ * values. Strings are text if they cannot stay untyped. A failure is left to prepare(). */
+static void prepare_for_bound(AdbcStmt *stmt)
+{
+    dbaspot_conn *conn = stmt->conn->conn;
+    struct ArrowSchema schema;
+    Ctx ctx;
+
+    stmt->stmt = stmt_prepare_typed(conn, stmt->sql, NULL, 0);
+    if (stmt->stmt || stmt->bound.get_schema(&stmt->bound, &schema))
+        return;
+    uint32_t count = (uint32_t)schema.n_children;
+    Oid *types = mem_alloc_zero((count + 1) * sizeof *types);
+    ctx_init(&ctx);
+    for (int attempt = 0; attempt < 2 && stmt->stmt == NULL; attempt++) {
+        for (uint32_t i = 0; i < count; i++) {
+            SqlType type;
+            bool is_known = arrow_type(&ctx, schema.children[i], &type) == OK;
+            types[i] = is_known && (attempt || type.oid != OID_TEXT) ? type.oid : OID_INVALID;
+        }
+        stmt->stmt = stmt_prepare_typed(conn, stmt->sql, types, count);
+    }
+    ctx_free(&ctx);
+    mem_free(types);
+    schema.release(&schema);
+}
+
 static AdbcStatusCode run_stream(BoundRun *run, AdbcError *error)
 {
     struct ArrowArrayStream *bound = &run->stmt->bound;
@@ -449,8 +476,11 @@ static AdbcStatusCode execute(AdbcHandle *handle, struct ArrowArrayStream *out,
 
     if (stmt->table)
         return ingest(stmt, rows_affected, error);
-    if ((code = prepare(handle, error)) != ADBC_STATUS_OK ||
-        (code = adbc_begin(error, stmt->conn)) != ADBC_STATUS_OK)
+    if ((code = adbc_begin(error, stmt->conn)) != ADBC_STATUS_OK)
+        return code;
+    if (stmt->stmt == NULL && stmt->sql && stmt->bound.release)
+        prepare_for_bound(stmt);
+    if ((code = prepare(handle, error)) != ADBC_STATUS_OK)
         return code;
     dbaspot_reset(stmt->stmt);
     bool keep_rows = out && dbaspot_stmt_columns(stmt->stmt);
@@ -461,7 +491,7 @@ static AdbcStatusCode execute(AdbcHandle *handle, struct ArrowArrayStream *out,
     if (code != ADBC_STATUS_OK)
         return code;
     if (out) {
-        dbaspot_stmt_stream(stmt->stmt, out);
+        adbc_stream_open(stmt->stmt, out);
         stmt->stmt->stream_ended = !keep_rows;
     }
     if (keep_rows && !stmt->stmt->is_query && stmt_start(stmt->stmt) != DBASPOT_OK) {
@@ -497,6 +527,8 @@ static AdbcStatusCode parameter_schema(AdbcHandle *handle, struct ArrowSchema *o
     for (uint32_t i = 0; i < count; i++)
         fields[i] = (ArrowField){scope_printf(scope, "$%u", i + 1), stmt->params[i].type};
     arrow_export_schema(fields, count, out);
+    for (uint32_t i = 0; i < count && stmt->conn->describes_types; i++)
+        arrow_describe_field(out->children[i], stmt->params[i].type.oid);
     scope_close(scope);
     return ADBC_STATUS_OK;
 }

@@ -42,6 +42,15 @@ void arrow_export_schema(const ArrowField *fields, uint32_t count, struct ArrowS
 void arrow_make_schema(const char *format, const char *name, uint32_t children,
                        struct ArrowSchema *out);
 
+/* arrow_describe.c */
+/* Names the SQL type in the metadata of a field that arrow_make_schema has made. */
+void arrow_describe_field(struct ArrowSchema *field, Oid type);
+/* Like arrow_export_schema, with each field's SQL type from `types`, and the shape columns. */
+void arrow_describe_schema(const ArrowField *fields, const Oid *types, uint32_t count,
+                           struct ArrowSchema *out);
+/* Flattens the arrays of a batch of flat vectors, and appends the shape columns. */
+Status arrow_describe_batch(Ctx *ctx, Scope *scope, Batch *batch);
+
 /* arrow_export.c */
 /* What arrays made in one scope share; the last one's release closes the scope. */
 typedef struct ArrowOwner ArrowOwner;

@@ -9,6 +9,7 @@
 #include "sql/ident.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 // --- out ----------------------------------------------------------------------------------------
 
@@ -16,10 +17,16 @@ int dbaspot_stmt_schema(dbaspot_stmt *stmt, struct ArrowSchema *out)
 {
     Scope *scope = scope_open(NULL, "fields");
     ArrowField *fields = scope_new_array(scope, ArrowField, stmt->columns_count + 1);
+    Oid *types = scope_new_array(scope, Oid, stmt->columns_count + 1);
 
-    for (uint32_t i = 0; i < stmt->columns_count; i++)
+    for (uint32_t i = 0; i < stmt->columns_count; i++) {
         fields[i] = (ArrowField){stmt->columns[i].name, stmt->columns[i].type};
-    arrow_export_schema(fields, stmt->columns_count, out);
+        types[i] = stmt->columns[i].oid;
+    }
+    if (stmt->conn->describes_types)
+        arrow_describe_schema(fields, types, stmt->columns_count, out);
+    else
+        arrow_export_schema(fields, stmt->columns_count, out);
     scope_close(scope);
     return DBASPOT_OK;
 }
@@ -35,7 +42,9 @@ int dbaspot_fetch(dbaspot_stmt *stmt, struct ArrowArray *out)
     RowBatch *rows = stmt->current;
     stmt->current = NULL;
     ctx_init(&ctx);
-    if (arrow_export_batch(&ctx, rows->scope, &rows->batch, &stmt->io, out) == OK)
+    if (stmt->conn->describes_types && arrow_describe_batch(&ctx, rows->scope, &rows->batch) != OK)
+        scope_close(rows->scope);
+    else if (arrow_export_batch(&ctx, rows->scope, &rows->batch, &stmt->io, out) == OK)
         return DBASPOT_ROW;
     return conn_fail(stmt->conn, &ctx);
 }
@@ -44,6 +53,7 @@ typedef struct StmtStream {
     dbaspot_stmt *stmt; /* NULL: freed before its stream */
     bool owns_stmt;
     char *error;
+    char sqlstate[6];
 } StmtStream;
 
 void stream_forget_stmt(dbaspot_stmt *stmt)
@@ -57,6 +67,8 @@ static int fail_stream(StmtStream *stream, int code, const char *message)
 {
     mem_free(stream->error);
     stream->error = mem_strdup(message);
+    snprintf(stream->sqlstate, sizeof stream->sqlstate, "%s",
+             stream->stmt ? dbaspot_sqlstate(stream->stmt->conn) : "55000");
     switch (code) {
     case DBASPOT_CANCELED: return ECANCELED;
     case DBASPOT_OUT_OF_SPACE: return ENOMEM;
@@ -95,6 +107,13 @@ static int stream_next(struct ArrowArrayStream *self, struct ArrowArray *out)
 static const char *stream_error(struct ArrowArrayStream *self)
 {
     return ((StmtStream *)self->private_data)->error;
+}
+
+const char *stream_sqlstate(const struct ArrowArrayStream *stream)
+{
+    const StmtStream *state = stream->private_data;
+
+    return state->error ? state->sqlstate : NULL;
 }
 
 static void release_stream(struct ArrowArrayStream *self)

@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Data frames on their way in: finding them by name, and giving their nested columns SQL types."""
+
+import hashlib
+import inspect
+import sys
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.dataset
+
+from . import _sqltype, _values
+from ._scan import quote
+
+_SQL_NAMES = (
+    (pa.types.is_boolean, "boolean"),
+    (lambda kind: pa.types.is_signed_integer(kind) and kind.bit_width <= 32, "integer"),
+    (pa.types.is_uint64, "numeric(20)"),
+    (pa.types.is_integer, "bigint"),
+    (pa.types.is_float64, "double precision"),
+    (pa.types.is_floating, "real"),
+    (pa.types.is_decimal, "numeric"),
+    (pa.types.is_date, "date"),
+    (pa.types.is_time, "time"),
+    (lambda kind: pa.types.is_timestamp(kind) and kind.tz, "timestamptz"),
+    (pa.types.is_timestamp, "timestamp"),
+    (pa.types.is_duration, "interval"),
+    (lambda kind: kind == pa.uuid(), "uuid"),
+    (lambda kind: kind in (pa.binary(), pa.large_binary(), pa.binary_view()) or pa.types.is_fixed_size_binary(kind),
+     "bytea"),
+)
+
+
+def _is_instance(value: object, module: str, name: str) -> bool:
+    """Without importing the module."""
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+
+
+def is_frame(value: object) -> bool:
+    return (hasattr(type(value), "__arrow_c_stream__") or _is_instance(value, "pandas", "DataFrame")
+            or _is_instance(value, "polars", "LazyFrame")
+            or isinstance(value, pyarrow.dataset.Dataset | pyarrow.dataset.Scanner))
+
+
+def find(names: Iterable[tuple[str, str]]) -> dict[str, Any]:
+    """The frames among the variables of the first caller outside this package, by their names in SQL."""
+    caller = inspect.currentframe()
+    while caller and caller.f_globals.get("__package__") == __package__:
+        caller = caller.f_back
+    if caller is None:
+        return {}
+    variables, found = caller.f_locals, {}
+    for spelled, folded in names:
+        value = variables.get(spelled, caller.f_globals.get(spelled))
+        if is_frame(value):
+            found[folded] = value
+    return found
+
+
+def reader_of(frame: Any) -> pa.RecordBatchReader:
+    """The index of a pandas frame is not a column."""
+    if _is_instance(frame, "pandas", "DataFrame"):
+        frame = pa.Table.from_pandas(frame, preserve_index=False)
+    elif _is_instance(frame, "polars", "LazyFrame"):
+        frame = frame.collect()
+    elif isinstance(frame, pyarrow.dataset.Dataset | pyarrow.dataset.Scanner):
+        return (frame.scanner() if isinstance(frame, pyarrow.dataset.Dataset) else frame).to_reader()
+    if _is_instance(frame, "polars", "DataFrame"):
+        frame = frame.to_arrow()
+    if not is_frame(frame):
+        raise _values.misuse(f"a {type(frame).__name__} is not a pandas, Polars or Arrow table")
+    return pa.RecordBatchReader.from_stream(frame)
+
+
+def _is_list(kind: pa.DataType) -> bool:
+    return bool(pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind))
+
+
+def is_nested(kind: pa.DataType) -> bool:
+    """The library reads flat lists itself."""
+    inner = kind.value_type if _is_list(kind) else kind
+    return bool(pa.types.is_struct(inner) or pa.types.is_map(inner) or _is_list(inner))
+
+
+class RowTypes:
+    """Creates the composite types for nested columns. Equal shapes share a type, which is named by a digest."""
+
+    def __init__(self, query: _sqltype.Query) -> None:
+        self._query = query
+        self.created: list[str] = []
+
+    def _composite(self, names: Iterable[str], kinds: Iterable[pa.DataType]) -> str:
+        body = ", ".join(f"{quote(name)} {self.sql_name(kind)}" for name, kind in zip(names, kinds, strict=True))
+        name = "arrow_" + hashlib.sha256(body.encode()).hexdigest()[:16]
+        if self._query("SELECT pg_catalog.to_regtype($1) IS NULL", name)[0][0]:
+            self._query(f"CREATE TYPE {name} AS ({body})")
+            self.created.append(name)
+        return name
+
+    def sql_name(self, kind: pa.DataType) -> str:
+        if pa.types.is_dictionary(kind):
+            return self.sql_name(kind.value_type)
+        if pa.types.is_map(kind):
+            return self._composite(_sqltype.MAP_ENTRY, (kind.key_type, kind.item_type)) + "[]"
+        if pa.types.is_struct(kind):
+            return self._composite((field.name for field in kind), (field.type for field in kind))
+        if not _is_list(kind):
+            return next((name for matches, name in _SQL_NAMES if matches(kind)), "text")
+        if _is_list(kind.value_type) or pa.types.is_map(kind.value_type):
+            return self._composite(_sqltype.LIST_WRAPPER, [kind.value_type]) + "[]"
+        return self.sql_name(kind.value_type) + "[]"
+
+    def drop_unused(self) -> None:
+        for name in reversed(self.created):
+            if not self._query("""SELECT 1 FROM pg_catalog.pg_attribute a, pg_catalog.pg_type t
+                                  WHERE t.oid = pg_catalog.to_regtype($1) AND a.atttypid IN (t.oid, t.typarray)
+                                    AND NOT a.attisdropped""", name):
+                self._query(f"DROP TYPE {name}")
+
+
+def text_schema(schema: pa.Schema) -> pa.Schema:
+    return pa.schema([(field.name, pa.string() if is_nested(field.type) else field.type) for field in schema])
+
+
+def nested_as_text(reader: pa.RecordBatchReader, targets: dict[str, _sqltype.SqlType]) -> pa.RecordBatchReader:
+    """Writes the nested columns in the text form of the table's columns."""
+    schema = text_schema(reader.schema)
+
+    def texts(name: str, column: pa.Array) -> pa.Array:
+        target = targets.get(name, _sqltype.SqlType(""))
+        return pa.array([_values.to_text(value, target) for value in column.to_pylist(maps_as_pydicts="lossy")],
+                        pa.string())
+
+    def batches() -> Iterator[pa.RecordBatch]:
+        for batch in reader:
+            yield pa.RecordBatch.from_arrays([texts(name, column) if is_nested(column.type) else column
+                                              for name, column in zip(schema.names, batch.columns, strict=True)],
+                                             schema=schema)
+
+    return pa.RecordBatchReader.from_batches(schema, batches())

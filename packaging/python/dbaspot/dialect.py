@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The SQLAlchemy dialect of the embedded database: `dbaspot:///PATH?SETTING=VALUE`, or `dbaspot://` in memory.
+
+It is PostgreSQL's dialect over this package. A server needs none: use `postgresql+psycopg://`."""
+
+import datetime
+import uuid
+from typing import Any
+
+from sqlalchemy import types
+from sqlalchemy.dialects.postgresql import INTERVAL
+from sqlalchemy.dialects.postgresql.base import PGDialect, PGExecutionContext
+
+import dbaspot
+
+
+class _Cursor(dbaspot.Cursor):
+    @property
+    def description(self) -> list[tuple[Any, ...]] | None:
+        """SQLAlchemy takes an empty description for a result."""
+        return super().description or None
+
+
+class _ExecutionContext(PGExecutionContext):
+    def create_default_cursor(self) -> _Cursor:
+        connection = self._dbapi_connection.dbapi_connection
+        cursor = _Cursor(connection)
+        connection._cursors.add(cursor)
+        return cursor
+
+
+class _String(types.String):
+    render_bind_cast = True
+
+
+class _Interval(INTERVAL):
+    def result_processor(self, dialect: Any, coltype: Any) -> Any:
+        return lambda value: None if value is None else datetime.timedelta(
+            days=value.months * 30 + value.days, microseconds=value.nanoseconds // 1000)
+
+    @classmethod
+    def adapt_emulated_to_native(cls, interval: Any, **options: Any) -> "_Interval":
+        return cls(precision=interval.second_precision)
+
+
+class DbaspotDialect(PGDialect):
+    driver = "dbaspot"
+    default_paramstyle = "numeric_dollar"
+    execution_ctx_cls = _ExecutionContext
+    colspecs = {**PGDialect.colspecs, types.String: _String, types.Interval: _Interval, INTERVAL: _Interval}
+    supports_statement_cache = True
+    supports_native_decimal = True
+    supports_sane_rowcount_returning = False
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**{"paramstyle": self.default_paramstyle, **options})
+
+    @classmethod
+    def import_dbapi(cls) -> Any:
+        return dbaspot
+
+    def create_connect_args(self, url: Any) -> tuple[list[str], dict[str, str]]:
+        in_memory = url.database in (None, "", ":memory:")  # a name lets the pool's connections share it
+        return [f":memory:{uuid.uuid4()}" if in_memory else url.database], dict(url.query)
+
+    def get_isolation_level_values(self, dbapi_connection: Any) -> list[str]:
+        return [*super().get_isolation_level_values(dbapi_connection), "AUTOCOMMIT"]
+
+    def set_isolation_level(self, dbapi_connection: Any, level: str) -> None:
+        dbapi_connection.autocommit = level == "AUTOCOMMIT"
+        if level != "AUTOCOMMIT":
+            super().set_isolation_level(dbapi_connection, level)

@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python package with pyarrow alone: tests/python/package_test.py LIBRARY"""
+
+import datetime
+import random
+import tempfile
+import uuid
+from decimal import Decimal
+
+import pyarrow as pa
+from staged import ROOT, dbaspot, equal, expect, main, raises
+
+# isort: split
+from dbaspot import _scan
+
+ID = uuid.UUID("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11")
+
+
+def test_released_program(_):
+    with tempfile.TemporaryDirectory() as path:
+        with dbaspot.connect(path, memory_limit="256MB") as connection, connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE item (n bigint PRIMARY KEY)")
+            equal(cursor.description, [])
+            equal(cursor.adbc_ingest("item", pa.table({"n": [1, 2]}), mode="append"), 2)
+            cursor.executemany("INSERT INTO item VALUES ($1)", [(3,), (4,)])
+            equal(cursor.rowcount, 2)
+            connection.commit()
+            with raises(dbaspot.IntegrityError, "23505"):
+                cursor.execute("INSERT INTO item VALUES (1)")
+        with dbaspot.connect(path) as connection, connection.adbc_clone() as other, other.cursor() as cursor:
+            expect(isinstance(other, dbaspot.dbapi.Connection), "pandas would not take it for ADBC")
+            cursor.execute("SELECT n, '{\"a\": 1}'::jsonb ? 'a' AS has FROM item WHERE n > $1 ORDER BY n", (1,))
+            equal(cursor.description[0][:2], ("n", dbaspot.NUMBER))
+            equal((cursor.fetchone(), cursor.rownumber), ((2, True), 1))
+            equal(cursor.fetch_arrow_table().to_pydict(), {"n": [3, 4], "has": [True, True]})
+            equal(pa.table(cursor.execute("SELECT 1 AS n").fetch_arrow()).to_pydict(), {"n": [1]})
+            equal(list(cursor.execute("SELECT $1 + 1", pa.record_batch({"a": [1]}))), [(2,)])
+    with dbaspot.connect(raw_types=True) as connection:
+        equal(connection.execute("SELECT sum(2::int8), $1::uuid, '{1}'::int[]", [ID]).fetchall(), [("2", ID.bytes, [1])])
+    equal(dbaspot.__version__, (ROOT / "VERSION").read_text().strip())
+
+
+def test_with_commits_unless_it_raises(_):
+    with tempfile.TemporaryDirectory() as path:
+        with dbaspot.connect(path) as connection:
+            connection.execute("CREATE TABLE t (a int); INSERT INTO t VALUES (1)")
+        with raises(KeyError), dbaspot.connect(path) as connection:
+            connection.execute("INSERT INTO t VALUES (2)")
+            raise KeyError
+        with dbaspot.connect(path, autocommit=True) as first, dbaspot.connect(path, autocommit=True) as second:
+            first.begin().execute("INSERT INTO t VALUES (3)")
+            equal(second.sql("TABLE t").fetchall(), [(1,)])
+            first.commit()
+            equal(second.sql("TABLE t ORDER BY a").fetchall(), [(1,), (3,)])
+            with raises(dbaspot.ProgrammingError):
+                dbaspot.connect(path, threads=1)
+
+
+def test_errors_while_fetching(_):
+    with dbaspot.connect(autocommit=True) as connection:
+        for fetch in ("fetchall", "fetchone", "arrow", "fetch_arrow_table"):
+            with raises(dbaspot.DataError, "22012"):
+                getattr(connection.execute("SELECT 1 / i FROM generate_series(0, 1) i"), fetch)()
+        with raises(dbaspot.DataError, "22012"):
+            connection.execute("SELECT 1 / (9000 - i) FROM generate_series(1, 9000) i").fetch_record_batch().read_all()
+        with connection.cursor() as cursor:
+            reader = cursor.execute("SELECT 1").fetch_record_batch()
+        with raises(dbaspot.ProgrammingError):
+            reader.read_all()
+
+
+def test_numbers(_):
+    result = dbaspot.sql("SELECT avg(a), sum(a::int8), sum(a * 4000000000000000000::int8), round(avg(a), 1), "
+                         "extract(year FROM date '2024-01-01'), 'NaN'::numeric FROM (VALUES (1), (2)) t (a)")
+    equal(result.fetchone()[:5], (Decimal("1.5"), 3, 12 * 10**18, Decimal("1.5"), 2024))
+    equal([column[0].as_py() for column in result.arrow().columns[:5]], [1.5, 3, 12 * 10**18, 1.5, 2024])
+    equal(result.arrow().schema.types[:3], [pa.float64(), pa.int64(), pa.decimal128(38, 0)])
+    equal(dbaspot.sql("SELECT avg(1) WHERE false").arrow().schema.types, [pa.float64()])
+
+
+def test_parameters(_):
+    with dbaspot.connect() as connection:
+        equal(connection.execute("SELECT ? + ?, '?' /* ? /* ? */ ? */, $x$?$x$", [1, 2]).fetchall(), [(3, "?", "?")])
+        equal(connection.execute("SELECT $b - $a, $a", {"a": 1, "b": 5}).fetchall(), [(4, 1)])
+        with raises(dbaspot.ProgrammingError):
+            connection.execute("SELECT $a", {"b": 1})
+        with raises(dbaspot.ProgrammingError):
+            connection.execute("SELECT ?", [object()])
+        connection.execute("""CREATE EXTENSION vector; CREATE TYPE pair AS (a numeric, b text[]);
+            CREATE TABLE t (u uuid, v vector(2), j jsonb, m int[], p pair, us uuid[], big numeric, vs vector[])""")
+        row = (ID, [0.5, 2.0], {"a": [1, None]}, [[1, 2], [3, None]], {"a": Decimal("0.1"), "b": ['"(,\\', None, "", "NULL"]},
+               [ID], 10**30, [[1.0], [2.0, 3.0]])
+        connection.executemany("INSERT INTO t VALUES (?, ?, ?, ?, ?, ?, ?, ?)", [row, (None,) * 8])
+        wanted = (*row[:2], '{"a": [1, null]}', *row[3:])
+        equal(connection.sql("TABLE t ORDER BY u").fetchall(), [wanted, (None,) * 8])
+        table = connection.sql("SELECT u, v, m FROM t ORDER BY u").arrow()
+        equal(table.schema.types, [pa.uuid(), pa.list_(pa.float32()), pa.list_(pa.list_(pa.int32()))])
+        equal(table.to_pydict(), {"u": [ID, None], "v": [row[1], None], "m": [row[3], None]})
+        equal(connection.execute("SELECT v <-> ? FROM t WHERE u = ?", [[3.5, 6.0], ID]).fetchall(), [(5.0,)])
+        cubes = [[[[1], [2]], [[3], [4]], [[5], [6]]], [], [[[7, 8]]]]
+        equal(connection.sql("VALUES (?::int[]), (?), (?)", cubes).arrow().column(0).to_pylist(), cubes)
+
+
+def test_frames_by_name(_):
+    Sale = pa.table({"item": [1, 1, 2], "n": [1, 2, 4]})
+    item = pa.table({"id": [1, 2], "name": ["tea", "jam"]})
+    with dbaspot.connect() as connection:
+        total = connection.sql("SELECT name, sum(n) FROM Sale s, item WHERE id = s.item GROUP BY 1 ORDER BY 1")
+        equal(repr(total), "name | sum\n-----+----\njam  | 4\ntea  | 3\n(2 rows)")
+        equal(connection.execute("SELECT max(sum) FROM total WHERE name <> ?", ["jam"]).fetchall(), [(3,)])
+        connection.execute("CREATE TABLE item AS SELECT * FROM item WHERE id = 1")
+        equal((connection.sql("TABLE item").shape, item.shape), ((1, 2), (2, 2)))
+        connection.register("Two Words", Sale)
+        equal(len(connection.sql('TABLE "Two Words"')), 3)
+        connection.unregister("Two Words").commit()
+        for statement in ("DELETE FROM Sale", "SELECT * FROM Sale JOIN nothing ON true"):
+            with raises(dbaspot.ProgrammingError, "42P01"):
+                connection.execute(statement)
+            connection.rollback()
+        equal(connection.sql("SELECT relname FROM pg_class WHERE relpersistence = 't'").fetchall(), [])
+
+
+def test_nested_frames(_):
+    nested = pa.table({
+        "s": [{"a": 1, "b": {"at": datetime.datetime(2024, 2, 29, 1, 2, 3, 4), "raw": b"\0\"", "ok": True}}, None],
+        "l": [[[1, 2], [], None, [3]], None],
+        "ls": [[{"x": 0.5, "day": datetime.date(2024, 1, 1)}, None], []],
+        "m": pa.array([{"k": [1], 'a"b': None}, {}], pa.map_(pa.string(), pa.list_(pa.int64()))),
+    })
+    wanted = [tuple(row.values()) for row in nested.to_pylist(maps_as_pydicts="strict")]
+    count_types = "SELECT count(*) FROM pg_type WHERE typname LIKE 'arrow%'"
+    with dbaspot.connect(autocommit=True) as connection:
+        equal(connection.sql("TABLE nested").fetchall(), wanted)
+        equal(connection.sql("TABLE nested").arrow().to_pylist(), nested.to_pylist())
+        equal(connection.sql(count_types).fetchall(), [(0,)])
+        connection.execute("CREATE TABLE kept AS SELECT * FROM nested")
+        connection.append("kept", nested)
+        equal(connection.sql("SELECT sum((s).a) FROM kept").fetchall(), [(2,)])
+        connection.execute("CREATE TABLE documents (l jsonb)")
+        connection.append("documents", nested.select(["l"]))
+        equal(connection.sql("TABLE documents").fetchall(), [("[[1, 2], [], null, [3]]",), (None,)])
+
+
+def test_random_text(_):
+    """Fuzzes the SQL scanner, and the readers of array and record literals against the engine's writers."""
+    chance = random.Random(1)
+    pieces = [*"\"'\\(){},; \n$?é", "NULL", "/*", "*/", "--", "$a$", "from ", "E'", "x"]
+    texts = ["".join(chance.choices(pieces, k=chance.randrange(8))) for _ in range(3000)]
+    for text in texts:
+        _scan.read_tables(text), _scan.number_placeholders(text), _scan.statements(text)
+        query = "SELECT '" + text.replace("'", "''") + "'"
+        equal(_scan.statements(f"{query};{query}"), [query, query])
+    frame = pa.table({"s": [{"t": text, "l": [text, None], "s": {"t": text}} for text in texts]})
+    equal(dbaspot.sql("TABLE frame").arrow().to_pylist(), frame.to_pylist())
+
+
+main()
