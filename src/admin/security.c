@@ -13,6 +13,7 @@
 #include "sql/bind/model/bind_model.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
+#include "types/json.h"
 
 // --- attributes ---------------------------------------------------------------------------------
 
@@ -34,13 +35,36 @@ Status admin_user_attribute(Session *session, FuncCall *call, const Datum *arg, 
     return kernel_return_null(out);
 }
 
+/* A string without its quotes, and any other value as JSON. */
+static Status return_claim(FuncCall *call, Str claims, Str name, Datum *out)
+{
+    Status st = OK;
+    StrBuf text = {0};
+    JsonValue value;
+    bool found = false;
+
+    TRY(func_check_origin(call));
+    if (claims.len)
+        TRY(json_member(call->ctx, json_value(claims, false), name, &value, &found));
+    if (found && json_kind(value) != JSON_NULL)
+        TRY(json_print_plain(call->ctx, &text, value));
+    TRY(return_text(call, strbuf_str(&text), out));
+done:
+    strbuf_free(&text);
+    return st;
+}
+
 Status admin_request_attribute(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
     const SessionInfo *info = session_info(session);
     Str name = datum_str(arg);
     bool is_address = str_is(name, "address");
+    Str prefix = STR("claim.");
     StrBuf text = {0};
 
+    if (name.len > prefix.len && memcmp(name.ptr, prefix.ptr, prefix.len) == 0)
+        return return_claim(call, info->origin.claims,
+                            str_make(name.ptr + prefix.len, name.len - prefix.len), out);
     if (str_is(name, "protocol"))
         return return_text(call, info->origin.protocol, out);
     if (str_is(name, "region"))
@@ -55,7 +79,8 @@ Status admin_request_attribute(Session *session, FuncCall *call, const Datum *ar
     if (!str_is(name, "time")) {
         error_raise(call->ctx, E_INVALID_PARAMETER_VALUE, "unrecognized request attribute \"%.*s\"",
                     STR_ARGS(name));
-        error_hint(call->ctx, "There are address, tls_identity, protocol, region and time.");
+        error_hint(call->ctx,
+                   "There are address, tls_identity, protocol, region, time and claim.NAME.");
         return E_INVALID_PARAMETER_VALUE;
     }
     type_output_datum(

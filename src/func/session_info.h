@@ -18,6 +18,7 @@ struct Txn;
 /* How a session's client arrived, as the node that accepted it saw. */
 typedef struct RequestOrigin {
     Str protocol, tls_identity, region;
+    Str claims;     /* of an identity provider's verified token, as a JSON object; else empty */
     bool is_shared; /* it serves clients with different addresses and certificates */
 } RequestOrigin;
 

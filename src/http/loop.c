@@ -4,6 +4,7 @@
 // housekeeping tick. See loop.h.
 #include "base/memory.h"
 #include "http/api/api.h"
+#include "http/auth/provider.h"
 #include "http/auth/throttle.h"
 #include "http/http.h"
 #include "http/query/admission.h"
@@ -71,6 +72,9 @@ static void on_tick(uv_timer_t *tick)
     api_expire_transactions(loop);
     backend_expire_idle(loop);
     admission_tick(loop);
+    if (loop == loop->http->loops)
+        provider_tick(loop);
+    query_resume_awaiting_keys(loop);
 }
 
 void http_hand_over(HttpLoop *loop, HttpConnection *connection)
@@ -130,6 +134,7 @@ static void open_loop(HttpServer *http, HttpLoop *loop, Loop *base)
     TAILQ_INIT(&loop->connections);
     TAILQ_INIT(&loop->idle_backends);
     TAILQ_INIT(&loop->waiting);
+    TAILQ_INIT(&loop->awaiting_keys);
     TAILQ_INIT(&loop->transactions);
     uv_check_init(&base->uv, &loop->runner);
     uv_idle_init(&base->uv, &loop->awake);
@@ -196,6 +201,7 @@ static Status open_front_end(Ctx *ctx, Server *server)
     server->http_uses_tls = http->uses_tls = wants_tls && server->config->tls;
     http->connections_max = limit_connections(server);
     http->throttle = throttle_new();
+    http->provider = provider_new(server);
     http->loops = mem_alloc_zero(sizeof *http->loops * server->loops_count);
     for (uint32_t i = 0; i < server->loops_count; i++)
         open_loop(http, &http->loops[i], &server->loops[i]);
@@ -208,8 +214,10 @@ static void stop_loop(Loop *base)
 {
     HttpLoop *loop = base->front_end;
 
-    if (loop == loop->http->loops)
+    if (loop == loop->http->loops) {
         uv_close((uv_handle_t *)&loop->http->listener, NULL);
+        provider_stop(loop->http->provider);
+    }
     on_tick(&loop->tick); /* on a stopping loop, everything idle has expired */
 }
 
@@ -226,6 +234,7 @@ static void release_front_end(Server *server)
         mutex_free(&loop->mutex);
     }
     throttle_free(http->throttle);
+    provider_free(http->provider);
     mem_free(http->loops);
     mem_free(http);
 }

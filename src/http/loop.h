@@ -35,6 +35,7 @@ typedef struct HttpServer {
     _Atomic int64_t connections_count;
     _Atomic size_t body_bytes; /* of all requests in memory */
     struct Throttle *throttle;
+    struct Provider *provider;
 } HttpServer;
 
 struct HttpLoop {
@@ -51,6 +52,7 @@ struct HttpLoop {
     TAILQ_HEAD(BackendList, Backend) idle_backends; /* most recently used first */
     uint32_t idle_count;
     TAILQ_HEAD(, Query) waiting; /* see query/admission.h */
+    TAILQ_HEAD(, Query) awaiting_keys;
     int64_t admitted_count, ticks, stalled_ticks;
     TAILQ_HEAD(, HttpTransaction) transactions;
     struct Topics *topics;

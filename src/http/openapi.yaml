@@ -9,7 +9,7 @@ security: [{token: []}]
 
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: From /v1/login.}
+    token: {type: http, scheme: bearer, description: "From /v1/login, or a JSON Web Token from oidc_issuer."}
   schemas:
     Error:
       type: object
@@ -37,9 +37,16 @@ components:
             required: [name, type]
             properties: {name: {type: string}, type: {type: string, examples: [int8, "text[]"]}}
         rows:
-          description: Values in column order. bigint and numeric are strings.
+          description: Values in column order, or by name with the shape "objects". bigint and numeric are strings.
           type: array
-          items: {type: array, items: {}}
+          items: {oneOf: [{type: array, items: {}}, {type: object}]}
+        notices:
+          description: Present if the statement sent notices or warnings.
+          type: array
+          items:
+            allOf:
+              - $ref: "#/components/schemas/Error"
+              - {type: object, required: [severity], properties: {severity: {type: string}}}
         command: {type: string}
         row_count: {type: integer, description: Rows that the statement produced or changed.}
         next: {type: [string, "null"], description: The cursor of the next page.}
@@ -122,6 +129,7 @@ paths:
                 consistency: &consistency {type: string, enum: [eventual, read_committed, linearizable]}
                 read_only: {type: boolean}
                 format: &format {type: string, enum: [json, jsonl, csv, spreadsheet]}
+                shape: &shape {type: string, enum: [arrays, objects]}
                 max_rows: &max_rows {type: integer, minimum: 0, description: Further rows are only counted.}
       responses: &result {"200": {$ref: "#/components/responses/Result"}, default: *error}
   /v1/batch:
@@ -142,6 +150,7 @@ paths:
                 database: *name
                 consistency: *consistency
                 read_only: {type: boolean}
+                shape: *shape
                 max_rows: *max_rows
       responses:
         "200":
@@ -189,7 +198,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {<<: *statement, properties: {<<: *statement_members, format: *format, max_rows: *max_rows}}
+            schema: {<<: *statement, properties: {<<: *statement_members, format: *format, shape: *shape, max_rows: *max_rows}}
       responses: *result
   /v1/transactions/{id}/commit:
     parameters: *id
@@ -200,29 +209,51 @@ paths:
   /v1/tables/{table}/rows:
     parameters:
       - {name: table, in: path, required: true, schema: *name, example: item}
-      - {name: schema, in: query, schema: *name}
-      - {name: database, in: query, schema: *name}
-      - {name: consistency, in: query, schema: *consistency}
-      - {name: select, in: query, schema: {type: string}, description: Comma-separated columns to return.}
+      - &schema_option {name: schema, in: query, schema: *name}
+      - &database_option {name: database, in: query, schema: *name}
+      - &consistency_option {name: consistency, in: query, schema: *consistency}
+      - &select {name: select, in: query, schema: {type: string}, description: Comma-separated columns to return.}
+      - &shape_option {name: shape, in: query, schema: *shape}
     get:
       operationId: selectRows
-      summary: Read a page of rows in primary key order
+      summary: Read a page of rows
       parameters:
         - &filters
           name: filters
           in: query
-          description: COLUMN=OPERATOR.VALUE; all must hold.
+          description: COLUMN=OPERATOR.VALUE; all must hold. A JSON path, as in data->a->>b, may follow the column.
           example: {id: eq.1}
           schema:
             type: object
-            additionalProperties: {type: string, pattern: '^(not\.)?(eq|neq|lte?|gte?|i?like|in|contains|is)\.'}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 100}}
-        - {name: order, in: query, schema: {type: string, enum: [asc, desc]}}
+            properties:
+              or: &group {type: string, pattern: '^\(.+\)$', description: "As in (a.eq.1,and(b.gt.2,c.is.null))."}
+              and: *group
+              not.or: *group
+              not.and: *group
+            additionalProperties:
+              type: string
+              pattern: '^(not\.)?(eq|neq|lte?|gte?|i?like|in|contains|contained|overlaps|has|is)\.'
+        - &limit {name: limit, in: query, schema: {type: integer, minimum: 1}, description: For a table 100 by default.}
+        - &offset {name: offset, in: query, schema: {type: integer, minimum: 0}}
+        - &order
+          name: order
+          in: query
+          schema: {type: string}
+          description: Columns, as in price.desc.nullslast,name; or asc or desc for the primary key.
         - {name: after, in: query, schema: {type: string}, description: The previous page's "next".}
       responses: *result
     post:
       operationId: insertRows
-      summary: Insert rows, and return them
+      summary: Insert or upsert rows, and return them
+      parameters:
+        - name: duplicates
+          in: query
+          schema: {type: string, enum: [update, ignore]}
+          description: What happens to a row whose key exists. With on_conflict alone, it is updated.
+        - name: on_conflict
+          in: query
+          schema: {type: string}
+          description: Comma-separated columns of a unique key, instead of the primary key.
       requestBody:
         required: true
         content:
@@ -239,6 +270,27 @@ paths:
       operationId: deleteRows
       summary: Delete the matching rows, and return them
       parameters: *required_filters
+      responses: *result
+  /v1/functions/{function}:
+    post:
+      operationId: callFunction
+      summary: Call a function, and return its rows
+      parameters:
+        - {name: function, in: path, required: true, schema: *name, example: version}
+        - *schema_option
+        - *database_option
+        - *consistency_option
+        - *select
+        - *shape_option
+        - *filters
+        - *limit
+        - *offset
+        - *order
+      requestBody:
+        description: Named arguments as an object, or positional ones as an array.
+        content:
+          application/json:
+            schema: {oneOf: [{type: object, maxProperties: 100}, {type: array, maxItems: 100, items: {}}]}
       responses: *result
   /v1/branches:
     get: {operationId: listBranches, summary: List the branches in this server's object store, responses: *result}

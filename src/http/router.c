@@ -78,6 +78,7 @@ static const HttpRoute routes[] = {
     {"POST", "/v1/tables/*/rows", WITH_TOKEN, api_insert_rows, NULL},
     {"PATCH", "/v1/tables/*/rows", WITH_TOKEN, api_update_rows, NULL},
     {"DELETE", "/v1/tables/*/rows", WITH_TOKEN, api_delete_rows, NULL},
+    {"POST", "/v1/functions/*", WITH_TOKEN, api_call_function, NULL},
     {"GET", "/v1/branches", WITH_TOKEN, api_list_branches, NULL},
     {"POST", "/v1/branches", WITH_TOKEN, api_create_branch, NULL},
     {"POST", "/v1/branches/*/reset", WITH_TOKEN, api_reset_branch, NULL},

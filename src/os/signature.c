@@ -4,9 +4,13 @@
 // See signature.h.
 #include "os/signature.h"
 
+#include <openssl/core_names.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/param_build.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 
 #define PEM_BYTES_MAX 4096
 
@@ -92,4 +96,120 @@ bool signature_is_valid(const SignatureKey *key, Str message,
     EVP_MD_CTX_free(work);
     ERR_clear_error();
     return is_valid;
+}
+
+// --- other parties' keys ------------------------------------------------------------------------
+
+static BIGNUM *number_of(Str bytes)
+{
+    return BN_bin2bn((const unsigned char *)bytes.ptr, (int)bytes.len, NULL);
+}
+
+static SignatureKey *build_key(Scope *scope, const char *kind, OSSL_PARAM_BLD *builder)
+{
+    OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(builder);
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, kind, NULL);
+    EVP_PKEY *key = NULL;
+
+    if (params && context && EVP_PKEY_fromdata_init(context) == 1)
+        (void)EVP_PKEY_fromdata(context, &key, EVP_PKEY_PUBLIC_KEY, params);
+    EVP_PKEY_CTX_free(context);
+    OSSL_PARAM_free(params);
+    return key ? adopt(scope, key) : NULL;
+}
+
+SignatureKey *signature_rsa_key(Scope *scope, Str modulus, Str exponent)
+{
+    OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
+    BIGNUM *n = number_of(modulus), *e = number_of(exponent);
+    SignatureKey *key = NULL;
+
+    if (builder && n && e && BN_is_odd(e) && !BN_is_one(e) &&
+        OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_RSA_N, n) &&
+        OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_RSA_E, e))
+        key = build_key(scope, "RSA", builder);
+    OSSL_PARAM_BLD_free(builder);
+    BN_free(n);
+    BN_free(e);
+    ERR_clear_error();
+    return key;
+}
+
+SignatureKey *signature_ecdsa_key(Scope *scope, const char *curve, Str x, Str y)
+{
+    OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
+    SignatureKey *key = NULL;
+    StrBuf point = {0};
+
+    strbuf_append_char(&point, POINT_CONVERSION_UNCOMPRESSED);
+    strbuf_append_str(&point, x);
+    strbuf_append_str(&point, y);
+    if (builder && x.len == y.len &&
+        OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, curve, 0) &&
+        OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point.ptr, point.len))
+        key = build_key(scope, "EC", builder);
+    OSSL_PARAM_BLD_free(builder);
+    strbuf_free(&point);
+    ERR_clear_error();
+    return key;
+}
+
+SignatureKey *signature_ed25519_key(Scope *scope, Str point)
+{
+    EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL,
+                                                (const unsigned char *)point.ptr, point.len);
+
+    ERR_clear_error();
+    return key ? adopt(scope, key) : NULL;
+}
+
+int signature_key_bits(const SignatureKey *key)
+{
+    return EVP_PKEY_get_bits(key->key);
+}
+
+/* OpenSSL takes r and s in DER. Returns its length, or 0; the caller frees *out. */
+static int encode_ecdsa(const SignatureKey *key, Str signature, unsigned char **out)
+{
+    size_t half = ((size_t)signature_key_bits(key) + 7) / 8;
+
+    if (signature.len != 2 * half)
+        return 0;
+    ECDSA_SIG *pair = ECDSA_SIG_new();
+    BIGNUM *r = number_of(str_make(signature.ptr, half));
+    BIGNUM *s = number_of(str_make(signature.ptr + half, half));
+    int length = 0;
+    if (pair && ECDSA_SIG_set0(pair, r, s)) {
+        length = i2d_ECDSA_SIG(pair, out);
+    } else {
+        BN_free(r);
+        BN_free(s);
+    }
+    ECDSA_SIG_free(pair);
+    return MAX(length, 0);
+}
+
+bool signature_matches(const SignatureKey *key, SignatureScheme scheme, const char *digest,
+                       Str message, Str signature)
+{
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    EVP_PKEY_CTX *options = NULL;
+    unsigned char *der = NULL;
+
+    if (scheme == SIGNATURE_ECDSA) {
+        signature.len = (size_t)encode_ecdsa(key, signature, &der);
+        signature.ptr = (const char *)der;
+    }
+    bool matches =
+        context && signature.len &&
+        EVP_DigestVerifyInit_ex(context, &options, digest, NULL, NULL, key->key, NULL) == 1 &&
+        (scheme != SIGNATURE_RSA_PSS ||
+         (EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) == 1 &&
+          EVP_PKEY_CTX_set_rsa_pss_saltlen(options, RSA_PSS_SALTLEN_DIGEST) == 1)) &&
+        EVP_DigestVerify(context, (const unsigned char *)signature.ptr, signature.len,
+                         (const unsigned char *)message.ptr, message.len) == 1;
+    OPENSSL_free(der);
+    EVP_MD_CTX_free(context);
+    ERR_clear_error();
+    return matches;
 }

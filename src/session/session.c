@@ -117,6 +117,7 @@ static RequestOrigin keep_origin(Session *session, RequestOrigin origin)
     origin.protocol =
         origin.protocol.len ? str_copy(session->scope, origin.protocol) : STR("embedded");
     origin.tls_identity = str_copy(session->scope, origin.tls_identity);
+    origin.claims = str_copy(session->scope, origin.claims);
     origin.region = str_copy(session->scope, origin.region.ptr ? origin.region : own_region);
     return origin;
 }

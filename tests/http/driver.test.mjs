@@ -20,6 +20,37 @@ async function until(condition) {
     while (!(await condition())) await pause(10);
 }
 
+withClient("texts with numbered parameters, and notices", async (db) => {
+    await db.query("CREATE EXTENSION IF NOT EXISTS vector");
+    const { rows } = await db.query("SELECT $1 + 1 AS n, vector_dims($2::vector) AS d", [1, [1, 2.5]]);
+    assert.deepEqual(rows, [{ n: 2, d: 2 }]);
+    assert.deepEqual((await db.transaction((tx) => tx.query("SELECT $1::int AS n", [3]))).rows, [{ n: 3 }]);
+    assert.match((await db.query("DROP TABLE IF EXISTS absent")).notices[0].message, /skipping/);
+});
+
+withClient("row routes and calls", async (db) => {
+    await db.batch(`CREATE TABLE good (id bigint PRIMARY KEY, "the name" text, facts jsonb, tags text[]);
+        CREATE FUNCTION above(least_id bigint) RETURNS SETOF good LANGUAGE sql AS 'SELECT * FROM good WHERE id > least_id'`);
+    const good = db.table("good");
+    const odd = '",\\),id.gt.0';
+    const ids = async (where) => (await good.select({ where })).rows.map(({ id }) => Number(id));
+    await good.insert([1n, 2n, 3n].map((id) => ({ id, facts: { [odd]: Number(id) }, tags: [odd] })));
+    assert.equal((await good.upsert({ id: 2n, "the name": odd })).rows[0].facts[odd], 2);
+    assert.deepEqual(await ids({ "the name": odd }), [2]);
+    assert.deepEqual(await ids({ or: [{ [`facts->${odd}`]: { gt: 2 } }, { id: 1, "the name": null }] }), [1, 3]);
+    assert.deepEqual(await ids({ not: { id: { in: [1, 2] } }, tags: { contains: [odd] } }), [3]);
+    assert.deepEqual(await ids({ facts: { contains: { [odd]: 1 }, has: odd } }), [1]);
+    const { next } = await good.select({ order: "id.desc", limit: 2 });
+    assert.deepEqual((await good.select({ order: "id.desc", after: next, select: ["id"] })).rows, [{ id: 1n }]);
+    assert.equal((await good.update({ tags: [] }, { id: { gte: 2 } })).rowCount, 2);
+    await assert.rejects(async () => good.delete({ id: undefined }), TypeError);
+    await assert.rejects(good.delete({}), { sqlstate: "22023" });
+    await good.delete({ id: 3 });
+    assert.deepEqual((await db.call("above", { least_id: 1n }, { select: ["id"] })).rows, [{ id: 2n }]);
+    const tokens = ["expired", await db.login()];
+    assert.deepEqual((await new Client({ url: urls, token: () => tokens.shift() }).call("abs", [-2])).values, [[2]]);
+});
+
 withClient("values survive a round trip", async (db) => {
     const values = {
         int8: 2n ** 63n - 1n,

@@ -14,11 +14,7 @@ from web import ROOT
 def test_packed_driver(program):
     with web.Cluster(program) as cluster:
         home, nodes = cluster.directory, cluster.roles()
-        (home / "package.json").write_text("{}")
-        subprocess.run(["npm", "pack", "--loglevel=error", "--no-update-notifier", "--pack-destination", home],
-                       cwd=ROOT / "drivers/js", check=True)
-        subprocess.run(["npm", "install", "--offline", "--ignore-scripts", "--no-audit", "--install-links", "--legacy-peer-deps",
-                        *home.glob("*.tgz"), ROOT / "node_modules/ws"], cwd=home, check=True)
+        web.install_driver(home)
         web.expect((home / "node_modules/dbaspot/dist/index.d.ts").exists(), "the package has no types")
         facts = {"urls": list(map(web.base_url, nodes)), "leaderPid": nodes[0].process.pid, "password": web.PASSWORD}
         subprocess.run(["node", shutil.copy(ROOT / "tests/http/driver.test.mjs", home)], check=True, timeout=240,

@@ -7,6 +7,7 @@ import pathlib
 import re
 import socket
 import struct
+import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -54,6 +55,15 @@ class Cluster(nodes.Cluster):
 
 def base_url(server):
     return "http://{}:{}".format(*server.http)
+
+
+def install_driver(home):
+    """Packs drivers/js, and installs the archive in a folder outside the checkout."""
+    (home / "package.json").write_text("{}")
+    subprocess.run(["npm", "pack", "--loglevel=error", "--no-update-notifier", "--pack-destination", home],
+                   cwd=ROOT / "drivers/js", check=True)
+    subprocess.run(["npm", "install", "--offline", "--ignore-scripts", "--no-audit", "--install-links", "--legacy-peer-deps",
+                    *home.glob("*.tgz"), ROOT / "node_modules/ws"], cwd=home, check=True)
 
 
 def await_running(server, text, count):

@@ -4,8 +4,9 @@
 import { type ChangeOptions, type Commit, readChanges } from "./changes.js";
 import { CLIENT_CLOSED, DatabaseError, hasState, isConflict, isNodeFailure } from "./error.js";
 import { type Column, decodeResult, type RawResult, type Result, type Row } from "./result.js";
+import { encodeRow, type Page, type Query, queryOf, type ReadOptions, Table } from "./rows.js";
 import { Socket } from "./socket.js";
-import { sql, type Statement } from "./sql.js";
+import { encode, sql, type Statement, statementOf } from "./sql.js";
 import { subscribe, type Subscription, type SubscriptionOptions } from "./subscription.js";
 import { Transaction } from "./transaction.js";
 import { type ClientOptions, type Consistency, type Target, Transport } from "./transport.js";
@@ -21,6 +22,10 @@ interface SessionOptions {
 export interface QueryOptions extends SessionOptions {
     /** Further rows are only counted. */
     maxRows?: number;
+}
+
+interface Place extends Pick<SessionOptions, "database" | "consistency"> {
+    schema?: string;
 }
 
 export interface TransactionOptions extends SessionOptions {
@@ -58,9 +63,30 @@ export class Client {
         return (await this.query<T>(sql(texts, ...values))).rows;
     }
 
-    async query<T = Row>(statement: Statement, options: QueryOptions = {}): Promise<Result<T>> {
+    query<T = Row>(statement: Statement, options?: QueryOptions): Promise<Result<T>>;
+    query<T = Row>(text: string, params?: readonly unknown[], options?: QueryOptions): Promise<Result<T>>;
+    async query<T>(
+        first: Statement | string,
+        second?: readonly unknown[] | QueryOptions,
+        third?: QueryOptions,
+    ): Promise<Result<T>> {
+        const [statement, options = {}] = statementOf(first, second, third);
         const body = statement.toJSON();
         return decodeResult(await this.#request<RawResult>("/v1/sql", body, body.sql, options));
+    }
+
+    /** A table's or view's row routes. */
+    table<T extends object = Row>(name: string, place: Place = {}): Table<T> {
+        const path = `/v1/tables/${encodeURIComponent(name)}/rows`;
+        return new Table<T>((method, query, body, { signal }) =>
+            this.#rows(method, path, query, body, { ...place, signal }),
+        );
+    }
+
+    /** Calls a function with named or positional arguments. */
+    async call<T = Row>(name: string, args: object = {}, options: ReadOptions & Place = {}): Promise<Result<T>> {
+        const body = Array.isArray(args) ? args.map(encode) : encodeRow(args);
+        return this.#rows("POST", `/v1/functions/${encodeURIComponent(name)}`, queryOf(options), body, options);
     }
 
     /** Runs statements, or a script without parameters, in one request and one transaction. */
@@ -178,6 +204,25 @@ export class Client {
                     ? isConflict(error) || isNodeFailure(error)
                     : (isConflict(error) || hasState(error, "57P03")) && !MAY_COMMIT_EARLY.test(text),
         );
+    }
+
+    async #rows<T>(
+        method: string,
+        path: string,
+        query: Query,
+        body: object | undefined,
+        options: Place & { signal?: AbortSignal },
+    ): Promise<Page<T>> {
+        const { schema, database = this.#defaults.database, consistency = this.#defaults.consistency } = options;
+        const given = Object.entries({ ...query, schema, database, consistency }).filter(
+            ([, value]) => value !== undefined,
+        );
+        const search = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
+        const raw = await this.#transport.attempt(
+            (target) => this.#transport.send<RawResult>(target, method, `${path}?${search}`, body, options.signal),
+            (error) => isConflict(error) || (method === "GET" ? isNodeFailure(error) : hasState(error, "57P03")),
+        );
+        return { ...decodeResult<T>(raw), next: raw.next };
     }
 
     async #connect(): Promise<Socket> {

@@ -11,7 +11,8 @@ export {
     type Plaintext,
 } from "./encryption.js";
 export { DatabaseError } from "./error.js";
-export type { Column, Result, Row } from "./result.js";
+export type { Column, Notice, Result, Row } from "./result.js";
+export type { Conditions, Filter, Page, ReadOptions, RowOptions, Table } from "./rows.js";
 export { sql, Statement } from "./sql.js";
 export type { Subscription, SubscriptionOptions } from "./subscription.js";
 export type { Transaction } from "./transaction.js";

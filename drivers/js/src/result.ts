@@ -9,6 +9,14 @@ export interface Column {
     type: string;
 }
 
+export interface Notice {
+    severity: string;
+    sqlstate: string;
+    message: string;
+    detail?: string;
+    hint?: string;
+}
+
 export interface Result<T = Row> {
     columns: Column[];
     rows: T[];
@@ -16,6 +24,8 @@ export interface Result<T = Row> {
     values: unknown[][];
     command: string;
     rowCount: number;
+    /** Absent if the statement sent none. */
+    notices?: Notice[];
 }
 
 export interface RawResult {
@@ -23,6 +33,8 @@ export interface RawResult {
     rows: unknown[][];
     command: string;
     row_count: number;
+    notices?: Notice[];
+    next?: string | null;
 }
 
 const parsers: Record<string, (text: string) => unknown> = {
@@ -38,9 +50,9 @@ function decode(value: unknown, parse?: (text: string) => unknown): unknown {
     return typeof value === "string" ? parse(value) : value;
 }
 
-export function decodeResult<T>({ columns, rows, command, row_count }: RawResult): Result<T> {
+export function decodeResult<T>({ columns, rows, command, row_count, notices }: RawResult): Result<T> {
     const byColumn = columns.map(({ type }) => parsers[type.replace("[]", "")]);
     const values = rows.map((row) => row.map((value, at) => decode(value, byColumn[at])));
     const objects = values.map((row) => Object.fromEntries(columns.map(({ name }, at) => [name, row[at]])));
-    return { columns, rows: objects as T[], values, command, rowCount: row_count };
+    return { columns, rows: objects as T[], values, command, rowCount: row_count, ...(notices && { notices }) };
 }

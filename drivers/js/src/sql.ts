@@ -2,7 +2,7 @@
 //
 // Statements from tagged templates. Values become parameters; only other statements become text.
 
-function encode(value: unknown): unknown {
+export function encode(value: unknown): unknown {
     if (value === undefined || typeof value === "function" || typeof value === "symbol") {
         throw new TypeError(`a parameter cannot be ${typeof value}`);
     }
@@ -38,6 +38,27 @@ export class Statement {
             return text + inserted + next;
         });
     }
+}
+
+/** A text that has its own $1, $2 and so on. */
+class Numbered extends Statement {
+    constructor(
+        private readonly text: string,
+        private readonly params: readonly unknown[],
+    ) {
+        super([text], []);
+    }
+
+    override toJSON(): { sql: string; params: unknown[] } {
+        return { sql: this.text, params: this.params.map(encode) };
+    }
+}
+
+/** Reads both forms of `query`: (statement, options) and (text, params, options). */
+export function statementOf<O>(first: Statement | string, second?: readonly unknown[] | O, third?: O): [Statement, O?] {
+    if (typeof first !== "string") return [first, second as O];
+    if (second !== undefined && !Array.isArray(second)) throw new TypeError("the parameters must be an array");
+    return [new Numbered(first, second ?? []), third];
 }
 
 export function sql(texts: TemplateStringsArray, ...values: unknown[]): Statement {

@@ -2,14 +2,15 @@
 //
 // An interactive transaction. The server takes one request at a time, so statements are queued.
 import { decodeResult, type RawResult, type Result, type Row } from "./result.js";
-import { sql, type Statement } from "./sql.js";
+import { sql, type Statement, statementOf } from "./sql.js";
 
 export class Transaction {
     #last: Promise<unknown> = Promise.resolve();
 
     constructor(private readonly post: (statement: Statement) => Promise<RawResult>) {}
 
-    async query<T = Row>(statement: Statement): Promise<Result<T>> {
+    async query<T = Row>(query: Statement | string, params?: readonly unknown[]): Promise<Result<T>> {
+        const [statement] = statementOf(query, params);
         const answer = this.#last.then(() => this.post(statement));
         this.#last = answer.catch(() => undefined);
         return decodeResult(await answer);

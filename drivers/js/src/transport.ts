@@ -20,7 +20,8 @@ export interface ClientOptions {
     /** With a password, the client logs in again when its token has expired. */
     user?: string;
     password?: string;
-    token?: string;
+    /** A function is called again when its token is refused, so it can renew an identity provider's token. */
+    token?: string | (() => string | Promise<string>);
     database?: string;
     consistency?: Consistency;
     /** Further attempts after a conflict or the failure of a node. Default: 10. */
@@ -54,10 +55,20 @@ export class Transport {
         this.#options = options;
         this.#urls = [options.url].flat().map((url) => url.replace(/\/+$/, ""));
         if (this.#urls.length === 0) throw new TypeError("url is empty");
-        if (options.token) this.#token = Promise.resolve(options.token);
+        if (options.token && typeof options.token === "string") this.#token = Promise.resolve(options.token);
     }
 
-    async post<T>({ url, token }: Target, path: string, body: object, signal?: AbortSignal): Promise<T> {
+    post<T>(target: Target, path: string, body: object, signal?: AbortSignal): Promise<T> {
+        return this.send(target, "POST", path, body, signal);
+    }
+
+    async send<T>(
+        { url, token }: Target,
+        method: string,
+        path: string,
+        body?: object,
+        signal?: AbortSignal,
+    ): Promise<T> {
         signal?.throwIfAborted();
         const text = JSON.stringify(body);
         const controller = new AbortController();
@@ -66,7 +77,7 @@ export class Transport {
         signal?.addEventListener("abort", abort);
         try {
             const response = await fetch(url + path, {
-                method: "POST",
+                method,
                 headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
                 body: text,
                 signal: controller.signal,
@@ -98,7 +109,9 @@ export class Transport {
                 token = await login;
                 return await action({ url, token });
             } catch (error) {
-                const renews = hasState(error, BAD_CREDENTIALS) && this.#options.password !== undefined;
+                const { password, token: source } = this.#options;
+                const renews =
+                    hasState(error, BAD_CREDENTIALS) && (password !== undefined || typeof source === "function");
                 if ((renews || !token) && this.#token === login) this.#token = undefined;
                 if (isNodeFailure(error) && this.#url === chosen) this.#url = undefined;
                 const repeats = token
@@ -111,7 +124,8 @@ export class Transport {
     }
 
     async #logIn(url: string): Promise<string> {
-        const { user, password, database } = this.#options;
+        const { user, password, database, token } = this.#options;
+        if (typeof token === "function") return token();
         return (await this.post<{ token: string }>({ url }, "/v1/login", { user, password, database })).token;
     }
 

@@ -17,6 +17,9 @@ Status ddl_check_privilege(Ddl *d, const Object *object, uint32_t privileges);
 Status ddl_check_member(Ddl *d, const Role *role);
 /* 42501 "permission denied to drop role"; superusers are for superusers. */
 Status ddl_check_role_admin(Ddl *d, const Role *role, const char *verb);
+/* The users of an identity provider share a role, so none of them may give it a password or
+ * defaults. A shared live query may be theirs too. */
+Status ddl_check_shared_role(Ddl *d, const Role *role);
 /* A schema named in front of a relation must be usable; one that does not exist is no error. */
 Status ddl_check_usage(Ddl *d, const AstName *name);
 /* The current role; one without any attribute if it has been dropped. */

@@ -348,12 +348,24 @@ done:
     return st;
 }
 
+Status ddl_check_shared_role(Ddl *d, const Role *role)
+{
+    const RequestOrigin *origin = &d->bind->session->origin;
+
+    if ((origin->claims.len == 0 && !origin->is_shared) || role->object.oid != d->bind->role ||
+        role->superuser)
+        return OK;
+    return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+                       "a session with an identity provider's token cannot alter its own role");
+}
+
 Status ddl_alter_role(Ddl *d, const AstAlterRole *ast)
 {
     Status st = OK;
     const Role *found;
 
     TRY(ddl_find_role(d, ast->role, &found));
+    TRY(ddl_check_shared_role(d, found));
     Role role = *found;
     TRY(role_options(d, &ast->options, &role));
     TRY(check_alter(d, found, &role, &ast->options));

@@ -176,8 +176,10 @@ Status ddl_alter_defaults(Ddl *d, const AstRole *role, Str database, const AstSe
     }
     if (set->kind >= AST_SET_TRANSACTION && set->kind <= AST_SET_SNAPSHOT)
         return ddl_unsupported(d, -1, "this form of a default setting is", NULL);
-    if (role)
+    if (role) {
         TRY(ddl_find_role(d, role, (const Role **)&object));
+        TRY(ddl_check_shared_role(d, (const Role *)object));
+    }
     if (object->oid != d->bind->role)
         TRY(role ? ddl_check_role_admin(d, (const Role *)object, "alter")
                  : ddl_check_owner(d, object));

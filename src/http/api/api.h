@@ -65,6 +65,7 @@ Status api_select_rows(Ctx *ctx, ApiCall *call);
 Status api_insert_rows(Ctx *ctx, ApiCall *call);
 Status api_update_rows(Ctx *ctx, ApiCall *call);
 Status api_delete_rows(Ctx *ctx, ApiCall *call);
+Status api_call_function(Ctx *ctx, ApiCall *call);
 
 /* iceberg.c */
 Status api_iceberg_token(Ctx *ctx, ApiCall *call);

@@ -84,6 +84,7 @@ Status api_read_body(Ctx *ctx, ApiCall *call, uint32_t required, uint32_t option
     query->access.consistency = out->text[FIELD_CONSISTENCY];
     query->access.is_read_only = out->number[FIELD_READ_ONLY];
     query->encoder.rows_max = out->number[FIELD_MAX_ROWS];
+    query->encoder.has_objects = out->number[FIELD_SHAPE];
     if (out->present & WITH(FORMAT))
         query->encoder.format = (ResultFormat)out->number[FIELD_FORMAT];
 done:
@@ -96,7 +97,8 @@ Status api_read_statement(Ctx *ctx, ApiCall *call, uint32_t optional)
 
     api_negotiate_format(call);
     Status st = api_read_body(ctx, call, WITH(SQL),
-                              optional | WITH(PARAMS) | WITH(FORMAT) | WITH(MAX_ROWS), &fields);
+                              optional | WITH(PARAMS) | WITH(FORMAT) | WITH(SHAPE) | WITH(MAX_ROWS),
+                              &fields);
     return st == OK ? fields_add_statement(ctx, &fields, &call->query) : st;
 }
 

@@ -3,6 +3,7 @@
 // A login opens a session with the password, so it passes every check that a wire client's does.
 // A logout records the token's id with its role, which replicates like any DDL. See api.h.
 #include "http/api/api.h"
+#include "http/auth/jwt.h"
 
 static void put_token(ApiCall *call)
 {
@@ -41,6 +42,8 @@ Status api_logout(Ctx *ctx, ApiCall *call)
     Query *query = &call->query;
     Token token;
 
+    if (jwt_is_one(query->access.token))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "a provider's token is valid until it expires");
     TRY(token_parse(ctx, query->scope, query->access.token, &token));
     query->is_script = true; /* the role's defaults may make it read-only, or another role */
     query_add(query, str_from(scope_printf(

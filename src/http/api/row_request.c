@@ -1,30 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Query parameters are options, or filters of the form COLUMN=[not.]OPERATOR.VALUE.
+// Query parameters are options, or the filters of row_filter.c.
 // See row_request.h.
 #include "http/api/row_request.h"
 
 #include "http/text.h"
 #include "server/wire.h"
-
-/* An operator whose name ends in a dot takes a value. */
-static const struct {
-    const char *name, *sql;
-} operators[] = {
-    {"eq.", "="},
-    {"neq.", "<>"},
-    {"lt.", "<"},
-    {"lte.", "<="},
-    {"gt.", ">"},
-    {"gte.", ">="},
-    {"like.", "LIKE"},
-    {"ilike.", "ILIKE"},
-    {"in.", "= ANY"},
-    {"contains.", "@>"},
-    {"is.null", "IS NULL"},
-    {"is.true", "IS TRUE"},
-    {"is.false", "IS FALSE"},
-};
 
 const char *row_request_quote(const RowRequest *request, Str name)
 {
@@ -53,43 +34,47 @@ StrBuf *row_request_and(RowRequest *request)
     return request->where;
 }
 
-static Status add_filter(Ctx *ctx, RowRequest *request, Str column, Str value)
+const char *row_request_order_by(const RowRequest *request)
 {
-    bool negates = http_skip(&value, "not.");
+    StrBuf *sql = http_buffer(request->scope);
 
-    if (column.len > 2 && column.ptr[0] == '"' && column.ptr[column.len - 1] == '"')
-        column = str_make(column.ptr + 1, column.len - 2); /* it is named like an option */
-    for (size_t i = 0; i < ARRAY_COUNT(operators); i++) {
-        const char *name = operators[i].name;
-        bool takes_value = name[strlen(name) - 1] == '.';
+    for (uint32_t i = 0; i < request->keys.count; i++) {
+        const RowKey *key = &request->keys.data[i];
 
-        if (takes_value ? !http_skip(&value, name) : !str_is(value, name))
-            continue;
-        if (strcmp(name, "in.") == 0 && value.len >= 2 && value.ptr[0] == '(' &&
-            value.ptr[value.len - 1] == ')')
-            value =
-                str_from(scope_printf(request->scope, "{%.*s}", (int)value.len - 2, value.ptr + 1));
-        strbuf_printf(row_request_and(request), "%st.%s %s", negates ? "NOT " : "",
-                      row_request_quote(request, column), operators[i].sql);
-        if (takes_value)
-            strbuf_printf(request->where, " ($%u)", row_request_bind(request, value));
-        return OK;
+        strbuf_printf(sql, "%s%s%s", i ? ", " : " ORDER BY ", key->sql,
+                      key->descends ? " DESC" : "");
+        if (key->has_nulls_first != key->descends)
+            strbuf_append_c(sql, key->has_nulls_first ? " NULLS FIRST" : " NULLS LAST");
     }
-    return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
-                       "the filter on %s needs an operator, as in eq.5 or is.null",
-                       row_request_quote(request, column));
+    return strbuf_c(sql);
 }
 
-static Str *find_option(RowRequest *request, Str name)
+static Str *find_option(RowRequest *request, Str name, Str value)
 {
-    return str_is(name, "select")        ? &request->select
-           : str_is(name, "order")       ? &request->order
-           : str_is(name, "limit")       ? &request->limit
-           : str_is(name, "after")       ? &request->after
-           : str_is(name, "schema")      ? &request->schema
-           : str_is(name, "database")    ? &request->database
-           : str_is(name, "consistency") ? &request->consistency
-                                         : NULL;
+    /* Released programs filter on columns that are named like the later options. */
+    const struct {
+        const char *name;
+        Str *value;
+        bool yields_to_filter;
+    } options[] = {
+        {"select", &request->select, false},
+        {"order", &request->order, false},
+        {"limit", &request->limit, false},
+        {"after", &request->after, false},
+        {"schema", &request->schema, false},
+        {"database", &request->database, false},
+        {"consistency", &request->consistency, false},
+        {"offset", &request->offset, true},
+        {"shape", &request->shape, true},
+        {"on_conflict", &request->on_conflict, true},
+        {"duplicates", &request->duplicates, true},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
+        if (str_is(name, options[i].name))
+            return options[i].yields_to_filter && row_is_condition(value) ? NULL : options[i].value;
+    }
+    return NULL;
 }
 
 Status row_request_parse(Ctx *ctx, Scope *scope, Str table, Str query, RowRequest *out)
@@ -106,14 +91,17 @@ Status row_request_parse(Ctx *ctx, Scope *scope, Str table, Str query, RowReques
             continue;
         TRY(http_unescape(ctx, scope, http_split(&pair, '='), true, &name));
         TRY(http_unescape(ctx, scope, pair, true, &value));
-        Str *option = find_option(out, name);
+        Str *option = find_option(out, name, value);
         if (option && (option->ptr || value.len == 0))
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" needs exactly one value", name.ptr);
         if (option)
             *option = value;
         else
-            TRY(add_filter(ctx, out, name, value));
+            TRY(row_request_filter(ctx, out, name, value));
     }
+    TRY(row_request_order(ctx, out));
+    if (out->shape.len && !str_is(out->shape, "arrays") && !str_is(out->shape, "objects"))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"shape\" must be arrays or objects");
     for (Str rest = out->select; rest.len;)
         strbuf_printf(columns, "%st.%s", columns->len ? ", " : "",
                       row_request_quote(out, http_split(&rest, ',')));

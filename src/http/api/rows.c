@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The row routes, each one SQL statement. Pages follow the primary key, and a cursor is the key of
-// a page's last row. Written values are converted by json_populate_record. See api.h.
+// The row routes and calls of functions, each one SQL statement. The primary key completes a page's
+// order, and a cursor is the sort key of a page's last row. Written values are converted by
+// json_populate_record. See api.h.
 #include "http/api/api.h"
 #include "http/api/row_request.h"
 #include "http/text.h"
 #include "session/gateway/gateway.h"
 
-#define PAGE_ROWS 100
+#define PAGE_ROWS     100
+#define ARGUMENTS_MAX 100
 /* A cast would find the built-in type if the table is named like one. */
-#define NULL_ROW  "(SELECT \"*row\" FROM %s \"*row\" LIMIT 0)"
+#define NULL_ROW      "(SELECT \"*row\" FROM %s \"*row\" LIMIT 0)"
 
 static Status read_url(Ctx *ctx, ApiCall *call, RowRequest **out)
 {
@@ -20,6 +22,7 @@ static Status read_url(Ctx *ctx, ApiCall *call, RowRequest **out)
 
     query->access.database = request->database;
     query->access.consistency = request->consistency;
+    query->encoder.has_objects = str_is(request->shape, "objects");
     api_negotiate_format(call);
     return st;
 }
@@ -34,78 +37,207 @@ static void add_statement(Query *query, const RowRequest *request, const char *s
 
 // --- reading ------------------------------------------------------------------------------------
 
-static const char *list_keys(const RowRequest *request, const Str *keys, uint32_t count,
-                             const char *suffix)
+static const char *list_keys(const RowRequest *request)
 {
     StrBuf *list = http_buffer(request->scope);
 
-    for (uint32_t i = 0; i < count; i++)
-        strbuf_printf(list, "%st.%s%s", i ? ", " : "", row_request_quote(request, keys[i]), suffix);
+    for (uint32_t i = 0; i < request->keys.count; i++)
+        strbuf_printf(list, "%s%s", i ? ", " : "", request->keys.data[i].sql);
     return strbuf_c(list);
 }
 
-static Status add_cursor(Ctx *ctx, RowRequest *request, const Str *keys, uint32_t count,
-                         char direction)
+/* Keys with their own directions and NULLs: beyond the first, or equal to it and beyond the rest.
+ * A parameter of 0 stands for NULL. */
+static void put_beyond(StrBuf *out, const RowKey *key, const uint32_t *param, uint32_t count)
 {
-    Str *values = scope_new_array(request->scope, Str, count + 1);
+    if (*param)
+        strbuf_printf(out, "(%s %c $%u", key->sql, key->descends ? '<' : '>', *param);
+    else if (key->has_nulls_first)
+        strbuf_printf(out, "(%s IS NOT NULL", key->sql);
+    else
+        strbuf_append_c(out, "(false");
+    if (*param && key->is_nullable && !key->has_nulls_first)
+        strbuf_printf(out, " OR %s IS NULL", key->sql);
+    if (count > 1) {
+        if (*param)
+            strbuf_printf(out, " OR %s = $%u AND ", key->sql, *param);
+        else
+            strbuf_printf(out, " OR %s IS NULL AND ", key->sql);
+        put_beyond(out, key + 1, param + 1, count - 1);
+    }
+    strbuf_append_char(out, ')');
+}
+
+static Status add_cursor(Ctx *ctx, RowRequest *request)
+{
+    const RowKey *keys = request->keys.data;
+    uint32_t count = request->keys.count;
+    uint32_t *params = scope_new_array(request->scope, uint32_t, count);
     WireReader reader = {0};
 
     reader.bad = !http_unhex(request->scope, request->after, &reader.rest);
-    for (uint32_t i = 0; i < count; i++)
-        values[i] = wire_read_bytes(&reader, (uint32_t)wire_read_int32(&reader));
+    for (uint32_t i = 0; i < count && !reader.bad; i++) {
+        int32_t length = wire_read_int32(&reader);
+        if (length != -1 || !keys[i].is_nullable)
+            params[i] = row_request_bind(request, wire_read_bytes(&reader, (uint32_t)length));
+    }
     if (reader.bad || reader.rest.len)
         return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
-                           "\"after\" is not a cursor of this table");
-    strbuf_printf(row_request_and(request), "(%s) %c (", list_keys(request, keys, count, ""),
-                  direction);
+                           "\"after\" is not a cursor of this table and order");
+    if (keys[0].is_nullable) {
+        put_beyond(row_request_and(request), keys, params, count);
+        return OK;
+    }
+    /* The primary key alone, in a form that its index serves. */
+    strbuf_printf(row_request_and(request), "(%s) %c (", list_keys(request),
+                  request->descends ? '<' : '>');
     for (uint32_t i = 0; i < count; i++)
-        strbuf_printf(request->where, "$%u%c", row_request_bind(request, values[i]),
-                      i + 1 < count ? ',' : ')');
+        strbuf_printf(request->where, "$%u%c", params[i], i + 1 < count ? ',' : ')');
     return OK;
 }
 
+static Status find_primary_key(Ctx *ctx, Session *session, const RowRequest *request, Str **out,
+                               uint32_t *count)
+{
+    if (session_primary_key(session, request->scope, request->schema, request->table, out, count))
+        return OK;
+    return error_raise(ctx, E_UNDEFINED_TABLE, "relation %s does not exist", request->relation);
+}
+
+/* " LIMIT n OFFSET m", or parts of it. */
+static Status read_window(Ctx *ctx, const RowRequest *request, int64_t *limit, const char **out)
+{
+    Status st = OK;
+    StrBuf *sql = http_buffer(request->scope);
+    int64_t offset = 0;
+
+    if (request->limit.len && (!http_parse_count(request->limit, limit) || *limit == 0))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"limit\" must be a positive integer");
+    if (request->offset.len && !http_parse_count(request->offset, &offset))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"offset\" must be a non-negative integer");
+    if (*limit)
+        strbuf_printf(sql, " LIMIT %lld", (long long)*limit);
+    if (offset)
+        strbuf_printf(sql, " OFFSET %lld", (long long)offset);
+    *out = strbuf_c(sql);
+done:
+    return st;
+}
+
+/* If it fails on a pooled session, it runs again on a new one. So it changes a copy. */
 static Status prepare_select(Ctx *ctx, Query *query, Session *session)
 {
     Status st = OK;
-    RowRequest *request = OWNER_OF(query, ApiCall, query)->state;
-    bool descends = str_is(request->order, "desc");
-    Str *keys = NULL;
+    const RowRequest *given = OWNER_OF(query, ApiCall, query)->state;
+    RowRequest copy = *given, *request = &copy;
+    int64_t limit = PAGE_ROWS;
+    const char *window;
+    Str *names = NULL;
     uint32_t count;
 
-    if (!session_primary_key(session, query->scope, request->schema, request->table, &keys, &count))
-        FAIL(ctx, E_UNDEFINED_TABLE, "relation %s does not exist", request->relation);
-    if (count == 0 && (request->after.len || request->order.len))
-        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"after\" and \"order\" need a primary key");
+    strbuf_append_str(copy.params = http_buffer(query->scope), strbuf_str(given->params));
+    TRY(read_window(ctx, request, &limit, &window));
+    TRY(find_primary_key(ctx, session, request, &names, &count));
+    if (count == 0 && (request->after.len || (request->order.len && !request->keys.count)))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "\"after\", and an \"order\" without columns, need a primary key");
+    for (uint32_t i = 0; i < count; i++) {
+        RowKey key = {scope_printf(query->scope, "t.%s", row_request_quote(request, names[i])),
+                      request->descends, request->descends, false};
+        array_push(query->scope, &request->keys, key);
+    }
     if (request->after.len)
-        TRY(add_cursor(ctx, request, keys, count, descends ? '<' : '>'));
-    query->encoder.key_count = count;
+        TRY(add_cursor(ctx, request));
+    /* Without a key, "next": null would claim that there are no more rows. */
+    query->encoder.page_rows = count ? limit : 0;
+    query->encoder.key_count = count ? request->keys.count : 0;
     add_statement(query, request,
-                  scope_printf(query->scope, "SELECT %s%s%s FROM %s t%s%s%s LIMIT %lld",
-                               request->columns, count ? ", " : "",
-                               list_keys(request, keys, count, ""), request->relation,
-                               strbuf_c(request->where), count ? " ORDER BY " : "",
-                               list_keys(request, keys, count, descends ? " DESC" : ""),
-                               (long long)query->encoder.page_rows));
-    if (count == 0) /* "next": null would claim that there are no more rows */
-        query->encoder.page_rows = 0;
+                  scope_printf(query->scope, "SELECT %s%s%s FROM %s t%s%s%s", request->columns,
+                               count ? ", " : "", count ? list_keys(request) : "",
+                               request->relation, strbuf_c(request->where),
+                               row_request_order_by(request), window));
 done:
     return st;
+}
+
+static Status refuse_upsert(Ctx *ctx, const RowRequest *request)
+{
+    if (request->on_conflict.len == 0 && request->duplicates.len == 0)
+        return OK;
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
+                       "\"on_conflict\" and \"duplicates\" are only for inserting");
 }
 
 Status api_select_rows(Ctx *ctx, ApiCall *call)
 {
     Status st = OK;
-    int64_t limit = PAGE_ROWS;
     RowRequest *request;
 
     TRY(read_url(ctx, call, &request));
-    if (request->limit.len && (!http_parse_count(request->limit, &limit) || limit == 0))
-        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"limit\" must be a positive integer");
-    if (request->order.len && !str_is(request->order, "asc") && !str_is(request->order, "desc"))
-        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"order\" must be asc or desc");
-    call->query.encoder.page_rows = limit;
+    TRY(refuse_upsert(ctx, request));
     call->query.access.is_read_only = true;
     call->events.prepare = prepare_select;
+    api_run(call);
+done:
+    return st;
+}
+
+// --- functions ----------------------------------------------------------------------------------
+
+/* An object's members are named arguments, and an array's elements positional ones. */
+static Status read_arguments(Ctx *ctx, RowRequest *request, JsonValue body, StrBuf *json_params,
+                             StrBuf *sql)
+{
+    Status st = OK;
+    StrBuf *name = json_kind(body) == JSON_OBJECT ? http_buffer(request->scope) : NULL;
+    JsonValue value;
+    JsonWalk walk;
+    bool more;
+
+    if ((!name && json_kind(body) != JSON_ARRAY) || json_count(body) > ARGUMENTS_MAX)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "the arguments are a JSON object or array of at most %d values", ARGUMENTS_MAX);
+    strbuf_append_str(json_params, strbuf_str(request->params));
+    for (json_walk(&walk, body);;) {
+        TRY(json_next(ctx, &walk, name, &value, &more));
+        if (!more)
+            break;
+        strbuf_append_c(sql, sql->len ? ", " : "");
+        if (name) {
+            strbuf_printf(sql, "%s => ", row_request_quote(request, strbuf_str(name)));
+            strbuf_clear(name);
+        }
+        strbuf_printf(sql, "$%u", ++request->params_count);
+        TRY(fields_put_parameter(ctx, value, request->params, json_params));
+    }
+done:
+    return st;
+}
+
+Status api_call_function(Ctx *ctx, ApiCall *call)
+{
+    Status st = OK;
+    Query *query = &call->query;
+    StrBuf *arguments = http_buffer(query->scope), *json_params = http_buffer(query->scope);
+    RowRequest *request;
+    const char *window;
+    int64_t limit = 0;
+    JsonValue body;
+
+    TRY(read_url(ctx, call, &request));
+    TRY(refuse_upsert(ctx, request));
+    if (request->after.len || (request->order.len && !request->keys.count))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "a function has no key: \"order\" needs columns, and \"after\" is not allowed");
+    TRY(read_window(ctx, request, &limit, &window));
+    TRY(fields_check_json(ctx, strbuf_str(&call->connection->request->body), &body));
+    TRY(read_arguments(ctx, request, body, json_params, arguments));
+    add_statement(query, request,
+                  scope_printf(query->scope, "SELECT %s FROM (SELECT * FROM %s(%s)) t%s%s%s",
+                               request->columns, request->relation, strbuf_c(arguments),
+                               strbuf_c(request->where), row_request_order_by(request), window));
+    if (!str_equal(strbuf_str(json_params), strbuf_str(request->params)))
+        query->statements.data[0].json_params = strbuf_str(json_params);
     api_run(call);
 done:
     return st;
@@ -118,8 +250,11 @@ static Status read_write_url(Ctx *ctx, ApiCall *call, bool needs_filter, RowRequ
     Status st = OK;
 
     TRY(read_url(ctx, call, out));
-    if ((*out)->limit.len || (*out)->order.len || (*out)->after.len)
-        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"limit\", \"order\" and \"after\" are only for GET");
+    if ((*out)->limit.len || (*out)->order.len || (*out)->after.len || (*out)->offset.len)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "\"limit\", \"offset\", \"order\" and \"after\" are only for GET");
+    if (needs_filter)
+        TRY(refuse_upsert(ctx, *out));
     if (needs_filter != ((*out)->where->len > 0))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              needs_filter ? "at least one filter is required" : "POST takes no filters");
@@ -190,28 +325,90 @@ static void run_write(ApiCall *call, const RowRequest *request, const char *comm
     api_run(call);
 }
 
+typedef struct Insertion {
+    RowRequest *request;
+    ColumnNames names;
+    const char *command; /* up to ON CONFLICT */
+} Insertion;
+
+/* Without "on_conflict", an update is for duplicates of the primary key, and any duplicate is
+ * ignored. */
+static Status put_conflict_clause(Ctx *ctx, Session *session, const Insertion *insertion,
+                                  StrBuf *out)
+{
+    Status st = OK;
+    const RowRequest *request = insertion->request;
+    bool ignores = str_is(request->duplicates, "ignore");
+    StrBuf *target = http_buffer(request->scope);
+    Str *keys = NULL;
+    uint32_t count = 0;
+
+    if (!ignores && request->on_conflict.len == 0) {
+        TRY(find_primary_key(ctx, session, request, &keys, &count));
+        if (count == 0)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "%s has no primary key: give \"on_conflict\"",
+                 request->relation);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        strbuf_printf(target, "%c%s", i ? ',' : '(', row_request_quote(request, keys[i]));
+    for (Str rest = request->on_conflict; rest.len;)
+        strbuf_printf(target, "%c%s", target->len ? ',' : '(',
+                      row_request_quote(request, http_split(&rest, ',')));
+    strbuf_printf(out, " ON CONFLICT %s%s DO %s", strbuf_c(target), target->len ? ")" : "",
+                  ignores ? "NOTHING" : "UPDATE SET ");
+    for (uint32_t i = 0; !ignores && i < insertion->names.quoted.count; i++) {
+        const char *column = insertion->names.quoted.data[i];
+        strbuf_printf(out, "%s%s = excluded.%s", i ? ", " : "", column, column);
+    }
+done:
+    return st;
+}
+
+static Status prepare_upsert(Ctx *ctx, Query *query, Session *session)
+{
+    const Insertion *insertion = OWNER_OF(query, ApiCall, query)->state;
+    StrBuf *clause = http_buffer(query->scope);
+    Status st = put_conflict_clause(ctx, session, insertion, clause);
+
+    if (st == OK)
+        add_statement(query, insertion->request,
+                      scope_printf(query->scope, "%s%s RETURNING %s", insertion->command,
+                                   strbuf_c(clause), insertion->request->columns));
+    return st;
+}
+
 Status api_insert_rows(Ctx *ctx, ApiCall *call)
 {
     Status st = OK;
     StrBuf *list = http_buffer(call->query.scope);
-    ColumnNames names = {0};
-    RowRequest *request;
+    Insertion *insertion = scope_new(call->query.scope, Insertion);
+    ColumnNames *names = &insertion->names;
     JsonValue body;
 
-    TRY(read_write_url(ctx, call, false, &request));
+    TRY(read_write_url(ctx, call, false, &insertion->request));
+    RowRequest *request = insertion->request;
+    if (request->duplicates.len && !str_is(request->duplicates, "update") &&
+        !str_is(request->duplicates, "ignore"))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"duplicates\" must be update or ignore");
     TRY(fields_check_json(ctx, strbuf_str(&call->connection->request->body), &body));
     bool is_array = json_kind(body) == JSON_ARRAY;
-    TRY((is_array ? read_rows : read_row)(ctx, request, body, &names));
-    for (uint32_t i = 0; i < names.quoted.count; i++)
-        strbuf_printf(list, "%s%s", i ? ", " : "", names.quoted.data[i]);
+    TRY((is_array ? read_rows : read_row)(ctx, request, body, names));
+    for (uint32_t i = 0; i < names->quoted.count; i++)
+        strbuf_printf(list, "%s%s", i ? ", " : "", names->quoted.data[i]);
     const char *columns = strbuf_c(list);
     call->status = 201;
-    run_write(call, request,
-              scope_printf(request->scope,
-                           "INSERT INTO %s AS t (%s) SELECT %s FROM "
-                           "pg_catalog.json_populate_record%s(" NULL_ROW ", $%u)",
-                           request->relation, columns, columns, is_array ? "set" : "",
-                           request->relation, row_request_bind(request, body.bytes)));
+    insertion->command = scope_printf(request->scope,
+                                      "INSERT INTO %s AS t (%s) SELECT %s FROM "
+                                      "pg_catalog.json_populate_record%s(" NULL_ROW ", $%u)",
+                                      request->relation, columns, columns, is_array ? "set" : "",
+                                      request->relation, row_request_bind(request, body.bytes));
+    if (request->duplicates.len || request->on_conflict.len) {
+        call->state = insertion;
+        call->events.prepare = prepare_upsert;
+        api_run(call);
+    } else {
+        run_write(call, request, insertion->command);
+    }
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 #include "http/auth/token.h"
 
 #include "catalog/password.h"
+#include "http/auth/provider.h"
 #include "http/text.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -110,10 +111,93 @@ done:
     return st;
 }
 
+// --- a provider's tokens ------------------------------------------------------------------------
+
+static Status read_jwt(Ctx *ctx, Scope *scope, const HttpLoop *loop, Str text, Jwt *out,
+                       int64_t *until_s)
+{
+    Status st = OK;
+    const Settings *settings = loop->config->settings;
+    Str issuer = settings_string(settings, SETTING_OIDC_ISSUER);
+
+    if (issuer.len == 0)
+        return invalid(ctx);
+    TRY(jwt_parse(ctx, scope, text, out));
+    TRY(jwt_check_claims(ctx, out, issuer, settings_string(settings, SETTING_OIDC_AUDIENCE),
+                         now_s(), until_s));
+done:
+    return st;
+}
+
+uint64_t token_awaited_fetch(HttpLoop *loop, Str text)
+{
+    uint64_t fetch = 0;
+    int64_t until_s;
+    Jwt jwt;
+    Ctx ctx;
+
+    if (!jwt_is_one(text))
+        return 0;
+    Scope *scope = scope_open(NULL, "token");
+    ctx_init(&ctx);
+    if (read_jwt(&ctx, scope, loop, text, &jwt, &until_s) == OK)
+        fetch = provider_request_key(loop, &jwt);
+    ctx_free(&ctx);
+    scope_close(scope);
+    return fetch;
+}
+
+Status token_identify(Ctx *ctx, Scope *scope, HttpLoop *loop, Str text, Token *out)
+{
+    Status st = OK;
+    const Settings *settings = loop->config->settings;
+    Jwt jwt = {0};
+
+    *out = (Token){.database = STR("postgres")};
+    if (!jwt_is_one(text))
+        return token_parse(ctx, scope, text, out);
+    TRY(read_jwt(ctx, scope, loop, text, &jwt, &out->expires_s));
+    TRY(provider_check_signature(ctx, loop, &jwt));
+    Str role = jwt_map_role(&jwt, settings_string(settings, SETTING_OIDC_ROLE_CLAIM),
+                            settings_string(settings, SETTING_OIDC_ROLES));
+    if (role.len == 0 || role.len > NAME_BYTES_MAX)
+        FAIL(ctx, E_INVALID_AUTHORIZATION, "oidc_roles maps the token to no role");
+    out->user = str_copy(scope, role);
+    out->provider_claims = jwt.claims.bytes;
+done:
+    return st;
+}
+
+static Status verify_jwt(Ctx *ctx, HttpLoop *loop, Str text, TokenLease *lease)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "token");
+    uint64_t version = node_catalog_version(http_node(loop)); /* first, so it is never too new */
+    Token token;
+
+    TRY(token_identify(ctx, scope, loop, text, &token));
+    TokenRole role = node_token_role(http_node(loop), scope, token.user, STR(""));
+    if (!str_is(token.user, lease->role) || !role.may_log_in || role.valid_until < now_s())
+        FAIL(ctx, E_INVALID_AUTHORIZATION, "the token's role has changed, or may not log in");
+    if (!inner_carries_claims(loop->base))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "a provider's tokens are accepted once the cluster's upgrade has been finalized");
+    lease->catalog_version = version;
+    lease->until_s = MIN(token.expires_s, role.valid_until);
+    lease->recheck_s = now_s() + 1;
+done:
+    scope_close(scope);
+    return st;
+}
+
+// --- both kinds ---------------------------------------------------------------------------------
+
 bool token_lease_holds(const HttpLoop *loop, const TokenLease *lease)
 {
-    return now_s() <= lease->until_s &&
-           (!http_node(loop) || node_catalog_version(http_node(loop)) == lease->catalog_version);
+    if (now_s() > lease->until_s)
+        return false;
+    return !http_node(loop) || (node_catalog_version(http_node(loop)) == lease->catalog_version &&
+                                (lease->recheck_s == 0 || now_s() <= lease->recheck_s));
 }
 
 Status token_verify(Ctx *ctx, HttpLoop *loop, Str text, TokenLease *lease)
@@ -125,6 +209,8 @@ Status token_verify(Ctx *ctx, HttpLoop *loop, Str text, TokenLease *lease)
 
     if (token_lease_holds(loop, lease))
         return OK;
+    if (http_node(loop) && jwt_is_one(text))
+        return verify_jwt(ctx, loop, text, lease);
     if (!http_node(loop))
         return invalid(ctx);
     Scope *scope = scope_open(NULL, "token");
@@ -139,7 +225,7 @@ Status token_verify(Ctx *ctx, HttpLoop *loop, Str text, TokenLease *lease)
     if (!is_client_key(ctx, &secret, key) || until_s < now_s() ||
         token.expires_s > expiry_of_new_token(loop) + CLOCK_SKEW_S)
         TRY(invalid(ctx));
-    *lease = (TokenLease){version, until_s};
+    *lease = (TokenLease){.catalog_version = version, .until_s = until_s};
 done:
     scope_close(scope);
     return st;

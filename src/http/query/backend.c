@@ -119,7 +119,7 @@ Status backend_open(Ctx *ctx, Query *query)
     Token token = {.user = access->user};
 
     if (access->token.len)
-        TRY(token_parse(ctx, query->scope, access->token, &token));
+        TRY(token_identify(ctx, query->scope, query->loop, access->token, &token));
     access->user = token.user;
     if (query->loop->base->stopping)
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
@@ -127,11 +127,14 @@ Status backend_open(Ctx *ctx, Query *query)
     backend->loop = query->loop;
     backend->query = query;
     backend->task.run = discard_output;
+    snprintf(backend->lease.role, sizeof backend->lease.role, "%.*s", (int)token.user.len,
+             token.user.ptr);
     backend->client =
         (InnerClient){.origin = access->peer->origin, .authenticate = authenticate, .wake = wake};
     backend->client.request =
         (RequestOrigin){.protocol = STR("http"),
                         .tls_identity = str_from(access->peer->certificate_name),
+                        .claims = access->is_shared ? STR("") : token.provider_claims,
                         .is_shared = access->is_shared};
     inner_connect(query->loop->base, &backend->client);
     put_startup(&backend->client.conn->in, access,

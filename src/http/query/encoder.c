@@ -8,7 +8,9 @@
 #include "http/text.h"
 #include "server/wire.h"
 
-#define MESSAGE_BYTES ((size_t)64 << 10)
+#define MESSAGE_BYTES     ((size_t)64 << 10)
+/* Further notices of a statement are dropped. */
+#define NOTICES_BYTES_MAX ((size_t)64 << 10)
 
 static bool is_csv(const Encoder *encoder)
 {
@@ -27,6 +29,30 @@ const char *encoder_media_type(const Encoder *encoder)
                                   : "application/x-ndjson";
 }
 
+static void keep_notice(Encoder *encoder, Str fields)
+{
+    if (encoder->notices == NULL)
+        encoder->notices = http_buffer(encoder->scope);
+    if (encoder->notices->len - encoder->notices_bytes > NOTICES_BYTES_MAX)
+        return;
+    failure_put_notice(encoder->notices, fields);
+    strbuf_append_char(encoder->notices, ',');
+}
+
+/* Those of the completed result. Later ones belong to the next result. */
+static void put_notices(Encoder *encoder)
+{
+    StrBuf *notices = encoder->notices;
+    size_t bytes = encoder->notices_bytes;
+
+    if (bytes == 0)
+        return;
+    strbuf_printf(encoder->out, ",\"notices\":[%.*s]", (int)bytes - 1, notices->ptr);
+    notices->len -= bytes;
+    memmove(notices->ptr, notices->ptr + bytes, notices->len);
+    encoder->notices_bytes = 0;
+}
+
 static void put_summary(Encoder *encoder)
 {
     strbuf_printf(encoder->out, "\"command\":\"%s\",\"row_count\":%lld",
@@ -35,6 +61,7 @@ static void put_summary(Encoder *encoder)
         strbuf_printf(encoder->out, ",\"next\":\"%s\"", encoder->cursor);
     else if (encoder->page_rows)
         strbuf_append_c(encoder->out, ",\"next\":null");
+    put_notices(encoder);
     strbuf_append_char(encoder->out, '}');
 }
 
@@ -76,6 +103,8 @@ static void begin_result(Encoder *encoder, Str description)
     encoder->columns_count =
         description.len ? (uint16_t)wire_read_int16(&reader) - encoder->key_count : 0;
     encoder->types = scope_new_array(encoder->scope, const TypeInfo *, encoder->columns_count + 1);
+    if (encoder->has_objects)
+        encoder->names = scope_new_array(encoder->scope, Str, encoder->columns_count + 1);
     if (!is_csv(encoder))
         strbuf_append_c(out, encoder->format == RESULT_MESSAGES
                                  ? "{\"type\":\"columns\",\"columns\":["
@@ -87,6 +116,8 @@ static void begin_result(Encoder *encoder, Str description)
         wire_read_int32(&column); /* the table */
         wire_read_int16(&column); /* and its column */
         encoder->types[i] = type_info((Oid)wire_read_int32(&column));
+        if (encoder->has_objects)
+            encoder->names[i] = str_copy(encoder->scope, name);
         if (i)
             strbuf_append_char(out, ',');
         put_column(encoder, name, encoder->types[i]);
@@ -105,7 +136,20 @@ static const char *row_opening(const Encoder *encoder)
 {
     if (encoder->format == RESULT_MESSAGES)
         return encoder->message_bytes ? ",[" : "{\"type\":\"rows\",\"rows\":[[";
-    return is_csv(encoder) ? "" : is_document(encoder) && encoder->rows_count > 1 ? ",[" : "[";
+    if (is_csv(encoder))
+        return "";
+    if (is_document(encoder) && encoder->rows_count > 1)
+        return encoder->has_objects ? ",{" : ",[";
+    return encoder->has_objects ? "{" : "[";
+}
+
+static const char *row_closing(const Encoder *encoder)
+{
+    if (is_csv(encoder))
+        return "\r\n";
+    if (encoder->format == RESULT_JSON_LINES)
+        return encoder->has_objects ? "}\n" : "]\n";
+    return encoder->has_objects ? "}" : "]";
 }
 
 static void put_row(Encoder *encoder, Str row)
@@ -125,14 +169,16 @@ static void put_row(Encoder *encoder, Str row)
 
         if (i)
             strbuf_append_char(out, ',');
+        if (encoder->has_objects && !is_csv(encoder)) {
+            json_append_string(out, encoder->names[i]);
+            strbuf_append_char(out, ':');
+        }
         if (is_csv(encoder))
             value_put_csv(out, encoder->types[i], text, encoder->format == RESULT_SPREADSHEET);
         else
             value_put_json(out, encoder->types[i], text);
     }
-    strbuf_append_c(out, is_csv(encoder)                        ? "\r\n"
-                         : encoder->format == RESULT_JSON_LINES ? "]\n"
-                                                                : "]");
+    strbuf_append_c(out, row_closing(encoder));
     if (encoder->key_count && encoder->rows_count == encoder->page_rows)
         encoder->cursor = http_hex(encoder->scope, reader.rest);
     if (encoder->format == RESULT_MESSAGES && (encoder->message_bytes += row.len) > MESSAGE_BYTES)
@@ -148,6 +194,7 @@ static void complete_result(Encoder *encoder, const char *tag)
         begin_result(encoder, STR(""));
     encoder->in_result = false;
     encoder->results_count++;
+    encoder->notices_bytes = encoder->notices ? encoder->notices->len : 0;
     encoder->command =
         str_to_c(encoder->scope, str_trim(str_make(tag, strcspn(tag, "0123456789"))));
     if (!last_word || !http_parse_count(str_from(last_word + 1), &encoder->affected))
@@ -173,6 +220,7 @@ void encoder_put(Encoder *encoder, char type, Str payload)
     case 'D': put_row(encoder, payload); break;
     case 'C': complete_result(encoder, payload.ptr); break;
     case 'I': complete_result(encoder, ""); break;
+    case 'N': keep_notice(encoder, payload); break;
     case 'A': put_notification(encoder->out, payload); break;
     default: break;
     }
@@ -185,6 +233,8 @@ void encoder_finish(Encoder *encoder, const Failure *failure)
     if (is_csv(encoder))
         return;
     encoder_flush(encoder);
+    if (!failure && encoder->notices) /* the commit may have sent some */
+        encoder->notices_bytes = encoder->notices->len;
     if (encoder->format == RESULT_MESSAGES)
         strbuf_append_c(out, failure ? "{\"type\":\"error\"," : "{\"type\":\"complete\",");
     else

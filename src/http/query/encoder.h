@@ -21,11 +21,13 @@ typedef struct Encoder {
     Scope *scope;
     StrBuf *out;
     ResultFormat format;
+    bool has_objects;   /* in JSON, a row is an object instead of an array */
     int64_t rows_max;   /* of each result; the rest are only counted. 0: all */
     int64_t page_rows;  /* not 0: the result has "next", which is a cursor if the page is full */
     uint32_t key_count; /* trailing columns that make the cursor, and are not shown */
 
     const TypeInfo **types;
+    Str *names;
     uint32_t columns_count;
     bool in_result;
     int64_t results_count, rows_count;
@@ -33,9 +35,12 @@ typedef struct Encoder {
     const char *command;  /* of a result that has completed and is still to be closed */
     int64_t affected;
     const char *cursor;
+    StrBuf *notices;      /* as JSON, each followed by a comma; NULL: none has come */
+    size_t notices_bytes; /* that belong to the completed result */
 } Encoder;
 
-/* RowDescription, DataRow, CommandComplete, EmptyQueryResponse or NotificationResponse. */
+/* RowDescription, DataRow, CommandComplete, EmptyQueryResponse, NoticeResponse or
+ * NotificationResponse. */
 void encoder_put(Encoder *encoder, char type, Str payload);
 /* Ends an open "rows" message, so that `out` holds whole lines. */
 void encoder_flush(Encoder *encoder);

@@ -60,3 +60,20 @@ const Failure *failure_new(Scope *scope, Status status, const char *message)
     return failure_of_error(scope,
                             &(Error){.status = status, .message = scope_strdup(scope, message)});
 }
+
+void failure_put_notice(StrBuf *out, Str fields)
+{
+    Scope *scope = scope_open(NULL, "notice");
+    WireReader reader = {.rest = fields};
+    Str severity = STR("NOTICE");
+
+    for (uint8_t field; (field = wire_read_byte(&reader)) != 0;) {
+        Str value = wire_read_string(&reader);
+        if (field == 'S')
+            severity = value;
+    }
+    strbuf_append_c(out, "{\"severity\":");
+    json_append_string(out, severity);
+    strbuf_printf(out, ",%s", failure_of_message(scope, fields, -1)->json + 1);
+    scope_close(scope);
+}

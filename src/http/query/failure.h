@@ -16,5 +16,7 @@ typedef struct Failure {
 const Failure *failure_of_message(Scope *scope, Str fields, int64_t statement);
 const Failure *failure_of_error(Scope *scope, const Error *error);
 const Failure *failure_new(Scope *scope, Status status, const char *message);
+/* Appends a NoticeResponse as JSON: the members of an error, and its severity. */
+void failure_put_notice(StrBuf *out, Str fields);
 
 #endif

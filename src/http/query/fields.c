@@ -139,12 +139,32 @@ Status fields_expect(Ctx *ctx, const Fields *fields, uint32_t required, uint32_t
     return OK;
 }
 
+Status fields_put_parameter(Ctx *ctx, JsonValue value, StrBuf *params, StrBuf *json_params)
+{
+    Status st = OK;
+    bool is_null = json_kind(value) == JSON_NULL;
+    StrBuf text = {0};
+
+    if (!is_null)
+        TRY(value_put_parameter(ctx, &text, value));
+    wire_put_int32(params, is_null ? -1 : (int32_t)text.len);
+    strbuf_append_str(params, strbuf_str(&text));
+    if (json_kind(value) == JSON_ARRAY) {
+        strbuf_clear(&text);
+        json_print(&text, value);
+    }
+    wire_put_int32(json_params, is_null ? -1 : (int32_t)text.len);
+    strbuf_append_str(json_params, strbuf_str(&text));
+done:
+    strbuf_free(&text);
+    return st;
+}
+
 Status fields_add_statement(Ctx *ctx, const Fields *fields, Query *query)
 {
     Status st = OK;
     QueryStatement statement = {.sql = fields->text[FIELD_SQL]};
-    StrBuf *params = http_buffer(query->scope), *json_params = http_buffer(query->scope),
-           text = {0};
+    StrBuf *params = http_buffer(query->scope), *json_params = http_buffer(query->scope);
     JsonValue value;
     JsonWalk walk;
     bool more, has_arrays = false;
@@ -152,29 +172,18 @@ Status fields_add_statement(Ctx *ctx, const Fields *fields, Query *query)
     json_walk(
         &walk,
         json_value(fields->present & WITH(PARAMS) ? fields->text[FIELD_PARAMS] : STR("[]"), false));
-    for (;; strbuf_clear(&text)) {
+    for (;;) {
         TRY(json_next(ctx, &walk, NULL, &value, &more));
         if (!more)
             break;
         if (++statement.params_count > PARAMS_MAX)
             FAIL(ctx, E_TOO_MANY_ARGUMENTS, "a statement has at most %d parameters", PARAMS_MAX);
-        bool is_null = json_kind(value) == JSON_NULL;
-        if (!is_null)
-            TRY(value_put_parameter(ctx, &text, value));
-        wire_put_int32(params, is_null ? -1 : (int32_t)text.len);
-        strbuf_append_str(params, strbuf_str(&text));
-        if (json_kind(value) == JSON_ARRAY) {
-            has_arrays = true;
-            strbuf_clear(&text);
-            json_print(&text, value);
-        }
-        wire_put_int32(json_params, is_null ? -1 : (int32_t)text.len);
-        strbuf_append_str(json_params, strbuf_str(&text));
+        TRY(fields_put_parameter(ctx, value, params, json_params));
+        has_arrays |= json_kind(value) == JSON_ARRAY;
     }
     statement.json_params = has_arrays ? strbuf_str(json_params) : STR("");
     statement.params = strbuf_str(params);
     array_push(query->scope, &query->statements, statement);
 done:
-    strbuf_free(&text);
     return st;
 }

@@ -29,6 +29,8 @@ Status fields_check_json(Ctx *ctx, Str text, JsonValue *out);
 /* On an error, `out` has the members before the bad one. */
 Status fields_read(Ctx *ctx, Scope *scope, JsonValue object, Fields *out);
 Status fields_expect(Ctx *ctx, const Fields *fields, uint32_t required, uint32_t optional);
+/* Appends a value to both forms of the parameters of a QueryStatement. */
+Status fields_put_parameter(Ctx *ctx, JsonValue value, StrBuf *params, StrBuf *json_params);
 /* Adds "sql" with its "params". */
 Status fields_add_statement(Ctx *ctx, const Fields *fields, Query *query);
 

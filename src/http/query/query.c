@@ -3,6 +3,7 @@
 // The client's side of the protocol: sends the statements as one pipeline with a single Sync, and
 // feeds the answers to the encoder. The pipeline pauses where it needs the types of parameters.
 // See query.h.
+#include "http/auth/provider.h"
 #include "http/query/admission.h"
 #include "http/query/backend.h"
 #include "http/query/value.h"
@@ -212,7 +213,8 @@ static void take_message(Query *query, char type, Str payload)
     } else if (type == 'S' && str_is(http_split(&payload, 0), "client_encoding") &&
                !str_is(http_split(&payload, 0), "UTF8")) {
         query_abort(query, E_FEATURE_NOT_SUPPORTED, "client_encoding must be UTF8 over HTTP");
-    } else if (query->listens == (type == 'A') && !(type == 'D' && query->is_cancelled)) {
+    } else if (query->is_sent && query->listens == (type == 'A') &&
+               !(type == 'D' && query->is_cancelled)) {
         encoder_put(&query->encoder, type, payload);
     }
 }
@@ -236,6 +238,36 @@ static void take_output(Query *query)
                     "the session has ended");
 }
 
+static void stop_awaiting_keys(Query *query)
+{
+    if (query->awaited_fetch)
+        TAILQ_REMOVE(&query->loop->awaiting_keys, query, keys_link);
+    query->awaited_fetch = 0;
+}
+
+/* A token with an unknown key waits for one fetch, since the provider may have rotated its keys. */
+static bool awaits_keys(Query *query)
+{
+    if (!query->has_awaited_keys) {
+        query->has_awaited_keys = true;
+        query->awaited_fetch = token_awaited_fetch(query->loop, query->access.token);
+        if (query->awaited_fetch)
+            TAILQ_INSERT_TAIL(&query->loop->awaiting_keys, query, keys_link);
+    }
+    return query->awaited_fetch != 0;
+}
+
+void query_resume_awaiting_keys(HttpLoop *loop)
+{
+    for (Query *query = TAILQ_FIRST(&loop->awaiting_keys), *next; query; query = next) {
+        next = TAILQ_NEXT(query, keys_link);
+        if (provider_has_fetched(loop, query->awaited_fetch)) {
+            stop_awaiting_keys(query);
+            http_schedule(loop, &query->task);
+        }
+    }
+}
+
 static void finish(Query *query)
 {
     Backend *backend = query->backend;
@@ -254,6 +286,7 @@ static void finish(Query *query)
             backend_release(backend);
     }
     query->is_done = true;
+    stop_awaiting_keys(query);
     admission_leave(query);
     http_unschedule(query->loop, &query->task);
     encoder_finish(&query->encoder, query->failure);
@@ -276,8 +309,11 @@ static void advance(HttpTask *task)
     Query *query = OWNER_OF(task, Query, task);
     const Encoder *encoder = &query->encoder;
 
-    if (!query->backend && !query->failure && !backend_take_idle(query))
+    if (!query->backend && !query->failure && !backend_take_idle(query)) {
+        if (awaits_keys(query))
+            return;
         connect_anew(query);
+    }
     if (query->backend && !query->is_cancelled && query->events->is_blocked &&
         query->events->is_blocked(query))
         return;
@@ -301,6 +337,7 @@ static void stop(void *arg)
 {
     Query *query = arg;
 
+    stop_awaiting_keys(query);
     admission_leave(query);
     drop_backend(query);
     http_unschedule(query->loop, &query->task);

@@ -71,6 +71,9 @@ struct Query {
     enum { TYPES_NOT_ASKED, TYPES_AWAITED, TYPES_ARRIVING, TYPES_KNOWN } types_state;
     HttpTask task;
     TAILQ_ENTRY(Query) link;
+    TAILQ_ENTRY(Query) keys_link;
+    uint64_t awaited_fetch; /* of the provider's keys; 0: it is not waiting for one */
+    bool has_awaited_keys;
     int64_t slot_ends; /* at this tick; 0: it has none */
     bool is_waiting, is_sent, is_ready, is_cancelled, is_done;
 };
@@ -83,5 +86,7 @@ void query_resume(Query *query);
 void query_cancel(Query *query);
 /* Fails it without waiting for the session. */
 void query_abort(Query *query, Status status, const char *message);
+/* Resumes the queries for which the provider's keys have been fetched. */
+void query_resume_awaiting_keys(HttpLoop *loop);
 
 #endif

@@ -2,6 +2,7 @@
 //
 // The messages of a WebSocket. Browsers read a socket as fast as data arrives, so a streamed query
 // can also be paced by acknowledgements. See socket.h.
+#include "http/auth/jwt.h"
 #include "http/auth/throttle.h"
 #include "http/socket/topic.h"
 #include "http/text.h"
@@ -51,6 +52,8 @@ static void finish_query(Query *query)
     } else {
         socket->is_ready = true;
         socket->lease = query->lease;
+        if (socket->lease.recheck_s)
+            socket->access.user = str_from(socket->lease.role);
         websocket_send(socket, operation->id, STR("{\"type\":\"ready\"}"));
     }
     if (!socket->is_ready)
@@ -91,9 +94,10 @@ static Status start_hello(Ctx *ctx, Operation *operation, const Fields *fields)
     Status st = OK;
     Scope *scope = operation->socket->connection->request->scope;
     Access *access = &operation->socket->access;
-    Token token;
+    Token token = {.database = STR("postgres")};
 
-    TRY(token_parse(ctx, scope, fields->text[FIELD_TOKEN], &token));
+    if (!jwt_is_one(fields->text[FIELD_TOKEN])) /* whose role is known once it has been verified */
+        TRY(token_parse(ctx, scope, fields->text[FIELD_TOKEN], &token));
     access->token = str_copy(scope, fields->text[FIELD_TOKEN]);
     access->user = token.user;
     access->database = fields->present & WITH(DATABASE)

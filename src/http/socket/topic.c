@@ -6,6 +6,7 @@
 #include "http/socket/topic.h"
 
 #include "base/memory.h"
+#include "http/auth/jwt.h"
 #include "http/text.h"
 #include "os/clock.h"
 #include "session/gateway/gateway.h"
@@ -31,7 +32,7 @@ typedef struct Topic {
     TAILQ_HEAD(, Operation) subscribers;
     Query query; /* running if it has a scope */
     bool is_due;
-    bool is_by_origin; /* its result depends on the client's address or certificate */
+    bool is_by_origin; /* its result depends on the client's address, certificate or claims */
     uint64_t runs, result_run;
     uint64_t stamp; /* of the commits before the last run; 0: run again anyway */
     int64_t rested_ns, poll_ns, last_duration_ns;
@@ -274,6 +275,8 @@ static void join_topic(Operation *operation, bool is_by_origin)
     strbuf_append_char(key, (char)(query->listens | is_by_origin << 1));
     wire_put_string(key, is_by_origin ? peer->host : "");
     wire_put_string(key, is_by_origin ? peer->certificate_name : "");
+    wire_put_text(key,
+                  is_by_origin && jwt_is_one(query->access.token) ? query->access.token : STR(""));
     wire_put_text(key, query->access.user);
     wire_put_text(key, query->access.database);
     wire_put_text(key, query->access.consistency);

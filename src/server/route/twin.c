@@ -4,10 +4,20 @@
 // on a reopened node for its own clients, whose connections stay open meanwhile. The client's node
 // has authenticated the client; this one has authenticated that node.
 #include "os/clock.h"
+#include "server/inner/inner.h"
 #include "server/route/route_int.h"
 
 /* The twin of a visit ends after it has been idle for this long. */
 #define VISIT_IDLE_NS (60000 * ROUTE_MS_NS)
+
+enum { ORIGIN_IS_SHARED = 1, ORIGIN_HAS_CLAIMS = 2 /* since PROTOCOL_CLAIMS */ };
+
+bool inner_carries_claims(const Loop *loop)
+{
+    const ServerCluster *host = loop->server->cluster;
+
+    return host == NULL || cluster_protocol(host->cluster) >= PROTOCOL_CLAIMS;
+}
 
 void twin_put_client(Conn *conn, StrBuf *out)
 {
@@ -23,7 +33,10 @@ void twin_put_client(Conn *conn, StrBuf *out)
     bytes_put_str(out, origin->protocol);
     bytes_put_str(out, origin->tls_identity);
     bytes_put_str(out, origin->region);
-    bytes_put_u8(out, origin->is_shared);
+    bytes_put_u8(out, (origin->is_shared ? ORIGIN_IS_SHARED : 0) |
+                          (origin->claims.len ? ORIGIN_HAS_CLAIMS : 0));
+    if (origin->claims.len)
+        bytes_put_str(out, origin->claims);
 }
 
 static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
@@ -43,7 +56,10 @@ static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
     RequestOrigin origin = {.protocol = bytes_take_str(reader)};
     origin.tls_identity = bytes_take_str(reader);
     origin.region = bytes_take_str(reader);
-    origin.is_shared = bytes_take_u8(reader);
+    uint8_t flags = bytes_take_u8(reader);
+    origin.is_shared = flags & ORIGIN_IS_SHARED;
+    if (flags & ORIGIN_HAS_CLAIMS)
+        origin.claims = bytes_take_str(reader);
     TRY(conn_open_session(ctx, conn, user, database, origin));
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();

@@ -17,6 +17,7 @@ TokenRole node_token_role(Node *node, Scope *scope, Str user, Str token_id)
     TokenRole found = {.verifier = STR(""), .valid_until = INT64_MAX};
 
     if (role && role->login && !property_get(&role->object, revocation)) {
+        found.may_log_in = true;
         found.verifier = str_copy(scope, role->password);
         if (role->expires)
             found.valid_until = role->valid_until / 1000000 + EPOCH_2000_US / 1000000;

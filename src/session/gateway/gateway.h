@@ -10,6 +10,7 @@
 typedef struct TokenRole {
     Str verifier;        /* empty: no such role, no LOGIN, no password, or the token is revoked */
     int64_t valid_until; /* seconds since 1970 */
+    bool may_log_in;     /* also without a password */
 } TokenRole;
 
 TokenRole node_token_role(Node *node, Scope *scope, Str user, Str token_id);

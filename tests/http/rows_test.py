@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Orders, groups of filters, JSON paths, upserts, objects, calls of functions and notices."""
+
+import itertools
+import json
+import random
+import urllib.parse
+
+import web
+from web import Api, equal
+
+
+def route(method, table, *pairs, **options):
+    return f"{method} /v1/tables/{table}/rows?" + urllib.parse.urlencode([*pairs, *options.items()])
+
+
+def test_pages_follow_any_order(server):
+    api, chance = Api(server), random.Random(1)
+    rows = [{"id": n, "a": chance.choice([None, 1, 2]), "j": {"k": chance.choice([None, "x", "y"])}} for n in range(25)]
+    api.rows("CREATE TABLE paged (id int PRIMARY KEY, a int, j jsonb)")
+    api.ok(route("POST", "paged"), rows)
+    ways = ["", ".desc", ".asc.nullsfirst", ".desc.nullslast"]
+    for first, second in itertools.product(ways, ways):
+        wanted = rows
+        for way, value in ((second, lambda row: row["j"]["k"]), (first, lambda row: row["a"])):
+            nulls = [row for row in wanted if value(row) is None]
+            others = sorted((row for row in wanted if value(row) is not None), key=value, reverse="desc" in way)
+            wanted = nulls + others if way in (".desc", ".asc.nullsfirst") else others + nulls
+        found, cursor = [], {}
+        while cursor is not None:
+            page = api.ok(route("GET", "paged", order=f"a{first},j->>k{second}", limit=4, shape="objects", **cursor))
+            found += page["rows"]
+            cursor = page["next"] and {"after": page["next"]}
+        equal(found, wanted)
+    api.rows("CREATE VIEW keyless AS TABLE paged")
+    equal(api.ok(route("GET", "keyless", order="id.desc", offset=2, limit=2, select="id"))["rows"], [[22], [21]])
+    for bad in ({"order": "a.up"}, {"order": "a,"}, {"offset": "-1"}, {"shape": "x"}, {"order": "a", "after": "00"},
+                {"duplicates": "update"}):
+        api.fails(400, "22023", route("GET", "paged", **bad))
+
+
+def test_filters(server):
+    api = Api(server)
+    api.rows('CREATE TABLE f (id int PRIMARY KEY, t text, j jsonb, "or" int, "offset" int, l int[])')
+    api.rows("""INSERT INTO f VALUES (1, 'a,b)', '{"n": 10, "o": {"l": ["x", "y"]}}', 1, 1, '{1,2}'),
+                (2, 'c"', '{"n": 9, "0": true}', 2, 2, '{3}'), (3, NULL, NULL, 3, 3, NULL)""")
+    for name, value, wanted in (
+            ("or", "(id.eq.1,t.is.null)", [1, 3]), ("not.or", "(id.in.(1,2),id.eq.9)", [3]),
+            ("or", r'(t.eq."a,b)",and(t.eq."c\"",not.or(id.eq.1,id.not.lt.3)))', [1, 2]),
+            ("j->n", "gt.9", [1]), ("j->>n", "gt.5", [2]), ("j->o->l->>-1", "eq.y", [1]), ('j->>"0"', "eq.true", [2]),
+            ("j", "has.o", [1]), ("and", '(j.contains.{"n": 9, "0": true})', [2]), ("l", "overlaps.{2,3}", [1, 2]),
+            ("l", "contained.{3,4}", [2]), ("or", "eq.2", [2]), ("offset", "eq.3", [3]), ("j->>') OR true --", "eq.", [])):
+        equal([row[0] for row in api.ok(route("GET", "f", (name, value)))["rows"]], wanted)
+    for name, value in (("or", "()"), ("or", "(id.eq.1"), ("or", "(id.eq.1,)"), ("or", "(id)"), ("j->", "eq.1")):
+        api.fails(400, "22023", route("DELETE", "f", (name, value)))
+    api.fails(400, "54001", route("GET", "f", ("or", "(" + "or(" * 20 + "id.eq.1" + ")" * 21)))
+    equal(api.ok(route("DELETE", "f", ("or", "(id.eq.1,id.eq.2)"), id="gt.1", select="id"))["rows"], [[2]])
+
+
+def test_upserts(server):
+    api = Api(server)
+    api.rows("CREATE TABLE u (id serial PRIMARY KEY, code text UNIQUE, n int)")
+    api.ok(route("POST", "u"), {"id": 10, "code": "a", "n": 1})
+    equal(api.ok(route("POST", "u", duplicates="update"), [{"id": 10, "n": 2}, {"id": 11, "n": 3}])["rows"],
+          [[10, "a", 2], [11, None, 3]])
+    equal(api.ok(route("POST", "u", on_conflict="code"), {"code": "a", "n": 4})["rows"], [[10, "a", 4]])
+    equal(api.ok(route("POST", "u", duplicates="ignore"), {"code": "a", "n": 5})["rows"], [])
+    api.fails(400, "42P10", route("POST", "u", on_conflict="n"), {"n": 1})
+    api.fails(400, "22023", route("POST", "u", duplicates="merge"), {"n": 1})
+    api.rows("GRANT SELECT, INSERT ON u TO clerk")
+    Api(server, "clerk").fails(403, "42501", route("POST", "u", duplicates="update"), {"id": 10, "n": 0})
+
+
+def test_functions(server):
+    api = Api(server)
+    api.rows("""CREATE FUNCTION pairs(items int[], doc jsonb DEFAULT '[]') RETURNS TABLE (n int, size int) LANGUAGE sql
+                AS 'SELECT unnest(items), jsonb_array_length(doc)'""")
+    equal(api.ok("POST /v1/functions/pairs?n=gt.1&order=n.desc&limit=2&shape=objects", {"doc": [0], "items": [1, 2, 3, 4]})["rows"],
+          [{"n": 4, "size": 1}, {"n": 3, "size": 1}])
+    equal(api.ok("POST /v1/functions/upper?schema=pg_catalog&shape=objects", ["a"])["rows"], [{"upper": "A"}])
+    equal(api.ok("POST /v1/functions/current_database")["rows"], [["postgres"]])
+    api.fails(400, "42883", "POST /v1/functions/pairs", {'items" => null) --': 1})
+    api.fails(400, "22023", "POST /v1/functions/pairs", "1")
+    api.rows("REVOKE EXECUTE ON FUNCTION pairs FROM PUBLIC")
+    Api(server, "clerk").fails(403, "42501", "POST /v1/functions/pairs", {"items": []})
+
+
+def test_objects_and_notices(server):
+    api = Api(server)
+    lines = api.ok("POST /v1/sql", {"sql": 'SELECT 1 AS "a""b", 2 AS c', "shape": "objects", "format": "jsonl"})
+    equal(json.loads(lines.splitlines()[1]), {'a"b': 1, "c": 2})
+    script = """DO $$ BEGIN RAISE NOTICE 'one'; RAISE WARNING 'two'; END $$; SELECT 1;
+                DO $$ BEGIN FOR i IN 1..20000 LOOP RAISE NOTICE '%', i; END LOOP; END $$"""
+    first, second, third = api.ok("POST /v1/batch", {"script": script})["results"]
+    equal([(notice["severity"], notice["message"]) for notice in first["notices"]], [("NOTICE", "one"), ("WARNING", "two")])
+    web.expect("notices" not in second and 100 < len(third["notices"]) < 20000, "the notices are misplaced or unbounded")
+
+
+web.wire.main(web.Server)
