@@ -30,6 +30,10 @@ export const duration: Format = (seconds) => {
     return unit ? `${rounded(seconds / unit[0])} ${unit[1]}` : "0";
 };
 
+/** A timestamp from the server, in the browser's time zone. */
+export const moment = (value?: string | null) =>
+    value ? new Date(value.replace(" ", "T").replace(/[+-]\d\d$/, "$&:00")).toLocaleString("en-GB") : "–";
+
 export const optional = (format: Format, value?: number | null) => (value == null ? "–" : format(value));
 export const isNumeric = ({ type }: Column) => /^(int[248]|float[48]|numeric)$/.test(type);
 

@@ -4,21 +4,54 @@
 import "uplot/dist/uPlot.min.css";
 import "./style.css";
 import { Client, sql } from "dbaspot";
-import { render } from "preact";
+import { type FunctionComponent, render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { Problem } from "./components/panel";
 import { Activity } from "./pages/activity";
 import { Backups } from "./pages/backups";
 import { Branches } from "./pages/branches";
 import { Console } from "./pages/console";
+import { Events } from "./pages/events";
+import { Jobs } from "./pages/jobs";
 import { Metrics } from "./pages/metrics";
+import { NodePage } from "./pages/node";
 import { Overview } from "./pages/overview";
+import { Roles } from "./pages/roles";
+import { StatementPage } from "./pages/statement";
 import { Storage } from "./pages/storage";
 import { Streams } from "./pages/streams";
+import { Tables } from "./pages/tables";
 import { Tutorial } from "./pages/tutorial";
 import { BASE_URL, type Login, SessionContext, useAction, useRows, useSession, useStored } from "./session";
 
-const PAGES = Object.entries({ Overview, Metrics, Activity, Storage, Branches, Backups, Streams, Console, Tutorial });
+/** `id` is what follows the page's name in the address. */
+type Page = FunctionComponent<{ id: string }>;
+
+const MENU: Record<string, Page> = {
+    Overview,
+    Metrics,
+    Activity,
+    Events,
+    Jobs,
+    Storage,
+    Branches,
+    Backups,
+    Streams,
+    Roles,
+    Tables,
+    Console,
+    Tutorial,
+};
+const PAGES = Object.entries<Page>({ ...MENU, Node: NodePage, Statement: StatementPage });
+
+function readAddress(hash: string): [page: string, id: string] {
+    const [page, id = ""] = hash.split("/");
+    try {
+        return [page!, decodeURIComponent(id)];
+    } catch {
+        return [page!, ""];
+    }
+}
 
 function SignIn({ onLogin }: { onLogin: (login: Login) => void }) {
     const action = useAction();
@@ -77,7 +110,8 @@ function Frame({ onDatabase }: { onDatabase: (name: string) => void }) {
       WHERE NOT datistemplate AND has_database_privilege(oid, 'CONNECT') ORDER BY 1`,
         { consistency: "eventual" },
     );
-    const [title, Page] = PAGES.find(([name]) => hash === `#${name.toLowerCase()}`) ?? PAGES[0]!;
+    const [address, id] = readAddress(hash);
+    const [title, Page] = PAGES.find(([name]) => address === `#${name.toLowerCase()}`) ?? PAGES[0]!;
     useEffect(() => {
         window.onhashchange = () => setHash(location.hash);
         setHash(location.hash);
@@ -89,7 +123,7 @@ function Frame({ onDatabase }: { onDatabase: (name: string) => void }) {
                 <span class="brand">
                     <img src="icon.svg" alt="" /> dbaspot
                 </span>
-                {PAGES.map(([name]) => (
+                {Object.keys(MENU).map((name) => (
                     <a href={`#${name.toLowerCase()}`} aria-current={name === title && "page"}>
                         {name}
                     </a>
@@ -125,7 +159,7 @@ function Frame({ onDatabase }: { onDatabase: (name: string) => void }) {
                         This node does not answer. The figures below are the last ones received; retrying.
                     </p>
                 )}
-                <Page key={database} />
+                <Page key={database + hash} id={id} />
             </main>
         </div>
     );

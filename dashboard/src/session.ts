@@ -90,3 +90,15 @@ export function useStored<T>(key: string, initial: T): [T, (value: T) => void] {
     }
     return [value, store];
 }
+
+/** The address of a page, or of its page for one thing. */
+export const linkTo = (page: string, id?: string | number | bigint) =>
+    `#${page}${id === undefined ? "" : `/${encodeURIComponent(String(id))}`}`;
+
+const scriptKey = (user: string) => `script of ${user}`;
+export const useScript = () => useStored(scriptKey(useSession().user), "SELECT version();");
+
+export function openInConsole(user: string, script: string) {
+    sessionStorage.setItem(scriptKey(user), JSON.stringify(script));
+    location.hash = linkTo("console");
+}

@@ -49,6 +49,43 @@ Status admin_metrics(Session *session, FuncCall *call, const Datum *arg, Datum *
                          out);
 }
 
+bool admin_metrics_are_kept(const Node *node)
+{
+    return node->control.save_metrics != NULL;
+}
+
+Status admin_metrics_start(Job *job)
+{
+    job->state = scope_new(job->lifetime, uint64_t);
+    return OK;
+}
+
+/* The longer ranges change more slowly, so they are copied less often. */
+Status admin_metrics_step(Job *job)
+{
+    static const struct {
+        int32_t seconds;
+        uint64_t steps;
+    } ranges[] = {{300, 1}, {3600, 5}, {86400, 60}};
+    const uint64_t steps_per_save = 12;
+    uint64_t step = (*(uint64_t *)job->state)++;
+    Scope *scope = scope_open(NULL, "metrics");
+
+    for (size_t i = 0; i < ARRAY_COUNT(ranges); i++) {
+        if (step % ranges[i].steps == 0)
+            cluster_activity_share_metrics(scope, job->node, ranges[i].seconds);
+    }
+    scope_close(scope);
+    return (step + 1) % steps_per_save ? OK : admin_metrics_finish(job, true);
+}
+
+Status admin_metrics_finish(Job *job, bool saves UNUSED)
+{
+    const NodeControl *control = &job->node->control;
+
+    return control->save_metrics ? control->save_metrics(control->arg, job->ctx) : OK;
+}
+
 Status admin_log_position(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
     const Node *node = session_node(session);

@@ -110,8 +110,9 @@ struct Server {
     Ctx failure;               /* why it stops, if by itself; under config_mutex */
     void *front_end;
     MetricHistory *history;
-    int64_t started_s;        /* Unix time, like the next */
-    _Atomic int64_t backup_s; /* when the last backup began */
+    int64_t started_s;             /* Unix time, like the next */
+    _Atomic int64_t backup_s;      /* when the last backup began */
+    _Atomic int64_t backup_done_s; /* when the last one succeeded */
 };
 
 /* server.c. Any thread. */

@@ -577,6 +577,21 @@ static void write_metrics(void *arg, int32_t seconds, StrBuf *out)
     metric_history_write(((Server *)arg)->history, seconds, out);
 }
 
+static Status save_metrics(void *arg, Ctx *ctx)
+{
+    return metric_history_save(ctx, ((Server *)arg)->history);
+}
+
+static void keep_metrics(void *arg, int32_t seconds, Str nodes)
+{
+    metric_history_keep(((Server *)arg)->history, seconds, nodes);
+}
+
+static void write_absent_metrics(void *arg, int32_t seconds, Str present, StrBuf *out)
+{
+    metric_history_write_absent(((Server *)arg)->history, seconds, present, out);
+}
+
 static void each_log_line(void *arg, LogLineVisitor visit, void *visit_arg)
 {
     log_each_recent(((Server *)arg)->log, visit, visit_arg);
@@ -590,6 +605,9 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .rotate_log = reload_from_sql, /* which opens the log anew */
         .stop = stop_connection,
         .metrics = write_metrics,
+        .save_metrics = save_metrics,
+        .keep_metrics = keep_metrics,
+        .absent_metrics = write_absent_metrics,
         .warn = warn,
         .fail = fail,
         .log_lines = each_log_line,

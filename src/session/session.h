@@ -65,6 +65,10 @@ typedef struct NodeControl {
     bool (*stop)(void *arg, int32_t pid, bool terminate);
     /* Appends the recent metrics as a JSON object. */
     void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
+    /* These three are metric_history_save, _keep and _write_absent of server/metrics/metrics.h. */
+    Status (*save_metrics)(void *arg, Ctx *ctx);
+    void (*keep_metrics)(void *arg, int32_t seconds, Str nodes);
+    void (*absent_metrics)(void *arg, int32_t seconds, Str present, StrBuf *out);
     void (*warn)(void *arg, const char *message);
     void (*fail)(void *arg, const Error *error); /* the server stops, and exits with the error */
     void (*log_lines)(void *arg, LogLineVisitor visit,

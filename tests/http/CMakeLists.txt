@@ -2,7 +2,7 @@
 #
 # The HTTP layer and its clients.
 
-foreach(test rest rows limits socket cluster chaos driver)
+foreach(test rest rows history limits socket cluster chaos driver)
   add_test(NAME "http/${test}" COMMAND tests/http/${test}_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("http/${test}" PROPERTIES LABELS client TIMEOUT 300)

@@ -5,7 +5,18 @@ import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import { type Format, optional } from "../format";
 
-export const COLORS = ["#4c7bf4", "#16a58a", "#e8912d", "#b565d9", "#e0567a", "#7f9c2c"];
+export const COLORS = [
+    "#4c7bf4",
+    "#16a58a",
+    "#e8912d",
+    "#b565d9",
+    "#e0567a",
+    "#7f9c2c",
+    "#2aa9d2",
+    "#a5744a",
+    "#d3b10f",
+    "#8790a5",
+];
 const HEIGHT = 180;
 const BARS_MAX = 60;
 
@@ -13,7 +24,7 @@ interface Props {
     /** Unix times, or the positions of `labels`. */
     x: number[];
     labels?: string[];
-    lines: { label: string; values: (number | null)[] }[];
+    lines: { label: string; color?: string; values: (number | null)[] }[];
     format: Format;
 }
 
@@ -42,10 +53,10 @@ function options({ labels, lines, format }: Props, width: number): uPlot.Options
         ],
         series: [
             { label: " ", value: (_, at) => (at == null ? "" : name(at)) },
-            ...lines.map(({ label }, at): uPlot.Series => ({
+            ...lines.map(({ label, color }, at): uPlot.Series => ({
                 label,
-                stroke: COLORS[at % COLORS.length],
-                fill: COLORS[at % COLORS.length] + (hasBars ? "aa" : "12"),
+                stroke: color ?? COLORS[at % COLORS.length],
+                fill: (color ?? COLORS[at % COLORS.length]) + (hasBars ? "aa" : "12"),
                 width: 2,
                 points: hasBars ? { show: false } : { size: 3 },
                 ...(hasBars && { paths: uPlot.paths.bars?.({ size: [0.7, 80] }) }),

@@ -18,7 +18,14 @@ export interface EditorProps {
 
 const language = new Compartment();
 
-export function Editor(props: EditorProps & { onRun: () => void; onSelect: (text: string) => void }) {
+interface Props extends EditorProps {
+    onRun: () => void;
+    onSelect: (text: string, from: number) => void;
+    /** The cursor goes there, unless text is selected. */
+    errorOffset?: number;
+}
+
+export function Editor(props: Props) {
     const element = useRef<HTMLDivElement>(null);
     const view = useRef<EditorView | null>(null);
     const current = useRef(props);
@@ -35,12 +42,14 @@ export function Editor(props: EditorProps & { onRun: () => void; onSelect: (text
             extensions: [
                 keymap.of([{ key: "Mod-Enter", run }]),
                 basicSetup,
+                EditorView.lineWrapping,
                 language.of([]),
                 syntaxHighlighting(classHighlighter),
                 EditorView.contentAttributes.of({ "aria-label": "SQL" }),
                 EditorView.updateListener.of(({ docChanged, state }) => {
                     if (docChanged) current.current.onChange(state.doc.toString());
-                    current.current.onSelect(state.sliceDoc(state.selection.main.from, state.selection.main.to));
+                    const { from, to } = state.selection.main;
+                    current.current.onSelect(state.sliceDoc(from, to), from);
                 }),
             ],
         }));
@@ -60,5 +69,14 @@ export function Editor(props: EditorProps & { onRun: () => void; onSelect: (text
         });
         view.current!.dispatch({ effects: language.reconfigure(support) });
     }, [JSON.stringify(props.schema)]);
+    useLayoutEffect(() => {
+        const { doc, selection } = view.current!.state;
+        if (props.errorOffset === undefined || !selection.main.empty) return;
+        view.current!.dispatch({
+            selection: { anchor: Math.min(props.errorOffset, doc.length) },
+            scrollIntoView: true,
+        });
+        view.current!.focus();
+    }, [props.errorOffset]);
     return <div class="editor" ref={element} />;
 }

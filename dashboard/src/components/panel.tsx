@@ -16,7 +16,7 @@ export function Panel({ title, children }: { title: string; children: ComponentC
     );
 }
 
-export function Problem({ error }: { error?: Error }) {
+export function Problem({ error, children }: { error?: Error; children?: ComponentChildren }) {
     if (!error) return null;
     const known = error instanceof DatabaseError ? error : undefined;
     const needsMonitor = known?.sqlstate === "42501" && error.message.includes("dbaspot_metrics");
@@ -26,6 +26,7 @@ export function Problem({ error }: { error?: Error }) {
             {[known?.detail, known?.hint, needsMonitor && "Metrics need the role pg_monitor."].map(
                 (line) => line && <small>{line}</small>,
             )}
+            {children}
         </p>
     );
 }
@@ -39,6 +40,18 @@ export function Badge({
 }) {
     return <span class={`badge ${tone}`}>{children}</span>;
 }
+
+export function Tile({ title, value, tone }: { title: string; value: string; tone?: string }) {
+    return (
+        <div class="panel">
+            <small>{title}</small>
+            <strong class={tone}>{value}</strong>
+        </div>
+    );
+}
+
+/** A cell's text that may be long. */
+export const wrapped = (value: unknown) => <span class="wrapped">{text(value ?? "–")}</span>;
 
 interface TableColumn<T> {
     key: keyof T;

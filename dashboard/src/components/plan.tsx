@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Draws the output of EXPLAIN (FORMAT JSON) as a tree. A bar shows each step's own share of the
+// Draws the output of EXPLAIN (FORMAT JSON) as an indented tree. A bar shows each step's own share of the
 // time, or of the estimated cost.
 import type { Result } from "dbaspot";
 import { count, duration, percent, text } from "../format";
@@ -16,6 +16,8 @@ interface Step {
     Plans?: Step[];
 }
 
+/** Deeper steps are indented only slightly, so that any plan fits its panel. */
+const INDENTS_MAX = 12;
 const DETAILS = /Cond|Filter|Key|Index Name|Join Type|Rows from|Skipped|Nodes|Shards/;
 
 export function planOf({ command, values }: Result): Step | undefined {
@@ -31,7 +33,7 @@ const weight = (step: Step) => (step["Actual Total Time"] ?? step["Total Cost"] 
 const ownWeight = (step: Step) => Math.max(weight(step) - sumBelow(step, weight), 0);
 const totalWeight = (step: Step): number => ownWeight(step) + sumBelow(step, totalWeight);
 
-function Branch({ step, total }: { step: Step; total: number }) {
+function Branch({ step, total, depth }: { step: Step; total: number; depth: number }) {
     const { "Actual Rows": rows, "Plan Rows": estimate, "Actual Total Time": time } = step;
     const figures = [
         rows !== undefined && `${count(rows)} rows`,
@@ -41,9 +43,13 @@ function Branch({ step, total }: { step: Step; total: number }) {
     return (
         <li>
             <div class="step">
-                <strong>{step["Node Type"]}</strong> {step["Relation Name"]}
-                <small>{figures.filter(Boolean).join(" · ")}</small>
-                <progress value={ownWeight(step)} max={total} title={percent(ownWeight(step) / total)} />
+                <span>
+                    <strong>{step["Node Type"]}</strong> {step["Relation Name"]}
+                </span>
+                <div class="figures">
+                    <small>{figures.filter(Boolean).join(" · ")}</small>
+                    <progress value={ownWeight(step)} max={total} title={percent(ownWeight(step) / total)} />
+                </div>
                 {Object.entries(step)
                     .filter(([name]) => DETAILS.test(name))
                     .map(([name, value]) => (
@@ -53,9 +59,9 @@ function Branch({ step, total }: { step: Step; total: number }) {
                     ))}
             </div>
             {step.Plans && (
-                <ul>
+                <ul class={depth >= INDENTS_MAX ? "flat" : undefined}>
                     {step.Plans.map((child) => (
-                        <Branch step={child} total={total} />
+                        <Branch step={child} total={total} depth={depth + 1} />
                     ))}
                 </ul>
             )}
@@ -67,7 +73,7 @@ export function Plan({ root }: { root: Step }) {
     return (
         <div class="plan">
             <ul>
-                <Branch step={root} total={totalWeight(root) || 1} />
+                <Branch step={root} total={totalWeight(root) || 1} depth={0} />
             </ul>
         </div>
     );

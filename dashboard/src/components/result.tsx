@@ -1,19 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One statement's result as a grid, a chart or a plan.
-import type { Result } from "dbaspot";
+// One statement's result as a grid, a summary, a chart or a plan, and its notices.
+import { DatabaseError, type Result } from "dbaspot";
 import { useMemo, useState } from "preact/hooks";
 import { count, isNumeric, spreadsheet, text } from "../format";
+import { BASE_URL, useAction, useSession } from "../session";
 import { Chart } from "./chart";
 import { drawingOf, Graph } from "./graph";
+import { Problem } from "./panel";
 import { Plan, planOf } from "./plan";
+import { Summary } from "./summary";
 
 const PAGE_ROWS = 200;
 
-function download(result: Result) {
-    const href = URL.createObjectURL(new Blob(["\ufeff", spreadsheet(result)], { type: "text/csv" }));
+function download(csv: BlobPart) {
+    const href = URL.createObjectURL(new Blob(["\ufeff", csv], { type: "text/csv" }));
     Object.assign(document.createElement("a"), { href, download: "result.csv" }).click();
     URL.revokeObjectURL(href);
+}
+
+/** The statement that alone made a result. */
+export interface Source {
+    sql: string;
+    database: string;
+}
+
+/** Runs the query again for all its rows. It is read-only, so nothing is done twice. */
+function ExportAll({ source }: { source: Source }) {
+    const { token } = useSession();
+    const action = useAction();
+    async function run() {
+        const response = await fetch(`${BASE_URL}v1/sql`, {
+            method: "POST",
+            headers: { Authorization: `Bearer ${token}` },
+            body: JSON.stringify({ ...source, format: "spreadsheet", read_only: true }),
+        });
+        if (!response.ok) throw new DatabaseError(((await response.json()) as { error: DatabaseError }).error);
+        download(await response.blob());
+    }
+    return (
+        <>
+            <button disabled={action.isRunning} onClick={() => action.run(run)}>
+                Export all rows
+            </button>
+            <Problem error={action.error} />
+        </>
+    );
+}
+
+export function Notices({ result: { notices } }: { result: Result }) {
+    if (!notices) return null;
+    return (
+        <section class="panel scroll" aria-label="Notices">
+            {notices.map(({ severity, message, detail, hint }) => (
+                <p>
+                    <strong class={severity === "WARNING" ? "warning" : "accent"}>{severity}</strong> {message}
+                    {[detail, hint].map((line) => line && <small>{line}</small>)}
+                </p>
+            ))}
+        </section>
+    );
 }
 
 export function Grid({ result: { columns, values } }: { result: Result }) {
@@ -64,10 +110,10 @@ function ResultChart({ result: { columns, values } }: { result: Result }) {
     );
 }
 
-export function ResultView({ result }: { result: Result }) {
+export function ResultView({ result, source }: { result: Result; source?: Source }) {
     const [chosen, setChosen] = useState("Graph");
     const drawing = useMemo(() => drawingOf(result), [result]);
-    const views = drawing ? ["Graph", "Grid", "Chart"] : ["Grid", "Chart"];
+    const views = drawing ? ["Graph", "Grid", "Summary", "Chart"] : ["Grid", "Summary", "Chart"];
     const view = views.includes(chosen) ? chosen : "Grid";
     const { command, rowCount, columns, values } = result;
     const plan = planOf(result);
@@ -97,9 +143,11 @@ export function ResultView({ result }: { result: Result }) {
                         {name}
                     </button>
                 ))}
-                <button onClick={() => download(result)}>Export CSV</button>
+                <button onClick={() => download(spreadsheet(result))}>Export CSV</button>
+                {source && values.length < rowCount && command === "SELECT" && <ExportAll source={source} />}
             </div>
             {view === "Graph" && drawing && <Graph drawing={drawing} />}
+            {view === "Summary" && <Summary result={result} />}
             {view === "Chart" && <ResultChart result={result} />}
             {view === "Grid" && <Grid result={result} />}
         </section>

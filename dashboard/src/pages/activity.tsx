@@ -4,7 +4,7 @@
 import { type Row, sql } from "dbaspot";
 import { Problem, Table } from "../components/panel";
 import { count, duration } from "../format";
-import { OWN_MARK, useAction, useRows, useSession } from "../session";
+import { linkTo, OWN_MARK, useAction, useRows, useSession } from "../session";
 
 interface Backend extends Row {
     pid: number;
@@ -27,8 +27,8 @@ export function Activity() {
     SELECT pid, usename, datname, state, query, query_start, wait_event, pg_blocking_pids(pid) AS blockers,
       extract(epoch FROM now() - query_start)::float8 AS seconds
     FROM pg_stat_activity WHERE state <> 'idle' AND strpos(query, ${OWN_MARK}) = 0 ORDER BY query_start`);
-    const top = useRows<Row & { query: string }>(sql`
-    SELECT query, calls, rows, total_exec_time / 1000 AS total, mean_exec_time / 1000 AS mean, max_exec_time / 1000 AS max
+    const top = useRows<Row & { query: string; queryid: bigint | null }>(sql`
+    SELECT query, queryid, calls, rows, total_exec_time / 1000 AS total, mean_exec_time / 1000 AS mean, max_exec_time / 1000 AS max
     FROM pg_stat_statements WHERE strpos(query, ${OWN_MARK}) = 0 ORDER BY total DESC LIMIT 100`);
     const waits = running.data?.flatMap((waiter) =>
         waiter.blockers.map((holder): Backend => ({
@@ -90,7 +90,16 @@ export function Activity() {
                 rows={top}
                 empty="No statements have run yet."
                 columns={[
-                    { key: "query", title: "Statement", render: statement },
+                    {
+                        key: "query",
+                        title: "Statement",
+                        render: (row) =>
+                            row.queryid === null ? (
+                                statement(row)
+                            ) : (
+                                <a href={linkTo("statement", row.queryid)}>{statement(row)}</a>
+                            ),
+                    },
                     { key: "calls", title: "Calls", format: count },
                     { key: "total", title: "Total", format: duration },
                     { key: "mean", title: "Mean", format: duration },

@@ -2,7 +2,7 @@
 //
 // Backups, the log archive and standbys, as far as the server knows of them.
 import { type Row, sql } from "dbaspot";
-import { Table } from "../components/panel";
+import { Badge, Table } from "../components/panel";
 import { bytes, count, duration } from "../format";
 import { latest, nodeName, useHistory } from "../history";
 import { useRows } from "../session";
@@ -15,11 +15,13 @@ export function Backups() {
     );
     const backups = current.flatMap((history) => {
         const time = latest(history, "backup_start_time_seconds");
+        const succeeded = latest(history, "backup_success_time_seconds");
         return time
             ? {
                   node: nodeName(history.node),
-                  began: new Date(time * 1000).toLocaleString(),
-                  age: history.time[0]! - time,
+                  began: new Date(time * 1000).toLocaleString("en-GB"),
+                  isComplete: (succeeded ?? 0) >= time,
+                  age: succeeded ? Math.max(history.time[0]! - succeeded, 0) : null,
               }
             : [];
     });
@@ -28,11 +30,20 @@ export function Backups() {
             <Table
                 title="Latest backups"
                 rows={{ data: current.length ? backups : undefined, error }}
-                empty="No backup has begun since the nodes started. “dbaspot backup list” shows what is stored."
+                empty="The live nodes know of no backup. “dbaspot backup list” shows what is stored."
                 columns={[
                     { key: "node", title: "Taken from" },
                     { key: "began", title: "Began" },
-                    { key: "age", title: "Age", format: duration },
+                    {
+                        key: "isComplete",
+                        title: "Result",
+                        render: ({ isComplete }) => (
+                            <Badge tone={isComplete ? "good" : "warning"}>
+                                {isComplete ? "succeeded" : "running or failed"}
+                            </Badge>
+                        ),
+                    },
+                    { key: "age", title: "Since the last success", format: duration },
                 ]}
             />
             <Table

@@ -23,21 +23,25 @@ const CHARTS = [
     ["Sessions", "connections", count],
 ] as const;
 
-function Charts({ seconds }: { seconds: number }) {
+function Charts({ seconds, node }: { seconds: number; node?: number }) {
     const { all, error } = useHistory(seconds);
+    const nodes = all.filter((history) => history.node === (node ?? history.node));
     return (
         <>
             <Problem error={error} />
             <div class="charts">
                 {CHARTS.map(([title, metric, format]) => (
-                    <HistoryChart {...{ title, metric, format, seconds }} nodes={all} />
+                    <HistoryChart {...{ title, metric, format, seconds }} nodes={nodes} />
                 ))}
             </div>
         </>
     );
 }
 
-export function Metrics() {
+export const Metrics = () => <MetricCharts />;
+
+/** For one node, or for all. */
+export function MetricCharts({ node }: { node?: number }) {
     const [seconds, setSeconds] = useStored("range", 300);
     return (
         <>
@@ -48,7 +52,7 @@ export function Metrics() {
                     </button>
                 ))}
             </div>
-            <Charts key={seconds} seconds={seconds} />
+            <Charts key={seconds} seconds={seconds} node={node} />
         </>
     );
 }

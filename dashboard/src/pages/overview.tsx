@@ -2,10 +2,10 @@
 //
 // Health and topology. The nodes, sets and problems are read from the connected node, which works without a quorum.
 import { sql } from "dbaspot";
-import { Badge, Panel, Problem, Table } from "../components/panel";
+import { Badge, Panel, Problem, Table, Tile, wrapped } from "../components/panel";
 import { bytes, count, duration, optional, percent } from "../format";
-import { type History, HistoryChart, latest, nodeName, useHistory } from "../history";
-import { useRows } from "../session";
+import { type History, HistoryChart, latest, nodeColor, nodeName, useHistory } from "../history";
+import { linkTo, useRows } from "../session";
 
 const SECONDS = 300;
 
@@ -46,7 +46,7 @@ function health(nodes: Node[], faults: Fault[]): [tone: string, label: string] {
     return nodes.every(({ live }) => live) && faults.length === 0 ? ["good", "Healthy"] : ["warning", "Degraded"];
 }
 
-function NodeCard({ node, history }: { node: Node; history?: History }) {
+export function NodeCard({ node, history }: { node: Node; history?: History }) {
     const started = latest(history, "start_time_seconds");
     const facts = {
         CPU: optional(percent, latest(history, "cpu_seconds")),
@@ -59,7 +59,10 @@ function NodeCard({ node, history }: { node: Node; history?: History }) {
     return (
         <article class={node.live ? "node" : "node down"} aria-label={nodeName(node.id)}>
             <div class="bar">
-                <h3>{nodeName(node.id)}</h3>
+                <h3>
+                    <span class="swatch" style={{ background: nodeColor(node.id) }} />
+                    <a href={linkTo("node", node.id)}>{nodeName(node.id)}</a>
+                </h3>
                 {node.draining && <Badge tone="warning">draining</Badge>}
                 <Badge tone={!node.live ? "bad" : node.role === "leader" ? "accent" : "good"}>
                     {node.live ? node.role : "down"}
@@ -78,21 +81,17 @@ function NodeCard({ node, history }: { node: Node; history?: History }) {
     );
 }
 
-function Tile({ title, value, tone }: { title: string; value: string; tone?: string }) {
-    return (
-        <div class="panel">
-            <small>{title}</small>
-            <strong class={tone}>{value}</strong>
-        </div>
-    );
-}
-
-export function Overview() {
+export function useNodes() {
     const members = useRows<Node>(
         sql`SELECT id::int, address, role, live, region, zone, lag::float8, version, draining
       FROM dbaspot.nodes ORDER BY region, zone, id`,
         { consistency: "eventual" },
     );
+    return { members, nodes: members.data?.length === 0 ? [SINGLE] : (members.data ?? []) };
+}
+
+export function Overview() {
+    const { members, nodes } = useNodes();
     const faults = useRows<Fault>(
         sql`SELECT severity, concat_ws(': ', message, detail) AS message, advice FROM dbaspot.problems`,
         { consistency: "eventual" },
@@ -104,7 +103,6 @@ export function Overview() {
         { consistency: "eventual" },
     );
     const { current, all, error } = useHistory(SECONDS);
-    const nodes = members.data?.length === 0 ? [SINGLE] : (members.data ?? []);
     const [tone, label] = members.error
         ? ["bad", "Unreachable"]
         : members.data
@@ -146,8 +144,8 @@ export function Overview() {
                                 <Badge tone={severity === "critical" ? "bad" : "warning"}>{severity}</Badge>
                             ),
                         },
-                        { key: "message", title: "Problem" },
-                        { key: "advice", title: "What to do" },
+                        { key: "message", title: "Problem", render: ({ message }) => wrapped(message) },
+                        { key: "advice", title: "What to do", render: ({ advice }) => wrapped(advice) },
                     ]}
                 />
             )}

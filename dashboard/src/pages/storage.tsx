@@ -55,7 +55,8 @@ export function Storage() {
     const tables = useRows<Row>(
         sql`
     SELECT table_schema || '.' || table_name AS name, sum(bytes)::float8 AS total, ${sql.join(sums)}
-    FROM dbaspot.tiers GROUP BY 1 ORDER BY total DESC LIMIT 1000`,
+    FROM dbaspot.tiers WHERE (table_schema, table_name) NOT IN (SELECT schema_name, table_name FROM dbaspot.shards)
+    GROUP BY 1 ORDER BY total DESC LIMIT 1000`,
         options,
     );
     const shards = useRows<Shard>(

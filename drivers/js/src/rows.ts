@@ -100,6 +100,8 @@ export function encodeRow(row: object): Row {
     return Object.fromEntries(members.map(([name, value]) => [name, Number.isFinite(value) ? value : encode(value)]));
 }
 
+const encodeRows = (rows: object) => (Array.isArray(rows) ? (rows as object[]) : [rows]).map(encodeRow);
+
 type Send<T> = (method: string, query: Query, body: object | undefined, options: RowOptions) => Promise<Page<T>>;
 
 /** Writes return the rows that they changed. */
@@ -111,7 +113,7 @@ export class Table<T extends object = Row> {
     }
 
     insert(rows: Partial<T> | Partial<T>[], options: RowOptions = {}): Promise<Result<T>> {
-        return this.send("POST", queryOf(options), [rows].flat().map(encodeRow), options);
+        return this.send("POST", queryOf(options), encodeRows(rows), options);
     }
 
     /** Updates, or ignores, the rows whose primary key or `onConflict` columns exist. */
@@ -121,7 +123,7 @@ export class Table<T extends object = Row> {
     ): Promise<Result<T>> {
         const { onConflict, duplicates = "update" } = options;
         const query = { ...queryOf(options), duplicates, on_conflict: onConflict?.join(",") };
-        return this.send("POST", query, [rows].flat().map(encodeRow), options);
+        return this.send("POST", query, encodeRows(rows), options);
     }
 
     update(values: Partial<T>, where: Filter, options: RowOptions = {}): Promise<Result<T>> {

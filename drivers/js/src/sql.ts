@@ -58,7 +58,7 @@ class Numbered extends Statement {
 export function statementOf<O>(first: Statement | string, second?: readonly unknown[] | O, third?: O): [Statement, O?] {
     if (typeof first !== "string") return [first, second as O];
     if (second !== undefined && !Array.isArray(second)) throw new TypeError("the parameters must be an array");
-    return [new Numbered(first, second ?? []), third];
+    return [new Numbered(first, (second as unknown[] | undefined) ?? []), third];
 }
 
 export function sql(texts: TemplateStringsArray, ...values: unknown[]): Statement {

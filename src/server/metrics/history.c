@@ -5,29 +5,19 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/resources.h"
-#include "server/loop.h"
+#include "server/metrics/history_int.h"
 
-#define POINTS_MAX          150
 #define WARNING_INTERVAL_NS INT64_C(3600000000000)
 
-static const int64_t steps_s[] = {2, 24, 576};
+static const int64_t steps_s[LEVELS] = {2, 24, 576};
 
-typedef struct Ring {
-    MetricSample samples[POINTS_MAX + 1];
-    uint64_t count; /* ever added */
-} Ring;
-
-struct MetricHistory {
-    Loop *loop;
-    uv_timer_t timer;
-    int64_t warned_ns; /* about the disk; 0: it is not low */
-    Mutex mutex;       /* guards the rings */
-    Ring rings[ARRAY_COUNT(steps_s)];
-};
-
-static MetricSample *sample_at(Ring *ring, uint64_t at)
+size_t metric_history_level(int32_t seconds)
 {
-    return &ring->samples[at % ARRAY_COUNT(ring->samples)];
+    size_t level = 0;
+
+    while (level + 1 < LEVELS && steps_s[level] * POINTS_MAX < seconds)
+        level++;
+    return level;
 }
 
 static int64_t interval_start(const MetricSample *sample, int64_t step_s)
@@ -60,6 +50,7 @@ static void on_timer(uv_timer_t *timer)
     metrics_sample(history->loop, &sample);
     warn_of_disk(history, &sample);
     mutex_lock(&history->mutex);
+    history->node = sample.node;
     for (size_t i = 0; i < ARRAY_COUNT(steps_s); i++) {
         Ring *ring = &history->rings[i];
         int64_t last = interval_start(sample_at(ring, MAX(ring->count, 1u) - 1), steps_s[i]);
@@ -83,7 +74,18 @@ MetricHistory *metric_history_new(void)
 
 void metric_history_start(MetricHistory *history, Loop *loop)
 {
+    Server *server = loop->server;
+    Str directory = settings_string(server->settings, SETTING_DATA_DIRECTORY);
+
     history->loop = loop;
+    if (directory.len && !str_is(directory, ":memory:"))
+        history->path = mem_printf("%s/metrics", directory.ptr);
+    mutex_lock(&history->mutex);
+    metric_history_load(history);
+    const MetricSample *last = sample_at(history->rings, history->rings->count - 1);
+    atomic_store(&server->backup_s, (int64_t)last->values[METRIC_BACKUP_TIME]);
+    atomic_store(&server->backup_done_s, (int64_t)last->values[METRIC_BACKUP_DONE_TIME]);
+    mutex_unlock(&history->mutex);
     uv_timer_init(&loop->uv, &history->timer);
     history->timer.data = history;
     uv_timer_start(&history->timer, on_timer, 0, 0);
@@ -91,6 +93,11 @@ void metric_history_start(MetricHistory *history, Loop *loop)
 
 void metric_history_free(MetricHistory *history)
 {
+    for (size_t level = 0; level < LEVELS; level++) {
+        for (size_t i = 0; i < COPIES_MAX; i++)
+            strbuf_free(&history->copies[level][i].json);
+    }
+    mem_free(history->path);
     mutex_free(&history->mutex);
     mem_free(history);
 }
@@ -139,9 +146,17 @@ static void put_series(StrBuf *out, Ring *ring, uint64_t first, const char *name
 {
     strbuf_printf(out, ",\"%s\":[", name);
     for (uint64_t at = first; at < ring->count; at++) {
+        const MetricSample *before = sample_at(ring, at - 1), *now = sample_at(ring, at);
+        double started_s = now->values[METRIC_START_TIME];
+        MetricSample zeros;
+
+        if (before->values[METRIC_START_TIME] != started_s) { /* a restart has reset the counters */
+            zeros = (MetricSample){.time_s = MIN(started_s, now->time_s - 1)};
+            before = &zeros;
+        }
         if (at > first)
             strbuf_append_char(out, ',');
-        put(out, arg, sample_at(ring, at - 1), sample_at(ring, at));
+        put(out, arg, before, now);
     }
     strbuf_append_char(out, ']');
 }
@@ -149,16 +164,18 @@ static void put_series(StrBuf *out, Ring *ring, uint64_t first, const char *name
 void metric_history_write(MetricHistory *history, int32_t seconds, StrBuf *out)
 {
     Ring *ring = mem_alloc(sizeof *ring); /* a copy, so that formatting does not block the loop */
-    size_t level = 0;
+    size_t level = metric_history_level(seconds);
 
-    while (level + 1 < ARRAY_COUNT(steps_s) && steps_s[level] * POINTS_MAX < seconds)
-        level++;
     mutex_lock(&history->mutex);
     *ring = history->rings[level];
-    uint32_t node = sample_at(history->rings, history->rings->count - 1)->node;
+    uint32_t node = history->node;
     mutex_unlock(&history->mutex);
     uint64_t points = (uint64_t)MIN(MAX(seconds / steps_s[level], 1), POINTS_MAX);
     uint64_t first = ring->count > points ? ring->count - points : 1;
+    double oldest_s =
+        (double)clock_wall_us() / 1e6 - (double)((int64_t)(points + 1) * steps_s[level]);
+    while (first + 1 < ring->count && sample_at(ring, first)->time_s < oldest_s) /* it was down */
+        first++;
     strbuf_printf(out, "{\"node\":%u", node);
     put_series(out, ring, first, "time", put_time, (int)steps_s[level]);
     put_series(out, ring, first, "p50_seconds", put_percentile, 50);

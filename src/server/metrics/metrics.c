@@ -21,7 +21,7 @@ const MetricInfo metric_infos[METRICS_COUNT] = {
 
 typedef struct Sources {
     bool is_ready, is_leader;
-    int64_t started_s, backup_s, connections, connections_max;
+    int64_t started_s, backup_s, backup_done_s, connections, connections_max;
     uint64_t memory_limit, term, lag;
     uint32_t node, nodes, live_nodes;
     ClusterHealth health; /* its figures only */
@@ -104,6 +104,7 @@ static void read_sources(Loop *loop, Sources *out)
     *out = (Sources){
         .is_ready = metrics_unready_reason(loop, true) == NULL,
         .started_s = server->started_s,
+        .backup_done_s = atomic_load(&server->backup_done_s),
         .backup_s = atomic_load(&server->backup_s),
         .connections = server_count_clients(server),
         .connections_max = settings_int(server->settings, SETTING_MAX_CONNECTIONS),

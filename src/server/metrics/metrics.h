@@ -54,10 +54,16 @@ void metrics_expose(Loop *loop, StrBuf *out);
 const char *metrics_unready_reason(const Loop *loop, bool with_shards);
 
 MetricHistory *metric_history_new(void);
-/* Samples until the loop closes its handles. */
+/* Loads the saved samples, and takes more until the loop closes its handles. */
 void metric_history_start(MetricHistory *history, Loop *loop);
 void metric_history_free(MetricHistory *history);
 /* Appends a JSON object with an array per metric; counters become rates. Any thread. */
 void metric_history_write(MetricHistory *history, int32_t seconds, StrBuf *out);
+/* Writes the samples to the data directory, for the next start. Any thread, like the rest. */
+Status metric_history_save(Ctx *ctx, MetricHistory *history);
+/* Keeps copies of a JSON array of objects that metric_history_write has made on other nodes. */
+void metric_history_keep(MetricHistory *history, int32_t seconds, Str nodes);
+/* Appends, each after a comma, the copies whose nodes the JSON array `present` lacks. */
+void metric_history_write_absent(MetricHistory *history, int32_t seconds, Str present, StrBuf *out);
 
 #endif

@@ -149,6 +149,8 @@ static Status run_keep(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args UNU
     const char *missing = sender->parts.missing_sets;
 
     sender->provisional_slot = 0;
+    if (sender->is_backup && sender->source)
+        atomic_store(&sender->conn->loop->server->backup_done_s, clock_wall_us() / 1000000);
     if (!shards || !sender->is_backup || !sender->source)
         return OK;
     const char *message =

@@ -10,13 +10,15 @@
 #include "txn/lock.h"
 #include "txn/remote.h"
 
-/* ASK_METRICS has negated seconds in place of a pid, so that no version takes them for one. */
+/* ASK_METRICS and ASK_KEEP_METRICS have negated seconds in place of a pid, so that no version takes
+ * them for one, and an older node ignores the question. */
 typedef enum Question {
     ASK_ROWS = 1,
     ASK_CANCEL = 2,
     ASK_TERMINATE = 3,
     ASK_METRICS = 4,
-    ASK_ERASURE = 5
+    ASK_ERASURE = 5,
+    ASK_KEEP_METRICS = 6 /* the rest of the request is a JSON array of series */
 } Question;
 
 static const bool is_text[COLUMNS_COUNT] = {
@@ -52,6 +54,10 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
         node->control.metrics(node->control.arg, -pid, answer);
         return;
     }
+    if (question == ASK_KEEP_METRICS && node->control.keep_metrics && pid > INT32_MIN) {
+        node->control.keep_metrics(node->control.arg, -pid, request->rest);
+        return;
+    }
     if (question == ASK_ERASURE) {
         features_erasure()->describe_node(node, answer);
         return;
@@ -73,7 +79,7 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
     }
 }
 
-static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
+static Str ask_with(Scope *scope, Node *node, Question question, int32_t pid, Str rest)
 {
     const ShardControl *control = &node->control.cluster.shards;
     StrBuf request = {0}, answers = {0};
@@ -83,6 +89,7 @@ static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
     bytes_put_u8(&request, (uint8_t)question);
     bytes_put_u32(&request, (uint32_t)pid);
     bytes_put_u8(&request, WANTS_CERTIFICATES);
+    strbuf_append_str(&request, rest);
     exec_pool_wait_begin(node->pool);
     control->ask_followers(control->arg, strbuf_str(&request), &answers);
     exec_pool_wait_end(node->pool);
@@ -90,6 +97,11 @@ static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
     strbuf_free(&request);
     strbuf_free(&answers);
     return copy;
+}
+
+static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
+{
+    return ask_with(scope, node, question, pid, STR(""));
 }
 
 Str cluster_activity_erasures(Scope *scope, Node *node)
@@ -225,16 +237,47 @@ done:
     return st;
 }
 
+/* JSON objects; in `followers` and `absent` each comes after a comma. */
+typedef struct NodeSeries {
+    const char *own, *followers, *absent;
+} NodeSeries;
+
+static NodeSeries gather_series(Scope *scope, Node *node, int32_t seconds)
+{
+    const NodeControl *control = &node->control;
+    StrBuf *own = scope_new(scope, StrBuf), *absent = scope_new(scope, StrBuf);
+
+    strbuf_init_in(own, scope);
+    strbuf_init_in(absent, scope);
+    control->metrics(control->arg, seconds, own);
+    const char *followers = str_to_c(scope, ask(scope, node, ASK_METRICS, -MAX(seconds, 1)));
+    if (control->cluster.shards.arg)
+        control->absent_metrics(control->arg, seconds,
+                                str_from(scope_printf(scope, "[%s%s]", strbuf_c(own), followers)),
+                                absent);
+    return (NodeSeries){strbuf_c(own), followers, strbuf_c(absent)};
+}
+
 Str cluster_activity_metrics(Scope *scope, Node *node, int32_t seconds)
 {
-    StrBuf *json = scope_new(scope, StrBuf);
+    if (node->control.metrics == NULL)
+        return STR("[]");
+    NodeSeries series = gather_series(scope, node, seconds);
+    if (series.absent[0] == '\0')
+        return str_from(scope_printf(scope, "[%s%s]", series.own, series.followers));
+    return str_from(scope_printf(scope, "[%.*s,\"absent\":[%s]}%s]", (int)strlen(series.own) - 1,
+                                 series.own, series.absent + 1, series.followers));
+}
 
-    strbuf_init_in(json, scope);
-    strbuf_append_char(json, '[');
-    if (node->control.metrics) {
-        node->control.metrics(node->control.arg, seconds, json);
-        strbuf_append_str(json, ask(scope, node, ASK_METRICS, -MAX(seconds, 1)));
-    }
-    strbuf_append_char(json, ']');
-    return strbuf_str(json);
+void cluster_activity_share_metrics(Scope *scope, Node *node, int32_t seconds)
+{
+    if (node->control.cluster.shards.arg == NULL)
+        return;
+    NodeSeries series = gather_series(scope, node, seconds);
+    if (series.followers[0] == '\0') /* this is no leader, or it is alone */
+        return;
+    node->control.keep_metrics(node->control.arg, seconds,
+                               str_from(scope_printf(scope, "[%s]", series.followers + 1)));
+    ask_with(scope, node, ASK_KEEP_METRICS, -seconds,
+             str_from(scope_printf(scope, "[%s%s]", series.own, series.absent)));
 }

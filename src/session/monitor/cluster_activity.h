@@ -18,8 +18,11 @@ Status cluster_activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum 
 Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate, bool *found);
 /* On a follower. */
 void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBuf *answer);
-/* dbaspot_metrics(): a JSON array with this node and, on the leader, the live followers. */
+/* dbaspot_metrics(): a JSON array with this node and, on the leader, the live followers.
+ * The first object's member "absent" has the last known series of the other nodes. */
 Str cluster_activity_metrics(Scope *scope, Node *node, int32_t seconds);
+/* On the leader: keeps the followers' series, and gives them its own and the absent nodes'. */
+void cluster_activity_share_metrics(Scope *scope, Node *node, int32_t seconds);
 /* On the leader: Erasure.describe_node of the followers that answer. */
 Str cluster_activity_erasures(Scope *scope, Node *node);
 

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One statement of pg_stat_statements: its text, its figures, and its rate while the page is open.
+import { type Row, sql } from "dbaspot";
+import { useEffect, useState } from "preact/hooks";
+import { Chart } from "../components/chart";
+import { Panel, Problem, Table, Tile } from "../components/panel";
+import { count, duration, percent } from "../format";
+import { openInConsole, useRows, useSession } from "../session";
+
+const SAMPLES_MAX = 150;
+
+interface Use extends Row {
+    query: string;
+    calls: number;
+    total: number;
+    max: number;
+    share: number;
+}
+
+interface Sample {
+    time: number;
+    calls: number;
+    total: number;
+}
+
+function Rates({ samples }: { samples: Sample[] }) {
+    const steps = samples.slice(1).map(({ time, calls, total }, at) => {
+        const before = samples[at]!;
+        const added = Math.max(calls - before.calls, 0);
+        return { time, rate: added / (time - before.time), mean: added ? (total - before.total) / added : null };
+    });
+    const charts = [
+        ["Calls per second", "rate", count],
+        ["Mean time", "mean", duration],
+    ] as const;
+    return (
+        <div class="charts">
+            {charts.map(([label, key, format]) => (
+                <Panel title={`${label}, since this page opened`}>
+                    {steps.length > 1 ? (
+                        <Chart
+                            x={steps.map(({ time }) => time)}
+                            lines={[{ label, values: steps.map((step) => step[key]) }]}
+                            format={format}
+                        />
+                    ) : (
+                        <p class="empty">No samples yet.</p>
+                    )}
+                </Panel>
+            ))}
+        </div>
+    );
+}
+
+export function StatementPage({ id }: { id: string }) {
+    const { user } = useSession();
+    const uses = useRows<Use>(sql`
+        SELECT query, pg_get_userbyid(userid) AS role, datname, calls::float8, rows::float8 / nullif(calls, 0) AS rows,
+          total_exec_time / 1000 AS total, min_exec_time / 1000 AS min, mean_exec_time / 1000 AS mean, max_exec_time / 1000 AS max,
+          total_exec_time / nullif((SELECT sum(total_exec_time) FROM pg_stat_statements), 0) AS share
+        FROM pg_stat_statements LEFT JOIN pg_database d ON d.oid = dbid WHERE queryid::text = ${id} ORDER BY total DESC`);
+    const [samples, setSamples] = useState<Sample[]>([]);
+    const sum = (key: "calls" | "total" | "share") => (uses.data ?? []).reduce((all, use) => all + use[key], 0);
+    useEffect(() => {
+        const sample = { time: Date.now() / 1000, calls: sum("calls"), total: sum("total") };
+        if (uses.data) setSamples([...samples.slice(-SAMPLES_MAX), sample]);
+    }, [uses.data]);
+
+    const query = uses.data?.[0]?.query;
+    if (query === undefined)
+        return uses.data ? <p class="empty">The statistics have no such statement.</p> : <Problem error={uses.error} />;
+    return (
+        <>
+            <Panel title="Text">
+                <code class="source">{query}</code>
+                <div class="bar">
+                    <button onClick={() => openInConsole(user, query)}>Open in console</button>
+                    <small>There, replace $1 and so on with values, and choose Explain.</small>
+                </div>
+            </Panel>
+            <div class="tiles">
+                <Tile title="Calls" value={count(sum("calls"))} />
+                <Tile title="Total time" value={duration(sum("total"))} />
+                <Tile title="Mean time" value={duration(sum("total") / (sum("calls") || 1))} />
+                <Tile title="Share of all statements' time" value={percent(sum("share"))} />
+            </div>
+            <Rates samples={samples} />
+            <Table
+                title="By role and database"
+                rows={uses}
+                empty=""
+                columns={[
+                    { key: "role", title: "Role" },
+                    { key: "datname", title: "Database" },
+                    { key: "calls", title: "Calls", format: count },
+                    { key: "min", title: "Shortest", format: duration },
+                    { key: "mean", title: "Mean", format: duration },
+                    { key: "max", title: "Longest", format: duration },
+                    { key: "rows", title: "Rows per call", format: count },
+                ]}
+            />
+        </>
+    );
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Browsing a table's rows, and editing them if it has a primary key.
+import { sql } from "dbaspot";
+import { useState } from "preact/hooks";
+import { Panel, Problem } from "../components/panel";
+import { type Cells, RowForm } from "../components/row-form";
+import { type Relation, useRelations } from "../relations";
+import { linkTo, useRows, useSession } from "../session";
+
+const PAGE_ROWS = 50;
+const REFRESH_MS = 60_000;
+
+function Rows({ relation }: { relation: Relation }) {
+    const { schema, table, name, columns, types, keys } = relation;
+    const [{ offset, search }, setView] = useState({ offset: 0, search: "" });
+    const [revision, setRevision] = useState(0);
+    const [editing, setEditing] = useState<{ row?: Cells }>();
+    const cells = sql`ARRAY[${sql.join(columns.map((column) => sql`${sql.identifier("t", column)}::text`))}]`;
+    const { data, error } = useRows<{ cells: Cells }>(
+        sql`SELECT ${cells} AS cells FROM ${sql.identifier(schema, table)} t
+            ${search ? sql`WHERE strpos(lower(array_to_string(${cells}, ' ')), lower(${search})) > 0` : sql``}
+            ${keys ? sql`ORDER BY ${sql.join(keys.map((key) => sql.identifier("t", key)))}` : sql``}
+            LIMIT ${PAGE_ROWS + 1} OFFSET ${offset}`,
+        { database: useSession().database, revision, everyMs: REFRESH_MS },
+    );
+    const turn = (rows: number) => setView({ search, offset: offset + rows });
+    function close() {
+        setEditing(undefined);
+        setRevision(revision + 1);
+    }
+
+    return (
+        <section class="panel" aria-label="Rows">
+            <div class="bar">
+                <h2>{name}</h2>
+                <input
+                    type="search"
+                    placeholder="Search, then Enter"
+                    aria-label="Search"
+                    onChange={(event) => setView({ offset: 0, search: event.currentTarget.value })}
+                />
+                <button disabled={offset === 0} onClick={() => turn(-PAGE_ROWS)}>
+                    Previous
+                </button>
+                <button disabled={(data?.length ?? 0) <= PAGE_ROWS} onClick={() => turn(PAGE_ROWS)}>
+                    Next
+                </button>
+                <button class="primary" onClick={() => setEditing({})}>
+                    New row
+                </button>
+            </div>
+            {!keys && <small>Without a primary key, rows have no order and cannot be edited here.</small>}
+            <Problem error={error} />
+            <div class="scroll result clipped">
+                <table>
+                    <thead>
+                        <tr>
+                            {keys && <th aria-label="Action" />}
+                            {columns.map((column, at) => (
+                                <th>
+                                    {column}
+                                    <small>{types[at]}</small>
+                                </th>
+                            ))}
+                        </tr>
+                    </thead>
+                    <tbody>
+                        {data?.slice(0, PAGE_ROWS).map(({ cells }) => (
+                            <tr>
+                                {keys && (
+                                    <td class="action">
+                                        <button onClick={() => setEditing({ row: cells })}>Edit</button>
+                                    </td>
+                                )}
+                                {cells.map((cell) => (
+                                    <td>{cell ?? <i>NULL</i>}</td>
+                                ))}
+                            </tr>
+                        ))}
+                    </tbody>
+                </table>
+            </div>
+            {data?.length === 0 && <p class="empty">No rows.</p>}
+            {editing && <RowForm relation={relation} row={editing.row} onClose={close} />}
+        </section>
+    );
+}
+
+export function Tables({ id }: { id: string }) {
+    const { data, error } = useRelations();
+    const chosen = data?.find(({ name }) => name === id);
+    return (
+        <div class="split">
+            <Panel title="Tables and views">
+                <Problem error={error} />
+                {data?.length === 0 && <p class="empty">No tables.</p>}
+                <div class="scroll links">
+                    {data?.map(({ name }) => (
+                        <a href={linkTo("tables", name)} aria-current={name === id && "page"}>
+                            {name}
+                        </a>
+                    ))}
+                </div>
+            </Panel>
+            {chosen ? <Rows relation={chosen} /> : data && <p class="empty">Choose a table.</p>}
+        </div>
+    );
+}

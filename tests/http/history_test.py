@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The history of the metrics outlives a restart, a damaged file and the death of nodes."""
+
+import pathlib
+import subprocess
+import tempfile
+import time
+
+import web
+from web import Api, equal, wait_for
+
+
+def series(server):
+    return Api(server).rows("SELECT dbaspot_metrics(300)")[0][0]
+
+
+def test_restart(program):
+    with tempfile.TemporaryDirectory() as home:
+        with web.Server(program, directory=home) as server:
+            server.rows(web.ROLES)
+            subprocess.run([program, "backup", server.url, "--to", f"{home}/backups"], check=True, capture_output=True)
+            wait_for(lambda: any(series(server)[0]["backup_success_time_seconds"]), "a sample after the backup")
+            (before,) = series(server)
+        with web.Server(program, directory=home) as server:
+            wait_for(lambda: len(set(series(server)[0]["start_time_seconds"])) == 2, "a sample of the second run")
+            (after,) = series(server)
+            for name in ("time", "queries", "p99_seconds"):
+                equal(after[name][:len(before[name])], before[name])
+            equal(after["backup_success_time_seconds"][-1], before["backup_success_time_seconds"][-1])
+        (saved,) = pathlib.Path(home).rglob("metrics")
+        saved.write_bytes(saved.read_bytes()[:-1])
+        with web.Server(program, directory=home) as server:
+            equal([moment for moment in series(server)[0]["time"] if moment in before["time"]], [])
+
+
+def test_dead_leader(program):
+    with web.Cluster(program) as cluster:
+        leader, follower, _ = cluster.roles()
+        dead, runs = int(leader.id()), "SELECT runs FROM dbaspot.jobs WHERE name = 'metrics'"
+        first = Api(leader).rows(runs)[0][0]
+        wait_for(lambda: int(Api(leader).rows(runs)[0][0]) > int(first) and series(leader)[0]["time"], "a sample")
+        second = Api(leader).rows(runs)
+        wait_for(lambda: Api(leader).rows(runs) != second, "a copy")
+        leader.kill()
+        killed = time.time()
+        cluster.leader()
+        live = series(follower)
+        (absent,) = live[0]["absent"]
+        equal((len(live), absent["node"]), (2, dead))
+        web.expect(killed - 15 < absent["time"][-1] <= killed, absent["time"])
+
+
+web.wire.main()
