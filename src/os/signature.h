@@ -34,7 +34,7 @@ typedef enum SignatureScheme {
 
 /* Public keys from their big-endian numbers; NULL if these are no such key. */
 SignatureKey *signature_rsa_key(Scope *scope, Str modulus, Str exponent);
-/* `curve`: NIST's name, such as "P-256". */
+/* `curve`: the name that NIST gives it. */
 SignatureKey *signature_ecdsa_key(Scope *scope, const char *curve, Str x, Str y);
 SignatureKey *signature_ed25519_key(Scope *scope, Str point);
 int signature_key_bits(const SignatureKey *key);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The history of the metrics, for history.c, history_file.c and history_copies.c.
+// The history of the metrics: rings of samples, and copies of those of other nodes. Private to
+// history.c, history_file.c and history_copies.c. Any thread, under the mutex.
 #ifndef DBASPOT_SERVER_METRICS_HISTORY_INT_H
 #define DBASPOT_SERVER_METRICS_HISTORY_INT_H
 
