@@ -146,7 +146,9 @@ def test_policies_on_every_node(program):
                     api.fails(403, "42501", f"POST /v1/tables/{table}/rows", {"body": "forged", "owner": "eve"})
                     equal(api.ok(f"GET /v1/tables/{table}/rows?select=owner")["rows"], [[user]] * count)
             for user, socket in sockets.items():
-                socket.expect("result", rows=[[user]])
+                while not (rows := socket.expect("result")["rows"]):  # a query that stops being shared repeats its result
+                    pass
+                equal(rows, [[user]])
 
 
 web.wire.main()

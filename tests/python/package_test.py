@@ -63,6 +63,8 @@ def test_errors_while_fetching(_):
                 getattr(connection.execute("SELECT 1 / i FROM generate_series(0, 1) i"), fetch)()
         with raises(dbaspot.DataError, "22012"):
             connection.execute("SELECT 1 / (9000 - i) FROM generate_series(1, 9000) i").fetch_record_batch().read_all()
+        with raises(dbaspot.NotSupportedError, "0A000"):
+            connection.sql("VALUES ('{1}'::int[]), ('{{1}}')").arrow()
         with connection.cursor() as cursor:
             reader = cursor.execute("SELECT 1").fetch_record_batch()
         with raises(dbaspot.ProgrammingError):

@@ -6,12 +6,34 @@ import functools
 from typing import Any
 
 from adbc_driver_manager import dbapi as dbapi
-from adbc_driver_manager.dbapi import *  # noqa: F403 -- PEP 249's exceptions and type constructors
+from adbc_driver_manager.dbapi import BINARY as BINARY
+from adbc_driver_manager.dbapi import DATETIME as DATETIME
+from adbc_driver_manager.dbapi import NUMBER as NUMBER
+from adbc_driver_manager.dbapi import ROWID as ROWID
+from adbc_driver_manager.dbapi import STRING as STRING
+from adbc_driver_manager.dbapi import DatabaseError as DatabaseError
+from adbc_driver_manager.dbapi import DataError as DataError
+from adbc_driver_manager.dbapi import Date as Date
+from adbc_driver_manager.dbapi import DateFromTicks as DateFromTicks
+from adbc_driver_manager.dbapi import Error as Error
+from adbc_driver_manager.dbapi import IntegrityError as IntegrityError
+from adbc_driver_manager.dbapi import InterfaceError as InterfaceError
+from adbc_driver_manager.dbapi import InternalError as InternalError
+from adbc_driver_manager.dbapi import NotSupportedError as NotSupportedError
+from adbc_driver_manager.dbapi import OperationalError as OperationalError
+from adbc_driver_manager.dbapi import ProgrammingError as ProgrammingError
+from adbc_driver_manager.dbapi import Time as Time
+from adbc_driver_manager.dbapi import TimeFromTicks as TimeFromTicks
+from adbc_driver_manager.dbapi import Timestamp as Timestamp
+from adbc_driver_manager.dbapi import TimestampFromTicks as TimestampFromTicks
+from adbc_driver_manager.dbapi import Warning as Warning
+from adbc_driver_manager.dbapi import apilevel as apilevel
+from adbc_driver_manager.dbapi import threadsafety as threadsafety
 
 from . import _connection
-from ._connection import Connection as Connection  # type: ignore[assignment]
-from ._connection import connect as connect  # type: ignore[assignment]
-from ._cursor import Cursor as Cursor  # type: ignore[assignment]
+from ._connection import Connection as Connection
+from ._connection import connect as connect
+from ._cursor import Cursor as Cursor
 from ._result import Result as Result
 from ._values import Parameters
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
-from adbc_driver_manager import AdbcStatusCode, NotSupportedError
+from adbc_driver_manager import NotSupportedError
 
 from . import _sqltype
 from ._sqltype import SqlType
@@ -43,7 +43,7 @@ class Numerics(enum.Enum):
 
 
 def _unsupported(message: str) -> NotSupportedError:
-    return NotSupportedError(message, status_code=AdbcStatusCode.NOT_IMPLEMENTED, sqlstate="0A000")
+    return NotSupportedError(message, sqlstate="0A000")
 
 
 def _unescape(text: str) -> str:
