@@ -63,6 +63,15 @@ add_library(dbaspot_grammar STATIC IMPORTED GLOBAL)
 set_target_properties(dbaspot_grammar PROPERTIES IMPORTED_LOCATION "${PG_QUERY_LIBRARY}")
 add_dependencies(dbaspot_grammar dbaspot_grammar_build)
 
+execute_process(COMMAND "${CMAKE_SOURCE_DIR}/tools/fetch-usearch" COMMAND_ERROR_IS_FATAL ANY)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tools/fetch-usearch)
+# USearch packs its links without alignment.
+set_property(SOURCE src/storage/ann/hnsw.cc APPEND PROPERTY COMPILE_OPTIONS
+  "-isystem${CMAKE_SOURCE_DIR}/build/usearch" -fno-sanitize=alignment)
+if(NOT DBASPOT_SANITIZE)
+  set_property(SOURCE src/storage/ann/hnsw.cc src/storage/ann/codes.c APPEND PROPERTY COMPILE_OPTIONS -O3)
+endif()
+
 # The library needs only libpq's headers: it loads libpq when a remote table is first read.
 set_property(SOURCE src/foreign/connection.c APPEND PROPERTY INCLUDE_DIRECTORIES ${LIBPQ_INCLUDE_DIRS})
 list(TRANSFORM LIBXML_INCLUDE_DIRS PREPEND -isystem OUTPUT_VARIABLE libxml_options)

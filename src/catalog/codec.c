@@ -9,6 +9,7 @@
 #include "catalog/row_stamp.h"
 #include "catalog/statistics.h"
 #include "catalog/types/collation.h"
+#include "func/index/opclass.h"
 #include "types/collation/key_collation.h"
 #include "types/numeric.h"
 
@@ -16,9 +17,11 @@
    columns, format 3 no sampled rows, format 4 no `since`, format 5 no composite types, collations
    and index methods; they are read, not written. Format 7 adds the collations of index keys. Format
    8 adds what PostgreSQL 16 to 18 added to columns, constraints and memberships, and format 9 what
-   table inheritance needs. Only objects that need one of these formats are written in it, so a
-   program that cannot maintain them refuses them. */
-#define FORMAT                        9
+   table inheritance needs. Format 10 adds the methods hnsw and ivfflat. Only objects that need one
+   of these formats are written in it, so a program that cannot maintain them refuses them. */
+#define FORMAT                        10
+#define FORMAT_VECTOR_INDEXES         10
+#define FORMAT_INHERITANCE            9
 #define FORMAT_POSTGRES_18            8
 #define FORMAT_KEY_COLLATIONS         7
 #define FORMAT_WITHOUT_KEY_COLLATIONS 6
@@ -716,6 +719,8 @@ static void code_rest(Coder *c, Object *object)
 
 static char index_format(const Index *index)
 {
+    if (index->method == METHOD_HNSW || index->method == METHOD_IVFFLAT)
+        return FORMAT_VECTOR_INDEXES;
     if (index->is_temporal)
         return FORMAT_POSTGRES_18;
     return index_is_collated(index) ? FORMAT_KEY_COLLATIONS : FORMAT_WITHOUT_KEY_COLLATIONS;
@@ -736,11 +741,11 @@ static char table_format(const Table *table)
         needs_18 |= table->foreign_keys[i].not_enforced || table->foreign_keys[i].has_period;
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (table->columns[i].only_inherited)
-            return FORMAT;
+            return MAX(format, FORMAT_INHERITANCE);
     }
     for (uint32_t i = 0; i < table->checks_count; i++) {
         if (table->checks[i].no_inherit || table->checks[i].only_inherited)
-            return FORMAT;
+            return MAX(format, FORMAT_INHERITANCE);
     }
     return needs_18 ? MAX(format, FORMAT_POSTGRES_18) : format;
 }

@@ -15,6 +15,7 @@
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
+#include "commands/table/vector_index.h"
 #include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
 #include "types/range/range.h"
@@ -676,7 +677,10 @@ Status ddl_remove(Ddl *d, const Object *object)
             TRY(catalog_remove(d->ctx, d->catalog, table->indexes[i]->object.oid));
         TRY(ddl_drop_table_relations(d, table));
     } else if (object->kind == OBJECT_INDEX && !((const Index *)object)->clustered) {
-        TRY(txn_drop_relation(d->ctx, d->txn, ((const Index *)object)->relation_id));
+        const Index *index = (const Index *)object;
+        TRY(txn_drop_relation(d->ctx, d->txn, index->relation_id));
+        vector_index_drop(d->scope, d->env, (const Table *)catalog_by_oid(d->catalog, index->table),
+                          index);
     }
 done:
     return st;

@@ -13,6 +13,7 @@ typedef enum ValueKind {
     VALUE_BOOL,
     VALUE_BOOL_OR_AUTO,
     VALUE_NUMBER,
+    VALUE_INTEGER,
     VALUE_TABLESPACE
 } ValueKind;
 
@@ -50,6 +51,9 @@ static const OptionInfo known_options[] = {
     {"buffering", OPTION_INDEX, VALUE_TEXT, 0, 0},
     {"pages_per_range", OPTION_INDEX, VALUE_NUMBER, 1, 131072},
     {"autosummarize", OPTION_INDEX, VALUE_BOOL, 0, 0},
+    {"m", OPTION_HNSW, VALUE_INTEGER, 2, 100},
+    {"ef_construction", OPTION_HNSW, VALUE_INTEGER, 4, 1000},
+    {"lists", OPTION_IVFFLAT, VALUE_INTEGER, 1, 32768},
     {"oids", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"autovacuum_enabled", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"user_catalog_table", OPTION_TABLE, VALUE_BOOL, 0, 0},
@@ -106,12 +110,16 @@ static const OptionInfo *find_option(const AstOption *option, OptionUse use)
 
 static bool is_valid(Scope *scope, const OptionInfo *info, Str text)
 {
-    bool is_number = info->kind == VALUE_NUMBER;
+    bool is_number = info->kind == VALUE_NUMBER || info->kind == VALUE_INTEGER;
     Datum value;
     Ctx ctx;
 
     if (info->kind == VALUE_TABLESPACE)
         return str_is(text, "pg_default");
+    for (size_t i = 0; info->kind == VALUE_INTEGER && i < text.len; i++) {
+        if (text.ptr[i] < '0' || text.ptr[i] > '9')
+            return false;
+    }
     if (info->kind == VALUE_TEXT ||
         (info->kind == VALUE_BOOL_OR_AUTO && str_equal_nocase(text, STR("auto"))))
         return true;

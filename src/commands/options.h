@@ -12,10 +12,12 @@ typedef enum OptionUse {
     OPTION_TABLE = 1 << 0,
     OPTION_INDEX = 1 << 1,
     OPTION_COLUMN = 1 << 2,
-    OPTION_VACUUM = 1 << 3,
-    OPTION_ANALYZE = 1 << 4,
-    OPTION_REINDEX = 1 << 5,
-    OPTION_CLUSTER = 1 << 6,
+    OPTION_HNSW = 1 << 3,
+    OPTION_IVFFLAT = 1 << 4,
+    OPTION_VACUUM = 1 << 5,
+    OPTION_ANALYZE = 1 << 6,
+    OPTION_REINDEX = 1 << 7,
+    OPTION_CLUSTER = 1 << 8,
 } OptionUse;
 
 /* 22023 for a storage parameter, 42601 for a command's option. */

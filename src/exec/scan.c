@@ -10,6 +10,7 @@
 #include "exec/demand/producer.h"
 #include "exec/fast_paths.h"
 #include "exec/index/key_cursor.h"
+#include "exec/index/nearest.h"
 #include "exec/index/term_search.h"
 #include "exec/limit.h"
 #include "exec/scan_bounds.h"
@@ -71,7 +72,7 @@ Status scan_check_indexes(const Query *query, const ScanPlan *scan)
     const Snapshot *snapshot = query->env->snapshot;
     uint64_t relations = relation_bit(scan->table->relation_id);
 
-    if (!snapshot->hidden || !(scan_uses_index(scan) || scan->terms ||
+    if (!snapshot->hidden || !(scan_uses_index(scan) || (scan->terms && !scan_nearest(scan)) ||
                                (scan->method == SCAN_FULL && scan->branches.count)))
         return OK;
     for (uint32_t i = 0; i < scan->table->indexes_count; i++)
@@ -397,7 +398,9 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
                                ? &scan_late_ops
                                : &range_ops;
         scan_make_zones(query, self);
-        if (scan->terms)
+        if (scan_nearest(scan))
+            source = nearest_scan_new(query, self);
+        else if (scan->terms)
             source = term_scan_new(query, source);
         else if (scan->method == SCAN_FULL && scan->branches.count)
             source = index_scan_new(query, self);

@@ -3,6 +3,7 @@
 // ORDER BY: each worker sorts its own rows, the caller merges the runs; with a limit each keeps
 // only what may be among the first. The result is read in order, in one thread.
 #include "exec/eval/eval.h"
+#include "exec/index/nearest.h"
 #include "exec/sorter.h"
 
 /* More rows than this are not worth a limit: everything is sorted. */
@@ -305,6 +306,8 @@ static uint32_t *key_columns(Scope *scope, const Plan *plan)
 
 Status build_sort(Query *query, const Plan *plan, Stage *to)
 {
+    if (nearest_has_cut(plan))
+        return build_nearest_cut(query, plan, to);
     Status st = OK;
     const Plan *child = plan->children[0];
     SortStage *self = scope_new(query->scope, SortStage);

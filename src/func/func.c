@@ -13,6 +13,7 @@
 #include "func/graph/cypher.h"
 #include "os/thread.h"
 #include "types/contrib/cube.h"
+#include "types/contrib/embedding.h"
 #include "types/contrib/intarray.h"
 #include "types/contrib/ltree.h"
 #include "types/geometry/shape.h"

@@ -7,6 +7,7 @@
 #include "func/rows.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "types/contrib/embedding.h"
 
 #include <math.h>
 
@@ -234,10 +235,11 @@ static Str type_text(const FuncCall *call, Oid oid, bool with_typmod, int32_t ty
 {
     if (oid == 0)
         return STR("-");
-    if (with_typmod && typmod >= 0 && (oid == OID_VECTOR || oid == type_info(OID_VECTOR)->array)) {
-        Str name = user_type_text(call, OID_VECTOR);
+    Oid element = type_info(oid) && type_info(oid)->element ? type_info(oid)->element : oid;
+    if (with_typmod && typmod >= 0 && type_is_embedding(element)) {
+        Str name = user_type_text(call, element);
         return str_from(scope_printf(call->scope, "%.*s(%d)%s", (int)name.len, name.ptr, typmod,
-                                     oid == OID_VECTOR ? "" : "[]"));
+                                     oid == element ? "" : "[]"));
     }
     if (type_is_user(oid) || type_info(oid) == NULL || type_info(oid)->extension)
         return user_type_text(call, oid);

@@ -15,6 +15,7 @@
 #include "catalog/system_views.h"
 #include "catalog/table_shards.h"
 #include "commands/options.h"
+#include "commands/table/vector_index.h"
 #include "exec/pool.h"
 #include "session/monitor/events.h"
 #include "session/notify/notify.h"
@@ -320,15 +321,20 @@ done:
     return st;
 }
 
-/* What is new in the table goes to the column store. */
-static Status settle(Session *session, Oid oid)
+/* What is new in the table goes to the column store, and its files get their vector indexes. */
+static Status settle(Session *session, Scope *scope, Oid oid)
 {
-    RelationId relation = ((const Table *)catalog_by_oid(session->catalog, oid))->relation_id;
+    const Table *table = (const Table *)catalog_by_oid(session->catalog, oid);
+    DdlEnv env = {.storage = session->node->storage, .exec.threads = session->node->threads};
 
-    if (!relation_is_sharded(relation))
-        return storage_settle(&session->ctx, session->node->storage, relation);
-    return txn_shard_command(&session->ctx, session->txn,
-                             &(ShardCommand){.kind = SHARD_SETTLE, .relation = relation});
+    if (relation_is_sharded(table->relation_id))
+        return txn_shard_command(
+            &session->ctx, session->txn,
+            &(ShardCommand){.kind = SHARD_SETTLE, .relation = table->relation_id});
+    Status st = storage_settle(&session->ctx, env.storage, table->relation_id);
+    for (uint32_t i = 0; st == OK && i < table->indexes_count; i++)
+        st = vector_index_build(&session->ctx, scope, &env, table, table->indexes[i]);
+    return st;
 }
 
 /* Locks one table at a time, so that a wait holds up nobody on the others. VACUUM settles it. */
@@ -346,7 +352,7 @@ static Status visit_tables(Session *session, TableList *list, bool settles)
         if (is_locked)
             array_push(list->scope, &list->oids, list->tables.data[i].table);
         if (is_locked && settles)
-            TRY(settle(session, list->tables.data[i].table));
+            TRY(settle(session, list->scope, list->tables.data[i].table));
         if (!txn_is_distributed(session->txn))
             txn_rollback_to(session->txn, before);
     }

@@ -10,6 +10,7 @@
 #include "os/cipher_paged.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
+#include "storage/ann/ann_int.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
 #include "storage/keys/rotation.h"
@@ -54,6 +55,7 @@ static Storage *make(const StorageOptions *options, Files *files)
     memset(storage, 0, sizeof *storage);
     set_options(storage, options);
     storage->raw_files = storage->files = files;
+    storage->indexer = ann_indexer_new(storage);
     mutex_init(&storage->commit_mutex);
     mutex_init(&storage->structure_mutex);
     condition_init(&storage->changed);
@@ -266,6 +268,7 @@ done:
 
 static void stop_threads(Storage *storage)
 {
+    ann_indexer_stop(storage->indexer); /* it may be waiting for the flusher */
     rotation_unregister(storage->keyring);
     mutex_lock(&storage->structure_mutex);
     storage->stopping = true;
@@ -299,6 +302,7 @@ static void destroy(Storage *storage)
     retention_close(storage);
     appenders_free(storage->appenders);
     spot_free(storage->spot);
+    ann_indexer_free(storage->indexer);
     column_cache_free(storage->ros.cache);
     mem_free(storage->ros.dir);
     mem_free(storage->mover.unmoved);

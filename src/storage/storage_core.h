@@ -84,6 +84,7 @@ struct Storage {
     Wos *wos; /* NULL: memory only */
     RosStore ros;
     struct Spot *spot;
+    struct AnnIndexer *indexer;
     struct Appenders *appenders;
     ChangeTimes change_times;
     OutsideFiles *outside;

@@ -117,6 +117,7 @@ static bool needs_typmod(SqlType from, SqlType to)
     case OID_BIT:
     case OID_VARBIT:
     case OID_VECTOR:
+    case OID_HALFVEC:
     case OID_INTERVAL: return true;
     default: return false;
     }
@@ -163,9 +164,10 @@ static Status apply_typmod(const CastCall *call, uint32_t rows, Vector *v)
         }
         break;
     case OID_VECTOR:
+    case OID_HALFVEC:
         for (uint32_t row = 0; row < rows; row++) {
             if (cast_row_valid(v, row))
-                TRY(embedding_check_typmod(call->ctx, vector_str(v, row), call->target.typmod));
+                TRY(embedding_check_typmod(call->ctx, vector_str(v, row), call->target));
         }
         break;
     case OID_TIMETZ:

@@ -107,6 +107,7 @@ Status cast_each(const CastCall *call, const Vector *in, uint32_t rows, CastValu
 
 /* scalar/, contrib/ */
 Status cast_array_embedding(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_embedding_embedding(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_embedding_array(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_inet_cidr(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_inet_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);

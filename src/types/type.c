@@ -153,6 +153,7 @@ static char *format_scalar(Scope *scope, const TypeInfo *info, int32_t typmod)
     case OID_VARCHAR: return scope_printf(scope, "%s(%d)", info->sql_name, typmod - 4);
     case OID_BIT:
     case OID_VECTOR:
+    case OID_HALFVEC:
     case OID_VARBIT: return scope_printf(scope, "%s(%d)", info->sql_name, typmod);
     case OID_NUMERIC:
         return scope_printf(scope, "numeric(%d,%d)", type_numeric_precision(type),
@@ -282,6 +283,7 @@ Status type_make_typmod(Ctx *ctx, Oid oid, const int32_t *mods, uint32_t count, 
     case OID_BIT:
     case OID_VARBIT:
     case OID_VECTOR:
+    case OID_HALFVEC:
     case OID_TIME:
     case OID_TIMESTAMP:
     case OID_TIMETZ:
@@ -294,8 +296,8 @@ Status type_make_typmod(Ctx *ctx, Oid oid, const int32_t *mods, uint32_t count, 
         return make_length(ctx, oid == OID_BPCHAR ? "char" : "varchar", mods[0], out);
     if (oid == OID_BIT || oid == OID_VARBIT)
         return make_bits(ctx, info->name, mods[0], out);
-    if (oid == OID_VECTOR)
-        return embedding_make_typmod(ctx, mods[0], out);
+    if (type_is_embedding(oid))
+        return embedding_make_typmod(ctx, oid, mods[0], out);
     return make_precision(ctx, oid, mods[0], out);
 done:
     return st;

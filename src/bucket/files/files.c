@@ -32,7 +32,8 @@ bool bucket_files_is_table(const char *path)
     for (size_t i = 0; i < ARRAY_COUNT(folders); i++)
         is_inside |= str_is(str_make(path, strcspn(path, "/")), folders[i]);
     return is_inside && !strstr(path, "/load-") &&
-           (has_suffix(path, ".sst") || has_suffix(path, ".parquet") || has_suffix(path, ".load"));
+           (has_suffix(path, ".sst") || has_suffix(path, ".parquet") || has_suffix(path, ".load") ||
+            has_suffix(path, ".hnsw"));
 }
 
 bool name_of_path(const BucketFiles *self, const char *path, char out[NAME_SIZE])

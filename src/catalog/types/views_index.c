@@ -16,11 +16,13 @@ static void write_method(RowWriter *writer, const IndexMethodInfo *method, const
     writer_end(writer);
 }
 
-Status view_pg_am(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog UNUSED)
+Status view_pg_am(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
 {
     write_method(writer, &(IndexMethodInfo){.name = "heap", .oid = 2, .handler = 3}, "t");
-    for (int i = 0; i < METHODS_COUNT; i++)
-        write_method(writer, &index_methods[i], "i");
+    for (int i = 0; i < METHODS_COUNT; i++) {
+        if (!index_methods[i].extension || catalog_extension(catalog, index_methods[i].extension))
+            write_method(writer, &index_methods[i], "i");
+    }
     return OK;
 }
 

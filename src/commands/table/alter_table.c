@@ -17,6 +17,7 @@
 #include "commands/table/online.h"
 #include "commands/table/rewrite.h"
 #include "commands/table/sharding.h"
+#include "commands/table/vector_index.h"
 #include "commands/types/composite.h"
 #include "txn/remote.h"
 
@@ -91,6 +92,7 @@ static void keep_options(StrBuf *out, Str stored, const AstList *options)
 static Status alter_index_options(Ddl *d, Index index, const AstAlterCommand *command)
 {
     Status st = OK;
+    const Index before = index;
     IndexSpec added = {0};
     StrBuf text = {0};
 
@@ -101,8 +103,12 @@ static Status alter_index_options(Ddl *d, Index index, const AstAlterCommand *co
     strbuf_append_c(&text, added.options.len && text.len ? "," : "");
     strbuf_append_str(&text, added.options);
     index.options = str_copy(d->scope, strbuf_str(&text));
+    if (index.method == METHOD_HNSW)
+        TRY(vector_index_check_options(d->ctx, index.options));
     TRY(ddl_lock(d, index.table, TABLE_SHARE_UPDATE_EXCLUSIVE));
     TRY(catalog_put(d->ctx, d->catalog, &index.object));
+    vector_index_drop(d->scope, d->env, (const Table *)catalog_by_oid(d->catalog, index.table),
+                      &before);
 done:
     strbuf_free(&text);
     return st;

@@ -9,6 +9,8 @@
 #include "commands/stored/stored.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
+#include "commands/table/vector_index.h"
+#include "sql/plan/nearest.h"
 
 static Status check_supported(Ddl *d, const AstCreateIndex *ast)
 {
@@ -166,8 +168,15 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     const Index *index = ddl_new_index(d, table, &spec, false);
     TRY(catalog_put(d->ctx, d->catalog, &index->object));
     table = (const Table *)catalog_by_oid(d->catalog, object->oid);
-    if (online)
+    if (index_methods[index->method].nearest &&
+        !vector_index_spec(d->scope, table, index, &(AnnSpec){0}))
+        ddl_notice(d, "00000",
+                   "searches by this expression will be exact: only a vector column or a cast of "
+                   "one gets a graph");
+    if (online) {
+        TRY(vector_index_build(d->ctx, d->scope, d->env, table, index)); /* no writer waits yet */
         return online_build_index(d, table, index);
+    }
     TRY(ddl_build_index(d, table, index));
     TRY(ddl_propagate(d, table->object.oid, older, ast->table->only));
 done:

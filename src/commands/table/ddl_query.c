@@ -12,10 +12,12 @@
 #include "catalog/types/domain.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/online.h"
+#include "commands/table/vector_index.h"
 #include "commands/template/template.h"
 #include "exec/insert.h"
 #include "exec/internal.h"
 #include "exec/row_store.h"
+#include "func/index/opclass.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/published.h"
@@ -387,8 +389,10 @@ Status ddl_run_index_build(Ddl *d, const IndexBuild *build, const Snapshot *snap
 
 Status ddl_build_index(Ddl *d, const Table *table, const Index *index)
 {
-    return ddl_run_index_build(d, &(IndexBuild){.table = table, .index = index},
-                               ddl_fresh_snapshot(d));
+    Status st = ddl_run_index_build(d, &(IndexBuild){.table = table, .index = index},
+                                    ddl_fresh_snapshot(d));
+
+    return st == OK ? vector_index_build(d->ctx, d->scope, d->env, table, index) : st;
 }
 
 Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
@@ -396,6 +400,8 @@ Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
     /* The key that orders the rows has no entries. */
     if (index->relation_id == table->relation_id)
         return OK;
+    if (index_methods[index->method].nearest) /* nor has a vector index */
+        return vector_index_build(d->ctx, d->scope, d->env, table, index);
     return ddl_run_index_build(d, &(IndexBuild){.table = table, .index = index, .check_only = true},
                                ddl_fresh_snapshot(d));
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Resolves and checks access methods and operator classes; see index_method.h.
-// Storage parameters are checked and recorded, and have no effect.
+// Storage parameters are checked and recorded; only those of vector indexes have an effect.
 #include "commands/table/index_method.h"
 
 #include "catalog/external/external.h"
 #include "commands/options.h"
+#include "commands/table/vector_index.h"
 
 Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spec)
 {
@@ -15,12 +16,14 @@ Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spe
     while (name.ptr && spec->method < METHODS_COUNT &&
            !str_is(name, index_methods[spec->method].name))
         spec->method++;
-    if (str_is(name, "hnsw") || str_is(name, "ivfflat"))
-        return ddl_unsupported(d, -1, "approximate vector indexes are",
-                               "ORDER BY distance LIMIT k needs no index: it is an exact scan.");
-    if (spec->method == METHODS_COUNT)
+    const char *extension =
+        spec->method < METHODS_COUNT ? index_methods[spec->method].extension : NULL;
+    if (spec->method == METHODS_COUNT || (extension && !catalog_extension(d->catalog, extension)))
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "access method \"%.*s\" does not exist", STR_ARGS(name));
-    TRY(options_check(d->ctx, d->scope, options, OPTION_INDEX));
+    TRY(options_check(d->ctx, d->scope, options,
+                      spec->method == METHOD_HNSW      ? OPTION_HNSW
+                      : spec->method == METHOD_IVFFLAT ? OPTION_IVFFLAT
+                                                       : OPTION_INDEX));
     for (uint32_t i = 0; i < options->count; i++) {
         const AstOption *option = (const AstOption *)options->items[i];
         Str value = STR("true");
@@ -83,6 +86,8 @@ Status ddl_check_index_column(Ddl *d, IndexMethod method, const IndexColumn *col
                     : "You must specify an operator class for the index.");
         return E_UNDEFINED_OBJECT;
     }
+    if (index_methods[method].nearest && column->key.type.typmod < 0)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "column does not have dimensions");
     if (column->excludes.len && !can_exclude(opclass, str_to_c(d->scope, column->excludes)))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
              "operator %.*s is not a commutative member of the operator class for %s",
@@ -136,6 +141,8 @@ Status ddl_check_index_spec(Ddl *d, const IndexSpec *spec)
         return unable(d, spec->method, "multicolumn indexes");
     if (spec->exclusion && !method->excludes)
         return unable(d, spec->method, "exclusion constraints");
+    if (spec->method == METHOD_HNSW)
+        st = vector_index_check_options(d->ctx, spec->options);
     for (uint32_t i = 0; i < spec->columns_count && st == OK; i++)
         st = ddl_check_index_column(d, spec->method, &spec->columns[i]);
     return st;

@@ -7,7 +7,9 @@
 #include "catalog/table_shards.h"
 #include "exec/eval/eval.h"
 #include "exec/fragment/fragment_int.h"
+#include "exec/index/nearest.h"
 #include "exec/scan.h"
+#include "types/contrib/embedding.h"
 
 #define DEPTH_MAX 4000u
 
@@ -239,6 +241,30 @@ static void code_bounds(Coder *c, KeyBounds *bounds)
     bounds->is_point = code_flag(c, bounds->is_point);
 }
 
+/* A data node has no session, so the settings travel with the plan. */
+static void code_nearest(Coder *c, ScanPlan *scan)
+{
+    TermPlan *terms = scope_new(c->scope, TermPlan);
+    NearestPlan *plan = scope_new(c->scope, NearestPlan);
+
+    if (c->out) {
+        *terms = *scan->terms;
+        *plan = *terms->nearest;
+        if (!has_failed(c))
+            c->status = nearest_breadth(c->worker, terms->nearest, &plan->breadth);
+    }
+    CODE(c, plan->spec);
+    CODE(c, plan->breadth);
+    plan->is_forced = code_flag(c, plan->is_forced);
+    code_expr(c, &terms->operand);
+    code_expr(c, &plan->count);
+    require(c, has_failed(c) || (ann_spec_is_valid(&plan->spec) && plan->breadth > 0 &&
+                                 type_is_embedding(terms->operand->type.oid) &&
+                                 plan->count->type.oid == OID_INT8));
+    terms->nearest = plan;
+    scan->terms = terms;
+}
+
 static void code_scan(Coder *c, ScanPlan *scan, uint32_t columns_count)
 {
     scan->table = code_object(c, scan->table, OBJECT_TABLE);
@@ -258,6 +284,8 @@ static void code_scan(Coder *c, ScanPlan *scan, uint32_t columns_count)
     code_list(c, &scan->filters);
     scan->index_only = code_flag(c, scan->index_only);
     code_bounds(c, &scan->bounds);
+    if (code_flag(c, scan_nearest(scan) != NULL))
+        code_nearest(c, scan);
     /* A search for candidates is left out: the filters alone give the same rows. */
     ScanBranches *branches = &scan->branches;
     if (scan->method == SCAN_FULL)

@@ -45,6 +45,38 @@ static void mark_present(IndexWriter *index, uint32_t rows)
         index->present[row] = index->kept == NULL || eval_bool_at(index->kept, row) == 1;
 }
 
+/* An expression may fail on the rows that the predicate excludes, so they get another row's value.
+ */
+static Status evaluate_present(Worker *worker, IndexWriter *index, uint32_t column,
+                               const Batch *rows)
+{
+    Status st = OK;
+    uint32_t all = rows->rows_count, count = 0;
+    const Vector *values;
+    Batch present;
+
+    if (index->kept == NULL)
+        return eval_run(worker, index->exprs[column], rows, &index->values[column]);
+    uint32_t *chosen = scope_new_array(worker->batch, uint32_t, 2 * all + 1),
+             *places = chosen + all;
+    for (uint32_t row = 0; row < all; row++) {
+        places[row] = index->present[row] ? count : 0;
+        if (index->present[row])
+            chosen[count++] = row;
+    }
+    Vector *spread = scope_new(worker->batch, Vector);
+    index->values[column] = spread;
+    if (count == 0) {
+        vector_init_const(spread, worker->batch, index->exprs[column]->expr->type, NULL);
+        return OK;
+    }
+    batch_slice(&present, worker->batch, rows, chosen, count);
+    TRY(eval_run(worker, index->exprs[column], &present, &values));
+    vector_slice(spread, worker->batch, values, places, all);
+done:
+    return st;
+}
+
 static void append_entry(IndexWriter *writer, const ByteList *row_keys, uint32_t row)
 {
     const Index *index = writer->index;
@@ -73,14 +105,14 @@ Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
     }
     byte_list_clear(&index->keys, worker->scope, count);
     index_plain_values(index, rows, index->values);
-    for (uint32_t i = 0; i < index->index->columns_count; i++) {
-        if (index->exprs[i])
-            TRY(eval_run(worker, index->exprs[i], rows, &index->values[i]));
-    }
     index->kept = NULL;
     if (index->predicate)
         TRY(eval_run(worker, index->predicate, rows, &index->kept));
     mark_present(index, count);
+    for (uint32_t i = 0; i < index->index->columns_count; i++) {
+        if (index->exprs[i])
+            TRY(evaluate_present(worker, index, i, rows));
+    }
     bool inverted = index_is_inverted(index->index);
     for (uint32_t row = 0; row < count; row++) {
         if (!inverted)

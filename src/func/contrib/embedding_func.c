@@ -15,17 +15,16 @@
 #define PREFETCH_ROWS      4
 #define PREFETCH_BYTES_MAX 1024
 #define CACHE_LINE_STEP    64
+#define SUM_STEP           256
 
 typedef float Lanes __attribute__((vector_size(LANES * sizeof(float))));
 typedef int32_t LaneBits __attribute__((vector_size(sizeof(Lanes))));
 typedef float UnalignedLanes __attribute__((vector_size(sizeof(Lanes)), aligned(1)));
 
-static Status check_same_dimensions(Ctx *ctx, Str a, Str b)
+static Status differ(Ctx *ctx, Oid type, size_t a, size_t b)
 {
-    if (a.len == b.len)
-        return OK;
-    return error_raise(ctx, E_DATA_EXCEPTION, "different vector dimensions %u and %u",
-                       embedding_dimensions(a), embedding_dimensions(b));
+    return error_raise(ctx, E_DATA_EXCEPTION, "different %s dimensions %zu and %zu",
+                       type_info(type)->name, a, b);
 }
 
 // --- distances ----------------------------------------------------------------------------------
@@ -76,10 +75,12 @@ static inline void prefetch_row(const Vector *v, uint32_t row)
         __builtin_prefetch(view->ptr + at);
 }
 
-/* Returns the first row whose values differ in length, or `rows`. */
+/* Returns the first row whose values differ in length, or `rows`. Values of halfvec are widened
+   into `wide`, which is NULL for vectors. */
 VECTORIZED_FLOATS static uint32_t measure_rows(int variant, const Vector *left, const Vector *right,
-                                               uint32_t rows, Vector *out)
+                                               uint32_t rows, float *wide, Vector *out)
 {
+    Str wide_b = {0};
     double *result = out->values;
     float b_squared = NAN;
 
@@ -92,6 +93,12 @@ VECTORIZED_FLOATS static uint32_t measure_rows(int variant, const Vector *left, 
         Str a = vector_str(left, i), b = vector_str(right, i);
         if (a.len != b.len)
             return i;
+        if (wide) {
+            if (right->form != VECTOR_CONST || wide_b.len == 0)
+                wide_b = embedding_widen(OID_HALFVEC, b, wide + EMBEDDING_DIMENSIONS_MAX);
+            a = embedding_widen(OID_HALFVEC, a, wide);
+            b = wide_b;
+        }
         switch (variant) {
         case DISTANCE_L2: result[i] = sqrt(sum_squared_differences(a, b)); break;
         case DISTANCE_L2_SQUARED: result[i] = sum_squared_differences(a, b); break;
@@ -110,18 +117,24 @@ VECTORIZED_FLOATS static uint32_t measure_rows(int variant, const Vector *left, 
 Status func_embedding_distance(KERNEL_PARAMS)
 {
     bool swap = args[0]->form == VECTOR_CONST; /* every distance is symmetric */
-    uint32_t bad = measure_rows(call->func->variant, args[swap], args[!swap], rows, out);
+    Oid type = call->func->args[0];
+    uint32_t bytes = embedding_element_bytes(type);
 
+    if (type == OID_HALFVEC && call->state == NULL)
+        call->state = scope_new_array(call->state_scope, float, 2 * EMBEDDING_DIMENSIONS_MAX);
+    uint32_t bad = measure_rows(call->func->variant, args[swap], args[!swap], rows,
+                                type == OID_HALFVEC ? call->state : NULL, out);
     if (bad == rows)
         return OK;
-    return check_same_dimensions(call->ctx, vector_str(args[0], bad), vector_str(args[1], bad));
+    return differ(call->ctx, type, vector_str(args[0], bad).len / bytes,
+                  vector_str(args[1], bad).len / bytes);
 }
 
 // --- other functions ----------------------------------------------------------------------------
 
-static Status return_elements(const float *elements, size_t count, Datum *out)
+static Str floats_of(const FuncCall *call, const Datum *value)
 {
-    return kernel_return(str_make((const char *)elements, count * sizeof(float)), out);
+    return embedding_floats(call->scope, value->type.oid, datum_str(value));
 }
 
 static double norm(Str value)
@@ -134,21 +147,27 @@ static double norm(Str value)
 }
 
 KERNEL_ROWS(func_embedding_dimensions,
-            KERNEL_RESULT(int32_t) = (int32_t)embedding_dimensions(KERNEL_STR(0));)
-KERNEL_ROWS(func_embedding_norm, KERNEL_RESULT(double) = norm(KERNEL_STR(0));)
+            KERNEL_RESULT(int32_t) = (int32_t)(KERNEL_STR(0).len /
+                                               embedding_element_bytes(call->func->args[0]));)
+
+DATUM_KERNEL(func_embedding_norm)
+{
+    out->float64 = norm(floats_of(call, arg));
+    return OK;
+}
 
 DATUM_KERNEL(func_embedding_normalize)
 {
     Status st = OK;
-    Str value = datum_str(arg);
+    Str value = floats_of(call, arg);
     uint32_t count = embedding_dimensions(value);
     double length = norm(value);
     float *elements;
 
-    TRY(embedding_new(call->ctx, call->scope, count, &elements));
+    TRY(embedding_new(call->ctx, call->scope, out->type.oid, count, &elements));
     for (uint32_t i = 0; i < count; i++)
         elements[i] = length > 0 ? (float)(embedding_at(value, i) / length) : 0;
-    TRY(return_elements(elements, count, out));
+    TRY(embedding_finish(call->ctx, elements, count, out));
 done:
     return st;
 }
@@ -156,22 +175,23 @@ done:
 DATUM_KERNEL(func_embedding_arithmetic)
 {
     Status st = OK;
-    Str a = datum_str(&arg[0]), b = datum_str(&arg[1]);
+    Str a = floats_of(call, &arg[0]), b = floats_of(call, &arg[1]);
     uint32_t count = embedding_dimensions(a);
     int op = call->func->variant;
     float *elements;
 
-    TRY(check_same_dimensions(call->ctx, a, b));
-    TRY(embedding_new(call->ctx, call->scope, count, &elements));
+    if (a.len != b.len)
+        return differ(call->ctx, out->type.oid, count, embedding_dimensions(b));
+    TRY(embedding_new(call->ctx, call->scope, out->type.oid, count, &elements));
     for (uint32_t i = 0; i < count; i++) {
         float x = embedding_at(a, i), y = embedding_at(b, i);
-        elements[i] = op == '+' ? x + y : op == '-' ? x - y : x * y;
+        elements[i] = embedding_round(out->type.oid, op == '+' ? x + y : op == '-' ? x - y : x * y);
         if (isinf(elements[i]))
             FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
         if (op == '*' && elements[i] == 0 && x != 0 && y != 0)
             FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: underflow");
     }
-    TRY(return_elements(elements, count, out));
+    TRY(embedding_finish(call->ctx, elements, count, out));
 done:
     return st;
 }
@@ -179,14 +199,14 @@ done:
 DATUM_KERNEL(func_embedding_concat)
 {
     Status st = OK;
-    Str a = datum_str(&arg[0]), b = datum_str(&arg[1]);
+    Str a = floats_of(call, &arg[0]), b = floats_of(call, &arg[1]);
     uint32_t count = embedding_dimensions(a) + embedding_dimensions(b);
     float *elements;
 
-    TRY(embedding_new(call->ctx, call->scope, count, &elements));
+    TRY(embedding_new(call->ctx, call->scope, out->type.oid, count, &elements));
     memcpy(elements, a.ptr, a.len);
     memcpy(elements + embedding_dimensions(a), b.ptr, b.len);
-    TRY(return_elements(elements, count, out));
+    TRY(embedding_finish(call->ctx, elements, count, out));
 done:
     return st;
 }
@@ -194,14 +214,14 @@ done:
 DATUM_KERNEL(func_embedding_slice)
 {
     Status st = OK;
-    Str value = datum_str(&arg[0]);
+    Str value = floats_of(call, &arg[0]);
     int64_t first = MAX(arg[1].int32, 1) - 1;
     int64_t end = MIN((int64_t)arg[1].int32 - 1 + arg[2].int32, embedding_dimensions(value));
     float *elements;
 
-    TRY(embedding_new(call->ctx, call->scope, end - first, &elements));
+    TRY(embedding_new(call->ctx, call->scope, out->type.oid, end - first, &elements));
     memcpy(elements, value.ptr + first * sizeof(float), (size_t)(end - first) * sizeof(float));
-    TRY(return_elements(elements, (size_t)(end - first), out));
+    TRY(embedding_finish(call->ctx, elements, (uint32_t)(end - first), out));
 done:
     return st;
 }
@@ -222,8 +242,7 @@ static Status prepare_sums(AggCall *call, SumState *s, uint32_t dimensions)
     void *sums;
 
     if (s->count && s->dimensions != dimensions)
-        FAIL(call->ctx, E_DATA_EXCEPTION, "different vector dimensions %u and %u", s->dimensions,
-             dimensions);
+        return differ(call->ctx, call->agg->result, s->dimensions, dimensions);
     if (s->count && !call->states_are_copied)
         return OK;
     TRY(scope_alloc_data(call->ctx, call->scope, bytes, &sums));
@@ -240,10 +259,17 @@ static Status add(AggCall *call, void *state, const Vector *const *in, uint32_t 
 
     if (vector_is_null(in[0], row))
         return OK;
+    Oid type = call->agg->result;
     Str value = vector_str(in[0], row);
-    TRY(prepare_sums(call, s, embedding_dimensions(value)));
-    for (uint32_t i = 0; i < s->dimensions; i++)
-        s->sums[i] += embedding_at(value, i);
+    size_t bytes = embedding_element_bytes(type);
+    TRY(prepare_sums(call, s, (uint32_t)(value.len / bytes)));
+    for (size_t first = 0; first < s->dimensions; first += SUM_STEP) {
+        size_t count = MIN(s->dimensions - first, SUM_STEP);
+        float some[SUM_STEP];
+        embedding_widen(type, str_make(value.ptr + first * bytes, count * bytes), some);
+        for (size_t i = 0; i < count; i++)
+            s->sums[first + i] += some[i];
+    }
     s->count++;
 done:
     return st;
@@ -272,15 +298,17 @@ static Status finish_sum(AggCall *call, const SumState *s, StrView *out)
 {
     Status st = OK;
     double divisor = call->agg->known == AGG_AVG ? (double)s->count : 1;
+    Datum result = {.type = sql_type(call->agg->result)};
     float *elements;
 
-    TRY(embedding_new(call->ctx, call->scope, s->dimensions, &elements));
+    TRY(embedding_new(call->ctx, call->scope, result.type.oid, s->dimensions, &elements));
     for (uint32_t i = 0; i < s->dimensions; i++) {
-        elements[i] = (float)(s->sums[i] / divisor);
+        elements[i] = embedding_round(result.type.oid, (float)(s->sums[i] / divisor));
         if (isinf(elements[i]))
             FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
     }
-    *out = strview_make((const char *)elements, s->dimensions * sizeof(float));
+    TRY(embedding_finish(call->ctx, elements, s->dimensions, &result));
+    *out = result.string;
 done:
     return st;
 }

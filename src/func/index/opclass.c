@@ -6,6 +6,7 @@
 
 #include "func/datum_kernel.h"
 #include "types/contrib/cube.h"
+#include "types/contrib/embedding.h"
 
 const IndexMethodInfo index_methods[METHODS_COUNT] = {
     [METHOD_BTREE] = {"btree", 403, 330, .multicolumn = true, .includes = true, .excludes = true},
@@ -15,6 +16,22 @@ const IndexMethodInfo index_methods[METHODS_COUNT] = {
     [METHOD_GIST] = {"gist", 783, 332, .inverted = true, .multicolumn = true, .includes = true,
                      .excludes = true},
     [METHOD_SPGIST] = {"spgist", 4000, 334, .inverted = true, .includes = true, .excludes = true},
+    [METHOD_HNSW] = {"hnsw", 15850, 15851, .inverted = true, .nearest = true,
+                     .extension = "vector"},
+    [METHOD_IVFFLAT] = {"ivfflat", 15852, 15853, .inverted = true, .nearest = true,
+                        .extension = "vector"},
+};
+
+static Status extract_nothing(FuncCall *call UNUSED, const Datum *value UNUSED, Terms *out UNUSED)
+{
+    return OK;
+}
+
+const TermOps nearest_terms[NEAREST_METRICS] = {
+    [NEAREST_L2] = {" <-> ", extract_nothing, NULL},
+    [NEAREST_PRODUCT] = {" <#> ", extract_nothing, NULL},
+    [NEAREST_COSINE] = {" <=> ", extract_nothing, NULL},
+    [NEAREST_L1] = {" <+> ", extract_nothing, NULL},
 };
 
 static const OpClass classes[] = {

@@ -3,7 +3,9 @@
 // Index access methods and operator classes. There are two structures. An ordered index has one
 // entry per row, and serves btree, hash and brin. An inverted index has one per term of a value,
 // and serves gin, gist and spgist: its operator class extracts the terms, and turns a predicate
-// into a search that finds a superset of the matching rows. The executor rechecks them. Any thread.
+// into a search that finds a superset of the matching rows. The executor rechecks them.
+// To writers, hnsw and ivfflat are inverted indexes without terms: storage/ann/ has their graphs.
+// Any thread.
 #ifndef DBASPOT_FUNC_INDEX_OPCLASS_H
 #define DBASPOT_FUNC_INDEX_OPCLASS_H
 
@@ -18,6 +20,8 @@ typedef enum IndexMethod {
     METHOD_GIN,
     METHOD_GIST,
     METHOD_SPGIST,
+    METHOD_HNSW,
+    METHOD_IVFFLAT,
     METHODS_COUNT
 } IndexMethod;
 
@@ -26,6 +30,8 @@ typedef struct IndexMethodInfo {
     Oid oid;
     Oid handler;
     bool inverted, multicolumn, includes, excludes;
+    bool nearest;          /* it orders rows by distance */
+    const char *extension; /* that provides it; NULL: none */
 } IndexMethodInfo;
 extern const IndexMethodInfo index_methods[METHODS_COUNT];
 
@@ -54,6 +60,8 @@ typedef struct TermOps {
 } TermOps;
 extern const TermOps array_terms, jsonb_terms, jsonb_path_terms, tsvector_terms, trigram_terms,
     interval_terms, scalar_terms, point_terms, ltree_terms, agtype_terms;
+/* By EmbeddingMetric. `operators` has the distance, and there is no `search`. */
+extern const TermOps nearest_terms[];
 
 typedef struct OpClass {
     Oid oid;

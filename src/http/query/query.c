@@ -8,6 +8,7 @@
 #include "http/query/value.h"
 #include "http/text.h"
 #include "os/clock.h"
+#include "types/contrib/embedding.h"
 
 static Str take_param(WireReader *params)
 {
@@ -20,7 +21,7 @@ static Str take_param(WireReader *params)
 
 static bool has_brackets(Oid type)
 {
-    return type == OID_JSON || type == OID_JSONB || type == OID_VECTOR || type == OID_AGTYPE;
+    return type == OID_JSON || type == OID_JSONB || type_is_embedding(type) || type == OID_AGTYPE;
 }
 
 /* `as_json` and `as_array` begin with their lengths, and differ only if the value is an array. */

@@ -13,6 +13,7 @@
 #include "sql/bind/view_target.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
+#include "types/contrib/embedding.h"
 
 // --- errors ------------------------------------------------------------------------------------
 
@@ -105,7 +106,7 @@ char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
         strbuf_append_char(&name, '.');
     }
     sql_quote_identifier(&name, object ? object->name : str_from(type_info(oid)->name));
-    if (oid == OID_VECTOR && type.typmod >= 0)
+    if (type_is_embedding(oid) && type.typmod >= 0)
         strbuf_printf(&name, "(%d)", type.typmod);
     if (oid != type.oid)
         strbuf_append_c(&name, "[]");

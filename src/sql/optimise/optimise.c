@@ -9,6 +9,7 @@
 #include "sql/optimise/duplicates.h"
 #include "sql/optimise/locking/locking.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/paths/nearest.h"
 #include "sql/optimise/unread.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
@@ -371,6 +372,7 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
     *slot = plan_shaped(o->scope, *slot, columns, count);
     TRY(verify_query_step(o, slot, "join ordering"));
     physical_plan(o, slot);
+    nearest_choose(o, *slot);
     TRY(verify_query_step(o, slot, "choosing access paths"));
     *slot = prune(o, *slot, need, exact);
     TRY(verify_query_step(o, slot, "column pruning"));

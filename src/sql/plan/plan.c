@@ -5,6 +5,7 @@
 #include "sql/plan/plan.h"
 
 #include "base/map.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/published.h"
 #include "sql/plan/recheck.h"
 #include "sql/plan/term_plan.h"
@@ -59,6 +60,8 @@ void plan_each_bound(ScanPlan *scan, VisitExpr visit, void *arg)
 static void each_operand(TermPlan *terms, VisitExpr visit, void *arg)
 {
     each_one(&terms->operand, visit, arg);
+    if (terms->nearest)
+        each_one(&terms->nearest->count, visit, arg);
     for (uint32_t i = 0; i < terms->parts.count; i++)
         each_operand(terms->parts.data[i], visit, arg);
 }

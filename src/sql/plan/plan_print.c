@@ -7,6 +7,7 @@
 #include "sql/plan/print_int.h"
 
 #include "sql/deparse.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/term_plan.h"
 
 #define Q_ERROR_SHOWN 2.0
@@ -463,6 +464,9 @@ static void print_scan(PlanPrinter *p, const Plan *plan, ExplainNode *parent, co
         array_push(p->scope, &node->indexes, index->object.name);
     print_bounds(p, scan, node, "Index Cond");
     print_branches(p, scan, node);
+    if (scan_nearest(scan) && scan_nearest(scan)->distance)
+        print_condition(p, node, "Order By",
+                        &(ExprList){.data = &scan_nearest(scan)->distance, .count = 1});
     print_tiers(p, plan, node);
     print_filter(p, node, &scan->filters, above);
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How inverted indexes narrow a scan: a tree of the scan's filters that they can answer. The scan
-// keeps all its filters, so the executor may use the tree or read the whole table. Plain data.
+// keeps all its filters, so the executor may use the tree or read the whole table. A vector
+// index narrows it to the rows that a top-N sort above it may keep. Plain data.
 #ifndef DBASPOT_SQL_PLAN_TERM_PLAN_H
 #define DBASPOT_SQL_PLAN_TERM_PLAN_H
 
@@ -19,6 +20,7 @@ typedef struct TermPlan {
     /* Otherwise all of the parts, or any. */
     bool any;
     ARRAY(struct TermPlan *) parts;
+    struct NearestPlan *nearest; /* nearest.h; makes it the only leaf, with a vector as operand */
 } TermPlan;
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "os/clock.h"
 #include "os/host.h"
+#include "storage/ann/ann_int.h"
 #include "storage/spot/spot_int.h"
 #include "storage/storage_core.h"
 
@@ -90,7 +91,8 @@ static Status release_files(Ctx *ctx UNUSED, Erasure *self, bool *is_done)
 {
     Manifest *oldest = storage_oldest_manifest(self->storage);
 
-    *is_done = oldest->number >= self->manifest;
+    *is_done =
+        oldest->number >= self->manifest && !ann_indexer_holds_obsolete(self->storage->indexer);
     manifest_unref(oldest);
     return OK;
 }

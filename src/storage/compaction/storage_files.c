@@ -8,6 +8,7 @@
 
 #include "base/map.h"
 #include "base/memory.h"
+#include "storage/ann/ann_int.h"
 
 #include <stdlib.h>
 
@@ -68,7 +69,7 @@ Status storage_sweep_files(Ctx *ctx, Storage *storage)
     for (uint32_t i = 0; i < count; i++) {
         const char *path = scope_printf(scope, "%s/%s", store->dir, names[i]);
 
-        if (!strmap_get(named, str_from(path)))
+        if (!strmap_get(named, str_from(path)) && !ann_file_adopt(scope, store, names[i], named))
             TRY(files_unlink(ctx, store->files, path));
     }
 done:

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A checkpoint is what a crash would leave: a RocksDB checkpoint, the Parquet files of the manifest
-// at that moment, and the log from the flushed position to its durable end. Opening the copy runs
-// ordinary recovery. See checkpoint.h.
+// at that moment with their vector indexes, and the log from the flushed position to its durable
+// end. Opening the copy runs ordinary recovery. See checkpoint.h.
 #include "storage/export/checkpoint.h"
 
 #include "base/array.h"
 #include "base/map.h"
+#include "storage/ann/ann_int.h"
 #include "storage/export/retention.h"
 #include "storage/storage_core.h"
 #include "storage/storage_key.h"
@@ -16,6 +17,7 @@
 typedef struct OpenCheckpoint {
     Checkpoint public; /* first */
     Scope *scope;
+    Scope *pins; /* of vector indexes */
     Storage *storage;
     RetentionPin pin;
     Manifest *manifest;
@@ -60,6 +62,16 @@ done:
     return st;
 }
 
+static Status add_vector_indexes(Ctx *ctx, OpenCheckpoint *open, RosFile *file)
+{
+    Status st = OK;
+    AnnPaths paths = ann_files_pin(open->pins, file);
+
+    for (uint32_t i = 0; i < paths.count && st == OK; i++)
+        st = add_file(ctx, open, paths.data[i] + strlen(open->storage->dir) + 1, paths.data[i]);
+    return st;
+}
+
 static Status add_table(Ctx *ctx, OpenCheckpoint *open, const RosTable *table, StrMap *added)
 {
     Status st = OK;
@@ -74,6 +86,7 @@ static Status add_table(Ctx *ctx, OpenCheckpoint *open, const RosTable *table, S
             continue;
         TRY(add_file(ctx, open, source + strlen(open->storage->dir) + 1, source));
         strmap_put(added, str_from(source), file);
+        TRY(add_vector_indexes(ctx, open, file));
     }
 done:
     return st;
@@ -164,6 +177,7 @@ Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out)
     OpenCheckpoint *open = scope_new(scope, OpenCheckpoint);
 
     open->scope = scope;
+    open->pins = scope_open(scope, "pins");
     open->storage = storage;
     if (storage->keyring) /* files are read by name, and must match the key file */
         keyset_pin(keyring_keys(storage->keyring));
@@ -239,6 +253,7 @@ void checkpoint_close(Checkpoint *checkpoint)
 
     if (!open)
         return;
+    scope_close(open->pins);
     if (open->pin.scratch_dir) {
         ctx_init(&ctx);
         if (files_remove_tree(&ctx, open->storage->raw_files, open->pin.scratch_dir) != OK)

@@ -5,6 +5,7 @@
 // Called when a file is opened or begun.
 #include "storage/parquet/nested.h"
 #include "storage/parquet/parquet_int.h"
+#include "types/contrib/embedding.h"
 #include "types/ops.h"
 #include "types/xml/xml.h"
 
@@ -396,6 +397,7 @@ static bool typmod_holds(SqlType type)
     case OID_TIMESTAMPTZ: return type.typmod >= 0 && type.typmod <= 6;
     case OID_BIT:
     case OID_VECTOR:
+    case OID_HALFVEC:
     case OID_VARBIT: return type.typmod > 0;
     default: return type.oid == OID_INTERVAL;
     }

@@ -9,6 +9,7 @@
 #include "os/clock.h"
 #include "os/file_wait.h"
 #include "os/host.h"
+#include "storage/ann/ann_int.h"
 
 #define OPENER_POLL_NS        INT64_C(1000000)
 /* Interpolation leaves a random key within so many rows of its place. */
@@ -72,6 +73,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     file->news = scope_new_array(scope, GroupNews, spec->groups_count);
     file->dense = scope_new_array(scope, DenseKeys, spec->groups_count);
     mutex_init(&file->opening);
+    mutex_init(&file->ann_mutex);
     return file;
 }
 
@@ -103,10 +105,12 @@ void ros_file_unref(RosFile *file)
     for (uint32_t i = 0; i < file->groups_count; i++)
         column_cache_forget(file->store->cache, file->news[i].slots,
                             ARRAY_COUNT(file->news[i].slots));
+    ann_files_close(file);
     file_close(file->file);
     if (atomic_load(&file->obsolete))
         remove_file(file);
     mutex_free(&file->opening);
+    mutex_free(&file->ann_mutex);
     scope_close(file->scope);
 }
 

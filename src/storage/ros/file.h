@@ -69,6 +69,8 @@ typedef struct RosFile {
     File *file;
     _Atomic uint64_t blooms_asked;  /* for a row group each */
     _Atomic uint64_t blooms_denied; /* that the value is there */
+    Mutex ann_mutex;
+    struct AnnFile *ann_files; /* its vector indexes (ann/ann_int.h) */
 } RosFile;
 
 /* What a file is made from; all of it is copied. */

@@ -12,6 +12,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/ident.h"
 #include "sql/stored/trace.h"
+#include "types/contrib/embedding.h"
 
 /* In comparisons of integers. */
 #define PREDICT_COST 10000
@@ -241,7 +242,8 @@ static Status coerce_packed(Binder *b, Oid element, Expr **arg)
         given->type.oid == OID_UNKNOWN && given->kind == EXPR_CONST && !given->constant.is_null;
     Str text = is_literal ? str_trim(datum_str(&given->constant)) : STR("");
 
-    if (text.len && text.ptr[0] == '[' && text.ptr[text.len - 1] == ']')
+    if (given->type.oid == OID_HALFVEC ||
+        (text.len && text.ptr[0] == '[' && text.ptr[text.len - 1] == ']'))
         TRY(coerce(b, OID_VECTOR, arg));
     if ((*arg)->type.oid == OID_VECTOR && element == OID_FLOAT4)
         return OK;
@@ -267,7 +269,7 @@ static Status assign_inputs(Site *s)
             return wrong_arguments(s);
         Oid given = s->args[next]->type.oid;
         bool is_packed =
-            given == OID_VECTOR || type_info(given)->element ||
+            type_is_embedding(given) || type_info(given)->element ||
             (given == OID_UNKNOWN && one_each && (width > 1 || (is_open && element != OID_TEXT)));
         /* An input of no fixed width takes the arguments that the later inputs do not need. */
         int64_t count = is_packed ? 1

@@ -4,6 +4,8 @@
 // a fragment each, and stay on the coordinator. See distribute.h.
 #include "sql/optimise/distribute/distribute.h"
 
+#include "sql/plan/nearest.h"
+
 #define TOP_ROWS_MAX 1e6
 
 static void check_expr(void *arg, Expr **expr)
@@ -97,8 +99,9 @@ Spread distribute_scan(Optimiser *o, Plan *scan)
 {
     const ScanPlan *plan = &scan->scan;
 
-    if (!relation_is_sharded(plan->table->relation_id) || plan->is_ordered || plan->terms ||
-        plan->guard || needs_time_zone(plan) || plan->method > SCAN_INDEX ||
+    if (!relation_is_sharded(plan->table->relation_id) || plan->is_ordered ||
+        (plan->terms && !scan_nearest(plan)) || plan->guard || needs_time_zone(plan) ||
+        plan->method > SCAN_INDEX ||
         (plan->method == SCAN_INDEX && !table_index_is_local(plan->table, plan->index)) ||
         !distribute_can_ship(scan))
         return (Spread){0};
@@ -131,6 +134,8 @@ static void lift_filters(Optimiser *o, Plan **slot)
         kept++;
     if (kept == filters->count)
         return;
+    if (scan_nearest(&(*slot)->scan)) /* its candidates might all fail above it */
+        (*slot)->scan.terms = NULL;
     *slot = plan_over(o->scope, PLAN_FILTER, *slot);
     for (uint32_t i = kept; i < filters->count; i++)
         array_push(o->scope, &(*slot)->filter.conditions, filters->data[i]);

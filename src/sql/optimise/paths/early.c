@@ -242,10 +242,9 @@ static bool is_plain_count(const Expr *count)
     return count->type.oid == OID_INT8 && !expr_has_subquery(count) && !expr_is_volatile(count);
 }
 
-/* LIMIT + OFFSET, without overflow. Negative values are left for the LIMIT itself to refuse. */
-static Expr *rows_needed(Optimiser *o, const Plan *limit)
+Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset)
 {
-    Expr *parts[2] = {limit->limit.limit, limit->limit.offset};
+    Expr *parts[2] = {limit, offset};
 
     if (!is_plain_count(parts[0]) || (parts[1] && !is_plain_count(parts[1])))
         return NULL;
@@ -330,7 +329,7 @@ void early_limit(Optimiser *o, Plan *limit)
         return;
     Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
                  .needs_ties = limit->limit.with_ties,
-                 .limit = rows_needed(o, limit)};
+                 .limit = early_rows_needed(o, limit->limit.limit, limit->limit.offset)};
     limit->cost = improve_below(o, &limit->children[0], goal);
 }
 

@@ -54,6 +54,9 @@ ExprList ordered_fixed_exprs(Optimiser *o, const Plan *scan);
 
 /* early.c. Chooses the input of a LIMIT, and estimates it. */
 void early_limit(Optimiser *o, Plan *limit);
+/* LIMIT + OFFSET, without overflow; NULL if they cannot be evaluated twice. Negative values are
+   left for the LIMIT itself to refuse. */
+Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset);
 /* Reduces the input of min and max to rows from the ends of indexes. */
 void early_min_max(Optimiser *o, Plan *aggregate);
 /* LIMIT 1 over the plan. */

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Follows the first key of each top-N sort down to a scan whose table has a vector index for it.
+// The sort stays, so the plan is right whether or not the executor finds graphs. A scan that
+// another index makes selective is left exact. See sql/plan/nearest.h.
+#include "sql/optimise/paths/nearest.h"
+
+#include "sql/optimise/index_match.h"
+#include "sql/optimise/paths/early.h"
+#include "sql/plan/nearest.h"
+
+#define IVFFLAT_LISTS_DEFAULT 100
+#define COST_SEARCH           300.0
+/* So few rows are cheaper to find through the indexes of the filters. */
+#define SELECTIVE_ROWS        2000.0
+/* A cut does not pay if fewer of the scan's rows get through the joins above it. */
+#define JOINED_SHARE_MIN      0.01
+#define CANDIDATES_PER_ROW    4.0
+
+typedef struct Wanted {
+    Expr *key; /* over the columns of the plan at hand */
+    Expr *count;
+    double rows;
+    double input_rows; /* of the sort */
+} Wanted;
+
+static bool has_vector_index(const Plan *plan)
+{
+    if (plan == NULL)
+        return false;
+    for (uint32_t i = 0; plan->kind == PLAN_SCAN && i < plan->scan.table->indexes_count; i++) {
+        if (index_methods[plan->scan.table->indexes[i]->method].nearest)
+            return true;
+    }
+    return has_vector_index(plan->children[0]) || has_vector_index(plan->children[1]);
+}
+
+static Wanted wanted_below(Optimiser *o, Wanted wanted, const Plan *plan, int child)
+{
+    U64Map *map = u64map_new(o->scope);
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        u64map_put(map, plan->columns[i].id,
+                   plan->kind == PLAN_PROJECT
+                       ? plan->project.exprs.data[i]
+                       : plan_column_expr(o->scope, &plan->children[child]->columns[i]));
+    wanted.key = expr_substitute(o, wanted.key, map);
+    return wanted;
+}
+
+/* The costs above a changed node fall with its own. */
+static void pass_saving(Plan *plan, double saved)
+{
+    plan->cost = MAX(plan->cost - saved, COST_SEARCH);
+}
+
+// --- scans --------------------------------------------------------------------------------------
+
+/* The other side of the index's distance, if that is the key; else NULL. */
+static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, const Expr *key)
+{
+    const OpClass *opclass = index_opclass(index, 0);
+    const OperatorInfo *op = key->kind == EXPR_FUNC ? key->func.op : NULL;
+
+    if (!op || op->oid >= OID_USER_MIN || op->left != opclass->type ||
+        !opclass_searches(opclass, op->name) || op->result != OID_FLOAT8)
+        return NULL;
+    const Expr *indexed = index_column_expr(o, scan, index, 0);
+    IdSet own = idset_of_plan(o->scope, scan);
+    for (int side = 0; indexed && side < 2; side++) {
+        Expr *operand = key->args[!side];
+        if (index_exprs_match(key->args[side], indexed) && !expr_uses(o, operand, &own) &&
+            !expr_is_volatile(operand))
+            return operand;
+    }
+    return NULL;
+}
+
+static bool scan_may_search(const Optimiser *o, const Plan *plan)
+{
+    const ScanPlan *scan = &plan->scan;
+
+    if (scan->terms || scan->is_ordered || scan->descending || plan_is_volatile(plan))
+        return false;
+    if (scan->method == SCAN_FULL)
+        return !scan->branches.count || plan->rows_estimate > SELECTIVE_ROWS || paths_are_forced(o);
+    return scan->method == SCAN_KEY_RANGE && !scan->unique_match && !scan->bounds.is_point &&
+           !scan->branches.count;
+}
+
+static bool use_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
+{
+    ScanPlan *scan = &plan->scan;
+    AnnSpec spec;
+
+    if (!vector_index_spec(o->scope, scan->table, index, &spec))
+        return false;
+    ExprList predicate = index->predicate_sql.len ? index_predicate(o, plan, index) : (ExprList){0};
+    Expr *operand = match_operand(o, plan, index, wanted.key);
+    if (!operand || !conjuncts_imply(&scan->filters, &predicate))
+        return false;
+    TermPlan *terms = scope_new(o->scope, TermPlan);
+    *terms = (TermPlan){.index = index,
+                        .op = wanted.key->func.op->name,
+                        .operand = expr_copy(o->scope, operand),
+                        .nearest = scope_new(o->scope, NearestPlan)};
+    *terms->nearest = (NearestPlan){.spec = spec,
+                                    .is_forced = paths_are_forced(o),
+                                    .count = expr_copy(o->scope, wanted.count),
+                                    .distance = expr_copy(o->scope, wanted.key)};
+    if (expr_has_subquery(operand)) /* the sort's key shows its plan */
+        terms->nearest->distance = NULL;
+    if (index->method == METHOD_IVFFLAT)
+        terms->nearest->lists = vector_index_option(index->options, "lists", IVFFLAT_LISTS_DEFAULT);
+    scan->terms = terms;
+    scan->branches = (ScanBranches){0};
+    return true;
+}
+
+/* Through nodes that drop no row. Returns whether some scan now searches; adds to *saved. */
+static bool search_below(Optimiser *o, Plan *plan, Wanted wanted, double *saved)
+{
+    bool is_union = plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL, found = false;
+    double below = 0;
+
+    if (plan->kind == PLAN_SCAN && scan_may_search(o, plan)) {
+        for (uint32_t i = 0; !found && i < plan->scan.table->indexes_count; i++)
+            found = use_index(o, plan, plan->scan.table->indexes[i], wanted);
+        below = found ? MAX(plan->cost - COST_SEARCH, 0) : 0;
+    } else if (is_union || (plan->kind == PLAN_PROJECT && !plan_is_volatile(plan))) {
+        for (int i = 0; i <= is_union; i++)
+            found |= search_below(o, plan->children[i], wanted_below(o, wanted, plan, i), &below);
+        below = found && !is_union ? plan->cost - plan->children[0]->cost + below : below;
+    }
+    if (found) {
+        pass_saving(plan, below);
+        plan->rows_estimate = MIN(plan->rows_estimate, wanted.rows * CANDIDATES_PER_ROW);
+    }
+    *saved += below;
+    return found;
+}
+
+// --- below joins and filters --------------------------------------------------------------------
+
+/* Whether each output row has one row of that child, whatever other rows the child has. */
+static bool may_cut(const Plan *plan, int child)
+{
+    if (plan->kind == PLAN_FILTER || plan->kind == PLAN_PROJECT)
+        return child == 0;
+    if (plan->kind != PLAN_JOIN || plan->join.type == JOIN_FULL || plan->join.type == JOIN_RIGHT)
+        return false;
+    return child == 0 || (plan->join.type == JOIN_INNER && !plan->join.dependent &&
+                          plan->join.method != JOIN_INDEX);
+}
+
+static bool cut_below(Optimiser *o, Plan *plan, Wanted wanted)
+{
+    IdSet own = idset_of_plan(o->scope, plan);
+    double saved = 0;
+
+    if (plan->kind == PLAN_PROJECT) {
+        wanted = wanted_below(o, wanted, plan, 0);
+        own = idset_of_plan(o->scope, plan->children[0]);
+    }
+    for (int i = 0; i < 2 && may_cut(plan, i); i++) {
+        Plan *child = plan->children[i];
+        IdSet others =
+            plan->children[!i] ? idset_of_plan(o->scope, plan->children[!i]) : (IdSet){0};
+        IdSet given = idset_of_plan(o->scope, child), used = idset_of_expr(o->scope, wanted.key);
+        idset_union(o->scope, &others, &own);
+        idset_subtract(&others, &given);
+        if (idset_overlaps(&used, &others))
+            continue;
+        bool pays = wanted.input_rows >= child->rows_estimate * JOINED_SHARE_MIN;
+        if ((pays || paths_are_forced(o)) && search_below(o, child, wanted, &saved)) {
+            Plan *cut = plan->children[i] = plan_over(o->scope, PLAN_SORT, child);
+            cut->sort.keys = scope_new(o->scope, SortKey);
+            cut->sort.keys->expr = expr_copy(o->scope, wanted.key);
+            cut->sort.keys_count = 1;
+            cut->sort.limit = wanted.count;
+            return true;
+        }
+        if (cut_below(o, child, wanted))
+            return true;
+    }
+    return false;
+}
+
+static void choose_for_sort(Optimiser *o, Plan *sort)
+{
+    Plan *input = sort->children[0];
+    Wanted wanted = {.key = sort->sort.keys[0].expr,
+                     .count = early_rows_needed(o, sort->sort.limit, sort->sort.offset),
+                     .rows = wanted_rows(sort->sort.limit, sort->sort.offset),
+                     .input_rows = input->rows_estimate};
+    double saved = 0;
+
+    if (!wanted.count || sort->sort.keys[0].descending || sort->sort.keys[0].nulls_first)
+        return;
+    if (search_below(o, input, wanted, &saved)) {
+        sort->cost = input->cost + input->rows_estimate * COST_TOP_ROW;
+    } else if (!plan_is_volatile(sort)) {
+        wanted.count = nearest_open_limit(o->scope);
+        cut_below(o, input, wanted);
+    }
+}
+
+/* Returns the cost saved. */
+static double choose_each(Optimiser *o, Plan *plan)
+{
+    double before = plan->cost, saved = 0;
+
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        saved += choose_each(o, plan->children[i]);
+    if (saved > 0 && plan->kind == PLAN_PROJECT) /* its own cost was that of all rows */
+        plan->cost = plan->children[0]->cost + plan->rows_estimate * COST_OUTPUT_ROW;
+    else if (saved > 0)
+        pass_saving(plan, saved);
+    if (plan->kind == PLAN_SORT && plan->sort.limit && plan->sort.keys_count)
+        choose_for_sort(o, plan);
+    return before - plan->cost;
+}
+
+void nearest_choose(Optimiser *o, Plan *plan)
+{
+    if (!paths_are_off(o) && !o->env->planner.as_written && has_vector_index(plan))
+        choose_each(o, plan);
+}

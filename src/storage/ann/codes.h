@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Codes: vectors as a graph stores and compares them. Long vectors are quantized to one byte an
+// element, so their distances are estimates, and the executor ranks candidates by the true ones.
+// Any thread.
+#ifndef DBASPOT_STORAGE_ANN_CODES_H
+#define DBASPOT_STORAGE_ANN_CODES_H
+
+#include "base/base.h"
+#include "storage/ann/hnsw.h"
+
+typedef struct Quantizer {
+    uint32_t metric, dimensions;
+    bool has_bytes;      /* instead of floats */
+    const float *centre; /* subtracted from each vector, so that the bytes cover what differs */
+    size_t code_bytes;   /* a multiple of 8 */
+    HnswDistance distance;
+} Quantizer;
+
+/* Without its centre. */
+Quantizer quantizer_make(uint32_t metric, uint32_t dimensions);
+/* For cosine distance, scales the vector to length 1. False if it has no distances. */
+bool quantizer_prepare(const Quantizer *self, float *vector);
+/* From `count` prepared vectors, one after the other. `scratch` has room for `count` floats. */
+void quantizer_find_centre(const Quantizer *self, const float *sample, uint32_t count,
+                           float *scratch, float *out);
+/* Overwrites the prepared vector. */
+void quantizer_encode(const Quantizer *self, float *vector, void *out);
+
+#endif

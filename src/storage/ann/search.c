@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A search takes each segment by itself. Its newer versions hide rows of its file, and are all
+// candidates. The file's graph is searched with growing breadth until enough of its rows pass the
+// filter; when a scan would be cheaper, the segment is left to one (ANN-2). See ann.h.
+#include "storage/ann/ann_int.h"
+
+#include "storage/storage_core.h"
+#include "storage/table/table_int.h"
+#include "types/contrib/embedding.h"
+
+#define STEP_ROWS       256u
+#define BREADTH_MAX     8192
+/* In units of about ten nanoseconds. */
+#define COST_OF_BREADTH 300
+#define COST_OF_FILTER  2
+#define COST_OF_VECTOR  15
+/* In rows of a scan. */
+#define WORK_OF_BREADTH 50
+#define WORK_OF_NEWER   10
+
+typedef struct Search {
+    Ctx *ctx;
+    Scope *scope, *scratch;
+    const Snapshot *snapshot;
+    const AnnQuery *query;
+    AnnResult *result;
+    AnnDemand demand;
+    uint32_t wanted; /* of each file: more than query->count, since codes only estimate distances */
+    /* The segment at hand, within the range. */
+    KeyRange range;
+    RosFile *file;
+    AnnGraph *graph;
+    uint32_t first_row, end_row;
+    uint64_t *hidden; /* by row; NULL: none is */
+    uint32_t hidden_count;
+} Search;
+
+static Status add_key(Search *s, Str key)
+{
+    array_push(s->scope, &s->result->keys, str_copy(s->scope, key));
+    return scope_charge(s->ctx, s->scope, 2 * sizeof key + key.len);
+}
+
+static void add_range(Search *s, KeyRange range, uint64_t rows)
+{
+    array_push(s->scope, &s->result->ranges, range);
+    s->result->ranges_rows += rows;
+}
+
+// --- newer rows ---------------------------------------------------------------------------------
+
+static Status hide_row(Search *s, Str key)
+{
+    uint32_t row;
+    bool is_in_file;
+    Status st = ros_file_find(s->ctx, s->file, key, &row, &is_in_file);
+
+    if (st != OK || !is_in_file)
+        return st;
+    if (!s->hidden)
+        s->hidden = scope_new_array(s->scratch, uint64_t, bitmap_words(s->file->rows_count));
+    bitmap_set(s->hidden, row);
+    s->hidden_count++;
+    return OK;
+}
+
+/* *is_few is false, and not all are added, if they outnumber the file's rows. */
+static Status add_newer(Search *s, Timestamp floor, bool *is_few)
+{
+    Status st = OK;
+    TableMergeSpec spec = {
+        .relation = s->query->relation, .range = s->range, .floor = floor, .tombstones = true};
+    Str keys[STEP_ROWS], rows[STEP_ROWS];
+    uint64_t total = 0;
+    TableMerge *merge;
+
+    *is_few = true;
+    TRY(table_merge_open(s->ctx, s->scratch, s->snapshot, &spec, &merge));
+    for (uint32_t count = 1; count && *is_few;) {
+        TRY(ctx_check_cancel(s->ctx));
+        TRY(table_merge_next(s->ctx, merge, keys, rows, STEP_ROWS, &count));
+        for (uint32_t i = 0; i < count; i++) {
+            TRY(hide_row(s, keys[i]));
+            if (rows[i].ptr)
+                TRY(add_key(s, keys[i]));
+        }
+        total += count;
+        *is_few = total <= s->file->rows_count;
+        if (s->query->on_loop && total > BREADTH_MAX)
+            return STATUS_TO_POOL;
+    }
+    s->demand.newer_rows += total;
+    s->result->work += total * WORK_OF_NEWER;
+done:
+    return st;
+}
+
+// --- the graph ----------------------------------------------------------------------------------
+
+static bool is_visible(const Search *s, uint32_t row)
+{
+    return row >= s->first_row && row < s->end_row && !(s->hidden && bitmap_get(s->hidden, row));
+}
+
+static Status read_key(Search *s, uint32_t row, Str *out)
+{
+    uint32_t group = ros_file_group(s->file, row);
+    const Chunk *keys;
+    Status st = ros_file_pin(s->ctx, s->file, group, ROS_KEY_COLUMN, &keys);
+
+    if (st != OK)
+        return st;
+    *out = str_copy(s->scratch, chunk_string(keys, row - s->file->groups[group].first_row));
+    column_cache_unpin(keys);
+    return OK;
+}
+
+/* Adds the first s->wanted of the rows that are visible and pass the filter. */
+static Status add_passing(Search *s, const uint32_t *rows, uint32_t rows_count, uint32_t *passed)
+{
+    Status st = OK;
+    Str keys[ANN_FILTER_KEYS];
+
+    *passed = 0;
+    for (uint32_t at = 0; at < rows_count && *passed < s->wanted;) {
+        uint32_t count = 0, room = s->query->filter ? ANN_FILTER_KEYS : s->wanted - *passed;
+        for (; at < rows_count && count < MIN(room, ANN_FILTER_KEYS); at++) {
+            if (is_visible(s, rows[at]))
+                TRY(read_key(s, rows[at], &keys[count++]));
+        }
+        if (s->query->filter && count)
+            TRY(s->query->filter(s->query->arg, keys, &count));
+        for (uint32_t i = 0; i < count && *passed < s->wanted; i++, ++*passed)
+            TRY(add_key(s, keys[i]));
+    }
+done:
+    return st;
+}
+
+/* `share` of the file's rows are expected to pass. */
+static bool graph_pays(const Search *s, double breadth, double share)
+{
+    double scan_cost = (double)(s->end_row - s->first_row) * COST_OF_FILTER +
+                       s->file->rows_count * share * COST_OF_VECTOR;
+
+    return breadth <= MIN(BREADTH_MAX, s->graph->members_count) &&
+           (s->query->is_forced || breadth * COST_OF_BREADTH < scan_cost);
+}
+
+static Status search_graph(Search *s, bool *is_enough)
+{
+    Status st = OK;
+    const Quantizer *quantizer = &s->graph->quantizer;
+    float *vector = scope_new_array(s->scratch, float, quantizer->dimensions);
+    void *code = scope_alloc(s->scratch, quantizer->code_bytes);
+    uint32_t visible = s->end_row - s->first_row - s->hidden_count, before = s->result->keys.count;
+    double share = (double)MAX(visible, 1) / s->file->rows_count;
+    double breadth = MAX(s->query->breadth, s->wanted) / share;
+
+    *is_enough = false;
+    embedding_widen(OID_VECTOR, s->query->vector, vector);
+    if (!quantizer_prepare(quantizer, vector))
+        return OK;
+    quantizer_encode(quantizer, vector, code);
+    while (!*is_enough && graph_pays(s, breadth, share)) {
+        uint32_t count = (uint32_t)breadth, passed;
+        uint32_t *rows = scope_new_array(s->scratch, uint32_t, count);
+        s->result->keys.count = before;
+        s->result->work += (uint64_t)count * WORK_OF_BREADTH;
+        if (s->query->on_loop && count > BREADTH_MAX / 8)
+            return STATUS_TO_POOL;
+        TRY(ctx_check_cancel(s->ctx));
+        TRY(ann_graph_search(s->ctx, s->graph, code, &count, rows));
+        TRY(add_passing(s, rows, count, &passed));
+        *is_enough = passed == s->wanted;
+        share = (passed + 0.5) / breadth;
+        breadth = MAX(2 * breadth, 1.5 * s->wanted / share);
+    }
+done:
+    return st;
+}
+
+// --- segments -----------------------------------------------------------------------------------
+
+static Status open_graph(Search *s)
+{
+    Status st = OK;
+    const AnnQuery *query = s->query;
+    Storage *storage = s->snapshot->view->storage;
+    bool is_exact;
+
+    for (int attempt = 0; attempt < 2 && !s->graph; attempt++) {
+        if (attempt && query->is_forced && !storage->options.read_only)
+            TRY(ann_file_build(s->ctx, &(AnnBuild){s->file, query->spec, storage_pool(storage), 1,
+                                                   .yields = false}));
+        TRY(ann_file_open(s->ctx, s->scratch, s->file, &query->spec, !query->on_loop, &s->graph));
+    }
+    s->demand.lacks_graph |= !s->graph && !atomic_load(&s->file->obsolete) &&
+                             ann_file_is_possible(s->file, &query->spec);
+    s->first_row = 0;
+    s->end_row = s->file->rows_count;
+    if (s->range.low.len)
+        TRY(ros_file_find(s->ctx, s->file, s->range.low, &s->first_row, &is_exact));
+    if (s->range.has_high)
+        TRY(ros_file_find(s->ctx, s->file, s->range.high, &s->end_row, &is_exact));
+done:
+    return st;
+}
+
+static Status search_segment(Search *s, const Segment *segment)
+{
+    Status st = OK;
+    uint32_t before = s->result->keys.count;
+    bool is_served = false;
+
+    scope_reset(s->scratch);
+    s->file = segment_file(segment, s->snapshot->read_ts);
+    s->graph = NULL;
+    s->hidden = NULL;
+    s->hidden_count = s->first_row = s->end_row = 0;
+    if (s->file) {
+        s->demand.file_rows += s->file->rows_count;
+        TRY(open_graph(s));
+    }
+    if (s->graph)
+        TRY(add_newer(s, segment->through, &is_served));
+    if (is_served)
+        TRY(search_graph(s, &is_served));
+    if (!is_served) { /* ANN-2 */
+        s->result->keys.count = before;
+        add_range(s, s->range, s->end_row - s->first_row);
+    }
+done:
+    return st;
+}
+
+/* False if they have no key in common. */
+static bool clip(const RosTable *table, uint32_t segment, KeyRange range, KeyRange *out)
+{
+    *out = (KeyRange){.low = table->segments[segment].low};
+    out->has_high = ros_table_high(table, segment, &out->high);
+    if (str_compare(range.low, out->low) > 0)
+        out->low = range.low;
+    if (range.has_high && (!out->has_high || str_compare(range.high, out->high) < 0)) {
+        out->high = range.high;
+        out->has_high = true;
+    }
+    return !out->has_high || str_compare(out->low, out->high) < 0;
+}
+
+Status ann_search(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const AnnQuery *query,
+                  KeyRange range, AnnResult *out)
+{
+    Status st = OK;
+    Storage *storage = snapshot->view->storage;
+    const RosTable *table = snapshot_table(snapshot, query->relation);
+    Search s = {.ctx = ctx,
+                .scope = scope,
+                .scratch = scope_open(scope, "vector search"),
+                .snapshot = snapshot_overlaid(scope, snapshot, query->relation),
+                .query = query,
+                .result = out,
+                .wanted = MAX(2 * MIN(query->count, BREADTH_MAX), (query->breadth + 1) / 2)};
+
+    ASSERT(embedding_dimensions(query->vector) == query->spec.dimensions);
+    if (snapshot->observer) /* any new row might be nearer */
+        snapshot->observer->note(snapshot->observer, query->relation, &range, NULL);
+    for (uint32_t i = 0; table && i < table->segments_count; i++) {
+        if (clip(table, i, range, &s.range))
+            TRY(search_segment(&s, &table->segments[i]));
+    }
+    if (s.demand.file_rows == 0) {
+        uint64_t rows, bytes;
+        storage_relation_size(storage, query->relation, &rows, &bytes);
+        s.demand.newer_rows = rows - MIN(rows, table ? table->rows_count : 0);
+        out->ranges_rows += s.demand.newer_rows;
+    }
+    if (!table)
+        add_range(&s, range, 0);
+    ann_indexer_note(storage->indexer, query->relation, &query->spec, s.demand);
+done:
+    scope_close(s.scratch);
+    return st;
+}

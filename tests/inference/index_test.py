@@ -1,0 +1,202 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The graphs of vector indexes: when they are built and removed, and that they reach copies of the database.
+
+    build/venv/bin/python tests/inference/index_test.py DBASPOT [TEST...]
+"""
+
+import random
+import shutil
+import struct
+import time
+
+from vectors import Points, copy, exact, plan, rows_fetched
+
+from answers import equal, fails  # isort: skip
+from fixture import Cluster, case, kill, sql
+from label_test import tool
+from wire import Client, expect, main, wait_for
+
+ROWS = 3000
+TABLE = "CREATE EXTENSION vector; CREATE TABLE t (id int PRIMARY KEY, v vector(4)) WITH (tier = columns{})"
+INDEX = "CREATE INDEX near ON t USING hnsw (v vector_l2_ops)"
+SEARCH = "SELECT id FROM t ORDER BY v <-> '[1,0,1,0]' LIMIT 5"
+SECRET = (1234.5, 2345.5, 3456.5, 4567.5)
+
+
+def load(client, options="", rows=ROWS):
+    point = Points(random.Random(1), 4)
+    client.rows(TABLE.format(options))
+    copy(client, "t", [(i, point()) for i in range(rows)] + [(-1, list(SECRET))])
+
+
+def graphs(site, name):
+    return sorted(site.data(name).glob("ros/*.hnsw"))
+
+
+def uses_graph(client):
+    equal(client.rows(SEARCH), exact(client, SEARCH))
+    return rows_fetched(client, SEARCH) < ROWS / 10
+
+
+def has_secret(folder):
+    return any(struct.pack("<4f", *SECRET) in path.read_bytes() for path in folder.rglob("*") if path.is_file())
+
+
+@case
+def test_graphs_follow_their_index(site):
+    server = site.start("a")
+    with Client(server) as c:
+        load(c)
+        c.rows(INDEX)
+        expect("Index Scan using near on t" in plan(c, SEARCH) and "Order By: (v <->" in plan(c, SEARCH), plan(c, SEARCH))
+        for other in ("v <=> '[1,0,1,0]' LIMIT 5", "v <-> '[1,0,1,0]' DESC LIMIT 5", "v <-> '[1,0,1,0]'", "v <-> v LIMIT 5"):
+            expect("near" not in plan(c, f"SELECT id FROM t ORDER BY {other}"), other)
+        expect(uses_graph(c), "no graph after CREATE INDEX")
+        c.rows("SET enable_indexscan = off")
+        expect(not uses_graph(c), "enable_indexscan has no effect")
+        c.rows("RESET ALL")
+        c.rows("BEGIN; DROP INDEX near; ROLLBACK")
+        wait_for(lambda: uses_graph(c), "a graph after the rollback")
+        first = graphs(site, "a")
+        c.rows("CREATE INDEX lists ON t USING ivfflat (v) WITH (lists = 10); DROP INDEX near")
+        equal(graphs(site, "a"), first)
+        expect(uses_graph(c), "ivfflat has no graph")
+        c.rows("SET ivfflat.probes = 10")
+        expect(not uses_graph(c), "probing all lists is not exact")
+        c.rows("DROP INDEX lists")
+        equal(graphs(site, "a"), [])
+
+
+@case
+def test_searches_bring_newer_rows_into_graphs(site):
+    with Client(site.start("a", "--row-group-rows", "60000")) as c:
+        c.rows(TABLE.format("") + "; " + INDEX)
+        c.rows("INSERT INTO t SELECT i, ARRAY[sin(i), cos(i * 3), sin(i * 7), 0] FROM generate_series(1, 9000) i")
+        wait_for(lambda: uses_graph(c), "the background build")
+
+
+@case
+def test_graphs_survive_crashes_and_damage(site):
+    server = site.start("a")
+    with Client(server) as c:
+        load(c)
+        c.rows(INDEX)
+    (graph,) = graphs(site, "a")
+    kill(server)
+    orphans = [graph.with_suffix(".hnsw.new"), graph.with_name("f" + graph.name[1:])]
+    for orphan in orphans:
+        shutil.copy(graph, orphan)
+    server = site.start("a")
+    expect(not any(orphan.exists() for orphan in orphans), "files without an owner stayed")
+    with Client(server) as c:
+        expect(rows_fetched(c, SEARCH) < ROWS / 10, "the first search after a restart was exact")
+    server.stop()
+    good = graph.read_bytes()
+    for damaged in (good[:20], good[:-100], good[:-9] + b"\xff" * 9):
+        graph.write_bytes(damaged)
+        server = site.start("a")
+        with Client(server) as c:
+            wait_for(lambda c=c: uses_graph(c), "a new graph")
+        server.stop()
+        equal(graph.read_bytes(), good)
+
+
+@case
+def test_erasure_reaches_graphs(site):
+    with Client(site.start("a")) as c:
+        load(c)
+        c.rows(INDEX)
+        expect(struct.pack("<4f", *SECRET) in graphs(site, "a")[0].read_bytes(), "the graph lacks the vector")
+        c.rows("DELETE FROM t WHERE id = -1")
+        c.rows("VACUUM (ERASE)")
+        expect(not has_secret(site.data("a") / "ros"), "the vector is still on disk")
+        wait_for(lambda: uses_graph(c), "a graph of the new file")
+
+
+@case
+def test_encrypted_graphs_reach_backups_and_dumps(site):
+    site.encrypt()
+    server = site.start("a")
+    with Client(server) as c:
+        load(c)
+        c.rows(INDEX + " WITH (m = 12)")
+    expect(graphs(site, "a") and not has_secret(site.data("a")), "a vector is readable")
+    site.backup(server)
+    site.restore("b")
+    equal([path.name for path in graphs(site, "b")], [path.name for path in graphs(site, "a")])
+    with Client(site.start("b")) as c:
+        expect(rows_fetched(c, SEARCH) < ROWS / 10, "the restored graph is not used")
+    target = site.start("c")
+    tool("psql", target, "-v", "ON_ERROR_STOP=1", script=tool("pg_dump", server).stdout)
+    definition = "SELECT pg_get_indexdef('near'::regclass)"
+    equal(sql(target, definition), sql(server, definition))
+    with Client(target) as c:
+        expect(uses_graph(c), "no graph after the dump was restored")
+
+
+@case
+def test_graphs_are_kept_in_an_object_store(site):
+    store = ("--object-store", site.root / "store")
+    server = site.start("a", *store)
+    with Client(server) as c:
+        load(c)
+        c.rows(INDEX)
+        c.rows("CHECKPOINT")
+    server.stop()
+    with Client(site.start("other disk", *store)) as c:
+        expect(rows_fetched(c, SEARCH) < ROWS / 10, "the store has no graph")
+        c.rows("DROP INDEX near")
+        c.rows(INDEX)
+        expect(uses_graph(c), "no graph after the index was made again")
+
+
+@case
+def test_a_build_can_be_cancelled(site):
+    with Client(site.start("a", "--row-group-rows", "60000")) as c:
+        c.rows(TABLE.format(""))
+        c.rows("INSERT INTO t SELECT i, ARRAY[sin(i), cos(i * 3), sin(i * 7), cos(i * 11)] FROM generate_series(1, 60000) i")
+        c.rows("VACUUM t")
+        started = time.monotonic()
+        fails(c, f"SET statement_timeout = 500; {INDEX} WITH (m = 100, ef_construction = 1000)", "57014")
+        expect(time.monotonic() - started < 5, "the build went on")
+        equal([path for path in site.data("a").glob("ros/*") if path.suffix != ".parquet"], [])
+
+
+@case
+def test_a_graph_beyond_the_cache_is_not_built(site):
+    with Client(site.start("a", "--cache-limit", "1MB")) as c:
+        load(c)
+        c.rows(INDEX + " WITH (m = 100, ef_construction = 200)")
+        expect(not graphs(site, "a") and not uses_graph(c), "the graph exceeds the cache")
+
+
+@case
+def test_a_search_conflicts_with_a_nearer_row(site):
+    server = site.start("a")
+    with Client(server) as one, Client(server) as other:
+        load(one)
+        one.rows(INDEX)
+        for c, key in ((one, 5000), (other, 6000)):
+            c.rows(f"BEGIN ISOLATION LEVEL SERIALIZABLE; {SEARCH}; INSERT INTO t VALUES ({key}, '[1,0,1,0]')")
+        one.rows("COMMIT")
+        fails(other, "COMMIT", "40001")
+
+
+def test_shards_build_their_graphs(program):
+    with Cluster(program) as cluster:
+        leader = cluster.leader()
+        with leader.connect() as c:
+            load(c, ", shards = 2", 2 * ROWS)
+            c.rows(INDEX)
+            c.rows("VACUUM t")
+            wait_for(lambda: uses_graph(c), "the shards' graphs")
+            wanted = c.rows(SEARCH)
+        leader.kill()
+        with cluster.leader().connect() as c:
+            equal(c.rows(SEARCH), wanted)
+            wait_for(lambda: uses_graph(c), "graphs after the failover")
+
+
+if __name__ == "__main__":
+    main()
