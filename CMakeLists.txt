@@ -4,7 +4,7 @@
 #   src/<room>/x.c          part of the library
 #   src/<room>/x_test.c     a cmocka executable and a ctest entry "<room>/x"
 #   src/<room>/x_fuzz.c     a libFuzzer target (preset fuzz)
-#   src/<room>/x.cc         C++17, for the shims that RocksDB needs
+#   src/<room>/x.cc         C++17, for the shims that RocksDB and USearch need
 cmake_minimum_required(VERSION 3.25)
 file(STRINGS VERSION version)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS VERSION)
@@ -46,7 +46,7 @@ target_link_libraries(dbaspot_program_objects PUBLIC dbaspot_engine_deps dbaspot
 add_library(dbaspot_core STATIC
   $<TARGET_OBJECTS:dbaspot_engine_objects> $<TARGET_OBJECTS:dbaspot_program_objects>)
 target_include_directories(dbaspot_core PUBLIC src include)
-target_link_libraries(dbaspot_core PUBLIC dbaspot_shim dbaspot_engine_deps dbaspot_program_deps)
+target_link_libraries(dbaspot_core PUBLIC dbaspot_shim dbaspot_tokenizer dbaspot_engine_deps dbaspot_program_deps)
 set_target_properties(dbaspot_core PROPERTIES LINKER_LANGUAGE CXX)
 
 # --- the program ------------------------------------------------------------------------------------------
@@ -71,7 +71,7 @@ endif()
 
 # --- what an embedding program links ------------------------------------------------------------------------
 add_library(dbaspot_shared SHARED $<TARGET_OBJECTS:dbaspot_engine_objects>)
-target_link_libraries(dbaspot_shared PRIVATE dbaspot_engine_deps)
+target_link_libraries(dbaspot_shared PRIVATE dbaspot_tokenizer dbaspot_engine_deps)
 target_link_options(dbaspot_shared PRIVATE "LINKER:--version-script=${CMAKE_SOURCE_DIR}/cmake/libdbaspot.map")
 set_target_properties(dbaspot_shared PROPERTIES
   OUTPUT_NAME dbaspot VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE CXX

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The Rust static library with raft-rs and foca (src/cluster/shim). Only the program links it. It is always
-# optimized, so all presets share one cargo directory.
+# Two Rust static libraries: raft-rs and foca (src/cluster/shim), which only the program links, and the engine's
+# tokenizers (src/func/model/tokenizer). They are always optimized, so all presets share one cargo directory.
 
 find_program(CARGO_PROGRAM cargo HINTS "$ENV{HOME}/.cargo/bin")
 find_program(PROTOC_PROGRAM protoc)
@@ -32,3 +32,25 @@ add_custom_target(dbaspot_shim_build DEPENDS "${shim_library}")
 add_library(dbaspot_shim STATIC IMPORTED)
 set_target_properties(dbaspot_shim PROPERTIES IMPORTED_LOCATION "${shim_library}")
 add_dependencies(dbaspot_shim dbaspot_shim_build)
+
+set(tokenizer_dir "${CMAKE_SOURCE_DIR}/src/func/model/tokenizer")
+set(tokenizer_object "${CMAKE_BINARY_DIR}/dbaspot_tokenizer.o")
+set(TOKENIZER_LIBRARY "${CMAKE_BINARY_DIR}/libdbaspot_tokenizer.a")
+
+# Section groups are dissolved, or the linker would merge those that the other library has too.
+add_custom_command(OUTPUT "${TOKENIZER_LIBRARY}"
+  COMMAND "${CARGO_PROGRAM}" build --quiet --release --locked --target-dir "${DBASPOT_CARGO_DIR}/tokenizer"
+  COMMAND ${CMAKE_LINKER} -r --gc-sections --force-group-allocation --strip-debug
+          -u tokenizer_new -u tokenizer_encode -u tokenizer_free -o "${tokenizer_object}"
+          "${DBASPOT_CARGO_DIR}/tokenizer/release/libdbaspot_tokenizer.a"
+  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=tokenizer_*
+          --remove-section=.llvmbc --remove-section=.llvmcmd "${tokenizer_object}"
+  COMMAND ${CMAKE_COMMAND} -E rm -f "${TOKENIZER_LIBRARY}"
+  COMMAND ${CMAKE_AR} rcs "${TOKENIZER_LIBRARY}" "${tokenizer_object}"
+  DEPENDS "${tokenizer_dir}/lib.rs" "${tokenizer_dir}/Cargo.toml" "${tokenizer_dir}/Cargo.lock"
+  WORKING_DIRECTORY "${tokenizer_dir}" VERBATIM COMMENT "Building the tokenizers")
+add_custom_target(dbaspot_tokenizer_build DEPENDS "${TOKENIZER_LIBRARY}")
+
+add_library(dbaspot_tokenizer STATIC IMPORTED GLOBAL)
+set_target_properties(dbaspot_tokenizer PROPERTIES IMPORTED_LOCATION "${TOKENIZER_LIBRARY}")
+add_dependencies(dbaspot_tokenizer dbaspot_tokenizer_build)

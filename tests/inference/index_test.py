@@ -187,7 +187,7 @@ def test_shards_build_their_graphs(program):
     with Cluster(program) as cluster:
         leader = cluster.leader()
         with leader.connect() as c:
-            load(c, ", shards = 2", 2 * ROWS)
+            load(c, ", shards = 2", 18000)  # so many that a replica moves them into files at once
             c.rows(INDEX)
             c.rows("VACUUM t")
             wait_for(lambda: uses_graph(c), "the shards' graphs")

@@ -23,6 +23,7 @@ typedef struct Admin {
 int debug_main(int argc, char **argv);
 int import_main(int argc, char **argv);
 int migrate_main(int argc, char **argv);
+int model_main(int argc, char **argv);
 int security_main(int argc, char **argv);
 int top_main(int argc, char **argv);
 /* Replaces the process with dbaspot-NAME from PATH, where NAME is argv[0]. Returns 0 if there is

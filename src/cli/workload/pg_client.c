@@ -141,6 +141,14 @@ Status pg_client_run(Ctx *ctx, PgClient *client, const char *name, const char *c
                 PQexecPrepared(client->conn, name, values_count, values, NULL, NULL, 0));
 }
 
+Status pg_client_run_with_bytes(Ctx *ctx, PgClient *client, const char *sql, const char *text,
+                                Str bytes)
+{
+    return take(ctx, client,
+                PQexecParams(client->conn, sql, 2, NULL, (const char *[]){text, bytes.ptr},
+                             (int[]){0, (int)bytes.len}, (int[]){0, 1}, 0));
+}
+
 int pg_client_rows_count(const PgClient *client)
 {
     return PQntuples(client->result);

@@ -27,6 +27,9 @@ Status pg_client_prepare(Ctx *ctx, PgClient *client, const char *name, const cha
 /* Runs a prepared statement with values as text. */
 Status pg_client_run(Ctx *ctx, PgClient *client, const char *name, const char *const *values,
                      int values_count);
+/* Runs a statement whose $1 is the text, and $2 the bytea. */
+Status pg_client_run_with_bytes(Ctx *ctx, PgClient *client, const char *sql, const char *text,
+                                Str bytes);
 /* Of the last statement, until the next one. NULL is "". */
 int pg_client_rows_count(const PgClient *client);
 const char *pg_client_value(const PgClient *client, int row, int column);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the nearest-neighbour searches of sql/plan/nearest.h: scans through a vector index, and sorts
-// that repeat their input with more candidates. The calling thread builds the steps.
+// Runs the nearest-neighbour searches of sql/plan/nearest.h: scans through a vector index, and
+// sorts that repeat their input with more candidates. The calling thread builds the steps.
 #ifndef DBASPOT_EXEC_INDEX_NEAREST_H
 #define DBASPOT_EXEC_INDEX_NEAREST_H
 

@@ -35,7 +35,8 @@ const OnnxElementInfo *onnx_element(uint64_t element)
 
 enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
 
-enum { MODEL_GRAPH = 7, MODEL_FUNCTION = 25, FUNCTION_DOMAIN = 10 };
+enum { ENTRY_KEY = 1, ENTRY_VALUE = 2 };
+enum { MODEL_GRAPH = 7, MODEL_METADATA = 14, MODEL_FUNCTION = 25, FUNCTION_DOMAIN = 10 };
 enum { GRAPH_INITIALIZER = 5, GRAPH_INPUT = 11, GRAPH_OUTPUT = 12 };
 enum { NODE_OP_TYPE = 4, NODE_DOMAIN = 7 };
 enum { TENSOR_NAME = 8, TENSOR_EXTERNAL_DATA = 13, TENSOR_DATA_LOCATION = 14, SPARSE_DIMS = 3 };
@@ -373,6 +374,117 @@ static Status check_input(Reader *r, const OnnxPort *port, OnnxSignature *signat
     return OK;
 }
 
+// --- text models --------------------------------------------------------------------------------
+
+static size_t varint_bytes(uint64_t value)
+{
+    return value < 0x80 ? 1 : 1 + varint_bytes(value >> 7);
+}
+
+static void put_head(StrBuf *out, uint32_t number, size_t length)
+{
+    strbuf_append_char(out, (char)(number << 3 | WIRE_BYTES));
+    for (; length >= 0x80; length >>= 7)
+        strbuf_append_char(out, (char)(length | 0x80));
+    strbuf_append_char(out, (char)length);
+}
+
+void onnx_append_metadata(StrBuf *model, const char *key, Str value)
+{
+    size_t length = strlen(key);
+
+    put_head(model, MODEL_METADATA,
+             2 + varint_bytes(length) + length + varint_bytes(value.len) + value.len);
+    put_head(model, ENTRY_KEY, length);
+    strbuf_append_c(model, key);
+    put_head(model, ENTRY_VALUE, value.len);
+    strbuf_append_str(model, value);
+}
+
+static Str metadata(Reader *r, Str model, const char *key, const char *otherwise)
+{
+    Str found = str_from(otherwise), entry;
+
+    while (next_bytes(r, &model, MODEL_METADATA, &entry)) {
+        if (str_is(last_bytes(r, entry, ENTRY_KEY), key))
+            found = last_bytes(r, entry, ENTRY_VALUE);
+    }
+    return found;
+}
+
+/* The position of the name; `count` if it is none of them. */
+static uint32_t choice(Str name, const char *const *names, uint32_t count)
+{
+    uint32_t at = 0;
+
+    while (at < count && !str_is(name, names[at]))
+        at++;
+    return at;
+}
+
+static Status bad_text_model(const Reader *r, const char *problem)
+{
+    return error_raise(r->ctx, E_INVALID_PARAMETER_VALUE, "invalid text model: %s", problem);
+}
+
+static Status read_text_ports(Reader *r, OnnxSignature *signature)
+{
+    static const char *const names[] = {"input_ids", "attention_mask", "token_type_ids"};
+    OnnxText *text = &signature->text;
+    uint32_t seen = 0;
+
+    for (uint32_t i = 0; i < signature->inputs.count; i++) {
+        const OnnxPort *port = &signature->inputs.data[i];
+        uint32_t role = choice(str_from(port->name), names, TEXT_INPUTS_MAX);
+        if (role == TEXT_INPUTS_MAX || seen >> role & 1)
+            return bad_text_model(r, "its inputs must be input_ids, and optionally attention_mask "
+                                     "and token_type_ids");
+        if (port->element != ONNX_INT64 || port->rank != 2 || port->shape[0] > 0 ||
+            port->shape[1] > 0)
+            return bad_text_model(r, "its inputs must be int64 matrices of any size");
+        text->inputs[i] = role;
+        seen |= 1u << role;
+    }
+    for (uint32_t i = 0; i < signature->outputs.count; i++) {
+        if (strcmp(signature->outputs.data[i].name, "sentence_embedding") == 0)
+            text->output = i;
+    }
+    const OnnxPort *port = &signature->outputs.data[text->output];
+    if (!(seen >> TEXT_IDS & 1) || port->element != ONNX_FLOAT || port->is_map || port->rank < 2 ||
+        port->rank > 3)
+        return bad_text_model(r, "it must turn input_ids into floats for each token or text");
+    return OK;
+}
+
+static Status read_text(Reader *r, Str model, OnnxSignature *signature)
+{
+    static const char *const poolings[] = {"mean", "cls", "last"};
+    OnnxText *text = &signature->text;
+    Str limit = metadata(r, model, ONNX_KEY_MAX_TOKENS, "512");
+    Str normalize = metadata(r, model, ONNX_KEY_NORMALIZE, "true");
+
+    text->tokenizer = metadata(r, model, ONNX_KEY_TOKENIZER, "");
+    if (text->tokenizer.len == 0)
+        return OK;
+    text->pooling =
+        choice(metadata(r, model, ONNX_KEY_POOLING, "mean"), poolings, ARRAY_COUNT(poolings));
+    if (text->pooling > POOLING_LAST)
+        return bad_text_model(r, "the pooling must be mean, cls or last");
+    text->normalizes = str_is(normalize, "true");
+    if (!text->normalizes && !str_is(normalize, "false"))
+        return bad_text_model(r, ONNX_KEY_NORMALIZE " must be true or false");
+    for (size_t i = 0; i < limit.len && text->tokens_max <= ONNX_TOKENS_MAX; i++) {
+        bool is_digit = limit.ptr[i] >= '0' && limit.ptr[i] <= '9';
+        text->tokens_max =
+            is_digit ? text->tokens_max * 10 + (uint32_t)(limit.ptr[i] - '0') : UINT32_MAX;
+    }
+    if (text->tokens_max < ONNX_TOKENS_MIN || text->tokens_max > ONNX_TOKENS_MAX)
+        return bad_text_model(r, "the limit of tokens must be from 8 to 32768");
+    return read_text_ports(r, signature);
+}
+
+// --- the signature ------------------------------------------------------------------------------
+
 Status onnx_signature(Ctx *ctx, Scope *scope, Str model, OnnxSignature *out)
 {
     Status st = OK;
@@ -399,6 +511,7 @@ Status onnx_signature(Ctx *ctx, Scope *scope, Str model, OnnxSignature *out)
         return malformed(&r);
     if (out->inputs.count == 0 || out->outputs.count == 0)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid ONNX model: it has no inputs or no outputs");
+    TRY(read_text(&r, model, out));
 done:
     return st;
 }

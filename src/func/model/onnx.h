@@ -49,15 +49,40 @@ typedef struct OnnxPort {
 
 typedef ARRAY(OnnxPort) OnnxPorts;
 
+/* Keys of the model's metadata_props. A model with a tokenizer is a text model. */
+#define ONNX_KEY_TOKENIZER  "dbaspot.tokenizer"
+#define ONNX_KEY_POOLING    "dbaspot.pooling"
+#define ONNX_KEY_NORMALIZE  "dbaspot.normalize"
+#define ONNX_KEY_MAX_TOKENS "dbaspot.max_tokens"
+#define ONNX_TOKENS_MIN     8
+#define ONNX_TOKENS_MAX     32768
+
+typedef enum OnnxPooling { POOLING_MEAN, POOLING_CLS, POOLING_LAST } OnnxPooling;
+typedef enum OnnxTextInput { TEXT_IDS, TEXT_MASK, TEXT_TYPES, TEXT_INPUTS_MAX } OnnxTextInput;
+
+/* How embed() uses a text model. */
+typedef struct OnnxText {
+    Str tokenizer; /* empty: it is no text model */
+    OnnxPooling pooling;
+    bool normalizes;
+    uint32_t tokens_max;
+    OnnxTextInput inputs[TEXT_INPUTS_MAX]; /* in the signature's order */
+    uint32_t output;                       /* floats for each token, or for the whole text */
+} OnnxText;
+
 typedef struct OnnxSignature {
     OnnxPorts inputs, outputs;
     uint32_t batch_rows; /* that the inputs demand; 0: any number */
+    OnnxText text;
 } OnnxSignature;
 
 /* 22023 for a malformed model; 0A000 for external data and for operators that are not built in. */
 Status onnx_check(Ctx *ctx, Scope *scope, Str model);
 /* 22023 for a malformed model; 0A000 for inputs that rows cannot supply. */
 Status onnx_signature(Ctx *ctx, Scope *scope, Str model, OnnxSignature *out);
+
+/* Appends an entry of metadata_props to a model, where it replaces any with that key. */
+void onnx_append_metadata(StrBuf *model, const char *key, Str value);
 
 /* The product of the fixed dimensions after the first; *is_open: one of those is not fixed. */
 int64_t onnx_port_width(const OnnxPort *port, bool *is_open);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The kernel of predict(): gathers the rows without NULLs into tensors, and runs the model once for
-// as many of them as share a shape. See predict.h.
+// as many of them as share a shape and fit in memory. See predict.h.
 #include "func/model/predict.h"
 
 #include "func/kernel.h"
@@ -201,13 +201,6 @@ static Status run_rows(Gather *g, Vector *out)
             padded[i] = g->rows.at[MIN(i, g->rows.count - 1)];
         g->rows.at = padded;
     }
-    /* The optimiser, which tries conditions on sample rows, has a work limit and cannot be
-     * cancelled. */
-    TRY(ctx_charge(g->call->ctx, UINT32_MAX));
-    if (g->call->state == NULL) { /* no eviction between batches */
-        TRY(runtime_load(g->call->ctx, g->call->state_scope, model));
-        g->call->state = (void *)model;
-    }
     for (uint32_t i = 0; i < model->signature.inputs.count; i++)
         TRY(gather_input(g, i, &inputs[i]));
     TRY(runtime_run(g->call->ctx, g->scope, model, inputs, g->bound->output, &output));
@@ -262,6 +255,32 @@ static uint32_t select_rows(const Gather *g, uint32_t rows, Vector *out, uint32_
     return count;
 }
 
+bool predict_shrinks(Ctx *ctx, Status st, uint32_t rows, uint32_t *rows_max)
+{
+    if (st != E_OUT_OF_MEMORY || rows < 2)
+        return false;
+    error_clear(ctx);
+    *rows_max = rows / 2;
+    return true;
+}
+
+/* The state is the number of rows that a run may have. */
+static Status prepare(FuncCall *call, const ModelCode *model)
+{
+    Status st = OK;
+
+    /* The optimiser, which tries conditions on sample rows, has a work limit and cannot be
+     * cancelled. */
+    TRY(ctx_charge(call->ctx, UINT32_MAX));
+    if (call->state)
+        return OK;
+    TRY(runtime_load(call->ctx, call->state_scope, model)); /* no eviction between batches */
+    call->state = scope_new(call->state_scope, uint32_t);
+    *(uint32_t *)call->state = BATCH_ROWS_MAX;
+done:
+    return st;
+}
+
 Status predict_run(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
 {
     Status st = OK;
@@ -270,11 +289,17 @@ Status predict_run(FuncCall *call, const Vector *const *args, uint32_t rows, Vec
     uint32_t *at = scope_new_array(call->scope, uint32_t, rows + 1);
     uint32_t count = select_rows(&g, rows, out, at), fixed = g.bound->model.signature.batch_rows;
 
-    for (uint32_t first = 0; first < count; first += g.rows.count) {
-        uint32_t length = run_length(&g, at + first, count - first);
+    if (count)
+        TRY(prepare(call, &g.bound->model));
+    for (uint32_t first = 0, *rows_max = call->state; first < count;) {
+        uint32_t length = run_length(&g, at + first, MIN(count - first, *rows_max));
         g.rows = (PredictRows){at + first, length, fixed ? fixed : length};
         scope_reset(g.scope);
-        TRY(run_rows(&g, out));
+        st = run_rows(&g, out);
+        if (!fixed && predict_shrinks(call->ctx, st, length, rows_max))
+            continue;
+        TRY(st);
+        first += length;
     }
 done:
     scope_close(g.scope);

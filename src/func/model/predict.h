@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A bound call of predict(). The binder makes one for each call; its FuncInfo is the expression's.
-// Argument 0 is the model's name, for display. Immutable; any thread.
+// A bound call of predict() or embed(). The binder makes one for each call; its FuncInfo is the
+// expression's. Argument 0 is the model's name, for display. Immutable; any thread.
 #ifndef DBASPOT_FUNC_MODEL_PREDICT_H
 #define DBASPOT_FUNC_MODEL_PREDICT_H
 
@@ -23,6 +23,12 @@ typedef struct PredictCall {
 
 /* The FuncKernel. It is strict, and a NULL element of an array gives NULL too. */
 Status predict_run(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out);
+
+/* embed.c: the FuncKernel of embed(), whose PredictCall has no `inputs`. */
+Status embed_run(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out);
+/* After a run of `rows` rows: true, with the error cleared and *rows_max lowered, if it ran out of
+   memory and can be tried with fewer. */
+bool predict_shrinks(Ctx *ctx, Status st, uint32_t rows, uint32_t *rows_max);
 
 /* predict_output.c: stores the output for `count` rows of the `size` that were run. */
 typedef struct PredictRows {

@@ -32,6 +32,7 @@ typedef struct Cached {
     uint32_t users;
     bool is_loading, uses_cuda;
     OrtSession *session; /* NULL while it loads, and after that failed */
+    Tokenizer *tokenizer;
 } Cached;
 
 static Ort ort;
@@ -220,6 +221,7 @@ static void free_entries(Cached *entry)
         Cached *next = entry->next;
         if (entry->session)
             ort.ReleaseSession(entry->session);
+        tokenizer_free(entry->tokenizer);
         mem_free(entry);
         entry = next;
     }
@@ -315,10 +317,18 @@ static OrtStatus *create_session(Ctx *ctx, Str content, bool *uses_cuda, OrtSess
 static Status load_entry(Ctx *ctx, Scope *scope, const ModelCode *model, Cached *entry)
 {
     Status st = OK;
+    const OnnxText *text = &model->signature.text;
     OrtSession *session = NULL;
     bool uses_cuda = true;
 
     TRY(onnx_check(ctx, scope, model->content));
+    if (text->tokenizer.len && !entry->tokenizer) {
+        char message[TOKENIZER_MESSAGE_BYTES];
+        entry->tokenizer = tokenizer_new(text->tokenizer.ptr, text->tokenizer.len, text->tokens_max,
+                                         message, sizeof message);
+        if (!entry->tokenizer)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid tokenizer: %s", message);
+    }
     OrtStatus *failure = create_session(ctx, model->content, &uses_cuda, &session);
     if (uses_cuda && !succeeds(failure)) { /* no usable device */
         uses_cuda = false;
@@ -366,6 +376,18 @@ Status runtime_load(Ctx *ctx, Scope *scope, const ModelCode *model)
     OrtSession *session;
 
     return ort_session(ctx, scope, model, &api, &session);
+}
+
+Status runtime_load_text(Ctx *ctx, Scope *scope, const ModelCode *model, const Tokenizer **out)
+{
+    Status st = runtime_load(ctx, scope, model);
+
+    if (st != OK)
+        return st;
+    mutex_lock(&runtime.mutex);
+    *out = (*find_locked(model->digest))->tokenizer;
+    mutex_unlock(&runtime.mutex);
+    return OK;
 }
 
 const char *runtime_provider(Str digest)

@@ -6,6 +6,7 @@
 #define DBASPOT_FUNC_MODEL_RUNTIME_H
 
 #include "func/model/onnx.h"
+#include "func/model/tokenizer.h"
 
 typedef struct ModelCode {
     const char *name; /* for messages */
@@ -32,7 +33,9 @@ void runtime_attach(Scope *node, Str library, size_t memory_bytes);
 /* Keeps the model loaded until `scope` ends. 55000 without the runtime; 22023 if it refuses the
  * model. */
 Status runtime_load(Ctx *ctx, Scope *scope, const ModelCode *model);
-/* `inputs` are in the signature's order. The output lives until `scope` ends. 38000 if the model
+/* The same for a text model, whose tokenizer is loaded with it. */
+Status runtime_load_text(Ctx *ctx, Scope *scope, const ModelCode *model, const Tokenizer **out);
+/* `inputs` are in the signature's order. The output lives until `scope` ends. 39000 if the model
    fails, 53200 beyond model_memory. */
 Status runtime_run(Ctx *ctx, Scope *scope, const ModelCode *model, const Tensor *inputs,
                    const OnnxPort *output, ModelOutput *out);

@@ -40,6 +40,7 @@ static struct {
 struct HttpClient {
     CURL *handle;
     StrBuf body;
+    size_t body_bytes_max;
     bool has_secret;
 };
 
@@ -81,11 +82,11 @@ Status http_open(Ctx *ctx, Scope *scope, HttpClient **out)
 
 static size_t on_body(const char *bytes, size_t size UNUSED, size_t count, void *arg)
 {
-    StrBuf *body = arg;
+    HttpClient *client = arg;
 
-    if (body->len + count > RESPONSE_BYTES_MAX)
+    if (client->body.len + count > client->body_bytes_max)
         return 0;
-    strbuf_append(body, bytes, count);
+    strbuf_append(&client->body, bytes, count);
     return count;
 }
 
@@ -125,7 +126,8 @@ static void configure(Ctx *ctx, HttpClient *client, const HttpCall *call)
     curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, STALL_SECONDS);
     curl.easy_setopt(handle, CURLOPT_TIMEOUT, (long)call->timeout_seconds);
     curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, on_body);
-    curl.easy_setopt(handle, CURLOPT_WRITEDATA, &client->body);
+    curl.easy_setopt(handle, CURLOPT_WRITEDATA, client);
+    client->body_bytes_max = call->reply_bytes_max ? call->reply_bytes_max : RESPONSE_BYTES_MAX;
     curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
     curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl.easy_setopt(handle, CURLOPT_XFERINFODATA, ctx);

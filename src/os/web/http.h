@@ -17,6 +17,7 @@ typedef struct HttpCall {
     const char *headers[HTTP_CALL_HEADERS_MAX]; /* "name: value"; NULL after the last */
     Str body;
     int timeout_seconds;                        /* 0: only a stalled transfer ends it */
+    size_t reply_bytes_max;                     /* 0: 64 MB */
     bool is_secret;                             /* plain HTTP goes through no proxy */
     bool needs_tls_1_3;                         /* if it is HTTPS */
     const char *ca_file, *cert_file, *key_file; /* each may be NULL */

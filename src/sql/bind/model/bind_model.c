@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Binds predict(): the model is resolved now, since its signature decides the types of the
-// arguments and of the result. User-defined functions of the same names are tried before.
-// See bind_model.h.
+// Binds predict() and embed(): the model is resolved now, since its signature decides the types of
+// the arguments and of the result. User-defined functions of the same names are tried before. See
+// bind_model.h.
 #include "sql/bind/model/bind_model.h"
 
 #include "catalog/acl.h"
+#include "catalog/external/external.h"
 #include "func/model/predict.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/expr/expr_int.h"
@@ -17,7 +18,12 @@
 /* In comparisons of integers. */
 #define PREDICT_COST 10000
 
-typedef enum OutputChoice { OUTPUT_FIRST, OUTPUT_PROBABILITIES, OUTPUT_NAMED } OutputChoice;
+typedef enum OutputChoice {
+    OUTPUT_FIRST,
+    OUTPUT_PROBABILITIES,
+    OUTPUT_NAMED,
+    OUTPUT_POOLED
+} OutputChoice;
 
 typedef struct Form {
     const char *name;
@@ -28,7 +34,8 @@ typedef struct Form {
 static const Form forms[] = {{"predict", OUTPUT_FIRST, false},
                              {"predict_array", OUTPUT_FIRST, true},
                              {"predict_proba", OUTPUT_PROBABILITIES, true},
-                             {"predict_output", OUTPUT_NAMED, false}};
+                             {"predict_output", OUTPUT_NAMED, false},
+                             {"embed", OUTPUT_POOLED, false}};
 
 typedef struct Site {
     Binder *b;
@@ -288,10 +295,55 @@ done:
     return st;
 }
 
+// --- calls --------------------------------------------------------------------------------------
+
+static Status bind_predict(Site *s, SqlType *result)
+{
+    Status st = OK;
+
+    TRY(choose_output(s));
+    TRY(bind_arguments(s));
+    TRY(assign_inputs(s));
+    *result = sql_type(s->call->info.result);
+done:
+    return st;
+}
+
+static Status bind_embed(Site *s, SqlType *result)
+{
+    Status st = OK;
+    Binder *b = s->b;
+    const ModelCode *model = &s->call->model;
+
+    if (model->signature.text.tokenizer.len == 0) {
+        st = error_raise(b->ctx, E_WRONG_OBJECT_TYPE, "model \"%s\" has no tokenizer", model->name);
+        error_hint(b->ctx, "Add text models with \"dbaspot model add\".");
+        goto done;
+    }
+    if (s->ast->args.count != 2 || ast_is(s->ast->args.items[1], AST_NAMED_ARG))
+        FAIL(b->ctx, E_UNDEFINED_FUNCTION, "embed() takes the name of a model and one text");
+    TRY(bind_expr(b, s->level, s->ast->args.items[1], &s->args[1]));
+    TRY(coerce(b, OID_TEXT, &s->args[1]));
+    const OnnxPort *port = &model->signature.outputs.data[model->signature.text.output];
+    int64_t dimensions = port->shape[port->rank - 1];
+    s->call->output = port;
+    s->call->info.kernel = embed_run;
+    s->call->info.result = OID_VECTOR;
+    *result =
+        (SqlType){OID_VECTOR, dimensions <= EMBEDDING_DIMENSIONS_MAX ? (int32_t)dimensions : -1};
+    if (!catalog_extension(b->env->catalog, "vector")) {
+        st = error_raise(b->ctx, E_UNDEFINED_OBJECT, "type \"vector\" does not exist");
+        error_hint(b->ctx, "embed() needs CREATE EXTENSION vector.");
+    }
+done:
+    return st;
+}
+
 Status bind_model_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
     Site s = {.b = b, .level = level, .ast = ast, .form = find_form(b, &ast->name)};
+    SqlType result;
 
     *out = NULL;
     if (s.form == NULL)
@@ -311,10 +363,9 @@ Status bind_model_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **o
                               .runs_model = b->policies == NULL};
     TRY(bind_check_plain_call(b, ast));
     TRY(resolve_model(&s));
-    TRY(choose_output(&s));
-    TRY(bind_arguments(&s));
-    TRY(assign_inputs(&s));
-    *out = expr_new(b->scope, EXPR_FUNC, sql_type(s.call->info.result), ast->args.count);
+    TRY(s.form->output == OUTPUT_POOLED ? bind_embed(&s, &result) : bind_predict(&s, &result));
+    *out = expr_new(b->scope, EXPR_FUNC, result, ast->args.count);
+    (*out)->typmod_use = TYPMOD_REPORTED;
     memcpy((*out)->args, s.args, ast->args.count * sizeof *s.args);
     (*out)->func.info = &s.call->info;
     (*out)->location = ast->node.location;
