@@ -17,6 +17,7 @@
 #include "catalog/view_int.h"
 #include "os/thread.h"
 #include "types/io.h"
+#include "types/public_oid.h"
 
 #define VIEWS_MAX 400
 
@@ -408,6 +409,24 @@ void writer_bool(RowWriter *writer, bool value)
     vector_flat(v, uint8_t)[writer->row] = value;
 }
 
+/* In these catalogs, an oid in the range of the extensions' types is such a type. Elsewhere it may
+   be any number, such as a large object's. */
+static int64_t public_value(const RowWriter *writer, Oid type, int64_t value)
+{
+    static const Oid catalogs[] = {
+        1247 /* pg_type */,      1249 /* pg_attribute */, 1255 /* pg_proc */,
+        2600 /* pg_aggregate */, 2602 /* pg_amop */,      2603 /* pg_amproc */,
+        2605 /* pg_cast */,      2608 /* pg_depend */,    2609 /* pg_description */,
+        2616 /* pg_opclass */,   2617 /* pg_operator */,  3541 /* pg_range */};
+    bool is_type = type == OID_REGTYPE;
+
+    if ((type != OID_OID && !is_type) || !type_has_public_oid((Oid)value))
+        return value;
+    for (size_t i = 0; i < ARRAY_COUNT(catalogs); i++)
+        is_type |= writer->scan->view->oid == catalogs[i];
+    return is_type ? type_public_oid((Oid)value) : value;
+}
+
 void writer_int(RowWriter *writer, int64_t value)
 {
     Vector *v = next_column(writer);
@@ -419,7 +438,7 @@ void writer_int(RowWriter *writer, int64_t value)
     case PHYS_INT32: vector_flat(v, int32_t)[writer->row] = (int32_t)value; break;
     default:
         ASSERT(v->phys == PHYS_INT64);
-        vector_flat(v, int64_t)[writer->row] = value;
+        vector_flat(v, int64_t)[writer->row] = public_value(writer, v->type.oid, value);
         break;
     }
 }
@@ -508,7 +527,7 @@ void writer_oids(RowWriter *writer, Oid element, const int64_t *values, uint32_t
         if (element == OID_INT2)
             items[i].int16 = (int16_t)values[i];
         else
-            items[i].int64 = values[i];
+            items[i].int64 = public_value(writer, element, values[i]);
     }
     writer_array(writer, element, items, count);
 }

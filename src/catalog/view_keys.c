@@ -5,6 +5,7 @@
 #include "catalog/view_keys.h"
 #include "catalog/class/class.h"
 #include "catalog/types/domain.h"
+#include "types/public_oid.h"
 
 typedef struct Search {
     RowWriter *writer;
@@ -36,8 +37,9 @@ bool view_wants(const RowWriter *writer, Oid oid, const char *name)
 
     if (scan->key == NULL)
         return true;
-    return scan->view->columns[scan->key_at].type == OID_NAME ? str_is(datum_str(scan->key), name)
-                                                              : oid_of(scan->key) == oid;
+    return scan->view->columns[scan->key_at].type == OID_NAME
+               ? str_is(datum_str(scan->key), name)
+               : oid_of(scan->key) == oid || oid_of(scan->key) == type_public_oid(oid);
 }
 
 static bool visit_object(void *arg, const Object *object)

@@ -5,6 +5,7 @@
 #include "func/quote.h"
 #include "func/rows.h"
 #include "types/cast.h"
+#include "types/public_oid.h"
 
 /* --- quoting --- */
 
@@ -340,8 +341,8 @@ KERNEL_TEXT_ROWS(func_format, {
 Status func_pg_typeof(KERNEL_PARAMS)
 {
     for (uint32_t i = 0; i < rows; i++)
-        vector_flat(out, int64_t)[i] =
-            call->args_count > 1 ? vector_at(args[1], int64_t, i) : args[0]->type.oid;
+        vector_flat(out, int64_t)[i] = call->args_count > 1 ? vector_at(args[1], int64_t, i)
+                                                            : type_public_oid(args[0]->type.oid);
     return OK;
 }
 

@@ -8,6 +8,7 @@
 #include "os/clock.h"
 #include "os/thread.h"
 #include "types/contrib/embedding.h"
+#include "types/public_oid.h"
 
 #include <math.h>
 
@@ -235,6 +236,7 @@ static Str type_text(const FuncCall *call, Oid oid, bool with_typmod, int32_t ty
 {
     if (oid == 0)
         return STR("-");
+    oid = type_own_oid(oid);
     Oid element = type_info(oid) && type_info(oid)->element ? type_info(oid)->element : oid;
     if (with_typmod && typmod >= 0 && type_is_embedding(element)) {
         Str name = user_type_text(call, element);

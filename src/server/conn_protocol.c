@@ -10,6 +10,7 @@
 #include "server/fastpath/fastpath.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
+#include "types/public_oid.h"
 
 #include <stdio.h>
 
@@ -294,7 +295,7 @@ static void handle_parse(Conn *conn, WireReader *reader)
         return;
     types = mem_alloc(sizeof(Oid) * count);
     for (uint32_t i = 0; i < count; i++)
-        types[i] = (Oid)wire_read_int32(reader);
+        types[i] = type_own_oid((Oid)wire_read_int32(reader));
     session_start_parse(conn->session, name, text, types, count);
     mem_free(types);
     strbuf_free(&decoded);

@@ -4,6 +4,8 @@
 // length counts itself but not its type byte. Any thread.
 #include "server/wire.h"
 
+#include "types/public_oid.h"
+
 static uint32_t read_be(WireReader *reader, size_t bytes)
 {
     uint32_t value = 0;
@@ -204,7 +206,7 @@ void wire_columns(StrBuf *out, const PlannedStatement *statement, const int16_t 
         char *at = strbuf_reserve(out, COLUMN_BYTES);
         store_int32(at, statement->result_tables ? statement->result_tables[i] : 0);
         store_int16(at + 4, statement->result_attnums ? statement->result_attnums[i] : 0);
-        store_int32(at + 6, column->type.oid);
+        store_int32(at + 6, type_public_oid(column->type.oid));
         store_int16(at + 10, info ? info->length : -1);
         store_int32(at + 12, (uint32_t)column->type.typmod);
         store_int16(at + 16, format_of(formats, formats_count, i));
@@ -219,7 +221,7 @@ void wire_params(StrBuf *out, const SqlType *params, uint32_t count)
 
     wire_put_int16(out, (int16_t)count);
     for (uint32_t i = 0; i < count; i++)
-        wire_put_int32(out, (int32_t)params[i].oid);
+        wire_put_int32(out, (int32_t)type_public_oid(params[i].oid));
     wire_end(out, start);
 }
 

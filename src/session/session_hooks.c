@@ -21,6 +21,7 @@
 #include "txn/lock.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
+#include "types/public_oid.h"
 
 static Status find_sequence(Session *session, Ctx *ctx, Oid oid, const Sequence **out)
 {
@@ -523,7 +524,7 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
             return false;
         Scope *scope = scope_open(NULL, "reg output");
         session_bind_env(session, &env, NULL, 0);
-        strbuf_append_c(out, sql_type_format(&env, scope, sql_type((Oid)value)));
+        strbuf_append_c(out, sql_type_format(&env, scope, sql_type(type_own_oid((Oid)value))));
         scope_close(scope);
         return true;
     }

@@ -9,6 +9,7 @@
 #include "session/session_int.h"
 #include "sql/deparse.h"
 #include "sql/ident.h"
+#include "types/public_oid.h"
 
 static const UserType *find_enum(Session *session, Oid type)
 {
@@ -85,7 +86,7 @@ Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out)
         st = OK;
     }
     TRY(st);
-    *out = domain ? domain->object.oid : type.oid;
+    *out = domain ? domain->object.oid : type_public_oid(type.oid);
 done:
     scope_close(scope);
     return st;

@@ -11,6 +11,7 @@
 #include "foreign/foreign.h"
 #include "session/monitor/activity.h"
 #include "sql/ident.h"
+#include "types/public_oid.h"
 
 #define SHAPES_MAX 4096u
 
@@ -194,7 +195,7 @@ static void describe(Output *self, Target *target)
             continue;
         bytes_put_u8(self->out, columns[i].is_identity);
         network_put_text(self->out, columns[i].name);
-        network_put_uint(self->out, columns[i].type.oid, 4);
+        network_put_uint(self->out, type_public_oid(columns[i].type.oid), 4);
         network_put_uint(self->out, (uint32_t)columns[i].type.typmod, 4);
     }
     end_message(self);

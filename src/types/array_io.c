@@ -7,6 +7,7 @@
 #include "types/array.h"
 #include "types/geometry/shape.h"
 #include "types/io_int.h"
+#include "types/public_oid.h"
 
 /* A literal that is being read. */
 typedef struct ArrayReader {
@@ -453,7 +454,7 @@ static Status receive_shape(Ctx *ctx, Str *bytes, SqlType element, ArrayShape *o
     if (flags != 0 && flags != 1)
         FAIL(ctx, E_INVALID_BINARY, "invalid array flags");
     TRY(take_int32(ctx, bytes, &oid));
-    if ((Oid)oid != element.oid)
+    if (type_own_oid((Oid)oid) != element.oid)
         FAIL(ctx, E_DATATYPE_MISMATCH,
              "binary data has array element type %u (%s) instead of expected %u (%s)", (Oid)oid,
              type_info((Oid)oid) ? type_info((Oid)oid)->sql_name : "???", element.oid,
@@ -517,7 +518,7 @@ void array_send(StrBuf *out, SqlType type, const Vector *v, uint32_t row, const 
     view.element.typmod = -1;
     io_put_be(out, (uint64_t)view.dimensions, 4);
     io_put_be(out, view.validity != NULL, 4);
-    io_put_be(out, view.element.oid, 4);
+    io_put_be(out, type_public_oid(view.element.oid), 4);
     for (int i = 0; i < view.dimensions; i++) {
         io_put_be(out, (uint64_t)view.lengths[i], 4);
         io_put_be(out, (uint64_t)view.lower[i], 4);

@@ -8,6 +8,7 @@
 #include "types/compare.h"
 #include "types/io_int.h"
 #include "types/key.h"
+#include "types/public_oid.h"
 #include "types/row/composite.h"
 
 #define FIELD_HEADER_BYTES 12
@@ -289,7 +290,7 @@ static void send_record(StrBuf *out, SqlType type UNUSED, const Vector *v, uint3
 
     io_put_be(out, reader.left, 4);
     while (record_next(&reader, &field)) {
-        io_put_be(out, field.type.oid, 4);
+        io_put_be(out, type_public_oid(field.type.oid), 4);
         io_send_datum(out, &field, io);
     }
 }

@@ -10,6 +10,7 @@
 #include "types/contrib/ltree.h"
 #include "types/geometry/shape.h"
 #include "types/ops.h"
+#include "types/public_oid.h"
 #include "types/scalar/lsn.h"
 #include "types/xml/xml.h"
 
@@ -42,7 +43,9 @@ const TypeInfo *type_info(Oid oid)
 
     if (oid < ARRAY_COUNT(positions))
         return positions[oid] ? &rows[positions[oid] - 1] : NULL;
-    return oid >= OID_USER_TYPE_MIN ? user_type_info(oid) : NULL;
+    if (oid >= OID_USER_TYPE_MIN)
+        return user_type_info(oid);
+    return type_own_oid(oid) == oid ? NULL : type_info(type_own_oid(oid));
 }
 
 const TypeInfo *type_rows(uint32_t *count)

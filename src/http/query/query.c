@@ -9,6 +9,7 @@
 #include "http/text.h"
 #include "os/clock.h"
 #include "types/contrib/embedding.h"
+#include "types/public_oid.h"
 
 static Str take_param(WireReader *params)
 {
@@ -21,6 +22,7 @@ static Str take_param(WireReader *params)
 
 static bool has_brackets(Oid type)
 {
+    type = type_own_oid(type);
     return type == OID_JSON || type == OID_JSONB || type_is_embedding(type) || type == OID_AGTYPE;
 }
 

@@ -5,6 +5,7 @@
 #include "types/row/composite.h"
 
 #include "base/array.h"
+#include "types/public_oid.h"
 #include "types/record.h"
 #include "types/wire_reader.h"
 
@@ -135,7 +136,7 @@ Status composite_receive(TYPE_READ_PARAMS)
         FAIL(ctx, E_DATATYPE_MISMATCH, "wrong number of columns: %u, expected %u", sent, count);
     Datum *fields = scope_new_array(scope, Datum, count + 1);
     for (uint32_t i = 0; i < count; i++) {
-        Oid oid = (Oid)wire_take_uint(&reader, 4), wanted = attributes[i].type.oid;
+        Oid oid = type_own_oid((Oid)wire_take_uint(&reader, 4)), wanted = attributes[i].type.oid;
         /* The oids of user-defined types differ between databases. */
         if (oid != wanted && type_info(oid) && !type_is_user(oid) && !type_is_user(wanted))
             FAIL(ctx, E_DATATYPE_MISMATCH,
