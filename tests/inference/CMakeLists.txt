@@ -11,6 +11,9 @@ if(TARGET dbaspot)
       $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("inference/${name}" PROPERTIES LABELS client TIMEOUT 400)
   endforeach()
+  add_test(NAME "inference/nearest/long" COMMAND env SOAK=1 build/venv/bin/python tests/inference/nearest_test.py
+    $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("inference/nearest/long" PROPERTIES LABELS soak TIMEOUT 1200)
   add_test(NAME "integration/sklearn" COMMAND env build/inference/bin/python tests/inference/sklearn_test.py
     $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "integration/minilm" COMMAND env build/inference/bin/python tests/inference/minilm_test.py

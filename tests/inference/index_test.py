@@ -50,6 +50,7 @@ def test_graphs_follow_their_index(site):
         load(c)
         c.rows(INDEX)
         expect("Index Scan using near on t" in plan(c, SEARCH) and "Order By: (v <->" in plan(c, SEARCH), plan(c, SEARCH))
+        expect("near" in plan(c, SEARCH.replace("id", "l2_distance(v, '[1,0,1,0]')")), "the function hides the operator")
         for other in ("v <=> '[1,0,1,0]' LIMIT 5", "v <-> '[1,0,1,0]' DESC LIMIT 5", "v <-> '[1,0,1,0]'", "v <-> v LIMIT 5"):
             expect("near" not in plan(c, f"SELECT id FROM t ORDER BY {other}"), other)
         expect(uses_graph(c), "no graph after CREATE INDEX")

@@ -56,14 +56,15 @@ static void pass_saving(Plan *plan, double saved)
 
 // --- scans --------------------------------------------------------------------------------------
 
-/* The other side of the index's distance, if that is the key; else NULL. */
+/* The other side of the index's distance, if that is the key; else NULL. It goes by the operator's
+   function, since the binder reuses an equal call from the select list as the sort key. */
 static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, const Expr *key)
 {
     const OpClass *opclass = index_opclass(index, 0);
-    const OperatorInfo *op = key->kind == EXPR_FUNC ? key->func.op : NULL;
+    const char *name = str_to_c(o->scope, str_trim(str_from(opclass->terms->operators)));
 
-    if (!op || op->oid >= OID_USER_MIN || op->left != opclass->type ||
-        !opclass_searches(opclass, op->name) || op->result != OID_FLOAT8)
+    if (key->kind != EXPR_FUNC ||
+        key->func.info != operator_exact(name, opclass->type, opclass->type)->func)
         return NULL;
     const Expr *indexed = index_column_expr(o, scan, index, 0);
     IdSet own = idset_of_plan(o->scope, scan);
@@ -101,7 +102,6 @@ static bool use_index(Optimiser *o, Plan *plan, const Index *index, Wanted wante
         return false;
     TermPlan *terms = scope_new(o->scope, TermPlan);
     *terms = (TermPlan){.index = index,
-                        .op = wanted.key->func.op->name,
                         .operand = expr_copy(o->scope, operand),
                         .nearest = scope_new(o->scope, NearestPlan)};
     *terms->nearest = (NearestPlan){.spec = spec,
