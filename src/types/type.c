@@ -10,6 +10,7 @@
 #include "types/contrib/ltree.h"
 #include "types/geometry/shape.h"
 #include "types/ops.h"
+#include "types/public_oid.h"
 #include "types/scalar/lsn.h"
 #include "types/xml/xml.h"
 
@@ -42,7 +43,9 @@ const TypeInfo *type_info(Oid oid)
 
     if (oid < ARRAY_COUNT(positions))
         return positions[oid] ? &rows[positions[oid] - 1] : NULL;
-    return oid >= OID_USER_TYPE_MIN ? user_type_info(oid) : NULL;
+    if (oid >= OID_USER_TYPE_MIN)
+        return user_type_info(oid);
+    return type_own_oid(oid) == oid ? NULL : type_info(type_own_oid(oid));
 }
 
 const TypeInfo *type_rows(uint32_t *count)
@@ -153,6 +156,7 @@ static char *format_scalar(Scope *scope, const TypeInfo *info, int32_t typmod)
     case OID_VARCHAR: return scope_printf(scope, "%s(%d)", info->sql_name, typmod - 4);
     case OID_BIT:
     case OID_VECTOR:
+    case OID_HALFVEC:
     case OID_VARBIT: return scope_printf(scope, "%s(%d)", info->sql_name, typmod);
     case OID_NUMERIC:
         return scope_printf(scope, "numeric(%d,%d)", type_numeric_precision(type),
@@ -282,6 +286,7 @@ Status type_make_typmod(Ctx *ctx, Oid oid, const int32_t *mods, uint32_t count, 
     case OID_BIT:
     case OID_VARBIT:
     case OID_VECTOR:
+    case OID_HALFVEC:
     case OID_TIME:
     case OID_TIMESTAMP:
     case OID_TIMETZ:
@@ -294,8 +299,8 @@ Status type_make_typmod(Ctx *ctx, Oid oid, const int32_t *mods, uint32_t count, 
         return make_length(ctx, oid == OID_BPCHAR ? "char" : "varchar", mods[0], out);
     if (oid == OID_BIT || oid == OID_VARBIT)
         return make_bits(ctx, info->name, mods[0], out);
-    if (oid == OID_VECTOR)
-        return embedding_make_typmod(ctx, mods[0], out);
+    if (type_is_embedding(oid))
+        return embedding_make_typmod(ctx, oid, mods[0], out);
     return make_precision(ctx, oid, mods[0], out);
 done:
     return st;

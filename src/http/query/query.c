@@ -9,6 +9,8 @@
 #include "http/query/value.h"
 #include "http/text.h"
 #include "os/clock.h"
+#include "types/contrib/embedding.h"
+#include "types/public_oid.h"
 
 static Str take_param(WireReader *params)
 {
@@ -21,7 +23,8 @@ static Str take_param(WireReader *params)
 
 static bool has_brackets(Oid type)
 {
-    return type == OID_JSON || type == OID_JSONB || type == OID_VECTOR || type == OID_AGTYPE;
+    type = type_own_oid(type);
+    return type == OID_JSON || type == OID_JSONB || type_is_embedding(type) || type == OID_AGTYPE;
 }
 
 /* `as_json` and `as_array` begin with their lengths, and differ only if the value is an array. */
