@@ -272,7 +272,10 @@ static Status parse_number(Ctx *ctx, const SettingInfo *info, Str text, SettingV
     Str unit = str_trim(str_from(end));
     if (end == digits || number != number)
         return fail_value(ctx, info, text);
-    if (unit.len) {
+    if (info->unit == SETTING_UNIT_MS && str_is(unit, "us")) {
+        number /= 1000;
+        factor = 1;
+    } else if (unit.len) {
         factor = 0;
         for (uint32_t i = 0; i < ARRAY_COUNT(unit_names) && factor == 0; i++) {
             if (unit_names[i].unit == info->unit && str_is(unit, unit_names[i].name))
@@ -284,8 +287,9 @@ static Status parse_number(Ctx *ctx, const SettingInfo *info, Str text, SettingV
                 error_hint(ctx, "Valid units for this parameter are \"B\", \"kB\", \"MB\", \"GB\", "
                                 "\"TB\", \"KiB\", \"MiB\", \"GiB\" and \"TiB\".");
             else if (info->unit == SETTING_UNIT_MS)
-                error_hint(ctx, "Valid units for this parameter are \"ms\", \"s\", \"min\", \"h\" "
-                                "and \"d\".");
+                error_hint(ctx,
+                           "Valid units for this parameter are \"us\", \"ms\", \"s\", \"min\", "
+                           "\"h\" and \"d\".");
             return E_INVALID_PARAMETER_VALUE;
         }
     }
@@ -427,6 +431,8 @@ static Str show_value(Scope *scope, const SettingInfo *info, const SettingValue 
     case SETTING_BOOL: return value->number ? STR("on") : STR("off");
     case SETTING_INT: return show_number(scope, info, value->number);
     case SETTING_REAL:
+        if (info->unit == SETTING_UNIT_MS && value->real != (double)value->number)
+            return str_from(scope_printf(scope, "%gus", value->real * 1000));
         return str_from(scope_printf(scope, "%g%s", value->real,
                                      info->unit == SETTING_UNIT_MS && value->real > 0 ? "ms" : ""));
     case SETTING_STRING: return str_copy(scope, str_from(value->text)); /* which SET would free */

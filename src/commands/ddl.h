@@ -39,6 +39,7 @@ typedef struct DdlEnv {
     void *notice_arg;
     struct DdlLog *log; /* out, unless it is NULL: for event triggers (event/ddl_log.h) */
     uint64_t rows;      /* out: rows of CREATE TABLE AS */
+    bool is_skipped;    /* out: CREATE TABLE IF NOT EXISTS … AS has found its table */
 } DdlEnv;
 
 /* True if it may not run inside a transaction block (CREATE DATABASE …): 25001 is the caller's. */

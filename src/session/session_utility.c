@@ -157,7 +157,7 @@ static Status run_ddl(Session *session, Run *run)
             TRY(commit_first_part(session, run));
     } while (st == STATUS_RETRY || (st == OK && env.goes_on));
     usage_prune(&session->usage.counters, session->catalog);
-    if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS &&
+    if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS && !env.is_skipped &&
         !((const AstCreateTableAs *)run->ast)->with_no_data)
         snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)env.rows);
 done:

@@ -13,10 +13,17 @@ enum { RANGE_HOUR = 1 << 10, RANGE_MINUTE = 1 << 11, RANGE_SECOND = 1 << 12 };
 
 /* Sums are wider than an interval: it is made, and checked, at the end. */
 typedef struct Gathered {
+    int64_t years;
     int64_t months;
     int64_t days;
     int64_t us;
 } Gathered;
+
+static bool fields_fit(const Gathered *sum)
+{
+    return sum->years == (int32_t)sum->years && sum->months == (int32_t)sum->months &&
+           sum->days == (int32_t)sum->days;
+}
 
 static bool add_product(int64_t *sum, int64_t value, int64_t scale)
 {
@@ -71,11 +78,10 @@ static bool add_unit(Gathered *sum, DateTimeUnit unit, int64_t value, double fra
             add_product(&sum->months, value, 1) && add_fraction_days(sum, fraction, DAYS_PER_MONTH);
         break;
     default:
-        ok = add_product(&sum->months, value, (int64_t)12 * year_scale[unit]);
+        ok = add_product(&sum->years, value, year_scale[unit]);
         sum->months += (int64_t)__builtin_rint(fraction * year_scale[unit] * 12);
     }
-    return ok && sum->days <= INT32_MAX && sum->days >= INT32_MIN &&
-           sum->months <= (int64_t)INT32_MAX * 12 && sum->months >= (int64_t)INT32_MIN * 12;
+    return ok && fields_fit(sum);
 }
 
 /* What the rightmost number without a unit is, by the type's fields. */
@@ -215,6 +221,7 @@ static bool one_sign_for_all(const DateTimeText *text, const TypeIoContext *io)
 
 static void negate(Gathered *sum)
 {
+    sum->years = -sum->years;
     sum->months = -sum->months;
     sum->days = -sum->days;
     sum->us = (int64_t) - (uint64_t)sum->us;
@@ -237,9 +244,11 @@ static DateTimeError read_fields(Str text, const TypeIoContext *io, Reader *r)
         return error;
     if (r->seen == 0)
         return DATETIME_BAD_FORMAT;
+    if (r->ago && r->sum.us == INT64_MIN)
+        return DATETIME_FIELD_OVERFLOW;
     if (r->ago)
         negate(&r->sum);
-    return DATETIME_OK;
+    return r->ago && !fields_fit(&r->sum) ? DATETIME_FIELD_OVERFLOW : DATETIME_OK;
 }
 
 /* A number of ISO 8601's form: [-]digits[.digits]; false if there is none. */
@@ -394,6 +403,7 @@ Status interval_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *i
     if (error)
         return datetime_raise(ctx, error, text, "interval", NULL);
     Gathered *sum = &reader.sum;
+    sum->months += sum->years * 12;
     if (sum->months > INT32_MAX || sum->months < INT32_MIN || sum->days > INT32_MAX ||
         sum->days < INT32_MIN)
         return error_raise(ctx, E_DATETIME_OVERFLOW, "interval out of range");

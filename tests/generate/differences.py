@@ -141,6 +141,12 @@ INTENDED = {
     "referenced-partitions": Intended(
         "PostgreSQL needs these rows for its triggers. Here one constraint serves all referenced partitions.",
         "partitioning.md", "has no further rows in `pg_constraint` for the referenced partitions"),
+    "extension-scripts": Intended(
+        "An extension is a part of the program, and has no script of statements.",
+        "routines.md", "`CREATE EXTENSION` fires event triggers once, as one command"),
+    "added-attribute-null": Intended(
+        "The stored definition gains a NULL, which cannot be told from a written one.",
+        "compatibility.md", "The `NULL` that it gains for a new attribute has a cast"),
     "extension-functions": Intended(
         "Indexes and wrappers are built in, and need no such functions. The manual lists the others that are missing.",
         "extensions.md", "The support functions of indexes and wrappers are not in `pg_proc`"),
@@ -165,7 +171,7 @@ INTENDED = {
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
     "unordered-types": Intended(
-        "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `xml` and the geometric types"),
+        "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `jsonpath`, `xml` and the geometric types"),
     "comparison-sign": Intended(
         "Only the sign has a meaning. PostgreSQL's magnitude comes from a subtraction or from the C library.", "types.md",
         "Comparison functions such as `bttextcmp` return -1, 0 or 1"),

@@ -262,7 +262,7 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         else
             TRY(take(&edit, oid, privileges, ast->grant_option));
     }
-    if (privileges)
+    if (privileges || object->acl == NULL) /* PostgreSQL spells out the default in any case */
         TRY(put_list(&edit));
 done:
     return st;

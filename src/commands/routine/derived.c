@@ -110,9 +110,40 @@ static AstList aggregate_params(Ddl *d, const AstDefineRoutine *ast)
     return ast_list(d->scope, (AstNode *[]){&param->node}, 1);
 }
 
-Status ddl_create_aggregate(Ddl *d, const AstDefineRoutine *ast)
+/* With today's names in place of sfunc1, stype1 and initcond1. */
+static const AstDefineRoutine *with_new_spelling(Ddl *d, const AstDefineRoutine *ast)
+{
+    static const char *const old_names[] = {"sfunc1", "stype1", "initcond1"};
+    AstDefineRoutine *copy = scope_new(d->scope, AstDefineRoutine);
+
+    *copy = *ast;
+    copy->options = ast_list(d->scope, ast->options.items, ast->options.count);
+    for (uint32_t i = 0; i < copy->options.count; i++) {
+        AstOption *option = scope_new(d->scope, AstOption);
+
+        *option = *(const AstOption *)ast->options.items[i];
+        for (size_t k = 0; k < ARRAY_COUNT(old_names); k++)
+            option->name.len -= str_is(option->name, old_names[k]);
+        option->name = str_copy(d->scope, option->name);
+        copy->options.items[i] = &option->node;
+    }
+    return copy;
+}
+
+/* A polymorphic state takes its type from an argument. */
+static bool determines_state(const Routine *routine)
+{
+    bool is_known = !routine_type_is_polymorphic(routine->aggregate.state_type);
+
+    for (uint32_t i = 0; i < routine->params_count; i++)
+        is_known |= routine_type_is_polymorphic(routine->params[i].type);
+    return is_known;
+}
+
+Status ddl_create_aggregate(Ddl *d, const AstDefineRoutine *written)
 {
     Status st = OK;
+    const AstDefineRoutine *ast = with_new_spelling(d, written);
     const AstOption *initial = ast_option_find(&ast->options, "initcond"),
                     *parallel = ast_option_find(&ast->options, "parallel");
     AstList params = aggregate_params(d, ast);
@@ -132,6 +163,8 @@ Status ddl_create_aggregate(Ddl *d, const AstDefineRoutine *ast)
     if (!spec->state_type || !ast_option_find(&ast->options, "sfunc"))
         FAIL(d->ctx, E_INVALID_FUNCTION_DEFINITION, "aggregate %s must be specified",
              spec->state_type ? "sfunc" : "stype");
+    if (!determines_state(&routine))
+        FAIL(d->ctx, E_INVALID_FUNCTION_DEFINITION, "cannot determine transition data type");
     spec->has_initial = initial != NULL;
     if (initial)
         TRY(ast_option_string(d->ctx, d->scope, initial, &spec->initial));

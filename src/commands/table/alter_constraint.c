@@ -136,7 +136,11 @@ static Status add_using_index(Ddl *d, Oid table, const AstConstraint *ast)
                       .primary = true,
                       .constraint = true,
                       .columns_count = index->columns_count,
-                      .columns = (IndexColumn *)index->columns};
+                      .columns = (IndexColumn *)index->columns,
+                      .included_count = index->included_count,
+                      .included = (uint32_t *)index->included,
+                      .options = index->options,
+                      .comment = index->object.comment};
     TRY(ddl_remove(d, &index->object));
     ddl_draft_from(d, alter_table_now(d, table), &draft);
     for (uint32_t i = 0; i < spec.columns_count; i++)

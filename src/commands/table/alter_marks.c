@@ -125,6 +125,10 @@ static Status check_marked_index(Ddl *d, const Table *table, const AstAlterComma
         for (uint32_t c = 0; c < table->columns_count; c++)
             not_null |=
                 table->columns[c].id == index->columns[i].column && table->columns[c].not_null;
+        if (index->deferrable || (index->unique && index->columns[i].column == UINT32_MAX))
+            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                 "cannot use %s index \"%.*s\" as replica identity",
+                 index->deferrable ? "non-immediate" : "expression", STR_ARGS(command->name));
         if (!(index->unique || (index->is_temporal && !index->deferrable)) || !not_null)
             FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
                  "a replica identity needs a unique index on NOT NULL columns, unlike \"%.*s\"",

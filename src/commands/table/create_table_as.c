@@ -72,6 +72,7 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     TRY(ddl_check_on_commit(d, schema, ast->on_commit));
     if (ast->if_not_exists && catalog_relation(d->catalog, schema, name)) {
         ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(name));
+        d->env->is_skipped = true;
         return OK;
     }
     if (ast->materialized_view)

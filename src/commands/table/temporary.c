@@ -39,6 +39,35 @@ static void forget_rows(Ddl *d, const Table *table)
         txn_forget_relation(d->txn, table->indexes[i]->relation_id);
 }
 
+static bool is_emptied_at_commit(const Ddl *d, Oid oid)
+{
+    const Table *table;
+    bool drop;
+
+    for (uint32_t at = 0; (table = catalog_next_at_commit(d->catalog, &at, &drop)) != NULL;) {
+        if (table->object.oid == oid)
+            return true;
+    }
+    return false;
+}
+
+/* The rows of a table that references an emptied one would be left without their parents. */
+static Status check_referrers(Ddl *d, const Table *table)
+{
+    for (uint32_t i = 0; i < table->referrers_count; i++) {
+        if (is_emptied_at_commit(d, table->referrers[i]))
+            continue;
+        error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                    "unsupported ON COMMIT and foreign key combination");
+        error_detail(
+            d->ctx,
+            "Table \"%s\" references \"%s\", but they do not have the same ON COMMIT setting.",
+            catalog_by_oid(d->catalog, table->referrers[i])->name.ptr, table->object.name.ptr);
+        return E_FEATURE_NOT_SUPPORTED;
+    }
+    return OK;
+}
+
 Status ddl_before_commit(Ctx *ctx, Scope *scope, DdlEnv *env)
 {
     Status st = OK;
@@ -56,6 +85,7 @@ Status ddl_before_commit(Ctx *ctx, Scope *scope, DdlEnv *env)
             ddl_drop_add(set, &table->object);
             drops++;
         } else {
+            TRY(check_referrers(&d, table));
             forget_rows(&d, table);
         }
     }

@@ -73,6 +73,8 @@ Status capture_open(RowWriter *writer)
     strbuf_init_in(&self->rows, worker->scope);
     strbuf_init_in(&self->entry, worker->scope);
     Status st = check_identity(worker->ctx, self, kind_of(writer->plan->kind));
+    if (st == OK && writer->plan->conflict && writer->plan->conflict->do_update)
+        st = check_identity(worker->ctx, self, CHANGE_UPDATE);
     return st == OK
                ? eval_compile_list(worker, &self->published->filters, &(Visible){0}, &self->filters)
                : st;

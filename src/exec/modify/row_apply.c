@@ -125,6 +125,8 @@ Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied)
         return OK;
     if (writer->table->object.kind == OBJECT_TABLE) /* else INSTEAD OF triggers did the work */
         TRY(store_rows(writer, rows));
+    else if (writer->plan->kind != MODIFY_DELETE)
+        TRY(row_writer_check_views(writer, rows));
     applied->count += rows->rows_count;
     applied->last = *rows;
     if (applied->returning)

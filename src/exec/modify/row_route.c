@@ -236,6 +236,27 @@ typedef struct Route {
     uint32_t from, to, row;
 } Route;
 
+/* A foreign key to a table between the leaf and the root would take the move for a deletion. */
+static Status check_movable(RowWriter *root, const Table *leaf)
+{
+    const Catalog *catalog = root->worker->query->env->catalog;
+    Scope *scope = root->worker->batch;
+
+    for (const Table *above = catalog_partition_parent(catalog, scope, leaf->object.oid);
+         above && above->object.oid != root->table->object.oid;
+         above = catalog_partition_parent(catalog, scope, above->object.oid)) {
+        if (above->referrers_count == 0)
+            continue;
+        error_raise(root->worker->ctx, E_FEATURE_NOT_SUPPORTED,
+                    "cannot move tuple across partitions when a non-root ancestor of the source "
+                    "partition is directly referenced in a foreign key");
+        error_hint(root->worker->ctx, "Consider defining the foreign key on table \"%s\".",
+                   root->table->object.name.ptr);
+        return E_FEATURE_NOT_SUPPORTED;
+    }
+    return OK;
+}
+
 static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *applied)
 {
     Status st = OK;
@@ -248,6 +269,8 @@ static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *
         return OK;
     TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, &inserted));
     applied->count += inserted.count;
+    if (inserted.count && root->router->leaves[route.from]->writers[MODIFY_DELETE]->referential)
+        TRY(check_movable(root, root->plan->routing->leaves.data[route.from].table));
     /* The BEFORE INSERT triggers of the new leaf may have changed the row, or skipped it. */
     Batch moved = rows_reorder(root->worker->batch, row, NULL, 0, 0);
     for (uint32_t i = 0; inserted.count && i < count; i++)

@@ -112,17 +112,23 @@ static Status move_key(Run *run, const RangeSearch *search, uint32_t row, Bound 
     Ctx *ctx = run->worker->ctx;
     const Datum *offset = search->offset;
     bool minus = search->preceding != search->descending;
+    /* Infinity minus infinity is a bound that every number satisfies. */
+    double widest = search->after != search->descending ? INFINITY : -INFINITY;
     Interval interval;
     Numeric key;
 
     switch (offset->type.oid) {
     case OID_FLOAT8:
         out->real = real_at(search->keys, row) + (minus ? -offset->float64 : offset->float64);
+        if (isnan(out->real) && !isnan(real_at(search->keys, row)))
+            out->real = widest;
         break;
     case OID_NUMERIC:
         key = decimal_at(search->keys, row);
         TRY((minus ? numeric_sub : numeric_add)(ctx, run->worker->batch, &key, &offset->numeric,
                                                 &out->decimal));
+        if (out->decimal.kind == NUMERIC_NAN && key.kind != NUMERIC_NAN)
+            out->decimal.kind = widest > 0 ? NUMERIC_POS_INF : NUMERIC_NEG_INF;
         break;
     case OID_INTERVAL:
         interval = offset->interval;

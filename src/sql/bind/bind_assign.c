@@ -44,6 +44,33 @@ done:
     return st;
 }
 
+static bool has_star(const AstRow *row)
+{
+    for (uint32_t i = 0; i < row->args.count; i++) {
+        const AstNode *arg = row->args.items[i];
+        if (bind_is_field_star(arg) ||
+            (ast_is(arg, AST_COLUMN_REF) && ((const AstColumnRef *)arg)->star))
+            return true;
+    }
+    return false;
+}
+
+/* (a, b) = ROW(t.*) */
+static Status bind_expanded(Binder *b, SetList *set, const AstMultiAssign *ast, Expr **out)
+{
+    Status st = OK;
+    TargetList fields = {0};
+    Expr *row;
+
+    TRY(bind_expr_in(b, set->level, CLAUSE_UPDATE, ast->source, &row));
+    bind_row_fields(b, row, &fields);
+    if (fields.count != ast->columns)
+        return wrong_count(b, ast->source->location);
+    *out = fields.data[ast->column - 1].expr;
+done:
+    return st;
+}
+
 /* One target of a row: a node still to be bound, or a column of the joined query. */
 static Status bind_multi(Binder *b, SetList *set, const AstMultiAssign *ast, const AstNode **value,
                          Expr **out)
@@ -53,6 +80,8 @@ static Status bind_multi(Binder *b, SetList *set, const AstMultiAssign *ast, con
     *value = NULL;
     if (ast_is(ast->source, AST_ROW)) {
         const AstRow *row = (const AstRow *)ast->source;
+        if (has_star(row))
+            return bind_expanded(b, set, ast, out);
         if (row->args.count != ast->columns)
             TRY(wrong_count(b, ast->source->location));
         *value = row->args.items[ast->column - 1];

@@ -388,7 +388,7 @@ static Status expand_row(Binder *b, Level *level, const Expr *call, const Target
             array_push(b->scope, &fields, field);
         }
         if (i == 0 && is_unchecked_set(call))
-            TRY(bind_domain_value(b, OID_INVALID, value, &value));
+            TRY(bind_domain_value(b, bind_domain_of(b, call), value, &value));
         if (i == 0 && defined->count == 0)
             bind_row_fields(b, value, &fields);
         else if (i > 0)

@@ -189,6 +189,10 @@ static bool read_position(const char **at, TsWord *word)
     for (word->position = 0, ++*at; isdigit((uint8_t) * *at); ++*at)
         word->position = MIN(word->position * 10 + (uint32_t)(**at - '0'), TS_POSITION_MAX);
     word->weight = ts_weight(**at) < 0 ? 0 : (uint8_t)ts_weight(*(*at)++);
+    if (word->weight == 0 && **at == '*') { /* an old spelling of A */
+        word->weight = (uint8_t)ts_weight('A');
+        ++*at;
+    }
     return word->position > 0 && (**at == 0 || **at == ',' || isspace((uint8_t) * *at));
 }
 

@@ -159,7 +159,7 @@ def compare_errors(ours, theirs):
         return None
     if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
         return None
-    if errors[0] is theirs and re.match(r"could not identify an \w+ operator for type (json|xml|point|line|lseg|box|path|polygon|circle)(\[\])?$", theirs.message) and intended("unordered-types"):
+    if errors[0] is theirs and re.match(r"could not identify an \w+ operator for type (json|jsonpath|xml|point|line|lseg|box|path|polygon|circle)(\[\])?$", theirs.message) and intended("unordered-types"):
         return None
     return f"{'refused' if errors[0] is ours else 'accepted'}: {errors[0].code} {without_names(errors[0].message)}"
 

@@ -10,13 +10,32 @@
 
 // --- ANY, ALL ----------------------------------------------------------------------------------
 
-/* The array operand: an unknown one becomes an array of the left side's type. */
-static Status any_array(Binder *b, const Expr *left, Expr **array, int32_t location)
+/* The type of the left side, unless the operator takes only one other, as in tsvector @@ tsquery.
+ */
+static Oid untyped_element(Str name, Oid left)
+{
+    uint32_t count, found = 0;
+    const OperatorInfo *const *all = operator_overloads(name, &count);
+    Oid right = left;
+
+    if (left == OID_UNKNOWN)
+        return OID_TEXT;
+    for (uint32_t i = 0; i < count; i++) {
+        if (all[i]->left == left && all[i]->result == OID_BOOL) {
+            right = all[i]->right;
+            found++;
+        }
+    }
+    return found == 1 && !type_is_polymorphic(right) ? right : left;
+}
+
+/* The array operand: an unknown one gets its type from the operator and the left side. */
+static Status any_array(Binder *b, Str name, const Expr *left, Expr **array, int32_t location)
 {
     Status st = OK;
 
     if ((*array)->type.oid == OID_UNKNOWN) {
-        Oid element = left->type.oid == OID_UNKNOWN ? OID_TEXT : left->type.oid;
+        Oid element = untyped_element(name, left->type.oid);
         Oid wanted = type_info(element)->array;
         if (wanted == OID_INVALID)
             BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
@@ -77,7 +96,7 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
 
     TRY(bind_expr(b, level, ast->left, &left));
     TRY(bind_expr(b, level, ast->right, &array));
-    TRY(any_array(b, left, &array, location));
+    TRY(any_array(b, ast->op.name, left, &array, location));
     TRY(bind_user_quantifier(b, ast, left, array, out));
     if (*out)
         return OK;

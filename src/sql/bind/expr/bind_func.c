@@ -305,7 +305,7 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
         *out = bind_fold(b, expr);
     /* A set in FROM is checked when its rows are expanded. */
     if (info->template_arg && type_is_composite(type.oid) && !(info->set && *out == expr))
-        TRY(bind_domain_value(b, OID_INVALID, *out, out));
+        TRY(bind_domain_value(b, bind_domain_of(b, expr), *out, out));
 done:
     return st;
 }
@@ -322,6 +322,22 @@ static Status call_as_cast(Binder *b, const Call *call, Expr **out)
         !bind_can_coerce(call->args[0]->type.oid, type->oid, CAST_EXPLICIT))
         return OK;
     return bind_coerce(b, call->args[0], sql_type(type->oid), CAST_EXPLICIT, call->location, out);
+}
+
+/* f(row) stands for (row).f if no function fits. It comes before a cast, as in name(row). */
+static Expr *call_as_field(Binder *b, const Call *call)
+{
+    TargetList fields = {0};
+
+    if (call->args_count != 1 || call->variadic || call->schema.ptr ||
+        !type_is_row(call->args[0]->type.oid))
+        return NULL;
+    bind_row_fields(b, call->args[0], &fields);
+    for (uint32_t i = 0; i < fields.count; i++) {
+        if (str_equal(fields.data[i].name, call->name))
+            return fields.data[i].expr;
+    }
+    return NULL;
 }
 
 static Status bind_bound_call(Binder *b, Level *level, const Call *call, Expr **out)
@@ -345,7 +361,10 @@ static Status bind_bound_call(Binder *b, Level *level, const Call *call, Expr **
         TRY(make_call(b, level, call, info, declared, out));
         goto done;
     }
-    TRY(call_as_cast(b, call, out));
+    /* A stored definition could not follow the renaming of a field that it names so. */
+    *out = b->env->trace || b->stored || b->env->stored ? NULL : call_as_field(b, call);
+    if (*out == NULL)
+        TRY(call_as_cast(b, call, out));
     if (*out == NULL)
         TRY(no_function(b, call, false));
 done:
