@@ -13,6 +13,7 @@
 #include "catalog/stream/publication.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
+#include "catalog/types/typed_table.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 #include "types/range/range.h"
@@ -263,6 +264,9 @@ static bool write_table_depends(void *arg, const Object *object)
     write_in_schema(w, object);
     write_expression_depends(arg, table);
     write_partition_depends(arg, object);
+    if (typed_table_type(object))
+        write_depend(w, (Part){CLASS_RELATION, object->oid, 0},
+                     (Part){CLASS_TYPE, typed_table_type(object), 0}, "n");
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (table->columns[i].default_sql.len && !column_is_identity(&table->columns[i]))
             write_default_depends(w, table, &table->columns[i]);

@@ -5,8 +5,8 @@
 #include "base/array.h"
 #include "catalog/class/class.h"
 #include "catalog/constraint/not_null.h"
-#include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/external/wrapper.h"
 #include "catalog/iceberg/option.h"
 #include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
@@ -18,6 +18,7 @@
 #include "catalog/table_layout.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
+#include "catalog/types/typed_table.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 
@@ -203,6 +204,8 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_acl(w, row->object);
     write_options(w, row->object->kind == OBJECT_TABLE ? (const Table *)row->object : NULL,
                   row->options);
+    if (typed_table_type(row->object))
+        writer_int(writer_override(w, "reloftype"), typed_table_type(row->object));
     view_partition_class(w, row->object);
     writer_end(w);
 }
@@ -397,6 +400,9 @@ static void write_tuning(RowWriter *w, const AttributeRow *row)
         else if (value)
             writer_c(writer_override(w, names[i]), value);
     }
+    if (table && is_foreign_table(table))
+        writer_properties(writer_override(w, "attfdwoptions"), table,
+                          foreign_column_options(writer_scope(w), (uint32_t)row->number - 1));
 }
 
 static void write_attribute_row(RowWriter *w, const AttributeRow *row)

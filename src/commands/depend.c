@@ -7,6 +7,7 @@
 #include "catalog/temporary.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/index_method.h"
+#include "catalog/types/typed_table.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/event/ddl_log.h"
@@ -273,6 +274,8 @@ static Status add_type_users(DropSet *set, const Object *type)
 
     for (uint32_t i = 0; i < set->tables.count; i++) {
         const Table *table = set->tables.data[i];
+        if (typed_table_type(&table->object) == type->oid)
+            TRY(add_dependent(set, &table->object, on));
         for (uint32_t k = 0; k < table->columns_count; k++) {
             if (is_of_type(&table->columns[k], type))
                 TRY(add_column_of_type(set, &table->object, &table->columns[k], on));

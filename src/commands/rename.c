@@ -3,6 +3,7 @@
 // RENAME of everything, SET SCHEMA, OWNER TO of what is no relation. Texts in the catalog follow a
 // column's new name; views do not care (ViewSource). One thread.
 #include "commands/acl/privilege.h"
+#include "commands/analyze/statistics_ddl.h"
 #include "commands/class/class_ddl.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/partition/partition_ddl.h"
@@ -12,6 +13,7 @@
 #include "commands/type_ddl.h"
 #include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
+#include "commands/types/typed_table.h"
 
 // --- columns ------------------------------------------------------------------------------------
 
@@ -85,6 +87,7 @@ static Status rename_table_column(Ddl *d, const Table *table, Str from, Str to)
     TRY(alter_put(d, &draft, false));
     TRY(rename_in_indexes(d, table->object.oid, from, to));
     TRY(ddl_rename_in_publications(d, table->object.oid, from, to));
+    TRY(ddl_rename_in_statistics(d, table->object.oid, from, to));
 done:
     return st;
 }
@@ -120,6 +123,7 @@ static Status rename_column(Ddl *d, const AstRename *ast)
     TRY(ddl_open(d, &ast->object->name, spec, &object));
     if (object == NULL)
         return OK;
+    TRY(ddl_check_untyped(d, object, "rename column of"));
     if (object->kind == OBJECT_TABLE)
         return rename_table_column(d, (const Table *)object, ast->object->member, ast->new_name);
     if (object->kind == OBJECT_VIEW)

@@ -110,14 +110,16 @@ typedef enum AstAlterKind {
     AST_ALTER_CLUSTER_ON,       /* name */
     AST_ALTER_SET_WITHOUT_CLUSTER,
     AST_ALTER_SET_WITHOUT_OIDS,
-    AST_ALTER_TRIGGER_MODE, /* name (absent: all), value: as in pg_trigger.tgenabled */
-    AST_ALTER_ALL_TRIGGERS, /* the same, and foreign keys too */
-    AST_ALTER_ROW_SECURITY, /* value: the words of the action */
-    AST_ALTER_ATTACH,       /* expr: an AstPartitionBound */
-    AST_ALTER_DETACH,       /* the same */
-    AST_ALTER_INHERIT,      /* expr: the parent's AstTableRef */
-    AST_ALTER_NO_INHERIT,   /* the same */
-    AST_ALTER_UNSUPPORTED   /* value: what it is, "ENABLE RULE" */
+    AST_ALTER_TRIGGER_MODE,    /* name (absent: all), value: as in pg_trigger.tgenabled */
+    AST_ALTER_ALL_TRIGGERS,    /* the same, and foreign keys too */
+    AST_ALTER_ROW_SECURITY,    /* value: the words of the action */
+    AST_ALTER_ATTACH,          /* expr: an AstPartitionBound */
+    AST_ALTER_DETACH,          /* the same */
+    AST_ALTER_INHERIT,         /* expr: the parent's AstTableRef */
+    AST_ALTER_NO_INHERIT,      /* the same */
+    AST_ALTER_OF,              /* expr: the AstTypeName; NULL: NOT OF */
+    AST_ALTER_FOREIGN_OPTIONS, /* name (absent: of the table), options as in AstExternal */
+    AST_ALTER_UNSUPPORTED      /* value: what it is, "ENABLE RULE" */
 } AstAlterKind;
 
 typedef struct AstAlterCommand {

@@ -25,6 +25,7 @@ typedef struct AstColumnDef {
     AstList constraints; /* AstConstraint, deferrability folded in */
     Str compression;
     Str storage;
+    AstList options; /* of a foreign table's column */
 } AstColumnDef;
 
 typedef enum AstLikeOption {

@@ -13,6 +13,7 @@ typedef struct AstStatistics {
     bool lenient; /* IF EXISTS, IF NOT EXISTS */
     AstName name; /* absent: it is chosen */
     AstNames kinds, columns;
+    AstList exprs;
     AstTableRef *table;
     int32_t target; /* SET STATISTICS */
 } AstStatistics;

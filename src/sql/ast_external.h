@@ -11,13 +11,14 @@ typedef enum AstExternalAction {
     AST_UPDATE_EXTENSION,
     AST_DROP_OWNED, /* these two: `items` are the roles, `role` the new owner */
     AST_REASSIGN_OWNED,
+    AST_CREATE_WRAPPER, /* these two: `items` are the options "handler" and "validator" */
+    AST_ALTER_WRAPPER,
     AST_CREATE_SERVER,
     AST_ALTER_SERVER,
     AST_CREATE_MAPPING,
     AST_ALTER_MAPPING,
     AST_DROP_MAPPING,
     AST_CREATE_FOREIGN_TABLE,
-    AST_ALTER_FOREIGN_TABLE,
     AST_IMPORT_SCHEMA,
 } AstExternalAction;
 

@@ -10,7 +10,7 @@
 typedef struct AstPartitionKey {
     AstNode node;
     Str strategy;
-    AstList columns; /* expressions */
+    AstList columns; /* AstIndexKey, each with its `expr` */
 } AstPartitionKey;
 
 typedef struct AstPartitionBound {

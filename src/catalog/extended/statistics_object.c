@@ -5,10 +5,13 @@
 #include "catalog/extended/statistics_object.h"
 
 #include "catalog/acl.h"
+#include "catalog/property/property.h"
 #include "catalog/security/policy.h"
 #include "catalog/statistics.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
+
+#define PROPERTY_EXPRESSION "expr." /* its position follows */
 
 static const ClassField column_id_element[] = {{FIELD_PLAIN, 0, sizeof(uint32_t), 0, NULL}, {0}};
 
@@ -32,6 +35,28 @@ const char *statistics_kind_name(uint32_t at)
 
     ASSERT(at < ARRAY_COUNT(names));
     return names[at];
+}
+
+StatisticsExprs statistics_object_exprs(const Object *object)
+{
+    StatisticsExprs exprs = {0};
+    Property found;
+
+    for (Str rest = object->properties; property_next(&rest, PROPERTY_EXPRESSION, &found);) {
+        uint32_t at = (uint32_t)(found.name[0] - '0');
+
+        ASSERT(at < STATISTICS_COLUMNS_MAX);
+        exprs.texts[at] = str_from(found.value);
+        exprs.count++;
+    }
+    return exprs;
+}
+
+void statistics_object_set_exprs(Scope *scope, Object *object, const StatisticsExprs *exprs)
+{
+    for (uint32_t i = 0; i < exprs->count; i++)
+        property_set(scope, object, PROPERTY_EXPRESSION,
+                     (Property){scope_printf(scope, "%u", i), str_to_c(scope, exprs->texts[i])});
 }
 
 ColumnGroups statistics_object_groups(Scope *scope, const StatisticsObject *object)
@@ -68,6 +93,7 @@ static bool write_object(void *w, const Object *object)
         numbers[i] = view_attnum(self->columns[i]);
     for (uint32_t i = 0; i < self->kinds.len; i++)
         kinds[i] = datum_string(OID_CHAR, (Str){self->kinds.ptr + i, 1});
+    kinds[self->kinds.len] = datum_string(OID_CHAR, (Str){&(char){STATISTICS_EXPRESSIONS}, 1});
     writer_int(w, object->oid);
     writer_int(w, statistics_object_table(self));
     writer_text(w, object->name);
@@ -75,7 +101,8 @@ static bool write_object(void *w, const Object *object)
     writer_int(w, object->owner);
     writer_int(w, self->target);
     writer_oids(w, OID_INT2, numbers, self->columns_count);
-    writer_array(w, OID_CHAR, kinds, (uint32_t)self->kinds.len);
+    writer_array(w, OID_CHAR, kinds,
+                 (uint32_t)self->kinds.len + (statistics_object_exprs(object).count > 0));
     writer_end(w);
     return true;
 }

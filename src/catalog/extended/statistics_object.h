@@ -10,8 +10,9 @@
 #define STATISTICS_COLUMNS_MAX 8
 
 /* The letters of pg_statistic_ext.stxkind, in their order. */
-#define STATISTICS_KINDS    "dfm"
-#define STATISTICS_DISTINCT 'd'
+#define STATISTICS_KINDS       "dfm"
+#define STATISTICS_DISTINCT    'd'
+#define STATISTICS_EXPRESSIONS 'e' /* follows them if the object has expressions */
 
 /* Its first dependency is its table. */
 typedef struct StatisticsObject {
@@ -26,6 +27,15 @@ static inline Oid statistics_object_table(const StatisticsObject *object)
 {
     return object->head.depends[0].oid;
 }
+
+/* Resolved texts, which are recorded as properties. ANALYZE counts nothing for them. */
+typedef struct StatisticsExprs {
+    uint32_t count;
+    Str texts[STATISTICS_COLUMNS_MAX];
+} StatisticsExprs;
+
+StatisticsExprs statistics_object_exprs(const Object *object);
+void statistics_object_set_exprs(Scope *scope, Object *object, const StatisticsExprs *exprs);
 
 /* As CREATE STATISTICS spells the letter STATISTICS_KINDS[at]. */
 const char *statistics_kind_name(uint32_t at);

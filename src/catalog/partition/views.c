@@ -6,6 +6,7 @@
 
 #include "catalog/constraint/not_null.h"
 #include "catalog/partition/inheritance.h"
+#include "catalog/partition/key_class.h"
 #include "catalog/view_keys.h"
 #include "func/index/opclass.h"
 
@@ -154,7 +155,7 @@ static bool write_key(void *w, const Object *object)
     for (uint32_t i = 0; i < key->columns_count; i++) {
         const PartitionColumn *column = &key->columns[i];
         attnums[i] = column->attnum;
-        const OpClass *opclass = opclass_of(0, 0, column->type.oid);
+        const OpClass *opclass = partition_key_opclass(writer_scope(w), key, i);
         classes[i] = opclass ? opclass->oid : 0;
         collations[i] = view_type_collation(type_info(column->type.oid));
         if (column->attnum == 0)

@@ -4,6 +4,7 @@
 // everything. One thread.
 #include "commands/acl/privilege.h"
 #include "catalog/class/class.h"
+#include "catalog/external/external.h"
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
@@ -121,6 +122,9 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
     TRY(ddl_check_owner(d, object));
     if (object->kind == OBJECT_EVENT_TRIGGER && !owner->superuser)
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "the owner of an event trigger must be a superuser");
+    if (object->kind == OBJECT_WRAPPER && !(owner->superuser && self->superuser))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+             "the owner of a foreign-data wrapper must be a superuser");
     if (self->superuser || object->owner == owner->object.oid)
         return OK;
     TRY(ddl_check_member(d, owner));
@@ -128,6 +132,11 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to change owner of database");
     if (object->kind == OBJECT_SCHEMA)
         TRY(ddl_check_database(d, ACL_CREATE));
+    const Object *wrapper =
+        object->kind == OBJECT_SERVER ? foreign_provider(d->catalog, object) : NULL;
+    if (wrapper && !(acl_privileges(d->catalog, owner->object.oid, wrapper) & ACL_USAGE))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for foreign-data wrapper %.*s",
+             STR_ARGS(wrapper->name));
     const Object *database = catalog_by_oid(d->catalog, object->database);
     if (object->kind == OBJECT_PUBLICATION &&
         !(acl_privileges(d->catalog, owner->object.oid, database) & ACL_CREATE))

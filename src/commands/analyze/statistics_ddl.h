@@ -13,4 +13,7 @@ Status ddl_statistics(Ddl *d, const AstStatistics *ast);
 void statistics_append_definition(StrBuf *out, const BindEnv *env, const Object *object,
                                   bool only_columns);
 
+/* After a column of the table has been renamed. */
+Status ddl_rename_in_statistics(Ddl *d, Oid table, Str from, Str to);
+
 #endif

@@ -4,6 +4,7 @@
 // are checked against the rows of the new and the default partition.
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
+#include "catalog/partition/key_class.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
@@ -11,6 +12,8 @@
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
+#include "commands/table/index_method.h"
+#include "commands/types/typed_table.h"
 #include "func/hash/partition_hash.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -67,6 +70,26 @@ done:
     return st;
 }
 
+static Status set_key_class(Ddl *d, const AstIndexKey *ast, PartitionKey *key, uint32_t at,
+                            Str locale)
+{
+    Status st = OK;
+    IndexColumn column = {.key.type = key->columns[at].type};
+    IndexMethod method = partition_key_method(key);
+
+    TRY(ddl_index_opclass(d, method, ast, &column));
+    if (column.opclass == OID_INVALID)
+        return OK;
+    if (locale.len) /* the pattern classes would ignore it */
+        return ddl_unsupported(d, -1, "this operator class with a collation in a range key is",
+                               "Write COLLATE \"C\".");
+    property_set(d->scope, &key->head.object, "",
+                 (Property){scope_printf(d->scope, PROPERTY_KEY_CLASS, at),
+                            scope_printf(d->scope, "%u", column.opclass)});
+done:
+    return st;
+}
+
 static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
 {
     Status st = OK;
@@ -85,7 +108,9 @@ static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
              PARTITION_KEYS_MAX);
     Str *locales = scope_new_array(d->scope, Str, key.columns_count);
     for (uint32_t i = 0; i < key.columns_count; i++) {
-        TRY(key_column(d, table, ast->columns.items[i], &key, &columns[i], &locales[i]));
+        const AstIndexKey *column = (const AstIndexKey *)ast->columns.items[i];
+        TRY(key_column(d, table, column->expr, &key, &columns[i], &locales[i]));
+        TRY(set_key_class(d, column, &key, i, locales[i]));
         if (locales[i].len)
             key.locales_count = key.columns_count;
     }
@@ -288,6 +313,7 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
 
     if (catalog_partition(d->catalog, d->scope, table->object.oid))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", name);
+    TRY(ddl_check_untyped(d, &table->object, "attach as partition a"));
     if (ddl_is_in_family(d, table->object.oid))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot attach inheritance %s as partition",
              inheritance_has_children(d->catalog, d->scope, table->object.oid) ? "parent"

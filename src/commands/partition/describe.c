@@ -2,6 +2,7 @@
 //
 // Prints partition keys and bounds as PostgreSQL does, and lists hierarchies. Any thread that may
 // read the catalog handle.
+#include "catalog/partition/key_class.h"
 #include "commands/partition/partition_ddl.h"
 #include "sql/deparse.h"
 
@@ -12,12 +13,16 @@ static void append_key(DefinitionRequest *r, const PartitionKey *key)
                                                               : "HASH");
     for (uint32_t i = 0; i < key->columns_count; i++) {
         Str text = ddl_display_expr(r->env, r->scope, key->columns[i].sql);
+        if (key->columns[i].attnum && text.ptr[0] == '(') /* (c COLLATE x) */
+            text = (Str){text.ptr + 1, text.len - 2};
         strbuf_printf(r->out,
                       key->columns[i].attnum ||
                               (text.ptr[0] != '(' && text.ptr[text.len - 1] == ')')
                           ? "%s%.*s"
                           : "%s(%.*s)",
                       i ? ", " : " (", STR_ARGS(text));
+        if (partition_key_class_oid(r->scope, key, i))
+            strbuf_printf(r->out, " %s", partition_key_opclass(r->scope, key, i)->name);
     }
     strbuf_append_char(r->out, ')');
 }

@@ -6,6 +6,7 @@
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/constraint/not_null_ddl.h"
+#include "commands/external/external_ddl.h"
 #include "commands/options.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/property/properties.h"
@@ -18,6 +19,7 @@
 #include "commands/table/rewrite.h"
 #include "commands/table/sharding.h"
 #include "commands/types/composite.h"
+#include "commands/types/typed_table.h"
 #include "txn/remote.h"
 
 const Table *alter_table_now(const Ddl *d, Oid table)
@@ -244,6 +246,8 @@ done:
 
 static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
 {
+    if (ddl_alters_foreign_table(catalog_by_oid(d->catalog, oid), command))
+        return ddl_alter_foreign_table(d, oid, command);
     if (ddl_alters_property(catalog_by_oid(d->catalog, oid), command))
         return ddl_alter_property(d, catalog_by_oid(d->catalog, oid), command);
     switch (command->kind) {
@@ -271,6 +275,8 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
         return ddl_detach_partition(d, oid, (const AstPartitionBound *)command->expr);
     case AST_ALTER_INHERIT: return ddl_add_parent(d, oid, (const AstTableRef *)command->expr);
     case AST_ALTER_NO_INHERIT: return ddl_drop_parent(d, oid, (const AstTableRef *)command->expr);
+    case AST_ALTER_OF:
+        return ddl_set_table_type(d, alter_table_now(d, oid), (const AstTypeName *)command->expr);
     case AST_ALTER_OWNER: return alter_owner(d, catalog_by_oid(d->catalog, oid), command->role);
     case AST_ALTER_SET_OPTIONS:
     case AST_ALTER_RESET_OPTIONS: return alter_options(d, oid, command);
@@ -321,12 +327,15 @@ static Status run_pass(Ddl *d, Oid oid, bool only, AlterPass pass, CommandList *
 
         if (pass_of(command) != pass)
             continue;
-        const Table *table = pass == PASS_ADD_COLUMN ? alter_table_now(d, oid) : NULL;
+        bool is_table = catalog_by_oid(d->catalog, oid)->kind == OBJECT_TABLE;
+        const Table *table = pass == PASS_ADD_COLUMN && is_table ? alter_table_now(d, oid) : NULL;
 
         if (table && ddl_column_at(table->columns, table->columns_count, command->column->name) ==
                          UINT32_MAX)
             queue_constraints(d, command->column, commands);
-        TRY(ddl_alter_hierarchy(d, oid, ddl_not_null_command(d, oid, command), only, alter_one));
+        TRY(is_table ? ddl_alter_hierarchy(d, oid, ddl_not_null_command(d, oid, command), only,
+                                           alter_one)
+                     : alter_one(d, oid, command));
     }
 done:
     return st;
@@ -380,6 +389,21 @@ static const char *action_words(AstAlterKind kind)
     }
 }
 
+static Status check_table_action(Ddl *d, const Object *table, const AstAlterCommand *command)
+{
+    switch (command->kind) {
+    case AST_ALTER_ADD_COLUMN: return ddl_check_untyped(d, table, "add column to");
+    case AST_ALTER_DROP_COLUMN: return ddl_check_untyped(d, table, "drop column from");
+    case AST_ALTER_COLUMN_TYPE:
+        return command->sets_expression ? OK : ddl_check_untyped(d, table, "alter column type of");
+    case AST_ALTER_INHERIT: return ddl_check_untyped(d, table, "change inheritance of");
+    case AST_ALTER_FOREIGN_OPTIONS:
+        return error_raise(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a foreign table",
+                           STR_ARGS(table->name));
+    default: return OK;
+    }
+}
+
 /* Views, indexes and sequences only change their owner. */
 static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *command)
 {
@@ -387,7 +411,9 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
         [OBJECT_INDEX] = "indexes", [OBJECT_SEQUENCE] = "sequences", [OBJECT_VIEW] = "views"};
     const char *words = action_words(command->kind);
 
-    if (object->kind == OBJECT_TABLE || command->kind == AST_ALTER_OWNER ||
+    if (object->kind == OBJECT_TABLE)
+        return check_table_action(d, object, command);
+    if (command->kind == AST_ALTER_OWNER || ddl_alters_foreign_table(object, command) ||
         ddl_alters_property(object, command) ||
         (object->kind == OBJECT_VIEW && !is_foreign_table(object) &&
          (command->kind == AST_ALTER_SET_DEFAULT || command->kind == AST_ALTER_DROP_DEFAULT)) ||

@@ -12,6 +12,7 @@
 #include "commands/table/sharding.h"
 #include "commands/table/temporary.h"
 #include "commands/type_ddl.h"
+#include "commands/types/typed_table.h"
 #include "sql/parse/parse.h"
 
 typedef struct KeyItem {
@@ -49,8 +50,6 @@ static Status check_supported(Ddl *d, const AstCreateTable *ast)
 {
     Status st = OK;
 
-    if (ast->of_type)
-        return ddl_unsupported(d, -1, "CREATE TABLE OF is", NULL);
     if (ast->access_method.ptr != NULL && !str_is(ast->access_method, "heap"))
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "access method \"%.*s\" does not exist",
              STR_ARGS(ast->access_method));
@@ -63,7 +62,7 @@ done:
 
 // --- columns ------------------------------------------------------------------------------------
 
-/* Options for a column that a partition has from its parent. */
+/* Options for a column that a partition has from its parent, or a typed table from its type. */
 static Status amend_column(CreateTable *t, const AstColumnDef *ast, const ColumnParts *parts)
 {
     uint32_t at = ddl_column_at(t->draft.columns.data, t->draft.columns.count, ast->name);
@@ -73,7 +72,8 @@ static Status amend_column(CreateTable *t, const AstColumnDef *ast, const Column
                            ast->name.ptr);
     Column *column = &t->draft.columns.data[at];
     if (parts->identity || parts->computed || (parts->default_ && column->generated))
-        return ddl_unsupported(t->d, -1, "a partition's own generation of a column is", NULL);
+        return ddl_unsupported(t->d, -1, "generating a column of a partition or typed table is",
+                               NULL);
     column->not_null |= parts->not_null;
     return parts->default_
                ? ddl_store_default(t->d, column, parts->default_->expr, &column->default_sql)
@@ -272,6 +272,16 @@ static Status add_like(CreateTable *t, const AstTableLike *ast)
         array_push(d->scope, &t->likes,
                    (LikeIndex){from, from->indexes[i], ast->options & AST_LIKE_COMMENTS});
 done:
+    return st;
+}
+
+static Status add_attributes(CreateTable *t, const AstTypeName *name)
+{
+    const UserType *type = NULL;
+    Status st = ddl_link_table_type(t->d, name, &t->draft.table.object, &type);
+
+    for (uint32_t i = 0; st == OK && i < type->columns_count; i++)
+        st = like_column(t, &type->columns[i], 0);
     return st;
 }
 
@@ -528,6 +538,8 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         TRY(add_like(&t, &(AstTableLike){.table = (AstTableRef *)ast->inherits.items[0],
                                          .options = AST_LIKE_DEFAULTS | AST_LIKE_GENERATED |
                                                     AST_LIKE_CONSTRAINTS | AST_LIKE_INDEXES}));
+    else if (ast->of_type)
+        TRY(add_attributes(&t, ast->of_type));
     else
         TRY(ddl_inherit_definition(d, ast, &t.draft, &t.heritage));
     uint32_t inherited_checks = t.draft.checks.count;

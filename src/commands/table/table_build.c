@@ -177,6 +177,8 @@ Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *seria
 
     if (ast->type == NULL)
         FAIL(d->ctx, E_SYNTAX, "column \"%.*s\" has no type", STR_ARGS(ast->name));
+    if (ast->options.count)
+        return ddl_unsupported(d, ast->node.location, "OPTIONS of a column is", NULL);
     *serial = serial_kind(ast->type);
     if (*serial) {
         if (ast->type->bounds.count)

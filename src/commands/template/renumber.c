@@ -2,12 +2,14 @@
 //
 // Replaces oids in catalog objects and in their resolved text. Constraints and enum labels keep
 // their oids, which only need to be unique in a database.
+#include "catalog/extended/statistics_object.h"
 #include "catalog/partition/inheritance.h"
 
 #include "catalog/external/external.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/domain.h"
+#include "catalog/types/typed_table.h"
 #include "commands/template/template.h"
 #include "sql/lex/lexer.h"
 #include "types/range/range.h"
@@ -107,6 +109,10 @@ static void renumber_table(const Renumbering *r, const Table *table)
     }
     for (uint32_t i = 0; i < table->referrers_count; i++)
         renumber(r, &table->referrers[i]);
+    Oid type = typed_table_type(&table->object);
+    renumber(r, &type);
+    if (type)
+        typed_table_set(r->scope, (Object *)&table->object, type);
     Oid view;
     for (Str rest = table->object.properties; incremental_next_view(&rest, &view);) {
         incremental_subscribe(r->scope, (Object *)&table->object, view, false);
@@ -173,6 +179,12 @@ static void renumber_class_object(const Renumbering *r, ClassObject *object)
     for (size_t at = 0; at + sizeof(Oid) <= object->signature.len; at += sizeof(Oid))
         renumber(r, object->signature.ptr + at);
     renumber_fields(r, object_class(object->object.kind)->fields, (const char *)object);
+    if (object->object.kind == OBJECT_STATISTICS) {
+        StatisticsExprs exprs = statistics_object_exprs(&object->object);
+        for (uint32_t i = 0; i < exprs.count; i++)
+            renumber_text(r, &exprs.texts[i]);
+        statistics_object_set_exprs(r->scope, &object->object, &exprs);
+    }
     if (object->object.kind == OBJECT_MAPPING)
         object->object.name =
             user_mapping_name(r->scope, object->depends[0].oid,

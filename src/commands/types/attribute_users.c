@@ -5,6 +5,7 @@
 // nothing holds values of their row type.
 #include "commands/types/attribute_users.h"
 
+#include "catalog/extended/statistics_object.h"
 #include "catalog/partition/partition.h"
 #include "catalog/routine/routine.h"
 #include "catalog/security/policy.h"
@@ -193,6 +194,21 @@ done:
     return st;
 }
 
+static Status follow_statistics(Search *search, const Object *object, StatisticsObject *self)
+{
+    Status st = OK;
+    Ddl *d = search->d;
+    StatisticsExprs exprs = statistics_object_exprs(object);
+    const Table *table = (const Table *)catalog_by_oid(d->catalog, statistics_object_table(self));
+
+    for (uint32_t i = 0; i < exprs.count; i++)
+        TRY(follow(search, (AttributeUser){.object = object},
+                   (StoredDefinition){.sql = exprs.texts[i], .table = table}, &exprs.texts[i]));
+    statistics_object_set_exprs(d->scope, &self->head.object, &exprs);
+done:
+    return st;
+}
+
 /* *out is a copy of the object with its new texts, or NULL if they stay. */
 static Status follow_object(Search *search, Oid oid, const Object **out)
 {
@@ -223,6 +239,8 @@ static Status follow_object(Search *search, Oid oid, const Object **out)
             TRY(follow_routine(search, (Routine *)copy));
         else if (object->kind == OBJECT_PARTITION_KEY)
             TRY(follow_partition_key(search, object, (PartitionKey *)copy));
+        else if (object->kind == OBJECT_STATISTICS)
+            TRY(follow_statistics(search, object, (StatisticsObject *)copy));
         *out = &copy->object;
     }
     if (!search->is_edited)
@@ -233,9 +251,9 @@ done:
 
 static void gather(Search *search)
 {
-    static const ObjectKind kinds[] = {OBJECT_TYPE,    OBJECT_TABLE,        OBJECT_INDEX,
-                                       OBJECT_VIEW,    OBJECT_ROW_POLICY,   OBJECT_TRIGGER,
-                                       OBJECT_ROUTINE, OBJECT_PARTITION_KEY};
+    static const ObjectKind kinds[] = {OBJECT_TYPE,    OBJECT_TABLE,         OBJECT_INDEX,
+                                       OBJECT_VIEW,    OBJECT_ROW_POLICY,    OBJECT_TRIGGER,
+                                       OBJECT_ROUTINE, OBJECT_PARTITION_KEY, OBJECT_STATISTICS};
 
     catalog_pin(search->d->catalog, search->d->scope);
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)

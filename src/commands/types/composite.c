@@ -7,6 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/type_ddl.h"
 #include "commands/types/attribute_users.h"
+#include "commands/types/typed_table.h"
 
 /* Gives the type its own columns, with room for one more. */
 static Column *edit_columns(Ddl *d, UserType *type)
@@ -162,9 +163,11 @@ Status ddl_alter_composite(Ddl *d, const AstAlterTable *ast)
 
     for (uint32_t i = 0; i < ast->commands.count; i++) {
         TRY(open_composite(d, &ast->table->name, &type));
+        const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[i];
         RowChange change = ddl_row_change_begin(d, type.object.oid);
-        TRY(alter_attribute(d, (const AstAlterCommand *)ast->commands.items[i], &type));
+        TRY(alter_attribute(d, command, &type));
         TRY(ddl_row_change_end(d, &change));
+        TRY(ddl_alter_typed_tables(d, &type.object, command));
     }
 done:
     return st;
@@ -187,6 +190,7 @@ Status ddl_rename_attribute(Ddl *d, const AstRename *ast)
     edit_columns(d, &type)[at].name = ast->new_name;
     TRY(catalog_put(d->ctx, d->catalog, &type.object));
     TRY(ddl_row_change_end(d, &change));
+    TRY(ddl_rename_in_typed_tables(d, &type.object, ast));
 done:
     return st;
 }

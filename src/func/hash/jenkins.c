@@ -3,7 +3,14 @@
 // PostgreSQL's hash functions, which applications use for advisory lock keys and sampling. They are
 // Bob Jenkins's lookup3 with another initial state, and the last word shifted by one byte. The
 // engine's own hash tables do not use them.
-#include "func/rows.h"
+#include "func/hash/jenkins.h"
+
+#include "func/datum_kernel.h"
+#include "types/array.h"
+#include "types/datetime.h"
+#include "types/scalar/lsn.h"
+
+#include <math.h>
 
 static uint32_t rotate(uint32_t x, unsigned bits)
 {
@@ -43,20 +50,142 @@ static uint64_t hash(Str bytes, uint64_t seed)
     return (uint64_t)s[1] << 32 | s[2];
 }
 
-static uint64_t hash_row(const Vector *v, uint32_t row, uint64_t seed)
+/* Equal integers of any width hash alike. */
+static uint64_t hash_integer(int64_t n, uint64_t seed)
 {
-    Datum value = datum_from_vector(v, row);
-
-    if (v->phys == PHYS_STRING || v->phys == PHYS_UUID)
-        return hash(datum_flat_bytes(&value), seed);
-    /* Equal integers of any width hash alike. */
-    int64_t n = v->phys == PHYS_INT16   ? value.int16
-                : v->phys == PHYS_INT32 ? value.int32
-                                        : value.int64;
     uint32_t folded = (uint32_t)n ^ (uint32_t)((n < 0 ? ~n : n) >> 32);
+
     return hash(str_make((const char *)&folded, sizeof folded), seed);
 }
 
-KERNEL_ROWS(func_jenkins, KERNEL_RESULT(int32_t) = (int32_t)hash_row(args[0], i, 0);)
-KERNEL_ROWS(func_jenkins_seeded,
-            KERNEL_RESULT(uint64_t) = hash_row(args[0], i, KERNEL_ARG(uint64_t, 1));)
+static uint64_t hash_float(double value, uint64_t seed)
+{
+    double canonical = isnan(value) ? NAN : value;
+
+    return value == 0 ? seed : hash(str_make((const char *)&canonical, sizeof canonical), seed);
+}
+
+static uint64_t big_endian(const char *bytes, size_t count)
+{
+    uint64_t number = 0;
+
+    for (size_t i = 0; i < count; i++)
+        number = number << 8 | (uint8_t)bytes[i];
+    return number;
+}
+
+/* The binary form has a count, a weight, a sign, a scale, and digits to the base 10,000. */
+static uint64_t hash_numeric(StrBuf *sent, uint64_t seed)
+{
+    enum { HEADER_BYTES = 8, SIGN_SPECIAL = 0xC000 };
+    char *digits = (char *)strbuf_str(sent).ptr + HEADER_BYTES;
+    size_t bytes = sent->len - HEADER_BYTES;
+    int16_t weight = (int16_t)big_endian(digits - 6, 2);
+
+    if (big_endian(digits - 4, 2) >= SIGN_SPECIAL)
+        return seed;
+    while (bytes && big_endian(digits + bytes - 2, 2) == 0)
+        bytes -= 2;
+    for (; bytes && big_endian(digits, 2) == 0; digits += 2, bytes -= 2)
+        weight--;
+    if (bytes == 0)
+        return seed - 1;
+    for (size_t i = 0; i < bytes; i += 2)
+        memcpy(digits + i, &(uint16_t){(uint16_t)big_endian(digits + i, 2)}, 2);
+    return hash(str_make(digits, bytes), seed) ^ (uint64_t)(int64_t)weight;
+}
+
+/* For types whose stored form is not PostgreSQL's: the binary form has the same fields. */
+static uint64_t hash_sent(const Datum *value, uint64_t seed)
+{
+    Scope *scope = scope_open(NULL, "hash");
+    StrBuf sent;
+    Vector one;
+    uint64_t result;
+
+    strbuf_init_in(&sent, scope);
+    datum_to_vector(value, scope, &one);
+    type_send(&sent, value->type, &one, 0, NULL);
+    char *bytes = (char *)strbuf_str(&sent).ptr;
+    if (value->type.oid == OID_NUMERIC) {
+        result = hash_numeric(&sent, seed);
+    } else if (value->type.oid == OID_TIMETZ) {
+        result = hash_integer((int64_t)big_endian(bytes, 8), seed) ^
+                 hash_integer((int32_t)big_endian(bytes + 8, 4), seed);
+    } else { /* inet: the family and the mask's length, without the two bytes before the address */
+        memmove(bytes + 2, bytes, 2);
+        result = hash(str_make(bytes + 2, sent.len - 2), seed);
+    }
+    scope_close(scope);
+    return result;
+}
+
+static uint64_t hash_elements(const Datum *array, uint64_t seed)
+{
+    uint64_t result = 1;
+    ArrayView view;
+
+    array_view(datum_str(array), &view);
+    for (uint32_t i = 0; i < view.count; i++) {
+        Datum element = array_get(&view, i);
+        result = result * 31 + (element.is_null ? 0 : jenkins_hash(&element, seed));
+    }
+    return result;
+}
+
+bool jenkins_supports(Oid type)
+{
+    static const Oid types[] = {
+        OID_BOOL,   OID_INT2,    OID_INT4,      OID_INT8,        OID_OID,
+        OID_DATE,   OID_TIME,    OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_UUID,
+        OID_TEXT,   OID_VARCHAR, OID_BPCHAR,    OID_NAME,        OID_BYTEA,
+        OID_FLOAT4, OID_FLOAT8,  OID_NUMERIC,   OID_INTERVAL,    OID_TIMETZ,
+        OID_INET,   OID_CIDR,    OID_MACADDR,   OID_MACADDR8,    OID_PG_LSN};
+    const TypeInfo *info = type_info(type);
+
+    if (info->element) /* the elements of a char array keep their padding */
+        return info->category == 'A' && info->element != OID_BPCHAR &&
+               jenkins_supports(info->element);
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
+        if (types[i] == type)
+            return true;
+    }
+    return false;
+}
+
+uint64_t jenkins_hash(const Datum *value, uint64_t seed)
+{
+    switch (value->type.oid) {
+    case OID_NUMERIC:
+    case OID_TIMETZ:
+    case OID_INET:
+    case OID_CIDR: return hash_sent(value, seed);
+    case OID_PG_LSN: return hash_integer((int64_t)lsn_number(datum_str(value)), seed);
+    default: break;
+    }
+    switch (type_phys(value->type)) {
+    case PHYS_BOOL: return hash_integer(value->boolean, seed);
+    case PHYS_INT16: return hash_integer(value->int16, seed);
+    case PHYS_INT32: return hash_integer(value->int32, seed);
+    case PHYS_INT64: return hash_integer(value->int64, seed);
+    case PHYS_FLOAT32: return hash_float(value->float32, seed);
+    case PHYS_FLOAT64: return hash_float(value->float64, seed);
+    case PHYS_INTERVAL: return hash_integer((int64_t)interval_sort_value(value->interval), seed);
+    default: break;
+    }
+    return type_info(value->type.oid)->element ? hash_elements(value, seed)
+                                               : hash(datum_flat_bytes(value), seed);
+}
+
+/* (value) or (value, seed). */
+DATUM_KERNEL(func_jenkins)
+{
+    if (!jenkins_supports(arg[0].type.oid))
+        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED, "hashing type %s is not supported",
+                           type_format(call->scope, arg[0].type));
+    if (call->args_count == 1)
+        out->int32 = (int32_t)jenkins_hash(&arg[0], 0);
+    else
+        out->int64 = (int64_t)jenkins_hash(&arg[0], (uint64_t)arg[1].int64);
+    return OK;
+}

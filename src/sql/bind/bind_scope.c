@@ -368,6 +368,8 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
         bind_note_named(b, &(Expr){.kind = EXPR_COLUMN,
                                    .column = item->columns[0].expr->column,
                                    .location = location});
+    if (item->table && location >= 0 && !b->stored && b->stored_depth == 0 && !b->is_expression)
+        bind_need(b, item->table->object.oid, ACL_SELECT); /* no column's privilege covers it */
     if (item->tableoid)
         return expr_copy(b->scope, item->tableoid);
     if (!item->scan && catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))

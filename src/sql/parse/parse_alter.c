@@ -215,7 +215,7 @@ static const struct {
     {AT_ClusterOn, AST_ALTER_CLUSTER_ON, NULL},
     {AT_DropCluster, AST_ALTER_SET_WITHOUT_CLUSTER, NULL},
     {AT_DropOids, AST_ALTER_SET_WITHOUT_OIDS, NULL},
-    {AT_AlterColumnGenericOptions, AST_ALTER_UNSUPPORTED, "OPTIONS"},
+    {AT_AlterColumnGenericOptions, AST_ALTER_FOREIGN_OPTIONS, "OPTIONS"},
     {AT_EnableTrig, AST_ALTER_TRIGGER_MODE, "O"},
     {AT_EnableAlwaysTrig, AST_ALTER_TRIGGER_MODE, "A"},
     {AT_EnableReplicaTrig, AST_ALTER_TRIGGER_MODE, "R"},
@@ -230,14 +230,14 @@ static const struct {
     {AT_DisableRule, AST_ALTER_UNSUPPORTED, "DISABLE RULE"},
     {AT_AddInherit, AST_ALTER_INHERIT, "INHERIT"},
     {AT_DropInherit, AST_ALTER_NO_INHERIT, "NO INHERIT"},
-    {AT_AddOf, AST_ALTER_UNSUPPORTED, "OF"},
-    {AT_DropOf, AST_ALTER_UNSUPPORTED, "NOT OF"},
+    {AT_AddOf, AST_ALTER_OF, "OF"},
+    {AT_DropOf, AST_ALTER_OF, "NOT OF"},
     {AT_ReplicaIdentity, AST_ALTER_REPLICA_IDENTITY, "REPLICA IDENTITY"},
     {AT_EnableRowSecurity, AST_ALTER_ROW_SECURITY, "ENABLE ROW LEVEL SECURITY"},
     {AT_DisableRowSecurity, AST_ALTER_ROW_SECURITY, "DISABLE ROW LEVEL SECURITY"},
     {AT_ForceRowSecurity, AST_ALTER_ROW_SECURITY, "FORCE ROW LEVEL SECURITY"},
     {AT_NoForceRowSecurity, AST_ALTER_ROW_SECURITY, "NO FORCE ROW LEVEL SECURITY"},
-    {AT_GenericOptions, AST_ALTER_UNSUPPORTED, "OPTIONS"},
+    {AT_GenericOptions, AST_ALTER_FOREIGN_OPTIONS, "OPTIONS"},
     {AT_AttachPartition, AST_ALTER_ATTACH, "ATTACH PARTITION"},
     {AT_DetachPartition, AST_ALTER_DETACH, "DETACH PARTITION"},
     {AT_DetachPartitionFinalize, AST_ALTER_DETACH, "DETACH PARTITION"},
@@ -305,6 +305,10 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
         break;
     case AST_ALTER_INHERIT:
     case AST_ALTER_NO_INHERIT: out->expr = &parse_table_ref(p, (const RangeVar *)def)->node; break;
+    case AST_ALTER_OF: out->expr = (AstNode *)parse_type_name(p, (const TypeName *)def); break;
+    case AST_ALTER_FOREIGN_OPTIONS:
+        out->options = parse_foreign_options(p, (const List *)def);
+        break;
     case AST_ALTER_REPLICA_IDENTITY:
         out->number = ((const ReplicaIdentityStmt *)def)->identity_type;
         out->name = parse_str(p, ((const ReplicaIdentityStmt *)def)->name);

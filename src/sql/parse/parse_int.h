@@ -71,6 +71,8 @@ AstName parse_member_name(Parse *p, const List *list, Str *member);
 AstTypeName *parse_type_name(Parse *p, const TypeName *type);
 AstNode *parse_value(Parse *p, const Node *node);
 AstList parse_options(Parse *p, const List *options);
+/* OPTIONS (ADD …, SET …, DROP …), in external/parse_external.c. */
+AstList parse_foreign_options(Parse *p, const List *options);
 AstRole *parse_role(Parse *p, const RoleSpec *role);
 AstAlias *parse_alias(Parse *p, const Alias *alias);
 AstTableRef *parse_table_ref(Parse *p, const RangeVar *relation);
@@ -91,6 +93,7 @@ AstNode *parse_window(Parse *p, const Node *node);
 /* parse_json.c: any other node is 0A000. */
 AstNode *parse_json_expr(Parse *p, const Node *node);
 AstNode *parse_xml_expr(Parse *p, const XmlExpr *raw);
+AstNode *parse_xml_table(Parse *p, const RangeTableFunc *raw);
 AstNode *parse_xml_serialize(Parse *p, const XmlSerialize *raw);
 AstNode *parse_json_table(Parse *p, const JsonTable *raw);
 

@@ -8,15 +8,25 @@
 static AstNode *convert_column(Parse *p, const Node *node)
 {
     const PartitionElem *element = castNode(PartitionElem, node);
+    AstIndexKey *out = PARSE_NEW(p, AST_INDEX_KEY, AstIndexKey, element->location);
+    Node *value = element->expr;
 
-    if (element->collation || element->opclass)
-        parse_unsupported(p, element->location, "a collation or operator class in a partition key");
-    if (element->expr)
-        return parse_expr(p, element->expr);
-    AstColumnRef *column = PARSE_NEW(p, AST_COLUMN_REF, AstColumnRef, element->location);
-    column->path = (AstNames){scope_new(p->scope, Str), 1};
-    column->path.items[0] = parse_str(p, element->name);
-    return &column->node;
+    if (value == NULL) {
+        ColumnRef *column = makeNode(ColumnRef);
+        column->fields = list_make1(makeString(element->name));
+        column->location = element->location;
+        value = (Node *)column;
+    }
+    if (element->collation) {
+        CollateClause *collate = makeNode(CollateClause);
+        collate->arg = value;
+        collate->collname = element->collation;
+        collate->location = element->location;
+        value = (Node *)collate;
+    }
+    out->expr = parse_expr(p, value);
+    out->opclass = parse_name(p, element->opclass, -1);
+    return &out->node;
 }
 
 AstPartitionKey *parse_partition_key(Parse *p, const PartitionSpec *spec)

@@ -101,9 +101,7 @@ AstNode *parse_from_item(Parse *p, const Node *node)
     case T_RangeTableSample: out = convert_table_sample(p, (const RangeTableSample *)node); break;
     case T_JoinExpr: out = convert_join(p, (const JoinExpr *)node); break;
     case T_JsonTable: out = parse_json_table(p, (const JsonTable *)node); break;
-    case T_RangeTableFunc:
-        parse_unsupported(p, ((const RangeTableFunc *)node)->location, "XMLTABLE");
-        break;
+    case T_RangeTableFunc: out = parse_xml_table(p, (const RangeTableFunc *)node); break;
     default: parse_unsupported(p, -1, "this item of FROM"); break;
     }
     parse_leave(p);

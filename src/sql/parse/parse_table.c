@@ -194,9 +194,7 @@ AstNode *parse_column_def(Parse *p, const Node *node)
     const ColumnDef *column = castNode(ColumnDef, node);
     AstColumnDef *out = PARSE_NEW(p, AST_COLUMN_DEF, AstColumnDef, column->location);
 
-    if (column->fdwoptions != NIL)
-        parse_unsupported(p, column->location, "OPTIONS of a column");
-
+    out->options = parse_foreign_options(p, column->fdwoptions);
     out->name = parse_str(p, column->colname);
     out->type = parse_type_name(p, column->typeName);
     if (column->collClause != NULL)

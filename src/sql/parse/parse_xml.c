@@ -93,3 +93,176 @@ AstNode *parse_xml_serialize(Parse *p, const XmlSerialize *raw)
     cast->type = parse_type_name(p, raw->typeName);
     return &cast->node;
 }
+
+// --- XMLTABLE ----------------------------------------------------------------------------------
+
+#define TABLE_COLUMNS_MAX 1664
+/* Names inside the subquery, which a user's expression is unlikely to have. */
+#define TABLE_ROWS        "xmltable rows"
+#define TABLE_TEXTS       "xmltable texts"
+#define TABLE_ORDINAL     "xmltable ordinal"
+
+/* These build nodes of PostgreSQL's raw tree. */
+static Node *raw_const(char *text)
+{
+    A_Const *value = makeNode(A_Const);
+
+    value->val.sval = (String){.type = T_String, .sval = text};
+    value->isnull = text == NULL;
+    value->location = -1;
+    return (Node *)value;
+}
+
+static Node *raw_cast(Node *value, TypeName *type)
+{
+    TypeCast *cast = makeNode(TypeCast);
+
+    cast->arg = value;
+    cast->typeName = type;
+    cast->location = -1;
+    return (Node *)cast;
+}
+
+static Node *raw_text(Node *value)
+{
+    TypeName *type = makeNode(TypeName);
+
+    type->names = list_make2(makeString(pstrdup("pg_catalog")), makeString(pstrdup("text")));
+    type->typemod = -1;
+    type->location = -1;
+    return raw_cast(value, type);
+}
+
+static Node *raw_call(const char *name, List *args)
+{
+    FuncCall *call = makeNode(FuncCall);
+
+    call->funcname = list_make2(makeString(pstrdup("pg_catalog")), makeString(pstrdup(name)));
+    call->args = args;
+    call->location = -1;
+    return (Node *)call;
+}
+
+static Node *raw_array(List *elements)
+{
+    A_ArrayExpr *array = makeNode(A_ArrayExpr);
+
+    array->elements = elements;
+    array->location = -1;
+    return elements ? (Node *)array : raw_const(pstrdup("{}"));
+}
+
+static Node *raw_column(const char *name)
+{
+    ColumnRef *column = makeNode(ColumnRef);
+
+    column->fields = list_make2(makeString(pstrdup(TABLE_ROWS)), makeString(pstrdup(name)));
+    column->location = -1;
+    return (Node *)column;
+}
+
+static Alias *raw_alias(const char *name, List *columns)
+{
+    Alias *alias = makeNode(Alias);
+
+    alias->aliasname = pstrdup(name);
+    alias->colnames = columns;
+    return alias;
+}
+
+/* The column's text is element `number` of the function's row. */
+static Node *column_value(const RangeTableFuncCol *column, int number)
+{
+    A_Const *subscript = makeNode(A_Const);
+    A_Indices *index = makeNode(A_Indices);
+    A_Indirection *element = makeNode(A_Indirection);
+
+    subscript->val.ival = (Integer){.type = T_Integer, .ival = number};
+    subscript->location = -1;
+    index->uidx = (Node *)subscript;
+    element->arg = raw_column(TABLE_TEXTS);
+    element->indirection = list_make1(index);
+    Node *value = (Node *)element;
+
+    if (column->coldefexpr) {
+        CoalesceExpr *either = makeNode(CoalesceExpr);
+        either->args = list_make2(value, raw_text(raw_cast(column->coldefexpr, column->typeName)));
+        either->location = -1;
+        value = (Node *)either;
+    }
+    if (column->is_not_null)
+        value = raw_call("xmltable_not_null", list_make2(value, raw_const(column->colname)));
+    return raw_cast(value, column->typeName);
+}
+
+/* Prefixes and their URIs in turn. */
+static Node *namespace_array(Parse *p, const List *namespaces)
+{
+    List *texts = NIL;
+
+    for (int i = 0; i < list_length(namespaces); i++) {
+        const ResTarget *item = list_nth(namespaces, i);
+        if (item->name == NULL)
+            parse_unsupported(p, item->location, "DEFAULT namespace");
+        texts = lappend(lappend(texts, raw_text(raw_const(item->name))), raw_text(item->val));
+    }
+    return raw_array(texts);
+}
+
+static void check_column(Parse *p, const RangeTableFunc *raw, int at)
+{
+    const RangeTableFuncCol *column = list_nth(raw->columns, at);
+
+    for (int i = 0; i < at; i++) {
+        const RangeTableFuncCol *earlier = list_nth(raw->columns, i);
+        if (earlier->for_ordinality && column->for_ordinality)
+            parse_fail(p, E_SYNTAX, column->location, "only one FOR ORDINALITY column is allowed");
+        if (strcmp(earlier->colname, column->colname) == 0)
+            parse_fail(p, E_SYNTAX, column->location, "column name \"%s\" is not unique",
+                       column->colname);
+    }
+}
+
+/* A lateral subquery that casts the texts which the function xmltable finds. */
+AstNode *parse_xml_table(Parse *p, const RangeTableFunc *raw)
+{
+    RangeSubselect *table = makeNode(RangeSubselect);
+    RangeFunction *rows = makeNode(RangeFunction);
+    SelectStmt *select = makeNode(SelectStmt);
+    List *paths = NIL, *types = NIL;
+
+    if (list_length(raw->columns) > TABLE_COLUMNS_MAX)
+        parse_fail(p, E_TOO_MANY_COLUMNS, raw->location, "XMLTABLE has too many columns");
+    for (int i = 0; p->status == OK && i < list_length(raw->columns); i++) {
+        const RangeTableFuncCol *column = list_nth(raw->columns, i);
+        ResTarget *target = makeNode(ResTarget);
+
+        check_column(p, raw, i);
+        if (column->for_ordinality) {
+            target->val = raw_call("int4", list_make1(raw_column(TABLE_ORDINAL)));
+        } else {
+            paths = lappend(
+                paths, raw_text(column->colexpr ? column->colexpr : raw_const(column->colname)));
+            types =
+                lappend(types, raw_call("pg_typeof",
+                                        list_make1(raw_cast(raw_const(NULL), column->typeName))));
+            target->val = column_value(column, list_length(paths));
+        }
+        target->name = column->colname;
+        target->location = column->location;
+        select->targetList = lappend(select->targetList, target);
+    }
+    List *args = list_make4(raw->rowexpr, raw->docexpr, namespace_array(p, raw->namespaces),
+                            raw_array(paths));
+
+    rows->functions =
+        list_make1(list_make2(raw_call("xmltable", lappend(args, raw_array(types))), NIL));
+    rows->ordinality = true;
+    rows->alias = raw_alias(TABLE_ROWS, list_make2(makeString(pstrdup(TABLE_TEXTS)),
+                                                   makeString(pstrdup(TABLE_ORDINAL))));
+    select->fromClause = list_make1(rows);
+    table->lateral = true;
+    table->subquery = (Node *)select;
+    table->alias = raw->alias ? raw->alias : raw_alias("xmltable", NIL);
+    return parse_from_item(p, (Node *)table);
+}

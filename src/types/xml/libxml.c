@@ -6,6 +6,7 @@
 
 #include "os/host.h"
 #include "os/thread.h"
+#include "types/xml/xml_table.h"
 
 #include <libxml/parser.h>
 #include <libxml/xpath.h>
@@ -21,7 +22,8 @@
 #define XML_FUNCTIONS(X)                                                                    \
     X(InitParser) X(ReadMemory) X(FreeDoc) X(XPathNewContext) X(XPathFreeContext)           \
     X(XPathRegisterNs) X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString)             \
-    X(DocCopyNode) X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)
+    X(DocCopyNode) X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)   \
+    X(XPathCastToString)
 // clang-format on
 
 static struct {
@@ -166,21 +168,25 @@ static void ignore_error(void *arg UNUSED, xmlError *error UNUSED)
 {
 }
 
-Status xml_find(Ctx *ctx, Scope *scope, Str document, const XmlQuery *query, XmlValues *out)
+static void free_context(void *context)
+{
+    xml.XPathFreeContext(context);
+}
+
+/* *out lives as long as `scope`. */
+static Status open_context(Ctx *ctx, Scope *scope, Str document, const XmlQuery *query,
+                           xmlXPathContext **out)
 {
     Status st = OK;
     xmlDoc *tree = NULL;
-    xmlXPathContext *context = NULL;
-    xmlXPathObject *found = NULL;
 
-    if (query->path.len == 0)
-        FAIL(ctx, E_DATA_EXCEPTION, "empty XPath expression");
     TRY(parse(ctx, scope, document, &tree));
     if (tree == NULL)
         return error_raise(ctx, E_INVALID_XML_DOCUMENT, "could not parse XML document");
-    context = xml.XPathNewContext(tree);
+    xmlXPathContext *context = *out = xml.XPathNewContext(tree);
     if (context == NULL)
         FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
+    scope_defer(scope, free_context, context);
     context->node = (xmlNode *)tree;
     context->error = (xmlStructuredErrorFunc)ignore_error;
     context->opLimit = XPATH_STEPS_MAX;
@@ -189,16 +195,112 @@ Status xml_find(Ctx *ctx, Scope *scope, Str document, const XmlQuery *query, Xml
             FAIL(ctx, E_DATA_EXCEPTION, "could not register XML namespace with name \"%s\"",
                  p->name);
     }
-    found = xml.XPathEval((const xmlChar *)str_to_c(scope, query->path), context);
-    if (found == NULL && context->opCount >= XPATH_STEPS_MAX)
-        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes too many steps");
-    if (found == NULL)
-        FAIL(ctx, E_DATA_EXCEPTION, "invalid XPath expression");
-    TRY(add_results(ctx, scope, tree, found, out));
 done:
-    if (context) {
+    return st;
+}
+
+/* The caller frees *out. */
+static Status evaluate(Ctx *ctx, xmlXPathContext *context, const char *path, xmlXPathObject **out)
+{
+    Status st = OK;
+
+    *out = NULL;
+    if (*path == '\0')
+        FAIL(ctx, E_DATA_EXCEPTION, "empty XPath expression");
+    TRY(ctx_check_cancel(ctx));
+    context->opCount = 0;
+    *out = xml.XPathEval((const xmlChar *)path, context);
+    if (*out == NULL && context->opCount >= XPATH_STEPS_MAX)
+        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes too many steps");
+    if (*out == NULL)
+        FAIL(ctx, E_DATA_EXCEPTION, "invalid XPath expression");
+done:
+    return st;
+}
+
+Status xml_find(Ctx *ctx, Scope *scope, Str document, const XmlQuery *query, XmlValues *out)
+{
+    Status st = OK;
+    xmlXPathContext *context = NULL;
+    xmlXPathObject *found = NULL;
+
+    TRY(open_context(ctx, scope, document, query, &context));
+    TRY(evaluate(ctx, context, str_to_c(scope, query->path), &found));
+    TRY(add_results(ctx, scope, context->doc, found, out));
+done:
+    if (found)
         xml.XPathFreeObject(found);
-        xml.XPathFreeContext(context);
+    return st;
+}
+
+static int count_nodes(const xmlXPathObject *found)
+{
+    return found->type == XPATH_NODESET && found->nodesetval ? found->nodesetval->nodeNr : 0;
+}
+
+/* A column of type xml takes all nodes with their markup, and any other the text of one node. */
+static Status append_field(Ctx *ctx, xmlDoc *document, xmlXPathObject *found, Oid type, StrBuf *out)
+{
+    const TypeInfo *info = type_info(type);
+
+    if (type == OID_XML && found->type == XPATH_NODESET) {
+        for (int i = 0; i < count_nodes(found); i++)
+            append_node(out, document, found->nodesetval->nodeTab[i]);
+    } else if (count_nodes(found) > 1) {
+        return error_raise(ctx, E_CARDINALITY_VIOLATION,
+                           "more than one value returned by column XPath expression");
+    } else if (found->type == XPATH_BOOLEAN && info && info->category == 'N') {
+        strbuf_append_c(out, found->boolval ? "1" : "0");
+    } else {
+        xmlChar *text = xml.XPathCastToString(found);
+        if (type == OID_XML)
+            append_escaped(out, text);
+        else
+            strbuf_append_str(out, str_from((const char *)text));
+        xml.free(text);
     }
+    return OK;
+}
+
+static Status find_field(Ctx *ctx, Scope *scope, xmlXPathContext *context, const XmlColumn *column,
+                         Datum *out)
+{
+    Status st = OK;
+    xmlXPathObject *found = NULL;
+    StrBuf text = {0};
+
+    *out = datum_null(sql_type(OID_TEXT));
+    TRY(evaluate(ctx, context, column->path.ptr, &found));
+    if (found->type == XPATH_NODESET && count_nodes(found) == 0)
+        goto done;
+    TRY(append_field(ctx, context->doc, found, column->type, &text));
+    out->is_null = false;
+    TRY(type_keep_bytes(ctx, scope, strbuf_str(&text), out));
+done:
+    strbuf_free(&text);
+    if (found)
+        xml.XPathFreeObject(found);
+    return st;
+}
+
+Status xml_table(Ctx *ctx, Scope *scope, Str document, const XmlTable *table)
+{
+    Status st = OK;
+    Datum *texts = scope_new_array(scope, Datum, table->columns_count + 1);
+    xmlXPathContext *context = NULL;
+    xmlXPathObject *rows = NULL;
+
+    TRY(open_context(ctx, scope, document, &table->rows, &context));
+    TRY(evaluate(ctx, context, str_to_c(scope, table->rows.path), &rows));
+    for (int row = 0; row < count_nodes(rows); row++) {
+        for (uint32_t i = 0; i < table->columns_count; i++) {
+            context->node = rows->nodesetval->nodeTab[row];
+            TRY(find_field(ctx, scope, context, &table->columns[i], &texts[i]));
+        }
+        TRY(table->add_row(table->arg, texts));
+    }
+done:
+    if (rows)
+        xml.XPathFreeObject(rows);
     return st;
 }

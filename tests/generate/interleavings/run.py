@@ -110,6 +110,9 @@ class Comparison:
             return intended("nowait-never-waits")
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
+        differing = {name for name in theirs if ours.get(name) != theirs[name]}
+        if any("pg_try" in self.last[name] and name in self.blockers and ours[name] != WAITS for name in differing):
+            return intended("holder-goes-first")  # it has waited for a row first
         tries_no_row = is_attempt and ("pg_try" in step.text or "FOR " not in step.text)
         if tries_no_row and own != WAITS and step.name in self.blockers:
             return intended("holder-goes-first")
@@ -121,7 +124,7 @@ class Comparison:
             return intended("concurrent-creation")
         if any(theirs.get(name) == "ERROR 55006" for name in self.has_cursor):
             return intended("alter-with-cursor")
-        if own != other and step.name in self.reuses_key & self.keeps_snapshot:
+        if differing & self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
         return own == "ERROR 40P01" and other == WAITS and self._deadlocks_later() and intended("early-deadlock")
 

@@ -39,6 +39,10 @@ MISSING = intended("extension-functions") and "^(querytree\\x7c_intbig_\\x7cltre
 NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proargtypes)"
 NOT_A_COPY = intended("referenced-partitions") and "(contype <> 'f' OR conparentid = 0)"
 
+PUBLISHABLE = ("t", "u", "w", "doc", "big", "kid", "side", "grandkid", "seen", "names", "node", "page", "spans", "one", "two",
+               "typed", "low", "high")
+FORGET = "; ".join(f"ALTER TABLE IF EXISTS {table} RESET (fillfactor)" for table in PUBLISHABLE)
+
 TEXT = r"""
 role:
     {ann|bob|team}
@@ -295,7 +299,7 @@ external:
     SELECT pubname, pubowner::regrole, puballtables, pubinsert, pubupdate, pubtruncate, pubviaroot FROM pg_publication
     SELECT {srvname, srvtype, srvversion, srvoptions FROM pg_foreign_server|srvname, usename, umoptions FROM pg_user_mappings|ftrelid::regclass, ftoptions FROM pg_foreign_table}
 forget:
-    ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor); ALTER TABLE IF EXISTS w RESET (fillfactor); ALTER TABLE IF EXISTS doc RESET (fillfactor); ALTER TABLE IF EXISTS big RESET (fillfactor); ALTER TABLE IF EXISTS kid RESET (fillfactor); ALTER TABLE IF EXISTS side RESET (fillfactor); ALTER TABLE IF EXISTS grandkid RESET (fillfactor); ALTER TABLE IF EXISTS seen RESET (fillfactor)
+    FORGET
 published:
     {t|u|t, u|t (id, n)|t WHERE (id > 1)|t (s) WHERE (n > 1)|v}
 
@@ -382,6 +386,32 @@ markup:
     SELECT {xmlelement(NAME {a|"b c"}{|, xmlattributes(id, s AS z)}{|, s|, n, m, p})|xmlforest(id, s, d AS "1")|xmlconcat(xmlpi(NAME p, s), xmlcomment(s))} FROM t
     SELECT {xmlagg(x ORDER BY id, x::text)|string_agg(xmlserialize({CONTENT|DOCUMENT} x AS text), '' ORDER BY id, x::text)} FROM page
     SELECT {xmlelement(NAME u, xmlattributes(at), k, tags, j)|xmlroot(xmlparse(CONTENT j::text), VERSION {'1.1'|NO VALUE}{|, STANDALONE YES})} FROM u
+    SELECT id, q.* FROM (SELECT * FROM page WHERE x IS DOCUMENT OFFSET 0) p, XMLTABLE('{/a|//b|//\x40n}' PASSING x COLUMNS o FOR ORDINALITY, v {text|xml|int} PATH '{.|b|b[1]|\x40n|count(b)}'{| DEFAULT '7'| NOT NULL}) q
+typed:
+    CREATE TABLE typed OF pair{| (a WITH OPTIONS PRIMARY KEY)| (b WITH OPTIONS DEFAULT 'x', CHECK (a > 0))}
+    CREATE TABLE typed (a int, b {text|text|varchar})
+    ALTER TABLE typed {OF pair|NOT OF|ADD z int|DROP b|RENAME b TO c|ALTER a SET NOT NULL}
+    ALTER TYPE pair {ADD ATTRIBUTE z int|RENAME ATTRIBUTE b TO c}@cascade
+    INSERT INTO typed (a) VALUES ({0|1|2}) RETURNING *
+    SELECT reloftype::regtype, attname, atttypid::regtype FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relname = 'typed' AND attnum > 0 AND NOT attisdropped
+    DROP {TABLE typed|TYPE pair@cascade}
+keyed:
+    CREATE TABLE keyed (k {numeric|numeric(8,2)|float8|float4}) PARTITION BY HASH (k); CREATE TABLE low PARTITION OF keyed FOR VALUES WITH (MODULUS 2, REMAINDER 0); CREATE TABLE high PARTITION OF keyed FOR VALUES WITH (MODULUS 2, REMAINDER 1)
+    CREATE TABLE keyed (k text{| COLLATE "de-x-icu"}) PARTITION BY RANGE (k COLLATE {"POSIX"|"en-x-icu"}{| text_ops}); CREATE TABLE low PARTITION OF keyed FOR VALUES FROM (MINVALUE) TO ('b'); CREATE TABLE high PARTITION OF keyed FOR VALUES FROM ('b') TO (MAXVALUE)
+    INSERT INTO {keyed|keyed|low} VALUES (@key_value) RETURNING tableoid::regclass
+    SELECT k FROM keyed WHERE k {=|<|>=} @key_value
+    SELECT {k FROM keyed ORDER BY k LIMIT 2|pg_get_partkeydef('keyed'::regclass)}
+key_value:
+    '{a|B|c|Z|0|1.5|-20000|7|0.25}'
+wrapper:
+    CREATE FOREIGN DATA WRAPPER bare{| OPTIONS (a '1')| VALIDATOR postgresql_fdw_validator}
+    ALTER FOREIGN DATA WRAPPER bare {OPTIONS ({ADD|SET} a '2')|OPTIONS (DROP a)|NO VALIDATOR|OWNER TO ann}
+    CREATE SERVER idle FOREIGN DATA WRAPPER bare{| OPTIONS (dbname 'd')| OPTIONS (other 'x')}
+    CREATE FOREIGN TABLE shell (a int{| OPTIONS (o '1')}) SERVER idle
+    ALTER FOREIGN TABLE shell {ADD b text|ALTER {a|b} {SET|DROP} NOT NULL|ALTER {a|b} OPTIONS ({ADD|SET} o '2')}
+    SELECT {* FROM shell|fdwname, fdwvalidator::regproc, fdwoptions FROM pg_foreign_data_wrapper|attname, attnotnull, attfdwoptions FROM pg_attribute WHERE attrelid = 'shell'::regclass AND attnum > 0}
+    {CREATE STATISTICS computed ON {f(n)|lower(s), id} FROM t|SELECT pg_get_statisticsobjdef(oid), stxkind FROM pg_statistic_ext|ALTER TABLE t RENAME s TO z}
+    DROP {FOREIGN DATA WRAPPER bare|SERVER idle|FUNCTION f}@cascade
 shapes:
     SELECT @shape {&&|\x40>|<\x40|<<|>>|~=|<->} @shape
     SELECT {area|center|box|circle|npoints}(@shape)
@@ -396,7 +426,7 @@ load:
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
-""".replace("NOT_MISSING", NOT_MISSING).replace("NOT_A_COPY", NOT_A_COPY)
+""".replace("NOT_MISSING", NOT_MISSING).replace("NOT_A_COPY", NOT_A_COPY).replace("FORGET", FORGET)
 TEXT = TEXT.replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
@@ -405,7 +435,7 @@ TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privileg
           "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
           "extensions": ("extension",), "movements": ("movement",), "analysis": ("analysis",),
           "events": ("event", "event", "definition"), "families": ("family", "family_rows"), "ranges": ("range",),
-          "collations": ("caseless",), "values": ("markup", "shapes")}
+          "collations": ("caseless",), "values": ("markup", "shapes"), "tables": ("typed", "keyed", "wrapper")}
 
 
 def read_rules(text):

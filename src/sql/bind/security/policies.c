@@ -165,18 +165,21 @@ static Status collect(const Subject *s, char command, bool for_new_row, Requirem
     Expr *any = NULL, *expr;
 
     array_push(b->scope, out, (Requirement){0});
-    for (uint32_t i = 0; i < all.count; i++) {
-        const Policy *policy = (const Policy *)all.data[i];
-        const PolicyCondition *condition =
-            for_new_row && policy->check.query_sql.len ? &policy->check : &policy->visible;
-        if (condition->query_sql.len == 0 ||
-            !policy_covers(b->env->catalog, policy, command, s->role))
-            continue;
-        TRY(bind_policy_condition(s, condition, &expr));
-        if (policy->restrictive)
-            array_push(b->scope, out, (Requirement){policy->head.object.name.ptr, expr});
-        else
-            any = any ? bind_bool_expr(b, EXPR_OR, any, expr, -1) : expr;
+    /* Without a permissive policy no row passes, so the restrictive ones are not even bound. */
+    for (int restrictive = 0; restrictive < (any ? 2 : 1); restrictive++) {
+        for (uint32_t i = 0; i < all.count; i++) {
+            const Policy *policy = (const Policy *)all.data[i];
+            const PolicyCondition *condition =
+                for_new_row && policy->check.query_sql.len ? &policy->check : &policy->visible;
+            if (policy->restrictive != restrictive || condition->query_sql.len == 0 ||
+                !policy_covers(b->env->catalog, policy, command, s->role))
+                continue;
+            TRY(bind_policy_condition(s, condition, &expr));
+            if (restrictive)
+                array_push(b->scope, out, (Requirement){policy->head.object.name.ptr, expr});
+            else
+                any = any ? bind_bool_expr(b, EXPR_OR, any, expr, -1) : expr;
+        }
     }
     out->data[first].expr = any ? any : expr_bool(b->scope, false);
 done:
