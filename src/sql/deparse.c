@@ -134,7 +134,15 @@ static void deparse_rows_from_item(StrBuf *buf, const AstNode *node)
 {
     const AstRowsFromItem *item = (const AstRowsFromItem *)node;
 
-    sql_deparse_expr(buf, item->function);
+    if (item->function->kind == AST_CAST) { /* FROM does not take the form with :: */
+        strbuf_append_c(buf, "CAST(");
+        sql_deparse_expr(buf, ((const AstCast *)item->function)->arg);
+        strbuf_append_c(buf, " AS ");
+        sql_deparse_type(buf, ((const AstCast *)item->function)->type);
+        strbuf_append_char(buf, ')');
+    } else {
+        sql_deparse_expr(buf, item->function);
+    }
     if (item->column_defs.count > 0) {
         deparse_items(buf, " AS (", &item->column_defs, deparse_column_def);
         strbuf_append_char(buf, ')');

@@ -141,6 +141,9 @@ INTENDED = {
     "referenced-partitions": Intended(
         "PostgreSQL needs these rows for its triggers. Here one constraint serves all referenced partitions.",
         "partitioning.md", "has no further rows in `pg_constraint` for the referenced partitions"),
+    "unwritten-children": Intended(
+        "Nothing is published for such a table, and so its identity does not matter.",
+        "streams.md", "needs a replica identity only once a statement reaches one of its rows"),
     "extension-scripts": Intended(
         "An extension is a part of the program, and has no script of statements.",
         "routines.md", "`CREATE EXTENSION` fires event triggers once, as one command"),

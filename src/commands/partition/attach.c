@@ -5,6 +5,7 @@
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/partition/key_class.h"
+#include "catalog/routine/routine.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
@@ -305,6 +306,20 @@ static uint32_t levels_below(Ddl *d, Oid table)
     return most;
 }
 
+static Status check_row_triggers(Ddl *d, const Table *table)
+{
+    ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, table->object.oid);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Trigger *trigger = (const Trigger *)all.data[i];
+        if ((trigger->type & TRIGGER_ROW) && (trigger->old_table.len || trigger->new_table.len))
+            return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                               "trigger \"%s\" prevents table \"%s\" from becoming a partition",
+                               trigger->head.object.name.ptr, table->object.name.ptr);
+    }
+    return OK;
+}
+
 static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
 {
     Status st = OK;
@@ -375,6 +390,7 @@ static Status attach(Ddl *d, const Table *parent, const Table *table, const AstP
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "\"%s\" is not partitioned",
              parent->object.name.ptr);
     TRY(check_attachable(d, parent, table));
+    TRY(check_row_triggers(d, table));
     TRY(make_bound(d, key, ast, &partition));
     TRY(check_overlap(d, key, &partition));
     class_depend(d->scope, &partition.head, (Dependency){.oid = oid, .automatic = true});

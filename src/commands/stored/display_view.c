@@ -14,6 +14,8 @@ typedef struct ViewDisplay {
     const View *view;
     StrList mentioned; /* column names in the query */
     StrList ctes;      /* in scope at the node being visited */
+    bool has_star;     /* a `*` of a view's query stands for columns that have no unique names */
+    const AstNode *sampled; /* the table of the latest TABLESAMPLE */
 } ViewDisplay;
 
 static bool has_name(const Str *names, uint32_t count, Str name)
@@ -88,14 +90,9 @@ static AstNames column_aliases(ViewDisplay *v, const ViewSource *source, const O
     return (AstNames){names, differs ? count : 0};
 }
 
-static void update_table_ref(ViewDisplay *v, AstTableRef *ref)
+static void update_table_ref(ViewDisplay *v, AstTableRef *ref, const ViewSource *source,
+                             const Object *object)
 {
-    const ViewSource *source = find_source(v->view, ref->name.schema, ref->name.name);
-    const Object *object = source ? catalog_by_oid(v->env->catalog, source->oid) : NULL;
-
-    if (object == NULL ||
-        (ref->name.schema.ptr == NULL && has_name(v->ctes.data, v->ctes.count, ref->name.name)))
-        return;
     AstAlias *alias = ast_new(v->scope, AST_ALIAS, AstAlias, -1);
     alias->name = ref->alias ? ref->alias->name : ref->name.name;
     alias->columns =
@@ -105,6 +102,68 @@ static void update_table_ref(ViewDisplay *v, AstTableRef *ref)
     ref->name = ddl_display_name(v->env, object);
     if (has_name(v->ctes.data, v->ctes.count, object->name))
         ref->name.schema = catalog_by_oid(v->env->catalog, object->schema)->name;
+}
+
+static bool find_star(void *found, AstNode **node)
+{
+    const AstNode *value = (*node)->kind == AST_TARGET ? ((AstTarget *)*node)->value : NULL;
+
+    *(bool *)found |= ast_is(value, AST_COLUMN_REF) && ((const AstColumnRef *)value)->star;
+    return true;
+}
+
+static bool is_in_source(const ViewSource *source, const Column *column)
+{
+    for (uint32_t i = 0; i < source->columns_count; i++) {
+        if (source->column_ids[i] == column->id)
+            return true;
+    }
+    return false;
+}
+
+/* A `*` would take in the columns that the table has gained since. A subquery hides them. */
+static AstNode *without_new_columns(ViewDisplay *v, AstTableRef *ref, const ViewSource *source,
+                                    const Object *object)
+{
+    uint32_t count;
+    const Column *columns = columns_of(object, &count);
+    AstSelect *select = ast_new(v->scope, AST_SELECT, AstSelect, -1);
+    AstSubselect *subquery = ast_new(v->scope, AST_SUBSELECT, AstSubselect, -1);
+    bool has_aliases = ref->alias && ref->alias->columns.count;
+
+    select->targets.items = scope_new_array(v->scope, AstNode *, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_in_source(source, &columns[i]))
+            continue;
+        AstColumnRef *column = ast_new(v->scope, AST_COLUMN_REF, AstColumnRef, -1);
+        AstTarget *target = ast_new(v->scope, AST_TARGET, AstTarget, -1);
+
+        column->path =
+            (AstNames){has_aliases ? &ref->alias->columns.items[i] : (Str *)&columns[i].name, 1};
+        target->value = &column->node;
+        select->targets.items[select->targets.count++] = &target->node;
+    }
+    if (select->targets.count == count)
+        return &ref->node;
+    select->from = ast_list(v->scope, (AstNode *[]){&ref->node}, 1);
+    subquery->query = &select->node;
+    subquery->alias = ast_new(v->scope, AST_ALIAS, AstAlias, -1);
+    subquery->alias->name = ref->alias ? ref->alias->name : ref->name.name;
+    return &subquery->node;
+}
+
+static void update_table_item(ViewDisplay *v, AstNode **node)
+{
+    AstTableRef *ref = (AstTableRef *)*node;
+    const ViewSource *source = find_source(v->view, ref->name.schema, ref->name.name);
+    const Object *object = source ? catalog_by_oid(v->env->catalog, source->oid) : NULL;
+
+    if (object == NULL ||
+        (ref->name.schema.ptr == NULL && has_name(v->ctes.data, v->ctes.count, ref->name.name)))
+        return;
+    update_table_ref(v, ref, source, object);
+    if (v->has_star && *node != v->sampled)
+        *node = without_new_columns(v, ref, source, object);
 }
 
 /* schema.table.column loses its schema, which may have changed, unless two tables share the name.
@@ -128,8 +187,12 @@ static bool update_names(void *arg, AstNode **node)
     AstWith *with = (*node)->kind == AST_SELECT ? ((AstSelect *)*node)->with : NULL;
     uint32_t outer = v->ctes.count;
 
-    if ((*node)->kind == AST_TABLE_REF)
-        update_table_ref(v, (AstTableRef *)*node);
+    if ((*node)->kind == AST_TABLE_REF) {
+        update_table_item(v, node);
+        return false;
+    }
+    if ((*node)->kind == AST_TABLE_SAMPLE)
+        v->sampled = ((AstTableSample *)*node)->relation;
     else if ((*node)->kind == AST_COLUMN_REF)
         update_column_ref(v, (AstColumnRef *)*node);
     if (with == NULL)
@@ -211,13 +274,16 @@ static Str wrapped(Scope *scope, Str query, Str name, const Column *columns, uin
     return strbuf_str(buf);
 }
 
+static void display_names(ViewDisplay *v, AstNode **tree)
+{
+    ast_walk(tree, collect_mentioned, v);
+    ast_walk(tree, update_names, v);
+    ddl_display_tree(v->env, v->scope, tree);
+}
+
 void ddl_display_names(Scope *scope, const BindEnv *env, const View *view, AstNode **tree)
 {
-    ViewDisplay v = {.env = env, .scope = scope, .view = view};
-
-    ast_walk(tree, collect_mentioned, &v);
-    ast_walk(tree, update_names, &v);
-    ddl_display_tree(env, scope, tree);
+    display_names(&(ViewDisplay){.env = env, .scope = scope, .view = view}, tree);
 }
 
 Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out)
@@ -234,7 +300,9 @@ Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *
     if (stored_resolve_view(ctx, scope, &owner, view, &sql, &(StoredReferences){0}) != OK)
         error_clear(ctx);
     TRY(stored_parse_query(ctx, scope, sql, &query));
-    ddl_display_names(scope, env, view, &query);
+    ViewDisplay display = {.env = env, .scope = scope, .view = view};
+    ast_walk(&query, find_star, &display.has_star);
+    display_names(&display, &query);
     const Object *relation = catalog_by_oid(env->catalog, view->object.oid);
     const Column *columns = columns_of(relation ? relation : &view->object, &count);
     bool named =

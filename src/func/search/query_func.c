@@ -5,6 +5,9 @@
 #include "func/search/search.h"
 
 #include <ctype.h>
+#include <strings.h>
+
+#include <ctype.h>
 
 typedef struct Normalizer {
     FuncCall *call;
@@ -62,6 +65,9 @@ static Status parse_web(Normalizer *n, const char *at, TsNode **out)
         }
         bool quoted = *at == '"';
         Str word = {at + quoted, strcspn(at + quoted, quoted ? "\"" : ends)};
+        if (terms && !quoted && !negations && word.len > 3 && strncasecmp(word.ptr, "or", 2) == 0 &&
+            ispunct((uint8_t)word.ptr[2]) && !strchr("-_", word.ptr[2]))
+            word.len = 2; /* "or" ends at punctuation */
         at = word.ptr + word.len + (quoted && word.ptr[word.len]);
         if (terms && !quoted && !negations && str_equal_nocase(word, STR("or")) &&
             at[strspn(at, ignored)]) {

@@ -13,12 +13,18 @@
 
 #define LEADER_CALLS 16u
 
-static Str save_setting(Session *session, Scope *scope, Str name)
+static Str save_setting(const Settings *settings, Scope *scope, Str name)
 {
     SettingId id = setting_find(name);
 
-    return str_copy(scope, id == SETTINGS_COUNT ? settings_custom(session->settings, name)
-                                                : settings_show(session->settings, scope, id));
+    return str_copy(scope, id == SETTINGS_COUNT ? settings_custom(settings, name)
+                                                : settings_show(settings, scope, id));
+}
+
+/* The value that a commit would leave. SET changes it, and SET LOCAL does not. */
+static Str lasting_setting(const Session *session, Scope *scope, Str name)
+{
+    return session->settings_after ? save_setting(session->settings_after, scope, name) : (Str){0};
 }
 
 static Status restore_setting(Session *session, Str name, Str value)
@@ -48,6 +54,7 @@ static Status run_configured(Invocation *invocation, const Compiled *compiled)
     Session *session = invocation->session;
     const Routine *routine = compiled->call->routine;
     Str *saved = scope_new_array(invocation->scope, Str, routine->settings_count + 1);
+    Str *lasting = scope_new_array(invocation->scope, Str, routine->settings_count + 1);
     Oid caller = session->role;
     bool restricted = session->role_state.restricted;
     bool switches = runs_as_owner(invocation, routine);
@@ -58,10 +65,16 @@ static Status run_configured(Invocation *invocation, const Compiled *compiled)
         session_switch_role(session, routine->head.object.owner, true);
     for (; applied < routine->settings_count; applied++) {
         const RoutineSetting *setting = &routine->settings[applied];
-        saved[applied] = save_setting(session, invocation->scope, setting->name);
+        saved[applied] = save_setting(session->settings, invocation->scope, setting->name);
         TRY(session_set(session, setting->name, setting->value, true));
+        lasting[applied] = lasting_setting(session, invocation->scope, setting->name);
     }
     st = compiled->language->run(invocation, compiled->body);
+    for (uint32_t i = 0; st == OK && i < applied; i++) { /* a plain SET outlasts the routine */
+        Str now = lasting_setting(session, invocation->scope, routine->settings[i].name);
+        if (now.ptr && !str_equal(now, lasting[i]))
+            saved[i] = now;
+    }
 done:
     for (; applied > 0; applied--) {
         Status restored =

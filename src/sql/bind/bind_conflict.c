@@ -241,6 +241,20 @@ done:
     return st;
 }
 
+/* The view's columns that the clause names. Without plain columns, it takes the whole view. */
+static void need_arbiter_columns(Binder *b, const ViewTarget *view, const AstOnConflict *clause)
+{
+    AstList names = {scope_new_array(b->scope, AstNode *, clause->infer.count + 1), 0};
+
+    for (uint32_t i = 0; !clause->infer_where && i < clause->infer.count; i++) {
+        AstTarget *target = ast_new(b->scope, AST_TARGET, AstTarget, -1);
+
+        target->name = ((const AstIndexKey *)clause->infer.items[i])->column;
+        names.items[names.count++] = &target->node;
+    }
+    bind_need_targets(b, &view->view->object, &names, ACL_SELECT);
+}
+
 Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const ViewTarget *view,
                      ConflictPlan **out)
 {
@@ -266,7 +280,7 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
     }
     TRY(find_arbiter(b, clause, &in, &plan->arbiter));
     if (plan->arbiter && view) /* its columns are compared with those that are there */
-        bind_need(b, view->view->object.oid, ACL_SELECT);
+        need_arbiter_columns(b, view, clause);
     else if (plan->arbiter)
         bind_need_index(b, plan->arbiter);
     if (clause->update && view == NULL)

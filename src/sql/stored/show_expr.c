@@ -120,8 +120,9 @@ static bool print_child(void *arg, AstNode **slot)
         return false;
     if (node->kind == AST_SORT_KEY && ((AstSortKey *)node)->order == AST_SORT_ASC)
         ((AstSortKey *)node)->order = AST_SORT_DEFAULT;
-    if (!is_operation(node) && node->kind != AST_CAST && node->kind != AST_CASE &&
-        node->kind != AST_SUBLINK) {
+    if (ast_is(children->parent, AST_ROWS_FROM_ITEM) ||
+        (!is_operation(node) && node->kind != AST_CAST && node->kind != AST_CASE &&
+         node->kind != AST_SUBLINK)) {
         show_print_children(children->style, node);
         return false;
     }

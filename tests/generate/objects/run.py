@@ -95,6 +95,9 @@ def is_excused(steps, ours, theirs):
     if "pg_get_functiondef" in statement and any(s.startswith("ALTER TYPE pair ADD") for s in steps):
         bare = re.sub(r"NULL::\w+(?=(, NULL::\w+)*\)::)", "NULL", str(ours.rows))
         return bare != str(ours.rows) and bare == str(theirs.rows) and intended("added-attribute-null")
+    child = re.match(r'cannot (?:update|delete from) table "(\w*kid|side)"', theirs.message or "")
+    if child and not ours.error and not re.search(rf"(UPDATE|FROM|INTO) (ONLY )?{child[1]}\b", statement):
+        return intended("unwritten-children")
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
     return theirs.error == "XX000" or (
