@@ -8,9 +8,11 @@
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
 #include "catalog/partition/inheritance.h"
+#include "catalog/partition/key_class.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/routine.h"
 #include "catalog/stream/publication.h"
+#include "catalog/types/operator_family.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
 #include "catalog/types/typed_table.h"
@@ -237,8 +239,12 @@ static void write_partition_depends(const ViewWalk *walk, const Object *table)
         write_depend(w, self, (Part){CLASS_RELATION, links.data[i]->parent, 0}, "n");
     if (parent)
         write_depend(w, self, (Part){CLASS_RELATION, parent->oid, 0}, "a");
-    for (uint32_t i = 0; key && i < key->columns_count; i++)
+    for (uint32_t i = 0; key && i < key->columns_count; i++) {
+        const Object *opclass = partition_key_user_class(walk->catalog, writer_scope(w), key, i);
         write_text_depends(walk, self, key->columns[i].sql);
+        if (opclass)
+            write_depend(w, self, (Part){user_opclass_class.catalog, opclass->oid, 0}, "n");
+    }
 }
 
 static void write_key_depends(RowWriter *w, const Table *table, const ForeignKey *key)
@@ -324,6 +330,9 @@ static Part part_of(const Object *object)
 {
     if (object->kind == OBJECT_PUBLICATION_MEMBER)
         return (Part){membership_catalog((const PublicationMember *)object), object->oid, 0};
+    if (object->kind == OBJECT_FAMILY_MEMBER)
+        return (Part){((const FamilyMember *)object)->is_operator ? CLASS_AMOP : CLASS_AMPROC,
+                      object->oid, 0};
     if (object_class(object->kind))
         return (Part){object_class(object->kind)->catalog, object->oid, 0};
     if (object->kind == OBJECT_INDEX && ((const Index *)object)->primary)
@@ -340,6 +349,12 @@ static bool write_view_depends(void *arg, const Object *object)
     const View *view = query_of(object);
     Part rule = {CLASS_RULE, object->oid, 0};
 
+    if (is_foreign_table(object)) {
+        const Object *server = foreign_provider(((ViewWalk *)arg)->catalog, object);
+
+        write_in_schema(w, object);
+        write_depend(w, part_of(object), part_of(server), "n");
+    }
     if (view == NULL)
         return true;
     if (object->kind == OBJECT_VIEW) {
@@ -454,10 +469,10 @@ static void write_edge(const ViewWalk *walk, Part self, Dependency edge)
     Part on = part_of(used);
     on.column = (int)edge.attnum;
     write_depend(walk->writer, self, on,
-                 !edge.automatic                    ? "n"
-                 : user_range_bound_type(used->oid) ? "i"
-                 : used->kind == OBJECT_EXTENSION   ? "e"
-                                                    : "a");
+                 !edge.automatic                                                           ? "n"
+                 : user_range_bound_type(used->oid) || used->kind == OBJECT_OPERATOR_CLASS ? "i"
+                 : used->kind == OBJECT_EXTENSION                                          ? "e"
+                                                                                           : "a");
 }
 
 /* As members of their extension, they stay out of dumps. */

@@ -28,6 +28,7 @@
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 #include "commands/types/composite.h"
+#include "commands/types/family_ddl.h"
 #include "commands/types/text_search_ddl.h"
 #include "sql/statement.h"
 

@@ -28,6 +28,8 @@
     AST_OBJ(AST_OBJ_ROUTINE, "ROUTINE")                            \
     AST_OBJ(AST_OBJ_AGGREGATE, "AGGREGATE")                        \
     AST_OBJ(AST_OBJ_OPERATOR, "OPERATOR")                          \
+    AST_OBJ(AST_OBJ_OPERATOR_CLASS, "OPERATOR CLASS")              \
+    AST_OBJ(AST_OBJ_OPERATOR_FAMILY, "OPERATOR FAMILY")            \
     AST_OBJ(AST_OBJ_CAST, "CAST")                                  \
     AST_OBJ(AST_OBJ_COLLATION, "COLLATION")                        \
     AST_OBJ(AST_OBJ_CONVERSION, "CONVERSION")                      \
@@ -63,7 +65,7 @@ const char *ast_object_words(AstObjectType type);
 typedef struct AstObject {
     AstNode node;
     AstName name; /* a column's, constraint's, trigger's, rule's, policy's table is here ... */
-    Str member;   /* ... and the column etc. itself here */
+    Str member;   /* ... and the column etc. itself here; or an operator class's method */
     bool only;
     bool args_given; /* functions, operators: f(int); else f */
     AstList args;    /* AstTypeName */

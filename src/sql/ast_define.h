@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The syntax tree's statements that define statistics objects, event triggers and text search
-// objects. Conventions as in ast_node.h.
+// The syntax tree's statements that define statistics objects, event triggers, text search
+// objects and operator classes. Conventions as in ast_node.h.
 #ifndef DBASPOT_SQL_AST_DEFINE_H
 #define DBASPOT_SQL_AST_DEFINE_H
 
@@ -47,5 +47,34 @@ typedef struct AstTextSearch {
     AstList dictionaries; /* AstObject */
     bool if_exists;
 } AstTextSearch;
+
+/* An operator or a support function of an operator family. */
+typedef struct AstFamilyMember {
+    bool is_operator;
+    int32_t number;
+    struct AstObject *object; /* NULL in DROP */
+    AstList types;            /* AstTypeName: what it is for; may be empty */
+    AstName sort_family;      /* FOR ORDER BY */
+} AstFamilyMember;
+
+typedef enum AstFamilyAction {
+    AST_CREATE_OPERATOR_CLASS,
+    AST_CREATE_OPERATOR_FAMILY,
+    AST_ADD_FAMILY_MEMBERS,
+    AST_DROP_FAMILY_MEMBERS,
+} AstFamilyAction;
+
+typedef struct AstOperatorFamily {
+    AstNode node;
+    AstFamilyAction action;
+    const char *tag;
+    AstName name;
+    AstName family; /* of a class; absent: the one of the class's name */
+    Str method;
+    AstTypeName *type, *storage;
+    bool is_default;
+    uint32_t members_count;
+    AstFamilyMember *members;
+} AstOperatorFamily;
 
 #endif

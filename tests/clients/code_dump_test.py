@@ -63,6 +63,20 @@ CREATE MATERIALIZED VIEW kept AS SELECT m FROM typed;
 ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO PUBLIC;
 CREATE FUNCTION total(extra int) RETURNS bigint
   BEGIN ATOMIC SELECT sum(twice(balance)) + extra FROM account; END;
+CREATE TYPE item AS (id int, m mood);
+CREATE TABLE items OF item (id WITH OPTIONS PRIMARY KEY, m WITH OPTIONS DEFAULT 'sad');
+CREATE STATISTICS computed ON twice(id), (id + 1), m FROM items;
+CREATE FUNCTION tens(n int, seed bigint) RETURNS bigint IMMUTABLE RETURN n / 10;
+CREATE OPERATOR CLASS tens_ops FOR TYPE int USING hash AS OPERATOR 1 =, FUNCTION 2 tens(int, bigint);
+ALTER OPERATOR FAMILY tens_ops USING hash ADD OPERATOR 1 = (int, bigint);
+CREATE TABLE hashed (n int, price numeric, w text) PARTITION BY HASH (n tens_ops, price);
+CREATE TABLE hashed0 PARTITION OF hashed FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE hashed1 PARTITION OF hashed FOR VALUES WITH (MODULUS 2, REMAINDER 1) PARTITION BY RANGE (w COLLATE "POSIX" text_pattern_ops);
+CREATE TABLE hashed_rest PARTITION OF hashed1 DEFAULT;
+INSERT INTO hashed SELECT 7 * i, i / 4.0, i FROM generate_series(1, 12) i;
+CREATE FOREIGN DATA WRAPPER notes OPTIONS (kind 'any');
+CREATE SERVER shelf FOREIGN DATA WRAPPER notes;
+CREATE FOREIGN TABLE note (line text OPTIONS (width '9') NOT NULL) SERVER shelf;
 """
 PUBLISHED = """
 CREATE SCHEMA sales;
@@ -90,6 +104,11 @@ DELETE FROM event WHERE length(tag) < 5; SELECT tableoid::regclass, day FROM eve
 TABLE audit ORDER BY 1; INSERT INTO typed (moods) VALUES ('{sad}'), ('{glad}') ON CONFLICT DO NOTHING;
 TABLE typed ORDER BY id; REFRESH MATERIALIZED VIEW kept; TABLE kept;
 CREATE TABLE fresh (); SELECT has_table_privilege('public', 'fresh', 'SELECT');
+ALTER TYPE item ADD ATTRIBUTE z int CASCADE; INSERT INTO items VALUES (1) RETURNING *;
+SELECT pg_get_statisticsobjdef(oid), pg_get_partkeydef('hashed'::regclass) FROM pg_statistic_ext;
+INSERT INTO hashed VALUES (99, 1.5, 'x'); SELECT tableoid::regclass, n FROM hashed ORDER BY n;
+SELECT count(*) FROM pg_amop JOIN pg_opfamily f ON f.oid = amopfamily WHERE opfname = 'tens_ops';
+SELECT attfdwoptions FROM pg_attribute WHERE attrelid = 'note'::regclass AND attnum = 1;
 """
 
 

@@ -10,7 +10,7 @@ NOT_COMPARED = {
     "transaction IDs do not age": r"(mxid_)?age\(xid",
     "PostgreSQL does not have it": r"dbaspot_|row\(|row_is_",
     "PostgreSQL has only the special syntax, which tests/generate/objects compares": (
-        r"xml(concat|element|forest|parse|pi|root|serialize|_is_document)\("),
+        r"xml(concat|element|forest|parse|pi|root|serialize|_is_document|table|table_not_null)\("),
     "row constructors are compared field by field; see sql/expr/assorted_functions.slt": r"\*[<=>]+\(record",
     "depends on the catalog, the session or the server (tests/sql/catalog)": (
         r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"

@@ -232,6 +232,9 @@ def test_foreign_tables_take_their_columns_from_the_data(server):
             CREATE USER MAPPING FOR PUBLIC SERVER self OPTIONS (user 'postgres', password 'it''s')""")
         c.rows("IMPORT FOREIGN SCHEMA there EXCEPT (c) FROM SERVER self INTO public; GRANT SELECT ON p TO guest")
         gives(c, "SELECT day + id, to_regclass('c') FROM p WHERE id = 1", ["2024-02-02", None])
+        c.rows("""CREATE FOREIGN TABLE aliased (since date OPTIONS (column_name 'day')) SERVER self
+            OPTIONS (schema_name 'there', table_name 'p'); ALTER FOREIGN TABLE aliased ADD n int OPTIONS (column_name 'id')""")
+        gives(c, "SELECT since + n FROM aliased WHERE n = 1", ["2024-02-02"])
         fails(c, "SET LOCAL ROLE guest; TABLE p", "asks for no password")
 
 

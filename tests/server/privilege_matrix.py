@@ -25,6 +25,7 @@ SETUP = [
     CREATE TYPE open.owned AS ENUM (); ALTER TYPE open.owned OWNER TO typist;
     CREATE FUNCTION open.watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
     CREATE EVENT TRIGGER watch ON sql_drop WHEN TAG IN ('DROP CAST') EXECUTE FUNCTION open.watch();
+    CREATE OPERATOR FAMILY open.family USING hash; ALTER OPERATOR FAMILY open.family USING hash OWNER TO owner;
     SET ROLE owner;
     CREATE TABLE s.t (id int PRIMARY KEY, n int, x int CONSTRAINT c CHECK (x > 0));
     INSERT INTO s.t VALUES (1, 1, 1); CREATE INDEX i ON s.t (n);
@@ -134,6 +135,7 @@ STATEMENTS = {
     "CREATE_TABLE": [
         "CREATE TABLE open.new PARTITION OF s.whole DEFAULT",
         "CREATE TABLE open.new () INHERITS (s.t)",
+        "CREATE TABLE open.new OF s.pair",
         "CREATE TABLE open.new (id int) PARTITION BY LIST (id);"
         " ALTER TABLE open.new ATTACH PARTITION s.serial DEFAULT",
     ] + each("CREATE TABLE {}", "s.new ()", "public.new ()", "pg_catalog.new ()",
@@ -153,6 +155,8 @@ STATEMENTS = {
     "CREATE_ENUM": ["CREATE TYPE s.new AS ENUM ()"],
     "CREATE_COLLATION": ['CREATE COLLATION s.new FROM "C"'],
     "STATISTICS": ["CREATE STATISTICS open.new ON id, n FROM s.t", "ALTER STATISTICS s.st SET STATISTICS 5", "DROP STATISTICS s.st"],
+    "OPERATOR_FAMILY": ["CREATE OPERATOR FAMILY open.new USING hash", "CREATE OPERATOR CLASS open.new FOR TYPE int USING hash AS OPERATOR 1 =",
+                        "ALTER OPERATOR FAMILY open.family USING hash ADD OPERATOR 1 = (int, int)", "DROP OPERATOR FAMILY open.family USING hash"],
     "TEXT_SEARCH": ["CREATE TEXT SEARCH CONFIGURATION s.new (COPY = english)", "CREATE TEXT SEARCH DICTIONARY s.new (TEMPLATE = simple)",
                     "CREATE TEXT SEARCH CONFIGURATION open.new (COPY = s.words)", "ALTER TEXT SEARCH CONFIGURATION s.words DROP MAPPING FOR word",
                     "ALTER TEXT SEARCH DICTIONARY s.plain (accept = false)", "DROP TEXT SEARCH DICTIONARY s.plain"],
@@ -228,6 +232,7 @@ STATEMENTS = {
                          "DROP EXTENSION file_fdw CASCADE"],
     "EXTERNAL": [
         "DROP OWNED BY typist", "DROP OWNED BY spare, team", "REASSIGN OWNED BY team TO owner",
+        "CREATE FOREIGN DATA WRAPPER new", "ALTER FOREIGN TABLE open.file ADD b int",
         "ALTER EXTENSION file_fdw UPDATE", "CREATE SERVER new FOREIGN DATA WRAPPER postgres_fdw",
         "ALTER SERVER far OPTIONS (dbname 'x')", "DROP SERVER far CASCADE", "GRANT USAGE ON FOREIGN SERVER far TO spare",
         *each("CREATE USER MAPPING FOR {}", "CURRENT_USER SERVER far", "spare SERVER far",
@@ -252,7 +257,7 @@ STATEMENTS = {
 
 # These must be refused for every role. Implementing one means moving it to STATEMENTS.
 UNSUPPORTED = {
-    "CREATE_TABLE": ["CREATE TABLE open.new OF s.pair"],
+    "DROP": ["DROP OPERATOR FAMILY integer_ops USING btree"],
 }
 
 # What PostgreSQL lacks, as statement: the roles that may run it and get a row from it. The others

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The operator classes of a partition key's columns. A class other than the default is a property
-// of the key; it has the default's order or hash. Any thread.
+// of the key. A built-in one has the default's order or hash. With a user's hash class, the column
+// is an expression that calls the class's function. Any thread.
 #ifndef DBASPOT_CATALOG_PARTITION_KEY_CLASS_H
 #define DBASPOT_CATALOG_PARTITION_KEY_CLASS_H
 
@@ -12,6 +13,8 @@
 #include <stdlib.h>
 
 #define PROPERTY_KEY_CLASS "opclass.%u" /* the column's position */
+#define PROPERTY_KEY_USER_CLASS \
+    "user_opclass.%u" /* its value is a position in the key's dependencies */
 
 static inline IndexMethod partition_key_method(const PartitionKey *key)
 {
@@ -32,6 +35,16 @@ static inline const OpClass *partition_key_opclass(Scope *scope, const Partition
 {
     return opclass_of(partition_key_method(key), partition_key_class_oid(scope, key, at),
                       key->columns[at].type.oid);
+}
+
+/* NULL unless the column has one. */
+static inline const Object *partition_key_user_class(const Catalog *catalog, Scope *scope,
+                                                     const PartitionKey *key, uint32_t at)
+{
+    const char *place =
+        property_get(&key->head.object, scope_printf(scope, PROPERTY_KEY_USER_CLASS, at));
+
+    return place ? catalog_by_oid(catalog, key->head.depends[strtoul(place, NULL, 10)].oid) : NULL;
 }
 
 #endif

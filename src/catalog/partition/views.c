@@ -156,7 +156,8 @@ static bool write_key(void *w, const Object *object)
         const PartitionColumn *column = &key->columns[i];
         attnums[i] = column->attnum;
         const OpClass *opclass = partition_key_opclass(writer_scope(w), key, i);
-        classes[i] = opclass ? opclass->oid : 0;
+        const Object *own = partition_key_user_class(writer_catalog(w), writer_scope(w), key, i);
+        classes[i] = own ? own->oid : opclass ? opclass->oid : 0;
         collations[i] = view_type_collation(type_info(column->type.oid));
         if (column->attnum == 0)
             exprs = exprs ? scope_printf(writer_scope(w), "%s, %s", exprs, column->sql.ptr)

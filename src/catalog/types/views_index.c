@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// pg_am, pg_opclass and pg_opfamily, from the tables of func/index/opclass.h.
+// pg_am, pg_opclass and pg_opfamily, from the tables of func/index/opclass.h and the catalog.
 // Columns in the order of system_views.def.
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/types/operator_family.h"
 #include "catalog/view_int.h"
-#include "func/index/opclass.h"
+#include "catalog/view_keys.h"
 
 static void write_method(RowWriter *writer, const IndexMethodInfo *method, const char *type)
 {
@@ -22,6 +23,26 @@ Status view_pg_am(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog UNU
     for (int i = 0; i < METHODS_COUNT; i++)
         write_method(writer, &index_methods[i], "i");
     return OK;
+}
+
+static bool write_user_row(void *w, const Object *object)
+{
+    bool is_family = object->kind == OBJECT_OPERATOR_FAMILY;
+
+    writer_int(w, object->oid);
+    writer_int(w, index_methods[opfamily_method(object)].oid);
+    writer_text(w, object->name);
+    writer_int(writer_override(w, is_family ? "opfnamespace" : "opcnamespace"), object->schema);
+    writer_int(writer_override(w, is_family ? "opfowner" : "opcowner"), object->owner);
+    if (!is_family) {
+        const UserOpClass *opclass = (const UserOpClass *)object;
+        writer_int(w, opclass->family);
+        writer_int(w, opclass->type);
+        writer_bool(w, opclass->is_default);
+        writer_int(writer_override(w, "opckeytype"), opclass->storage);
+    }
+    writer_end(w);
+    return true;
 }
 
 /* The classes of a family are adjacent. */
@@ -47,6 +68,8 @@ static Status write_classes(RowWriter *writer, const Catalog *catalog, bool fami
         }
         writer_end(writer);
     }
+    view_each(writer, families ? OBJECT_OPERATOR_FAMILY : OBJECT_OPERATOR_CLASS, write_user_row,
+              writer);
     return OK;
 }
 

@@ -44,7 +44,7 @@ static TagUse use_of_tag(const char *tag)
         if (strncmp(tag, verbs[i], strlen(verbs[i])) != 0)
             continue;
         const char *noun = tag + strlen(verbs[i]);
-        if (is_listed("|USER MAPPING|OPERATOR CLASS|OPERATOR FAMILY|TRANSFORM|", noun))
+        if (is_listed("|USER MAPPING|TRANSFORM|", noun))
             return TAG_FIRES;
         for (AstObjectType type = 0; type < AST_OBJ_COUNT; type++) {
             if (strcmp(noun, ast_object_words(type)) == 0)

@@ -14,11 +14,13 @@
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_method.h"
+#include "commands/types/family_ddl.h"
 #include "commands/types/typed_table.h"
 #include "func/hash/partition_hash.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/stored.h"
+#include "types/cast.h"
 #include "types/ops.h"
 
 const ClassCommands partition_commands = {0};
@@ -59,8 +61,9 @@ static Status key_column(Ddl *d, const Table *table, const AstNode *ast, Partiti
     if (key->strategy == PARTITION_RANGE && type_is_collatable(out->type.oid) &&
         out->type.oid != OID_NAME && !type_info(out->type.oid)->extension)
         *locale = catalog_collation_locale(d->catalog, bound->collation);
+    bool is_hashed = bound->kind == EXPR_FUNC && bound->func.info->oid == PARTITION_HASH_FUNC_OID;
     if (type_is_row(out->type.oid) || (locale->len && !key_type_takes_collation(out->type.oid)) ||
-        (key->strategy == PARTITION_HASH && !partition_hash_supports(out->type.oid)))
+        (key->strategy == PARTITION_HASH && !is_hashed && !partition_hash_supports(out->type.oid)))
         return ddl_unsupported(
             d, -1,
             scope_printf(d->scope, "this partitioning by type %s is", ddl_type_name(d, out->type)),
@@ -91,6 +94,81 @@ done:
     return st;
 }
 
+static AstNode *call_of(Ddl *d, AstName name, AstNode *first, AstNode *second)
+{
+    AstFuncCall *call = ast_new(d->scope, AST_FUNC_CALL, AstFuncCall, -1);
+
+    call->name = name;
+    call->args = ast_list(d->scope, (AstNode *[]){first, second}, 2);
+    return &call->node;
+}
+
+/* Replaces *value by the call that hashes it with the class's function. */
+static Status hash_with_class(Ddl *d, const Table *table, const UserOpClass *opclass,
+                              AstNode **value)
+{
+    Status st = OK;
+    const char *name = opclass->head.object.name.ptr;
+    const FamilyMember *member =
+        opfamily_find_member(d->catalog, &(FamilyMember){.family = opclass->family,
+                                                         .number = HASH_EXTENDED_FUNCTION,
+                                                         .left = opclass->type,
+                                                         .right = opclass->type});
+    AstNode *seed;
+    Expr *bound;
+
+    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, *value, table, (SqlType){0}, &bound));
+    Oid type = catalog_declared_type(d->catalog, opclass->type).base.oid;
+    if (bound->type.oid != type && cast_find(bound->type.oid, type, CAST_IMPLICIT) != CAST_BINARY)
+        FAIL(d->ctx, E_DATATYPE_MISMATCH, "operator class \"%s\" does not accept data type %s",
+             name, ddl_type_name(d, bound->type));
+    if (member == NULL)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "operator class \"%s\" of access method hash is missing support function 2", name);
+    const Routine *routine = catalog_routine(d->catalog, member->target);
+    const Object *own = routine ? &routine->head.object : NULL;
+    AstName function = {.schema =
+                            own ? catalog_by_oid(d->catalog, own->schema)->name : STR("pg_catalog"),
+                        .name = own ? own->name : str_from(func_by_oid(member->target)->name)};
+
+    TRY(sql_parse_expr(d->ctx, d->scope,
+                       str_from(scope_printf(d->scope, "%lld", (long long)PARTITION_HASH_SEED)),
+                       &seed));
+    *value =
+        call_of(d, (AstName){.schema = STR("pg_catalog"), .name = STR(PARTITION_HASH_FUNCTION)},
+                *value, call_of(d, function, *value, seed));
+done:
+    return st;
+}
+
+static Status add_key_column(Ddl *d, const Table *table, const AstIndexKey *ast, PartitionKey *key,
+                             uint32_t at, Str *locale)
+{
+    Status st = OK;
+    const Object *opclass =
+        key->strategy == PARTITION_HASH && ast->opclass.name.ptr
+            ? ddl_find_by_method(d, OBJECT_OPERATOR_CLASS, METHOD_HASH, &ast->opclass)
+            : NULL;
+    AstNode *value = ast->expr;
+    uint32_t place = 0;
+
+    if (opclass) {
+        TRY(ddl_check_usage(d, &ast->opclass));
+        TRY(hash_with_class(d, table, (const UserOpClass *)opclass, &value));
+    }
+    TRY(key_column(d, table, value, key, (PartitionColumn *)&key->columns[at], locale));
+    if (opclass == NULL)
+        return set_key_class(d, ast, key, at, *locale);
+    class_depend(d->scope, &key->head, (Dependency){.oid = opclass->oid});
+    while (key->head.depends[place].oid != opclass->oid)
+        place++;
+    property_set(d->scope, &key->head.object, "",
+                 (Property){scope_printf(d->scope, PROPERTY_KEY_USER_CLASS, at),
+                            scope_printf(d->scope, "%u", place)});
+done:
+    return st;
+}
+
 static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
 {
     Status st = OK;
@@ -109,9 +187,8 @@ static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
              PARTITION_KEYS_MAX);
     Str *locales = scope_new_array(d->scope, Str, key.columns_count);
     for (uint32_t i = 0; i < key.columns_count; i++) {
-        const AstIndexKey *column = (const AstIndexKey *)ast->columns.items[i];
-        TRY(key_column(d, table, column->expr, &key, &columns[i], &locales[i]));
-        TRY(set_key_class(d, column, &key, i, locales[i]));
+        TRY(add_key_column(d, table, (const AstIndexKey *)ast->columns.items[i], &key, i,
+                           &locales[i]));
         if (locales[i].len)
             key.locales_count = key.columns_count;
     }

@@ -5,6 +5,35 @@
 #include "catalog/partition/key_class.h"
 #include "commands/partition/partition_ddl.h"
 #include "sql/deparse.h"
+#include "sql/lex/lexer.h"
+
+/* The value in "dbaspot_partition_hash(value, …)". */
+static Str hashed_value(Str call)
+{
+    Lexer lexer = {.text = call};
+    const char *start = NULL;
+    Token token;
+
+    for (int depth = 0; (token = lexer_next(&lexer)).kind > TOKEN_INVALID;) {
+        if (depth == 1 && token_is(token, ","))
+            return (Str){start, (size_t)(token.text.ptr - start)};
+        depth += token_is(token, "(") + token_is(token, "[") - token_is(token, ")") -
+                 token_is(token, "]");
+        if (start == NULL && depth == 1)
+            start = token.text.ptr + 1;
+    }
+    return call;
+}
+
+static void append_user_hash(DefinitionRequest *r, Str call, const Object *opclass)
+{
+    Str value = hashed_value(call);
+    Lexer lexer = {.text = value};
+    bool is_column = lexer_next(&lexer).text.len == value.len;
+
+    strbuf_printf(r->out, is_column ? "%.*s " : "(%.*s) ", STR_ARGS(value));
+    ddl_append_name(r->out, r->env, opclass);
+}
 
 static void append_key(DefinitionRequest *r, const PartitionKey *key)
 {
@@ -13,6 +42,12 @@ static void append_key(DefinitionRequest *r, const PartitionKey *key)
                                                               : "HASH");
     for (uint32_t i = 0; i < key->columns_count; i++) {
         Str text = ddl_display_expr(r->env, r->scope, key->columns[i].sql);
+        const Object *opclass = partition_key_user_class(r->env->catalog, r->scope, key, i);
+        if (opclass) {
+            strbuf_append_c(r->out, i ? ", " : " (");
+            append_user_hash(r, text, opclass);
+            continue;
+        }
         if (key->columns[i].attnum && text.ptr[0] == '(') /* (c COLLATE x) */
             text = (Str){text.ptr + 1, text.len - 2};
         strbuf_printf(r->out,

@@ -6,6 +6,7 @@
 
 #include "catalog/external/external.h"
 #include "commands/options.h"
+#include "commands/types/family_ddl.h"
 
 Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spec)
 {
@@ -120,6 +121,10 @@ Status ddl_index_opclass(Ddl *d, IndexMethod method, const AstIndexKey *key, Ind
     if (method != METHOD_BTREE &&
         (key->order != AST_SORT_DEFAULT || key->nulls != AST_NULLS_DEFAULT))
         return unable(d, method, "ASC/DESC and NULLS FIRST/LAST options");
+    if (key->opclass.name.ptr &&
+        ddl_find_by_method(d, OBJECT_OPERATOR_CLASS, method, &key->opclass))
+        return ddl_unsupported(d, -1, "a user's operator class outside a hash partition key is",
+                               NULL);
     return key->opclass.name.ptr ? find_opclass(d, method, key->opclass.name, column) : OK;
 }
 

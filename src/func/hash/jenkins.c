@@ -180,9 +180,6 @@ uint64_t jenkins_hash(const Datum *value, uint64_t seed)
 /* (value) or (value, seed). */
 DATUM_KERNEL(func_jenkins)
 {
-    if (!jenkins_supports(arg[0].type.oid))
-        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED, "hashing type %s is not supported",
-                           type_format(call->scope, arg[0].type));
     if (call->args_count == 1)
         out->int32 = (int32_t)jenkins_hash(&arg[0], 0);
     else

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgreSQL's hash of a value, as its hash operator classes compute it. Any thread.
+// PostgreSQL's hash of a value, as its hash operator classes compute it. The SQL hash functions and
+// hash partitioning call it. Any thread.
 #ifndef DBASPOT_FUNC_HASH_JENKINS_H
 #define DBASPOT_FUNC_HASH_JENKINS_H
 

@@ -4,10 +4,10 @@
 // See partition_hash.h.
 #include "func/hash/partition_hash.h"
 
+#include "func/datum_kernel.h"
 #include "func/func_int.h"
 #include "func/hash/jenkins.h"
-
-#define SEED UINT64_C(0x7A5B22367996DCFD)
+#include "types/scalar/lsn.h"
 
 bool partition_hash_supports(Oid type)
 {
@@ -18,8 +18,17 @@ uint64_t partition_hash_add(uint64_t hash, const Datum *value)
 {
     if (value->is_null)
         return hash;
-    return hash ^
-           (jenkins_hash(value, SEED) + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
+    uint64_t own = value->type.oid == PARTITION_HASH_TYPE
+                       ? lsn_number(datum_str(value))
+                       : jenkins_hash(value, PARTITION_HASH_SEED);
+
+    return hash ^ (own + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
+}
+
+DATUM_KERNEL(func_partition_hash)
+{
+    out->string = lsn_value((uint64_t)arg[1].int64);
+    return OK;
 }
 
 /* (table, modulus, remainder, key columns ...) */

@@ -7,6 +7,13 @@
 
 #include "types/datum.h"
 
+#define PARTITION_HASH_SEED     INT64_C(0x7A5B22367996DCFD)
+/* (value, hash) marks the hash that a user's operator class has computed for the value. */
+#define PARTITION_HASH_FUNCTION "dbaspot_partition_hash"
+#define PARTITION_HASH_FUNC_OID 14492
+/* Its result type. No other key can have it. */
+#define PARTITION_HASH_TYPE     5069
+
 bool partition_hash_supports(Oid type);
 /* Adds one key column to the hash of a row, which starts at 0. */
 uint64_t partition_hash_add(uint64_t hash, const Datum *value);

@@ -29,6 +29,13 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
         out->member = parse_str(p, strVal(lsecond((const List *)node)));
         node = linitial((const List *)node);
     }
+    if (type == OBJECT_OPCLASS || type == OBJECT_OPFAMILY) { /* the method comes first */
+        out->member = parse_str(p, strVal(linitial((const List *)node)));
+        List *path = NIL;
+        for (int i = 1; i < list_length((const List *)node); i++)
+            path = lappend(path, list_nth((const List *)node, i));
+        node = (const Node *)path;
+    }
     switch (nodeTag(node)) {
     case T_String: out->name.name = parse_str(p, strVal(node)); break;
     case T_Integer: out->name.name = str_from(scope_printf(p->scope, "%d", intVal(node))); break;

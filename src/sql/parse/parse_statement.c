@@ -40,6 +40,8 @@ static const struct {
     {OBJECT_AGGREGATE, AST_OBJ_AGGREGATE},
     {OBJECT_OPERATOR, AST_OBJ_OPERATOR},
     {OBJECT_CAST, AST_OBJ_CAST},
+    {OBJECT_OPCLASS, AST_OBJ_OPERATOR_CLASS},
+    {OBJECT_OPFAMILY, AST_OBJ_OPERATOR_FAMILY},
     {OBJECT_COLLATION, AST_OBJ_COLLATION},
     {OBJECT_CONVERSION, AST_OBJ_CONVERSION},
     {OBJECT_EXTENSION, AST_OBJ_EXTENSION},
@@ -138,8 +140,6 @@ static const char *drop_name(ObjectType kind)
 {
     switch (kind) {
     case OBJECT_TRANSFORM: return "DROP TRANSFORM";
-    case OBJECT_OPCLASS: return "DROP OPERATOR CLASS";
-    case OBJECT_OPFAMILY: return "DROP OPERATOR FAMILY";
     default: return "DROP of this kind of object";
     }
 }

@@ -401,6 +401,10 @@ keyed:
     INSERT INTO {keyed|keyed|low} VALUES (@key_value) RETURNING tableoid::regclass
     SELECT k FROM keyed WHERE k {=|<|>=} @key_value
     SELECT {k FROM keyed ORDER BY k LIMIT 2|pg_get_partkeydef('keyed'::regclass)}
+    CREATE FUNCTION tens(numeric, bigint) RETURNS bigint IMMUTABLE RETURN round($1 / 10); CREATE OPERATOR CLASS tens_ops FOR TYPE numeric USING hash AS OPERATOR 1 =, FUNCTION 2 tens(numeric, bigint)
+    CREATE TABLE keyed (k numeric) PARTITION BY HASH (k tens_ops); CREATE TABLE low PARTITION OF keyed FOR VALUES WITH (MODULUS 2, REMAINDER 0); CREATE TABLE high PARTITION OF keyed FOR VALUES WITH (MODULUS 2, REMAINDER 1)
+    ALTER OPERATOR FAMILY tens_ops USING hash {ADD OPERATOR {1|2} = (int, {int|bigint})|DROP OPERATOR 1 (int, int)|RENAME TO family|OWNER TO ann}
+    {DROP OPERATOR {CLASS|FAMILY} tens_ops USING hash@cascade|SELECT opfname, amopopr::regoperator FROM pg_opfamily f JOIN pg_amop ON amopfamily = f.oid WHERE f.oid > 16383 AND opfname IN ('tens_ops', 'family')}
 key_value:
     '{a|B|c|Z|0|1.5|-20000|7|0.25}'
 wrapper:

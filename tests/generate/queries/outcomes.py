@@ -24,6 +24,7 @@ EVALUATION = ("22", "21000", "23514", "42P22")
 NUMERIC = 1700
 NO_DATA = ("NoData", 0, -1)  # in place of a description, which may have no columns
 FOLDED = re.compile(r"\b(case|coalesce|union all)\b")
+UNORDERED = r"(json|jsonpath|xml|point|line|lseg|box|path|polygon|circle)(\[\])?"
 DOMAIN = re.compile(r"\b(small|price|label)\b")
 
 
@@ -159,7 +160,7 @@ def compare_errors(ours, theirs):
         return None
     if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
         return None
-    if errors[0] is theirs and re.match(r"could not identify an \w+ operator for type (json|jsonpath|xml|point|line|lseg|box|path|polygon|circle)(\[\])?$", theirs.message) and intended("unordered-types"):
+    if errors[0] is theirs and re.match(rf"could not identify an \w+ operator for type {UNORDERED}$", theirs.message) and intended("unordered-types"):
         return None
     return f"{'refused' if errors[0] is ours else 'accepted'}: {errors[0].code} {without_names(errors[0].message)}"
 
@@ -177,6 +178,9 @@ def differ_by_elements(ours, theirs, step):
 
 def compare(ours, theirs, step):
     """The kind of difference and what differs on each side, or None."""
+    if (isinstance(theirs, Error) and not isinstance(ours, Error) and re.search("using [<>]", str(step)) and
+            re.match(f"operator does not exist: {UNORDERED} [<>] ", theirs.message) and intended("unordered-types")):
+        return None
     if isinstance(ours, Error) or isinstance(theirs, Error):
         kind = compare_errors(ours, theirs)
         return kind and (kind, ours, theirs)
