@@ -12,7 +12,7 @@
 
 Status ddl_create_routine(Ddl *d, const AstCreateRoutine *ast);
 Status ddl_alter_routine(Ddl *d, const AstAlterRoutine *ast);
-Status ddl_create_aggregate(Ddl *d, const AstDefineRoutine *ast);
+Status ddl_create_aggregate(Ddl *d, const AstDefineRoutine *written);
 Status ddl_create_operator(Ddl *d, const AstDefineRoutine *ast);
 Status ddl_create_cast(Ddl *d, const AstCreateCast *ast);
 Status ddl_create_trigger(Ddl *d, const AstCreateTrigger *ast);

@@ -7,8 +7,6 @@
 #include <ctype.h>
 #include <strings.h>
 
-#include <ctype.h>
-
 typedef struct Normalizer {
     FuncCall *call;
     Analyzer *analyzer;

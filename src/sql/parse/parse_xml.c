@@ -107,7 +107,8 @@ static Node *raw_const(char *text)
 {
     A_Const *value = makeNode(A_Const);
 
-    value->val.sval = (String){.type = T_String, .sval = text};
+    value->val.sval.type = T_String;
+    value->val.sval.sval = text;
     value->isnull = text == NULL;
     value->location = -1;
     return (Node *)value;
