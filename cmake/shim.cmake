@@ -37,13 +37,14 @@ set(tokenizer_dir "${CMAKE_SOURCE_DIR}/src/func/model/tokenizer")
 set(tokenizer_object "${CMAKE_BINARY_DIR}/dbaspot_tokenizer.o")
 set(TOKENIZER_LIBRARY "${CMAKE_BINARY_DIR}/libdbaspot_tokenizer.a")
 
-# Section groups are dissolved, or the linker would merge those that the other library has too.
+# Section groups are dissolved, or the linker would merge those that the other library has too. Collected
+# sections leave their weak references behind as strong ones, which --strip-unneeded removes.
 add_custom_command(OUTPUT "${TOKENIZER_LIBRARY}"
   COMMAND "${CARGO_PROGRAM}" build --quiet --release --locked --target-dir "${DBASPOT_CARGO_DIR}/tokenizer"
   COMMAND ${CMAKE_LINKER} -r --gc-sections --force-group-allocation --strip-debug
           -u tokenizer_new -u tokenizer_encode -u tokenizer_free -o "${tokenizer_object}"
           "${DBASPOT_CARGO_DIR}/tokenizer/release/libdbaspot_tokenizer.a"
-  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=tokenizer_*
+  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=tokenizer_* --strip-unneeded
           --remove-section=.llvmbc --remove-section=.llvmcmd "${tokenizer_object}"
   COMMAND ${CMAKE_COMMAND} -E rm -f "${TOKENIZER_LIBRARY}"
   COMMAND ${CMAKE_AR} rcs "${TOKENIZER_LIBRARY}" "${tokenizer_object}"
