@@ -262,7 +262,9 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         else
             TRY(take(&edit, oid, privileges, ast->grant_option));
     }
-    if (privileges || object->acl == NULL) /* PostgreSQL spells out the default in any case */
+    /* PostgreSQL spells out the default even if nothing is granted. A database may be a tenant's,
+       whose catalog rows no outsider may write. */
+    if (privileges || (object->acl == NULL && object->kind != OBJECT_DATABASE))
         TRY(put_list(&edit));
 done:
     return st;
