@@ -8,10 +8,14 @@
 
 #include <stdlib.h>
 
-/* Of a number inside a larger text, so a delimiter follows it. */
+/* 0 for any other value. The text around it is not terminated. */
 static int64_t integer_of(JsonValue value)
 {
-    return json_kind(value) == JSON_NUMBER ? strtoll(value.bytes.ptr, NULL, 10) : 0;
+    char digits[24] = "";
+
+    if (json_kind(value) == JSON_NUMBER && value.bytes.len < sizeof digits)
+        memcpy(digits, value.bytes.ptr, value.bytes.len);
+    return strtoll(digits, NULL, 10);
 }
 
 /* Calls `visit` for each series of a JSON array that has a node and a point. */
