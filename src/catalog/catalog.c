@@ -24,6 +24,7 @@
 #include "catalog/types/standard_domains.h"
 #include "catalog/version_int.h"
 #include "storage/replica/replica.h"
+#include "txn/delegated.h"
 #include "txn/replica.h"
 
 #include <stdio.h>
@@ -827,7 +828,7 @@ static Status claim_local(Ctx *ctx, Catalog *catalog, const Object *object)
     return temp_note_relations(ctx, catalog->txn, catalog_by_oid(catalog, object->oid), object);
 }
 
-static Status put_row(Ctx *ctx, Catalog *catalog, const Object *object)
+static Status put_row(Ctx *ctx, Catalog *catalog, const Object *object, CatalogChange change)
 {
     Status st = OK;
     Entry *entry = NULL;
@@ -848,6 +849,7 @@ static Status put_row(Ctx *ctx, Catalog *catalog, const Object *object)
     TRY(entry_decode(ctx, strbuf_str(&row), UINT64_MAX, &entry));
     /* Objects are guarded by table locks; two writers of one row meet here all the same. */
     if (!local) {
+        txn_note_catalog_change(catalog->txn, change);
         TRY(txn_update(ctx, catalog->txn, RELATION_CATALOG, row_key(object->oid, key),
                        strbuf_str(&row), ROW_UPDATE, &verdict));
         TRY(verdict_status(verdict));
@@ -864,7 +866,7 @@ done:
 static Status put_changed(Ctx *ctx, Catalog *catalog, const Object *object)
 {
     if (object->kind != OBJECT_TABLE)
-        return put_row(ctx, catalog, object);
+        return put_row(ctx, catalog, object, CHANGE_OF_DEFINITIONS);
     Table copy = *(const Table *)object;
     TableStatistics statistics;
 
@@ -875,7 +877,7 @@ static Status put_changed(Ctx *ctx, Catalog *catalog, const Object *object)
     }
     table_keep_fill_time(catalog->scope, (const Table *)catalog_by_oid(catalog, object->oid),
                          &copy);
-    return put_row(ctx, catalog, &copy.object);
+    return put_row(ctx, catalog, &copy.object, CHANGE_OF_DEFINITIONS);
 }
 
 /* The table's copy with `index` added or replaced (NULL: the one of that oid removed). */
@@ -943,7 +945,7 @@ Status catalog_put_statistics(Ctx *ctx, Catalog *catalog, const Table *table,
         dated.since = 0;
     copy.statistics = &dated;
     copy.rows_estimate = dated.rows;
-    return put_row(ctx, catalog, &copy.object);
+    return put_row(ctx, catalog, &copy.object, CHANGE_OF_STATISTICS);
 }
 
 Status catalog_remove(Ctx *ctx, Catalog *catalog, Oid oid)
@@ -963,6 +965,7 @@ Status catalog_remove(Ctx *ctx, Catalog *catalog, Oid oid)
         change_object(catalog, oid, NULL);
         return OK;
     }
+    txn_note_catalog_change(catalog->txn, CHANGE_OF_DEFINITIONS);
     TRY(txn_delete(ctx, catalog->txn, RELATION_CATALOG, row_key(oid, key), &verdict));
     TRY(verdict_status(verdict));
     Scope *scope = scope_open(NULL, "name");

@@ -65,10 +65,16 @@ void txn_manager_raise_safe_ts(TxnManager *manager, Timestamp ts)
 
 // --- on the leader ------------------------------------------------------------------------------
 
+void txn_note_catalog_change(Txn *txn, CatalogChange change)
+{
+    txn->remote.catalog_change = MAX(txn->remote.catalog_change, change);
+}
+
 bool txn_changes_definitions(const Txn *txn)
 {
     return txn->manager->remote.ops && txn->writes &&
-           (writeset_has_relation(txn->writes, RELATION_CATALOG) ||
+           ((writeset_has_relation(txn->writes, RELATION_CATALOG) &&
+             txn->remote.catalog_change != CHANGE_OF_STATISTICS) ||
             writeset_has_relation(txn->writes, RELATION_SHARD_MAP));
 }
 

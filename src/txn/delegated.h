@@ -13,9 +13,17 @@
 
 typedef struct RemoteTxn RemoteTxn;
 
-/* A delegation holds this table lock in SHARE mode; a change of the catalog or of a shard map takes
-   it in ROW EXCLUSIVE mode before it commits. */
+/* A delegation holds this table lock in SHARE mode; a change of a definition or of a shard map
+   takes it in ROW EXCLUSIVE mode before it commits. */
 #define DEFINITIONS_LOCK ((LockTag){.kind = LOCK_TABLE, .object = 0})
+
+typedef enum CatalogChange {
+    CHANGE_OF_STATISTICS = 1, /* a plan that was made with the old ones stays right */
+    CHANGE_OF_DEFINITIONS,
+} CatalogChange;
+
+/* Describes a write to RELATION_CATALOG. Delegations outlast a commit of statistics alone. */
+void txn_note_catalog_change(Txn *txn, CatalogChange change);
 
 static inline uint8_t table_lock_bit(TableLock mode)
 {

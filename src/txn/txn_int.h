@@ -47,6 +47,7 @@ typedef struct RemoteState {
     DurableWaiter *waiter; /* see txn_offer_waiter */
     Timestamp arrived_ts;  /* of the one snapshot that it has brought along; 0: none */
     uint32_t move_target;
+    CatalogChange catalog_change; /* the greatest so far; savepoints do not lower it */
     bool is_delegated, has_arrived, has_lost_snapshot;
     bool runs_routines; /* see DelegatedStatement */
     bool is_small;

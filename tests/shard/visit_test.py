@@ -288,6 +288,20 @@ def test_cursors_stay_and_go_along(server):
         expect_equal([client.value(text) for text in ("FETCH e", where, leave, "FETCH e", where)], ["1", table.first, "1", "2", table.home])
 
 
+def test_new_statistics_move_no_transaction(server):
+    table = Table(server, "analyzed")
+    for node, level in itertools.product(table.nodes, LEVELS):
+        before = table.value(table.second)
+        with table.visit(node, table.second, level) as client:
+            table.nodes[table.home].rows("ANALYZE analyzed")
+            expect_equal(client.value(table.touch(table.second)), table.second)
+            client.rows("COMMIT")
+        expect_equal(table.value(table.second), before + 2)
+    with table.visit(table.first, table.second, LEVELS[1]) as client:
+        table.nodes[table.home].rows("ANALYZE analyzed; CREATE VIEW defined AS SELECT 1")
+        expect_equal(client.value(table.touch(table.second)), table.home)
+
+
 def test_a_slow_client_delays_nobody(server):
     table = Table(server, "streamed")
     count, width = 3000, 10000
