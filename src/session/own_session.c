@@ -7,6 +7,7 @@
 
 #include "catalog/security/tenant.h"
 #include "os/clock.h"
+#include "session/monitor/activity.h"
 #include "session/session_int.h"
 #include "sql/deparse.h"
 
@@ -61,12 +62,18 @@ Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const 
             ? table->owner
             : database->owner;
 
-    if (own->session && own->session->login_role == owner &&
-        own->session->database == database->oid)
+    bool suits = own->session && own->session->login_role == owner &&
+                 own->session->database == database->oid;
+
+    if (!suits) {
+        session_close(own->session);
+        own->session = NULL;
+        TRY(own_session_open(ctx, node, own_session_role(catalog), database->name, name, &nobody,
+                             own));
+    }
+    TRY(activity_begin_upkeep(ctx, own->session));
+    if (suits)
         return OK;
-    session_close(own->session);
-    own->session = NULL;
-    TRY(own_session_open(ctx, node, own_session_role(catalog), database->name, name, &nobody, own));
     if (!catalog_by_oid(own->session->catalog, owner))
         FAIL(ctx, E_UNDEFINED_OBJECT, "role %u was concurrently dropped", owner);
     st = session_work_for(own->session, owner);

@@ -10,7 +10,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
-from wire import Client, Server, error_of, expect, main  # noqa: E402
+from wire import Client, Server, error_of, expect, main, wait_for  # noqa: E402
 
 
 def prepare(program):
@@ -116,6 +116,24 @@ def test_a_database_in_use_is_dropped_only_by_force(server):
             fails(c, "DROP DATABASE gone", "55006")
             c.rows("DROP DATABASE gone WITH (FORCE)")
             expect(error_of(other.until_closed()) == "57P01", "the session was not terminated")
+
+
+def test_upkeep_gives_way_to_statements_on_its_database(server):
+    expiring = """CREATE TABLE old (at timestamptz) WITH (expire_column = at, expire_after = '1 day');
+        CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); RETURN OLD; END';
+        CREATE TRIGGER slow BEFORE DELETE ON old FOR EACH ROW EXECUTE FUNCTION slow();
+        INSERT INTO old VALUES ('2000-01-01')"""
+    working = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'retention' AND state = 'active' AND datname = "
+    with Server(server.program, "--retention-interval", "100ms") as own, Client(own) as c:
+        c.rows("CREATE ROLE keeper LOGIN CREATEDB; SET ROLE keeper")
+        c.rows("CREATE DATABASE kept")
+        with Client(own, user="keeper", database="kept") as keeper:
+            keeper.rows(expiring)
+        for name, statement in (("kept", "ALTER DATABASE kept RENAME TO renamed"),
+                                ("renamed", "CREATE DATABASE copied TEMPLATE renamed"),
+                                ("renamed", "DROP DATABASE renamed"), ("copied", "DROP DATABASE copied WITH (FORCE)")):
+            wait_for(lambda n=name: c.rows(f"{working} '{n}'") == [["1"]], "the expiry")
+            c.rows(statement)
 
 
 def test_unresolved_polymorphic_results_are_errors(server):

@@ -30,7 +30,10 @@ typedef enum ActivityState {
 
 struct Activity {
     Activity *next, *before;
-    const Session *session;
+    Session *session;
+    /* Under the list's mutex: */
+    bool is_upkeep;
+    Oid vacated;                  /* the database whose sessions it waits for; 0: none */
     _Atomic uint64_t transaction; /* 0: none */
     _Atomic int64_t transaction_start_us;
     Mutex mutex; /* of what follows */
@@ -347,16 +350,52 @@ Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate)
 
 typedef ARRAY(int32_t) PidList;
 
-static void list_sessions(Session *asks, Oid database, PidList *out)
+/* Returns whether upkeep goes on there. Its sessions are not listed, and are cancelled once no
+   others are left. */
+static bool list_sessions(Session *asks, Oid database, PidList *out)
 {
     ActivityList *list = asks->node->activity;
+    bool has_upkeep = false;
 
     out->count = 0;
     mutex_lock(&list->mutex);
     for (const Activity *at = list->first; at; at = at->next) {
-        if (at->session->database == database && at->session != asks)
+        if (at->session->database != database || at->session == asks)
+            continue;
+        if (at->is_upkeep)
+            has_upkeep = true;
+        else
             array_push(asks->request.scope, out, at->session->info.backend_pid);
     }
+    for (const Activity *at = list->first; at && out->count == 0; at = at->next) {
+        if (at->is_upkeep && at->session->database == database)
+            session_cancel(at->session, CANCEL_USER);
+    }
+    mutex_unlock(&list->mutex);
+    return has_upkeep;
+}
+
+Status activity_begin_upkeep(Ctx *ctx, Session *session)
+{
+    ActivityList *list = session->node->activity;
+    bool is_vacated = false;
+
+    ASSERT(session->options.background);
+    mutex_lock(&list->mutex);
+    session->activity->is_upkeep = true;
+    for (const Activity *at = list->first; at; at = at->next)
+        is_vacated |= at->vacated == session->database;
+    mutex_unlock(&list->mutex);
+    return is_vacated ? error_raise(ctx, E_LOCK_NOT_AVAILABLE, "could not obtain lock on database")
+                      : OK;
+}
+
+static void set_vacated(Session *session, Oid database)
+{
+    ActivityList *list = session->node->activity;
+
+    mutex_lock(&list->mutex);
+    session->activity->vacated = database;
     mutex_unlock(&list->mutex);
 }
 
@@ -372,16 +411,17 @@ Status activity_vacate_database(void *arg, const Object *database, bool force)
 
     event_init(&never);
     exec_pool_wait_begin(session->node->pool);
-    list_sessions(session, database->oid, &pids);
+    set_vacated(session, database->oid);
+    bool has_upkeep = list_sessions(session, database->oid, &pids);
     for (uint32_t i = 0; force && i < pids.count; i++)
         TRY(activity_may_stop_role(ctx, session, role_of(session->node->activity, pids.data[i]),
                                    true));
     for (uint32_t i = 0; force && control->stop && i < pids.count; i++)
         control->stop(control->arg, pids.data[i], true);
-    while (pids.count && clock_mono_ns() < deadline_ns) {
+    while (pids.count ? clock_mono_ns() < deadline_ns : has_upkeep) {
         TRY(ctx_check_cancel(ctx));
         event_wait_until(&never, clock_mono_ns() + VACATE_POLL_NS);
-        list_sessions(session, database->oid, &pids);
+        has_upkeep = list_sessions(session, database->oid, &pids);
     }
     if (pids.count == 0)
         goto done;
@@ -392,6 +432,7 @@ Status activity_vacate_database(void *arg, const Object *database, bool force)
                                  : "There are %u other sessions using the database.",
                  pids.count);
 done:
+    set_vacated(session, 0);
     exec_pool_wait_end(session->node->pool);
     return st;
 }

@@ -29,6 +29,10 @@ void activity_rest(Session *session);
 /* A transaction has begun, or ended (0, 0). */
 void activity_transaction(Session *session, uint64_t id, int64_t start_us);
 
+/* Before each statement of a background session that gives way to DROP DATABASE and its like. They
+   cancel the statement and wait for its end, however long that takes. Meanwhile this fails with
+   E_LOCK_NOT_AVAILABLE, and the caller closes the session. */
+Status activity_begin_upkeep(Ctx *ctx, Session *session);
 /* DdlHooks.vacate_database. */
 Status activity_vacate_database(void *session, const Object *database, bool force);
 /* Whether the session may see that role's statements. */
