@@ -106,6 +106,26 @@ def test_the_session_goes_along(server):
             expect_error(client, f"DELETE FROM carried {table.where(table.second)}", "42501")
 
 
+def test_the_settings_of_the_login_go_along(server):
+    table = Table(server, "greeted")
+    home = table.nodes[table.home]
+    home.rows("CREATE ROLE greeter LOGIN SUPERUSER; ALTER ROLE greeter SET app.own = 'role'; ALTER ROLE greeter SET app.twice = 'role'")
+    shown = "current_setting('app.own'), current_setting('app.twice'), current_setting('app.later', true), current_schemas(false)"
+    for node in table.nodes.values():
+        wait_for(lambda n=node: n.rows("SELECT count(*) FROM pg_roles WHERE rolname = 'greeter'") == [["1"]], "the role")
+        with wire.Client(node, user="greeter", search_path="pg_catalog, public", **{"app.twice": "client"}) as client:
+            home.rows("ALTER ROLE greeter SET app.later = 'role'")
+            for target in table.nodes:
+                def attempt(target=target):
+                    row, = client.rows(f"RESET ALL; {table.touch(target)}, {shown}")
+                    expect_equal(row[1:], ["role", "client", None, "{pg_catalog,public}"])
+                    row, = client.rows(f"{table.touch(target)}, {shown}")
+                    expect_equal(row[1:], ["role", "client", None, "{pg_catalog,public}"])
+                    return row[0] == target
+                wait_for(attempt, "a visit")
+        home.rows("ALTER ROLE greeter RESET app.later")
+
+
 def test_routines_triggers_and_savepoints_stay(server):
     table = Table(server, "routine")
     table.nodes[table.home].rows("""

@@ -73,23 +73,37 @@ static void put_login(StrBuf *out, const Session *session)
     put_settings(out, session_initial_settings(session), NULL);
 }
 
+/* They replace the defaults that a twin has got from its role and database, which lack the client's
+   startup parameters and may be newer than its login. */
+static Status take_initial_settings(Ctx *ctx, ByteReader *reader, Session *session)
+{
+    bool exists = bytes_take_u8(reader);
+    Str bytes = bytes_take_str(reader);
+    StrBuf present = {0};
+
+    if (session->settings_initial)
+        settings_encode(&present, session->settings_initial, NULL);
+    bool is_same = str_equal(strbuf_str(&present), bytes);
+    strbuf_free(&present);
+    if (!exists || is_same)
+        return exists ? OK : malformed(ctx);
+    settings_free(session->settings_initial);
+    mutex_lock(&session->node->settings_mutex);
+    session->settings_initial = settings_copy(session->node->settings);
+    mutex_unlock(&session->node->settings_mutex);
+    return settings_decode(ctx, session->settings_initial, bytes);
+}
+
 static Status take_login(Ctx *ctx, ByteReader *reader, Session *session)
 {
-    Status st = OK;
     Oid role = bytes_take_u32(reader);
     Oid database = bytes_take_u32(reader);
-    Settings *unused = NULL; /* a session that takes its own state back has them */
-    bool changed;
 
     session->takes_commands = bytes_take_u8(reader);
     if (role != session->login_role || database != session->database)
-        FAIL(ctx, E_ADMIN_SHUTDOWN,
-             "terminating connection because its role or database was dropped");
-    TRY(take_settings(ctx, reader, session->settings,
-                      session->settings_initial ? &unused : &session->settings_initial, &changed));
-done:
-    settings_free(unused);
-    return st;
+        return error_raise(ctx, E_ADMIN_SHUTDOWN,
+                           "terminating connection because its role or database was dropped");
+    return take_initial_settings(ctx, reader, session);
 }
 
 static void put_roles(StrBuf *out, const StrMap *names)
