@@ -35,6 +35,17 @@ def prepare(client, name, sql):
     equal(wire.error_of(client.until_ready()), None)
 
 
+def test_arguments_by_name(program):
+    """Both spellings take them in any order, and a user's function cannot capture a stored call."""
+    with Server(program) as server, Client(server) as admin:
+        admin.rows("SELECT dbaspot.set_user_attribute(value => 'north', name => 'ward', role => 'postgres')")
+        admin.rows("SELECT dbaspot_set_user_attribute('postgres', value => '7', name => 'desk')")
+        admin.rows("CREATE VIEW mine AS SELECT dbaspot.user_attribute(name => 'ward') w, dbaspot_user_attribute(name => 'desk') d")
+        admin.rows("CREATE SCHEMA dbaspot; CREATE FUNCTION dbaspot.user_attribute(name text) RETURNS text RETURN 'south'")
+        equal(admin.rows("TABLE mine"), [["north", "7"]])
+        fails(admin, "SELECT dbaspot.user_attribute(key => 'ward')", "42883")
+
+
 def test_only_an_administrator_sets_attributes(program):
     with Server(program) as server, Client(server) as admin:
         admin.rows(SETUP)
