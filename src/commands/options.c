@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of options; see options.h. The values of our own storage parameters are checked by
+// Checks options by options.def; see options.h. The values of our own parameters are checked by
 // catalog/table_layout.c.
 #include "commands/options.h"
 
@@ -25,76 +25,11 @@ typedef struct OptionInfo {
 } OptionInfo;
 
 static const OptionInfo known_options[] = {
-    {"tier", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"compression", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"row_group_rows", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"bloom", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"shard_key", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"shards", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"replicas", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"colocate_with", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"regions", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"reference", OPTION_TABLE, VALUE_BOOL, 0, 0},
-    {"incremental", OPTION_TABLE, VALUE_BOOL, 0, 0},
-    {"expire_column", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"expire_after", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"expire_awaits", OPTION_TABLE, VALUE_NUMBER, 1, INT32_MAX},
-    {"iceberg", OPTION_TABLE, VALUE_BOOL_OR_AUTO, 0, 0},
-    {"iceberg_retention_seconds", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"multi_writer", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"conflict_function", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"counter_columns", OPTION_TABLE, VALUE_TEXT, 0, 0},
-    {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},
-    {"deduplicate_items", OPTION_INDEX, VALUE_BOOL, 0, 0},
-    {"fastupdate", OPTION_INDEX, VALUE_BOOL, 0, 0},
-    {"gin_pending_list_limit", OPTION_INDEX, VALUE_NUMBER, 64, INT32_MAX},
-    {"buffering", OPTION_INDEX, VALUE_TEXT, 0, 0},
-    {"pages_per_range", OPTION_INDEX, VALUE_NUMBER, 1, 131072},
-    {"autosummarize", OPTION_INDEX, VALUE_BOOL, 0, 0},
-    {"m", OPTION_HNSW, VALUE_INTEGER, 2, 100},
-    {"ef_construction", OPTION_HNSW, VALUE_INTEGER, 4, 1000},
-    {"lists", OPTION_IVFFLAT, VALUE_INTEGER, 1, 32768},
-    {"oids", OPTION_TABLE, VALUE_BOOL, 0, 0},
-    {"autovacuum_enabled", OPTION_TABLE, VALUE_BOOL, 0, 0},
-    {"user_catalog_table", OPTION_TABLE, VALUE_BOOL, 0, 0},
-    {"vacuum_truncate", OPTION_TABLE, VALUE_BOOL, 0, 0},
-    {"vacuum_index_cleanup", OPTION_TABLE, VALUE_BOOL_OR_AUTO, 0, 0},
-    {"parallel_workers", OPTION_TABLE, VALUE_NUMBER, 0, 1024},
-    {"toast_tuple_target", OPTION_TABLE, VALUE_NUMBER, 128, 8160},
-    {"log_autovacuum_min_duration", OPTION_TABLE, VALUE_NUMBER, -1, INT32_MAX},
-    {"autovacuum_vacuum_threshold", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_vacuum_insert_threshold", OPTION_TABLE, VALUE_NUMBER, -1, INT32_MAX},
-    {"autovacuum_analyze_threshold", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_vacuum_scale_factor", OPTION_TABLE, VALUE_NUMBER, 0, 100},
-    {"autovacuum_vacuum_insert_scale_factor", OPTION_TABLE, VALUE_NUMBER, 0, 100},
-    {"autovacuum_analyze_scale_factor", OPTION_TABLE, VALUE_NUMBER, 0, 100},
-    {"autovacuum_vacuum_cost_delay", OPTION_TABLE, VALUE_NUMBER, 0, 100},
-    {"autovacuum_vacuum_cost_limit", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_freeze_min_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_freeze_max_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_freeze_table_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_multixact_freeze_min_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_multixact_freeze_max_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"autovacuum_multixact_freeze_table_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
-    {"n_distinct", OPTION_COLUMN, VALUE_NUMBER, -1, INFINITY},
-    {"n_distinct_inherited", OPTION_COLUMN, VALUE_NUMBER, -1, INFINITY},
-    {"verbose", OPTION_VACUUM | OPTION_ANALYZE | OPTION_REINDEX | OPTION_CLUSTER, VALUE_BOOL, 0, 0},
-    {"skip_locked", OPTION_VACUUM | OPTION_ANALYZE, VALUE_BOOL, 0, 0},
-    {"analyze", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"erase", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"freeze", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"full", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"disable_page_skipping", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"process_toast", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"skip_database_stats", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"only_database_stats", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"truncate", OPTION_VACUUM, VALUE_BOOL, 0, 0},
-    {"index_cleanup", OPTION_VACUUM, VALUE_BOOL_OR_AUTO, 0, 0},
-    {"parallel", OPTION_VACUUM, VALUE_NUMBER, 0, 1024},
-    {"upgrade", OPTION_REINDEX, VALUE_BOOL, 0, 0},
-    {"repair", OPTION_REINDEX, VALUE_BOOL, 0, 0},
-    {"concurrently", OPTION_REINDEX, VALUE_BOOL, 0, 0},
-    {"tablespace", OPTION_REINDEX, VALUE_TABLESPACE, 0, 0},
+#define IGNORED(name, uses, kind, low, high)               {name, uses, kind, low, high},
+#define OPTION(name, uses, kind, low, high, initial, help) IGNORED(name, uses, kind, low, high)
+#include "commands/options.def"
+#undef OPTION
+#undef IGNORED
 };
 
 static const OptionInfo *find_option(const AstOption *option, OptionUse use)
