@@ -354,6 +354,13 @@ if(TARGET dbaspot)
   set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 300)
 endif()
 
+# The reference pages, against the declaration tables and the program.
+if(TARGET dbaspot)
+  add_test(NAME "docs/references" COMMAND tests/docs/references.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("docs/references" PROPERTIES LABELS client TIMEOUT 300)
+endif()
+
 # The library as other programs find it: installed, with its examples and its guide.
 add_test(NAME "embedded/installed"
   COMMAND tests/embedded/check.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
