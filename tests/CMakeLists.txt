@@ -266,7 +266,7 @@ endif()
 
 # The shell, beside psql, through pipes and at a terminal.
 if(TARGET dbaspot)
-  foreach(test admin check history psql shell terminal)
+  foreach(test admin check history psql shell sql_help terminal)
     add_test(NAME "cli/${test}" COMMAND tests/cli/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cli/${test}" PROPERTIES LABELS client TIMEOUT 300)
