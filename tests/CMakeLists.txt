@@ -273,6 +273,13 @@ if(TARGET dbaspot)
   endforeach()
 endif()
 
+# The reference pages, against the declaration tables and the program.
+if(TARGET dbaspot)
+  add_test(NAME "docs/references" COMMAND tests/docs/references.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("docs/references" PROPERTIES LABELS client TIMEOUT 300)
+endif()
+
 # The crash test and the TPC-H answers need the program.
 if(TARGET dbaspot)
   add_executable(kill9 crash/kill9.c)
@@ -352,13 +359,6 @@ if(TARGET dbaspot)
   add_test(NAME "docs/guides" COMMAND tests/docs/check.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 300)
-endif()
-
-# The reference pages, against the declaration tables and the program.
-if(TARGET dbaspot)
-  add_test(NAME "docs/references" COMMAND tests/docs/references.py $<TARGET_FILE:dbaspot>
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("docs/references" PROPERTIES LABELS client TIMEOUT 300)
 endif()
 
 # The library as other programs find it: installed, with its examples and its guide.
