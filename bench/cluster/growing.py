@@ -2,19 +2,22 @@
 """A dbaspot cluster that grows node by node, optionally with a delay between regions."""
 
 import asyncio
+import concurrent.futures
 import contextlib
 import dataclasses
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import peers
 import psycopg
+import short
 import systems
 
 SETTLE_SECONDS_MAX = 900
@@ -23,10 +26,9 @@ CAP_PERIOD_US = 20000
 
 
 @dataclasses.dataclass
-class Node:
+class Endpoint:
     name: str
     url: str
-    process: subprocess.Popen[bytes]
 
     def connect(self) -> psycopg.Connection[Any]:
         return psycopg.connect(self.url, autocommit=True)
@@ -35,6 +37,34 @@ class Node:
         with self.connect() as connection:
             cursor = connection.execute(text)
             return cursor.fetchall() if cursor.description else []
+
+
+@dataclasses.dataclass
+class Node(Endpoint):
+    process: subprocess.Popen[bytes]
+
+
+def run_pgbench(nodes: Sequence[Endpoint], clients: int, seconds: int, *flags: str) -> float:
+    """Fails if any transaction does."""
+
+    def run(node: Endpoint) -> float:
+        output = short.pgbench(
+            node,
+            "-n",
+            "-M",
+            "prepared",
+            "-c",
+            str(clients // len(nodes)),
+            "-T",
+            str(seconds),
+            *flags,
+        )
+        if "failed transactions: 0 " not in output:
+            raise RuntimeError(output)
+        return float(re.findall(r"^tps = ([\d.]+)", output, re.M)[0])
+
+    with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
+        return sum(pool.map(run, nodes))
 
 
 class Network:

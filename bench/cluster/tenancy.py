@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The parts of bench/cluster/sharded in which each transaction touches one tenant's rows."""
+
+import argparse
+import collections
+import contextlib
+import os
+import pathlib
+import tempfile
+import time
+from collections.abc import Callable, Sequence
+
+import peers
+import systems
+from growing import CPU_GROUPS, Cluster, Endpoint, run_pgbench
+
+NODES = 4
+DATABASES = 16
+TENANT_SCHEMA = """
+    CREATE TABLE tenants (tenant int PRIMARY KEY, balance bigint) {options};
+    INSERT INTO tenants SELECT generate_series(1, 1000), 0;
+    CREATE TABLE orders (tenant int REFERENCES tenants, id bigserial, total int, at timestamptz, PRIMARY KEY (tenant, id)) {options};
+    CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.at = now(); RETURN NEW; END';
+    CREATE TRIGGER stamp BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION stamp();
+    CREATE FUNCTION charge(who int, amount int) RETURNS bigint LANGUAGE plpgsql AS $$
+      DECLARE owed bigint;
+      BEGIN
+        INSERT INTO orders (tenant, total) VALUES (who, amount);
+        UPDATE tenants SET balance = balance + amount WHERE tenant = who RETURNING balance INTO owed;
+        RETURN owed;
+      END $$"""
+TENANT_SCRIPT = """\\set t random(1, 1000)
+    BEGIN ISOLATION LEVEL REPEATABLE READ;
+    SELECT balance FROM tenants WHERE tenant = :t;
+    SAVEPOINT s;
+    INSERT INTO orders (tenant, total) VALUES (:t, 0);
+    SELECT charge(:t, 5);
+    RELEASE s;
+    COMMIT;
+"""
+
+
+def measure(args: argparse.Namespace, title: str, doors: Sequence[Endpoint], seconds: Callable[[], list[float]],
+            capped: Callable[[float], contextlib.AbstractContextManager[None]] | None = None) -> None:
+    """Spreads the clients over the `doors`. `seconds` gives each node's processor time so far."""
+    paces: list[tuple[str, tuple[str, ...], contextlib.AbstractContextManager[None]]] = [
+        ("full speed", (), contextlib.nullcontext()),
+        ("fixed rate", ("-R", str(args.rate / len(doors))), contextlib.nullcontext()),
+    ]
+    if capped and os.access(CPU_GROUPS, os.W_OK):
+        paces.append((f"{args.cap} cores each", (), capped(args.cap)))
+    with tempfile.NamedTemporaryFile("w", suffix=".sql") as script:
+        print(TENANT_SCRIPT, file=script, flush=True)
+        flags = ("-f", script.name, "--max-tries=100")
+        clients = max(args.clients, len(doors))
+        run_pgbench(doors, clients, 1, *flags)
+        for door in doors:
+            door.rows("ANALYZE")
+        for pace, limit, cap in paces:
+            before = seconds()
+            with cap:
+                rate = run_pgbench(doors, clients, args.seconds, *flags, *limit)
+            used = [now - then for now, then in zip(seconds(), before, strict=True)]
+            print(f"{title}, {pace}: {rate:.0f} a second, busiest node {1e6 * max(used) / (rate * args.seconds):.0f} us each, "
+                  f"the first node's share {used[0] / sum(used):.0%}", flush=True)
+
+
+def tenants(args: argparse.Namespace) -> None:
+    for size, replicas in ((1, 0), (NODES, 1), (NODES, 3)):
+        with Cluster(args.dbaspot) as cluster:
+            options = f"WITH (shard_key = 'tenant', replicas = {replicas})" if replicas else ""
+            cluster.add(size).rows(TENANT_SCHEMA.format(options=options))
+            if replicas:
+                cluster.await_shards(f"count(DISTINCT leader) = {size}")
+            measure(args, f"tenants on {size}, {replicas or 'no'} replicas of shards", cluster.nodes,
+                    cluster.processor_seconds, cluster.capped)
+
+
+def in_database(node: Endpoint, number: int) -> Endpoint:
+    return Endpoint(node.name, f"{node.url.rsplit('/', 1)[0]}/tenant{number}")
+
+
+def create_database(node: Endpoint, number: int, replicas: int = 0) -> Endpoint:
+    """It is placed if it has `replicas`."""
+    node.rows(f"CREATE DATABASE tenant{number}")
+    if replicas:
+        node.rows(f"ALTER DATABASE tenant{number} SET dbaspot.placement = auto")
+    door = in_database(node, number)
+    door.rows(TENANT_SCHEMA.format(options=f"WITH (replicas = {replicas})" if replicas else ""))
+    door.rows("ALTER SEQUENCE orders_id_seq CACHE 1000")
+    return door
+
+
+def database_leaders(cluster: Cluster) -> list[int]:
+    """Waits until each node leads an equal share of the databases."""
+    text = "SELECT leader FROM dbaspot.shards WHERE table_name = 'tenants' AND state = 'ready'"
+    for _ in range(peers.START_SECONDS_MAX):
+        leaders = [row[0] for number in range(DATABASES) for row in in_database(cluster.nodes[0], number).rows(text)]
+        if list(collections.Counter(leaders).values()) == [DATABASES // NODES] * NODES:
+            return leaders
+        time.sleep(1)
+    raise RuntimeError(f"the databases stay uneven: {leaders}")
+
+
+def placed(args: argparse.Namespace) -> None:
+    for size in (1, NODES):
+        with contextlib.ExitStack() as stack:
+            servers = [stack.enter_context(Cluster(args.dbaspot)).add() for _ in range(size)]
+            doors = [create_database(servers[number % size], number) for number in range(DATABASES)]
+
+            def seconds(pids: Sequence[int] = tuple(server.process.pid for server in servers)) -> list[float]:
+                return [systems.usage(pid)[0] for pid in pids]
+
+            measure(args, f"databases on {size} separate servers", doors, seconds)
+    for replicas in (1, 3):
+        with Cluster(args.dbaspot) as cluster:
+            cluster.add(NODES)
+            for number in range(DATABASES):
+                create_database(cluster.nodes[0], number, replicas)
+            leaders = database_leaders(cluster)
+            for way, shift in (("their database's node", 0), ("another node", 1)):
+                doors = [in_database(cluster.nodes[(leader - 1 + shift) % NODES], number) for number, leader in enumerate(leaders)]
+                measure(args, f"placed on {NODES}, {replicas} replicas, clients at {way}", doors, cluster.processor_seconds)
+
+
+def family_seconds(server: peers.Postgres) -> float:
+    """Of the postmaster and its children, after those of closed connections have ended."""
+    time.sleep(0.3)
+    pid = server.pid()
+    family = [str(pid), *pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+    ticks = 0
+    for member in family:
+        with contextlib.suppress(FileNotFoundError):
+            ticks += sum(map(int, pathlib.Path(f"/proc/{member}/stat").read_text().rsplit(")", 1)[1].split()[11:15]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def partition(servers: Sequence[peers.Postgres]) -> None:
+    """Each server stores a range of tenants, and reaches the others through foreign partitions.
+    The keys and the trigger are those of the stored partitions."""
+    width = 1000 // NODES
+    for own, server in enumerate(servers):
+        server.execute(f"CREATE EXTENSION postgres_fdw; ALTER SEQUENCE orders_id_seq INCREMENT {NODES} RESTART {own + 1};"
+                       f"DELETE FROM tenants WHERE (tenant - 1) / {width} <> {own}")
+        for table in ("tenants", "orders"):
+            server.execute(f"ALTER TABLE {table} RENAME TO {table}{own};"
+                           f"CREATE TABLE {table} (LIKE {table}{own} INCLUDING DEFAULTS) PARTITION BY RANGE (tenant)")
+        for number, other in enumerate(servers):
+            bounds = f"FOR VALUES FROM ({number * width + 1}) TO ({(number + 1) * width + 1})"
+            server.execute(f"CREATE SERVER s{number} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{other.port}');"
+                           f"CREATE USER MAPPING FOR PUBLIC SERVER s{number}")
+            for table in ("tenants", "orders"):
+                server.execute(f"ALTER TABLE {table} ATTACH PARTITION {table}{own} {bounds}" if number == own
+                               else f"CREATE FOREIGN TABLE {table}{number} PARTITION OF {table} {bounds} SERVER s{number}")
+
+
+def foreign(args: argparse.Namespace) -> None:
+    for size in (1, NODES):
+        with contextlib.ExitStack() as stack:
+            servers = []
+            for _ in range(size):
+                directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="dbaspot-bench-"))
+                servers.append(peers.Postgres(directory, 1, None))
+                stack.callback(servers[-1].stop)
+                servers[-1].execute(TENANT_SCHEMA.format(options=""))
+            if size > 1:
+                partition(servers)
+
+            def seconds(measured: Sequence[peers.Postgres] = tuple(servers)) -> list[float]:
+                return [family_seconds(server) for server in measured]
+
+            measure(args, f"PostgreSQL on {size}", [Endpoint(server.name, server.url) for server in servers], seconds)
