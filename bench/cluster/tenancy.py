@@ -40,8 +40,13 @@ TENANT_SCRIPT = """\\set t random(1, 1000)
 """
 
 
-def measure(args: argparse.Namespace, title: str, doors: Sequence[Endpoint], seconds: Callable[[], list[float]],
-            capped: Callable[[float], contextlib.AbstractContextManager[None]] | None = None) -> None:
+def measure(
+    args: argparse.Namespace,
+    title: str,
+    doors: Sequence[Endpoint],
+    seconds: Callable[[], list[float]],
+    capped: Callable[[float], contextlib.AbstractContextManager[None]] | None = None,
+) -> None:
     """Spreads the clients over the `doors`. `seconds` gives each node's processor time so far."""
     paces: list[tuple[str, tuple[str, ...], contextlib.AbstractContextManager[None]]] = [
         ("full speed", (), contextlib.nullcontext()),
@@ -61,8 +66,11 @@ def measure(args: argparse.Namespace, title: str, doors: Sequence[Endpoint], sec
             with cap:
                 rate = run_pgbench(doors, clients, args.seconds, *flags, *limit)
             used = [now - then for now, then in zip(seconds(), before, strict=True)]
-            print(f"{title}, {pace}: {rate:.0f} a second, busiest node {1e6 * max(used) / (rate * args.seconds):.0f} us each, "
-                  f"the first node's share {used[0] / sum(used):.0%}", flush=True)
+            print(
+                f"{title}, {pace}: {rate:.0f} a second, busiest node {1e6 * max(used) / (rate * args.seconds):.0f} us each, "
+                f"the first node's share {used[0] / sum(used):.0%}",
+                flush=True,
+            )
 
 
 def tenants(args: argparse.Namespace) -> None:
@@ -72,8 +80,13 @@ def tenants(args: argparse.Namespace) -> None:
             cluster.add(size).rows(TENANT_SCHEMA.format(options=options))
             if replicas:
                 cluster.await_shards(f"count(DISTINCT leader) = {size}")
-            measure(args, f"tenants on {size}, {replicas or 'no'} replicas of shards", cluster.nodes,
-                    cluster.processor_seconds, cluster.capped)
+            measure(
+                args,
+                f"tenants on {size}, {replicas or 'no'} replicas of shards",
+                cluster.nodes,
+                cluster.processor_seconds,
+                cluster.capped,
+            )
 
 
 def in_database(node: Endpoint, number: int) -> Endpoint:
@@ -95,7 +108,11 @@ def database_leaders(cluster: Cluster) -> list[int]:
     """Waits until each node leads an equal share of the databases."""
     text = "SELECT leader FROM dbaspot.shards WHERE table_name = 'tenants' AND state = 'ready'"
     for _ in range(peers.START_SECONDS_MAX):
-        leaders = [row[0] for number in range(DATABASES) for row in in_database(cluster.nodes[0], number).rows(text)]
+        leaders = [
+            row[0]
+            for number in range(DATABASES)
+            for row in in_database(cluster.nodes[0], number).rows(text)
+        ]
         if list(collections.Counter(leaders).values()) == [DATABASES // NODES] * NODES:
             return leaders
         time.sleep(1)
@@ -108,7 +125,9 @@ def placed(args: argparse.Namespace) -> None:
             servers = [stack.enter_context(Cluster(args.dbaspot)).add() for _ in range(size)]
             doors = [create_database(servers[number % size], number) for number in range(DATABASES)]
 
-            def seconds(pids: Sequence[int] = tuple(server.process.pid for server in servers)) -> list[float]:
+            def seconds(
+                pids: Sequence[int] = tuple(server.process.pid for server in servers),
+            ) -> list[float]:
                 return [systems.usage(pid)[0] for pid in pids]
 
             measure(args, f"databases on {size} separate servers", doors, seconds)
@@ -119,8 +138,16 @@ def placed(args: argparse.Namespace) -> None:
                 create_database(cluster.nodes[0], number, replicas)
             leaders = database_leaders(cluster)
             for way, shift in (("their database's node", 0), ("another node", 1)):
-                doors = [in_database(cluster.nodes[(leader - 1 + shift) % NODES], number) for number, leader in enumerate(leaders)]
-                measure(args, f"placed on {NODES}, {replicas} replicas, clients at {way}", doors, cluster.processor_seconds)
+                doors = [
+                    in_database(cluster.nodes[(leader - 1 + shift) % NODES], number)
+                    for number, leader in enumerate(leaders)
+                ]
+                measure(
+                    args,
+                    f"placed on {NODES}, {replicas} replicas, clients at {way}",
+                    doors,
+                    cluster.processor_seconds,
+                )
 
 
 def family_seconds(server: peers.Postgres) -> float:
@@ -131,7 +158,15 @@ def family_seconds(server: peers.Postgres) -> float:
     ticks = 0
     for member in family:
         with contextlib.suppress(FileNotFoundError):
-            ticks += sum(map(int, pathlib.Path(f"/proc/{member}/stat").read_text().rsplit(")", 1)[1].split()[11:15]))
+            ticks += sum(
+                map(
+                    int,
+                    pathlib.Path(f"/proc/{member}/stat")
+                    .read_text()
+                    .rsplit(")", 1)[1]
+                    .split()[11:15],
+                )
+            )
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
@@ -140,18 +175,27 @@ def partition(servers: Sequence[peers.Postgres]) -> None:
     The keys and the trigger are those of the stored partitions."""
     width = 1000 // NODES
     for own, server in enumerate(servers):
-        server.execute(f"CREATE EXTENSION postgres_fdw; ALTER SEQUENCE orders_id_seq INCREMENT {NODES} RESTART {own + 1};"
-                       f"DELETE FROM tenants WHERE (tenant - 1) / {width} <> {own}")
+        server.execute(
+            f"CREATE EXTENSION postgres_fdw; ALTER SEQUENCE orders_id_seq INCREMENT {NODES} RESTART {own + 1};"
+            f"DELETE FROM tenants WHERE (tenant - 1) / {width} <> {own}"
+        )
         for table in ("tenants", "orders"):
-            server.execute(f"ALTER TABLE {table} RENAME TO {table}{own};"
-                           f"CREATE TABLE {table} (LIKE {table}{own} INCLUDING DEFAULTS) PARTITION BY RANGE (tenant)")
+            server.execute(
+                f"ALTER TABLE {table} RENAME TO {table}{own};"
+                f"CREATE TABLE {table} (LIKE {table}{own} INCLUDING DEFAULTS) PARTITION BY RANGE (tenant)"
+            )
         for number, other in enumerate(servers):
             bounds = f"FOR VALUES FROM ({number * width + 1}) TO ({(number + 1) * width + 1})"
-            server.execute(f"CREATE SERVER s{number} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{other.port}');"
-                           f"CREATE USER MAPPING FOR PUBLIC SERVER s{number}")
+            server.execute(
+                f"CREATE SERVER s{number} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{other.port}');"
+                f"CREATE USER MAPPING FOR PUBLIC SERVER s{number}"
+            )
             for table in ("tenants", "orders"):
-                server.execute(f"ALTER TABLE {table} ATTACH PARTITION {table}{own} {bounds}" if number == own
-                               else f"CREATE FOREIGN TABLE {table}{number} PARTITION OF {table} {bounds} SERVER s{number}")
+                server.execute(
+                    f"ALTER TABLE {table} ATTACH PARTITION {table}{own} {bounds}"
+                    if number == own
+                    else f"CREATE FOREIGN TABLE {table}{number} PARTITION OF {table} {bounds} SERVER s{number}"
+                )
 
 
 def foreign(args: argparse.Namespace) -> None:
@@ -159,7 +203,9 @@ def foreign(args: argparse.Namespace) -> None:
         with contextlib.ExitStack() as stack:
             servers = []
             for _ in range(size):
-                directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="dbaspot-bench-"))
+                directory = stack.enter_context(
+                    tempfile.TemporaryDirectory(prefix="dbaspot-bench-")
+                )
                 servers.append(peers.Postgres(directory, 1, None))
                 stack.callback(servers[-1].stop)
                 servers[-1].execute(TENANT_SCHEMA.format(options=""))
@@ -169,4 +215,9 @@ def foreign(args: argparse.Namespace) -> None:
             def seconds(measured: Sequence[peers.Postgres] = tuple(servers)) -> list[float]:
                 return [family_seconds(server) for server in measured]
 
-            measure(args, f"PostgreSQL on {size}", [Endpoint(server.name, server.url) for server in servers], seconds)
+            measure(
+                args,
+                f"PostgreSQL on {size}",
+                [Endpoint(server.name, server.url) for server in servers],
+                seconds,
+            )
