@@ -18,6 +18,7 @@
 #include "commands/table/vector_index.h"
 #include "exec/pool.h"
 #include "session/monitor/events.h"
+#include "session/monitor/vacate.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/routine/event.h"
@@ -61,7 +62,7 @@ Status session_check_no_block(Session *session, const AstNode *ast)
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
-    static const DdlHooks hooks = {session_run_as, activity_vacate_database, routine_has_deferred};
+    static const DdlHooks hooks = {session_run_as, vacate_database, routine_has_deferred};
 
     const Settings *server = session->node->settings;
 

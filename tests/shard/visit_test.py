@@ -335,6 +335,21 @@ def test_a_slow_client_delays_nobody(server):
         expect_equal([m.columns() for m in slow.until_ready() if m.kind == "D"], [[b"x" * width, table.second.encode()]] * count)
 
 
+def test_a_database_is_in_use_on_any_node(server):
+    home, *followers = server.cluster.roles()
+    home.rows("CREATE DATABASE used")
+    for node in followers:
+        wait_for(lambda n=node: n.local("SELECT FROM pg_database WHERE datname = 'used'"), "the database")
+    with wire.Client(followers[0], database="used") as first:
+        with wire.Client(followers[1], database="used") as second, home.connect() as dropper, followers[0].connect() as renamer:
+            expect_error(second, "CREATE DATABASE copied TEMPLATE used", "55006")
+            for client, text in ((dropper, "DROP DATABASE used"), (renamer, "ALTER DATABASE used RENAME TO renamed")):
+                client.rows("SET statement_timeout = '300ms'")
+                expect_error(client, text, "57014")
+        home.rows("DROP DATABASE used WITH (FORCE)")
+        expect_equal(wire.error_of(first.until_closed()), "57P01")
+
+
 def test_a_visit_can_be_ended(server):
     table = Table(server, "ended")
     lock = f"SELECT FROM ended {table.where(table.second)} FOR UPDATE"

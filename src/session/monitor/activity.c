@@ -17,9 +17,6 @@
 
 /* PostgreSQL's track_activity_query_size. */
 #define QUERY_BYTES_MAX 1023u
-/* How long DROP DATABASE waits for sessions that are disconnecting, and how often it checks. */
-#define VACATE_WAIT_NS  INT64_C(5000000000)
-#define VACATE_POLL_NS  2000000
 
 typedef enum ActivityState {
     STATE_IDLE,
@@ -315,22 +312,6 @@ Status activity_write_running(Session *session, Ctx *ctx UNUSED, RowWriter *writ
     return OK;
 }
 
-/* 0: there is no such session. */
-static Oid role_of(ActivityList *list, int32_t pid)
-{
-    Oid role = 0;
-
-    mutex_lock(&list->mutex);
-    for (Activity *activity = list->first; activity && role == 0; activity = activity->next) {
-        mutex_lock(&activity->mutex);
-        if (activity->session->info.backend_pid == pid)
-            role = activity->role;
-        mutex_unlock(&activity->mutex);
-    }
-    mutex_unlock(&list->mutex);
-    return role;
-}
-
 Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate)
 {
     const Catalog *catalog = asks->catalog;
@@ -348,31 +329,34 @@ Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate)
                        terminate ? "process is being terminated" : "query is being canceled");
 }
 
-typedef ARRAY(int32_t) PidList;
-
-/* Returns whether upkeep goes on there. Its sessions are not listed, and are cancelled once no
-   others are left. */
-static bool list_sessions(Session *asks, Oid database, PidList *out)
+void activity_list_users(Scope *scope, const Session *asks, Oid database, DatabaseUsers *out)
 {
     ActivityList *list = asks->node->activity;
-    bool has_upkeep = false;
 
-    out->count = 0;
     mutex_lock(&list->mutex);
-    for (const Activity *at = list->first; at; at = at->next) {
-        if (at->session->database != database || at->session == asks)
+    for (Activity *at = list->first; at; at = at->next) {
+        if (at->session->database != database || at->session == asks || at->is_upkeep)
             continue;
-        if (at->is_upkeep)
-            has_upkeep = true;
-        else
-            array_push(asks->request.scope, out, at->session->info.backend_pid);
-    }
-    for (const Activity *at = list->first; at && out->count == 0; at = at->next) {
-        if (at->is_upkeep && at->session->database == database)
-            session_cancel(at->session, CANCEL_USER);
+        mutex_lock(&at->mutex);
+        array_push(scope, out, ((DatabaseUser){at->session->info.backend_pid, at->role}));
+        mutex_unlock(&at->mutex);
     }
     mutex_unlock(&list->mutex);
-    return has_upkeep;
+}
+
+bool activity_cancel_upkeep(ActivityList *list, Oid database)
+{
+    bool has_any = false;
+
+    mutex_lock(&list->mutex);
+    for (const Activity *at = list->first; at; at = at->next) {
+        if (at->is_upkeep && at->session->database == database) {
+            session_cancel(at->session, CANCEL_USER);
+            has_any = true;
+        }
+    }
+    mutex_unlock(&list->mutex);
+    return has_any;
 }
 
 Status activity_begin_upkeep(Ctx *ctx, Session *session)
@@ -390,49 +374,11 @@ Status activity_begin_upkeep(Ctx *ctx, Session *session)
                       : OK;
 }
 
-static void set_vacated(Session *session, Oid database)
+void activity_set_vacated(Session *session, Oid database)
 {
     ActivityList *list = session->node->activity;
 
     mutex_lock(&list->mutex);
     session->activity->vacated = database;
     mutex_unlock(&list->mutex);
-}
-
-Status activity_vacate_database(void *arg, const Object *database, bool force)
-{
-    Status st = OK;
-    Session *session = arg;
-    Ctx *ctx = &session->ctx;
-    const NodeControl *control = &session->node->control;
-    int64_t deadline_ns = clock_mono_ns() + VACATE_WAIT_NS;
-    PidList pids = {0};
-    Event never;
-
-    event_init(&never);
-    exec_pool_wait_begin(session->node->pool);
-    set_vacated(session, database->oid);
-    bool has_upkeep = list_sessions(session, database->oid, &pids);
-    for (uint32_t i = 0; force && i < pids.count; i++)
-        TRY(activity_may_stop_role(ctx, session, role_of(session->node->activity, pids.data[i]),
-                                   true));
-    for (uint32_t i = 0; force && control->stop && i < pids.count; i++)
-        control->stop(control->arg, pids.data[i], true);
-    while (pids.count ? clock_mono_ns() < deadline_ns : has_upkeep) {
-        TRY(ctx_check_cancel(ctx));
-        event_wait_until(&never, clock_mono_ns() + VACATE_POLL_NS);
-        has_upkeep = list_sessions(session, database->oid, &pids);
-    }
-    if (pids.count == 0)
-        goto done;
-    st = error_raise(ctx, E_OBJECT_IN_USE, "database \"%.*s\" is being accessed by other users",
-                     (int)database->name.len, database->name.ptr);
-    error_detail(ctx,
-                 pids.count == 1 ? "There is %u other session using the database."
-                                 : "There are %u other sessions using the database.",
-                 pids.count);
-done:
-    set_vacated(session, 0);
-    exec_pool_wait_end(session->node->pool);
-    return st;
 }

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_API_ACTIVITY_H
 #define DBASPOT_API_ACTIVITY_H
 
+#include "base/array.h"
 #include "catalog/catalog.h"
 #include "catalog/object.h"
 #include "os/clock.h"
@@ -33,8 +34,19 @@ void activity_transaction(Session *session, uint64_t id, int64_t start_us);
    cancel the statement and wait for its end, however long that takes. Meanwhile this fails with
    E_LOCK_NOT_AVAILABLE, and the caller closes the session. */
 Status activity_begin_upkeep(Ctx *ctx, Session *session);
-/* DdlHooks.vacate_database. */
-Status activity_vacate_database(void *session, const Object *database, bool force);
+/* Says that the session waits for the others to leave `database`; 0: it no longer does. */
+void activity_set_vacated(Session *session, Oid database);
+/* Returns whether any is still there. */
+bool activity_cancel_upkeep(ActivityList *list, Oid database);
+
+typedef struct DatabaseUser {
+    int32_t pid;
+    Oid role;
+} DatabaseUser;
+typedef ARRAY(DatabaseUser) DatabaseUsers;
+
+/* Appends this node's other sessions in `database`, except those of upkeep. */
+void activity_list_users(Scope *scope, const Session *asks, Oid database, DatabaseUsers *out);
 /* Whether the session may see that role's statements. */
 bool activity_is_visible(const Session *asks, Oid role);
 /* Whether the transaction is open in the session's database. */

@@ -237,6 +237,25 @@ done:
     return st;
 }
 
+void cluster_activity_list_users(Scope *scope, const Session *asks, Oid database,
+                                 DatabaseUsers *out)
+{
+    ByteReader answers = {.rest = ask(scope, asks->node, ASK_ROWS, 0)};
+    U64Map *known = u64map_new(scope);
+
+    u64map_put(known, (uint32_t)asks->info.backend_pid, known);
+    for (uint32_t i = 0; i < out->count; i++)
+        u64map_put(known, (uint32_t)out->data[i].pid, known);
+    for (const Datum *row; answers.rest.len && (row = take_row(scope, &answers)) != NULL;) {
+        DatabaseUser user = {row[COLUMN_PID].int32, (Oid)row[COLUMN_ROLE].int64};
+
+        if ((Oid)row[COLUMN_DATABASE].int64 != database || u64map_get(known, (uint32_t)user.pid))
+            continue;
+        u64map_put(known, (uint32_t)user.pid, known);
+        array_push(scope, out, user);
+    }
+}
+
 /* JSON objects; in `followers` and `absent` each comes after a comma. */
 typedef struct NodeSeries {
     const char *own, *followers, *absent;

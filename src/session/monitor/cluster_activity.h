@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The sessions of the other nodes, for the leader's pg_stat_activity, pg_cancel_backend and
-// pg_terminate_backend. Any thread; asking waits for the network.
+// The sessions of the other nodes, for the leader's pg_stat_activity, pg_cancel_backend,
+// pg_terminate_backend and DROP DATABASE. Any thread; asking waits for the network.
 #ifndef DBASPOT_SESSION_MONITOR_CLUSTER_ACTIVITY_H
 #define DBASPOT_SESSION_MONITOR_CLUSTER_ACTIVITY_H
 
@@ -16,6 +16,9 @@ Status cluster_activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum 
                              uint32_t *count);
 /* Checks privileges and signals the session wherever it runs; *found false: there is none. */
 Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate, bool *found);
+/* On the leader: appends the followers' other sessions in `database`, unless `out` has them. */
+void cluster_activity_list_users(Scope *scope, const Session *asks, Oid database,
+                                 DatabaseUsers *out);
 /* On a follower. */
 void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBuf *answer);
 /* dbaspot_metrics(): a JSON array with this node and, on the leader, the live followers.

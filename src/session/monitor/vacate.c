@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Clients get a few seconds to disconnect. The node's own upkeep is cancelled once they are gone,
+// and awaited without a limit. See vacate.h.
+#include "session/monitor/vacate.h"
+
+#include "session/monitor/activity_row.h"
+#include "session/monitor/cluster_activity.h"
+#include "session/session_int.h"
+
+#define WAIT_NS     INT64_C(5000000000)
+/* The pause between looks doubles, since each one asks every node for all its sessions. */
+#define POLL_NS_MIN INT64_C(1000000)
+#define POLL_NS_MAX INT64_C(100000000)
+
+static DatabaseUsers list_users(Scope *scope, const Session *session, Oid database)
+{
+    DatabaseUsers users = {0};
+
+    scope_reset(scope);
+    activity_list_users(scope, session, database, &users);
+    cluster_activity_list_users(scope, session, database, &users);
+    return users;
+}
+
+/* Ends none unless the session may end all. */
+static Status terminate(Ctx *ctx, Session *session, const DatabaseUsers *users)
+{
+    Status st = OK;
+    bool found;
+
+    for (uint32_t i = 0; i < users->count; i++)
+        TRY(activity_may_stop_role(ctx, session, users->data[i].role, true));
+    for (uint32_t i = 0; i < users->count; i++)
+        TRY(cluster_activity_stop(ctx, session, users->data[i].pid, true, &found));
+done:
+    return st;
+}
+
+static void pause_for(Session *session, int64_t pause_ns)
+{
+    Event never;
+
+    event_init(&never);
+    exec_pool_wait_begin(session->node->pool);
+    event_wait_until(&never, clock_mono_ns() + pause_ns);
+    exec_pool_wait_end(session->node->pool);
+}
+
+static Status refuse(Ctx *ctx, const Object *database, uint32_t count)
+{
+    error_raise(ctx, E_OBJECT_IN_USE, "database \"%.*s\" is being accessed by other users",
+                (int)database->name.len, database->name.ptr);
+    error_detail(ctx,
+                 count == 1 ? "There is %u other session using the database."
+                            : "There are %u other sessions using the database.",
+                 count);
+    return E_OBJECT_IN_USE;
+}
+
+Status vacate_database(void *arg, const Object *database, bool force)
+{
+    Status st = OK;
+    Session *session = arg;
+    Ctx *ctx = &session->ctx;
+    Scope *scope = scope_open(session->request.scope, "database users");
+
+    activity_set_vacated(session, database->oid);
+    DatabaseUsers users = list_users(scope, session, database->oid);
+    if (force)
+        TRY(terminate(ctx, session, &users));
+    for (int64_t deadline_ns = clock_mono_ns() + WAIT_NS, pause_ns = POLL_NS_MIN;
+         users.count || activity_cancel_upkeep(session->node->activity, database->oid);
+         pause_ns = MIN(2 * pause_ns, POLL_NS_MAX)) {
+        if (users.count && clock_mono_ns() >= deadline_ns)
+            TRY(refuse(ctx, database, users.count));
+        TRY(ctx_check_cancel(ctx));
+        pause_for(session, pause_ns);
+        users = list_users(scope, session, database->oid);
+    }
+done:
+    activity_set_vacated(session, 0);
+    scope_close(scope);
+    return st;
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Waiting until no other session of any node uses a database, before it is dropped, renamed or
+// copied. Blocks the calling pool thread.
+#ifndef DBASPOT_SESSION_MONITOR_VACATE_H
+#define DBASPOT_SESSION_MONITOR_VACATE_H
+
+#include "catalog/object.h"
+
+/* DdlHooks.vacate_database. */
+Status vacate_database(void *session, const Object *database, bool force);
+
+#endif
