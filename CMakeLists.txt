@@ -59,6 +59,7 @@ if(EXISTS "${CMAKE_SOURCE_DIR}/src/cli/main.c")
   endif()
   set_target_properties(dbaspot PROPERTIES LINKER_LANGUAGE CXX RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")
   install(TARGETS dbaspot RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+  include(manual)
   include(service)
   # The program prints its own manual page. With sanitizers, or on another machine's processor, it is not run here.
   if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT DBASPOT_SANITIZE AND NOT CMAKE_CROSSCOMPILING)

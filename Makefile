@@ -111,6 +111,12 @@ install: release  ## program, library, headers and manual below PREFIX (/usr/loc
 	@cmake --install build/release --prefix "$(PREFIX)"
 	@if [ "$$(id -u)" -eq 0 ] && command -v ldconfig >/dev/null; then ldconfig; fi
 
+.PHONY: site
+site: | build  ## the manual as a searchable site in build/site; a broken link fails it
+	@tools/setup site
+	@build/venv/bin/python tools/manual.py site build/site
+	@echo "To read it: python3 -m http.server --bind 127.0.0.1 --directory build/site"
+
 .PHONY: package
 package: release  ## a .deb, a Python wheel and the JavaScript driver, in build/packages
 	@tools/setup package

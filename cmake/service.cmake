@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What a server needs to run as a service: the unit, its user, a sample configuration, the page about it. The unit names
+# What a server needs to run as a service: the unit, its user, a sample configuration. The unit names
 # the installed program, so it is made when the prefix is known: at the installation.
-set(DBASPOT_DOC_DIR "${CMAKE_INSTALL_DATADIR}/doc/dbaspot")
 install(CODE "
   set(DBASPOT_BIN_DIR \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
   set(DBASPOT_DOC_DIR \"\${CMAKE_INSTALL_PREFIX}/${DBASPOT_DOC_DIR}\")
@@ -10,5 +9,4 @@ install(CODE "
 install(FILES "${CMAKE_BINARY_DIR}/dbaspot.service" DESTINATION lib/systemd/system)
 install(FILES packaging/dbaspot.sysusers DESTINATION lib/sysusers.d RENAME dbaspot.conf)
 install(FILES packaging/dbaspot.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/dbaspot)
-install(FILES docs/server.md DESTINATION ${DBASPOT_DOC_DIR})
 install(DIRECTORY packaging/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/dbaspot)

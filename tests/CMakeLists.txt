@@ -354,6 +354,11 @@ if(TARGET dbaspot)
   set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 300)
 endif()
 
+# The manual's index, its site and its installation.
+add_test(NAME "docs/manual" COMMAND "${CMAKE_SOURCE_DIR}/build/venv/bin/python" tests/docs/manual_test.py
+  WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+set_tests_properties("docs/manual" PROPERTIES LABELS tidy TIMEOUT 300)
+
 # The library as other programs find it: installed, with its examples and its guide.
 add_test(NAME "embedded/installed"
   COMMAND tests/embedded/check.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
