@@ -351,7 +351,10 @@ endif()
 if(TARGET dbaspot)
   add_test(NAME "docs/guides" COMMAND tests/docs/check.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 300)
+  set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 600)
+  add_test(NAME "integration/guides" COMMAND tests/docs/check.py $<TARGET_FILE:dbaspot> docs/inference.md
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/guides" PROPERTIES LABELS integration TIMEOUT 300)
 endif()
 
 # The manual's index, its site and its installation.

@@ -11,8 +11,9 @@ In a guide's blocks of kind `console`
     anything else      must come out; `...` stands for any text, on a line of its own for any lines
 
 After `console figures` numbers may differ, and the widths that follow from them. A block such as
-`c hello.c` is saved under that name. Ports 5430 to 5439 are exchanged for free ones; TPCH_GUIDES find
+`c hello.c` is saved under that name. Ports 543x, 544x and 744x are exchanged for free ones; TPCH_GUIDES find
 their TPC-H database on 5433, in a small size. --write puts what came out in place of what differs.
+Python, Node and Go find the drivers of tests/clients. Every page in docs/ is a guide.
 
 What a new feature may overtake is checked with SOAK=1 only: the text between the comments
 `$ COMMAND` and `end`, which is the command's output, and that the statements of a block `sql refused`
@@ -20,6 +21,9 @@ are errors.
 """
 
 import argparse
+import functools
+import glob
+import json
 import os
 import pty
 import re
@@ -40,13 +44,12 @@ sys.dont_write_bytecode = True
 from wire import Client, Server, wait_for  # noqa: E402
 
 TPCH_GUIDES = ("README.md", "docs/tutorial.md")
-GUIDES = (*TPCH_GUIDES, "docs/shell.md", "docs/server.md", "docs/settings.md", "docs/sql.md",
-          "docs/storage.md", "docs/spot.md", "docs/http.md",
-          "docs/access-control.md", "docs/encryption.md", "docs/tenants.md", "docs/gpu.md")
+# `python` is that of build/venv. These guides need another, which only `make integration` installs.
+INTEGRATION_PYTHONS = {"docs/inference.md": "inference"}
 FENCE = re.compile(r"^```(\w+)([^\n]*)\n(.*?)^```$", re.M | re.S)
 MADE = re.compile(r"^<!-- (\$ [^\n]*) -->\n(.*?)^<!-- end -->$", re.M | re.S)
 PROMPT = re.compile(r"^\w*([-=('\"*])[*!]?[#>] ?")
-PORT = re.compile(r"\b543\d\b")
+PORT = re.compile(r"\b(?:543|544|744)\d\b")
 MARK = "-- end of step --"
 STEP_SECONDS_MAX = 120
 SOAK = bool(os.environ.get("SOAK"))
@@ -145,6 +148,19 @@ def matches(shown, text, figures):
     return re.fullmatch("\n".join(lines), plain(text, figures)) is not None
 
 
+@functools.cache
+def driver_environment():
+    """Where tools/setup has put the drivers. Go's caches are in the caller's home, which a guide does not have."""
+    caches = subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOMODCACHE"]) if shutil.which("go") else "{}"
+    return {**json.loads(caches), "GOPROXY": "off",
+            "NODE_PATH": os.path.join(ROOT, "build", "clients", "node", "node_modules")}
+
+
+def default_guides():
+    pages = ["README.md", *sorted(glob.glob("docs/*.md", root_dir=ROOT))]
+    return [page for page in pages if page not in INTEGRATION_PYTHONS]
+
+
 class Guide:
     """A guide being followed."""
 
@@ -158,6 +174,8 @@ class Guide:
         os.symlink(os.path.dirname(program), os.path.join(self.directory, "build", "release"))
         for folder in ("bench", "docs", "examples", "include"):
             os.symlink(os.path.join(ROOT, folder), os.path.join(self.directory, folder))
+        for file in ("go.mod", "go.sum"):
+            shutil.copy(os.path.join(ROOT, "tests", "clients", "pgx", file), self.directory)
         self.bash = Bash(self.directory, self.environment(program))
 
     def environment(self, program):
@@ -170,7 +188,9 @@ class Guide:
         with open(os.path.join(tools, "cc"), "w", encoding="ascii") as file:
             file.write(f'#!/bin/sh\nexec /usr/bin/cc {flags} "$@"\n')
         os.chmod(file.name, 0o755)
-        path = os.pathsep.join([tools, os.path.dirname(program), os.environ["PATH"]])
+        python = os.path.join(ROOT, "build", INTEGRATION_PYTHONS.get(self.name, "venv"), "bin")
+        path = os.pathsep.join([tools, os.path.dirname(program), python, os.environ["PATH"]])
+        names |= driver_environment()
         return {**names, "PATH": path, "HOME": self.directory, "TERM": "dumb", "LC_ALL": "C.UTF-8"}
 
     def own(self, text):
@@ -271,7 +291,7 @@ def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program")
-    parser.add_argument("guides", nargs="*", default=GUIDES, metavar="GUIDE")
+    parser.add_argument("guides", nargs="*", default=default_guides(), metavar="GUIDE")
     parser.add_argument("--write", action="store_true")
     args = parser.parse_intermixed_args()
     program = os.path.abspath(args.program)
