@@ -25,7 +25,9 @@ IMAGES = (".png", ".svg")
 NOT_SOURCES = {"node_modules", "__pycache__", "target"}
 
 # Code is matched first, so that what looks like a link inside it is passed over.
-CODE_OR_LINK = re.compile(r"^```.*?^```$|`[^`\n]*`|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.M | re.S)
+CODE_OR_LINK = re.compile(
+    r"^```.*?^```$|`[^`\n]*`|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.M | re.S
+)
 INDEX_ROW = re.compile(r"^\| \[([^]]+)\]\(([^)]+)\) \|", re.M)
 
 
@@ -43,7 +45,7 @@ def entries_of(root: pathlib.Path, folder: pathlib.Path) -> list[pathlib.Path]:
 
 
 def reachable(root: pathlib.Path) -> list[pathlib.Path]:
-    """The files and folders that links lead to, from the index and the README. MkDocs reports the broken links."""
+    """The files and folders that links lead to. MkDocs reports the broken links."""
     found: set[pathlib.Path] = set()
     pending = [INDEX, HOME]
     while pending:
@@ -63,12 +65,14 @@ def reachable(root: pathlib.Path) -> list[pathlib.Path]:
 def sections(root: pathlib.Path) -> dict[str, list[tuple[str, pathlib.Path]]]:
     """The titles and paths in the first column of the index, under each of its headings."""
     parts = re.split(r"^## (.*)\n", (root / INDEX).read_text(encoding="utf-8"), flags=re.M)[1:]
-    return {heading: [(title, target_of(INDEX, link)) for title, link in INDEX_ROW.findall(text)]
-            for heading, text in zip(parts[::2], parts[1::2], strict=True)}
+    return {
+        heading: [(title, target_of(INDEX, link)) for title, link in INDEX_ROW.findall(text)]
+        for heading, text in zip(parts[::2], parts[1::2], strict=True)
+    }
 
 
 def site_path(root: pathlib.Path, path: pathlib.Path) -> pathlib.Path:
-    """A folder becomes a page. A source file becomes plain text, which browsers show instead of saving."""
+    """A folder becomes a page. A source file becomes plain text, so that browsers show it."""
     if (root / path).is_dir():
         return path / "README.md"
     if path.suffix in (".md", *IMAGES):
@@ -78,13 +82,16 @@ def site_path(root: pathlib.Path, path: pathlib.Path) -> pathlib.Path:
 
 def page_for_site(root: pathlib.Path, page: pathlib.Path) -> str:
     """Translates from GitHub's Markdown to that of MkDocs."""
+
     def translate(match: re.Match[str]) -> str:
         if match["path"]:
             link = os.path.relpath(site_path(root, target_of(page, match["path"])), page.parent)
             return f"]({link}{match['anchor'] or ''})"
         if match[0].startswith("```"):
-            return re.sub(r"\A(```\w+) .*", r"\1", match[0])  # MkDocs takes only the language after a fence.
-        return match[0].replace(r"\|", "|")  # It needs no escape for code in a table, and would show it.
+            # MkDocs takes only the language after a fence.
+            return re.sub(r"\A(```\w+) .*", r"\1", match[0])
+        # It needs no escape for code in a table, and would show the backslash.
+        return match[0].replace(r"\|", "|")
 
     return CODE_OR_LINK.sub(translate, (root / page).read_text(encoding="utf-8"))
 
@@ -120,9 +127,21 @@ def build_site(root: pathlib.Path, site: pathlib.Path) -> int:
     with tempfile.TemporaryDirectory(prefix="dbaspot-site-") as name:
         work = pathlib.Path(name)
         stage(root, work / "pages")
-        settings = {"INHERIT": str(ROOT / "tools/site/mkdocs.yml"), "docs_dir": "pages", "nav": navigation}
+        settings = {
+            "INHERIT": str(ROOT / "tools/site/mkdocs.yml"),
+            "docs_dir": "pages",
+            "nav": navigation,
+        }
         (work / "mkdocs.yml").write_text(json.dumps(settings), encoding="utf-8")
-        command = [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", str(site.resolve())]
+        command = [
+            sys.executable,
+            "-m",
+            "mkdocs",
+            "build",
+            "--strict",
+            "--site-dir",
+            str(site.resolve()),
+        ]
         result = subprocess.run(command, cwd=work, capture_output=True, text=True, check=False)
     if result.returncode:
         print(result.stdout + result.stderr, file=sys.stderr)
@@ -130,11 +149,17 @@ def build_site(root: pathlib.Path, site: pathlib.Path) -> int:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--root", type=pathlib.Path, default=ROOT, help="the tree that has the manual")
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--root", type=pathlib.Path, default=ROOT, help="the tree that has the manual"
+    )
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("files")
-    commands.add_parser("site").add_argument("directory", type=pathlib.Path, help="its contents are replaced")
+    commands.add_parser("site").add_argument(
+        "directory", type=pathlib.Path, help="its contents are replaced"
+    )
     args = parser.parse_args()
     if args.command == "site":
         return build_site(args.root, args.directory)
