@@ -5,7 +5,8 @@
     tools/manual.py files             the index and all that its links lead to, for the installation
     tools/manual.py site DIRECTORY    the searchable site; needs MkDocs, and fails on a broken link
 
-The files keep their paths in the repository, so the same relative links work there, installed and on the site.
+The files keep their paths in the repository, so the same relative links work there, installed
+and on the site.
 """
 
 import argparse
@@ -120,6 +121,17 @@ def stage(root: pathlib.Path, pages: pathlib.Path) -> None:
     shutil.copyfile(ROOT / "tools/site/style.css", pages / "style.css")
 
 
+def narrow_search(site: pathlib.Path, pages: list[pathlib.Path]) -> None:
+    """Otherwise the short notes on the sources outrank the pages that users look for."""
+    wanted = {str(page).replace("README.md", "index.md").removesuffix(".md") for page in pages}
+    path = site / "search/search_index.json"
+    search = json.loads(path.read_text(encoding="utf-8"))
+    search["docs"] = [
+        entry for entry in search["docs"] if entry["location"].partition(".html")[0] in wanted
+    ]
+    path.write_text(json.dumps(search), encoding="utf-8")
+
+
 def build_site(root: pathlib.Path, site: pathlib.Path) -> int:
     navigation: list[object] = [{"Contents": str(INDEX)}]
     for heading, rows in sections(root).items():
@@ -145,7 +157,10 @@ def build_site(root: pathlib.Path, site: pathlib.Path) -> int:
         result = subprocess.run(command, cwd=work, capture_output=True, text=True, check=False)
     if result.returncode:
         print(result.stdout + result.stderr, file=sys.stderr)
-    return result.returncode
+        return result.returncode
+    listed = [site_path(root, path) for rows in sections(root).values() for _, path in rows]
+    narrow_search(site, [HOME, INDEX, *listed])
+    return 0
 
 
 def main() -> int:

@@ -54,6 +54,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         entries = json.loads((self.work / "search/search_index.json").read_text())["docs"]
         self.assertIn("docs/retention.html#erasure", [entry["location"] for entry in entries if "VACUUM (ERASE)" in entry["text"]])
+        self.assertEqual([entry["location"] for entry in entries if entry["location"].startswith("src/")], [])
         for path in [self.work / "index.html", *self.work.glob("docs/*.html")]:
             page = Page(path)
             self.assertEqual([address.geturl() for address in page.loaded if address.netloc], [], path)

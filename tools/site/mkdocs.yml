@@ -5,8 +5,7 @@ site_name: dbaspot
 use_directory_urls: false
 theme:
   name: mkdocs
-  highlightjs: false  # It would be loaded from another host.
-  color_mode: auto
+  highlightjs: false  # It would be loaded from another host. The theme's dark mode fails without it.
   navigation_depth: 3
   nav_style: dark
 extra_css: [style.css]
