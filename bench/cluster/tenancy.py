@@ -19,14 +19,17 @@ DATABASES = 16
 TENANT_SCHEMA = """
     CREATE TABLE tenants (tenant int PRIMARY KEY, balance bigint) {options};
     INSERT INTO tenants SELECT generate_series(1, 1000), 0;
-    CREATE TABLE orders (tenant int REFERENCES tenants, id bigserial, total int, at timestamptz, PRIMARY KEY (tenant, id)) {options};
-    CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.at = now(); RETURN NEW; END';
+    CREATE TABLE orders (tenant int REFERENCES tenants, id bigserial, total int,
+                         at timestamptz, PRIMARY KEY (tenant, id)) {options};
+    CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql
+      AS 'BEGIN NEW.at = now(); RETURN NEW; END';
     CREATE TRIGGER stamp BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION stamp();
     CREATE FUNCTION charge(who int, amount int) RETURNS bigint LANGUAGE plpgsql AS $$
       DECLARE owed bigint;
       BEGIN
         INSERT INTO orders (tenant, total) VALUES (who, amount);
-        UPDATE tenants SET balance = balance + amount WHERE tenant = who RETURNING balance INTO owed;
+        UPDATE tenants SET balance = balance + amount WHERE tenant = who
+          RETURNING balance INTO owed;
         RETURN owed;
       END $$"""
 TENANT_SCRIPT = """\\set t random(1, 1000)
@@ -67,7 +70,8 @@ def measure(
                 rate = run_pgbench(doors, clients, args.seconds, *flags, *limit)
             used = [now - then for now, then in zip(seconds(), before, strict=True)]
             print(
-                f"{title}, {pace}: {rate:.0f} a second, busiest node {1e6 * max(used) / (rate * args.seconds):.0f} us each, "
+                f"{title}, {pace}: {rate:.0f} a second, "
+                f"busiest node {1e6 * max(used) / (rate * args.seconds):.0f} us each, "
                 f"the first node's share {used[0] / sum(used):.0%}",
                 flush=True,
             )
@@ -176,25 +180,29 @@ def partition(servers: Sequence[peers.Postgres]) -> None:
     width = 1000 // NODES
     for own, server in enumerate(servers):
         server.execute(
-            f"CREATE EXTENSION postgres_fdw; ALTER SEQUENCE orders_id_seq INCREMENT {NODES} RESTART {own + 1};"
+            "CREATE EXTENSION postgres_fdw;"
+            f"ALTER SEQUENCE orders_id_seq INCREMENT {NODES} RESTART {own + 1};"
             f"DELETE FROM tenants WHERE (tenant - 1) / {width} <> {own}"
         )
         for table in ("tenants", "orders"):
             server.execute(
                 f"ALTER TABLE {table} RENAME TO {table}{own};"
-                f"CREATE TABLE {table} (LIKE {table}{own} INCLUDING DEFAULTS) PARTITION BY RANGE (tenant)"
+                f"CREATE TABLE {table} (LIKE {table}{own} INCLUDING DEFAULTS) "
+                "PARTITION BY RANGE (tenant)"
             )
         for number, other in enumerate(servers):
             bounds = f"FOR VALUES FROM ({number * width + 1}) TO ({(number + 1) * width + 1})"
             server.execute(
-                f"CREATE SERVER s{number} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{other.port}');"
+                f"CREATE SERVER s{number} FOREIGN DATA WRAPPER postgres_fdw "
+                f"OPTIONS (host '127.0.0.1', port '{other.port}');"
                 f"CREATE USER MAPPING FOR PUBLIC SERVER s{number}"
             )
             for table in ("tenants", "orders"):
                 server.execute(
                     f"ALTER TABLE {table} ATTACH PARTITION {table}{own} {bounds}"
                     if number == own
-                    else f"CREATE FOREIGN TABLE {table}{number} PARTITION OF {table} {bounds} SERVER s{number}"
+                    else f"CREATE FOREIGN TABLE {table}{number} PARTITION OF {table} "
+                    f"{bounds} SERVER s{number}"
                 )
 
 
