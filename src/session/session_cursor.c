@@ -284,8 +284,10 @@ void session_close_cursors_since(Session *session, const Savepoint *savepoint)
 
     while (strmap_next(session->portals, &at, &name, &value)) {
         const Portal *portal = value;
-        if ((portal->cursor ? portal->cursor->kept : portal->query == NULL) ||
-            !portal_is_within(portal, savepoint))
+        /* The portal of the ROLLBACK TO itself is still in use. */
+        bool stays = portal->cursor ? portal->cursor->kept
+                                    : !portal->query && portal == session->request.run.portal;
+        if (stays || !portal_is_within(portal, savepoint))
             continue;
         session_close_portal(session, portal->name);
         at = 0;

@@ -297,6 +297,7 @@ void session_start_bind(Session *session, Str name, Str statement, const Str *va
     for (uint32_t i = 0; i < count; i++)
         TRY(bind_value(session, portal, i, values[i], formats[i]));
     session_close_portal(session, name);
+    portal->savepoint = session->savepoints;
     strmap_put(session->portals, portal->name, portal);
     /* In a cluster, the unnamed portal is bound again on the node that executes it. */
     if (prepared->plan.plan && prepared->statement->body->kind == AST_SELECT &&

@@ -59,6 +59,27 @@ def test_a_portal_ends_with_its_savepoint(server):
         expect(error_of(c.until_ready()) == "34000", "the portal has outlived its rows")
 
 
+def test_a_rollback_closes_the_portals_bound_since_its_savepoint(server):
+    with Client(server) as c:
+        c.rows("CREATE TABLE knob (id int PRIMARY KEY); INSERT INTO knob VALUES (1)")
+        for text in "SELECT id FROM knob WHERE id = 1", "INSERT INTO knob VALUES (2)", "SHOW work_mem":
+            for before, after, error in [("SAVEPOINT s", "ROLLBACK TO s", "34000"),
+                                         ("SAVEPOINT s; SAVEPOINT t", "RELEASE t; ROLLBACK TO s", "34000"),
+                                         ("SAVEPOINT s", "RELEASE s; SAVEPOINT s; ROLLBACK TO s", None),
+                                         ("SELECT 1", "SAVEPOINT s; ROLLBACK TO s", None)]:
+                c.rows(f"BEGIN; {before}")
+                c.send(parse(text), bind(portal="p"), SYNC)
+                expect(error_of(c.until_ready()) is None, text)
+                c.rows(after)
+                c.send(execute("p"), SYNC)
+                expect(error_of(c.until_ready()) == error, f"{before}; Bind {text}; {after}")
+                c.rows("ROLLBACK")
+        c.rows("BEGIN; SAVEPOINT s; INSERT INTO knob VALUES (3)")
+        c.send(parse("ROLLBACK TO s"), bind(portal="p"), execute("p"), SYNC)
+        expect(error_of(c.until_ready()) is None, "ROLLBACK TO in a portal")
+        expect(c.value("SELECT count(*) FROM knob") == "1", "the rollback's effect")
+
+
 def test_a_portal_reads_as_of_its_bind(server):
     with Client(server) as a, Client(server) as b:
         a.rows("CREATE TABLE dial (id int PRIMARY KEY, v int); INSERT INTO dial VALUES (1, 0); CREATE SEQUENCE turns")
