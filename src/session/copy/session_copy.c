@@ -29,7 +29,7 @@ typedef struct CopyIn {
     CopyOptions options;
     CopyParser *parser;
     CopyScreen *screen;      /* may be NULL */
-    PlannedStatement target; /* INSERT … DEFAULT VALUES: checks and index expressions */
+    PlannedStatement target; /* see plan_target */
     const Table *table;
     uint32_t columns_count;    /* in the input */
     const uint32_t *column_at; /* position in the table of each */
@@ -488,6 +488,41 @@ static bool has_volatile_defaults(const CopyIn *copy)
     return false;
 }
 
+static void append_row(StrBuf *text, const char *value, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        strbuf_printf(text, "%s%s", i ? ", " : "(", value);
+    strbuf_append_char(text, ')');
+}
+
+/* The rows go through the checks, indexes and routing of an INSERT into the same columns, which
+   also needs the same privileges. A NULL stands for any value, since it excludes no partition. */
+static Status plan_target(Session *session, CopyIn *copy)
+{
+    StrBuf text;
+
+    strbuf_init(&text);
+    strbuf_append_c(&text, "INSERT INTO ");
+    copy_append_table(session, &text, copy->table);
+    for (uint32_t i = 0; i < copy->columns_count; i++) {
+        strbuf_append_c(&text, i ? ", " : " (");
+        sql_quote_identifier(&text, copy->table->columns[copy->column_at[i]].name);
+    }
+    if (copy->columns_count == 0) {
+        strbuf_append_c(&text, " DEFAULT VALUES");
+    } else {
+        strbuf_append_c(&text, ") OVERRIDING SYSTEM VALUE VALUES ");
+        append_row(&text, "NULL", copy->columns_count);
+        if (copy->options.default_marker.ptr) {
+            strbuf_append_c(&text, ", ");
+            append_row(&text, "DEFAULT", copy->columns_count);
+        }
+    }
+    Str sql = str_copy(copy->scope, strbuf_str(&text));
+    strbuf_free(&text);
+    return plan_text(session, copy->scope, sql, &copy->target);
+}
+
 static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
 {
     Status st = OK;
@@ -495,10 +530,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     CopyIn *copy = scope_new(scope, CopyIn);
     const Snapshot *snapshot;
     uint32_t *column_at;
-    StrBuf text;
     BindEnv env;
 
-    strbuf_init(&text);
     run->copy_in = copy;
     ctx_init(&copy->late);
     copy->scope = scope;
@@ -507,10 +540,10 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     if (copy->options.encoding == NULL)
         copy->options.encoding = session->encoding;
     TRY(copy_find_table(session, ast, &copy->table));
-    strbuf_append_c(&text, "INSERT INTO ");
-    copy_append_table(session, &text, copy->table);
-    strbuf_append_c(&text, " DEFAULT VALUES");
-    TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &copy->target));
+    TRY(copy_find_columns(session, scope, copy->table, &ast->columns, &column_at,
+                          &copy->columns_count));
+    copy->column_at = column_at;
+    TRY(plan_target(session, copy));
     TRY(check_no_policies(session, &copy->target));
     session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
     TxnVerdict verdict = TXN_GRANTED;
@@ -521,9 +554,6 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
         st = STATUS_LOCK_WAIT;
         goto done;
     }
-    TRY(copy_find_columns(session, scope, copy->table, &ast->columns, &column_at,
-                          &copy->columns_count));
-    copy->column_at = column_at;
     TRY(bind_defaults(session, copy));
     TRY(delegation_admit_copy(session, &copy->target, has_volatile_defaults(copy)));
     if (ast->where) {
@@ -541,7 +571,6 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
                       &copy->inserter));
     TRY(make_parser(session, copy));
 done:
-    strbuf_free(&text);
     return st;
 }
 

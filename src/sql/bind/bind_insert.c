@@ -516,9 +516,7 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
                              "ON CONFLICT for a view with triggers or over partitions is"));
     if (ast->on_conflict)
         TRY(bind_conflict(b, ast, table, insert->view, &plan->modify.conflict));
-    /* Otherwise bind_row_checks routes to all partitions. COPY needs them all, since it sends its
-       own rows through the plan of DEFAULT VALUES. */
-    if (child->kind == PLAN_VALUES && ast->source)
+    if (child->kind == PLAN_VALUES) /* else bind_row_checks routes to all partitions */
         TRY(bind_routing(b, &plan->modify, child));
     TRY(bind_row_checks(b, &plan->modify));
     bind_leave_generated_to_triggers(b, &plan->modify, child);
