@@ -195,7 +195,8 @@ void conn_fatal_error(Conn *conn, Ctx *ctx);
 void conn_begin_tls(Conn *conn);
 bool conn_process_startup(Conn *conn);
 /* For a client that has been authenticated. */
-Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin);
+Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin,
+                         bool is_admitted);
 /* A message of the exchange that authenticates. */
 void conn_process_auth(Conn *conn, char type, Str payload);
 

@@ -132,7 +132,8 @@ static void greet(Conn *conn)
     wire_ready(&conn->out, 'I');
 }
 
-Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin)
+Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin,
+                         bool is_admitted)
 {
     Status st = OK;
     Server *server = conn->loop->server;
@@ -147,6 +148,7 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOr
         .server_port = conn->local_port,
         .call_data = &conn->call_data,
         .backend_pid = conn->pid,
+        .is_admitted = is_admitted,
         .tls_version = conn->tls ? tls_version(conn->tls) : NULL,
         .tls_cipher = conn->tls ? tls_cipher(conn->tls) : NULL,
         .tls_peer = conn->tls ? tls_peer(conn->tls) : (TlsPeer){0},
@@ -220,7 +222,8 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
     Status st = OK;
     Scope *scope = scope_open(NULL, "startup");
 
-    TRY(conn_open_session(ctx, conn, startup->user, startup->database, origin_of(scope, conn)));
+    TRY(conn_open_session(ctx, conn, startup->user, startup->database, origin_of(scope, conn),
+                          false));
     if (conn_is_authenticated(conn))
         session_set_system_user(conn->session, conn_auth_method(conn), startup->user);
     TRY(apply_parameters(ctx, scope, conn->session, startup));

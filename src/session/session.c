@@ -83,7 +83,7 @@ static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *op
     const Role *role = catalog_role(catalog, options->user);
     const Database *database;
 
-    if (role == NULL || !role->login)
+    if (role == NULL || !(role->login || options->is_admitted))
         FAIL(ctx, E_INVALID_AUTHORIZATION, "role \"%.*s\" %s", (int)options->user.len,
              options->user.ptr, role ? "is not permitted to log in" : "does not exist");
     database = catalog_database(catalog, options->database);
@@ -93,11 +93,13 @@ static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *op
     /* Embedded and internal sessions, such as those of `dbaspot check`, ignore ALLOW_CONNECTIONS.
      */
     if (database->object.oid == OID_DATABASE_TEMPLATE0 ||
-        (options->sink.parameter && !database_allows_connections(&database->object)))
+        (options->sink.parameter && !options->is_admitted &&
+         !database_allows_connections(&database->object)))
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
              "database \"%.*s\" is not currently accepting connections", (int)options->database.len,
              options->database.ptr);
-    if (!(acl_privileges(catalog, role->object.oid, &database->object) & ACL_CONNECT)) {
+    if (!options->is_admitted &&
+        !(acl_privileges(catalog, role->object.oid, &database->object) & ACL_CONNECT)) {
         error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%.*s\"",
                     (int)options->database.len, options->database.ptr);
         error_detail(ctx, "User does not have CONNECT privilege.");

@@ -127,6 +127,7 @@ typedef struct SessionOptions {
     int32_t backend_pid;
     const char *tls_version, *tls_cipher; /* static; NULL without TLS */
     TlsPeer tls_peer;
+    bool is_admitted;  /* it continues a session that has passed the checks of a login */
     bool background;   /* maintenance by the node itself */
     bool expires_rows; /* its own statements, not those of triggers, ignore row security */
     bool keeps_time;   /* it enforces its own timeouts: nobody calls session_cancel_overdue */

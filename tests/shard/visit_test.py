@@ -350,6 +350,18 @@ def test_a_database_is_in_use_on_any_node(server):
         expect_equal(wire.error_of(first.until_closed()), "57P01")
 
 
+def test_a_session_outlasts_its_right_to_log_in(server):
+    home, follower, _ = server.cluster.roles()
+    home.rows("CREATE DATABASE closing")
+    home.rows("CREATE ROLE late LOGIN")
+    wait_for(lambda: follower.local("SELECT FROM pg_roles WHERE rolname = 'late'"), "the role")
+    with wire.Client(follower, user="late", database="closing") as client:
+        home.rows("ALTER ROLE late NOLOGIN; REVOKE CONNECT ON DATABASE closing FROM PUBLIC; ALTER DATABASE closing ALLOW_CONNECTIONS false;"
+                  "ALTER ROLE late RENAME TO later")
+        wait_for(lambda: follower.local("SELECT FROM pg_roles WHERE rolname = 'later'"), "the new name")
+        expect_equal(client.rows("SELECT current_user, dbaspot_cluster_node(), pg_advisory_xact_lock(1)"), [["later", home.id(), ""]])
+
+
 def test_a_visit_can_be_ended(server):
     table = Table(server, "ended")
     lock = f"SELECT FROM ended {table.where(table.second)} FOR UPDATE"

@@ -60,7 +60,7 @@ static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
     origin.is_shared = flags & ORIGIN_IS_SHARED;
     if (flags & ORIGIN_HAS_CLAIMS)
         origin.claims = bytes_take_str(reader);
-    TRY(conn_open_session(ctx, conn, user, database, origin));
+    TRY(conn_open_session(ctx, conn, user, database, origin, true));
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     server_add_cancellable(conn->loop->server, conn);
