@@ -549,8 +549,9 @@ static RunAnswer prepare_block(Session *session, const AstTransaction *statement
     return answer;
 }
 
-/* Whose it is: others, and other databases, leave it alone. Unknown names are found out later. */
-static Status check_prepared(Session *session, Str name)
+/* Whose it is: others, and other databases, leave it alone. Unknown names are found out later.
+   Earlier releases could drop its database; it can then be rolled back from any. */
+static Status check_prepared(Session *session, Str name, bool commits)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "prepared transactions");
@@ -567,7 +568,8 @@ static Status check_prepared(Session *session, Str name)
             error_hint(&session->ctx,
                        "Must be superuser or the user that prepared the transaction.");
             st = E_INSUFFICIENT_PRIVILEGE;
-        } else if (all[i].database != session->database) {
+        } else if (all[i].database != session->database &&
+                   (commits || catalog_by_oid(session->catalog, all[i].database))) {
             error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
                         "prepared transaction belongs to another database");
             error_hint(&session->ctx, "Connect to the database where the transaction was prepared "
@@ -586,8 +588,8 @@ static RunAnswer finish_prepared(Session *session, const AstTransaction *stateme
     bool waits = false;
 
     TRY(session_check_no_block(session, &statement->node));
-    TRY(check_prepared(session, statement->gid));
     bool commits = statement->kind == AST_TX_COMMIT_PREPARED;
+    TRY(check_prepared(session, statement->gid, commits));
     Str entry;
     TRY(session_audit_prepared(session, statement->gid,
                                commits ? AUDIT_COMMITTED : AUDIT_ROLLED_BACK, &entry));

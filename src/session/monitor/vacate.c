@@ -7,6 +7,7 @@
 #include "session/monitor/activity_row.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/session_int.h"
+#include "txn/prepared.h"
 
 #define WAIT_NS     INT64_C(5000000000)
 /* The pause between looks doubles, since each one asks every node for all its sessions. */
@@ -47,15 +48,31 @@ static void pause_for(Session *session, int64_t pause_ns)
     exec_pool_wait_end(session->node->pool);
 }
 
-static Status refuse(Ctx *ctx, const Object *database, uint32_t count)
+static uint32_t count_prepared(Scope *scope, Node *node, Oid database)
+{
+    PreparedInfo *all;
+    uint32_t count, found = 0;
+
+    txn_list_prepared(node->txns, scope, &all, &count);
+    for (uint32_t i = 0; i < count; i++)
+        found += all[i].database == database;
+    return found;
+}
+
+static Status refuse(Ctx *ctx, const Object *database, uint32_t count, const char *what)
 {
     error_raise(ctx, E_OBJECT_IN_USE, "database \"%.*s\" is being accessed by other users",
                 (int)database->name.len, database->name.ptr);
-    error_detail(ctx,
-                 count == 1 ? "There is %u other session using the database."
-                            : "There are %u other sessions using the database.",
-                 count);
+    error_detail(ctx, "There %s %u %s%s using the database.", count == 1 ? "is" : "are", count,
+                 what, count == 1 ? "" : "s");
     return E_OBJECT_IN_USE;
+}
+
+static Status check_prepared(Scope *scope, Session *session, const Object *database)
+{
+    uint32_t count = count_prepared(scope, session->node, database->oid);
+
+    return count ? refuse(&session->ctx, database, count, "prepared transaction") : OK;
 }
 
 Status vacate_database(void *arg, const Object *database, bool force)
@@ -67,17 +84,20 @@ Status vacate_database(void *arg, const Object *database, bool force)
 
     activity_set_vacated(session, database->oid);
     DatabaseUsers users = list_users(scope, session, database->oid);
-    if (force)
+    if (force) {
+        TRY(check_prepared(scope, session, database));
         TRY(terminate(ctx, session, &users));
+    }
     for (int64_t deadline_ns = clock_mono_ns() + WAIT_NS, pause_ns = POLL_NS_MIN;
          users.count || activity_cancel_upkeep(session->node->activity, database->oid);
          pause_ns = MIN(2 * pause_ns, POLL_NS_MAX)) {
         if (users.count && clock_mono_ns() >= deadline_ns)
-            TRY(refuse(ctx, database, users.count));
+            TRY(refuse(ctx, database, users.count, "other session"));
         TRY(ctx_check_cancel(ctx));
         pause_for(session, pause_ns);
         users = list_users(scope, session, database->oid);
     }
+    st = check_prepared(scope, session, database); /* no session is left that could prepare one */
 done:
     activity_set_vacated(session, 0);
     scope_close(scope);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Waiting until no other session of any node uses a database, before it is dropped, renamed or
-// copied. Blocks the calling pool thread.
+// Waiting until no prepared transaction, and no other session of any node, uses a database, before
+// it is dropped, renamed or copied. Blocks the calling pool thread.
 #ifndef DBASPOT_SESSION_MONITOR_VACATE_H
 #define DBASPOT_SESSION_MONITOR_VACATE_H
 
