@@ -113,6 +113,7 @@ void session_check_names(Session *session)
         (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 
+    session_refresh_role_names(session);
     resolve_search_path(session);
     check_prepared_cypher(session);
     memcpy(words + 4, session->search_path, session->search_path_count * sizeof(Oid));

@@ -63,6 +63,37 @@ static Str keep_name(char *to, Str name)
     return (Str){to, name.len};
 }
 
+/* A dropped role keeps the name that it had. */
+static bool refresh_name(Session *session, Oid role, char *buffer, Str *name)
+{
+    const Object *object = catalog_by_oid(session->catalog, role);
+    RoleState *state = &session->role_state;
+
+    if (object == NULL || str_equal(object->name, *name))
+        return false;
+    state->new_names = state->new_names ? state->new_names : u64map_new(session->scope);
+    u64map_put(state->new_names, role, (char *)str_to_c(session->scope, object->name));
+    *name = keep_name(buffer, object->name);
+    return true;
+}
+
+void session_refresh_role_names(Session *session)
+{
+    SessionInfo *info = &session->info;
+
+    info->generation += refresh_name(session, session->role, session->user, &info->user);
+    info->generation +=
+        refresh_name(session, session->session_role, session->session_user, &info->session_user);
+}
+
+/* The catalog is not at hand while a transaction ends. */
+static Str last_name(const RoleState *state, Oid role, Str given)
+{
+    const char *name = state->new_names ? u64map_get(state->new_names, role) : NULL;
+
+    return name ? str_from(name) : given;
+}
+
 void session_apply_role(Session *session)
 {
     RoleState *state = &session->role_state;
@@ -77,8 +108,10 @@ void session_apply_role(Session *session)
     }
     session->session_role = pinned_role(state->session_roles, user, session->login_role);
     session->role = session->info.role = pinned_role(state->roles, name, session->session_role);
-    session->info.session_user = keep_name(session->session_user, user);
-    session->info.user = keep_name(session->user, str_is(name, "none") ? user : name);
+    session->info.session_user =
+        keep_name(session->session_user, last_name(state, session->session_role, user));
+    session->info.user = keep_name(
+        session->user, last_name(state, session->role, str_is(name, "none") ? user : name));
 }
 
 void session_switch_role(Session *session, Oid role, bool restricted)

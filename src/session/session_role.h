@@ -17,6 +17,7 @@ typedef struct RoleState {
      * may since have been dropped or given to other roles. */
     StrMap *roles, *session_roles;
     bool restricted;      /* inside session_run_as or a SECURITY DEFINER routine */
+    U64Map *new_names;    /* role -> its name, if it was renamed while in use; may be NULL */
     uint32_t maintenance; /* depth of session_run_as */
     bool is_edge; /* it stores synced rows: their triggers run as the owners of their functions */
 } RoleState;
@@ -25,6 +26,8 @@ typedef struct RoleState {
 Status session_check_role(Session *session, SettingId id, Str name);
 /* The names in the settings become the session's roles. */
 void session_apply_role(Session *session);
+/* Follows ALTER ROLE … RENAME of the current or the session's role. */
+void session_refresh_role_names(Session *session);
 /* Changes the current role without the settings. While restricted, SET ROLE is refused. */
 void session_switch_role(Session *session, Oid role, bool restricted);
 /* Turns a new background session into one of `role`, as if that role had logged in: session_user,

@@ -448,8 +448,10 @@ static Status set_statement(Session *session, const AstSet *ast)
             text = settings_custom(session_initial_settings(session), ast->name);
             return session_set(session, ast->name, text.ptr ? text : STR(""), ast->local);
         }
-        return session_set(session, ast->name,
-                           settings_show(session_initial_settings(session), scope, id), ast->local);
+        text = id == SETTING_SESSION_AUTHORIZATION /* the role may have been renamed */
+                   ? str_copy(scope, session_login_name(session))
+                   : settings_show(session_initial_settings(session), scope, id);
+        return session_set(session, ast->name, text, ast->local);
     case AST_SET_RESET_ALL:
         session_reset_settings(session);
         return session_txn_ensure(session); /* its end applies the default transaction modes */

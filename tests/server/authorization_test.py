@@ -118,6 +118,38 @@ def test_a_database_in_use_is_dropped_only_by_force(server):
             expect(error_of(other.until_closed()) == "57P01", "the session was not terminated")
 
 
+def test_a_prepared_transaction_keeps_its_database(server):
+    with Client(server) as c:
+        c.rows("CREATE DATABASE pending")
+        with Client(server, database="pending") as other:
+            other.rows("CREATE TABLE t (k int PRIMARY KEY)")
+            other.rows("BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'left'")
+        for sql in ("DROP DATABASE pending", "DROP DATABASE pending WITH (FORCE)", "ALTER DATABASE pending RENAME TO moved",
+                    "CREATE DATABASE moved TEMPLATE pending"):
+            detail = fails(c, sql, "55006")
+            expect(detail == "There is 1 prepared transaction using the database.", detail)
+        with Client(server, database="pending") as other:
+            other.rows("COMMIT PREPARED 'left'")
+            expect(other.rows("TABLE t") == [["1"]], "the prepared row is lost")
+        c.rows("DROP DATABASE pending")
+
+
+def test_a_session_follows_the_renaming_of_its_role(server):
+    with Client(server) as c:
+        c.rows("""CREATE ROLE maiden LOGIN; CREATE TABLE named (who name PRIMARY KEY); INSERT INTO named VALUES ('maiden'), ('married');
+                  ALTER TABLE named ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON named USING (who = current_user);
+                  GRANT SELECT ON named TO PUBLIC""")
+        with Client(server, user="maiden") as user:
+            user.rows("PREPARE p AS SELECT who, current_user, session_user FROM named")
+            expect(user.rows("EXECUTE p") == [["maiden"] * 3], "the row before")
+            c.rows("ALTER ROLE maiden RENAME TO married; CREATE ROLE maiden")
+            for sql in ("EXECUTE p", "SET work_mem = '5MB'; EXECUTE p", "RESET SESSION AUTHORIZATION; EXECUTE p"):
+                expect(user.rows(sql) == [["married"] * 3], f"{sql}: {user.rows(sql)}")
+            fails(user, "SET SESSION AUTHORIZATION maiden")
+            user.rows("DISCARD ALL")
+            expect(user.rows("TABLE named") == [["married"]], "the row after DISCARD")
+
+
 def test_upkeep_gives_way_to_statements_on_its_database(server):
     expiring = """CREATE TABLE old (at timestamptz) WITH (expire_column = at, expire_after = '1 day');
         CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); RETURN OLD; END';
