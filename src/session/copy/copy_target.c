@@ -138,3 +138,38 @@ void copy_append_table(Session *session, StrBuf *out, const Table *table)
     strbuf_append_char(out, '.');
     sql_quote_identifier(out, table->object.name);
 }
+
+static void append_row(StrBuf *text, const char *value, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        strbuf_printf(text, "%s%s", i ? ", " : "(", value);
+    strbuf_append_char(text, ')');
+}
+
+Str copy_insert_text(Session *session, Scope *scope, const Table *table, const uint32_t *column_at,
+                     uint32_t count, bool has_marker)
+{
+    StrBuf text;
+
+    strbuf_init(&text);
+    strbuf_append_c(&text, "INSERT INTO ");
+    copy_append_table(session, &text, table);
+    for (uint32_t i = 0; i < count; i++) {
+        strbuf_append_c(&text, i ? ", " : " (");
+        sql_quote_identifier(&text, table->columns[column_at[i]].name);
+    }
+    if (count == 0) {
+        strbuf_append_c(&text, " DEFAULT VALUES");
+    } else {
+        /* A NULL stands for any value, since it excludes no partition. */
+        strbuf_append_c(&text, ") OVERRIDING SYSTEM VALUE VALUES ");
+        append_row(&text, "NULL", count);
+        if (has_marker) {
+            strbuf_append_c(&text, ", ");
+            append_row(&text, "DEFAULT", count);
+        }
+    }
+    Str sql = str_copy(scope, strbuf_str(&text));
+    strbuf_free(&text);
+    return sql;
+}

@@ -12,6 +12,10 @@ Status copy_find_table(Session *session, const AstCopy *ast, const Table **out);
 Status copy_find_columns(Session *session, Scope *scope, const Table *table, const AstNames *names,
                          uint32_t **out, uint32_t *count);
 void copy_append_table(Session *session, StrBuf *out, const Table *table);
+/* An INSERT into the same columns, whose privileges, checks, indexes and routing serve COPY FROM.
+   `has_marker`: the input can ask for the defaults of these columns. */
+Str copy_insert_text(Session *session, Scope *scope, const Table *table, const uint32_t *column_at,
+                     uint32_t count, bool has_marker);
 /* COPY TO reads a table's partitions, but not its children. */
 const char *copy_from_words(Session *session, Scope *scope, const Table *table);
 /* Readers of binary COPY take a column named ctid for PostgreSQL's six bytes, as DuckDB's scanner

@@ -29,7 +29,7 @@ typedef struct CopyIn {
     CopyOptions options;
     CopyParser *parser;
     CopyScreen *screen;      /* may be NULL */
-    PlannedStatement target; /* see plan_target */
+    PlannedStatement target; /* see copy_insert_text */
     const Table *table;
     uint32_t columns_count;    /* in the input */
     const uint32_t *column_at; /* position in the table of each */
@@ -488,41 +488,6 @@ static bool has_volatile_defaults(const CopyIn *copy)
     return false;
 }
 
-static void append_row(StrBuf *text, const char *value, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        strbuf_printf(text, "%s%s", i ? ", " : "(", value);
-    strbuf_append_char(text, ')');
-}
-
-/* The rows go through the checks, indexes and routing of an INSERT into the same columns, which
-   also needs the same privileges. A NULL stands for any value, since it excludes no partition. */
-static Status plan_target(Session *session, CopyIn *copy)
-{
-    StrBuf text;
-
-    strbuf_init(&text);
-    strbuf_append_c(&text, "INSERT INTO ");
-    copy_append_table(session, &text, copy->table);
-    for (uint32_t i = 0; i < copy->columns_count; i++) {
-        strbuf_append_c(&text, i ? ", " : " (");
-        sql_quote_identifier(&text, copy->table->columns[copy->column_at[i]].name);
-    }
-    if (copy->columns_count == 0) {
-        strbuf_append_c(&text, " DEFAULT VALUES");
-    } else {
-        strbuf_append_c(&text, ") OVERRIDING SYSTEM VALUE VALUES ");
-        append_row(&text, "NULL", copy->columns_count);
-        if (copy->options.default_marker.ptr) {
-            strbuf_append_c(&text, ", ");
-            append_row(&text, "DEFAULT", copy->columns_count);
-        }
-    }
-    Str sql = str_copy(copy->scope, strbuf_str(&text));
-    strbuf_free(&text);
-    return plan_text(session, copy->scope, sql, &copy->target);
-}
-
 static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
 {
     Status st = OK;
@@ -543,7 +508,9 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     TRY(copy_find_columns(session, scope, copy->table, &ast->columns, &column_at,
                           &copy->columns_count));
     copy->column_at = column_at;
-    TRY(plan_target(session, copy));
+    Str insert = copy_insert_text(session, scope, copy->table, column_at, copy->columns_count,
+                                  copy->options.default_marker.ptr != NULL);
+    TRY(plan_text(session, scope, insert, &copy->target));
     TRY(check_no_policies(session, &copy->target));
     session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
     TxnVerdict verdict = TXN_GRANTED;
