@@ -7,7 +7,7 @@
 
 #include "catalog/object.h"
 
-/* DdlHooks.vacate_database. */
-Status vacate_database(void *session, const Object *database, bool force);
+/* DdlHooks.vacate_database; `arg` is the session. */
+Status vacate_database(void *arg, const Object *database, bool force);
 
 #endif
