@@ -153,7 +153,7 @@ static void deparse_range_function(StrBuf *buf, const AstRangeFunction *range)
 {
     if (range->lateral)
         strbuf_append_c(buf, "LATERAL ");
-    deparse_items(buf, range->rows_from ? "ROWS FROM (" : "", &range->functions,
+    deparse_items(buf, range->rows_from ? "ROWS FROM(" : "", &range->functions,
                   deparse_rows_from_item);
     if (range->rows_from)
         strbuf_append_char(buf, ')');
@@ -315,6 +315,19 @@ static void deparse_cte(StrBuf *buf, const AstNode *node)
     }
     strbuf_append_c(buf, words[cte->materialize]);
     deparse_parenthesised(buf, cte->query);
+    sql_deparse_search_cycle(buf, cte);
+}
+
+static bool is_boolean(const AstNode *node, bool value)
+{
+    const AstConst *constant = (const AstConst *)node;
+
+    return ast_is(node, AST_CONST) && constant->kind == AST_CONST_BOOL &&
+           constant->boolean == value;
+}
+
+void sql_deparse_search_cycle(StrBuf *buf, const AstCte *cte)
+{
     if (cte->search.columns.count > 0) {
         strbuf_printf(buf, " SEARCH %s FIRST BY ", cte->search.breadth_first ? "BREADTH" : "DEPTH");
         sql_deparse_names(buf, &cte->search.columns);
@@ -326,8 +339,10 @@ static void deparse_cte(StrBuf *buf, const AstNode *node)
         sql_deparse_names(buf, &cte->cycle.columns);
         strbuf_append_c(buf, " SET ");
         sql_quote_identifier(buf, cte->cycle.mark);
-        deparse_cycle_mark(buf, " TO ", cte->cycle.value);
-        deparse_cycle_mark(buf, " DEFAULT ", cte->cycle.otherwise);
+        if (!is_boolean(cte->cycle.value, true) || !is_boolean(cte->cycle.otherwise, false)) {
+            deparse_cycle_mark(buf, " TO ", cte->cycle.value);
+            deparse_cycle_mark(buf, " DEFAULT ", cte->cycle.otherwise);
+        }
         strbuf_append_c(buf, " USING ");
         sql_quote_identifier(buf, cte->cycle.path);
     }

@@ -29,6 +29,8 @@ void sql_deparse_window(StrBuf *buf, const AstWindowDef *window);
 void sql_deparse_exprs(StrBuf *buf, const AstList *exprs);
 void sql_deparse_names(StrBuf *buf, const AstNames *names);
 void sql_deparse_indirection(StrBuf *buf, const AstList *steps);
+/* The clauses SEARCH and CYCLE, each after a blank. */
+void sql_deparse_search_cycle(StrBuf *buf, const AstCte *cte);
 /* The name in front of a type. */
 void sql_deparse_column_name(StrBuf *buf, Str name);
 /* An SQL/JSON construct, without FILTER and OVER; and one of its arguments. */

@@ -38,6 +38,14 @@ VIEWS = [
     "AS SELECT id, 'a'::e, '{a,b}'::e[] AS both FROM t WHERE k = 'a'",
     "AS SELECT id, '01/02/2020'::date FROM t WHERE at >= '2020-01-01'",
     "AS SELECT '01/02/2020' AS d UNION SELECT date '2021-01-01'",
+    """AS SELECT xmlelement(NAME "a b", xmlattributes(id, a + 1 AS n), 'x', xmlforest(id AS "Id"), xmlpi(NAME p, 'q')) FROM t""",
+    "AS SELECT xmlroot(xmlconcat('<a/>', NULL), VERSION NO VALUE, STANDALONE YES), xmlroot('<a/>', VERSION '1.1') AS other",
+    "AS SELECT xmlserialize(CONTENT xmlparse(DOCUMENT '<a/>') AS varchar(9)), NOT z::text::xml IS DOCUMENT AS is_text FROM u",
+    """AS SELECT x.* FROM u, XMLTABLE(XMLNAMESPACES('urn:x' AS p), '/p:r/p:i' PASSING (('<r xmlns="urn:x"><i n="' || z || '"/></r>')::xml)
+       COLUMNS o FOR ORDINALITY, n numeric(4, 1) PATH '@n' NOT NULL, "Other" text DEFAULT 'none ' || id, k e PATH 'k' DEFAULT 'b') x""",
+    "AS SELECT * FROM XMLTABLE('/a' PASSING '<a>1</a>' COLUMNS v int PATH '.') AS x (renamed_here) JOIN XMLTABLE('/a' PASSING '<a/>' COLUMNS b text) ON true",
+    "AS SELECT * FROM generate_series(1, 2) i, ROWS FROM (unnest('{1}'::int[], '{a,b}'::text[]), generate_series(1, i)) WITH ORDINALITY r (x, y, n)",
+    "AS WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT n % 2 + 1 FROM r) SEARCH DEPTH FIRST BY n SET o CYCLE n SET c USING p SELECT n, c FROM r",
 ]
 
 CHANGES = """

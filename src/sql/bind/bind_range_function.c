@@ -13,6 +13,7 @@
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/stored.h"
+#include "sql/stored/trace.h"
 
 /* The column definition list, if there is one. A function with a `template_arg` receives it as a
  * record of NULLs. */
@@ -176,13 +177,17 @@ static bool is_set_call(const AstNode *node)
 }
 
 /* unnest(a, b) is ROWS FROM (unnest(a), unnest(b)). */
-static bool is_wide_unnest(const AstRangeFunction *ast)
+static bool is_unnest_of_several(const AstNode *node)
 {
-    const AstNode *node = ((const AstRowsFromItem *)ast->functions.items[0])->function;
-
-    return ast->functions.count == 1 && ast_is(node, AST_FUNC_CALL) &&
+    return ast_is(node, AST_FUNC_CALL) &&
            str_is(((const AstFuncCall *)node)->name.name, "unnest") &&
            ((const AstFuncCall *)node)->args.count > 1;
+}
+
+static bool is_wide_unnest(const AstRangeFunction *ast)
+{
+    return ast->functions.count == 1 &&
+           is_unnest_of_several(((const AstRowsFromItem *)ast->functions.items[0])->function);
 }
 
 static AstNode *make_call(Binder *b, const char *name, AstList args, int32_t location)
@@ -328,7 +333,9 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
 
     select->targets = side_by_side(b, ast);
     for (uint32_t i = 0; i < select->targets.count; i++) {
-        if (!is_set_call(((const AstTarget *)select->targets.items[i])->value))
+        const AstNode *call = ((const AstTarget *)select->targets.items[i])->value;
+
+        if (!is_set_call(call) || is_unnest_of_several(call))
             return bind_joined_rows(b, level, ast, out);
     }
     item->query = &select->node;
@@ -407,14 +414,34 @@ done:
     return st;
 }
 
+/* A definition is shown with the names of all the columns of the item that has just been bound. */
+static void trace_columns(Binder *b, const Level *level, const AstRangeFunction *ast)
+{
+    const BindTrace *trace = b->env->trace;
+
+    if (trace == NULL || trace->functions == NULL || ast->column_defs.count)
+        return;
+    const RangeItem *item = level->items.data[level->items.count - 1];
+    AstAlias *alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+
+    alias->name = item->name;
+    alias->columns.items = scope_new_array(b->scope, Str, item->columns_count + 1);
+    for (uint32_t i = 0; i < item->columns_count; i++)
+        alias->columns.items[alias->columns.count++] = item->columns[i].name;
+    u64map_put(trace->functions, (uintptr_t)ast, alias);
+}
+
 Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
 {
     Status st = OK;
     BoundQuery query = {0};
     Expr *call;
 
-    if (ast->functions.count > 1 || is_wide_unnest(ast))
-        return bind_rows_from(b, level, ast, out);
+    if (ast->functions.count > 1 || is_wide_unnest(ast)) {
+        TRY(bind_rows_from(b, level, ast, out));
+        trace_columns(b, level, ast);
+        return OK;
+    }
     const AstNode *function = ((const AstRowsFromItem *)ast->functions.items[0])->function;
     const AstJson *json =
         ast_is(function, AST_FUNC_CALL) ? ((const AstFuncCall *)function)->json : NULL;
@@ -450,6 +477,7 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
     item->is_scalar =
         !ast->ordinality && (single ? !type_is_row(call->type.oid) : !call->func.info->columns);
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
+    trace_columns(b, level, ast);
     *out = query.plan;
 done:
     return st;

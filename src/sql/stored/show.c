@@ -469,6 +469,8 @@ static bool annotate(void *arg, AstNode **slot)
     s->case_domain = case_domain;
     if (node->kind == AST_SELECT)
         expand_keys(s, (AstSelect *)node);
+    if (node->kind == AST_RANGE_FUNCTION && u64map_get(s->trace.functions, (uintptr_t)node))
+        ((AstRangeFunction *)node)->alias = u64map_get(s->trace.functions, (uintptr_t)node);
     if (node->kind == AST_PARAM)
         *slot = name_parameter(s, (AstParam *)node);
     if (fields && (value.expr || ast_is(parent, AST_OP) || ast_is(parent, AST_NULL_TEST)))
@@ -549,6 +551,7 @@ static Status bind_copy(Show *s, AstNode **tree)
     stored_trace_init(s->scope, &s->trace, &s->env);
     s->trace.nodes = u64map_new(s->scope);
     s->trace.columns = u64map_new(s->scope);
+    s->trace.functions = u64map_new(s->scope);
     /* Not for an expression: pg_get_expr() takes any text. */
     s->trace.ignores_usage = s->is_query || s->is_condition;
     TRY(parse(s, stored_text(s->scope, *tree), tree));

@@ -6,6 +6,7 @@
 
 #include "sql/ast_walk.h"
 #include "sql/deparse.h"
+#include "sql/stored/show_xml.h"
 #include "sql/stored/stored.h"
 
 enum { CASE_INDENT = 4, INDENT_MAX = 80 };
@@ -120,9 +121,9 @@ static bool print_child(void *arg, AstNode **slot)
         return false;
     if (node->kind == AST_SORT_KEY && ((AstSortKey *)node)->order == AST_SORT_ASC)
         ((AstSortKey *)node)->order = AST_SORT_DEFAULT;
-    if (ast_is(children->parent, AST_ROWS_FROM_ITEM) ||
-        (!is_operation(node) && node->kind != AST_CAST && node->kind != AST_CASE &&
-         node->kind != AST_SUBLINK)) {
+    if (!show_is_xml(node) && (ast_is(children->parent, AST_ROWS_FROM_ITEM) ||
+                               (!is_operation(node) && node->kind != AST_CAST &&
+                                node->kind != AST_CASE && node->kind != AST_SUBLINK))) {
         show_print_children(children->style, node);
         return false;
     }
@@ -222,11 +223,17 @@ Str show_print_expr(ShowStyle style, AstNode *expr)
     style.scope = scope_open(outer, "printed expression");
     StrBuf *out = show_buffer(style);
 
-    switch (expr->kind) {
-    case AST_CAST: print_cast(style, (AstCast *)expr, out); break;
-    case AST_CASE: print_case(style, (AstCase *)expr, out); break;
-    case AST_SUBLINK: print_sublink(style, (AstSublink *)expr, out); break;
-    default: show_print_children(style, expr); sql_deparse_expr(out, expr);
+    if (show_is_xml(expr)) {
+        show_print_xml(style, expr, out);
+    } else if (expr->kind == AST_CAST) {
+        print_cast(style, (AstCast *)expr, out);
+    } else if (expr->kind == AST_CASE) {
+        print_case(style, (AstCase *)expr, out);
+    } else if (expr->kind == AST_SUBLINK) {
+        print_sublink(style, (AstSublink *)expr, out);
+    } else {
+        show_print_children(style, expr);
+        sql_deparse_expr(out, expr);
     }
     Str text =
         str_copy(outer, style.pretty && is_operation(expr) ? (Str){out->ptr + 1, out->len - 2}

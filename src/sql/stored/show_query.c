@@ -6,6 +6,7 @@
 
 #include "sql/ast_merge.h"
 #include "sql/deparse.h"
+#include "sql/stored/show_xml.h"
 
 enum { QUERY_INDENT = 8 };
 
@@ -82,9 +83,11 @@ static void print_from(const Printer *p, AstNode *node, bool is_right)
         AstSubselect *sub = (AstSubselect *)node;
 
         alias = sub->alias;
-        put(p, sub->lateral ? "LATERAL (" : "(");
-        strbuf_append_str(p->out, show_print_query(p->style, sub->query));
-        put(p, ")");
+        if (!show_print_xml_table(p->style, sub->query, p->out)) {
+            put(p, sub->lateral ? "LATERAL (" : "(");
+            strbuf_append_str(p->out, show_print_query(p->style, sub->query));
+            put(p, ")");
+        }
     } else if (node->kind == AST_TABLE_REF) {
         alias = ((AstTableRef *)node)->alias;
         ((AstTableRef *)node)->alias = NULL;
@@ -194,16 +197,13 @@ static void print_cte(const Printer *p, AstNode *node)
 {
     AstCte *cte = (AstCte *)node;
 
-    if (cte->search.columns.count || cte->cycle.columns.count) {
-        sql_deparse_item(p->out, node);
-        return;
-    }
     print_name(p, cte->name, &cte->columns);
     put(p, cte->materialize == AST_MATERIALIZE_NO ? " AS NOT" : " AS");
     put(p, cte->materialize == AST_MATERIALIZE_DEFAULT ? " (" : " MATERIALIZED (");
     show_line(p->out, p->style.indent, "");
     strbuf_append_str(p->out, show_print_query(p->style, cte->query));
     show_line(p->out, p->style.indent, ")");
+    sql_deparse_search_cycle(p->out, cte);
 }
 
 static void print_set_operation(const Printer *p, ShowStyle style, const AstSelect *select)

@@ -27,6 +27,7 @@ typedef struct BindTrace {
     /* NULL unless they are wanted: for display (show.h), or for a routine's body. */
     U64Map *nodes;      /* address of an AstNode, and of its Expr -> NodeTrace */
     U64Map *columns;    /* trace_key -> the qualified AstColumnRef */
+    U64Map *functions;  /* address of an AstRangeFunction -> an AstAlias with all its columns */
     U64Map *arguments;  /* trace_key of a parameter's name -> $n, with the fields that follow */
     bool ignores_usage; /* the text is the catalog's, so the reader needs no USAGE on its schemas */
 } BindTrace;
