@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "catalog/class/class.h"
 #include "catalog/constraint/not_null.h"
+#include "catalog/external/foreign_check.h"
 #include "catalog/external/members.h"
 #include "catalog/external/wrapper.h"
 #include "catalog/iceberg/option.h"
@@ -295,11 +296,14 @@ static bool write_view_class(void *arg, const Object *object)
     Scope *scope = writer_scope(((ViewWalk *)arg)->writer);
     bool foreign = is_foreign_table(object);
 
-    write_class_row(arg, &(ClassRow){.object = object,
-                                     .tuples = -1,
-                                     .kind = foreign ? 'f' : 'v',
-                                     .columns = view->columns_count,
-                                     .options = foreign ? STR("") : view_options(scope, view)});
+    write_class_row(arg,
+                    &(ClassRow){.object = object,
+                                .tuples = -1,
+                                .kind = foreign ? 'f' : 'v',
+                                .columns = foreign ? foreign_as_table(scope, view)->next_column_id
+                                                   : view->columns_count,
+                                .checks = foreign ? foreign_checks(scope, object).count : 0,
+                                .options = foreign ? STR("") : view_options(scope, view)});
     return true;
 }
 
@@ -529,8 +533,14 @@ static bool write_table_attributes(void *arg, const Object *object)
 static bool write_view_attributes(void *arg, const Object *object)
 {
     const View *view = (const View *)object;
-    Column *columns =
-        scope_new_array(writer_scope(((ViewWalk *)arg)->writer), Column, view->columns_count + 1);
+    RowWriter *w = ((ViewWalk *)arg)->writer;
+
+    if (is_foreign_table(object)) {
+        write_columns(w, object->oid, view->columns, view->columns_count);
+        write_dropped_columns(w, foreign_as_table(writer_scope(w), view));
+        return true;
+    }
+    Column *columns = scope_new_array(writer_scope(w), Column, view->columns_count + 1);
 
     for (uint32_t i = 0; i < view->columns_count; i++) {
         columns[i] = view->columns[i];
@@ -847,14 +857,6 @@ static void write_not_nulls(RowWriter *w, const Table *table)
     }
 }
 
-static bool write_foreign_not_nulls(void *arg, const Object *object)
-{
-    Table table = not_null_holder(object);
-
-    write_not_nulls(((ViewWalk *)arg)->writer, &table);
-    return true;
-}
-
 static bool write_constraints(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
@@ -897,12 +899,20 @@ static bool write_constraints(void *arg, const Object *object)
     return true;
 }
 
+static bool write_foreign_constraints(void *arg, const Object *object)
+{
+    Scope *scope = writer_scope(((ViewWalk *)arg)->writer);
+
+    return !is_foreign_table(object) ||
+           write_constraints(arg, &foreign_as_table(scope, (const View *)object)->object);
+}
+
 Status view_pg_constraint(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = walk(ctx, writer, catalog, OBJECT_TABLE, write_constraints);
 
-    if (st == OK && writer_is_18(writer))
-        st = walk(ctx, writer, catalog, OBJECT_VIEW, write_foreign_not_nulls);
+    if (st == OK)
+        st = walk(ctx, writer, catalog, OBJECT_VIEW, write_foreign_constraints);
     if (st == OK)
         st = view_trigger_constraints(ctx, writer, catalog);
     return st == OK ? view_domain_checks(ctx, writer, catalog) : st;

@@ -13,6 +13,7 @@ typedef enum Protocol {
     PROTOCOL_RANGES = 5, /* the first that can be left without stopping the cluster */
     PROTOCOL_ERRANDS,    /* event loops ask for the leader's clock over their trunks */
     PROTOCOL_CLAIMS,     /* a relayed session carries the claims of its client's token */
+    PROTOCOL_OBJECTS,    /* the catalog objects of commands/upgrade/upgrade_guard.h */
     PROTOCOLS_END
 } Protocol;
 

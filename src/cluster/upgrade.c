@@ -4,6 +4,9 @@
 // can be activated. See protocol.h.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
+#include "commands/upgrade/upgrade_guard.h"
+
+static_assert(PROTOCOL_OBJECTS == UPGRADE_GUARD_PROTOCOL, "the guard waits for this protocol");
 
 uint32_t cluster_protocol(const Cluster *cluster)
 {

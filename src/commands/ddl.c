@@ -30,6 +30,7 @@
 #include "commands/types/composite.h"
 #include "commands/types/family_ddl.h"
 #include "commands/types/text_search_ddl.h"
+#include "commands/upgrade/upgrade_guard.h"
 #include "sql/statement.h"
 
 bool ddl_needs_no_block(const AstNode *statement)
@@ -215,11 +216,12 @@ static Status execute(Ddl *d, const AstNode *statement)
 
 static Status before_change(void *d, const Object *before, const Object *after)
 {
-    if (((Ddl *)d)->unguarded)
-        return OK;
-    ddl_log_change(d, before, after);
-    Status st = ddl_guard_catalog(d, before, after);
+    Status st = after ? ddl_guard_upgrade(d, before, after) : OK;
 
+    if (st != OK || ((Ddl *)d)->unguarded)
+        return st;
+    ddl_log_change(d, before, after);
+    st = ddl_guard_catalog(d, before, after);
     if (st == OK)
         st = ddl_guard_tenants(d, before, after);
     if (st == OK && after)

@@ -34,22 +34,23 @@ static Status missing(Ddl *d, const AstDrop *ast, const AstName *name)
 {
     bool is_schema = ast->type == AST_OBJ_SCHEMA;
     bool no_schema = name->schema.ptr && catalog_schema(d->catalog, name->schema) == NULL;
-    const char *words = no_schema                      ? "schema"
-                        : ast->type == AST_OBJ_MATVIEW ? "materialized view"
-                                                       : ddl_kind_words(kind_of(ast->type));
+    const char *words = no_schema                            ? "schema"
+                        : ast->type == AST_OBJ_MATVIEW       ? "materialized view"
+                        : ast->type == AST_OBJ_FOREIGN_TABLE ? "foreign table"
+                                                             : ddl_kind_words(kind_of(ast->type));
     const char *what = no_schema ? str_to_c(d->scope, name->schema) : ddl_written_name(d, name);
 
     if (ast->if_exists) {
         ddl_notice(d, "00000", "%s \"%s\" does not exist, skipping", words, what);
         return OK;
     }
-    return error_raise(d->ctx,
-                       is_schema || no_schema       ? E_INVALID_SCHEMA_NAME
-                       : ast->type == AST_OBJ_INDEX ? E_UNDEFINED_OBJECT
-                       : ast->type == AST_OBJ_TYPE || ast->type == AST_OBJ_DOMAIN
-                           ? E_UNDEFINED_OBJECT
-                           : E_UNDEFINED_TABLE,
-                       "%s \"%s\" does not exist", words, what);
+    return error_raise(
+        d->ctx,
+        is_schema || no_schema                                             ? E_INVALID_SCHEMA_NAME
+        : ast->type == AST_OBJ_INDEX || ast->type == AST_OBJ_FOREIGN_TABLE ? E_UNDEFINED_OBJECT
+        : ast->type == AST_OBJ_TYPE || ast->type == AST_OBJ_DOMAIN         ? E_UNDEFINED_OBJECT
+                                                                           : E_UNDEFINED_TABLE,
+        "%s \"%s\" does not exist", words, what);
 }
 
 static Status wrong_kind(Ddl *d, const Object *object, ObjectKind wanted)

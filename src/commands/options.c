@@ -65,6 +65,19 @@ static bool is_valid(Scope *scope, const OptionInfo *info, Str text)
     return st == OK && (!is_number || (value.float64 >= info->low && value.float64 <= info->high));
 }
 
+static bool is_repeated(const AstList *options, uint32_t at)
+{
+    const AstOption *option = (const AstOption *)options->items[at];
+
+    for (uint32_t i = 0; i < at; i++) {
+        const AstOption *earlier = (const AstOption *)options->items[i];
+
+        if (str_equal(earlier->name, option->name) && str_equal(earlier->space, option->space))
+            return true;
+    }
+    return false;
+}
+
 Status options_check(Ctx *ctx, Scope *scope, const AstList *options, OptionUse use)
 {
     Status st = OK;
@@ -79,6 +92,8 @@ Status options_check(Ctx *ctx, Scope *scope, const AstList *options, OptionUse u
         if (info == NULL)
             FAIL(ctx, invalid, "unrecognized %s \"%.*s\"", of_command ? "option" : "parameter",
                  (int)option->name.len, option->name.ptr);
+        if (!of_command && is_repeated(options, i))
+            FAIL(ctx, invalid, "parameter \"%s\" specified more than once", info->name);
         if (option->value)
             TRY(ast_option_string(ctx, scope, option, &text));
         if (!is_valid(scope, info, text))

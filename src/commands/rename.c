@@ -6,6 +6,7 @@
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/class/class_ddl.h"
 #include "commands/constraint/not_null_ddl.h"
+#include "commands/external/foreign_table.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
@@ -107,6 +108,8 @@ static Status rename_view_column(Ddl *d, const View *view, Str from, Str to)
     memcpy(columns, view->columns, view->columns_count * sizeof *columns);
     columns[at].name = to;
     copy.columns = columns;
+    if (st == OK)
+        st = foreign_rename_in_checks(d, &copy.object, from, to);
     return st == OK ? catalog_put(d->ctx, d->catalog, &copy.object) : st;
 }
 
@@ -265,7 +268,8 @@ done:
 static Status rename_relation(Ddl *d, const AstRename *ast)
 {
     Status st = OK;
-    OpenSpec spec = {.kind = relation_kind(ast->type),
+    /* As in PostgreSQL, ALTER INDEX renames any relation. */
+    OpenSpec spec = {.kind = ast->type == AST_OBJ_INDEX ? 0 : relation_kind(ast->type),
                      .lock = TABLE_ACCESS_EXCLUSIVE,
                      .missing_ok = ast->if_exists};
     const Object *object;

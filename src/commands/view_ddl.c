@@ -69,7 +69,9 @@ static void note_column(void *arg, Oid relation, uint32_t column_id)
     SourceList *list = arg;
     const Object *object = catalog_by_oid(list->d->catalog, relation);
 
-    for (uint32_t i = 0; object && object->kind == OBJECT_TABLE && i < list->sources.count; i++) {
+    bool is_table = object && (object->kind == OBJECT_TABLE || is_foreign_table(object));
+
+    for (uint32_t i = 0; is_table && i < list->sources.count; i++) {
         const ViewSource *source = &list->sources.data[i];
         for (uint32_t k = 0; source->oid == relation && k < source->columns_count; k++)
             ((bool *)source->column_used)[k] |= source->column_ids[k] == column_id;
@@ -129,6 +131,9 @@ static Status check_replacement(Ddl *d, const View *old, const View *new)
             FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
                  "cannot change data type of view column \"%.*s\" from %s to %s", STR_ARGS(a->name),
                  ddl_type_name(d, a->type), ddl_type_name(d, b->type));
+        if (a->collation && b->collation && a->collation != b->collation)
+            FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+                 "cannot change collation of view column \"%.*s\"", STR_ARGS(a->name));
         b->comment = a->comment;
         b->default_sql = a->default_sql;
     }

@@ -394,6 +394,8 @@ static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t
     }
     TRY(ident_parse_name(ctx, scope, text, &name));
     *out = -1;
+    if (name.schema.ptr && (type == OID_REGNAMESPACE || type == OID_REGROLE))
+        FAIL(ctx, E_INVALID_NAME, "invalid name syntax");
     if (type == OID_REGCLASS) {
         TRY(session_check_schema(session, ctx, &name));
         TRY(input_class(session, ctx, &name, out));
@@ -430,14 +432,36 @@ static bool names_code(Oid type)
            type == OID_REGOPERATOR;
 }
 
+/* The look-up of built-in functions and operators ignores the schema in front of the name. */
+static Status check_code_schema(Session *session, Ctx *ctx, Scope *scope, Str text)
+{
+    size_t end = 0;
+    AstName name;
+
+    while (end < text.len && !strchr(".(\"", text.ptr[end]))
+        end++;
+    if (end == text.len || text.ptr[end] != '.')
+        return OK;
+    Status st = ident_parse_name(ctx, scope, str_make(text.ptr, end), &name);
+
+    if (st != OK || catalog_schema(session->catalog, name.name) || str_is(name.name, "pg_temp") ||
+        str_equal(name.name, session_database(session)))
+        return st;
+    return error_raise(ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
+                       (int)name.name.len, name.name.ptr);
+}
+
 static Status input_code(Session *session, Ctx *ctx, Oid type, Str text, int64_t *out)
 {
     Scope *scope = scope_open(NULL, "reg input");
     BindEnv env;
-    Oid oid;
+    Oid oid = OID_INVALID;
 
     session_bind_env(session, &env, NULL, 0);
-    Status st = definition_find(ctx, scope, &env, type, text, &oid);
+    Status st = type == OID_REGOPERATOR ? OK : check_code_schema(session, ctx, scope, text);
+
+    if (st == OK)
+        st = definition_find(ctx, scope, &env, type, text, &oid);
     scope_close(scope);
     *out = oid;
     return st != OK || oid ? st : input_name(session, ctx, type, text, out);

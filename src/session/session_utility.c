@@ -59,10 +59,23 @@ Status session_check_no_block(Session *session, const AstNode *ast)
                        "%s cannot run inside a transaction block", ast_command_tag(ast));
 }
 
+static uint32_t active_protocol(void *arg)
+{
+    const ClusterControl *cluster = &((Session *)arg)->node->control.cluster;
+    Scope *scope = scope_open(NULL, "cluster members");
+    ClusterNodeRow *nodes;
+    uint32_t protocol =
+        cluster->arg && cluster->list(cluster->arg, scope, &nodes) ? nodes->protocol : 0;
+
+    scope_close(scope);
+    return protocol;
+}
+
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
-    static const DdlHooks hooks = {session_run_as, vacate_database, routine_has_deferred};
+    static const DdlHooks hooks = {session_run_as, vacate_database, routine_has_deferred,
+                                   active_protocol};
 
     const Settings *server = session->node->settings;
 
@@ -126,12 +139,49 @@ done:
     return st;
 }
 
+/* In CREATE TABLE AS EXECUTE, the prepared query takes the place of EXECUTE. */
+static Status resolve_execute(Session *session, const Run *run, Run *query, const AstNode **out)
+{
+    Status st = OK;
+    const AstCreateTableAs *ast = (const AstCreateTableAs *)run->ast;
+
+    *out = run->ast;
+    if (!ast_is(run->ast, AST_CREATE_TABLE_AS) || !ast_is(ast->query, AST_EXECUTE))
+        return OK;
+    *query = (Run){.scope = run->scope, .text = run->text, .ast = ast->query};
+    TRY(session_execute_statement(session, query));
+    if (!ast_is(query->ast, AST_SELECT))
+        FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "prepared statement is not a SELECT");
+    AstCreateTableAs *resolved = scope_new(session->request.scope, AstCreateTableAs);
+
+    *resolved = *ast;
+    resolved->query = (AstNode *)query->ast;
+    *out = &resolved->node;
+done:
+    return st;
+}
+
+static void pass_arguments(Scope *scope, const Run *query, DdlEnv *env)
+{
+    SqlType *types = scope_new_array(scope, SqlType, query->params_count + 1);
+
+    for (uint32_t i = 0; i < query->params_count; i++)
+        types[i] = query->held->params[i];
+    env->bind->params = types;
+    env->bind->params_count = env->bind->params_cap = query->params_count;
+    env->bind->text = env->source = query->text;
+    env->exec.params = query->params;
+    env->exec.params_count = query->params_count;
+}
+
 static Status run_ddl(Session *session, Run *run)
 {
     Status st = OK;
     const Snapshot *snapshot = NULL;
     BindEnv bind;
     DdlEnv env;
+    const AstNode *statement;
+    Run query = {0};
 
     if (ddl_needs_no_block(run->ast))
         TRY(session_check_no_block(session, run->ast));
@@ -140,18 +190,21 @@ static Status run_ddl(Session *session, Run *run)
         FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
              ast_command_tag(run->ast));
     TRY(open_queries_read_ahead(session));
+    TRY(resolve_execute(session, run, &query, &statement));
     do {
         error_clear(&session->ctx);
         TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
         catalog_refresh(session->catalog);
         session_ddl_env(session, run->text, snapshot, &bind, &env);
         scope_reset(run->scope);
+        if (query.held)
+            pass_arguments(run->scope, &query, &env);
         if (session->block == BLOCK_NONE && !txn_has_written(session->txn))
             env.txns = atomic_load(&session->node->txns);
         env.may_commit = env.txns && session->nested.frame == NULL;
         env.has_committed = run->has_committed;
         env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
-        st = event_execute_ddl(session, run->scope, &env, run->ast);
+        st = event_execute_ddl(session, run->scope, &env, statement);
         if (st == OK)
             st = log_ddl_event(session, run);
         txn_statement_finish(session->txn, st);
@@ -160,9 +213,11 @@ static Status run_ddl(Session *session, Run *run)
     } while (st == STATUS_RETRY || (st == OK && env.goes_on));
     usage_prune(&session->usage.counters, session->catalog);
     if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS && !env.is_skipped &&
-        !((const AstCreateTableAs *)run->ast)->with_no_data)
+        (query.held || !((const AstCreateTableAs *)run->ast)->with_no_data))
         snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)env.rows);
 done:
+    if (query.held)
+        session_prepared_unref(query.held);
     return st;
 }
 

@@ -12,6 +12,7 @@
 #include "types/ops.h"
 #include "types/public_oid.h"
 #include "types/scalar/lsn.h"
+#include "types/scalar/snapshot.h"
 #include "types/xml/xml.h"
 
 const uint8_t phys_size[PHYS_COUNT] = {

@@ -12,7 +12,7 @@ OUT_OF_SCOPE = {
     "PostgreSQL's files, pages, processes and log": (
         r"(function|readable) (pg_(ls_|read_|stat_file|control_|backup_|walfile_|switch_wal|wal_replay_|create_restore|relation_filepath|rotate_log|current_logfile|"
         r"config|get_wal_resource|get_shmem|\w*backend_memory|get_multixact|column_compression|(copy|create)_physical|stat_reset_(slru|shared))|"
-        r"brin_|gin_clean|currtid2)"),
+        r"currtid2)"),
     "values that only PostgreSQL's own code makes": (
         r"(type|binary|function) pg_ddl_command|(binary|cast) \(?pg_(node_tree|ndistinct|dependencies|mcv_list)|type (unknown|_record) |function (aclinsert|aclremove|xmlvalidate)|"
         r"operator [-+]\(aclitem"),
@@ -23,10 +23,8 @@ OUT_OF_SCOPE = {
 
 # These are missing, and applications may need them.
 NOT_BUILT = {
-    "the BRIN operator class of box": r"opclass brin box",
-    "the mapping of tables to XML": r"function \w+_to_xml",
-    "snapshots, and the status and commit times of transactions": (
-        r"(type|binary) _?(pg|txid)_snapshot|function (pg_current_snapshot|pg_snapshot_|pg_visible_in|txid_|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
+    "current snapshots, and the status and commit times of transactions": (
+        r"function ((pg|txid)_current_snapshot|txid_status|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
     "the event table_rewrite": r"function pg_event_trigger_table_rewrite",
     "extended statistics on expressions, and their lists of common values": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
     "regcollation": r".*regcollation",
@@ -41,11 +39,11 @@ NOT_BUILT = {
     "these work, but are listed with other types or not at all": (
         r"function (array_(append|prepend|position|remove|replace)|lag|lead|width_bucket|(percent_|dense_)?rank|cume_dist|pg_create_logical)|"
         r"operator \|\|\(anycompatible|column _pg_foreign_table_columns|type refcursor"),
-    "operator classes of pg_lsn, xid8, xid, cid and aclitem": r"opclass \w+ (pg_lsn|xid|cid|aclitem)",
+    "the operator class of aclitem": r"opclass hash aclitem",
     "binary arrays of int2vector and oidvector": r"binary (int2|oid)vector\[\]",
     "writes to foreign tables, and their system columns": r"(extra )?rows (columns|tables) \S+\|fx_remote|rows fact1 fx_remote",
     "other functions and operators": (
         r"function (aclcontains|like_escape|oidvector[gl]|pg_get_catalog_foreign_keys|pg_promote|pg_terminate_backend|"
-        r"pg_settings_get_flags|to_ascii|ts_rewrite)|operator ([<>]=?\(oidvector|@>\(aclitem)"),
+        r"pg_settings_get_flags|to_ascii)|operator ([<>]=?\(oidvector|@>\(aclitem)"),
     "restrict_nonsystem_relation_kind": r"setting restrict_nonsystem",
 }

@@ -25,9 +25,16 @@ OLDEST = "5"
 TABLES = """CREATE TABLE plain (k int PRIMARY KEY);
             CREATE TABLE one (k int PRIMARY KEY) WITH (shard_key = 'k', shards = 3);
             CREATE TABLE many (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', shards = 3);
+            CREATE TYPE pair AS (a int, b int);
             CREATE ROLE app LOGIN"""
 INSERTS = {"plain": "({0})", "one": "({0})", "many": "({0}, -{0})"}
 PROTOCOLS = "SELECT min(protocol), min(newest_protocol), max(newest_protocol) FROM dbaspot.nodes"
+# What the old program cannot read.
+NEW_OBJECTS = ("CREATE TABLE typed OF pair", "CREATE TABLE child () INHERITS (plain)", "CREATE FOREIGN DATA WRAPPER bare",
+               "CREATE OPERATOR FAMILY own USING hash", "CREATE STATISTICS sums ON (k + 1), k FROM plain", "CREATE TYPE span AS RANGE (subtype = float8)",
+               "CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)",
+               "CREATE TABLE ticks (s pg_snapshot)", "ALTER TABLE plain ADD CHECK (k > 0) NO INHERIT",
+               "CREATE TABLE hashed (n numeric) PARTITION BY HASH (n)", "CREATE TABLE ranged (s text) PARTITION BY RANGE (s text_pattern_ops)")
 
 
 def build_old():
@@ -135,6 +142,9 @@ def run(cluster, old, new):
     expect_status(cluster, "All nodes are upgraded")
     with nodes[2].connect(user="app") as client:
         expect_error(client, "SELECT dbaspot_cluster_finalize()", "42501")
+    with nodes[2].connect() as client:
+        for statement in NEW_OBJECTS:
+            expect_error(client, statement, "55000")
 
     # A node that is down has offered the new protocol, and is refused when it returns with the old program.
     cluster.await_health()
@@ -148,6 +158,8 @@ def run(cluster, old, new):
     cluster.await_health()
     for node in nodes:
         load.check(node)
+    for statement in NEW_OBJECTS:
+        nodes[2].rows(statement)
 
     late = start_as(cluster.new(member=False), old)
     expect(late.exit_code() == 1 and "incompatible versions" in late.text(), late.text())

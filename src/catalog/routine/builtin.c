@@ -13,7 +13,7 @@
 typedef struct Definition {
     Oid oid;
     const char *name, *inputs, *result, *outputs, *body;
-    bool is_immutable;
+    bool is_immutable, is_volatile;
     bool is_lax;     /* not strict */
     bool is_set;     /* although it has no outputs */
     bool is_one_row; /* although it has outputs */
@@ -94,7 +94,9 @@ static Routine routine_of(const Definition *row, const RoutineSetting *search_pa
                      .result = type_named(str_from(row->result)),
                      .returns_set = is_set,
                      .strict = !row->is_lax,
-                     .volatility = row->is_immutable ? IMMUTABLE : STABLE,
+                     .volatility = row->is_immutable  ? IMMUTABLE
+                                   : row->is_volatile ? VOLATILE
+                                                      : STABLE,
                      .parallel = 'u',
                      .cost = 100,
                      .rows = is_set ? 1000 : 0,

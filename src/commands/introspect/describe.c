@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
+#include "catalog/external/foreign_check.h"
 #include "catalog/external/members.h"
 #include "catalog/large/large_object.h"
 #include "catalog/routine/builtin.h"
@@ -308,6 +309,7 @@ typedef struct ConstraintSearch {
     const CheckConstraint *check;
     const UserType *domain;
     const ForeignKey *key;
+    Scope *scope; /* only for find_foreign_check */
 } ConstraintSearch;
 
 static bool find_constraint(void *arg, const Object *object)
@@ -381,9 +383,17 @@ static void search_constraint(const Catalog *catalog, ConstraintSearch *search)
     catalog_each(catalog, OBJECT_TABLE, find_constraint, search);
 }
 
+static bool find_foreign_check(void *arg, const Object *object)
+{
+    ConstraintSearch *search = arg;
+
+    return !is_foreign_table(object) ||
+           find_constraint(search, &foreign_as_table(search->scope, (const View *)object)->object);
+}
+
 static Status describe_constraint(Describe *call)
 {
-    ConstraintSearch search = {.oid = (Oid)arg_number(call, 0)};
+    ConstraintSearch search = {.oid = (Oid)arg_number(call, 0), .scope = call->scope};
 
     const Column *not_null =
         catalog_is_postgres_18(call->catalog) ? not_null_by_oid(call->catalog, search.oid) : NULL;
@@ -394,6 +404,8 @@ static Status describe_constraint(Describe *call)
         return OK;
     }
     search_constraint(call->catalog, &search);
+    if (search.index == NULL && search.check == NULL && search.key == NULL)
+        catalog_each(call->catalog, OBJECT_VIEW, find_foreign_check, &search);
     call->table = search.table;
     bool of_domain = search.index == NULL && search.check == NULL && search.key == NULL;
     for (uint32_t i = 0; of_domain && !search.check && standard_domain_at(i); i++)
@@ -451,6 +463,8 @@ static Status describe_expr(Describe *call)
     const Object *relation = catalog_by_oid(call->catalog, (Oid)arg_number(call, 1));
 
     call->table = relation && relation->kind == OBJECT_TABLE ? (const Table *)relation : NULL;
+    if (relation && is_foreign_table(relation))
+        call->table = foreign_as_table(call->scope, (const View *)relation);
     Str policy;
     if (ddl_display_policy(call->scope, call->env, arg_text(call, 0), arg_pretty(call), &policy))
         strbuf_append_str(&call->out, policy);

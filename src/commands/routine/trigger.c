@@ -96,12 +96,28 @@ static Status set_columns(Ddl *d, const Object *relation, const AstNames *names,
             FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
                  names->items[i].ptr, relation->name.ptr);
         ids[i] = shape.columns[at].id;
+        for (uint32_t k = 0; k < i; k++) {
+            if (str_equal(names->items[k], names->items[i]))
+                FAIL(d->ctx, E_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
+                     names->items[i].ptr);
+        }
         depend_on_column(d, trigger, &shape.columns[at]);
     }
     trigger->columns = ids;
     trigger->columns_count = names->count;
 done:
     return st;
+}
+
+/* Generated columns are computed after the BEFORE triggers. */
+static bool reads_generated(const RowShape *shape, const VariableRef *ref)
+{
+    for (uint32_t i = 0; i < shape->count; i++) {
+        if (shape->columns[i].generated == GENERATED_STORED &&
+            (!ref->field.len || ref->field_at == i))
+            return true;
+    }
+    return false;
 }
 
 static Status set_condition(Ddl *d, const Object *relation, const AstNode *when, Trigger *trigger)
@@ -122,6 +138,10 @@ static Status set_condition(Ddl *d, const Object *relation, const AstNode *when,
             FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
                  "%s trigger's WHEN condition cannot reference %s values",
                  trigger_event_name(lacking), lacking == TRIGGER_DELETE ? "NEW" : "OLD");
+        if ((trigger->type & TRIGGER_BEFORE) && ref->slot == TRIGGER_NEW_ROW &&
+            !trigger->inherited_from && reads_generated(&shape, ref))
+            FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+                 "BEFORE trigger's WHEN condition cannot reference NEW generated columns");
         if (ref->field.len)
             depend_on_column(d, trigger, &shape.columns[ref->field_at]);
     }

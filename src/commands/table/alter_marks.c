@@ -5,9 +5,11 @@
 #include "catalog/property/property.h"
 #include "commands/options.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/column_tuning.h"
 #include "commands/table/foreign_key.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 #define STATISTICS_MAX 10000
 
@@ -76,14 +78,12 @@ static Status put_property(Ddl *d, Oid oid, Property property)
     return str_equal(head.properties, object->properties) ? OK : ddl_put_head(d, object, &head);
 }
 
-Status alter_column_tuning(Ddl *d, Oid table, const AstAlterCommand *command)
+Status column_tuning_set(Ddl *d, const Column *column, const AstAlterCommand *command,
+                         Object *relation)
 {
     Status st = OK;
     Property property;
-    uint32_t at;
 
-    TRY(ddl_table_column(d, alter_table_now(d, table), command->name, &at));
-    const Column *column = &alter_table_now(d, table)->columns[at];
     if (command->kind == AST_ALTER_SET_STATISTICS) {
         if (command->number < -1)
             FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "statistics target %d is too low",
@@ -102,7 +102,47 @@ Status alter_column_tuning(Ddl *d, Oid table, const AstAlterCommand *command)
                               is_default ? NULL : scope_printf(d->scope, "%c", letter)};
     }
     property.name = scope_printf(d->scope, PROPERTY_COLUMN, column->id, property.name);
-    TRY(put_property(d, table, property));
+    property_set(d->scope, relation, "", property);
+done:
+    return st;
+}
+
+/* An index's column is named by its number, and must be an expression. */
+static Status find_index_column(Ddl *d, const Index *index, const AstAlterCommand *command,
+                                Column *out)
+{
+    const char *name = index->object.name.ptr;
+
+    if (command->name.ptr)
+        return ddl_unsupported(d, -1, "naming the column of an index is", "Give its number.");
+    out->id = (uint32_t)strtoul(command->value.ptr, NULL, 10) - 1;
+    if (out->id >= index->columns_count + index->included_count)
+        return error_raise(d->ctx, E_UNDEFINED_COLUMN,
+                           "column number %u of relation \"%s\" does not exist", out->id + 1, name);
+    if (out->id >= index->columns_count || index->columns[out->id].column != UINT32_MAX)
+        return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "cannot alter statistics on a non-expression column of index \"%s\"",
+                           name);
+    return OK;
+}
+
+Status alter_column_tuning(Ddl *d, Oid table, const AstAlterCommand *command)
+{
+    Status st = OK;
+    const Object *object = catalog_by_oid(d->catalog, table);
+    Object head = *object;
+    Column column = {0};
+    uint32_t at;
+
+    if (object->kind == OBJECT_INDEX) {
+        TRY(find_index_column(d, (const Index *)object, command, &column));
+    } else {
+        TRY(ddl_table_column(d, (const Table *)object, command->name, &at));
+        column = ((const Table *)object)->columns[at];
+    }
+    TRY(column_tuning_set(d, &column, command, &head));
+    if (!str_equal(head.properties, object->properties))
+        TRY(ddl_put_head(d, object, &head));
 done:
     return st;
 }

@@ -359,7 +359,7 @@ static Status run_passes(Ddl *d, const Object *object, const AstAlterTable *ast)
         const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[i];
 
         array_push(d->scope, &commands, command);
-        if (command->kind == AST_ALTER_COLUMN_TYPE)
+        if (command->kind == AST_ALTER_COLUMN_TYPE && object->kind == OBJECT_TABLE)
             TRY(ddl_alter_hierarchy(d, object->oid, command, only, alter_prepare_type));
     }
     TRY(run_pass(d, object->oid, only, PASS_DROP, &commands));
@@ -417,6 +417,11 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
         [OBJECT_INDEX] = "indexes", [OBJECT_SEQUENCE] = "sequences", [OBJECT_VIEW] = "views"};
     const char *words = action_words(command->kind);
 
+    if (command->kind == AST_ALTER_SET_STATISTICS && object->kind == OBJECT_INDEX)
+        return OK;
+    if (command->kind == AST_ALTER_SET_STATISTICS && command->name.ptr == NULL)
+        return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "cannot refer to non-index column by number");
     if (object->kind == OBJECT_TABLE)
         return check_table_action(d, object, command);
     if (command->kind == AST_ALTER_OWNER || ddl_alters_foreign_table(object, command) ||

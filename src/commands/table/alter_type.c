@@ -7,6 +7,7 @@
 #include "catalog/class/class.h"
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/column_tuning.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_method.h"
 #include "commands/table/index_order.h"
@@ -100,7 +101,7 @@ static bool find_view(void *arg, const Object *object)
     return search->found == NULL;
 }
 
-static Status check_views(Ddl *d, const Table *table, const Column *column)
+Status alter_check_column_views(Ddl *d, const Table *table, const Column *column)
 {
     ViewSearch search = {.d = d, .table = table->object.oid, .column_id = column->id};
 
@@ -170,7 +171,7 @@ static Status check_users(Ddl *d, const Table *table, uint32_t at, bool changes)
     if (search.use)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
     if (changes)
-        TRY(check_views(d, table, column));
+        TRY(alter_check_column_views(d, table, column));
     TRY(attribute_check_retype(d, &table->object, at));
 done:
     return st;

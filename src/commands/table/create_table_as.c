@@ -7,14 +7,6 @@
 #include "commands/property/properties.h"
 #include "commands/table/temporary.h"
 
-static Status check_supported(Ddl *d, const AstCreateTableAs *ast)
-{
-    if (ast->query->kind != AST_SELECT)
-        return ddl_unsupported(d, -1, "CREATE TABLE AS EXECUTE is",
-                               "Write the query itself behind AS.");
-    return OK;
-}
-
 static Status add_columns(Ddl *d, const AstCreateTableAs *ast, const PlannedStatement *query,
                           TableDraft *draft)
 {
@@ -67,7 +59,7 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     View view = {0};
     Oid schema;
 
-    TRY(check_supported(d, ast));
+    ASSERT(ast->query->kind == AST_SELECT); /* the session has replaced EXECUTE */
     TRY(ddl_creation_schema(d, &ast->table->name, ast->persistence, &schema));
     TRY(ddl_check_on_commit(d, schema, ast->on_commit));
     if (ast->if_not_exists && catalog_relation(d->catalog, schema, name)) {

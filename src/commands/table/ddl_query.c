@@ -107,6 +107,8 @@ static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, b
                                    .role = INTERNAL_CURRENT_ROLE,
                                    .snapshot = INTERNAL_SEES_GIVEN,
                                    .audit = query->audit,
+                                   .params = exec.params,
+                                   .params_count = exec.params_count,
                                    .sink = sink};
 
     if (query->snapshot)

@@ -121,6 +121,42 @@ static Status find_opclass(Ddl *d, IndexMethod method, Str name, IndexColumn *co
                        STR_ARGS(name), index_methods[method].name);
 }
 
+/* They size PostgreSQL's signatures and summaries, which have no counterpart here. */
+static Status check_opclass_options(Ddl *d, IndexMethod method, const AstList *options)
+{
+    static const struct {
+        const char *name;
+        IndexMethod method;
+        double low, high;
+    } known[] = {{"siglen", METHOD_GIST, 1, 2024},
+                 {"numranges", METHOD_GIST, 1, 252},
+                 {"n_distinct_per_range", METHOD_BRIN, -1, INT32_MAX},
+                 {"false_positive_rate", METHOD_BRIN, 0.0001, 0.25},
+                 {"values_per_range", METHOD_BRIN, 8, 256}};
+    Status st = OK;
+
+    for (uint32_t i = 0; i < options->count; i++) {
+        const AstOption *option = (const AstOption *)options->items[i];
+        size_t k = 0;
+        Datum value;
+        Str text;
+
+        while (k < ARRAY_COUNT(known) &&
+               (known[k].method != method || !str_is(option->name, known[k].name)))
+            k++;
+        if (k == ARRAY_COUNT(known))
+            FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"",
+                 option->name.ptr);
+        TRY(ast_option_string(d->ctx, d->scope, option, &text));
+        TRY(type_input(d->ctx, d->scope, sql_type(OID_FLOAT8), text, NULL, &value));
+        if (!(value.float64 >= known[k].low && value.float64 <= known[k].high))
+            FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "value %.*s out of bounds for option \"%s\"",
+                 STR_ARGS(text), known[k].name);
+    }
+done:
+    return st;
+}
+
 Status ddl_index_opclass(Ddl *d, IndexMethod method, const AstIndexKey *key, IndexColumn *column)
 {
     if (method != METHOD_BTREE &&
@@ -130,7 +166,9 @@ Status ddl_index_opclass(Ddl *d, IndexMethod method, const AstIndexKey *key, Ind
         ddl_find_by_method(d, OBJECT_OPERATOR_CLASS, method, &key->opclass))
         return ddl_unsupported(d, -1, "a user's operator class outside a hash partition key is",
                                NULL);
-    return key->opclass.name.ptr ? find_opclass(d, method, key->opclass.name, column) : OK;
+    Status st = key->opclass.name.ptr ? find_opclass(d, method, key->opclass.name, column) : OK;
+
+    return st == OK ? check_opclass_options(d, method, &key->opclass_options) : st;
 }
 
 Status ddl_check_index_spec(Ddl *d, const IndexSpec *spec)

@@ -2,6 +2,8 @@
 //
 // The functions behind XMLELEMENT and the other SQL/XML expressions (sql/parse/parse_xml.c). Names
 // and values are escaped as they are appended, so the results need no parsing. Any thread.
+#include "func/xml/xml_build.h"
+
 #include "func/datum_kernel.h"
 #include "func/json_out.h"
 #include "os/crypto.h"
@@ -19,16 +21,17 @@ static Str without_declaration(Str text)
     return str_make(text.ptr + bytes, text.len - bytes);
 }
 
-/* Characters that a name cannot have become _xHHHH_. Those beyond ASCII stay. */
-static void append_name(StrBuf *out, Str name)
+void xml_append_name(StrBuf *out, Str name, bool fully)
 {
+    bool is_reserved = name.len >= 3 && str_equal_nocase(str_make(name.ptr, 3), STR("xml"));
+
     for (size_t i = 0; i < name.len; i++) {
         unsigned char c = (unsigned char)name.ptr[i];
         bool is_plain = c >= 0x80 || isalpha(c) ||
                         (c == '_' && !(i + 1 < name.len && name.ptr[i + 1] == 'x')) ||
                         (i > 0 && (isdigit(c) || c == '.' || c == '-' || c == ':'));
 
-        if (is_plain)
+        if (is_plain && !(fully && (c == ':' || (i == 0 && is_reserved))))
             strbuf_append_char(out, (char)c);
         else
             strbuf_printf(out, "_x%04X_", c);
@@ -85,7 +88,7 @@ done:
     return st;
 }
 
-static Status append_value(FuncCall *call, StrBuf *out, const Datum *value, bool in_attribute)
+Status xml_append_value(FuncCall *call, StrBuf *out, const Datum *value, bool in_attribute)
 {
     Status st = OK;
     DatumList elements = {0};
@@ -98,7 +101,7 @@ static Status append_value(FuncCall *call, StrBuf *out, const Datum *value, bool
             if (elements.data[i].is_null)
                 continue;
             strbuf_append_c(&text, "<element>");
-            TRY(append_value(call, &text, &elements.data[i], false));
+            TRY(xml_append_value(call, &text, &elements.data[i], false));
             strbuf_append_c(&text, "</element>");
         }
     } else {
@@ -126,7 +129,7 @@ static Status check_name(FuncCall *call, const Datum *name)
 static void append_tag(StrBuf *out, const char *start, const Datum *name, const char *end)
 {
     strbuf_append_c(out, start);
-    append_name(out, datum_str(name));
+    xml_append_name(out, datum_str(name), false);
     strbuf_append_c(out, end);
 }
 
@@ -143,7 +146,7 @@ static Status append_attributes(FuncCall *call, StrBuf *out, const Datum *pairs,
         if (pairs[2 * i + 1].is_null)
             continue;
         append_tag(out, " ", &pairs[2 * i], "=\"");
-        TRY(append_value(call, out, &pairs[2 * i + 1], true));
+        TRY(xml_append_value(call, out, &pairs[2 * i + 1], true));
         strbuf_append_char(out, '"');
     }
 done:
@@ -168,7 +171,7 @@ DATUM_KERNEL(func_xml_element)
             continue;
         strbuf_append_c(text, is_empty ? ">" : "");
         is_empty = false;
-        TRY(append_value(call, text, &arg[i], false));
+        TRY(xml_append_value(call, text, &arg[i], false));
     }
     if (is_empty)
         strbuf_append_c(text, "/>");
@@ -190,7 +193,7 @@ DATUM_KERNEL(func_xml_forest)
         if (arg[i + 1].is_null)
             continue;
         append_tag(text, "<", &arg[i], ">");
-        TRY(append_value(call, text, &arg[i + 1], false));
+        TRY(xml_append_value(call, text, &arg[i + 1], false));
         append_tag(text, "</", &arg[i], ">");
     }
     TRY(text->len ? kernel_return(strbuf_str(text), out) : kernel_return_null(out));

@@ -62,7 +62,7 @@ Status event_execute_ddl(Session *session, Scope *scope, DdlEnv *env, const AstN
         TRY(fire(session, scope, &(EventFiring){DDL_COMMAND_START, tag, NULL}));
     /* A function may have changed the search path, and a statement cannot run online after a write.
      */
-    session_bind_env(session, env->bind, NULL, 0);
+    session_bind_env(session, env->bind, env->bind->params, env->bind->params_count);
     env->bind->text = env->source;
     if (txn_has_written(session->txn) && !env->has_committed)
         env->txns = NULL;

@@ -32,6 +32,15 @@ static Status infer_column(Binder *b, const Table *table, const AstIndexKey *key
                                STR_ARGS(key->column)));
 }
 
+static bool names_expr(const Inference *in, const Expr *expr)
+{
+    for (uint32_t i = 0; i < in->exprs.count; i++) {
+        if (expr_equal(in->exprs.data[i], expr))
+            return true;
+    }
+    return false;
+}
+
 static Status read_inference(Binder *b, const AstOnConflict *ast, Inference *in)
 {
     Status st = OK;
@@ -48,7 +57,8 @@ static Status read_inference(Binder *b, const AstOnConflict *ast, Inference *in)
             continue;
         }
         TRY(bind_expr_in(b, in->named, CLAUSE_INDEX, key->expr, &expr));
-        array_push(b->scope, &in->exprs, expr);
+        if (!names_expr(in, expr))
+            array_push(b->scope, &in->exprs, expr);
     }
     if (ast->infer_where)
         TRY(bind_condition(b, in->named, CLAUSE_INDEX_PREDICATE, ast->infer_where, "WHERE",
@@ -70,15 +80,6 @@ static bool index_has_column(const Index *index, uint32_t column)
 {
     for (uint32_t i = 0; i < index->columns_count; i++) {
         if (index->columns[i].column == column)
-            return true;
-    }
-    return false;
-}
-
-static bool names_expr(const Inference *in, const Expr *expr)
-{
-    for (uint32_t i = 0; i < in->exprs.count; i++) {
-        if (expr_equal(in->exprs.data[i], expr))
             return true;
     }
     return false;
@@ -266,6 +267,7 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
     Str name = ast->table->alias ? ast->table->alias->name : table->object.name;
 
     level_init(level, NULL);
+    level->ctes = b->ctes_around;
     plan->statement = ast;
     plan->do_update = clause->update;
     plan->existing = new_ids(b, level, table->columns_count);
@@ -275,6 +277,7 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
     if (view) {
         in.named = scope_new(b->scope, Level);
         level_init(in.named, NULL);
+        in.named->ctes = level->ctes;
         bind_row_item(b, in.named, table, name, plan->existing)->stamp = plan->stamp;
         TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
     }

@@ -514,8 +514,14 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
          (insert->view && catalog_partition_key(b->env->catalog, b->scope, table->object.oid))))
         TRY(bind_unsupported(b, ast->on_conflict->node.location,
                              "ON CONFLICT for a view with triggers or over partitions is"));
-    if (ast->on_conflict)
-        TRY(bind_conflict(b, ast, table, insert->view, &plan->modify.conflict));
+    if (ast->on_conflict) {
+        Cte *around = b->ctes_around;
+
+        b->ctes_around = insert->level->ctes;
+        st = bind_conflict(b, ast, table, insert->view, &plan->modify.conflict);
+        b->ctes_around = around;
+        TRY(st);
+    }
     if (child->kind == PLAN_VALUES) /* else bind_row_checks routes to all partitions */
         TRY(bind_routing(b, &plan->modify, child));
     TRY(bind_row_checks(b, &plan->modify));

@@ -335,7 +335,7 @@ static AstNode *convert_alter_command(Parse *p, const Node *node)
     convert_alter_kind(p, command, out);
     out->name = parse_str(p, command->name);
     if (out->kind == AST_ALTER_SET_STATISTICS && command->name == NULL)
-        parse_unsupported(p, -1, "ALTER COLUMN by number");
+        out->value = str_from(scope_printf(p->scope, "%d", command->num));
     out->sets_expression = command->subtype == AT_SetExpression;
     if (out->sets_expression) {
         out->column = PARSE_NEW(p, AST_COLUMN_DEF, AstColumnDef, -1);

@@ -379,6 +379,10 @@ word:
     '{ab|AB|Äb|a|C|ç|}'
 
 markup:
+    SELECT {table_to_xml('page'|table_to_xmlschema('{u|v|mv}'|table_to_xml_and_xmlschema('page'}, {true|false}, {true|false}, '{|urn:a}')
+    SELECT {query_to_xml|query_to_xmlschema|query_to_xml_and_xmlschema}('SELECT {id, s, m|p, n AS xml|id, 1.5} FROM t ORDER BY t.id', {true|false}, {true|false}, '')
+    CREATE OR REPLACE VIEW marked AS SELECT {xmlelement(NAME a, xmlattributes(id), s)|xmlforest(id, s AS z)|xmlpi(NAME p, s)|xmlparse(CONTENT s)} AS x FROM t; SELECT pg_get_viewdef('marked')
+    SELECT s, pg_snapshot_xmin(s), pg_visible_in_snapshot('{3|5|9}', s) FROM CAST('{3|5}:{4|9}:{|3|5,5,7|7,5}' AS pg_snapshot) s
     CREATE TABLE page (id int, x xml); INSERT INTO page VALUES (1, '<a n="1"><b>x</b><b>y &amp; z</b></a>'), (2, 'text<c/>')
     INSERT INTO page VALUES (3, '{<a/>|<a>|<a n="2">ü</a>|<b></a>}')
     SELECT id, {x|x::text|x IS DOCUMENT|xml_is_well_formed_document(x::text)} FROM page
@@ -388,6 +392,8 @@ markup:
     SELECT {xmlelement(NAME u, xmlattributes(at), k, tags, j)|xmlroot(xmlparse(CONTENT j::text), VERSION {'1.1'|NO VALUE}{|, STANDALONE YES})} FROM u
     SELECT id, q.* FROM (SELECT * FROM page WHERE x IS DOCUMENT OFFSET 0) p, XMLTABLE('{/a|//b|//\x40n}' PASSING x COLUMNS o FOR ORDINALITY, v {text|xml|int} PATH '{.|b|b[1]|\x40n|count(b)}'{| DEFAULT '7'| NOT NULL}) q
 typed:
+    DEALLOCATE ALL; PREPARE rows_of(int) AS SELECT id, s FROM t WHERE n > $1; CREATE TABLE result{| (k)} AS EXECUTE rows_of({0|1|NULL}){| WITH NO DATA}; TABLE result
+    WITH x AS (SELECT {1|2} AS k) INSERT INTO t (id) VALUES ({1|2|7}) ON CONFLICT (id) DO UPDATE SET n = (SELECT k + 5 FROM x){| WHERE t.id IN (TABLE x)} RETURNING id, n
     CREATE TABLE typed OF pair{| (a WITH OPTIONS PRIMARY KEY)| (b WITH OPTIONS DEFAULT 'x', CHECK (a > 0))}
     CREATE TABLE typed (a int, b {text|text|varchar})
     ALTER TABLE typed {OF pair|NOT OF|ADD z int|DROP b|RENAME b TO c|ALTER a SET NOT NULL}
@@ -408,12 +414,15 @@ keyed:
 key_value:
     '{a|B|c|Z|0|1.5|-20000|7|0.25}'
 wrapper:
+    ALTER FOREIGN TABLE shell {DROP {a|b}@cascade|ALTER {a|b} TYPE bigint|ALTER {a|b} {SET DEFAULT 1|DROP DEFAULT}|RENAME a TO c|ADD a int CHECK (a > 0)}
+    ALTER FOREIGN TABLE shell {ADD CONSTRAINT k CHECK ({a|b} IS NOT NULL){| NOT VALID}|{DROP|VALIDATE} CONSTRAINT k|ADD UNIQUE (a)}
+    SELECT {conname, convalidated, pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid|pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid} = 'shell'::regclass
     CREATE FOREIGN DATA WRAPPER bare{| OPTIONS (a '1')| VALIDATOR postgresql_fdw_validator}
     ALTER FOREIGN DATA WRAPPER bare {OPTIONS ({ADD|SET} a '2')|OPTIONS (DROP a)|NO VALIDATOR|OWNER TO ann}
     CREATE SERVER idle FOREIGN DATA WRAPPER bare{| OPTIONS (dbname 'd')| OPTIONS (other 'x')}
     CREATE FOREIGN TABLE shell (a int{| OPTIONS (o '1')}) SERVER idle
     ALTER FOREIGN TABLE shell {ADD b text|ALTER {a|b} {SET|DROP} NOT NULL|ALTER {a|b} OPTIONS ({ADD|SET} o '2')}
-    SELECT {* FROM shell|fdwname, fdwvalidator::regproc, fdwoptions FROM pg_foreign_data_wrapper|attname, attnotnull, attfdwoptions FROM pg_attribute WHERE attrelid = 'shell'::regclass AND attnum > 0}
+    SELECT {* FROM shell|fdwname, fdwvalidator::regproc, fdwoptions FROM pg_foreign_data_wrapper|attname, attnotnull, attfdwoptions FROM pg_attribute WHERE attrelid = 'shell'::regclass AND attnum > 0 AND NOT attisdropped}
     {CREATE STATISTICS computed ON {f(n)|lower(s), id} FROM t|SELECT pg_get_statisticsobjdef(oid), stxkind FROM pg_statistic_ext|ALTER TABLE t RENAME s TO z}
     DROP {FOREIGN DATA WRAPPER bare|SERVER idle|FUNCTION f}@cascade
 shapes:

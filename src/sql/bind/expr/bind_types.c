@@ -95,8 +95,9 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
         "regconfig",      "regdictionary",  "timetz",    "tsmultirange",   "tsquery",
         "tsrange",        "tstzmultirange", "tstzrange", "tsvector"};
     /* The next release had composite types and row types too, but none of these. */
-    static const char *const later[] = {"box",  "circle", "event_trigger", "line",
-                                        "lseg", "path",   "polygon",       "xml"};
+    static const char *const later[] = {"box",         "circle",       "event_trigger", "line",
+                                        "lseg",        "path",         "polygon",       "xml",
+                                        "pg_snapshot", "txid_snapshot"};
     const Object *user = NULL;
     bool is_added = false, is_later = false;
 
