@@ -98,6 +98,7 @@ file(GLOB DBASPOT_FOLDERS CONFIGURE_DEPENDS tests/CMakeLists.txt tools/CMakeList
 if(EXISTS "${CMAKE_SOURCE_DIR}/tests/CMakeLists.txt")
   add_subdirectory(tests)
   add_subdirectory(tests/access)
+  add_subdirectory(tests/applications)
   add_subdirectory(tests/inference)
   add_subdirectory(tests/encryption)
   add_subdirectory(tests/generate)
