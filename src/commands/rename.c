@@ -2,6 +2,7 @@
 //
 // RENAME of everything, SET SCHEMA, OWNER TO of what is no relation. Texts in the catalog follow a
 // column's new name; views do not care (ViewSource). One thread.
+#include "catalog/routine/routine.h"
 #include "commands/acl/privilege.h"
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/class/class_ddl.h"
@@ -378,6 +379,31 @@ done:
     return st;
 }
 
+/* The copies of a row trigger on its table's partitions take its new name. */
+static Status rename_trigger_copies(Ddl *d, Oid trigger, Str name)
+{
+    Status st = OK;
+    Oid table = ((const ClassObject *)catalog_by_oid(d->catalog, trigger))->parent;
+    OidList partitions = {0};
+
+    TRY(ddl_open_partitions(d, table, TABLE_ACCESS_EXCLUSIVE, &partitions));
+    for (uint32_t i = 0; i < partitions.count; i++) {
+        ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, partitions.data[i]);
+
+        for (uint32_t k = 0; k < all.count; k++) {
+            Oid copy = all.data[k]->object.oid;
+
+            if (((const Trigger *)all.data[k])->inherited_from != trigger)
+                continue;
+            TRY(put_name(d, &all.data[k]->object, name));
+            TRY(rename_trigger_copies(d, copy, name));
+            break;
+        }
+    }
+done:
+    return st;
+}
+
 static Status rename_class_object(Ddl *d, const AstRename *ast)
 {
     Status st = OK;
@@ -386,6 +412,10 @@ static Status rename_class_object(Ddl *d, const AstRename *ast)
     TRY(ddl_class_open(d, ast->type, ast->object, &object));
     if (object_class(object->kind)->in_schema)
         TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, object->schema), ACL_CREATE));
+    if (object->kind == OBJECT_TRIGGER) {
+        catalog_pin(d->catalog, d->scope);
+        TRY(rename_trigger_copies(d, object->oid, ast->new_name));
+    }
     TRY(put_name(d, object, ast->new_name));
 done:
     return st;

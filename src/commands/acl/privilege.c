@@ -113,6 +113,18 @@ Status ddl_check_database(Ddl *d, uint32_t privileges)
     return ddl_check_privilege(d, database, privileges);
 }
 
+static bool publishes_unnamed_tables(Ddl *d, Oid publication)
+{
+    ClassObjects members =
+        class_dependents(d->catalog, d->scope, OBJECT_PUBLICATION_MEMBER, publication);
+
+    for (uint32_t i = 0; i < members.count; i++) {
+        if (members.data[i]->parent == OID_INVALID)
+            return true;
+    }
+    return false;
+}
+
 Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
 {
     Status st = OK;
@@ -142,6 +154,10 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
         !(acl_privileges(d->catalog, owner->object.oid, database) & ACL_CREATE))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database %.*s",
              STR_ARGS(database->name));
+    if (object->kind == OBJECT_PUBLICATION && !owner->superuser &&
+        publishes_unnamed_tables(d, object->oid))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+             "the owner of a publication of all tables or of a schema must be a superuser");
     if (schema && !catalog_is_temp(d->catalog, object) &&
         !(acl_privileges(d->catalog, owner->object.oid, schema) & ACL_CREATE))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",

@@ -135,9 +135,18 @@ Status ddl_inherit(Ddl *d, Oid parent, Oid partition, OidList older)
     OidList own = ddl_index_oids(d, partition);
 
     for (uint32_t i = 0; i < from->indexes_count; i++) {
-        if (!is_listed(older, from->indexes[i]->object.oid) &&
-            !partition_matching_index(from, from->indexes[i], alter_table_now(d, partition)))
+        if (is_listed(older, from->indexes[i]->object.oid))
+            continue;
+        const Index *match =
+            partition_matching_index(from, from->indexes[i], alter_table_now(d, partition));
+
+        if (match == NULL)
             TRY(copy_index(d, from->indexes[i], partition));
+        /* A match that was made ON ONLY the partition is passed on like a copy. */
+        for (uint32_t k = 0; match && k < own.count; k++) {
+            if (own.data[k] == match->object.oid)
+                own.data[k] = own.data[--own.count];
+        }
     }
     for (uint32_t i = 0; i < from->checks_count; i++)
         TRY(copy_constraint(d, from->checks[i].oid, from->checks[i].name, partition));

@@ -77,6 +77,8 @@ static Status follow(Search *search, AttributeUser user, StoredDefinition defini
     if (!may_use(search, definition.sql))
         return OK;
     env.role = user.object->owner;
+    definition.places_rows =
+        user.object->kind == OBJECT_INDEX || user.object->kind == OBJECT_PARTITION_KEY;
     if (stored_follow_attribute(d->ctx, d->scope, &env, search->change, &definition, &is_used) !=
         OK) {
         error_clear(d->ctx);
@@ -104,7 +106,8 @@ static Status follow_expressions(Search *search, const Object *object, const Obj
     for (uint32_t i = 0; i < list.count; i++) {
         StoredExpr expr = list.data[i];
         TRY(follow(search, (AttributeUser){object, expr},
-                   (StoredDefinition){*expr.sql, NULL, expr.table, expr.target}, expr.sql));
+                   (StoredDefinition){.sql = *expr.sql, .table = expr.table, .target = expr.target},
+                   expr.sql));
     }
     if (table && table->definition) {
         View *view = scope_new(search->d->scope, View);

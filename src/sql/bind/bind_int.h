@@ -191,6 +191,9 @@ typedef struct Binder {
     bool keeps_calls;   /* no inlining */
     bool is_expression; /* for sql_bind_expr */
     const struct RoutineCall *procedure;
+    /* The routine's call that was bound last, and the name of its only OUT parameter or NULL. */
+    const AstFuncCall *last_call;
+    const char *last_output;
     bool collated; /* the default is an ICU collation, or another collation has been seen */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;

@@ -429,6 +429,8 @@ static void trace_columns(Binder *b, const Level *level, const AstRangeFunction 
     for (uint32_t i = 0; i < item->columns_count; i++)
         alias->columns.items[alias->columns.count++] = item->columns[i].name;
     u64map_put(trace->functions, (uintptr_t)ast, alias);
+    if (ast->functions.count == 1)
+        u64map_put(trace->functions, (uintptr_t)ast->functions.items[0], alias);
 }
 
 Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
@@ -453,12 +455,15 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
         return bind_file_function(b, level, ast, function, out);
     bool ran_routines = b->runs_routines;
     TRY(bind_the_call(b, level, ast, &call));
+    const char *output = (const AstNode *)b->last_call == function ? b->last_output : NULL;
     TRY(check_nested_sets(b, call));
     TargetList defined = {0};
     TRY(bind_definitions(b, ast, call, &defined));
     Str name = call_name(ast, call);
     bool single = !(call->kind == EXPR_FUNC && call->func.info->column_names);
     function_columns(b, call, single && ast->alias ? ast->alias->name : name, &query);
+    if (output) /* an inlined call has lost it */
+        query.columns[0].name = str_from(output);
     if (ast->ordinality)
         query.columns[query.columns_count++] =
             (BoundColumn){.name = STR("ordinality"), .type = sql_type(OID_INT8)};

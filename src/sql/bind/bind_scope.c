@@ -473,6 +473,9 @@ static Status ref_by_table(Binder *b, Level *level, const AstColumnRef *ref, Exp
     if (item == NULL)
         TRY(bind_missing_item(b, level, table, location));
     TRY(find_in_item(b, item, name, location, &column));
+    /* Earlier releases stored an inlined function's name for that of its OUT parameter. */
+    if (column == NULL && b->stored && item->is_scalar && str_equal(name, table))
+        column = &item->columns[0];
     if (column != NULL)
         *out = bind_named_ref(b, column, location);
     else

@@ -18,6 +18,7 @@ typedef struct Follower {
     RowType row;
     AstNode *root;
     bool is_used, is_edited;
+    bool uses_whole_values; /* any value of the type counts as a use of the attribute */
     Status status;
 } Follower;
 
@@ -154,14 +155,62 @@ static bool find_column(void *arg, AstNode **node)
     return !search->found;
 }
 
+static bool reads_column(Follower *f, Str item, Str column)
+{
+    ColumnSearch search = {&f->trace, item, column, false};
+
+    ast_walk(&f->root, find_column, &search);
+    return search.found;
+}
+
+/* With several functions, an alias list of all columns keeps each name at its column. */
+static void follow_functions(Follower *f, AstRangeFunction *ast)
+{
+    AstAlias *alias = u64map_get(f->trace.functions, (uintptr_t)ast);
+    AttributeAction action = f->change->action;
+    ARRAY(Str) names = {0};
+    uint32_t from = 0;
+    bool has_type = false;
+
+    for (uint32_t i = 0; i < ast->functions.count; i++) {
+        const AstRowsFromItem *item = (const AstRowsFromItem *)ast->functions.items[i];
+        const AstAlias *own = u64map_get(f->trace.functions, (uintptr_t)item);
+        bool changes = type_of(f, item->function) == f->change->type;
+
+        if (own == NULL) /* they run as a list of targets, where a row is one column */
+            return;
+        for (uint32_t k = 0; k + 1 < own->columns.count; k++) {
+            Str name = alias->columns.items[from++];
+            bool is_attribute = changes && k == f->change->at;
+
+            f->is_used |= is_attribute && reads_column(f, alias->name, name);
+            if (!is_attribute || action != ATTRIBUTE_DROP)
+                array_push(f->scope, &names, name);
+        }
+        if (changes && action == ATTRIBUTE_ADD)
+            array_push(f->scope, &names, STR("?column?"));
+        has_type |= changes;
+    }
+    if (!has_type || action == ATTRIBUTE_RETYPE)
+        return;
+    if (ast->ordinality)
+        array_push(f->scope, &names, alias->columns.items[from]);
+    alias->columns = (AstNames){names.data, names.count};
+    ast->alias = alias;
+    f->is_edited = true;
+}
+
 /* The query keeps the old name of a renamed column, through an alias list. */
 static void follow_function(Follower *f, AstRangeFunction *ast)
 {
     const AstRowsFromItem *item = (const AstRowsFromItem *)ast->functions.items[0];
     const AttributeChange *change = f->change;
 
-    if (ast->functions.count > 1 || type_of(f, item->function) != change->type ||
-        change->action == ATTRIBUTE_ADD)
+    if (ast->functions.count > 1) {
+        follow_functions(f, ast);
+        return;
+    }
+    if (type_of(f, item->function) != change->type || change->action == ATTRIBUTE_ADD)
         return;
     AstAlias *alias = ast_new(f->scope, AST_ALIAS, AstAlias, -1);
     AstNames written = ast->alias ? ast->alias->columns : (AstNames){0};
@@ -172,10 +221,7 @@ static void follow_function(Follower *f, AstRangeFunction *ast)
         ast->alias ? ast->alias->name : ast_target_name(&(AstTarget){.value = item->function});
     for (uint32_t i = 0; i < count; i++)
         names[i] = i < written.count ? written.items[i] : f->row.columns[i].name;
-    ColumnSearch search = {&f->trace, alias->name, names[change->at], false};
-
-    ast_walk(&f->root, find_column, &search);
-    f->is_used |= search.found;
+    f->is_used |= reads_column(f, alias->name, names[change->at]);
     if (change->action == ATTRIBUTE_DROP && change->at < written.count)
         memmove(names + change->at, names + change->at + 1, (--count - change->at) * sizeof *names);
     else if (change->action != ATTRIBUTE_RENAME)
@@ -205,6 +251,8 @@ static bool visit(void *arg, AstNode **node)
 
     if (f->status != OK)
         return false;
+    if (f->uses_whole_values && type_of(f, *node) >= OID_ROW_TYPE_MIN)
+        f->is_used |= catalog_type_contains(f->env.catalog, type_of(f, *node), f->change->type);
     switch ((*node)->kind) {
     case AST_INDIRECTION: follow_fields(f, (const AstIndirection *)*node); break;
     case AST_ROW: follow_constructor(f, (AstRow *)*node); break;
@@ -224,6 +272,7 @@ static void start_trace(Follower *f)
     stored_trace_init(f->scope, &f->trace, &f->env);
     f->trace.nodes = u64map_new(f->scope);
     f->trace.columns = u64map_new(f->scope);
+    f->trace.functions = u64map_new(f->scope);
     f->trace.ignores_usage = true;
     f->env.stored = true;
 }
@@ -257,7 +306,9 @@ Status stored_follow_attribute(Ctx *ctx, Scope *scope, const BindEnv *env,
                   .scope = scope_open(scope, "stored definition"),
                   .env = *env,
                   .change = change,
-                  .row = catalog_row_type(env->catalog, change->type)};
+                  .row = catalog_row_type(env->catalog, change->type),
+                  .uses_whole_values =
+                      definition->places_rows && change->action == ATTRIBUTE_RETYPE};
 
     TRY(bind_traced(&f, definition));
     ast_walk(&f.root, visit, &f);

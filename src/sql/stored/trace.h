@@ -25,9 +25,11 @@ typedef struct BindTrace {
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
     /* NULL unless they are wanted: for display (show.h), or for a routine's body. */
-    U64Map *nodes;      /* address of an AstNode, and of its Expr -> NodeTrace */
-    U64Map *columns;    /* trace_key -> the qualified AstColumnRef */
-    U64Map *functions;  /* address of an AstRangeFunction -> an AstAlias with all its columns */
+    U64Map *nodes;   /* address of an AstNode, and of its Expr -> NodeTrace */
+    U64Map *columns; /* trace_key -> the qualified AstColumnRef */
+    /* Address of an AstRangeFunction -> an AstAlias with all its columns. Likewise for each of
+       several AstRowsFromItems, with a row number as its last column. */
+    U64Map *functions;
     U64Map *arguments;  /* trace_key of a parameter's name -> $n, with the fields that follow */
     bool ignores_usage; /* the text is the catalog's, so the reader needs no USAGE on its schemas */
 } BindTrace;

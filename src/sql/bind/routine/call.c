@@ -199,6 +199,8 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
     else
         call->info.kernel = b->env->session->routines->call;
     TRY(bind_inline(b, out));
+    b->last_call = NULL;
+    b->last_output = call->info.column_names;
     if (input.collation == OID_INVALID)
         input.collation = call->result.collation;
     if (b->collated || input.collation)
@@ -313,6 +315,7 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     TRY(bind_check_plain_call(b, ast));
     bind_trace_object(b, site.location, &match->routine->head.object);
     TRY(make_call(b, &site, match, out));
+    b->last_call = ast;
     if (match->routine->returns_set)
         TRY(bind_set_call(b, level, *out, site.location, out));
 done:
