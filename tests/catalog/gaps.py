@@ -25,7 +25,6 @@ OUT_OF_SCOPE = {
 NOT_BUILT = {
     "current snapshots, and the status and commit times of transactions": (
         r"function ((pg|txid)_current_snapshot|txid_status|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
-    "the event table_rewrite": r"function pg_event_trigger_table_rewrite",
     "extended statistics on expressions, and their lists of common values": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
     "regcollation": r".*regcollation",
     "replication origins, messages, text decoding, and moving or copying slots": (

@@ -26,6 +26,7 @@ TABLES = """CREATE TABLE plain (k int PRIMARY KEY);
             CREATE TABLE one (k int PRIMARY KEY) WITH (shard_key = 'k', shards = 3);
             CREATE TABLE many (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', shards = 3);
             CREATE TYPE pair AS (a int, b int);
+            CREATE FUNCTION watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
             CREATE ROLE app LOGIN"""
 INSERTS = {"plain": "({0})", "one": "({0})", "many": "({0}, -{0})"}
 PROTOCOLS = "SELECT min(protocol), min(newest_protocol), max(newest_protocol) FROM dbaspot.nodes"
@@ -34,7 +35,8 @@ NEW_OBJECTS = ("CREATE TABLE typed OF pair", "CREATE TABLE child () INHERITS (pl
                "CREATE OPERATOR FAMILY own USING hash", "CREATE STATISTICS sums ON (k + 1), k FROM plain", "CREATE TYPE span AS RANGE (subtype = float8)",
                "CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)",
                "CREATE TABLE ticks (s pg_snapshot)", "ALTER TABLE plain ADD CHECK (k > 0) NO INHERIT",
-               "CREATE TABLE hashed (n numeric) PARTITION BY HASH (n)", "CREATE TABLE ranged (s text) PARTITION BY RANGE (s text_pattern_ops)")
+               "CREATE TABLE hashed (n numeric) PARTITION BY HASH (n)", "CREATE TABLE ranged (s text) PARTITION BY RANGE (s text_pattern_ops)",
+               "CREATE EVENT TRIGGER rewrites ON table_rewrite EXECUTE FUNCTION watch()")
 
 
 def build_old():

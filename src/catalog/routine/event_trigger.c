@@ -23,7 +23,7 @@ const ObjectClass event_trigger_class = {
 const char *ddl_event_name(DdlEvent event)
 {
     static const char *const names[DDL_EVENTS_COUNT] = {"ddl_command_start", "ddl_command_end",
-                                                        "sql_drop"};
+                                                        "sql_drop", "table_rewrite"};
 
     ASSERT(event < DDL_EVENTS_COUNT);
     return names[event];

@@ -12,6 +12,7 @@ typedef enum DdlEvent {
     DDL_COMMAND_START,
     DDL_COMMAND_END,
     DDL_SQL_DROP,
+    DDL_TABLE_REWRITE,
     DDL_EVENTS_COUNT
 } DdlEvent;
 
@@ -29,6 +30,8 @@ typedef struct EventFiring {
     DdlEvent event;
     const char *tag;
     const struct DdlLog *log; /* commands/event/ddl_log.h */
+    Oid table;                /* for DDL_TABLE_REWRITE, with its RewriteReason bits */
+    int32_t reasons;
 } EventFiring;
 
 const char *ddl_event_name(DdlEvent event);

@@ -10,6 +10,7 @@
 #include "commands/stored/stored.h"
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
+#include "sql/parse/parse.h"
 
 enum { TARGET_MAX = 10000, KINDS_COUNT = sizeof STATISTICS_KINDS - 1 };
 
@@ -159,6 +160,35 @@ static Status create(Ddl *d, const AstStatistics *ast)
     TRY(set_parts(d, (const Table *)table, ast, &object));
     TRY(ddl_class_put(d, &object.head));
 done:
+    return st;
+}
+
+Status ddl_copy_statistics(Ddl *d, Oid from, Oid to, bool with_comments)
+{
+    Status st = OK;
+    ClassObjects all = class_dependents(d->catalog, d->scope, OBJECT_STATISTICS, from);
+    const Object *table = catalog_by_oid(d->catalog, to);
+    StrBuf text = {0};
+    AstList parsed;
+
+    catalog_pin(d->catalog, d->scope);
+    for (uint32_t i = 0; i < all.count; i++) {
+        StatisticsObject copy = {.target = -1};
+
+        text.len = 0;
+        statistics_append_definition(&text, d->bind, &all.data[i]->object, false);
+        TRY(sql_parse(d->ctx, d->scope, str_copy(d->scope, strbuf_str(&text)), &parsed));
+        const AstStatistics *ast = (const AstStatistics *)((AstStatement *)parsed.items[0])->body;
+
+        copy.head.object = ddl_new_object(d, OBJECT_STATISTICS, table->schema, (Str){0});
+        choose_name(d, table, ast, &copy.head);
+        if (with_comments)
+            copy.head.object.comment = all.data[i]->object.comment;
+        TRY(set_parts(d, (const Table *)table, ast, &copy));
+        TRY(ddl_class_put(d, &copy.head));
+    }
+done:
+    strbuf_free(&text);
     return st;
 }
 

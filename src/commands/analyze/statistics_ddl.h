@@ -9,6 +9,8 @@
 #include "sql/ast_define.h"
 
 Status ddl_statistics(Ddl *d, const AstStatistics *ast);
+/* For LIKE: gives `to` the statistics objects of `from`, under new names. */
+Status ddl_copy_statistics(Ddl *d, Oid from, Oid to, bool with_comments);
 /* The statement that creates the object, or only its list of columns. */
 void statistics_append_definition(StrBuf *out, const BindEnv *env, const Object *object,
                                   bool only_columns);

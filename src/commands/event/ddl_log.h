@@ -21,8 +21,13 @@ typedef struct LoggedObject {
 } LoggedObject;
 typedef ARRAY(LoggedObject) LoggedObjects;
 
-/* Starts zeroed. */
+/* Bits, as pg_event_trigger_table_rewrite_reason() gives them. */
+typedef enum RewriteReason { REWRITE_NEW_COLUMN = 2, REWRITE_NEW_TYPE = 4 } RewriteReason;
+
+/* Starts zeroed, but for its callback. */
 typedef struct DdlLog {
+    /* Called while the table has its old definition and rows. */
+    Status (*before_rewrite)(struct DdlLog *log, Oid table, int32_t reasons);
     LoggedObjects commands, dropped;
     ARRAY(Oid) created;
     Oid changed; /* what an ALTER or the like is about */

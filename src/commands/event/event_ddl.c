@@ -77,7 +77,9 @@ static Status set_tags(Ddl *d, const AstNames *names, EventTrigger *trigger)
             FAIL(d->ctx, E_SYNTAX,
                  "filter value \"%.*s\" not recognized for filter variable \"tag\"",
                  STR_ARGS(names->items[i]));
-        if (use == TAG_SILENT)
+        if (use == TAG_SILENT ||
+            (trigger->event == DDL_TABLE_REWRITE &&
+             !is_listed("|ALTER TABLE|ALTER TYPE|ALTER MATERIALIZED VIEW|", tag)))
             FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "event triggers are not supported for %s", tag);
         tags[i] = str_from(tag);
     }
@@ -98,7 +100,7 @@ static Status create(Ddl *d, const AstEventTrigger *ast)
              STR_ARGS(ast->name));
     while (trigger.event < DDL_EVENTS_COUNT && !str_is(ast->event, ddl_event_name(trigger.event)))
         trigger.event++;
-    if (str_is(ast->event, "table_rewrite") || str_is(ast->event, "login"))
+    if (str_is(ast->event, "login"))
         return ddl_unsupported(d, -1, scope_printf(d->scope, "the event %s is", ast->event.ptr),
                                NULL);
     if (trigger.event == DDL_EVENTS_COUNT)

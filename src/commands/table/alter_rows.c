@@ -3,7 +3,9 @@
 // The last phase of ALTER TABLE, which brings the rows in line with the catalog. All tables are
 // copied before any index is built, and all indexes are built before any constraint is validated,
 // because each of these may read what the one before has made. One thread.
+#include "catalog/partition/partition.h"
 #include "commands/acl/privilege.h"
+#include "commands/event/ddl_log.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/rewrite.h"
@@ -139,6 +141,31 @@ static Status copy_rows(Ddl *d, Rewrite *rewrite)
     return rewrite_copy_rows(d, change->before, &rewrite->draft, values);
 }
 
+/* Tells event triggers of a rewrite that computes new values. */
+static Status announce(Ddl *d, const Rewrite *rewrite)
+{
+    const TableChange *change = rewrite->change;
+    Oid table = change->before->object.oid;
+    DdlLog *log = d->env->log;
+    int32_t reasons = 0;
+
+    if (log == NULL || catalog_partition_key(d->catalog, d->scope, table))
+        return OK;
+    for (uint32_t i = 0; i < change->conversions.count; i++) {
+        const Conversion *conversion = &change->conversions.data[i];
+
+        if (!conversion->keeps_bytes)
+            reasons |= conversion->ast ? REWRITE_NEW_TYPE : REWRITE_NEW_COLUMN;
+    }
+    for (uint32_t i = 0; i < rewrite->changed->columns_count; i++) {
+        const Column *column = &rewrite->changed->columns[i];
+
+        if (column->generated == GENERATED_STORED && column->id >= change->before->next_column_id)
+            reasons |= REWRITE_NEW_COLUMN;
+    }
+    return reasons ? log->before_rewrite(log, table, reasons) : OK;
+}
+
 /* While rows are copied, the catalog has the old definitions again. The scans need them, and so
    does any function in a conversion that reads one of the tables. */
 static Status rewrite_tables(Ddl *d, const Alteration *alteration)
@@ -155,6 +182,8 @@ static Status rewrite_tables(Ddl *d, const Alteration *alteration)
     }
     for (uint32_t i = 0; i < rewrites.count; i++)
         TRY(put_unguarded(d, stored_form(d, &rewrites.data[i])));
+    for (uint32_t i = 0; i < rewrites.count; i++)
+        TRY(announce(d, &rewrites.data[i]));
     for (uint32_t i = 0; i < rewrites.count; i++)
         TRY(copy_rows(d, &rewrites.data[i]));
     for (uint32_t i = 0; i < rewrites.count; i++) {

@@ -3,6 +3,7 @@
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/analyze/statistics_ddl.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/property/properties.h"
@@ -27,6 +28,12 @@ typedef struct LikeIndex {
     bool comments;
 } LikeIndex;
 
+/* The table of a LIKE clause that includes statistics. */
+typedef struct LikeStatistics {
+    Oid from;
+    bool comments;
+} LikeStatistics;
+
 /* A generated column: its expression is read when all columns are known. */
 typedef struct ComputedItem {
     uint32_t at;
@@ -43,6 +50,7 @@ typedef struct CreateTable {
     ARRAY(const AstConstraint *) checks;
     ARRAY(ComputedItem) computed;
     ARRAY(LikeIndex) likes;
+    ARRAY(LikeStatistics) statistics;
     ARRAY(IndexSpec) specs; /* the primary key first */
 } CreateTable;
 
@@ -217,6 +225,8 @@ static Status like_check(CreateTable *t, const Table *from, CheckConstraint chec
                                "constraint \"%s\" for relation \"%.*s\" already exists",
                                check.name.ptr, STR_ARGS(t->draft.table.object.name));
         earlier->only_inherited = false;
+        if (options & AST_LIKE_COMMENTS)
+            earlier->comment = check.comment;
         return OK;
     }
     check.oid = catalog_new_oid(d->catalog);
@@ -271,6 +281,9 @@ static Status add_like(CreateTable *t, const AstTableLike *ast)
     for (uint32_t i = 0; (ast->options & AST_LIKE_INDEXES) && i < from->indexes_count; i++)
         array_push(d->scope, &t->likes,
                    (LikeIndex){from, from->indexes[i], ast->options & AST_LIKE_COMMENTS});
+    if (ast->options & AST_LIKE_STATISTICS)
+        array_push(d->scope, &t->statistics,
+                   (LikeStatistics){object->oid, ast->options & AST_LIKE_COMMENTS});
 done:
     return st;
 }
@@ -510,6 +523,9 @@ static Status put_table(CreateTable *t)
     for (uint32_t i = 0; i < t->references.count; i++)
         TRY(ddl_add_foreign_key(d, table->object.oid, t->references.data[i].ast,
                                 t->references.data[i].column, false));
+    for (uint32_t i = 0; i < t->statistics.count; i++)
+        TRY(ddl_copy_statistics(d, t->statistics.data[i].from, table->object.oid,
+                                t->statistics.data[i].comments));
 done:
     return st;
 }

@@ -8,7 +8,7 @@
 #include "catalog/external/foreign_check.h"
 #include "catalog/external/wrapper.h"
 #include "catalog/partition/key_class.h"
-#include "catalog/routine/routine.h"
+#include "catalog/routine/event_trigger.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/typed_table.h"
@@ -158,6 +158,10 @@ static const char *of_object(Ddl *d, const Object *object)
     case OBJECT_OPERATOR_CLASS:
     case OBJECT_FAMILY_MEMBER: return "an operator class or family";
     case OBJECT_WRAPPER: return wrapper_has_handler(object) ? NULL : "a wrapper without a handler";
+    case OBJECT_EVENT_TRIGGER:
+        return ((const EventTrigger *)object)->event == DDL_TABLE_REWRITE
+                   ? "the event table_rewrite"
+                   : NULL;
     case OBJECT_STATISTICS:
         return statistics_object_exprs(object).count ? "a statistics object on expressions" : NULL;
     case OBJECT_COLLATION:

@@ -49,36 +49,6 @@ static bool note_any(void *found, const Object *trigger UNUSED)
     return false;
 }
 
-Status event_execute_ddl(Session *session, Scope *scope, DdlEnv *env, const AstNode *statement)
-{
-    Status st = OK;
-    const char *tag = ast_command_tag(statement);
-    bool has_triggers = false;
-
-    catalog_each(session->catalog, OBJECT_EVENT_TRIGGER, note_any, &has_triggers);
-    if (!has_triggers || !ddl_fires_events(statement))
-        return ddl_execute(&session->ctx, scope, env, statement);
-    if (!env->has_committed)
-        TRY(fire(session, scope, &(EventFiring){DDL_COMMAND_START, tag, NULL}));
-    /* A function may have changed the search path, and a statement cannot run online after a write.
-     */
-    session_bind_env(session, env->bind, env->bind->params, env->bind->params_count);
-    env->bind->text = env->source;
-    if (txn_has_written(session->txn) && !env->has_committed)
-        env->txns = NULL;
-    env->log = scope_new(scope, DdlLog);
-    TRY(ddl_execute(&session->ctx, scope, env, statement));
-    if (env->goes_on)
-        goto done;
-    if (env->log->dropped.count)
-        TRY(fire(session, scope, &(EventFiring){DDL_SQL_DROP, tag, env->log}));
-    TRY(fire(session, scope, &(EventFiring){DDL_COMMAND_END, tag, env->log}));
-done:
-    return st;
-}
-
-// --- what the functions can ask -----------------------------------------------------------------
-
 static const EventFiring *current_firing(const Session *session)
 {
     const NestedFrame *frame = session->nested.frame;
@@ -87,6 +57,76 @@ static const EventFiring *current_firing(const Session *session)
         frame = frame->outer;
     return frame ? frame->event : NULL;
 }
+
+typedef struct Watch {
+    DdlLog log;
+    Session *session;
+    Scope *scope;
+    const char *tag;
+} Watch;
+
+static Status fire_rewrite(DdlLog *log, Oid table, int32_t reasons)
+{
+    const Watch *watch = (const Watch *)log;
+
+    return fire(watch->session, watch->scope,
+                &(EventFiring){DDL_TABLE_REWRITE, watch->tag, NULL, table, reasons});
+}
+
+static bool has_rewrite_trigger(Session *session, Scope *scope, const char *tag)
+{
+    ClassObjects all = catalog_event_triggers(session->catalog, scope, DDL_TABLE_REWRITE, tag);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (is_enabled(session, (const EventTrigger *)all.data[i]))
+            return true;
+    }
+    return false;
+}
+
+Status event_execute_ddl(Session *session, Scope *scope, DdlEnv *env, const AstNode *statement)
+{
+    Status st = OK;
+    const char *tag = ast_command_tag(statement);
+    const EventFiring *around = current_firing(session);
+    bool has_triggers = false;
+
+    /* The ALTER TABLE around it has worked out the new definitions already. */
+    if (around && around->event == DDL_TABLE_REWRITE)
+        return error_raise(&session->ctx, E_OBJECT_IN_USE,
+                           "%s cannot run while a table is being rewritten", tag);
+    catalog_each(session->catalog, OBJECT_EVENT_TRIGGER, note_any, &has_triggers);
+    if (!has_triggers || !ddl_fires_events(statement))
+        return ddl_execute(&session->ctx, scope, env, statement);
+    if (!env->has_committed)
+        TRY(fire(session, scope, &(EventFiring){.event = DDL_COMMAND_START, .tag = tag}));
+    /* A function may have changed the search path, and a statement cannot run online after a write.
+     */
+    session_bind_env(session, env->bind, env->bind->params, env->bind->params_count);
+    env->bind->text = env->source;
+    if (txn_has_written(session->txn) && !env->has_committed)
+        env->txns = NULL;
+    /* A trigger on table_rewrite may write, too. */
+    if (!env->has_committed && statement->kind == AST_ALTER_TABLE &&
+        has_rewrite_trigger(session, scope, tag))
+        env->txns = NULL;
+    Watch *watch = scope_new(scope, Watch);
+
+    *watch = (Watch){{.before_rewrite = fire_rewrite}, session, scope, tag};
+    env->log = &watch->log;
+    TRY(ddl_execute(&session->ctx, scope, env, statement));
+    if (env->goes_on)
+        goto done;
+    if (env->log->dropped.count)
+        TRY(fire(session, scope,
+                 &(EventFiring){.event = DDL_SQL_DROP, .tag = tag, .log = env->log}));
+    TRY(fire(session, scope,
+             &(EventFiring){.event = DDL_COMMAND_END, .tag = tag, .log = env->log}));
+done:
+    return st;
+}
+
+// --- what the functions can ask -----------------------------------------------------------------
 
 static Datum optional_text(const char *text)
 {
@@ -165,4 +205,20 @@ Status event_dropped_rows(Session *session, FuncCall *call, const Datum *arg UNU
     }
 done:
     return st;
+}
+
+/* The variant gives the reasons. */
+Status event_rewritten_table(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
+{
+    const EventFiring *firing = current_firing(session);
+
+    if (firing == NULL || firing->event != DDL_TABLE_REWRITE)
+        return error_raise(call->ctx, E_EVENT_TRIGGER_PROTOCOL,
+                           "%s() can only be called in a table_rewrite event trigger function",
+                           call->func->name);
+    if (call->func->variant)
+        out->int32 = firing->reasons;
+    else
+        out->int64 = firing->table;
+    return OK;
 }

@@ -13,6 +13,7 @@
 typedef struct Inference {
     Level *level; /* the table's columns */
     const Table *table;
+    const Table *root; /* the partitioned table, if its columns are in another order; else NULL */
     uint32_t columns_count;
     uint32_t *columns; /* column ids of the table */
     ExprList exprs;
@@ -200,6 +201,28 @@ static ColumnId *new_ids(Binder *b, Level *level, uint32_t count)
     return ids;
 }
 
+static bool has_same_order(const Table *a, const Table *b)
+{
+    for (uint32_t i = 0; i < a->columns_count; i++) {
+        if (!str_equal(a->columns[i].name, b->columns[i].name))
+            return false;
+    }
+    return true;
+}
+
+/* A row of the table. A star expands to the columns of the table that the statement names. */
+static RangeItem *add_row(Binder *b, const Inference *in, Str name, const ColumnId *ids)
+{
+    if (in->root == NULL)
+        return bind_row_item(b, in->named, in->table, name, ids);
+    RowShape shape = row_shape_of_relation(&in->table->object);
+    ColumnId *ordered = scope_new_array(b->scope, ColumnId, shape.count);
+
+    for (uint32_t i = 0; i < shape.count; i++)
+        ordered[i] = ids[row_shape_find(&shape, in->root->columns[i].name)];
+    return bind_row_item(b, in->named, in->root, name, ordered);
+}
+
 static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inference *in,
                              ConflictPlan *plan)
 {
@@ -207,9 +230,9 @@ static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inferenc
     const Table *table = in->table;
     Level *level = in->named;
     uint32_t count = table->columns_count;
-    const RangeItem *existing = level->items.data[0];
+    const RangeItem *existing = (in->root ? in->level : level)->items.data[0];
     SetList set = {.level = level, .table = table, .view = in->view};
-    RangeItem *excluded = bind_row_item(b, level, table, STR("excluded"), plan->excluded);
+    RangeItem *excluded = add_row(b, in, STR("excluded"), plan->excluded);
     ViewTarget *updated = NULL;
 
     if (in->view) {
@@ -256,8 +279,8 @@ static void need_arbiter_columns(Binder *b, const ViewTarget *view, const AstOnC
     bind_need_targets(b, &view->view->object, &names, ACL_SELECT);
 }
 
-Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const ViewTarget *view,
-                     ConflictPlan **out)
+Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const Table *root,
+                     const ViewTarget *view, ConflictPlan **out)
 {
     Status st = OK;
     const AstOnConflict *clause = ast->on_conflict;
@@ -274,13 +297,15 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
     plan->excluded = new_ids(b, level, table->columns_count);
     plan->stamp = bind_new_column(b, level);
     bind_row_item(b, level, table, name, plan->existing)->stamp = plan->stamp;
-    if (view) {
+    in.root = root && !has_same_order(root, table) ? root : NULL;
+    if (view || in.root) {
         in.named = scope_new(b->scope, Level);
         level_init(in.named, NULL);
         in.named->ctes = level->ctes;
-        bind_row_item(b, in.named, table, name, plan->existing)->stamp = plan->stamp;
-        TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
+        add_row(b, &in, name, plan->existing)->stamp = plan->stamp;
     }
+    if (view)
+        TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
     TRY(find_arbiter(b, clause, &in, &plan->arbiter));
     if (plan->arbiter && view) /* its columns are compared with those that are there */
         need_arbiter_columns(b, view, clause);

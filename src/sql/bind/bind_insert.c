@@ -518,7 +518,7 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
         Cte *around = b->ctes_around;
 
         b->ctes_around = insert->level->ctes;
-        st = bind_conflict(b, ast, table, insert->view, &plan->modify.conflict);
+        st = bind_conflict(b, ast, table, NULL, insert->view, &plan->modify.conflict);
         b->ctes_around = around;
         TRY(st);
     }

@@ -250,7 +250,8 @@ typedef struct SetList {
 Status bind_set_list(Binder *b, SetList *set, const AstList *ast);
 
 /* bind_conflict.c */
-Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const ViewTarget *view,
-                     ConflictPlan **out);
+/* `root` is NULL, or the partitioned table that the statement names for its leaf `table`. */
+Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const Table *root,
+                     const ViewTarget *view, ConflictPlan **out);
 
 #endif

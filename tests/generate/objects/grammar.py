@@ -283,6 +283,7 @@ event:
     CREATE TABLE seen (line text); CREATE FUNCTION see() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.seen VALUES (tg_event \x7c\x7c tg_tag); END'
     CREATE EVENT TRIGGER {e1|e2} ON {ddl_command_start|ddl_command_end} {|WHEN TAG IN ('ALTER TABLE', 'COMMENT') }EXECUTE FUNCTION see()
     {ALTER EVENT TRIGGER {e1|e2} {DISABLE|ENABLE|ENABLE REPLICA}|CREATE EVENT TRIGGER e3 ON sql_drop WHEN TAG IN ('DROP VIEW', 'DROP TABLE') EXECUTE FUNCTION see()}
+    CREATE EVENT TRIGGER e4 ON table_rewrite WHEN TAG IN ('{ALTER TYPE|DROP TABLE}') EXECUTE FUNCTION see()
     DELETE FROM seen RETURNING line
 
 external:

@@ -356,7 +356,7 @@ static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, ModifyPlan *
         clause.constraint = arbiter->object.name;
     ast.table = &table;
     ast.on_conflict = &clause;
-    return bind_conflict(b, &ast, leaf->table, NULL, &leaf->conflict);
+    return bind_conflict(b, &ast, leaf->table, root->table, NULL, &leaf->conflict);
 }
 
 /* The optimiser does not see a leaf's plan, so its slots are resolved here. */
