@@ -189,6 +189,7 @@ Status admin_repair_set(Session *session, FuncCall *call, const Datum *arg, Datu
     static const char *const sources[] = {[REPAIR_FROM_REPLICA] = "replica",
                                           [REPAIR_FROM_BACKUP] = "backup",
                                           [REPAIR_FROM_NOTHING] = "nothing",
+                                          [REPAIR_FROM_STORE] = "store",
                                           [REPAIR_FROM_NEWEST] = "newest"};
     const ClusterControl *cluster;
     Status st = find_cluster(session, call->ctx, &cluster);
@@ -200,8 +201,9 @@ Status admin_repair_set(Session *session, FuncCall *call, const Datum *arg, Datu
                                           (RepairSource)i, datum_str(&arg[2]));
     }
     if (st == OK)
-        st = error_raise(call->ctx, E_INVALID_PARAMETER_VALUE,
-                         "the source of a repair must be newest, replica, backup or nothing");
+        st =
+            error_raise(call->ctx, E_INVALID_PARAMETER_VALUE,
+                        "the source of a repair must be newest, replica, store, backup or nothing");
     return st;
 }
 

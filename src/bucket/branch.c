@@ -2,7 +2,8 @@
 //
 // A branch is made by one write of the root, which holds its first head as its origin. The parent's
 // head is read after the root, so a collector that might delete what it names makes that write fail
-// (OBJ-3). tests/bucket/collection.pml is the model. See branch.h.
+// (OBJ-3). The same write has its parts, all cut at one timestamp. tests/bucket/collection.pml is
+// the model. See branch.h.
 #include "bucket/branch.h"
 
 #include "os/clock.h"
@@ -17,6 +18,8 @@
 /* An owner that is behind, and writes nothing for so long, is taken to have crashed. */
 #define SILENCE_NS   (60000 * MS_NS)
 #define BRANCHES_MAX 10000u
+/* A commit in one set reaches the home group's clock, and that the other sets, within this. */
+#define TICKS_NS     (400 * MS_NS)
 
 typedef struct Creation {
     Stores *stores;
@@ -25,44 +28,30 @@ typedef struct Creation {
     bool has_waited;
     uint32_t group, replaced_group;
     Timestamp at_ts;
-    StrBuf origin;
+    Scope *scope;
+    ARRAY(Part) origins; /* the groups that it has added, with their first heads */
 } Creation;
 
-/* --- fencing -------------------------------------------------------------------------------- */
-
-static Status fence(Ctx *ctx, Scope *scope, Stores *stores, uint32_t group)
-{
-    Status st = OK;
-    Head *head = scope_new(scope, Head);
-    StoreTag tag;
-
-    for (int attempts = 0;;) {
-        bool is_written;
-
-        *head = (Head){.group = group};
-        TRY(head_read(ctx, stores, group, head, &tag));
-        if (head->state == HEAD_DROPPED)
-            break;
-        head->state = HEAD_DROPPED;
-        st = head_write(ctx, stores, head, &tag, &is_written);
-        if (is_written)
-            break;
-        TRY(control_retry(ctx, st, key_of_group(FOLDER_HEADS, group).text, &attempts));
-    }
-done:
-    return st;
-}
+/* The parent's heads. */
+typedef struct Cut {
+    Stores *stores;
+    ARRAY(Part) parts;
+    Head *heads; /* of the parts */
+    Timestamp ts;
+} Cut;
 
 /* --- creating ------------------------------------------------------------------------------- */
 
 /* An owner that commits to its disk uploads a commit within lag_ms, or says that it is behind. */
-static Status await_uploads(Ctx *ctx, Creation *self, const Branch *parent, Head *head)
+static Status await_uploads(Ctx *ctx, Creation *self, const Branch *parent, bool has_parts,
+                            Head *head)
 {
     Status st = OK;
     Timestamp now_ts = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
     Timestamp wanted_ts = self->request->at_ts ? self->request->at_ts : now_ts;
     int64_t changed_ns = clock_mono_ns();
-    int64_t end_ns = changed_ns + MIN(head->lag_ms * MS_NS, LAG_NS_MAX) + UPLOAD_NS;
+    int64_t end_ns =
+        changed_ns + MIN(head->lag_ms * MS_NS, LAG_NS_MAX) + UPLOAD_NS + (has_parts ? TICKS_NS : 0);
     StoreTag tag;
 
     if (self->has_waited || parent->group == self->request->current_group)
@@ -113,7 +102,7 @@ static void derive(Head *head, uint32_t group, Timestamp at_ts)
     head->through_ts = MAX(at_ts, head->checkpoints[0].end_ts);
     head->group = group;
     head->epoch = head->lag_ms = 0;
-    head->token = head->counter = head->sequence = 0;
+    head->token = head->counter = head->sequence = head->cluster_id = head->term = 0;
     head->state = HEAD_RELEASED;
     head->origin = ORIGIN_BRANCH;
     head->commits_to_store = head->is_behind = false;
@@ -122,6 +111,133 @@ static void derive(Head *head, uint32_t group, Timestamp at_ts)
     head->settled = (ObjectId){0};
     memset(head->pins, 0, sizeof head->pins);
 }
+
+static Str encode_origin(Creation *self, const Head *head)
+{
+    StrBuf *bytes = scope_new(self->scope, StrBuf);
+
+    strbuf_init_in(bytes, self->scope);
+    head_encode(bytes, head);
+    array_push(self->scope, &self->origins,
+               (Part){.group = head->group, .origin = strbuf_str(bytes)});
+    return strbuf_str(bytes);
+}
+
+/* --- the parts ------------------------------------------------------------------------------ */
+
+static Status read_part(Ctx *ctx, void *arg, uint32_t index)
+{
+    const Cut *cut = arg;
+    StoreTag tag;
+
+    return head_read_of_part(ctx, cut->stores, &cut->parts.data[index], &cut->heads[index], &tag);
+}
+
+/* The part that has come least far, of those that may have later commits; NULL: none is behind. */
+static const Part *find_backward(const Cut *cut, Timestamp *ts)
+{
+    const Part *backward = NULL;
+
+    for (uint32_t i = 0; i < cut->parts.count; i++) {
+        const Head *head = &cut->heads[i];
+
+        if (head->state == HEAD_RELEASED || head->checkpoints_count == 0 ||
+            head->through_ts >= *ts || cut->parts.data[i].ended_ts)
+            continue;
+        *ts = head->through_ts;
+        backward = &cut->parts.data[i];
+    }
+    return backward;
+}
+
+/* Every log is in timestamp order, so all of them are consistent at any time that all have reached.
+ */
+static Status cut_parts(Ctx *ctx, Scope *scope, const Creation *self, const Root *root,
+                        const Branch *parent, Cut *cut)
+{
+    Status st = OK;
+    int64_t end_ns = clock_mono_ns() + LAG_NS_MAX;
+    Timestamp wanted_ts = cut->ts;
+    const Part *backward;
+
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        if (root->parts.data[i].branch_group == parent->group)
+            array_push(scope, &cut->parts, root->parts.data[i]);
+    }
+    cut->heads = scope_new_array(scope, Head, cut->parts.count + 1);
+    for (;;) {
+        cut->ts = wanted_ts;
+        TRY(stores_each(ctx, cut->parts.count, read_part, cut));
+        backward = find_backward(cut, &cut->ts);
+        if (!backward || clock_mono_ns() >= end_ns)
+            break;
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    }
+    if (backward && parent->group == self->request->current_group &&
+        cut->ts < MIN(self->request->needed_ts, wanted_ts))
+        FAIL(ctx, E_IO, "set %u has not uploaded its last commits", backward->set);
+done:
+    return st;
+}
+
+static bool reaches_cut(const Cut *cut, uint32_t index)
+{
+    const Part *part = &cut->parts.data[index];
+    const Head *head = &cut->heads[index];
+
+    return head->checkpoints_count && head->checkpoints[0].from_ts <= cut->ts &&
+           !(part->ended_ts && part->ended_ts < cut->ts);
+}
+
+/* Of the set's parts, the last that has the time of the cut; parts.count: none. */
+static uint32_t choose_part(const Cut *cut, uint32_t set)
+{
+    uint32_t chosen = cut->parts.count;
+
+    for (uint32_t i = 0; i < cut->parts.count; i++) {
+        if (cut->parts.data[i].set == set && reaches_cut(cut, i) &&
+            (chosen == cut->parts.count ||
+             cut->parts.data[i].group > cut->parts.data[chosen].group))
+            chosen = i;
+    }
+    return chosen;
+}
+
+static Status add_parts(Ctx *ctx, Scope *scope, Creation *self, Root *root, const Cut *cut)
+{
+    bool *is_chosen = scope_new_array(scope, bool, cut->parts.count + 1);
+
+    for (uint32_t i = 0; i < cut->parts.count; i++) {
+        const Part *part = &cut->parts.data[i];
+        uint32_t chosen = choose_part(cut, part->set);
+
+        is_chosen[chosen] = true;
+        if (chosen < cut->parts.count || !part->born_ts || part->born_ts > cut->ts ||
+            (part->ended_ts && part->ended_ts < cut->ts))
+            continue;
+        error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                    "the object store does not have set %u as of that time", part->set);
+        error_hint(ctx, "A set that is limited to regions stays on its nodes' disks. Any other is "
+                        "there after its first checkpoint.");
+        return E_NOT_IN_PREREQUISITE_STATE;
+    }
+    for (uint32_t i = 0; i < cut->parts.count; i++) {
+        Part part = cut->parts.data[i];
+
+        if (!is_chosen[i])
+            continue;
+        part.branch_group = self->group;
+        part.group = root->next_group++;
+        part.incarnation = 0; /* the branch's own come after it */
+        part.ended_ts = 0;
+        derive(&cut->heads[i], part.group, cut->ts);
+        part.origin = encode_origin(self, &cut->heads[i]);
+        array_push(scope, &root->parts, part);
+    }
+    return OK;
+}
+
+/* --- the root ------------------------------------------------------------------------------- */
 
 static Status find_parent(Ctx *ctx, const Creation *self, const Root *root, const Branch *old,
                           Branch **out)
@@ -151,20 +267,24 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
     const BranchRequest *request = self->request;
     Branch *old = root_find(root, request->name), *parent;
     Head *head = scope_new(scope, Head);
+    Cut cut = {.stores = self->stores};
     StoreTag tag;
 
     if (old && old->nonce == self->nonce)
         return OK;
     TRY(find_parent(ctx, self, root, old, &parent));
     TRY(head_read_of(ctx, self->stores, parent, head, &tag));
-    TRY(await_uploads(ctx, self, parent, head));
+    TRY(await_uploads(ctx, self, parent, root_has_parts(root, parent->group), head));
     TRY(check_time(ctx, parent, head, request->at_ts));
+    cut.ts = request->at_ts ? MIN(request->at_ts, head->through_ts) : head->through_ts;
+    TRY(cut_parts(ctx, scope, self, root, parent, &cut));
+    TRY(check_time(ctx, parent, head, cut.ts));
     self->group = root->next_group++;
     self->replaced_group = old ? old->group : 0;
-    derive(head, self->group, request->at_ts);
+    self->origins.count = 0;
+    TRY(add_parts(ctx, scope, self, root, &cut));
+    derive(head, self->group, cut.ts);
     self->at_ts = head->through_ts;
-    strbuf_clear(&self->origin);
-    head_encode(&self->origin, head);
     Branch branch = {.name = request->name,
                      .parent = parent == old ? old->parent : parent->name,
                      .group = self->group,
@@ -173,7 +293,7 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
                      .created_us = clock_wall_us(),
                      .at_ts = head->through_ts,
                      .erased_ts = head->checkpoints[0].erased_ts,
-                     .origin = strbuf_str(&self->origin)};
+                     .origin = encode_origin(self, head)};
     if (old)
         *old = branch;
     else
@@ -183,36 +303,50 @@ done:
     return st;
 }
 
-static Status drop_origin(Ctx *ctx UNUSED, Scope *scope UNUSED, void *arg, Root *root,
-                          bool *is_changed)
+static Status drop_origins(Ctx *ctx UNUSED, Scope *scope UNUSED, void *arg, Root *root,
+                           bool *is_changed)
 {
-    Branch *branch = root_find_group(root, ((const Creation *)arg)->group);
+    const Creation *self = arg;
+    Branch *branch = root_find_group(root, self->group);
 
     *is_changed = branch && branch->origin.len;
     if (branch)
         branch->origin = STR("");
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        if (root->parts.data[i].group > self->group &&
+            root->parts.data[i].group < self->group + self->origins.count)
+            root->parts.data[i].origin = STR("");
+    }
     return OK;
 }
 
-/* This only keeps the root small. The branch's first server would write the head too. */
-static Status move_origin_to_head(Ctx *ctx, Creation *self)
+static Status write_origin(Ctx *ctx, void *arg, uint32_t index)
 {
-    Status st = OK;
+    const Creation *self = arg;
+    const Part *added = &self->origins.data[index];
+    StoreKey key = key_of_group(FOLDER_HEADS, added->group);
     bool is_written;
+    Status st =
+        stores_put_if(ctx, self->stores, key.text, added->origin, &(StoreTag){0}, &is_written);
 
-    TRY(stores_put_if(ctx, self->stores, key_of_group(FOLDER_HEADS, self->group).text,
-                      strbuf_str(&self->origin), &(StoreTag){0}, &is_written));
-    if (is_written)
-        TRY(root_update(ctx, self->stores, drop_origin, self));
-done:
-    return st;
+    if (st != OK || is_written)
+        return st;
+    return error_raise(ctx, E_OBJECT_IN_USE, "\"%s\" exists already", key.text);
+}
+
+/* This only keeps the root small. The branch's first server would write the head too. */
+static Status move_origins_to_heads(Ctx *ctx, Creation *self)
+{
+    Status st = stores_each(ctx, self->origins.count, write_origin, self);
+
+    return st == OK ? root_update(ctx, self->stores, drop_origins, self) : st;
 }
 
 Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Timestamp *at_ts)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "branch");
-    Creation self = {.stores = stores, .request = request};
+    Creation self = {.stores = stores, .request = request, .scope = scope};
 
     if (!branch_name_is_valid(str_from(request->name))) {
         st = error_raise(ctx, E_INVALID_NAME, "invalid branch name \"%.80s\"", request->name);
@@ -224,12 +358,11 @@ Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Tim
     self.nonce |= 1;
     TRY(root_update(ctx, stores, add_branch, &self));
     *at_ts = self.at_ts;
-    if (self.replaced_group && (st = fence(ctx, scope, stores, self.replaced_group)) != OK)
+    if (self.replaced_group && (st = head_fence(ctx, stores, self.replaced_group)) != OK)
         error_detail(ctx, "The branch is reset, but a server that has it open may not stop.");
-    if (st == OK && move_origin_to_head(ctx, &self) != OK)
+    if (st == OK && move_origins_to_heads(ctx, &self) != OK)
         error_clear(ctx);
 done:
-    strbuf_free(&self.origin);
     scope_close(scope);
     return st;
 }
@@ -242,7 +375,7 @@ typedef struct Drop {
     uint32_t group; /* once it is fenced */
 } Drop;
 
-static Status remove_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed)
+static Status remove_branch(Ctx *ctx, Scope *scope UNUSED, void *arg, Root *root, bool *is_changed)
 {
     Status st = OK;
     Drop *self = arg;
@@ -253,7 +386,7 @@ static Status remove_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool 
         if (root->branches.count == 1)
             FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
                  "branch \"%s\" is the only one, and cannot be dropped", self->name);
-        TRY(fence(ctx, scope, self->stores, branch->group));
+        TRY(head_fence(ctx, self->stores, branch->group));
         self->group = branch->group;
     }
     if (!branch)

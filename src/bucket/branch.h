@@ -8,6 +8,8 @@
 #include "base/settings.h"
 #include "bucket/control.h"
 
+struct BucketCommons;
+
 typedef struct BranchRequest {
     const char *name;
     const char *parent; /* NULL: main, or for a reset the branch's parent */
@@ -16,6 +18,7 @@ typedef struct BranchRequest {
     /* The caller owns this group, and has uploaded its commits. Otherwise a running parent is given
        the time to do that. */
     uint32_t current_group;
+    Timestamp needed_ts; /* of that group: it is an error if its sets do not get this far */
 } BranchRequest;
 
 /* *at_ts: the branch has the parent's commits up to here. */
@@ -38,9 +41,15 @@ Status branch_list(Ctx *ctx, Scope *scope, Stores *stores, BranchList *out);
 /* "new", "open", "released" or "dropping". */
 const char *branch_state_name(const BranchInfo *info);
 
+/* For a branch with sharded tables. The directory is whole but for them, and they can be copied. */
+typedef struct ExportFinish {
+    Status (*run)(Ctx *ctx, void *arg, const char *dir, struct BucketCommons *commons);
+    void *arg;
+} ExportFinish;
+
 /* export.c: makes an ordinary data directory of a branch at `request->at_ts`. It names only the
    parent; a branch of its own keeps the objects meanwhile. REQUIRES: `dir` does not exist. */
 Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *request,
-                     const char *dir, Timestamp *at_ts);
+                     const char *dir, const ExportFinish *finish, Timestamp *at_ts);
 
 #endif

@@ -24,19 +24,29 @@ bool bucket_is_new_branch(const Bucket *bucket)
     return bucket->is_new_branch;
 }
 
-Status bucket_replay(Ctx *ctx, Bucket *bucket, Storage *storage)
+bool bucket_is_alone(const Bucket *bucket)
+{
+    return !bucket->membership && bucket->is_taken;
+}
+
+Status bucket_use_storage(Ctx *ctx, Bucket *bucket, Storage *storage)
 {
     Status st = OK;
     Timestamp through_ts = bucket->head->through_ts, held_ts;
 
     bucket->storage = storage;
-    TRY(replay_log(ctx, bucket));
+    if (bucket->membership)
+        return member_use_storage(ctx, bucket);
+    if (!bucket->is_taken)
+        return OK;
+    if (!bucket->local.is_diverged)
+        TRY(replay_log(ctx, bucket));
     TRY(storage_promote(ctx, storage, NULL));
     (void)storage_raise_clock(storage, through_ts);
     TRY(retention_hold(ctx, storage, REMOTE_SLOT, through_ts, &held_ts));
     mutex_lock(&bucket->mutex);
     bucket->needs_base |= held_ts > through_ts;
-    bucket->changes_count = bucket_files_changes(bucket->files);
+    bucket->changes_count = bucket->has_holds ? UINT64_MAX : bucket_files_changes(bucket->files);
     mutex_unlock(&bucket->mutex);
 done:
     return st;
@@ -52,14 +62,21 @@ static void on_commit_awaited(void *arg)
     mutex_unlock(&bucket->mutex);
 }
 
+Status bucket_start_uploading(Ctx *ctx, Bucket *bucket)
+{
+    Status st = thread_start(ctx, &bucket->shipper.thread, "log upload", shipper_run, bucket);
+
+    return st == OK ? thread_start(ctx, &bucket->publisher.thread, "publish", publisher_run, bucket)
+                    : st;
+}
+
 Status bucket_start(Ctx *ctx, Bucket *bucket)
 {
     Status st = OK;
     Head *head = bucket->head;
     bool needs_base = bucket->needs_base, was_forced = head->origin == ORIGIN_FORCE;
 
-    TRY(thread_start(ctx, &bucket->shipper.thread, "log upload", shipper_run, bucket));
-    TRY(thread_start(ctx, &bucket->publisher.thread, "publish", publisher_run, bucket));
+    TRY(bucket_start_uploading(ctx, bucket));
     if (needs_base)
         TRY(bucket_publish(ctx, bucket, false));
     else if (was_forced || bucket->commits_to_store)
@@ -73,6 +90,7 @@ Status bucket_start(Ctx *ctx, Bucket *bucket)
     if (was_forced || bucket->commits_to_store)
         TRY(owner_sync(ctx, bucket, clock_boot_ns() - bucket->renewed_ns > LEASE_NS / 2));
     bucket->local.phase = PHASE_ACTIVE;
+    bucket->local.is_diverged = false;
     bucket->local.counter = bucket->stored_counter;
     bucket->local.commits_to_store = bucket->commits_to_store;
     TRY(local_state_write(ctx, bucket->options.dir, &bucket->local));
@@ -130,11 +148,13 @@ Status bucket_release(Ctx *ctx, Bucket *bucket, int64_t wake_us)
 {
     Status st = OK;
 
-    if (!bucket->is_taken || (!bucket->is_started && !bucket->was_covered))
+    if (!bucket->is_started && !(bucket_is_alone(bucket) && bucket->was_covered))
         return OK;
     mutex_lock(&bucket->mutex);
     bucket->is_releasing = true;
     mutex_unlock(&bucket->mutex);
+    if (bucket->membership) /* the head stays its cluster's */
+        return shipper_flush(ctx, bucket, false);
     TRY(bucket_check_lost(ctx, bucket));
     if (bucket->is_started && publisher_has_news(bucket))
         TRY(bucket_publish(ctx, bucket, false));
@@ -156,13 +176,13 @@ void bucket_stop(Bucket *bucket)
     if (!bucket)
         return;
     bucket->is_stopping = true;
+    join(bucket, &bucket->keeper); /* first, since a member's starts the others */
     if (bucket->files)
         uploads_stop(bucket->files);
     if (bucket->cache)
         cache_halt(bucket->cache);
     join(bucket, &bucket->publisher);
     join(bucket, &bucket->shipper);
-    join(bucket, &bucket->keeper);
     join(bucket, &bucket->watch);
     if (bucket->gate)
         gate_set_shut(bucket->gate, true);
@@ -170,9 +190,11 @@ void bucket_stop(Bucket *bucket)
 
 /* --- requests ------------------------------------------------------------------------------- */
 
-static Status check_owner(Ctx *ctx, const Bucket *bucket)
+static Status check_owner(Ctx *ctx, Bucket *bucket)
 {
-    return bucket->is_taken
+    if (bucket->membership && member_leads(bucket))
+        return member_await_start(ctx, bucket);
+    return bucket_is_alone(bucket)
                ? OK
                : error_raise(ctx, E_READ_ONLY_TRANSACTION, "the branch is open only for reading");
 }
@@ -186,6 +208,8 @@ Status bucket_ship(Ctx *ctx, Bucket *bucket)
 
 Status bucket_publish(Ctx *ctx, Bucket *bucket, bool forgets)
 {
+    if (bucket->membership && !member_leads(bucket))
+        return OK;
     Status st = check_owner(ctx, bucket);
 
     if (st != OK)
@@ -200,6 +224,14 @@ Status bucket_publish(Ctx *ctx, Bucket *bucket, bool forgets)
     return st;
 }
 
+/* A branch needs every set at the time that it takes from the home group. */
+void bucket_expire_locked(Bucket *bucket)
+{
+    bucket->version += bucket_is_part(bucket)
+                           ? head_drop_before(bucket->head, bucket->commons->floor_ts)
+                           : head_expire(bucket->head, clock_wall_us());
+}
+
 Status bucket_expire(Ctx *ctx, Bucket *bucket)
 {
     Status st = check_owner(ctx, bucket);
@@ -207,7 +239,7 @@ Status bucket_expire(Ctx *ctx, Bucket *bucket)
     if (st != OK)
         return st;
     mutex_lock(&bucket->mutex);
-    bucket->version += head_expire(bucket->head, clock_wall_us());
+    bucket_expire_locked(bucket);
     mutex_unlock(&bucket->mutex);
     return owner_sync(ctx, bucket, false);
 }
@@ -264,8 +296,9 @@ BucketStatus bucket_status(Bucket *bucket)
         status.checkpoint_ts = head_newest(head)->end_ts;
         status.erased_ts = head_newest(head)->erased_ts;
         status.oldest_ts = head->checkpoints[0].from_ts;
-        status.oldest_erased_ts = head->checkpoints[0].erased_ts;
     }
+    if (bucket->membership)
+        status.erased_ts = bucket->local.erased_ts;
     mutex_unlock(&bucket->mutex);
     return status;
 }
@@ -294,7 +327,7 @@ const char *bucket_url(const Bucket *bucket)
 
 uint32_t bucket_group(const Bucket *bucket)
 {
-    return bucket->local.group;
+    return bucket->membership ? bucket->commons->branch_group : bucket->local.group;
 }
 
 Status bucket_client(Ctx *ctx, Scope *scope, Bucket *bucket, Store **out)

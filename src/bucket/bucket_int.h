@@ -2,7 +2,8 @@
 //
 // An open branch and its threads: the shipper uploads the log, the publisher checkpoints, the
 // keeper renews the head, and the watch ends waits that have lasted too long. They change the head
-// in memory, where it only moves forward, and any of them writes it as it then is.
+// in memory, where it only moves forward, and any of them writes it as it then is. A cluster's
+// replica has only the keeper until it leads.
 #ifndef DBASPOT_BUCKET_BUCKET_INT_H
 #define DBASPOT_BUCKET_BUCKET_INT_H
 
@@ -10,6 +11,7 @@
 #include "bucket/control.h"
 #include "bucket/files/files.h"
 #include "bucket/local_state.h"
+#include "bucket/member/member.h"
 #include "os/thread.h"
 #include "storage/replica/gate.h"
 
@@ -18,6 +20,9 @@
 #define LEASE_NS    (5 * SECOND_NS)
 /* Another server takes a head that has not changed for so long. */
 #define TAKEOVER_NS (2 * LEASE_NS)
+
+/* The choices of commit_to. */
+enum { COMMIT_TO_DISK, COMMIT_TO_STORE };
 
 /* A thread that others can ask for a round of its work. Guarded by the bucket's mutex. */
 typedef struct Service {
@@ -29,24 +34,42 @@ typedef struct Service {
     char *failure;
 } Service;
 
+struct BucketCommons {
+    Scope *scope;
+    Stores *stores;
+    CacheRoom *room;
+    uint64_t cache_bytes;
+    const char *branch;
+    /* From the home group, for the sets; 0: not known yet. */
+    _Atomic uint32_t branch_group;
+    _Atomic Timestamp floor_ts; /* where its history begins */
+};
+
 struct Bucket {
     Scope *scope;
     BucketOptions options;
     File *lock;
-    Stores *stores;
+    BucketCommons *commons;
+    Stores *stores;                /* those of the commons */
+    struct Membership *membership; /* NULL outside a cluster */
     BlockCache *cache;
     BucketFiles *files;
     const RemoteFiles *remote;
     Storage *storage;
     uint8_t secret[ROOT_SECRET_BYTES];
     bool commits_to_store, is_new_branch;
-    bool is_taken, is_started;
+    bool is_taken;
+    _Atomic bool is_started;
+    /* What a single server has found of a cluster that had the branch before. */
+    bool has_parts;
+    _Atomic bool has_holds;
     bool was_covered; /* before it was taken, the store had all that the directory has */
     int64_t ship_ns, publish_ns;
     LocalState local; /* the publisher's, while that runs */
 
     _Atomic bool is_stopping;
     _Atomic(char *) lost;       /* why it no longer owns the branch */
+    _Atomic bool is_deposed;    /* a later leader of its own cluster owns it */
     _Atomic int64_t renewed_ns; /* clock_boot_ns */
     _Atomic(CommitGate *) gate;
 
@@ -56,6 +79,7 @@ struct Bucket {
     uint64_t version, stored_version; /* of `head`, and of what the store is known to have */
     _Atomic uint64_t stored_counter;  /* of the last head that is known to be written */
     Timestamp stored_ts;
+    Timestamp published_ts; /* the end of the newest checkpoint that the store is known to have */
     StoreTag tag;
     bool is_writing; /* a thread writes the head, and owns `tag` */
     bool needs_base; /* the log cannot go on before a checkpoint that needs none */
@@ -70,16 +94,36 @@ struct Bucket {
 
 /* open.c: the cache and the files of the directory, as it is. */
 Status bucket_open_files(Ctx *ctx, Bucket *bucket);
-/* With `url` and nothing else. */
+/* With `url` and nothing else. A member's commons take its place. */
 Status bucket_new(Ctx *ctx, const BucketOptions *options, const char *url, Bucket **out);
+/* The same as bucket_open_files, and makes them ready for storage. */
+Status bucket_open_as_it_is(Ctx *ctx, Bucket *bucket);
+Status bucket_check_root(Ctx *ctx, const Bucket *bucket, const Root *root);
+
+/* commons.c: they live as long as `scope`. */
+Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char *url,
+                   BucketCommons **out);
+
+/* bucket.c: starts the threads that upload. */
+Status bucket_start_uploading(Ctx *ctx, Bucket *bucket);
+/* Drops old history from the head in memory. */
+void bucket_expire_locked(Bucket *bucket);
 
 /* build.c: replaces the directory's database by the head's newest checkpoint, or by nothing. */
 Status build_directory(Ctx *ctx, Bucket *bucket);
+/* The result lives in `scope`. */
+Status build_fetch_image(Ctx *ctx, Scope *scope, const Bucket *bucket, ObjectId id, Image *out);
 /* replay.c: applies the head's log to bucket->storage, a replica. */
 Status replay_log(Ctx *ctx, Bucket *bucket);
 
 /* owner.c */
 Status owner_start(Ctx *ctx, Bucket *bucket);
+/* Returns the error of bucket_check_lost, which from now on gives that reason. */
+Status owner_lose(Ctx *ctx, Bucket *bucket, const char *reason);
+/* The same, for a head that is no longer this process's. */
+Status owner_lose_to(Ctx *ctx, Bucket *bucket, const Head *head);
+/* Makes the head this process's, in memory. */
+void owner_claim(const Bucket *bucket, Head *head, uint64_t token);
 /* Returns when the store has the head as it is now. With `renews` it is written in any case. */
 Status owner_sync(Ctx *ctx, Bucket *bucket, bool renews);
 /* Asks for a round and waits for it. Is entered and left with the mutex held. */
@@ -96,5 +140,20 @@ void publisher_run(void *arg);
 Status shipper_flush(Ctx *ctx, Bucket *bucket, bool closes_segment);
 /* True if the newest checkpoint is not the database as it is. */
 bool publisher_has_news(Bucket *bucket);
+
+/* member/open.c: opens the directory of a member, and frees what that took. */
+Status member_open(Ctx *ctx, Bucket *bucket);
+Status member_use_storage(Ctx *ctx, Bucket *bucket);
+void member_close(Bucket *bucket);
+/* member/leader.c: a round of the keeper, before it looks after a head that is taken. */
+Status member_step(Ctx *ctx, Bucket *bucket);
+/* Waits until a leader has taken the head. */
+Status member_await_start(Ctx *ctx, Bucket *bucket);
+bool member_leads(const Bucket *bucket);
+/* member/parts.c: before a head names commits, the root gets the sets that they may have used. */
+Status parts_store_facts(Ctx *ctx, Bucket *bucket);
+/* member/holds.c: lets go of what the newest checkpoint has made needless. The publisher's thread.
+ */
+Status holds_renew(Ctx *ctx, Bucket *bucket);
 
 #endif

@@ -10,8 +10,8 @@
 
 static const char *const folders[] = {"wos", "ros", "log"};
 /* What else describes the database that is replaced. */
-static const char *const others[] = {"export", "tmp",          KEYRING_NAME,
-                                     "erased", "dbaspot.copy", (BUCKET_TABLE_PATH)};
+static const char *const others[] = {
+    "export", "tmp", KEYRING_NAME, "erased", "dbaspot.copy", (BUCKET_TABLE_PATH), MEMBER_MARK_NAME};
 
 typedef struct PieceWrite {
     const ImagePiece *piece;
@@ -31,17 +31,15 @@ static const char *path_in(const Build *self, const char *name)
     return scope_printf(self->scope, "%s/%s", self->bucket->options.dir, name);
 }
 
-static Status fetch_image(Ctx *ctx, Build *self)
+Status build_fetch_image(Ctx *ctx, Scope *scope, const Bucket *bucket, ObjectId id, Image *out)
 {
     Status st = OK;
-    Bucket *bucket = self->bucket;
-    ObjectId id = head_newest(bucket->head)->id;
     Sealer sealer = {.provider = bucket->options.keys};
-    StrBuf *bytes = scope_new(self->scope, StrBuf);
+    StrBuf *bytes = scope_new(scope, StrBuf);
 
-    strbuf_init_in(bytes, self->scope);
+    strbuf_init_in(bytes, scope);
     TRY(stores_get(ctx, bucket->stores, key_of_object(FOLDER_OBJECTS, id, "").text, bytes));
-    TRY(image_decode(ctx, self->scope, &sealer, id, strbuf_str(bytes), &self->image));
+    TRY(image_decode(ctx, scope, &sealer, id, strbuf_str(bytes), out));
 done:
     sealer_free(&sealer);
     return st;
@@ -139,7 +137,7 @@ Status build_directory(Ctx *ctx, Bucket *bucket)
 
     ASSERT(bucket->local.phase == PHASE_BUILDING);
     if (has_database)
-        TRY(fetch_image(ctx, &self));
+        TRY(build_fetch_image(ctx, self.scope, bucket, head_newest(bucket->head)->id, &self.image));
     TRY(local_state_write(ctx, bucket->options.dir, &bucket->local));
     TRY(empty_directory(ctx, &self));
     TRY(bucket_open_files(ctx, bucket));

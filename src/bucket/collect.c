@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The order matters: it reads the root, then the heads, then lists the store, and marks what the
-// heads name. It then writes the root, which fails if a branch was made or dropped meanwhile
-// (OBJ-3). Only then does it delete, and only objects that can never be named again (OBJ-5). The
-// clock decides how long history is, and nothing else. tests/bucket/collection.pml is the model.
-// See collect.h.
+// heads and holds name. It then writes the root, which fails if a branch was made or dropped
+// meanwhile (OBJ-3). Only then does it delete, and only objects that can never be named again
+// (OBJ-5). The clock decides how long history is, and nothing else. tests/bucket/collection.pml is
+// the model. See collect.h.
 #include "bucket/collect.h"
 
 #include "base/map.h"
@@ -39,7 +39,8 @@ typedef struct Collector {
     Collection *out;
     Root root;
     StoreTag tag;
-    StrBuf *heads; /* by branch, encoded */
+    StrBuf *heads; /* encoded: those of the branches, and then those of the parts */
+    U64Map *held_epochs;
     StoreObjects listing;
     StrMap *entries[FOLDER_LOG + 1];
     U64Map *bounds;        /* by group */
@@ -53,11 +54,24 @@ typedef struct Collector {
 
 /* --- reading -------------------------------------------------------------------------------- */
 
+static Status read_part_head(Ctx *ctx, Collector *self, Part *part, StrBuf *out)
+{
+    Head *head = mem_alloc(sizeof *head);
+    StoreTag tag;
+    Status st = head_read_of_part(ctx, self->stores, part, head, &tag);
+
+    if (st == OK)
+        head_encode(out, head);
+    if (st == OK && *tag.text)
+        part->origin = STR("");
+    mem_free(head);
+    return st;
+}
+
 /* A released branch has no owner to drop its old history. */
-static Status read_head(Ctx *ctx, void *arg, uint32_t index)
+static Status read_branch_head(Ctx *ctx, Collector *self, uint32_t index)
 {
     Status st = OK;
-    Collector *self = arg;
     Branch *branch = &self->root.branches.data[index];
     Head *head = mem_alloc(sizeof *head);
     StoreTag tag;
@@ -78,6 +92,17 @@ static Status read_head(Ctx *ctx, void *arg, uint32_t index)
 done:
     mem_free(head);
     return st;
+}
+
+static Status read_head(Ctx *ctx, void *arg, uint32_t index)
+{
+    Collector *self = arg;
+    uint32_t branches_count = self->root.branches.count;
+
+    if (index < branches_count)
+        return read_branch_head(ctx, self, index);
+    return read_part_head(ctx, self, &self->root.parts.data[index - branches_count],
+                          &self->heads[index]);
 }
 
 static Entry *entry_of(Collector *self, Folder folder, ObjectId id)
@@ -196,29 +221,82 @@ done:
     return st;
 }
 
-static Status mark_branch(Ctx *ctx, Collector *self, uint32_t index, Head *head)
+static uint64_t epoch_key(ObjectId id)
+{
+    return (uint64_t)id.group << 32 | id.epoch;
+}
+
+/* OBJ-8. The checkpoints of the present owner name what it has uploaded. */
+static Status mark_holds(Ctx *ctx, Collector *self, const Head *head)
 {
     Status st = OK;
-    const Branch *branch = &self->root.branches.data[index];
-    BranchBytes *bytes = &self->out->branches.data[index];
+
+    for (uint32_t i = 0; i < self->root.holds.count; i++) {
+        const Hold *hold = &self->root.holds.data[i];
+
+        if (hold->group != head->group)
+            continue;
+        if (hold->id.number != HOLD_EPOCH)
+            TRY(mark_with_names(ctx, self, FOLDER_OBJECTS, hold->id, true));
+        else if (hold->id.epoch != head->epoch)
+            u64map_put(self->held_epochs, epoch_key(hold->id), self);
+    }
+    TRY(mark_names(ctx, self));
+done:
+    return st;
+}
+
+static Status mark_group(Ctx *ctx, Collector *self, const Head *head, BranchBytes *bytes,
+                         bool is_live)
+{
+    Status st = OK;
     Bounds *bounds = scope_new(self->scope, Bounds);
 
-    TRY(head_decode(ctx, branch->group, strbuf_str(&self->heads[index]), head));
     bounds->objects = head->settled;
     bounds->segments = (ObjectId){head->group, head->epoch,
                                   head->state == HEAD_OWNED ? head->next_segment : UINT64_MAX};
-    u64map_put(self->bounds, branch->group, bounds);
-    self->branch = index + 1;
-    self->bytes = &bytes->live;
+    u64map_put(self->bounds, head->group, bounds);
+    self->bytes = is_live ? &bytes->live : &bytes->history;
     for (uint32_t i = 0; i < PINS_COUNT; i++) {
         if (head->pins[i].epoch)
             TRY(mark_with_names(ctx, self, FOLDER_OBJECTS, head->pins[i], false));
     }
     if (head->checkpoints_count == 0)
-        return mark_names(ctx, self);
+        return mark_holds(ctx, self, head);
     TRY(mark_history(ctx, self, head, head->checkpoints_count - 1, head->checkpoints_count));
     self->bytes = &bytes->history;
     TRY(mark_history(ctx, self, head, 0, head->checkpoints_count - 1));
+    TRY(mark_holds(ctx, self, head));
+done:
+    return st;
+}
+
+/* A part that ended before the branch's history begins leaves the root, as a dropped branch does.
+ */
+static Status mark_branch(Ctx *ctx, Collector *self, uint32_t index, Head *head)
+{
+    Status st = OK;
+    const Root *root = &self->root;
+    uint32_t group = root->branches.data[index].group;
+    BranchBytes *bytes = &self->out->branches.data[index];
+
+    self->branch = index + 1;
+    TRY(head_decode(ctx, group, strbuf_str(&self->heads[index]), head));
+    TRY(mark_group(ctx, self, head, bytes, true));
+    Timestamp floor_ts = head->checkpoints_count ? head->checkpoints[0].from_ts : 0;
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        Part *part = &root->parts.data[i];
+
+        if (part->branch_group != group)
+            continue;
+        if (part->ended_ts && part->ended_ts <= floor_ts) {
+            part->branch_group = 0;
+            continue;
+        }
+        TRY(head_decode(ctx, part->group, strbuf_str(&self->heads[root->branches.count + i]),
+                        head));
+        TRY(mark_group(ctx, self, head, bytes, !part->ended_ts));
+    }
 done:
     return st;
 }
@@ -231,9 +309,10 @@ static void judge(Collector *self, Folder folder, const StoreObject *object, Obj
     bool is_dropped = !bounds && id.group < self->root.next_group;
     bool is_object = folder <= FOLDER_LOG && id.epoch;
     bool is_marked = is_object && entry_of(self, folder, id)->marks_count > 0;
+    bool is_held = folder == FOLDER_OBJECTS && u64map_get(self->held_epochs, epoch_key(id));
     bool is_settled =
         is_dropped ||
-        (bounds && is_object &&
+        (bounds && is_object && !is_held &&
          object_id_precedes(id, folder == FOLDER_LOG ? bounds->segments : bounds->objects));
     /* A writer that was killed can leave a draft beside an object that is needed. */
     bool is_draft = str_is(str_from(strrchr(object->key, '.')), STORE_DRAFT_SUFFIX);
@@ -253,13 +332,15 @@ static Status survey(Ctx *ctx, Scope *result_scope, Collector *self)
 {
     Status st = OK;
     Head *head = scope_new(self->scope, Head);
-    uint32_t count = self->root.branches.count;
+    uint32_t count = self->root.branches.count, heads_count = count + self->root.parts.count;
 
     *self->out = (Collection){0};
-    self->heads = scope_new_array(self->scope, StrBuf, count + 1);
+    self->heads = scope_new_array(self->scope, StrBuf, heads_count + 1);
     self->bounds = u64map_new(self->scope);
-    for (uint32_t i = 0; i < count; i++) {
+    self->held_epochs = u64map_new(self->scope);
+    for (uint32_t i = 0; i < heads_count; i++)
         strbuf_init_in(&self->heads[i], self->scope);
+    for (uint32_t i = 0; i < count; i++) {
         array_push(
             result_scope, &self->out->branches,
             (BranchBytes){.name = scope_strdup(result_scope, self->root.branches.data[i].name),
@@ -267,7 +348,7 @@ static Status survey(Ctx *ctx, Scope *result_scope, Collector *self)
     }
     for (uint32_t i = 0; i < NAMES_BATCH; i++)
         strbuf_init_in(&self->reads[i].bytes, self->scope);
-    TRY(stores_each(ctx, count, read_head, self));
+    TRY(stores_each(ctx, heads_count, read_head, self));
     TRY(list_store(ctx, self));
     for (uint32_t i = 0; i < count; i++)
         TRY(mark_branch(ctx, self, i, head));

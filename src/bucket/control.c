@@ -4,6 +4,7 @@
 // delayed write cannot take effect after a later one. See control.h.
 #include "bucket/control.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/random.h"
 #include "os/web/http.h"
@@ -56,6 +57,7 @@ Status root_write(Ctx *ctx, Stores *stores, Root *root, StoreTag *tag, bool *is_
 
     *is_written = false;
     TRY(random_entropy(ctx, &root->nonce, sizeof root->nonce));
+    root_prune(root);
     root_encode(&bytes, root);
     if (bytes.len > STORE_SMALL_BYTES_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "the object store has too many branches");
@@ -70,21 +72,17 @@ done:
 static Status make_root(Ctx *ctx, Scope *scope, Root *out)
 {
     Status st = OK;
-    Head *head = scope_new(scope, Head);
-    StrBuf *origin = scope_new(scope, StrBuf);
+    const uint32_t group = 1;
 
-    *out = (Root){.next_group = 1};
+    *out = (Root){.next_group = group + 1};
     TRY(random_entropy(ctx, &out->id, sizeof out->id));
     TRY(random_entropy(ctx, out->secret, sizeof out->secret));
-    head->group = out->next_group++;
-    strbuf_init_in(origin, scope);
-    head_encode(origin, head);
     array_push(scope, &out->branches,
                (Branch){.name = BRANCH_MAIN,
                         .parent = "",
-                        .group = head->group,
+                        .group = group,
                         .created_us = clock_wall_us(),
-                        .origin = strbuf_str(origin)});
+                        .origin = head_make_empty(scope, group)});
 done:
     return st;
 }
@@ -177,6 +175,29 @@ Status head_read_of(Ctx *ctx, Stores *stores, const Branch *branch, Head *out, S
                        branch->name);
 }
 
+Status head_read_of_part(Ctx *ctx, Stores *stores, const Part *part, Head *out, StoreTag *tag)
+{
+    Status st = head_read(ctx, stores, part->group, out, tag);
+
+    if (st != OK || *tag->text)
+        return st;
+    if (part->origin.len)
+        return head_decode(ctx, part->group, part->origin, out);
+    return error_raise(ctx, E_UNDEFINED_FILE, "\"%s/%s\", the head of set %u, is missing",
+                       stores_url(stores), key_of_group(FOLDER_HEADS, part->group).text, part->set);
+}
+
+Str head_make_empty(Scope *scope, uint32_t group)
+{
+    Head *head = scope_new(scope, Head);
+    StrBuf *bytes = scope_new(scope, StrBuf);
+
+    head->group = group;
+    strbuf_init_in(bytes, scope);
+    head_encode(bytes, head);
+    return strbuf_str(bytes);
+}
+
 Status head_write(Ctx *ctx, Stores *stores, Head *head, StoreTag *tag, bool *is_written)
 {
     StrBuf bytes = {0};
@@ -186,5 +207,29 @@ Status head_write(Ctx *ctx, Stores *stores, Head *head, StoreTag *tag, bool *is_
     Status st = stores_put_if(ctx, stores, key_of_group(FOLDER_HEADS, head->group).text,
                               strbuf_str(&bytes), tag, is_written);
     strbuf_free(&bytes);
+    return st;
+}
+
+Status head_fence(Ctx *ctx, Stores *stores, uint32_t group)
+{
+    Status st = OK;
+    Head *head = mem_alloc(sizeof *head);
+    StoreTag tag;
+
+    for (int attempts = 0;;) {
+        bool is_written;
+
+        *head = (Head){.group = group};
+        TRY(head_read(ctx, stores, group, head, &tag));
+        if (head->state == HEAD_DROPPED)
+            break;
+        head->state = HEAD_DROPPED;
+        st = head_write(ctx, stores, head, &tag, &is_written);
+        if (is_written)
+            break;
+        TRY(control_retry(ctx, st, key_of_group(FOLDER_HEADS, group).text, &attempts));
+    }
+done:
+    mem_free(head);
     return st;
 }

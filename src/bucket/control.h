@@ -31,6 +31,11 @@ Status root_require(Ctx *ctx, const Root *root, const char *name, Branch **out);
 Status head_read(Ctx *ctx, Stores *stores, uint32_t group, Head *out, StoreTag *tag);
 /* The same, but a missing head is taken from the branch's origin. */
 Status head_read_of(Ctx *ctx, Stores *stores, const Branch *branch, Head *out, StoreTag *tag);
+Status head_read_of_part(Ctx *ctx, Stores *stores, const Part *part, Head *out, StoreTag *tag);
+/* Marks it as dropped, so that its owner writes no more. What it names stays while it is listed. */
+Status head_fence(Ctx *ctx, Stores *stores, uint32_t group);
+/* The encoded head of a group that has no database yet. */
+Str head_make_empty(Scope *scope, uint32_t group);
 /* One attempt. */
 Status head_write(Ctx *ctx, Stores *stores, Head *head, StoreTag *tag, bool *is_written);
 

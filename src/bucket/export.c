@@ -77,6 +77,9 @@ static Status copy_branch(Ctx *ctx, Scope *scope, Bucket *bucket, const char *na
     TRY(root_read(ctx, scope, bucket->stores, &root, NULL));
     TRY(root_require(ctx, &root, name, &branch));
     TRY(head_read_of(ctx, bucket->stores, branch, bucket->head, &bucket->tag));
+    bucket->has_parts = root_has_parts(&root, branch->group);
+    bucket->commons->branch = name;
+    bucket->commons->branch_group = branch->group;
     TRY(files_make_dir(ctx, files_os(), dir));
     TRY(files_make_dir(ctx, files_os(), scope_printf(scope, "%s/" BUCKET_DIR, dir)));
     bucket->local =
@@ -99,7 +102,7 @@ done:
 }
 
 Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *request,
-                     const char *dir, Timestamp *at_ts)
+                     const char *dir, const ExportFinish *finish, Timestamp *at_ts)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "export");
@@ -118,6 +121,8 @@ Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *re
     TRY(bucket_new(ctx, &options, settings_string(settings, SETTING_OBJECT_STORE).ptr, &bucket));
     TRY(branch_create(ctx, bucket->stores, &pin, at_ts));
     st = copy_branch(ctx, scope, bucket, pin.name);
+    if (st == OK && bucket->has_parts)
+        st = finish->run(ctx, finish->arg, options.dir, bucket->commons);
     if (branch_drop(&cleanup, bucket->stores, pin.name) != OK)
         error_clear(&cleanup); /* it stays in the list of branches, where it can be dropped */
 done:

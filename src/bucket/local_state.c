@@ -34,6 +34,16 @@ Status local_state_read(Ctx *ctx, Scope *scope, const char *dir, LocalState *out
     out->sequence = bytes_take_u64(&reader);
     out->counter = bytes_take_u64(&reader);
     out->commits_to_store = bytes_take_u8(&reader);
+    if (reader.rest.len) {
+        out->is_diverged = bytes_take_u8(&reader);
+        out->cluster_id = bytes_take_u64(&reader);
+        out->set = bytes_take_u32(&reader);
+        out->incarnation = bytes_take_u32(&reader);
+        out->base = object_id_take(&reader);
+        out->base_ts = bytes_take_u64(&reader);
+        out->erased_ts = bytes_take_u64(&reader);
+        out->has_led = bytes_take_u8(&reader);
+    }
     reader.bad |= out->phase == PHASE_NONE || out->phase >= PHASES_COUNT;
     TRY(envelope_close(ctx, path, &reader));
 done:
@@ -56,6 +66,14 @@ Status local_state_write(Ctx *ctx, const char *dir, const LocalState *state)
     bytes_put_u64(&bytes, state->sequence);
     bytes_put_u64(&bytes, state->counter);
     bytes_put_u8(&bytes, state->commits_to_store);
+    bytes_put_u8(&bytes, state->is_diverged);
+    bytes_put_u64(&bytes, state->cluster_id);
+    bytes_put_u32(&bytes, state->set);
+    bytes_put_u32(&bytes, state->incarnation);
+    object_id_put(&bytes, state->base);
+    bytes_put_u64(&bytes, state->base_ts);
+    bytes_put_u64(&bytes, state->erased_ts);
+    bytes_put_u8(&bytes, state->has_led);
     envelope_end(&bytes, start);
     Status st = files_replace(ctx, files_os(), path, strbuf_str(&bytes));
     strbuf_free(&bytes);

@@ -28,6 +28,15 @@ typedef struct LocalState {
     uint64_t sequence; /* no later checkpoint was made from this directory */
     uint64_t counter;  /* the store has had this version of the head */
     bool commits_to_store;
+    /* Its commits may not continue the store's log, so its next checkpoint must be a base. */
+    bool is_diverged;
+
+    /* Of a replica in a cluster; otherwise zeros. */
+    uint64_t cluster_id;
+    uint32_t set, incarnation;
+    ObjectId base; /* the checkpoint that it holds; epoch 0: none */
+    Timestamp base_ts, erased_ts;
+    bool has_led; /* since then, so it holds epochs too */
 } LocalState;
 
 Status local_state_read(Ctx *ctx, Scope *scope, const char *dir, LocalState *out);

@@ -6,6 +6,7 @@
 #include "bucket/bucket_int.h"
 
 #include "base/memory.h"
+#include "bucket/branch.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/path.h"
@@ -14,8 +15,6 @@
 
 #define TAKEOVER_POLL_NS  (SECOND_NS / 2)
 #define WAITING_BYTES_MIN ((uint64_t)32 << 20)
-/* The choices of commit_to. */
-enum { COMMIT_TO_DISK, COMMIT_TO_STORE };
 
 typedef enum Plan { PLAN_CONTINUE, PLAN_UPLOAD, PLAN_BUILD } Plan;
 
@@ -57,7 +56,11 @@ Status bucket_new(Ctx *ctx, const BucketOptions *options, const char *url, Bucke
     condition_init(&bucket->publisher.wakes);
     condition_init(&bucket->keeper.wakes);
     condition_init(&bucket->watch.wakes);
-    return stores_open(ctx, scope, scope_strdup(scope, url), &bucket->stores);
+    bucket->commons = options->member ? options->member->commons : NULL;
+    Status st = bucket->commons ? OK : commons_new(ctx, scope, settings, url, &bucket->commons);
+    if (st == OK)
+        bucket->stores = bucket->commons->stores;
+    return st;
 }
 
 static void close_files(Bucket *bucket)
@@ -72,18 +75,31 @@ static void close_files(Bucket *bucket)
 
 Status bucket_open_files(Ctx *ctx, Bucket *bucket)
 {
-    uint64_t cache_bytes =
-        (uint64_t)settings_int(bucket->options.settings, SETTING_OBJECT_STORE_CACHE_SIZE);
+    uint64_t cache_bytes = bucket->commons->cache_bytes;
     const char *dir = bucket->options.dir;
 
     close_files(bucket);
     bucket->cache = cache_new(&(BlockCacheOptions){
-        bucket->stores, scope_printf(bucket->scope, "%s/" BUCKET_DIR "/cache", dir), cache_bytes,
-        bucket->options.on_miss});
+        bucket->stores, scope_printf(bucket->scope, "%s/" BUCKET_DIR "/cache", dir),
+        bucket->commons->room, bucket->options.on_miss});
     return bucket_files_open(ctx,
                              &(BucketFilesOptions){dir, bucket->stores, bucket->cache,
                                                    MAX(cache_bytes / 2, WAITING_BYTES_MIN)},
                              &bucket->files);
+}
+
+Status bucket_open_as_it_is(Ctx *ctx, Bucket *bucket)
+{
+    Status st = OK;
+
+    if (bucket->local.phase == PHASE_BUILDING)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "data directory \"%s\" has not finished opening its branch", bucket->options.dir);
+    TRY(bucket_open_files(ctx, bucket));
+    TRY(cache_scan(ctx, bucket->cache));
+    bucket->remote = bucket_files_prepare(bucket->files);
+done:
+    return st;
 }
 
 static Status take_lock(Ctx *ctx, Scope *scope, const char *dir, const char *name, File **out)
@@ -123,10 +139,17 @@ done:
 
 /* --- deciding ------------------------------------------------------------------------------- */
 
+/* The directory was taken out of the cluster that owns the head. */
+static bool is_recovered(const LocalState *local, const Head *head)
+{
+    return local->group == head->group && head->cluster_id && head->cluster_id == local->cluster_id;
+}
+
 static bool is_mine(const LocalState *local, const Head *head)
 {
-    return local->group == head->group && head->token &&
-           (head->token == local->token || head->token == local->previous_token);
+    return is_recovered(local, head) ||
+           (local->group == head->group && head->token &&
+            (head->token == local->token || head->token == local->previous_token));
 }
 
 static Status refuse_second_database(Ctx *ctx, const Opening *self)
@@ -167,7 +190,8 @@ static Status choose_plan(Ctx *ctx, const Opening *self, Plan *out)
 {
     const LocalState *local = &self->bucket->local;
     const Head *head = self->bucket->head;
-    bool is_current = is_mine(local, head) && local->sequence >= head->sequence;
+    bool is_current =
+        is_recovered(local, head) || (is_mine(local, head) && local->sequence >= head->sequence);
 
     *out = PLAN_BUILD;
     if (!self->has_data || local->phase == PHASE_BUILDING)
@@ -199,6 +223,15 @@ static Status refuse_owned(Ctx *ctx, const Opening *self, bool is_running)
     return E_OBJECT_IN_USE;
 }
 
+static Status refuse_clustered(Ctx *ctx, const Opening *self)
+{
+    error_raise(ctx, E_OBJECT_IN_USE, "branch \"%s\" belongs to a cluster", self->branch->name);
+    error_hint(ctx,
+               "Give --join to add a node to it, or serve a new branch of it. If its disks are "
+               "lost, give --force, which gives up the commits that it had not uploaded.");
+    return E_OBJECT_IN_USE;
+}
+
 /* The wait is only a courtesy to a live owner, and bounds its stale reads. Commits are safe without
    it, since the owner's next write of the head fails. *has_changed: read the head again. */
 static Status await_turn(Ctx *ctx, const Opening *self, bool *has_changed)
@@ -213,6 +246,8 @@ static Status await_turn(Ctx *ctx, const Opening *self, bool *has_changed)
              self->branch->name);
     if (head->state == HEAD_RELEASED || is_mine(&bucket->local, head) || self->is_forced)
         return OK;
+    if (head->cluster_id)
+        return refuse_clustered(ctx, self);
     if (!head->commits_to_store && head->checkpoints_count && head->origin != ORIGIN_BRANCH)
         return refuse_owned(ctx, self, false);
     for (int64_t end_ns = clock_mono_ns() + TAKEOVER_NS;
@@ -239,6 +274,9 @@ static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
     Bucket *bucket = self->bucket;
     const Head *head = bucket->head;
     LocalState *local = &bucket->local;
+    bool is_diverged =
+        plan == PLAN_CONTINUE &&
+        (local->is_diverged || (is_recovered(local, head) && local->counter != head->counter));
 
     if (plan != PLAN_CONTINUE || local->phase == PHASE_SEALED)
         bucket->was_covered = true;
@@ -250,7 +288,8 @@ static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
                           .previous_token = is_mine(local, head) ? head->token : 0,
                           .sequence = head->sequence,
                           .counter = head->counter,
-                          .commits_to_store = bucket->was_covered || local->commits_to_store};
+                          .commits_to_store = bucket->was_covered || local->commits_to_store,
+                          .is_diverged = is_diverged};
     TRY(random_entropy(ctx, &local->token, sizeof local->token));
     local->token |= 1;
     if (plan == PLAN_BUILD)
@@ -263,22 +302,15 @@ done:
 
 static void claim(Bucket *bucket)
 {
-    const Settings *settings = bucket->options.settings;
     Head *head = bucket->head;
 
     if (head->state == HEAD_OWNED && !head->commits_to_store &&
         bucket->local.phase == PHASE_BUILDING && head->origin == ORIGIN_OWN &&
         head->checkpoints_count)
         head->origin = ORIGIN_FORCE;
+    owner_claim(bucket, head, bucket->local.token);
     head->commits_to_store = bucket->commits_to_store && bucket->local.commits_to_store;
-    head->state = HEAD_OWNED;
-    head->epoch++;
-    head->token = bucket->local.token;
     head->is_behind = !bucket->was_covered;
-    head->lag_ms = (uint32_t)settings_int(settings, SETTING_ARCHIVE_TIMEOUT);
-    head->retention_us = settings_int(settings, SETTING_HISTORY_RETENTION) * 1000;
-    head->address[0] = '\0';
-    head->wake_us = 0;
 }
 
 /* The branch may have been dropped and collected since the root was read. */
@@ -324,6 +356,19 @@ done:
     return st;
 }
 
+Status bucket_check_root(Ctx *ctx, const Bucket *bucket, const Root *root)
+{
+    const LocalState *local = &bucket->local;
+
+    if ((local->phase != PHASE_ACTIVE && local->phase != PHASE_SEALED) ||
+        local->root_id == root->id)
+        return OK;
+    return error_raise(
+        ctx, E_CONFIG_FILE,
+        "data directory \"%s\" belongs to the database in \"%s\", and \"%s\" holds another",
+        bucket->options.dir, local->url, stores_url(bucket->stores));
+}
+
 static Status find_branch(Ctx *ctx, Opening *self)
 {
     Status st = OK;
@@ -339,14 +384,32 @@ static Status find_branch(Ctx *ctx, Opening *self)
         TRY(root_read(ctx, bucket->scope, bucket->stores, &self->root, NULL));
     else
         TRY(root_read_or_create(ctx, bucket->scope, bucket->stores, &self->root));
-    if (has_value && local->root_id != self->root.id)
-        FAIL(ctx, E_CONFIG_FILE,
-             "data directory \"%s\" belongs to the database in \"%s\", and \"%s\" holds another",
-             bucket->options.dir, local->url, stores_url(bucket->stores));
+    TRY(bucket_check_root(ctx, bucket, &self->root));
     if (local->root_id != self->root.id)
         bucket->local.group = 0;
     memcpy(bucket->secret, self->root.secret, sizeof bucket->secret);
     TRY(root_require(ctx, &self->root, name, &self->branch));
+done:
+    return st;
+}
+
+/* The groups of a sharded cluster that has been lost end at different times. A reset cuts them at
+   one, and fences whatever is left of the cluster. */
+static Status cut_lost_cluster(Ctx *ctx, Opening *self)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    const char *name = self->branch->name;
+    Timestamp at_ts;
+
+    if (!self->is_forced || !root_has_parts(&self->root, self->branch->group))
+        return OK;
+    TRY(head_read_of(ctx, bucket->stores, self->branch, bucket->head, &bucket->tag));
+    if (!bucket->head->cluster_id || is_mine(&bucket->local, bucket->head))
+        return OK;
+    TRY(branch_create(ctx, bucket->stores,
+                      &(BranchRequest){.name = name, .parent = name, .resets = true}, &at_ts));
+    TRY(find_branch(ctx, self));
 done:
     return st;
 }
@@ -363,12 +426,18 @@ static Status take_branch(Ctx *ctx, Bucket *bucket)
 
     TRY(files_exists(ctx, files_os(), scope_printf(bucket->scope, "%s/wos", dir), &self.has_data));
     TRY(find_branch(ctx, &self));
+    TRY(cut_lost_cluster(ctx, &self));
     TRY(take_head(ctx, &self));
+    for (uint32_t i = 0; i < self.root.holds.count; i++)
+        bucket->has_holds |= self.root.holds.data[i].group == head->group;
+    bucket->has_parts = root_has_parts(&self.root, head->group);
+    bucket->commons->branch = bucket->local.branch;
+    bucket->commons->branch_group = head->group;
     bucket->stored_ts = head->through_ts;
     bucket->stored_counter = head->counter;
     bucket->is_new_branch = head->origin == ORIGIN_BRANCH;
     bucket->needs_base = bucket->is_new_branch || head->checkpoints_count == 0 ||
-                         bucket->local.phase == PHASE_UPLOADING ||
+                         bucket->local.phase == PHASE_UPLOADING || bucket->local.is_diverged ||
                          head->spans_count == HEAD_SPANS_MAX;
     bucket->erased_ts = head->checkpoints_count ? head_newest(head)->erased_ts : 0;
     cache_set_epoch(bucket->cache, head->group, head->epoch);
@@ -385,20 +454,6 @@ done:
     return st;
 }
 
-static Status read_as_it_is(Ctx *ctx, Bucket *bucket)
-{
-    Status st = OK;
-
-    if (bucket->local.phase == PHASE_BUILDING)
-        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
-             "data directory \"%s\" has not finished opening its branch", bucket->options.dir);
-    TRY(bucket_open_files(ctx, bucket));
-    TRY(cache_scan(ctx, bucket->cache));
-    bucket->remote = bucket_files_prepare(bucket->files);
-done:
-    return st;
-}
-
 bool bucket_is_configured(const Settings *settings)
 {
     return settings_string(settings, SETTING_OBJECT_STORE).len ||
@@ -406,6 +461,35 @@ bool bucket_is_configured(const Settings *settings)
            settings_int(settings, SETTING_COMMIT_TO) != COMMIT_TO_DISK ||
            settings_int(settings, SETTING_SUSPEND_AFTER) ||
            settings_bool(settings, SETTING_BEHIND_GATEWAY);
+}
+
+Status bucket_clear_settings(Ctx *ctx, Settings *settings)
+{
+    static const struct {
+        SettingId id;
+        const char *value;
+    } defaults[] = {{SETTING_OBJECT_STORE, ""},
+                    {SETTING_BRANCH, ""},
+                    {SETTING_COMMIT_TO, "disk"},
+                    {SETTING_SUSPEND_AFTER, "0"},
+                    {SETTING_BEHIND_GATEWAY, "off"}};
+    Status st = OK;
+
+    for (size_t i = 0; st == OK && i < ARRAY_COUNT(defaults); i++)
+        st = settings_set(ctx, settings, defaults[i].id, str_from(defaults[i].value));
+    return st;
+}
+
+static Status check_location(Ctx *ctx, const BucketOptions *options, Str url)
+{
+    if (url.len && !strstr(url.ptr, "://") &&
+        (path_is_within(url.ptr, options->dir) || path_is_within(options->dir, url.ptr)))
+        return error_raise(ctx, E_CONFIG_FILE,
+                           "the object store and the data directory must not contain each other");
+    if (url.len && str_equal(url, settings_string(options->settings, SETTING_ARCHIVE)))
+        return error_raise(ctx, E_CONFIG_FILE,
+                           "the object store and the log archive need different locations");
+    return OK;
 }
 
 Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
@@ -420,7 +504,8 @@ Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
     TRY(local_state_read(ctx, scope, options->dir, &state));
     if (!local_state_is_attached(&state) && options->read_only)
         goto done;
-    if (!local_state_is_attached(&state) && url.len == 0) {
+    if (!local_state_is_attached(&state) && url.len == 0 &&
+        !(options->member && options->member->commons)) {
         if (bucket_is_configured(options->settings))
             FAIL(ctx, E_CONFIG_FILE,
                  "branch, commit_to, suspend_after and behind_gateway need object_store");
@@ -428,14 +513,16 @@ Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
     }
     TRY(bucket_new(ctx, options, url.len ? url.ptr : state.url, out));
     TRY(lock_directory(ctx, *out, &storage_lock));
-    if (url.len && !strstr(url.ptr, "://") &&
-        (path_is_within(url.ptr, options->dir) || path_is_within(options->dir, url.ptr)))
-        FAIL(ctx, E_CONFIG_FILE,
-             "the object store and the data directory must not contain each other");
-    if (url.len && str_equal(url, settings_string(options->settings, SETTING_ARCHIVE)))
-        FAIL(ctx, E_CONFIG_FILE, "the object store and the log archive need different locations");
+    TRY(check_location(ctx, options, url));
     TRY(local_state_read(ctx, (*out)->scope, options->dir, &(*out)->local));
-    TRY(options->read_only ? read_as_it_is(ctx, *out) : take_branch(ctx, *out));
+    if (options->member)
+        TRY(member_open(ctx, *out));
+    else if (options->read_only || state.set) /* only a set's leader takes its head */
+        TRY(bucket_open_as_it_is(ctx, *out));
+    else if (options->is_standby)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "a standby cannot keep its data in an object store");
+    else
+        TRY(take_branch(ctx, *out));
 done:
     file_close(storage_lock);
     scope_close(scope);
@@ -447,6 +534,7 @@ void bucket_close(Bucket *bucket)
     if (!bucket)
         return;
     bucket_stop(bucket);
+    member_close(bucket);
     close_files(bucket);
     gate_free(bucket->gate);
     file_close(bucket->lock);

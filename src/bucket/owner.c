@@ -9,12 +9,14 @@
 #include "os/clock.h"
 #include "os/file_wait.h"
 
-#define RENEW_NS (3 * SECOND_NS / 2)
+#define RENEW_NS        (3 * SECOND_NS / 2)
 /* Without a lease, the owner only looks now and then whether it has been replaced. */
-#define LOOK_NS  (2 * SECOND_NS)
-#define WATCH_NS (SECOND_NS / 10)
+#define LOOK_NS         (2 * SECOND_NS)
+#define WATCH_NS        (SECOND_NS / 10)
 /* Releasing is given up when the store has answered nothing for so long. */
-#define STALL_NS (15 * SECOND_NS)
+#define STALL_NS        (15 * SECOND_NS)
+/* What a leader that stops has not uploaded is left to the next one. */
+#define MEMBER_STALL_NS (3 * SECOND_NS)
 
 /* --- services ------------------------------------------------------------------------------- */
 
@@ -70,7 +72,9 @@ Status bucket_check_lost(Ctx *ctx, Bucket *bucket)
 {
     const char *reason = bucket->lost;
 
-    return reason ? error_raise(ctx, E_ADMIN_SHUTDOWN, "%s", reason) : OK;
+    if (!reason)
+        return OK;
+    return error_raise(ctx, bucket->is_deposed ? E_LEADER_CHANGED : E_ADMIN_SHUTDOWN, "%s", reason);
 }
 
 static bool has_lease(const Bucket *bucket)
@@ -80,7 +84,7 @@ static bool has_lease(const Bucket *bucket)
 
 Status bucket_check_ownership(Ctx *ctx, Bucket *bucket)
 {
-    if (LIKELY(has_lease(bucket)))
+    if (LIKELY(has_lease(bucket)) || bucket->is_deposed)
         return OK;
     if (bucket->lost)
         return bucket_check_lost(ctx, bucket);
@@ -92,7 +96,7 @@ Status bucket_check_ownership(Ctx *ctx, Bucket *bucket)
     return E_IO;
 }
 
-static Status lose(Ctx *ctx, Bucket *bucket, const char *reason)
+Status owner_lose(Ctx *ctx, Bucket *bucket, const char *reason)
 {
     char *expected = NULL, *text = mem_printf("branch \"%s\" %s", bucket_branch(bucket), reason);
 
@@ -101,6 +105,30 @@ static Status lose(Ctx *ctx, Bucket *bucket, const char *reason)
     if (bucket->gate)
         gate_set_shut(bucket->gate, true);
     return bucket_check_lost(ctx, bucket);
+}
+
+Status owner_lose_to(Ctx *ctx, Bucket *bucket, const Head *head)
+{
+    if (head->state == HEAD_DROPPED)
+        return owner_lose(ctx, bucket, "has been dropped or reset");
+    if (!bucket->membership || head->cluster_id != bucket->options.member->cluster_id)
+        return owner_lose(ctx, bucket, "has been taken by another server");
+    bucket->is_deposed = true;
+    return owner_lose(ctx, bucket, "has a new leader");
+}
+
+void owner_claim(const Bucket *bucket, Head *head, uint64_t token)
+{
+    const Settings *settings = bucket->options.settings;
+
+    head->state = HEAD_OWNED;
+    head->epoch++;
+    head->token = token;
+    head->cluster_id = head->term = 0;
+    head->lag_ms = (uint32_t)settings_int(settings, SETTING_ARCHIVE_TIMEOUT);
+    head->retention_us = settings_int(settings, SETTING_HISTORY_RETENTION) * 1000;
+    head->address[0] = '\0';
+    head->wake_us = 0;
 }
 
 /* Sets *tag if the head is still this owner's. */
@@ -116,16 +144,16 @@ static Status check_head(Ctx *ctx, Bucket *bucket, StoreTag *tag)
     TRY(head_read(ctx, bucket->stores, group, head, &found));
     if (!*found.text) {
         TRY(root_read(ctx, scope, bucket->stores, &root, NULL));
-        if (root_find_group(&root, group))
+        if (root_has_group(&root, group))
             FAIL(ctx, E_IO, "the head of branch \"%s\" is missing from the object store",
                  bucket_branch(bucket));
     }
-    if (!*found.text || head->state == HEAD_DROPPED)
-        st = lose(ctx, bucket, "has been dropped or reset");
-    else if (head->token != bucket->local.token)
-        st = lose(ctx, bucket, "has been taken by another server");
+    if (!*found.text)
+        head->state = HEAD_DROPPED;
+    if (head->state == HEAD_DROPPED || head->token != bucket->local.token)
+        st = owner_lose_to(ctx, bucket, head);
     else if (head->state == HEAD_RELEASED) /* a collector may have changed it since */
-        st = lose(ctx, bucket, "has been released");
+        st = owner_lose(ctx, bucket, "has been released");
     else
         *tag = found;
 done:
@@ -162,6 +190,7 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
     mutex_lock(&bucket->mutex);
     bucket->stored_version = version;
     bucket->stored_ts = copy->through_ts;
+    bucket->published_ts = copy->checkpoints_count ? head_newest(copy)->end_ts : 0;
     mutex_unlock(&bucket->mutex);
     if (bucket->gate) {
         gate_confirm(bucket->gate, copy->through_ts);
@@ -206,7 +235,8 @@ static Status probe(Ctx *ctx, Bucket *bucket)
     if (st != E_FEATURE_NOT_SUPPORTED)
         return st;
     error_clear(ctx);
-    return lose(ctx, bucket, "cannot be owned, since the object store ignores conditional writes");
+    return owner_lose(ctx, bucket,
+                      "cannot be owned, since the object store ignores conditional writes");
 }
 
 static Status keep(Ctx *ctx, Bucket *bucket, bool *is_probed)
@@ -236,11 +266,12 @@ static void run_keeper(void *arg)
 {
     Bucket *bucket = arg;
     Ctx ctx = {.cancel = &bucket->is_stopping};
-    bool is_probed = false;
+    bool is_probed = bucket_is_part(bucket); /* its home group's leader does that */
     uint64_t ticket = 0;
 
     do {
-        (void)keep(&ctx, bucket, &is_probed);
+        if ((!bucket->membership || member_step(&ctx, bucket) == OK) && bucket->is_taken)
+            (void)keep(&ctx, bucket, &is_probed);
         service_report(bucket, &bucket->keeper, ticket, &ctx);
     } while (service_rest(bucket, &bucket->keeper, clock_mono_ns() + RENEW_NS / 4, &ticket));
 }
@@ -252,17 +283,19 @@ static void run_watch(void *arg)
     uint64_t ticket, requests = 0;
     int64_t progress_ns = clock_mono_ns();
 
-    while (service_rest(bucket, &bucket->watch, clock_mono_ns() + WATCH_NS, &ticket)) {
+    while (service_rest(bucket, &bucket->watch,
+                        clock_mono_ns() + (bucket->membership ? SECOND_NS : WATCH_NS), &ticket)) {
         uint64_t before = requests;
 
         if (bucket->gate)
             gate_set_shut(bucket->gate, !has_lease(bucket));
         requests = stores_counts(bucket->stores)->requests;
         mutex_lock(&bucket->mutex);
-        if (!bucket->is_releasing || requests != before)
+        /* A member's requests are counted with those of its process. */
+        if (!bucket->is_releasing || (requests != before && !bucket->membership))
             progress_ns = clock_mono_ns();
         mutex_unlock(&bucket->mutex);
-        if (clock_mono_ns() - progress_ns > STALL_NS)
+        if (clock_mono_ns() - progress_ns > (bucket->membership ? MEMBER_STALL_NS : STALL_NS))
             bucket->is_stopping = true;
     }
 }

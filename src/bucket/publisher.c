@@ -153,7 +153,7 @@ static void add_to_head(Publication *self)
     head->settled = self->settled;
     if (self->forgets)
         head_drop_oldest(head, head->checkpoints_count - 1);
-    (void)head_expire(head, clock_wall_us());
+    bucket_expire_locked(bucket);
     bucket->log_bytes -= self->log_bytes;
     bucket->changes_count = self->changes_count;
     bucket->version++;
@@ -186,6 +186,8 @@ static Status publish(Ctx *ctx, Publication *self)
     TRY(stores_each(ctx, 2, put_part, self));
     if (!self->is_base)
         TRY(shipper_flush(ctx, bucket, false)); /* OBJ-2 */
+    else
+        TRY(parts_store_facts(ctx, bucket));
     add_to_head(self);
     TRY(owner_sync(ctx, bucket, false));
     if (bucket->local.phase != PHASE_UPLOADING && uploads_drop_copies(ctx, bucket->files) != OK)
@@ -224,8 +226,12 @@ static Status run_round(Ctx *ctx, Bucket *bucket, uint64_t ticket, int64_t *clea
          (self.is_base || bucket->publisher.failure || bucket->log_bytes >= LOG_BYTES_MAX ||
           clock_mono_ns() - *clean_ns >= bucket->publish_ns));
     mutex_unlock(&bucket->mutex);
-    if (!is_due)
-        return OK;
+    if (!is_due) {
+        Status renewed = holds_renew(ctx, bucket);
+
+        error_clear(ctx); /* the keeper reports a store that fails */
+        return renewed;
+    }
     *clean_ns = clock_mono_ns();
     self.scope = scope_open(NULL, "publication");
     StrBuf *buffers[] = {&self.plain, &self.packed, &self.encoded, &self.names};
@@ -233,6 +239,8 @@ static Status run_round(Ctx *ctx, Bucket *bucket, uint64_t ticket, int64_t *clea
         strbuf_init_in(buffers[i], self.scope);
     Status st = publish(ctx, &self);
     scope_close(self.scope);
+    if (st == OK)
+        st = holds_renew(ctx, bucket);
     service_report(bucket, &bucket->publisher, ticket, ctx);
     return st;
 }

@@ -9,6 +9,7 @@
 #include "bucket/format/block.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "storage/export/checkpoint.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
@@ -217,8 +218,10 @@ static Status run_round(Ctx *ctx, Shipper *self, uint64_t ticket)
     if (!self->cursor)
         find_position(self, through_ts);
     if (is_asked)
-        TRY(storage_wait_synced(ctx, storage, storage_installed_ts(storage)));
-    TRY(ship_through(ctx, self, storage_synced_ts(storage)));
+        TRY(checkpoint_sync_log(ctx, storage));
+    Timestamp end_ts = storage_synced_ts(storage);
+    TRY(parts_store_facts(ctx, bucket));
+    TRY(ship_through(ctx, self, end_ts));
     TRY(store_blocks(ctx, self, closes_segment, false));
 done:
     return st;

@@ -5,6 +5,7 @@
 // batched. See cluster.h.
 #include "base/hash.h"
 #include "base/memory.h"
+#include "bucket/member/member.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
 
@@ -248,6 +249,8 @@ Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
 {
     *out = cluster_new(settings, host);
     Status st = node_commons_open(ctx, settings, &(*out)->commons);
+    if (st == OK)
+        st = bucket_commons_open(ctx, settings, (*out)->disk.dir, &(*out)->commons.bucket);
     return st == OK ? start(ctx, *out, address) : st;
 }
 
@@ -287,8 +290,10 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
     if (cluster->home)
         sets_leave(cluster);
     engine_free(cluster->engine);
-    if (!cluster->home)
+    if (!cluster->home) {
         node_commons_close(&cluster->commons);
+        bucket_commons_close(cluster->commons.bucket);
+    }
     consensus_free(cluster->consensus);
     gossip_free(cluster->gossip);
     raftlog_cursor_close(&cluster->cursor);
@@ -351,6 +356,11 @@ bool cluster_is_live(Cluster *cluster, NodeId id)
     bool is_live = member && shared->health[member - shared->members.members] >= HEALTH_BEHIND;
     mutex_unlock(&shared->mutex);
     return is_live;
+}
+
+BucketCommons *cluster_store(const Cluster *cluster)
+{
+    return cluster->commons.bucket;
 }
 
 void cluster_members(Cluster *cluster, MemberTable *out, Health health[MEMBERS_MAX])

@@ -15,7 +15,7 @@ typedef struct Cluster Cluster;
 /* With less free space, a node opens no Raft group. */
 #define CLUSTER_DISK_BYTES_MIN (16u << 20)
 
-/* Called on the cluster's threads. Only attach and detach may block. */
+/* Called on the cluster's threads. Only attach and detach may block, unless stated otherwise. */
 typedef struct ClusterHost {
     void *arg;
     void (*log)(void *arg, const char *message);
@@ -29,6 +29,13 @@ typedef struct ClusterHost {
     void (*barrier_passed)(void *arg);
     /* Transactions that a planned transfer of leadership should wait for. */
     uint32_t (*count_transactions)(void *arg);
+    /* Before a follower is reopened by choice: whether new work should wait or go elsewhere.
+       Returns how much work is under way that the reopening would fail. */
+    uint32_t (*drain)(void *arg, bool drains);
+    /* False: the group stays out of the node's object store, at least for now. NULL: true. */
+    bool (*may_use_store)(void *arg);
+    /* The database of a single server is about to found the group. May be NULL, and may block. */
+    Status (*found)(void *arg, Ctx *ctx, Node *node);
     /* Another node relays its clients' sessions; the socket passes to the host. */
     void (*accept_session)(void *arg, LinkSocket socket, NodeId from);
     /* The same for a Channel. */
@@ -98,6 +105,8 @@ typedef struct ClusterView {
 
 ClusterView cluster_view(const Cluster *cluster);
 bool cluster_is_live(Cluster *cluster, NodeId id);
+/* NULL if the node has no object store. */
+struct BucketCommons *cluster_store(const Cluster *cluster);
 /* The active one (protocol.h), which only rises; 0 before this node has joined. */
 uint32_t cluster_protocol(const Cluster *cluster);
 /* All live members run this program. */

@@ -99,6 +99,7 @@ typedef struct Leadership {
     int64_t stagger_ns;       /* its place in the order of early candidates */
     int64_t retire_ns;        /* a node that stops waits no longer for a successor */
     uint32_t cut_ticks;       /* for how long another voter has reached more members */
+    uint32_t stalled_ticks;   /* for how long it has been elected, and its engine has not led */
     uint64_t past_commits[2]; /* commit indexes an election timeout apart, the older first */
     StrBuf deferred_vote;     /* a request that waits for the lease promise to end */
 } Leadership;

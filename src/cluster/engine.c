@@ -5,8 +5,10 @@
 // the node discards them.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
+#include "cluster/rebase.h"
 #include "exec/pool.h"
 #include "os/clock.h"
+#include "os/file_wait.h"
 #include "retention/retention.h"
 #include "session/node_state.h"
 #include "storage/export/retention.h"
@@ -21,6 +23,7 @@
 #define UPKEEP_NS             (500 * MS_NS)
 /* Flushes are repeated, and the log has their commits meanwhile. */
 #define FLUSH_PATIENCE_NS     (10000 * MS_NS)
+#define STORE_RETRY_NS        (1000 * MS_NS)
 
 struct Engine {
     Timestamp erasing_ts; /* the last request to erase that the log was told of; the thread's */
@@ -28,7 +31,9 @@ struct Engine {
     Cluster *cluster;
     Thread thread;
     RaftLogCursor cursor;
-    Outbox *spent; /* the node's outbox, to be freed after it */
+    Outbox *spent;    /* the node's outbox, to be freed after it */
+    Rebase rebase;    /* the thread's */
+    bool is_rebasing; /* likewise: that is what the next reopening is for */
     /* Changed under the mutex, read anywhere. */
     _Atomic ClusterRole role;
     _Atomic(Outbox *) outbox;
@@ -185,6 +190,9 @@ static Status install_snapshot(Ctx *ctx, const char *dir)
     if (!exists)
         goto done;
     TRY(files_remove_tree(ctx, files, scope_printf(scope, RETENTION_DIR, dir)));
+    TRY(files_exists(ctx, files, scope_printf(scope, "%s/wos", from), &exists));
+    if (exists)
+        TRY(member_detach_directory(ctx, dir));
     TRY(files_list(ctx, scope, files, from, &names, &count));
     for (uint32_t i = 0; i < count; i++) {
         const char *source = scope_printf(scope, "%s/%s", from, names[i]);
@@ -205,16 +213,23 @@ done:
 }
 
 Status engine_open_node(Ctx *ctx, const Settings *settings, const char *dir, RaftLog *log,
-                        NodeCommons commons, Node **out)
+                        NodeCommons commons, BucketMember member, Node **out)
 {
     Status st = OK;
-    NodeOptions options = {
-        .dir = dir, .settings = settings, .replica = true, .clustered = true, .commons = commons};
+    NodeOptions options = {.dir = dir,
+                           .settings = settings,
+                           .replica = true,
+                           .clustered = true,
+                           .commons = commons,
+                           .member = &member};
 
     *out = NULL;
     TRY(install_snapshot(ctx, dir));
     if (raftlog_base(log).index == 0)
         goto done;
+    member.commons = commons.bucket;
+    member.incarnation = cluster_incarnation(raftlog_base(log).term);
+    member.log_ts = raftlog_base(log).commit_ts;
     TRY(node_open(ctx, &options, out));
     if (storage_installed_ts(node_storage(*out)) < raftlog_base(log).commit_ts)
         FAIL(ctx, E_DATA_CORRUPTED, "the database in \"%s\" is older than its Raft log", dir);
@@ -261,29 +276,93 @@ static void close_node_locked(Engine *engine, bool flushes)
     mutex_lock(&engine->mutex);
 }
 
-static Status reopen_locked(Ctx *ctx, Engine *engine)
+static Status apply_entries(Ctx *ctx, Engine *engine, Node *node, uint64_t *index, uint64_t last)
+{
+    Status st = OK;
+    RaftEntry entry;
+
+    for (; *index < last; ++*index) {
+        TRY(raftlog_read(ctx, engine->cluster->log, &engine->cursor, *index + 1, &entry));
+        TRY(engine_apply_entry(ctx, node, &entry));
+    }
+done:
+    return st;
+}
+
+static BucketMember describe_member(const Engine *engine)
 {
     Cluster *cluster = engine->cluster;
+
+    mutex_lock(&cluster->shared.mutex);
+    BucketMember member = {.opening = engine->is_rebasing ? MEMBER_REBASED : MEMBER_AS_IT_IS,
+                           .cluster_id = cluster->shared.members.cluster_id,
+                           .id = cluster->id,
+                           .set = cluster->opening.set};
+    mutex_unlock(&cluster->shared.mutex);
+    return member;
+}
+
+/* A rebase takes the database back in time, so it catches up before anybody reads it: barriers have
+   passed for what it had applied. *index is what it has applied in the end. */
+static Status open_node(Ctx *ctx, Engine *engine, uint64_t commit_index, Node **out,
+                        uint64_t *index)
+{
+    Status st = OK;
+    Cluster *cluster = engine->cluster;
+
+    ctx->cancel = cluster->commons.bucket ? &cluster->retiring : NULL;
+    st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log, cluster->commons,
+                          describe_member(engine), out);
+    ctx->cancel = NULL;
+    if (st != OK || !*out)
+        return st;
+    Storage *storage = node_storage(*out);
+    if (cluster->home)
+        storage_sync_every(storage, SET_SYNC_NS);
+    *index = raftlog_restart_point(cluster->log, storage_installed_ts(storage), commit_index).index;
+    if (engine->is_rebasing)
+        TRY(apply_entries(ctx, engine, *out, index, engine->applied_index));
+    if (engine->is_rebasing && member_is_rebased((*out)->bucket))
+        cluster_log(cluster, "rebased on the newest checkpoint in the object store");
+    rebase_note_open(&engine->rebase, *out);
+    TRY(cluster->host.attach(cluster->host.arg, ctx, *out));
+    TRY(node_start_jobs(ctx, *out));
+done:
+    return st;
+}
+
+/* A directory that has to be built waits for its object store. */
+static bool may_retry(Ctx *ctx, Engine *engine, Status st)
+{
+    Cluster *cluster = engine->cluster;
+
+    if (!cluster->commons.bucket || (st != E_IO && st != E_OBJECT_IN_USE && !cluster->retiring))
+        return false;
+    if (!cluster->retiring)
+        cluster_complain(cluster, "cannot open the database yet: %s", ctx->error.message);
+    error_clear(ctx);
+    if (!engine->stopping)
+        condition_wait_until(&engine->changed, &engine->mutex, clock_mono_ns() + STORE_RETRY_NS);
+    return true;
+}
+
+static Status reopen_locked(Ctx *ctx, Engine *engine)
+{
+    uint64_t index = 0;
     Node *node;
 
     close_node_locked(engine, false);
+    uint64_t commit_index = engine->commit_index;
     mutex_unlock(&engine->mutex);
-    Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log,
-                                 cluster->commons, &node);
-    if (st == OK && node && cluster->home)
-        storage_sync_every(node_storage(node), SET_SYNC_NS);
-    if (st == OK && node)
-        st = cluster->host.attach(cluster->host.arg, ctx, node);
-    if (st == OK && node)
-        st = node_start_jobs(ctx, node);
+    Status st = open_node(ctx, engine, commit_index, &node, &index);
     mutex_lock(&engine->mutex);
     engine->node = node;
+    if (st != OK && !node && may_retry(ctx, engine, st))
+        return OK;
+    engine->is_rebasing = false;
     if (st != OK || --engine->reopenings > 0 || !node)
         return st;
-    engine->applied_index =
-        raftlog_restart_point(cluster->log, storage_installed_ts(node_storage(node)),
-                              engine->commit_index)
-            .index;
+    engine->applied_index = index;
     engine->role = CLUSTER_FOLLOWING;
     pass_barrier_locked(engine);
     notify_host(engine);
@@ -292,19 +371,13 @@ static Status reopen_locked(Ctx *ctx, Engine *engine)
 
 static Status apply_locked(Ctx *ctx, Engine *engine)
 {
-    Status st = OK;
     RaftLog *log = engine->cluster->log;
     uint64_t index = engine->applied_index;
     uint64_t last = MIN(engine->commit_index, index + BATCH_ENTRIES_MAX);
-    RaftEntry entry;
 
     engine->is_resting = true;
     mutex_unlock(&engine->mutex);
-    for (; index < last; index++) {
-        TRY(raftlog_read(ctx, log, &engine->cursor, index + 1, &entry));
-        TRY(engine_apply_entry(ctx, engine->node, &entry));
-    }
-done:
+    Status st = apply_entries(ctx, engine, engine->node, &index, last);
     mutex_lock(&engine->mutex);
     engine->applied_index = index;
     pass_barrier_locked(engine);
@@ -337,7 +410,9 @@ static Status lead_locked(Ctx *ctx, Engine *engine)
 
     engine->role = CLUSTER_CHANGING;
     engine->outbox = engine->spent = outbox_new(&consumer);
+    uint64_t term = raftlog_point(engine->cluster->log, engine->commit_index).term;
     mutex_unlock(&engine->mutex);
+    rebase_note_lead(&engine->rebase, engine->node, term);
     Status st = node_lead(ctx, engine->node, engine->spent);
     if (st == OK)
         st = engine->cluster->host.lead(engine->cluster->host.arg, ctx);
@@ -380,16 +455,30 @@ static Status check_flushes(Ctx *ctx, Engine *engine)
 
 static Status upkeep_locked(Ctx *ctx, Engine *engine)
 {
-    if (engine->node)
-        engine->synced_ts = storage_synced_ts(node_storage(engine->node));
     mutex_unlock(&engine->mutex);
+    if (engine->node)
+        engine->synced_ts =
+            MIN(storage_synced_ts(node_storage(engine->node)), rebase_log_needed_ts(engine->node));
     Status st = raftlog_trim(ctx, engine->cluster->log);
+    if (st == OK && engine->node)
+        st = rebase_upkeep(ctx, &engine->rebase, engine->node);
     if (st == OK && engine->node)
         st = erase_log(ctx, engine, node_retention(engine->node));
     if (st == OK)
         st = check_flushes(ctx, engine);
     mutex_lock(&engine->mutex);
     return st;
+}
+
+static void rebase_locked(Engine *engine)
+{
+    mutex_unlock(&engine->mutex);
+    bool is_due = rebase_step(&engine->rebase, engine->node, engine->applied_index);
+    mutex_lock(&engine->mutex);
+    if (is_due && !engine->reopenings) {
+        engine->is_rebasing = true;
+        ask_to_reopen_locked(engine);
+    }
 }
 
 static Status run_locked(Ctx *ctx, Engine *engine)
@@ -405,6 +494,8 @@ static Status run_locked(Ctx *ctx, Engine *engine)
         } else if (now_ns >= upkeep_ns) {
             st = upkeep_locked(ctx, engine);
             upkeep_ns = clock_mono_ns() + UPKEEP_NS;
+        } else if (follows && now_ns >= engine->rebase.step_ns && !engine->should_lead) {
+            rebase_locked(engine);
         } else if (follows && engine->applied_index < engine->commit_index) {
             st = apply_locked(ctx, engine);
         } else if (engine->stopping) {
@@ -413,9 +504,10 @@ static Status run_locked(Ctx *ctx, Engine *engine)
             st = lead_locked(ctx, engine);
         } else {
             int64_t rest_ns = engine->cluster->home ? SET_BATCH_INTERVAL_NS : BATCH_INTERVAL_NS;
+            int64_t until_ns = engine->is_resting ? now_ns + rest_ns : upkeep_ns;
 
             condition_wait_until(&engine->changed, &engine->mutex,
-                                 engine->is_resting ? now_ns + rest_ns : upkeep_ns);
+                                 follows ? MIN(until_ns, engine->rebase.step_ns) : until_ns);
             engine->is_resting = false;
         }
     }
@@ -428,10 +520,13 @@ static void engine_main(void *arg)
     Ctx ctx;
 
     ctx_init(&ctx);
+    file_wait = (FileWait){.cancel = &engine->cluster->stopping, .is_patient = true};
     mutex_lock(&engine->mutex);
     Status st = run_locked(&ctx, engine);
     ask_to_reopen_locked(engine);
-    if (st != OK)
+    if (st == E_QUERY_CANCELED) /* it has stopped while it waited for the object store */
+        error_clear(&ctx);
+    else if (st != OK)
         cluster_fail(engine->cluster, &ctx);
     while (!engine->stopping)
         condition_wait(&engine->changed, &engine->mutex);
@@ -446,6 +541,7 @@ Engine *engine_new(Cluster *cluster, uint64_t commit_index)
     engine->cluster = cluster;
     engine->commit_index = commit_index;
     engine->reopenings = 1;
+    engine->rebase.cluster = cluster;
     mutex_init(&engine->mutex);
     condition_init(&engine->changed);
     return engine;

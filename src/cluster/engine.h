@@ -6,6 +6,7 @@
 #ifndef DBASPOT_CLUSTER_ENGINE_H
 #define DBASPOT_CLUSTER_ENGINE_H
 
+#include "bucket/member/member.h"
 #include "cluster/cluster.h"
 #include "cluster/log/raft_log.h"
 
@@ -35,6 +36,7 @@ void engine_install(Engine *engine, uint64_t index);
 ClusterRole engine_role(const Engine *engine);
 uint64_t engine_applied_index(const Engine *engine);
 uint64_t engine_passed_ticket(const Engine *engine);
+/* The log is not needed for the commits up to here. */
 Timestamp engine_synced_ts(const Engine *engine);
 /* It is replacing its Node, or waits to: borrowers must return it. */
 bool engine_is_reopening(const Engine *engine);
@@ -42,9 +44,10 @@ bool engine_is_reopening(const Engine *engine);
 Node *engine_borrow(Engine *engine);
 void engine_return(Engine *engine);
 
-/* Opens a member's database as a replica, after installing a snapshot that waits. */
+/* Opens a member's database as a replica, after installing a snapshot that waits. It completes
+   `member` from the log and the commons. */
 Status engine_open_node(Ctx *ctx, const Settings *settings, const char *dir, RaftLog *log,
-                        NodeCommons commons, Node **out);
+                        NodeCommons commons, BucketMember member, Node **out);
 Status engine_apply_entry(Ctx *ctx, Node *node, const RaftEntry *entry);
 
 #endif

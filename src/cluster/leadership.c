@@ -7,13 +7,14 @@
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
 
-#define DRAIN_NS         (2000 * MS_NS)
-#define POLL_NS          (2 * MS_NS)
-#define CAMPAIGNS_MAX    3u
+#define DRAIN_NS          (2000 * MS_NS)
+#define POLL_NS           (2 * MS_NS)
+#define CAMPAIGNS_MAX     3u
 /* Raft itself waits for a random time of ELECTION_TICKS to twice that. */
-#define SILENT_TICKS_MAX 8u
+#define SILENT_TICKS_MAX  8u
 /* The others' reports need this long to show that a silent node is silent for them too. */
-#define CUT_TICKS_MAX    ELECTION_TICKS
+#define CUT_TICKS_MAX     ELECTION_TICKS
+#define STALLED_TICKS_MAX (5 * ELECTION_TICKS)
 
 void leadership_transfer(Cluster *cluster, NodeId to)
 {
@@ -139,6 +140,19 @@ static void avoid_cuts(Cluster *cluster)
     }
 }
 
+/* A database in an object store may be waiting for blocks that another node has in its cache. */
+static void avoid_stall(Cluster *cluster)
+{
+    Leadership *leadership = &cluster->leadership;
+    bool is_stalled = leadership->term && engine_role(cluster->engine) != CLUSTER_LEADING;
+
+    leadership->stalled_ticks = is_stalled ? leadership->stalled_ticks + 1 : 0;
+    if (leadership->stalled_ticks > STALLED_TICKS_MAX) {
+        leadership->stalled_ticks = 0;
+        leadership_transfer(cluster, 0);
+    }
+}
+
 /* A set's leader whose node is still heard in the home group is more likely busy than gone. */
 void leadership_tick(Cluster *cluster)
 {
@@ -155,6 +169,8 @@ void leadership_tick(Cluster *cluster)
         leadership_note_absent(cluster, leader->id);
     if (!cluster->home)
         avoid_cuts(cluster);
+    if (cluster->commons.bucket)
+        avoid_stall(cluster);
 }
 
 void leadership_advance(Cluster *cluster)

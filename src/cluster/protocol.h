@@ -13,6 +13,7 @@ typedef enum Protocol {
     PROTOCOL_RANGES = 5, /* the first that can be left without stopping the cluster */
     PROTOCOL_ERRANDS,    /* event loops ask for the leader's clock over their trunks */
     PROTOCOL_CLAIMS,     /* a relayed session carries the claims of its client's token */
+    PROTOCOL_STORE,      /* groups may lie in an object store, and a snapshot may say so */
     PROTOCOLS_END
 } Protocol;
 

@@ -47,7 +47,10 @@ Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
     *end = raftlog_point(log, raftlog_last_index(log));
     if (dry_run)
         goto done;
-    TRY(engine_open_node(ctx, settings, disk.dir, log, (NodeCommons){0}, &node));
+    TRY(engine_open_node(
+        ctx, settings, disk.dir, log, (NodeCommons){0},
+        (BucketMember){MEMBER_RECOVERED, .cluster_id = state.members.cluster_id, .id = state.id},
+        &node));
     if (!node)
         FAIL(ctx, E_CONFIG_FILE, "this node never received the database; recover another one");
     /* From here on it may diverge, so the old cluster must refuse it even after a crash. */

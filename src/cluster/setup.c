@@ -264,6 +264,8 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
     /* A restored directory has just begun a timeline, and the archive must not miss that commit. */
     if (text_of(cluster->settings, SETTING_ARCHIVE))
         TRY(retention_hold(ctx, node_storage(node), ARCHIVE_SLOT, 0, &held_ts));
+    if (cluster->host.found)
+        TRY(cluster->host.found(cluster->host.arg, ctx, node));
     base.commit_ts = storage_installed_ts(node_storage(node));
     TRY(storage_wait_durable(ctx, node_storage(node), base.commit_ts));
     TRY(raftlog_create(ctx, &cluster->disk, 1, &base, &table));

@@ -2,11 +2,13 @@
 //
 // Snapshots, for a node that the log cannot bring up to date. The node fetches a checkpoint from
 // the leader into a staging directory, outside Raft, and then offers its log position to consensus.
+// If the group lies in an object store, the directory gets only a mark that says so.
 // Both ends run on a thread and an event loop of their own, so their disk I/O delays no heartbeat.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
 #include "session/monitor/replication.h"
+#include "session/node_state.h"
 #include "storage/export/checkpoint.h"
 #include "storage/keys/keyring.h"
 
@@ -16,12 +18,13 @@
 #define RETRY_NS    (1000 * MS_NS)
 /* Less than SILENCE_MS. */
 #define ARCHIVE_NS  (5000 * MS_NS)
+#define PUBLISH_NS  (5000 * MS_NS)
 
 typedef struct Transfer {
     struct Transfer *next;
     Cluster *cluster;
     NodeId peer;
-    bool is_fetch;
+    bool is_fetch, is_in_store;
     _Atomic bool is_done;
     Thread thread;
     uv_loop_t loop;
@@ -112,6 +115,44 @@ static Status await_archive(Transfer *transfer, ReplicationLink *archive, Timest
 }
 
 /* The checkpoint may be ahead of transfer->point, which is harmless (REPLICA-2). */
+static Status send_files(Transfer *transfer, const Checkpoint *checkpoint)
+{
+    Status st = OK;
+    Cluster *cluster = transfer->cluster;
+
+    if (checkpoint->end_ts < transfer->point.commit_ts)
+        FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the database was reopened");
+    cluster_log(cluster, "sending a snapshot of %llu bytes to node %u",
+                (unsigned long long)checkpoint->bytes, peers_node(cluster, transfer->peer));
+    for (uint32_t i = 0; i < checkpoint->files_count; i++)
+        TRY(send_file(transfer, checkpoint, i));
+done:
+    return st;
+}
+
+/* The receiver opens that checkpoint or a later one, so its log begins no later than *end_ts. */
+static Status send_branch(Transfer *transfer, Bucket *bucket, Timestamp *end_ts)
+{
+    Status st = OK;
+    RaftLog *log = transfer->cluster->log;
+    int64_t deadline_ns = clock_mono_ns() + PUBLISH_NS;
+
+    link_expect_frame(transfer->link, SILENCE_MS);
+    while ((*end_ts = member_offer_checkpoint(bucket, raftlog_base(log).commit_ts)) == 0) {
+        if (clock_mono_ns() > deadline_ns)
+            FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the object store has no checkpoint yet");
+        TRY(poll_link(transfer, UV_RUN_ONCE));
+    }
+    transfer->point = raftlog_restart_point(log, *end_ts, transfer->point.index);
+    if (transfer->point.commit_ts > *end_ts)
+        FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the log no longer reaches the checkpoint");
+    size_t start = frame_open(&transfer->link->output, FRAME_IN_STORE);
+    strbuf_append_c(&transfer->link->output, bucket_branch(bucket));
+    TRY(send_frame(transfer, start));
+done:
+    return st;
+}
+
 static Status serve(Transfer *transfer)
 {
     static const LinkEvents events = {.received = reject_input, .failed = on_failed};
@@ -119,19 +160,20 @@ static Status serve(Transfer *transfer)
     Cluster *cluster = transfer->cluster;
     Node *node = engine_borrow(cluster->engine);
     Checkpoint *checkpoint = NULL;
+    Timestamp end_ts;
 
     transfer->link =
         link_adopt(&transfer->loop, &cluster->links, transfer->socket, &events, transfer);
     if (!node)
         return error_raise(&transfer->ctx, E_CONNECTION_FAILURE, "the database is being reopened");
-    TRY(checkpoint_open(&transfer->ctx, node_storage(node), &checkpoint));
-    if (checkpoint->end_ts < transfer->point.commit_ts)
-        FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the database was reopened");
-    cluster_log(cluster, "sending a snapshot of %llu bytes to node %u",
-                (unsigned long long)checkpoint->bytes, peers_node(cluster, transfer->peer));
-    for (uint32_t i = 0; i < checkpoint->files_count; i++)
-        TRY(send_file(transfer, checkpoint, i));
-    TRY(await_archive(transfer, &node_replication(node)->archive, checkpoint->end_ts));
+    if (bucket_is_in_use(node->bucket)) {
+        TRY(send_branch(transfer, node->bucket, &end_ts));
+    } else {
+        TRY(checkpoint_open(&transfer->ctx, node_storage(node), &checkpoint));
+        TRY(send_files(transfer, checkpoint));
+        end_ts = checkpoint->end_ts;
+    }
+    TRY(await_archive(transfer, &node_replication(node)->archive, end_ts));
     size_t start = frame_open(&transfer->link->output, FRAME_SNAPSHOT_END);
     log_point_encode(&transfer->link->output, &transfer->point);
     members_encode(&transfer->link->output, &transfer->members);
@@ -148,6 +190,18 @@ done:
 
 // --- fetching -----------------------------------------------------------------------------------
 
+static Status mark_in_store(Ctx *ctx, Transfer *transfer, Str branch)
+{
+    char *path = mem_printf("%s/" MEMBER_MARK_NAME, transfer->dir);
+    Status st = member_check_branch(ctx, transfer->cluster->commons.bucket, branch);
+
+    transfer->is_in_store = true;
+    if (st == OK)
+        st = files_replace(ctx, files_os(), path, branch);
+    mem_free(path);
+    return st;
+}
+
 static Status take_frame(Ctx *ctx, Transfer *transfer, Frame *frame)
 {
     Status st = OK;
@@ -158,6 +212,8 @@ static Status take_frame(Ctx *ctx, Transfer *transfer, Frame *frame)
         uint64_t offset = bytes_take_u64(payload);
 
         TRY(checkpoint_writer_put(ctx, transfer->writer, path, offset, payload->rest));
+    } else if (frame->kind == FRAME_IN_STORE) {
+        TRY(mark_in_store(ctx, transfer, payload->rest));
     } else if (frame->kind == FRAME_SNAPSHOT_END) {
         log_point_decode(payload, &transfer->point);
         members_decode(payload, &transfer->members);
@@ -209,6 +265,8 @@ static Status fetch(Transfer *transfer)
                                      LINK_SNAPSHOT, &events, transfer);
     while (transfer->point.index == 0)
         TRY(poll_link(transfer, UV_RUN_ONCE));
+    if (transfer->is_in_store)
+        goto done;
     TRY(checkpoint_writer_finish(&transfer->ctx, transfer->writer));
     TRY(check_keys(transfer));
 done:
@@ -324,7 +382,8 @@ static void finish_fetch(Cluster *cluster, Transfer *transfer)
 {
     RaftSeat seats[MEMBERS_MAX];
 
-    if (transfer->ctx.error.status == E_DISK_FULL)
+    if (transfer->ctx.error.status == E_DISK_FULL ||
+        (transfer->ctx.error.status == E_CONFIG_FILE && transfer->is_in_store))
         cluster_fail(cluster, &transfer->ctx);
     if (!atomic_load(&cluster->stopping))
         driver_process(cluster);

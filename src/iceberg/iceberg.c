@@ -10,7 +10,7 @@ IcebergTarget iceberg_node_target(const Node *node)
 {
     KeyStatus *keys;
 
-    if (!node->bucket)
+    if (!node->bucket || !bucket_group(node->bucket))
         return (IcebergTarget){.refusal = "the server has no object store"};
     Scope *scope = scope_open(NULL, "keys");
     bool is_encrypted = rotation_status(scope, node->dir, &keys) > 0;

@@ -6,6 +6,8 @@
 // left to do. See publication.h.
 #include "iceberg/publication.h"
 
+#include "bucket/member/member.h"
+
 #include "base/hash.h"
 #include "base/memory.h"
 #include "catalog/table_layout.h"
@@ -72,12 +74,12 @@ static void free_all(void *arg)
 
 bool publications_are_needed(const Node *node)
 {
-    return node->bucket && node->has_writers;
+    return node->bucket && node->has_writers && !bucket_is_part(node->bucket);
 }
 
 bool publications_are_writable(const Node *node)
 {
-    return publications_are_needed(node) && !node_is_replica(node);
+    return publications_are_needed(node) && !node_is_replica(node) && bucket_group(node->bucket);
 }
 
 Publications *publications_new(Node *node)

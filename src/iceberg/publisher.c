@@ -279,12 +279,14 @@ done:
 
 Status publisher_step(Job *job)
 {
-    return run_round(job->ctx, job->node, (Round){0});
+    return publications_are_writable(job->node) ? run_round(job->ctx, job->node, (Round){0}) : OK;
 }
 
 Status publisher_finish(Job *job, bool saves)
 {
-    return saves ? run_round(job->ctx, job->node, (Round){.is_urgent = true}) : OK;
+    return saves && !job->node->is_clustered
+               ? run_round(job->ctx, job->node, (Round){.is_urgent = true})
+               : OK;
 }
 
 Status iceberg_erase(Ctx *ctx, Node *node, Timestamp ts)

@@ -203,7 +203,7 @@ Status iceberg_write_view(Session *session, Ctx *ctx, RowWriter *writer)
 Status iceberg_list_unerased(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, IcebergNames *out)
 {
     Publications *all = node_publications(node);
-    Status st = node->bucket ? publisher_load(ctx, node) : OK;
+    Status st = node->bucket && !node_is_replica(node) ? publisher_load(ctx, node) : OK;
     uint64_t table;
     void *each;
 

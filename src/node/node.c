@@ -77,21 +77,20 @@ static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable 
 static Status open_bucket(Ctx *ctx, Node *node, const NodeOptions *options, KeyProvider keys)
 {
     Status st = OK;
-    bool is_wanted = bucket_is_configured(node->settings), is_attached = false;
 
-    if (!node->dir && is_wanted)
+    if (!node->dir && bucket_is_configured(node->settings))
         FAIL(ctx, E_CONFIG_FILE,
              "object_store needs a data directory, for the recent log and the cache");
     if (!node->dir)
         return OK;
-    TRY(bucket_is_attached(ctx, node->dir, &is_attached));
-    if ((is_wanted || is_attached) && (options->replica || options->clustered) &&
-        !options->read_only)
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
-             "a standby or a cluster node cannot keep its data in an object store");
     TRY(bucket_open(ctx,
-                    &(BucketOptions){node->dir, node->settings, keys, options->read_only,
-                                     cpu_share_count_request},
+                    &(BucketOptions){.dir = node->dir,
+                                     .settings = node->settings,
+                                     .keys = keys,
+                                     .read_only = options->read_only,
+                                     .is_standby = options->replica,
+                                     .on_miss = cpu_share_count_request,
+                                     .member = options->member},
                     &node->bucket));
 done:
     return st;
@@ -124,10 +123,10 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
         gpu_device(settings_int(node->settings, SETTING_GPU) == GPU_FORCE);
     TRY(open_bucket(ctx, node, options, storage.keys));
     storage.remote = node->bucket ? bucket_remote(node->bucket) : NULL;
-    storage.replica |= node->bucket && !options->read_only;
+    storage.replica |= node->bucket && bucket_is_alone(node->bucket);
     TRY(storage_open(ctx, &storage, &node->storage));
-    if (node->bucket && !options->read_only)
-        TRY(bucket_replay(ctx, node->bucket, node->storage));
+    if (node->bucket)
+        TRY(bucket_use_storage(ctx, node->bucket, node->storage));
     else /* left by a move to an object store that did not finish */
         (void)retention_release(node->storage, REMOTE_SLOT);
 done:
@@ -283,7 +282,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
         TRY(audit_upkeep_prepare(ctx, node));
     if (!options->read_only && !options->replica && !options->clustered)
         node_upgrade_indexes(node);
-    if (node->bucket && !options->read_only)
+    if (node->bucket && bucket_is_alone(node->bucket))
         TRY(start_bucket(ctx, node));
     if (!options->served && !options->clustered)
         TRY(start_jobs(ctx, node, !options->read_only && !options->replica));
@@ -345,7 +344,9 @@ static void flush(Node *node)
 
 static int64_t next_wake_us(Node *node)
 {
-    int64_t us = node->bucket && node->catalogs ? node_sleep_us_max(node) : INT64_MAX;
+    int64_t us = node->bucket && bucket_is_alone(node->bucket) && node->catalogs
+                     ? node_sleep_us_max(node)
+                     : INT64_MAX;
 
     return us == INT64_MAX ? 0 : clock_wall_us() + us;
 }

@@ -12,6 +12,7 @@
 typedef struct NodeCommons {
     struct StorageBudget *budget; /* memory_limit */
     struct WorkerPool *pool;
+    struct BucketCommons *bucket; /* NULL: no object store; not opened and closed with the others */
 } NodeCommons;
 
 /* Close them after an error too, and after the nodes. */
@@ -27,6 +28,7 @@ typedef struct NodeOptions {
     bool embedded;       /* an application opens it, not a server or a tool */
     bool served;         /* a lone server opens it */
     NodeCommons commons; /* zeros: it has its own */
+    const struct BucketMember *member; /* of a replica in a cluster; otherwise NULL */
 } NodeOptions;
 
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);

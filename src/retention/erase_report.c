@@ -7,6 +7,7 @@
 #include "audit/keys.h"
 #include "bucket/bucket.h"
 #include "bucket/collect.h"
+#include "bucket/member/parts.h"
 #include "bucket/share.h"
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
@@ -178,6 +179,7 @@ static void add_node(Scope *scope, uint32_t id, Str answers, Timestamp ts, Erase
         [ERASE_REQUEST] = "it has not received the request yet",
         [ERASE_RAFT_LOG] = "its Raft log has not been trimmed yet",
         [ERASE_SHARDS] = "its replicas of shards have not finished",
+        [ERASE_REBASE] = "it waits for its leader's checkpoint, or for its transactions to end",
         [ERASE_FAILED] = "it has failed and will try again; see its log",
     };
     const char *name = id ? scope_printf(scope, "%u", id) : "local";
@@ -221,18 +223,24 @@ done:
 }
 
 /* Dropped history and dropped branches are gone only once they have been collected. */
-static Status add_object_store(Ctx *ctx, Scope *scope, Bucket *bucket, Timestamp ts,
+static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
                                EraseReport *report)
 {
     Status st = OK;
-    bool is_in_history = bucket_status(bucket).oldest_erased_ts < ts;
+    Bucket *bucket = node->bucket;
     Collection found = {0};
+    EraseRequest request;
+    Unerased unerased;
     Root root;
 
-    if (!is_in_history)
+    TRY(erase_read_request(ctx, scope, node, &request));
+    TRY(parts_find_unerased(ctx, bucket, ts, request.sets, &unerased));
+    if (!unerased.is_in_history && !unerased.is_held)
         TRY(collect(ctx, scope, bucket_stores(bucket), (CollectOptions){0}, &found));
     add(scope, report, "history", "in the object store",
-        is_in_history ? "it is kept for history_retention, or until dbaspot_forget_history()"
+        unerased.is_in_history
+            ? "it is kept for history_retention, or until dbaspot_forget_history()"
+        : unerased.is_held ? "a replica holds older files until its next rebase"
         : found.garbage_count
             ? "unused objects await collection; dbaspot_collect_objects() deletes them"
             : NULL);
@@ -302,8 +310,8 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
         st = add_returns(ctx, scope, node, ts, out);
     if (st == OK)
         st = add_snapshots(ctx, scope, node, ts, out);
-    if (st == OK && node->bucket && out->is_finished)
-        st = add_object_store(ctx, scope, node->bucket, ts, out);
+    if (st == OK && bucket_is_in_use(node->bucket) && out->is_finished)
+        st = add_object_store(ctx, scope, node, ts, out);
     return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
 }
 

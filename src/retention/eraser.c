@@ -6,8 +6,8 @@
 
 #include "audit/keys.h"
 #include "base/memory.h"
-#include "bucket/bucket.h"
 #include "bucket/collect.h"
+#include "bucket/member/member.h"
 #include "iceberg/iceberg.h"
 #include "os/clock.h"
 #include "os/host.h"
@@ -55,10 +55,26 @@ static Status erase_in_store(Ctx *ctx, Bucket *bucket, Timestamp ts)
 
     bucket_note_erased(bucket, ts);
     TRY(bucket_publish(ctx, bucket, false));
-    TRY(collect(ctx, scope, bucket_stores(bucket), (CollectOptions){.deletes = true},
-                &(Collection){0}));
+    if (!bucket_is_part(bucket))
+        TRY(collect(ctx, scope, bucket_stores(bucket), (CollectOptions){.deletes = true},
+                    &(Collection){0}));
 done:
     scope_close(scope);
+    return st;
+}
+
+/* A follower would rewrite every file onto its own disk, so it takes its leader's instead. That
+   reopens the node and starts this job again. It may also come to lead meanwhile. */
+static Status await_rebase(Ctx *ctx, Node *node, Timestamp ts, bool *is_erased)
+{
+    Status st = OK;
+
+    *is_erased = false;
+    if (!node->is_clustered || !bucket_is_in_use(node->bucket))
+        return OK;
+    node_retention(node)->wait = ERASE_REBASE;
+    while (st == OK && !(*is_erased = member_is_erased(node->bucket, ts)) && node_is_replica(node))
+        st = host_sleep_until(ctx, clock_mono_ns() + POLL_NS);
     return st;
 }
 
@@ -72,11 +88,13 @@ static Status erase(Ctx *ctx, Node *node, EraseRequest request)
     bool is_done;
 
     state->raft_wanted_ts = ts;
-    TRY(storage_erase(ctx, node->storage, MIN(ts, storage_installed_ts(node->storage)),
-                      &state->wait));
+    TRY(await_rebase(ctx, node, ts, &is_done));
+    if (!is_done)
+        TRY(storage_erase(ctx, node->storage, MIN(ts, storage_installed_ts(node->storage)),
+                          &state->wait));
     state->wait = ERASE_WORKING;
     TRY(iceberg_erase(ctx, node, ts));
-    if (node->bucket)
+    if (!is_done && bucket_is_in_use(node->bucket))
         TRY(erase_in_store(ctx, node->bucket, ts));
     state->wait = ERASE_RAFT_LOG;
     while (node->is_clustered && state->raft_erased_ts < ts)
@@ -118,7 +136,7 @@ Status eraser_start(Job *job)
     Bucket *bucket = job->node->bucket;
 
     /* The file does not outlive the disk. */
-    node_retention(job->node)->erased_ts = bucket
+    node_retention(job->node)->erased_ts = bucket && bucket_is_alone(bucket)
                                                ? bucket_status(bucket).erased_ts
                                                : read_erased(job->ctx, job->scope, job->node->dir);
     return OK;

@@ -22,6 +22,7 @@
 #include "server/replication/services.h"
 #include "server/route/route.h"
 #include "session/node_state.h"
+#include "shard/backup/stored.h"
 
 #include <stdio.h>
 
@@ -650,6 +651,10 @@ static Status open_lone_node(Ctx *ctx, Server *server)
     TRY(replication_prepare(ctx, server, &options));
     TRY(node_open(ctx, &options, &node));
     server->has_object_store = node->bucket != NULL;
+    if ((st = shard_merge_branch(ctx, node, warn, server)) != OK) {
+        node_close(node);
+        goto done;
+    }
     TRY(server_attach_node(ctx, server, node, (ClusterControl){0}));
 done:
     return st;
@@ -672,13 +677,12 @@ static Status check_object_store(Ctx *ctx, const Server *server)
     const Settings *settings = server->settings;
     bool is_attached = false;
 
-    if (!is_clustered(server) && settings_string(settings, SETTING_STANDBY_OF).len == 0)
+    if (settings_string(settings, SETTING_STANDBY_OF).len == 0)
         return OK;
     TRY(bucket_is_attached(ctx, settings_string(settings, SETTING_DATA_DIRECTORY).ptr,
                            &is_attached));
     if (is_attached || bucket_is_configured(settings))
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
-             "a standby or a cluster node cannot keep its data in an object store");
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "a standby cannot keep its data in an object store");
 done:
     return st;
 }

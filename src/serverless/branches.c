@@ -7,6 +7,10 @@
 #include "bucket/branch.h"
 #include "bucket/share.h"
 #include "exec/pool.h"
+#include "os/host.h"
+#include "txn/remote.h"
+
+#define POLL_NS INT64_C(10000000)
 
 static const char *text_argument(const FuncCall *call, const Datum *arg, uint32_t index)
 {
@@ -36,6 +40,16 @@ static Status check_other(Ctx *ctx, const Node *node, const char *name, const ch
     return E_OBJECT_IN_USE;
 }
 
+/* A cluster's leader soon commits a tick above the commits of its sets. */
+static Status await_tick(Ctx *ctx, Node *node, Timestamp ts)
+{
+    Status st = OK;
+
+    while (st == OK && node->is_clustered && storage_durable_ts(node->storage) < ts)
+        st = host_sleep_until(ctx, clock_mono_ns() + POLL_NS);
+    return st;
+}
+
 /* The variant says whether it resets. */
 Status branches_create(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
@@ -56,8 +70,11 @@ Status branches_create(Session *session, FuncCall *call, const Datum *arg, Datum
     else if (!request.parent)
         request.parent = bucket_branch(node->bucket);
     request.current_group = bucket_group(node->bucket);
+    request.needed_ts = txn_manager_cluster_ts(node->txns);
     exec_pool_wait_begin(node->pool);
-    st = bucket_ship(ctx, node->bucket);
+    st = await_tick(ctx, node, request.needed_ts);
+    if (st == OK)
+        st = bucket_ship(ctx, node->bucket);
     if (st == OK)
         st = branch_create(ctx, bucket_stores(node->bucket), &request, &ts);
     exec_pool_wait_end(node->pool);

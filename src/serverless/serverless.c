@@ -13,7 +13,7 @@ static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
 {
     NodeServerless *self = *out = scope_new(node->scope, NodeServerless);
 
-    self->history_bytes = self->own_bytes = -1;
+    self->live_bytes = self->history_bytes = self->own_bytes = -1;
     self->meter = meter_new(node->scope);
     mutex_init(&self->mutex);
     scope_defer(node->scope, free_mutex, &self->mutex);

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SERVERLESS_SERVERLESS_INT_H
 #define DBASPOT_SERVERLESS_SERVERLESS_INT_H
 
-#include "bucket/bucket.h"
+#include "bucket/member/member.h"
 #include "serverless/serverless.h"
 
 #define DECLARATIONS "serverless/serverless.def"
@@ -13,7 +13,7 @@
 
 typedef struct NodeServerless {
     /* Of this branch, as of the last collection; -1: there has been none. */
-    _Atomic int64_t history_bytes, own_bytes;
+    _Atomic int64_t live_bytes, history_bytes, own_bytes;
     Mutex mutex; /* guards the meter */
     struct UsageMeter *meter;
 } NodeServerless;
@@ -32,6 +32,7 @@ void serverless_write_time(RowWriter *writer, Timestamp ts);
 
 /* usage.c */
 struct UsageMeter *meter_new(Scope *scope);
+Status usage_start(Job *job);
 Status usage_finish(Job *job, bool saves);
 
 #endif

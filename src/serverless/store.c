@@ -5,12 +5,13 @@
 #include "serverless/serverless_int.h"
 
 #include "bucket/collect.h"
+#include "bucket/member/parts.h"
 #include "bucket/share.h"
 #include "exec/pool.h"
 
 bool serverless_has_store(const Node *node)
 {
-    return node->bucket && node->has_writers;
+    return node->bucket && node->has_writers && !bucket_is_part(node->bucket);
 }
 
 bool serverless_collects(const Node *node)
@@ -21,7 +22,7 @@ bool serverless_collects(const Node *node)
 
 Status serverless_require_store(Ctx *ctx, const Node *node)
 {
-    if (node->bucket)
+    if (bucket_is_in_use(node->bucket))
         return OK;
     error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "this server has no object store");
     error_hint(ctx, "Start it with --object-store.");
@@ -75,7 +76,11 @@ Status store_watch_step(Job *job)
 
     if (st == OK)
         return bucket_check_uploads(job->ctx, node->bucket);
-    if (node->is_served)
+    if (st == E_LEADER_CHANGED) { /* the node is about to be reopened */
+        error_clear(job->ctx);
+        return OK;
+    }
+    if (node->is_served && !node->is_clustered) /* a cluster stops by itself */
         node->control.fail(node->control.arg, &job->ctx->error);
     return st;
 }
@@ -93,6 +98,7 @@ static Status collect_now(Ctx *ctx, Node *node, int64_t *freed_bytes)
     for (uint32_t i = 0; i < found.branches.count; i++) {
         if (found.branches.data[i].group != bucket_group(node->bucket))
             continue;
+        node_serverless(node)->live_bytes = (int64_t)found.branches.data[i].live;
         node_serverless(node)->history_bytes = (int64_t)found.branches.data[i].history;
         node_serverless(node)->own_bytes = (int64_t)found.branches.data[i].own;
     }
@@ -105,7 +111,8 @@ Status store_collect_step(Job *job)
 {
     int64_t freed_bytes;
 
-    return collect_now(job->ctx, job->node, &freed_bytes);
+    return bucket_is_in_use(job->node->bucket) ? collect_now(job->ctx, job->node, &freed_bytes)
+                                               : OK;
 }
 
 /* The variant says whether it first drops the history. */
@@ -117,6 +124,8 @@ Status store_collect(Session *session, FuncCall *call, const Datum *arg UNUSED, 
     exec_pool_wait_begin(node->pool);
     if (call->func->variant && st == OK)
         st = bucket_publish(call->ctx, node->bucket, true);
+    if (call->func->variant && st == OK && node->is_clustered)
+        st = parts_await_expiry(call->ctx, node->bucket);
     if (st == OK)
         st = collect_now(call->ctx, node, &out->int64);
     exec_pool_wait_end(node->pool);

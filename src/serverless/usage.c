@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Metering. Each minute, and when it stops, a server writes what it has used today to
-// usage/BRANCH/DAY-GROUP-EPOCH, where the last two name the run. The view adds up the records of
-// the last days, with this run's as it is now. A crash loses at most the last minute.
+// usage/BRANCH/DAY-GROUP-RUN. The run is the epoch, or on a cluster's node a random number. The
+// view adds up the records of the last days, with this run's as it is now. A crash loses at most
+// the last minute.
 #include "serverless/serverless_int.h"
 
 #include "bucket/format/usage.h"
@@ -11,6 +12,7 @@
 #include "catalog/acl.h"
 #include "catalog/security/tenant.h"
 #include "exec/pool.h"
+#include "os/random.h"
 #include "session/security/tenancy.h"
 
 #define DAY_US          INT64_C(86400000000)
@@ -20,6 +22,7 @@
 typedef struct UsageMeter {
     Scope *scope;
     int64_t opened_ns;
+    uint32_t run;      /* 0: the epoch */
     int32_t day;       /* that is being recorded */
     U64Map *baselines; /* UsageRow by tenant: the sums when that day began */
 } UsageMeter;
@@ -44,7 +47,7 @@ UsageMeter *meter_new(Scope *scope)
 {
     UsageMeter *meter = scope_new(scope, UsageMeter);
 
-    *meter = (UsageMeter){scope_open(scope, "meter"), clock_mono_ns(), today(), NULL};
+    *meter = (UsageMeter){scope_open(scope, "meter"), clock_mono_ns(), 0, today(), NULL};
     meter->baselines = u64map_new(meter->scope);
     return meter;
 }
@@ -68,13 +71,13 @@ static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     int64_t awake_ns = clock_mono_ns() - state->meter->opened_ns;
     BucketStatus status = bucket_status(node->bucket);
     Tenancies tenants = {.scope = scope};
+    int64_t stored_bytes = node->is_clustered ? state->live_bytes : (int64_t)status.remote_bytes;
     TenantMeter used;
 
     array_push(scope, out,
                (UsageRow){.values = {clock_processor_ns(), awake_ns, node->sent_bytes,
                                      (int64_t)stores_counts(bucket_stores(node->bucket))->requests,
-                                     (int64_t)status.remote_bytes, state->history_bytes,
-                                     state->own_bytes}});
+                                     stored_bytes, state->history_bytes, state->own_bytes}});
     catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_ROLE, add_tenant, &tenants);
     for (uint32_t i = 0; i < tenants.oids.count; i++) {
         TRY(tenants_meter(ctx, node, tenants.oids.data[i], &used));
@@ -113,7 +116,26 @@ static Status make_record(Ctx *ctx, Scope *scope, Node *node, UsageRows *out, co
     }
     *key = scope_printf(scope, USAGE_FOLDER "/%s/%07d-%08x-%08x", bucket_branch(node->bucket),
                         state->meter->day, bucket_group(node->bucket),
-                        bucket_status(node->bucket).epoch);
+                        state->meter->run ? state->meter->run : bucket_status(node->bucket).epoch);
+    mutex_unlock(&state->mutex);
+    return st;
+}
+
+/* A cluster's node is reopened within its process, whose counts go on. */
+Status usage_start(Job *job)
+{
+    NodeServerless *state = node_serverless(job->node);
+    uint32_t run;
+
+    if (!job->node->is_clustered)
+        return OK;
+    Status st = random_entropy(job->ctx, &run, sizeof run);
+    mutex_lock(&state->mutex);
+    state->meter->run = run | 1u << 31;
+    UsageRow *baseline = baseline_locked(state->meter, 0);
+    baseline->values[USED_CPU_NS] = clock_processor_ns();
+    baseline->values[USED_REQUESTS] =
+        (int64_t)stores_counts(bucket_stores(job->node->bucket))->requests;
     mutex_unlock(&state->mutex);
     return st;
 }
@@ -126,6 +148,8 @@ Status usage_step(Job *job)
     StrBuf bytes = {0};
     const char *key;
 
+    if (bucket_group(job->node->bucket) == 0) /* its cluster has yet to move into the store */
+        return OK;
     TRY(make_record(job->ctx, job->scope, job->node, &rows, &key));
     usage_encode(&bytes, &rows);
     TRY(stores_put(job->ctx, bucket_stores(job->node->bucket), key, strbuf_str(&bytes)));

@@ -179,6 +179,8 @@ class Cluster:
         chance = random.SystemRandom()
         self.network = f"127.{chance.randrange(1, 255)}.{chance.randrange(256)}"
         self.flags = ("--cluster-secret-file", self.secret("secret"), *flags)
+        if os.environ.get("IN_STORE"):  # its followers then rebase every few seconds
+            self.flags += ("--object-store", self.directory / "store", *wire.STORE_FLAGS)
         self.nodes = []
         self.made = []
 

@@ -102,12 +102,13 @@ static Block *oldest_unused(const BlockList *list)
 
 static void evict_locked(BlockCache *cache)
 {
-    uint64_t bytes_max = cache->options.bytes_max;
+    uint64_t bytes_max = cache->room->bytes_max;
 
-    while (!cache->is_halted && cache->probation.bytes + cache->proven.bytes > bytes_max) {
-        Block *on_probation = oldest_unused(&cache->probation),
-              *proven = oldest_unused(&cache->proven);
-        Block *victim = proven && (!on_probation || cache->probation.bytes <= bytes_max / 4)
+    while (!cache->is_halted &&
+           cache->room->probation.bytes + cache->room->proven.bytes > bytes_max) {
+        Block *on_probation = oldest_unused(&cache->room->probation),
+              *proven = oldest_unused(&cache->room->proven);
+        Block *victim = proven && (!on_probation || cache->room->probation.bytes <= bytes_max / 4)
                             ? proven
                             : on_probation;
 
@@ -136,7 +137,7 @@ void block_note_read_locked(Block *block)
 
     if (!block->list)
         return;
-    bool is_proven = block->list == &cache->proven;
+    bool is_proven = block->list == &cache->room->proven;
     if (!is_proven) {
         int64_t now_ns = clock_mono_ns();
 
@@ -144,7 +145,7 @@ void block_note_read_locked(Block *block)
         if (!block->first_read_ns)
             block->first_read_ns = now_ns;
     }
-    block_move_locked(block, is_proven ? &cache->proven : &cache->probation, true);
+    block_move_locked(block, is_proven ? &cache->room->proven : &cache->room->probation, true);
 }
 
 /* --- on disk -------------------------------------------------------------------------------- */
@@ -190,30 +191,30 @@ void object_fill(RemoteObject *object, uint32_t index, Str bytes)
     BlockCache *cache = object->cache;
 
     object->checksums[index] = crc32c(0, bytes.ptr, bytes.len);
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     Block *block = block_new_locked(object, index);
     block->state = BLOCK_READY; /* nobody reads the object yet */
     block->users = 1;
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     bool is_stored = block_store(block, bytes);
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     block->is_on_disk = is_stored;
-    block_move_locked(block, is_stored ? &cache->probation : NULL, true);
+    block_move_locked(block, is_stored ? &cache->room->probation : NULL, true);
     block_release_locked(block);
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
 }
 
 uint64_t object_missing_bytes(RemoteObject *object)
 {
     uint64_t bytes = object->bytes;
 
-    mutex_lock(&object->cache->mutex);
+    mutex_lock(&object->cache->room->mutex);
     for (uint32_t i = 0; i < object->blocks_count; i++) {
         const Block *block = block_find_locked(object, i);
 
         bytes -= block && block->is_on_disk ? block->bytes : 0;
     }
-    mutex_unlock(&object->cache->mutex);
+    mutex_unlock(&object->cache->room->mutex);
     return bytes;
 }
 
@@ -234,7 +235,7 @@ static bool adopt_file_locked(BlockCache *cache, const char *name)
         return false;
     Block *block = block_new_locked(object, (uint32_t)fields[3]);
     block->is_on_disk = true;
-    block_move_locked(block, &cache->probation, true);
+    block_move_locked(block, &cache->room->probation, true);
     return true;
 }
 
@@ -246,7 +247,7 @@ Status cache_scan(Ctx *ctx, BlockCache *cache)
     char **names;
     uint32_t count;
 
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     TRY(files_make_dir(ctx, files_os(), dir));
     TRY(files_list(ctx, scope, files_os(), dir, &names, &count));
     for (uint32_t i = 0; i < count; i++) {
@@ -255,7 +256,7 @@ Status cache_scan(Ctx *ctx, BlockCache *cache)
     }
     evict_locked(cache);
 done:
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     scope_close(scope);
     return st;
 }

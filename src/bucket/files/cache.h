@@ -9,6 +9,12 @@
 #include "bucket/stores.h"
 
 typedef struct BlockCache BlockCache;
+/* The disk space that the caches of one process share. */
+typedef struct CacheRoom CacheRoom;
+
+/* It lives as long as `scope`. */
+CacheRoom *cache_room_new(Scope *scope, uint64_t bytes_max);
+uint32_t cache_room_count_caches(CacheRoom *room);
 
 /* Counted references. While it has one, every checkpoint keeps it from being collected (OBJ-6). */
 typedef struct RemoteObject {
@@ -18,7 +24,7 @@ typedef struct RemoteObject {
     uint64_t bytes;
     uint32_t blocks_count;
     uint32_t *checksums;
-    /* Guarded by the cache's mutex. */
+    /* Guarded by the room's mutex. */
     struct Block **blocks; /* NULL before the first */
     uint32_t next_miss, ahead;
 } RemoteObject;
@@ -26,7 +32,7 @@ typedef struct RemoteObject {
 typedef struct BlockCacheOptions {
     Stores *stores;
     const char *dir;
-    uint64_t bytes_max;
+    CacheRoom *room;
     void (*on_miss)(
         void); /* on the reader's thread, for each block that it has fetched; may be NULL */
 } BlockCacheOptions;
@@ -64,6 +70,7 @@ void object_fill(RemoteObject *object, uint32_t index, Str bytes);
 typedef struct CacheStats {
     uint64_t bytes, hits, misses;
 } CacheStats;
+/* Of the whole room. */
 CacheStats cache_stats(BlockCache *cache);
 
 #endif

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cache's state, shared by objects.c, blocks.c and fetch.c. One mutex guards all of it, and is
-// not held while a block's bytes are read or written.
+// The cache's state, shared by objects.c, blocks.c and fetch.c. The room's mutex guards all of it,
+// and is not held while a block's bytes are read or written.
 #ifndef DBASPOT_BUCKET_FILES_CACHE_INT_H
 #define DBASPOT_BUCKET_FILES_CACHE_INT_H
 
@@ -40,17 +40,23 @@ typedef struct Block {
     char *failure;
 } Block;
 
+struct CacheRoom {
+    uint64_t bytes_max;
+    Mutex mutex;
+    uint32_t caches_count;
+    BlockList probation, proven; /* blocks that were read at one time, and at several */
+    uint64_t hits, misses;
+};
+
 struct BlockCache {
     BlockCacheOptions options;
     Scope *scope;
     _Atomic bool is_halted;
-    Mutex mutex;
+    CacheRoom *room;
     StrMap *objects; /* by id */
     ObjectId next_id;
     Condition queued, fetched;
     BlockList queue;
-    BlockList probation, proven; /* blocks that were read at one time, and at several */
-    uint64_t hits, misses;
     Thread fetchers[FETCHERS_MAX];
     uint32_t fetchers_count, idle_count, queued_count;
 };

@@ -53,7 +53,7 @@ static void fetch_locked(BlockCache *cache, Block *block)
     bool is_stored = block->is_on_disk;
     StrBuf buffer = {0};
 
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     is_stored = is_stored && block_check_stored(block, &buffer);
     if (!is_stored && (ctx_check_cancel(&ctx) != OK || download(&ctx, block, &buffer) != OK))
         block->failure = mem_strdup(ctx.error.message);
@@ -63,29 +63,29 @@ static void fetch_locked(BlockCache *cache, Block *block)
         block->memory = memcpy(mem_alloc(block->bytes), buffer.ptr, block->bytes);
     strbuf_free(&buffer);
     ctx_free(&ctx);
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     block->is_on_disk = is_stored;
     block->state = block->failure ? BLOCK_FAILED : BLOCK_READY;
-    block_move_locked(block, is_stored ? &cache->probation : NULL, true);
+    block_move_locked(block, is_stored ? &cache->room->probation : NULL, true);
     if (block->failure)
         block_detach_locked(block);
     block_release_locked(block);
     condition_broadcast(&cache->fetched);
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     object_unref(object);
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
 }
 
 static void run_fetcher(void *arg)
 {
     BlockCache *cache = arg;
 
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     while (cache->queue.first || !cache->is_halted) {
         Block *block = cache->queue.first;
 
         if (!block) {
-            condition_wait(&cache->queued, &cache->mutex);
+            condition_wait(&cache->queued, &cache->room->mutex);
             continue;
         }
         block_move_locked(block, NULL, false);
@@ -94,7 +94,7 @@ static void run_fetcher(void *arg)
         fetch_locked(cache, block);
         cache->idle_count++;
     }
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
 }
 
 static void add_fetcher_locked(BlockCache *cache)
@@ -111,10 +111,10 @@ static void add_fetcher_locked(BlockCache *cache)
 
 void cache_halt(BlockCache *cache)
 {
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     cache->is_halted = true;
     condition_broadcast(&cache->queued);
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     for (uint32_t i = 0; i < cache->fetchers_count; i++)
         thread_join(&cache->fetchers[i]);
 }
@@ -138,7 +138,7 @@ static Block *want_locked(RemoteObject *object, uint32_t index, bool is_urgent)
         return NULL;
     if (!block) {
         block = block_new_locked(object, index);
-        cache->misses++;
+        cache->room->misses++;
         if (cache->options.on_miss)
             cache->options.on_miss();
     }
@@ -153,15 +153,15 @@ static Block *want_locked(RemoteObject *object, uint32_t index, bool is_urgent)
 
 void object_prefetch(RemoteObject *object, uint32_t index)
 {
-    mutex_lock(&object->cache->mutex);
+    mutex_lock(&object->cache->room->mutex);
     (void)want_locked(object, index, false);
-    mutex_unlock(&object->cache->mutex);
+    mutex_unlock(&object->cache->room->mutex);
 }
 
 /* For a block that is read for the first time. The read goes on to the block `last`. */
 static void read_ahead_locked(RemoteObject *object, uint32_t index, uint32_t last)
 {
-    uint64_t room = object->cache->options.bytes_max / AHEAD_SHARE / OBJECT_BLOCK_BYTES;
+    uint64_t room = object->cache->room->bytes_max / AHEAD_SHARE / OBJECT_BLOCK_BYTES;
     uint32_t ahead_max = (uint32_t)MIN(room, AHEAD_BLOCKS_MAX);
     bool is_forward =
         index >= object->next_miss && index - object->next_miss <= 1 + object->ahead / 2;
@@ -182,7 +182,8 @@ static int await_locked(Block *block)
 
     while (block->state == BLOCK_WANTED && (error = file_wait_check()) == 0) {
         file_waiters_add(1);
-        condition_wait_until(&cache->fetched, &cache->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
+        condition_wait_until(&cache->fetched, &cache->room->mutex,
+                             clock_mono_ns() + FILE_WAIT_POLL_NS);
         file_waiters_add(-1);
     }
     return error || block->state == BLOCK_READY ? error : file_wait_fail(block->failure);
@@ -206,27 +207,27 @@ static int read_once(RemoteObject *object, void *out, size_t bytes, uint64_t off
     uint32_t index = (uint32_t)(offset / OBJECT_BLOCK_BYTES);
     size_t within = offset % OBJECT_BLOCK_BYTES;
 
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     Block *block = want_locked(object, index, true);
     if (!block) {
-        mutex_unlock(&cache->mutex);
+        mutex_unlock(&cache->room->mutex);
         return file_wait_fail("the database is being closed");
     }
     block->users++;
-    cache->hits += block->state == BLOCK_READY;
+    cache->room->hits += block->state == BLOCK_READY;
     if (!block->first_read_ns)
         read_ahead_locked(object, index, (uint32_t)((offset + bytes - 1) / OBJECT_BLOCK_BYTES));
     int error = await_locked(block);
     if (!error) {
         block_note_read_locked(block);
-        mutex_unlock(&cache->mutex);
+        mutex_unlock(&cache->room->mutex);
         error = copy_out(block, out, MIN(bytes, block->bytes - within), within, done);
-        mutex_lock(&cache->mutex);
+        mutex_lock(&cache->room->mutex);
         if (error)
             block_detach_locked(block);
     }
     block_release_locked(block);
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     return error;
 }
 

@@ -6,6 +6,30 @@
 
 #include "base/memory.h"
 
+static void free_room(void *room)
+{
+    ASSERT(((CacheRoom *)room)->caches_count == 0);
+    mutex_free(&((CacheRoom *)room)->mutex);
+}
+
+CacheRoom *cache_room_new(Scope *scope, uint64_t bytes_max)
+{
+    CacheRoom *room = scope_new(scope, CacheRoom);
+
+    room->bytes_max = bytes_max;
+    mutex_init(&room->mutex);
+    scope_defer(scope, free_room, room);
+    return room;
+}
+
+uint32_t cache_room_count_caches(CacheRoom *room)
+{
+    mutex_lock(&room->mutex);
+    uint32_t count = room->caches_count;
+    mutex_unlock(&room->mutex);
+    return count;
+}
+
 BlockCache *cache_new(const BlockCacheOptions *options)
 {
     Scope *scope = scope_open(NULL, "block cache");
@@ -14,7 +38,10 @@ BlockCache *cache_new(const BlockCacheOptions *options)
     cache->options = *options;
     cache->scope = scope;
     cache->objects = strmap_new(scope);
-    mutex_init(&cache->mutex);
+    cache->room = options->room;
+    mutex_lock(&cache->room->mutex);
+    cache->room->caches_count++;
+    mutex_unlock(&cache->room->mutex);
     condition_init(&cache->queued);
     condition_init(&cache->fetched);
     return cache;
@@ -27,15 +54,17 @@ void cache_free(BlockCache *cache)
     ASSERT(cache->is_halted && strmap_count(cache->objects) == 0);
     condition_free(&cache->queued);
     condition_free(&cache->fetched);
-    mutex_free(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
+    cache->room->caches_count--;
+    mutex_unlock(&cache->room->mutex);
     scope_close(cache->scope);
 }
 
 void cache_set_epoch(BlockCache *cache, uint32_t group, uint32_t epoch)
 {
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     cache->next_id = (ObjectId){group, epoch, 0};
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
 }
 
 static RemoteObject *add_locked(BlockCache *cache, ObjectId id, uint64_t bytes)
@@ -56,17 +85,17 @@ static RemoteObject *add_locked(BlockCache *cache, ObjectId id, uint64_t bytes)
 
 RemoteObject *object_new(BlockCache *cache, uint64_t bytes)
 {
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     ASSERT(cache->next_id.epoch > 0);
     RemoteObject *object = add_locked(cache, cache->next_id, bytes);
     cache->next_id.number++; /* OBJ-1 */
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     return object;
 }
 
 RemoteObject *object_adopt(BlockCache *cache, const FileObject *described)
 {
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     RemoteObject *object = strmap_get(cache->objects, object_id_key(&described->id));
     if (!object) {
         object = add_locked(cache, described->id, described->bytes);
@@ -77,7 +106,7 @@ RemoteObject *object_adopt(BlockCache *cache, const FileObject *described)
     } else {
         object = NULL;
     }
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     return object;
 }
 
@@ -94,7 +123,7 @@ void object_unref(void *arg)
     if (!object)
         return;
     BlockCache *cache = object->cache;
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     bool is_last = --object->references == 0;
     for (uint32_t i = 0; is_last && i < object->blocks_count; i++) {
         if (block_find_locked(object, i))
@@ -102,7 +131,7 @@ void object_unref(void *arg)
     }
     if (is_last)
         strmap_remove(cache->objects, object_id_key(&object->id));
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
     if (!is_last)
         return;
     mem_free(object->blocks);
@@ -122,17 +151,18 @@ void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectI
     void *object;
     Str key;
 
-    mutex_lock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
     for (uint32_t at = 0; strmap_next(cache->objects, &at, &key, &object);)
         array_push(scope, out, ((RemoteObject *)object)->id);
     *settled = cache->next_id;
-    mutex_unlock(&cache->mutex);
+    mutex_unlock(&cache->room->mutex);
 }
 
 CacheStats cache_stats(BlockCache *cache)
 {
-    mutex_lock(&cache->mutex);
-    CacheStats stats = {cache->probation.bytes + cache->proven.bytes, cache->hits, cache->misses};
-    mutex_unlock(&cache->mutex);
+    mutex_lock(&cache->room->mutex);
+    CacheStats stats = {cache->room->probation.bytes + cache->room->proven.bytes, cache->room->hits,
+                        cache->room->misses};
+    mutex_unlock(&cache->room->mutex);
     return stats;
 }

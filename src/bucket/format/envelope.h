@@ -8,7 +8,8 @@
 #include "base/array.h"
 #include "bucket/format/names.h"
 
-#define BUCKET_FORMAT 1u
+/* Format 2 adds what clusters need to the ends of the root, a head and a directory's state. */
+#define BUCKET_FORMAT 2u
 
 typedef enum EnvelopeKind {
     ENVELOPE_ROOT,

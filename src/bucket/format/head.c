@@ -46,6 +46,8 @@ void head_encode(StrBuf *out, const Head *head)
         bytes_put_u64(out, head->spans[i].count);
     }
     bytes_put_str(out, str_make(head->tail, head->tail_bytes));
+    bytes_put_u64(out, head->cluster_id);
+    bytes_put_u64(out, head->term);
     envelope_end(out, start);
 }
 
@@ -128,6 +130,10 @@ Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out)
     out->next_segment = bytes_take_u64(&reader);
     take_checkpoints(&reader, out);
     take_log(&reader, out);
+    if (reader.rest.len) {
+        out->cluster_id = bytes_take_u64(&reader);
+        out->term = bytes_take_u64(&reader);
+    }
     reader.bad |= out->group != group || out->state >= HEAD_STATES_COUNT ||
                   out->origin >= ORIGINS_COUNT || out->retention_us < 0 || out->wake_us < 0;
     TRY(envelope_close(ctx, key.text, &reader));
@@ -219,14 +225,19 @@ void head_add_checkpoint(Head *head, const HeadCheckpoint *checkpoint)
         head_drop_oldest(head, 1);
 }
 
-bool head_expire(Head *head, int64_t now_us)
+bool head_drop_before(Head *head, Timestamp ts)
 {
-    Timestamp oldest_ts = (Timestamp)MAX(now_us - head->retention_us, 0) << TIMESTAMP_COUNTER_BITS;
     uint32_t count = 0;
 
-    while (count + 1 < head->checkpoints_count &&
-           (head->retention_us == 0 || head->checkpoints[count + 1].from_ts <= oldest_ts))
+    while (count + 1 < head->checkpoints_count && head->checkpoints[count + 1].from_ts <= ts)
         count++;
     head_drop_oldest(head, count);
     return count > 0;
+}
+
+bool head_expire(Head *head, int64_t now_us)
+{
+    Timestamp oldest_ts = (Timestamp)MAX(now_us - head->retention_us, 0) << TIMESTAMP_COUNTER_BITS;
+
+    return head_drop_before(head, head->retention_us ? oldest_ts : TIMESTAMP_MAX);
 }

@@ -41,6 +41,8 @@ typedef struct Head {
     uint32_t epoch;   /* rises with each owner */
     uint64_t token;   /* random for each epoch */
     uint64_t counter; /* rises with each write, so no two versions are equal */
+    /* Of the Raft group whose leader owns it; zeros for a single server. */
+    uint64_t cluster_id, term;
     HeadState state;
     HeadOrigin origin;
     bool
@@ -80,7 +82,9 @@ void head_add_segment(Head *head);
 void head_add_checkpoint(Head *head, const HeadCheckpoint *checkpoint);
 /* Drops the first `count` checkpoints, and the log that only they need. */
 void head_drop_oldest(Head *head, uint32_t count);
-/* Drops what no branch needs that starts within retention_us of `now_us`. False: there is none. */
+/* Drops what no branch needs that starts at `ts` or later. False: there is none. */
+bool head_drop_before(Head *head, Timestamp ts);
+/* The same for the branches that start within retention_us of `now_us`. */
 bool head_expire(Head *head, int64_t now_us);
 
 #endif

@@ -67,6 +67,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (root_decode(&ctx, scope, enveloped(&buffer, ENVELOPE_ROOT, input), &root) == OK) {
         for (uint32_t i = 0; i < root.branches.count; i++)
             ASSERT(branch_name_is_valid(str_from(root.branches.data[i].name)));
+        root_prune(&root);
+        for (uint32_t i = 0; i < root.holds.count; i++)
+            ASSERT(root_has_group(&root, root.holds.data[i].group));
     }
     use_head(&ctx, scope, enveloped(&buffer, ENVELOPE_HEAD, input));
     use_sealed(&ctx, scope, &buffer, input);

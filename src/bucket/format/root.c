@@ -5,6 +5,34 @@
 #include "bucket/format/root.h"
 
 #define BRANCH_BYTES_MIN 52u
+#define PART_BYTES_MIN   36u
+#define HOLD_BYTES       (24u + OBJECT_ID_SIZE)
+
+static void put_parts_and_holds(StrBuf *out, const Root *root)
+{
+    bytes_put_u32(out, root->parts.count);
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        const Part *part = &root->parts.data[i];
+
+        bytes_put_u32(out, part->branch_group);
+        bytes_put_u32(out, part->set);
+        bytes_put_u32(out, part->incarnation);
+        bytes_put_u32(out, part->group);
+        bytes_put_u64(out, part->born_ts);
+        bytes_put_u64(out, part->ended_ts);
+        bytes_put_str(out, part->origin);
+    }
+    bytes_put_u32(out, root->holds.count);
+    for (uint32_t i = 0; i < root->holds.count; i++) {
+        const Hold *hold = &root->holds.data[i];
+
+        bytes_put_u32(out, hold->group);
+        bytes_put_u32(out, hold->member);
+        bytes_put_u64(out, hold->cluster_id);
+        object_id_put(out, hold->id);
+        bytes_put_u64(out, hold->erased_ts);
+    }
+}
 
 void root_encode(StrBuf *out, const Root *root)
 {
@@ -28,6 +56,7 @@ void root_encode(StrBuf *out, const Root *root)
         bytes_put_u64(out, branch->erased_ts);
         bytes_put_str(out, branch->origin);
     }
+    put_parts_and_holds(out, root);
     envelope_end(out, start);
 }
 
@@ -50,6 +79,32 @@ static Branch take_branch(Scope *scope, ByteReader *reader, const Root *root)
     return branch;
 }
 
+static void take_parts_and_holds(Scope *scope, ByteReader *reader, Root *root)
+{
+    for (uint32_t left = bytes_take_count(reader, PART_BYTES_MIN); left > 0; left--) {
+        Part part = {.branch_group = bytes_take_u32(reader)};
+
+        part.set = bytes_take_u32(reader);
+        part.incarnation = bytes_take_u32(reader);
+        part.group = bytes_take_u32(reader);
+        part.born_ts = bytes_take_u64(reader);
+        part.ended_ts = bytes_take_u64(reader);
+        part.origin = bytes_take_str(reader);
+        reader->bad |= part.set == 0 || part.group >= root->next_group;
+        array_push(scope, &root->parts, part);
+    }
+    for (uint32_t left = bytes_take_count(reader, HOLD_BYTES); left > 0; left--) {
+        Hold hold = {.group = bytes_take_u32(reader)};
+
+        hold.member = bytes_take_u32(reader);
+        hold.cluster_id = bytes_take_u64(reader);
+        hold.id = object_id_take(reader);
+        hold.erased_ts = bytes_take_u64(reader);
+        reader->bad |= hold.id.epoch == 0;
+        array_push(scope, &root->holds, hold);
+    }
+}
+
 Status root_decode(Ctx *ctx, Scope *scope, Str bytes, Root *out)
 {
     Status st = OK;
@@ -64,6 +119,8 @@ Status root_decode(Ctx *ctx, Scope *scope, Str bytes, Root *out)
     memcpy(out->secret, secret.ptr, secret.len);
     for (uint32_t left = bytes_take_count(&reader, BRANCH_BYTES_MIN); left > 0; left--)
         array_push(scope, &out->branches, take_branch(scope, &reader, out));
+    if (reader.rest.len)
+        take_parts_and_holds(scope, &reader, out);
     TRY(envelope_close(ctx, ROOT_NAME, &reader));
 done:
     return st;
@@ -85,6 +142,41 @@ Branch *root_find_group(const Root *root, uint32_t group)
             return &root->branches.data[i];
     }
     return NULL;
+}
+
+bool root_has_group(const Root *root, uint32_t group)
+{
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        if (root->parts.data[i].group == group)
+            return true;
+    }
+    return root_find_group(root, group) != NULL;
+}
+
+bool root_has_parts(const Root *root, uint32_t branch_group)
+{
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        if (root->parts.data[i].branch_group == branch_group && !root->parts.data[i].ended_ts)
+            return true;
+    }
+    return false;
+}
+
+void root_prune(Root *root)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        if (root_find_group(root, root->parts.data[i].branch_group))
+            root->parts.data[kept++] = root->parts.data[i];
+    }
+    root->parts.count = kept;
+    kept = 0;
+    for (uint32_t i = 0; i < root->holds.count; i++) {
+        if (root_has_group(root, root->holds.data[i].group))
+            root->holds.data[kept++] = root->holds.data[i];
+    }
+    root->holds.count = kept;
 }
 
 bool branch_name_is_valid(Str name)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The root: the one object that lists a store's branches. It is replaced by conditional writes, and
-// holds no row of a started branch. Plain data.
+// The root: the one object that lists a store's branches, their parts, and the holds of replicas.
+// It is replaced by conditional writes, and has no row of a started branch. Plain data.
 #ifndef DBASPOT_BUCKET_FORMAT_ROOT_H
 #define DBASPOT_BUCKET_FORMAT_ROOT_H
 
@@ -24,12 +24,36 @@ typedef struct Branch {
     Str origin;
 } Branch;
 
+/* The group of one incarnation of a set, in a branch with sharded tables. */
+typedef struct Part {
+    uint32_t branch_group, set, incarnation;
+    uint32_t group;
+    /* The set may have rows from then on, so a branch needs it. 0: that is not known yet. */
+    Timestamp born_ts;
+    Timestamp ended_ts; /* no later branch needs it; 0: it is in use */
+    Str origin;         /* as that of a branch */
+} Part;
+
+/* As the number of a hold's object: it keeps all objects of that epoch. */
+#define HOLD_EPOCH UINT64_MAX
+
+/* Keeps a checkpoint's objects for a replica whose directory names them (OBJ-8). */
+typedef struct Hold {
+    uint32_t group;
+    uint32_t member; /* in that Raft group */
+    uint64_t cluster_id;
+    ObjectId id;
+    Timestamp erased_ts; /* the last erasure that had finished in what it keeps */
+} Hold;
+
 typedef struct Root {
     uint64_t id;                       /* random */
     uint64_t nonce;                    /* random for each version */
     uint32_t next_group;               /* lower ones that are not listed are dropped for good */
     uint8_t secret[ROOT_SECRET_BYTES]; /* by which servers know gateways */
     ARRAY(Branch) branches;
+    ARRAY(Part) parts;
+    ARRAY(Hold) holds;
 } Root;
 
 void root_encode(StrBuf *out, const Root *root);
@@ -38,6 +62,11 @@ Status root_decode(Ctx *ctx, Scope *scope, Str bytes, Root *out);
 /* NULL if there is none. */
 Branch *root_find(const Root *root, const char *name);
 Branch *root_find_group(const Root *root, uint32_t group);
+/* Of a branch or of a part. */
+bool root_has_group(const Root *root, uint32_t group);
+bool root_has_parts(const Root *root, uint32_t branch_group);
+/* Removes the parts and holds of groups that are no longer listed. */
+void root_prune(Root *root);
 /* Valid names can be labels of host names, apart from underscores, and names of directories. */
 bool branch_name_is_valid(Str name);
 

@@ -22,6 +22,7 @@ typedef struct LostSet {
     const char *source;                       /* NULL: the operator must choose */
     bool has_shards;
 
+    bool has_store; /* the cluster lies in an object store */
 } LostSet;
 
 typedef ARRAY(LostSet) LostSets;
@@ -88,15 +89,19 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
                        NULL,
                        NULL,
                        arguments->from,
-                       pg_client_value(client, row, 4)[0] == 't'};
+                       pg_client_value(client, row, 4)[0] == 't',
+                       false};
 
         array_push(scope, out, set);
     }
     TRY(find_reaches(ctx, scope, client, arguments, out));
+    TRY(pg_client_execute(ctx, client, "SELECT FROM dbaspot.object_store"));
     for (LostSet *set = out->data; set < out->data + out->count; set++) {
         bool has_archive = set->archive_reach && set->archive_reach[0];
 
-        if (!set->source && (arguments->backup || set->survivor[0] || has_archive))
+        set->has_store = pg_client_rows_count(client) > 0;
+        if (!set->source &&
+            (arguments->backup || set->survivor[0] || has_archive || set->has_store))
             set->source = "newest";
     }
     if (arguments->id && out->count == 0)
@@ -122,12 +127,15 @@ static void print_stake(const LostSet *set)
                set->survivor, set->survivor_commit);
     else
         puts("No live node has a replica.");
+    if (set->has_store)
+        puts("A repair --from store loses the commits that had not been uploaded, ordinarily those "
+             "of the last second.");
     print_reach("The log archive", set->archive_reach);
     print_reach("The backup", set->backup_reach);
     puts("A repair --from backup loses the commits that are in no backup or log archive, and "
          "brings back rows that they deleted or erased. If they rewrote a table, its older rows "
          "must be copied from the backup by hand.\n"
-         "Without --from, the one of these two that has the later commits is used.\n"
+         "Without --from, the source that has the latest commits is used.\n"
          "A repair --from nothing loses all rows of these shards.\n");
 }
 

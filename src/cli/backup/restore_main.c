@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "server/replication/client.h"
 #include "shard/backup/cluster_backup.h"
+#include "shard/backup/stored.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -85,6 +86,18 @@ done:
     return st;
 }
 
+typedef struct BranchRestore {
+    BackupCommand *command;
+    Settings *settings;
+} BranchRestore;
+
+static Status merge_sets(Ctx *ctx, void *arg, const char *dir, struct BucketCommons *store)
+{
+    const BranchRestore *self = arg;
+
+    return shard_merge_export(ctx, self->settings, dir, store, warn, self->command);
+}
+
 static Status restore_branch(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
@@ -99,7 +112,8 @@ static Status restore_branch(Ctx *ctx, BackupCommand *command)
     if (command->at)
         TRY(commit_time_parse(ctx, command->at, &request.at_ts));
     TRY(staging_open(ctx, command->scope, command->dir, false, &staging));
-    TRY(branch_export(ctx, settings, &request, staging->dir, &end_ts));
+    TRY(branch_export(ctx, settings, &request, staging->dir,
+                      &(ExportFinish){merge_sets, &(BranchRestore){command, settings}}, &end_ts));
     TRY(staging_commit(ctx, staging));
     if (!command->quiet)
         printf("restored branch %s: last commit %s\n",

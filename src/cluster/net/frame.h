@@ -33,7 +33,8 @@ typedef enum FrameKind {
     /* Whether the sender hears the receiver, its clock, whether it is unfit, how many live members
    it cannot reach, and its report. */
     FRAME_REPORT = 15,
-    FRAME_SESSION = 16, /* about one of the sessions that share the link (server/route/trunk.c) */
+    FRAME_SESSION = 16,  /* about one of the sessions that share the link (server/route/trunk.c) */
+    FRAME_IN_STORE = 17, /* in place of a snapshot's files: the name of the branch that has them */
 } FrameKind;
 
 typedef struct Frame {

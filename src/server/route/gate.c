@@ -24,6 +24,7 @@ void route_close(Conn *conn)
 {
     route_unhold(conn);
     route_set_leading(conn, false);
+    route_set_busy(conn, false);
     relay_close(conn);
     errand_end(conn);
     stream_close(conn->route->twin.stream);
@@ -61,6 +62,14 @@ void route_set_leading(Conn *conn, bool is_leading)
     if (conn->route->is_leading != is_leading)
         atomic_fetch_add(&route_host(conn)->transactions, is_leading ? 1 : UINT32_MAX);
     conn->route->is_leading = is_leading;
+}
+
+void route_set_busy(Conn *conn, bool is_busy)
+{
+    if (conn->route->is_busy == is_busy || !cluster_store(route_host(conn)->cluster))
+        return;
+    atomic_fetch_add(&route_host(conn)->busy, is_busy ? 1 : UINT32_MAX);
+    conn->route->is_busy = is_busy;
 }
 
 // --- input --------------------------------------------------------------------------------------
@@ -345,13 +354,18 @@ static Gate pass(Conn *conn, Str message)
     return GATE_PASS;
 }
 
-/* The transaction is counted before the role is read, so a transfer cannot miss it. */
+/* The transaction is counted before the role is read, so a transfer or a rebase cannot miss it. */
 static ClusterView enter(Conn *conn)
 {
-    bool was_leading = conn->route->is_leading;
+    bool was_leading = conn->route->is_leading, was_busy = conn->route->is_busy;
 
     route_set_leading(conn, true);
+    route_set_busy(conn, true);
     ClusterView view = look(conn);
+    if (!was_busy && route_host(conn)->is_draining) {
+        route_set_busy(conn, false);
+        view.role = CLUSTER_CHANGING;
+    }
     if (view.role == CLUSTER_HANDING_OVER)
         view.role = was_leading ? CLUSTER_LEADING : CLUSTER_CHANGING;
     route_set_leading(conn, view.role == CLUSTER_LEADING);
@@ -436,6 +450,8 @@ Gate route_gate(Conn *conn)
         return relay_forward(conn);
     if (conn->phase == CONN_AUTH && look(conn).role == CLUSTER_CHANGING)
         return route_hold(conn);
+    if (conn->is_replication)
+        route_set_busy(conn, true);
     if (conn->is_replication ||
         (conn->phase != CONN_IDLE && !(conn->phase == CONN_STARTUP && conn->route->origin)))
         return GATE_PASS;

@@ -4,6 +4,7 @@
 // loop then takes or releases the node, and looks after its own connections.
 #include "base/memory.h"
 #include "server/route/route_int.h"
+#include "shard/backup/stored.h"
 
 // --- the cluster's threads ----------------------------------------------------------------------
 
@@ -70,6 +71,21 @@ static uint32_t count_transactions(void *arg)
     uint32_t delegated = shard_count_transactions(host->shards); /* first, since they move here */
 
     return delegated + atomic_load(&host->transactions);
+}
+
+static uint32_t drain(void *arg, bool drains)
+{
+    ServerCluster *host = ((Server *)arg)->cluster;
+
+    host->is_draining = drains;
+    if (!drains)
+        on_changed(arg);
+    return host->busy;
+}
+
+static Status on_found(void *arg UNUSED, Ctx *ctx, Node *node)
+{
+    return shard_spread_branch(ctx, node);
 }
 
 static void on_session(void *arg, LinkSocket socket, NodeId from)
@@ -217,6 +233,8 @@ Status server_cluster_open(Ctx *ctx, Server *server)
                              .changed = on_changed,
                              .barrier_passed = on_barrier,
                              .count_transactions = count_transactions,
+                             .drain = drain,
+                             .found = on_found,
                              .accept_session = on_session,
                              .lead = on_lead,
                              .accept_calls = on_calls,

@@ -204,6 +204,8 @@ void relay_note_ready(Conn *conn, char status)
         return;
     relay->stays_left -= relay->stays_left > 0;
     route_set_leading(conn, false);
+    if (conn->route->is_busy)
+        route_set_busy(conn, session_is_bound(conn->session));
 }
 
 static void note_ready(Conn *conn, char status)
@@ -214,6 +216,8 @@ static void note_ready(Conn *conn, char status)
     relay->status = status;
     conn->has_answer = true;
     relay_note_ready(conn, status);
+    if (!relay->is_visit) /* the leader has all of its transaction */
+        route_set_busy(conn, false);
     if (status == 'I' && relay->is_visit)
         relay->stays /= 2;
     if (status == 'I' && !relay->is_bound)
@@ -292,10 +296,8 @@ static Status answer(Ctx *ctx, Conn *conn, Str message)
 }
 
 /* An idle twin's messages can arrive while a pool thread has the session. */
-static void on_received(Stream *stream)
+static void take_messages(Conn *conn, Stream *stream)
 {
-    Conn *conn = stream->owner;
-    bool is_in_use = stream == conn->route->relay.stream;
     Ctx ctx;
 
     ctx_init(&ctx);
@@ -313,6 +315,16 @@ static void on_received(Stream *stream)
         }
     }
     ctx_free(&ctx);
+}
+
+static void on_received(Stream *stream)
+{
+    Conn *conn = stream->owner;
+    bool is_in_use = stream == conn->route->relay.stream;
+
+    if (conn->route->relay.is_parked)
+        return;
+    take_messages(conn, stream);
     if (is_in_use)
         route_retry(conn);
 }
@@ -322,6 +334,11 @@ static void on_failed(Stream *stream, bool was_refused)
     Conn *conn = stream->owner;
     bool is_in_use = stream == conn->route->relay.stream;
 
+    if (conn->route->relay.is_parked) {
+        relay_close(conn);
+        conn_lose(conn);
+        return;
+    }
     lose(conn, stream, was_refused);
     if (is_in_use)
         route_retry(conn);
@@ -333,6 +350,37 @@ static void on_drained(Stream *stream)
 
     if (stream == conn->route->relay.stream)
         route_retry(conn);
+}
+
+static void take_parked(Stream *stream)
+{
+    take_messages(stream->owner, stream);
+}
+
+void relay_park(Conn *conn)
+{
+    Relay *relay = &conn->route->relay;
+
+    for (uint32_t i = 0; i < ROUTE_TWINS_MAX; i++) {
+        if (relay->twins[i] != relay->stream)
+            close_twin(relay, i);
+    }
+    stream_set_reading(relay->stream, false);
+    relay->is_parked = true;
+}
+
+void relay_unpark(Conn *conn)
+{
+    Relay *relay = &conn->route->relay;
+    Stream *stream = relay->stream;
+    ClusterView view = cluster_view(route_host(conn)->cluster);
+
+    relay->is_parked = false;
+    conn->phase = CONN_RELAYED;
+    route_set_deadline(conn, relay->is_visit ? clock_mono_ns() + VISIT_POLL_NS : 0);
+    relay_note_view(conn, &view);
+    stream_set_reading(stream, true);
+    stream_deliver_again(stream, take_parked);
 }
 
 void relay_settle(Conn *conn)

@@ -50,6 +50,7 @@ typedef struct Relay {
     char awaited;      /* the Query or Sync whose ReadyForQuery is due; 0: none */
     bool in_flight, is_answered, is_copying, is_bound;
     bool is_visit, is_leaving;
+    bool is_parked;        /* the node is being rebased, and what the twin sends waits */
     bool repeats_bind;     /* `unanswered` begins with a Bind that is muted */
     uint32_t copies_ended; /* ahead of their CopyInResponse */
 } Relay;
@@ -89,6 +90,7 @@ struct ConnRoute {
     Route verdict;   /* of the request, when it is rewound */
     char last_type;  /* 0 after ReadyForQuery */
     bool is_leading; /* its transaction counts in ServerCluster.transactions */
+    bool is_busy;    /* it counts in ServerCluster.busy */
     /* While the node is reopened. */
     StrBuf saved;
     char lost_status;
@@ -120,6 +122,9 @@ struct ServerCluster {
     _Atomic uint64_t changes; /* of the view, and passed barriers */
     _Atomic uint64_t view_changes;
     _Atomic uint32_t transactions;
+    /* With an object store: connections whose work a rebase would fail, and whether one is due. */
+    _Atomic uint32_t busy;
+    _Atomic bool is_draining;
     uint32_t next_loop; /* the Raft thread's */
     Mutex mutex;        /* guards the rest */
     Condition released;
@@ -149,6 +154,7 @@ void route_unread(Conn *conn, Str messages);
 void route_repeat_bind(Conn *conn);
 void route_set_deadline(Conn *conn, int64_t at_ns);
 void route_set_leading(Conn *conn, bool is_leading);
+void route_set_busy(Conn *conn, bool is_busy);
 
 /* relay.c: the end at the client's node. */
 Gate relay_depart(Conn *conn, NodeId leader);
@@ -158,6 +164,9 @@ Gate relay_forward(Conn *conn);
 /* Ends all streams, and what is in flight. */
 void relay_lose_all(Conn *conn);
 void relay_close(Conn *conn);
+/* The session stays on its twin while this node is reopened; and afterwards. */
+void relay_park(Conn *conn);
+void relay_unpark(Conn *conn);
 void relay_note_view(Conn *conn, const ClusterView *view);
 /* Before the client gets a ReadyForQuery, from whichever node. */
 void relay_note_ready(Conn *conn, char status);

@@ -156,7 +156,7 @@ bool stream_is_retired(const Stream *stream)
 // --- receiving ----------------------------------------------------------------------------------
 
 /* Bytes are copied only if the owner leaves some of them. */
-static void deliver(Stream *stream, Str bytes)
+static void deliver_to(Stream *stream, Str bytes, void (*take)(Stream *stream))
 {
     StrBuf *buffer = &stream->buffer;
 
@@ -164,7 +164,7 @@ static void deliver(Stream *stream, Str bytes)
     if (buffer->len)
         strbuf_append_str(buffer, bytes);
     stream->input = buffer->len ? strbuf_str(buffer) : bytes;
-    stream->events->received(stream);
+    take(stream);
     if (stream->input.len == 0) {
         recycle(buffer);
     } else if (buffer->len == 0) {
@@ -174,6 +174,16 @@ static void deliver(Stream *stream, Str bytes)
         buffer->len = stream->input.len;
     }
     acknowledge(stream);
+}
+
+static void deliver(Stream *stream, Str bytes)
+{
+    deliver_to(stream, bytes, stream->events->received);
+}
+
+void stream_deliver_again(Stream *stream, void (*take)(Stream *stream))
+{
+    deliver_to(stream, STR(""), take);
 }
 
 static void widen(Stream *stream, uint32_t bytes)

@@ -53,6 +53,8 @@ void stream_flush(Stream *stream);
 size_t stream_unsent_bytes(const Stream *stream);
 /* While it is paused, at most one window more arrives. */
 void stream_set_reading(Stream *stream, bool reading);
+/* Calls `take` at once with the input that the owner has left. */
+void stream_deliver_again(Stream *stream, void (*take)(Stream *stream));
 /* The trunk of a stream whose peer has not answered takes no new ones. */
 void stream_retire_trunk(Stream *stream);
 bool stream_is_retired(const Stream *stream);

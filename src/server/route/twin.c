@@ -72,6 +72,7 @@ static void close_session(Conn *conn)
 {
     route_unhold(conn);
     route_set_leading(conn, false);
+    route_set_busy(conn, false);
     conn_close_session(conn);
     conn->phase = CONN_STARTUP;
     conn->opened_ns = clock_mono_ns();
@@ -300,6 +301,20 @@ static void suspend(Conn *conn)
     route_hold(conn);
 }
 
+/* The twin has the transaction and whatever else cannot move, so this end keeps only the settings.
+ */
+static void park(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+
+    relay_park(conn);
+    route->lost_status = 'I';
+    twin_put_client(conn, &route->saved);
+    session_export(conn->session, 0, true, false, &route->saved);
+    close_session(conn);
+    route_hold(conn);
+}
+
 void twin_release(Conn *conn)
 {
     /* On a node that stops, a visit gets some time to end its transaction. */
@@ -323,6 +338,10 @@ void twin_release(Conn *conn)
     if (!conn->session)
         return;
     route_unhold(conn);
+    if (conn->phase == CONN_RELAYED && route_host(conn)->is_draining && !conn->wants_close) {
+        park(conn);
+        return;
+    }
     relay_lose_all(conn);
     if (conn->is_replication && !conn->wants_close)
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection because the leader changed");
@@ -352,5 +371,7 @@ done:
     strbuf_free(&route->saved);
     if (st != OK)
         conn_fatal_error(conn, &ctx);
+    else if (route->relay.is_parked && conn->session)
+        relay_unpark(conn);
     ctx_free(&ctx);
 }

@@ -69,7 +69,8 @@ typedef enum RepairSource {
     REPAIR_FROM_REPLICA,
     REPAIR_FROM_BACKUP,
     REPAIR_FROM_NOTHING,
-    REPAIR_FROM_NEWEST /* of the replica, the backup and the log archive */
+    REPAIR_FROM_STORE,
+    REPAIR_FROM_NEWEST /* of the replica, the object store, the backup and the log archive */
 } RepairSource;
 
 typedef enum ClusterCommand {

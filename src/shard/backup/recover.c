@@ -3,6 +3,7 @@
 // Recovery of a sharded cluster from one survivor. Each of its replicas is recovered by itself, its
 // prepared transactions are decided by the records of the home group and of the sets before it
 // (SHARD-10), and all are merged. One thread.
+#include "bucket/bucket.h"
 #include "node/node.h"
 #include "shard/backup/merge.h"
 #include "shard/set/participant.h"
@@ -56,6 +57,7 @@ static Status copy_set(Ctx *ctx, const Node *home, Merge *merge, SetId id, Write
     LogPoint end;
 
     TRY(settings_set(ctx, settings, SETTING_DATA_DIRECTORY, str_from(dir)));
+    TRY(bucket_clear_settings(ctx, settings));
     TRY(node_is_cluster_member(ctx, dir, &is_found));
     if (is_found) /* else an earlier attempt has recovered it */
         TRY(cluster_recover(ctx, settings, false, NULL, &end));

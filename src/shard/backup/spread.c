@@ -26,13 +26,14 @@ static Status delete_row(Ctx *ctx, void *arg, Str key, Str row UNUSED)
     return writeset_delete(ctx, clearing->deletions, clearing->relation, key, TIMESTAMP_MAX);
 }
 
-/* Makes the replica writable, and empties its system relations. */
+/* Makes a replica writable, and empties its system relations. */
 static Status clear_relations(Ctx *ctx, Node *node, const RelationId *relations, size_t count)
 {
     Status st = OK;
     Clearing clearing = {.deletions = writeset_new()};
 
-    TRY(node_promote(ctx, node));
+    if (node_is_replica(node))
+        TRY(node_promote(ctx, node));
     TRY(node_quiesce(ctx, node));
     for (size_t i = 0; i < count; i++) {
         clearing.relation = relations[i];
@@ -59,7 +60,7 @@ static uint32_t count_leaders(const SetTable *table, const bool *is_used)
 }
 
 /* A set without shards stays for a move that may name it, and is retired later. */
-static void mark_set(SetTable *table, SetId id, bool is_used, Timestamp ts)
+static void mark_set(SetTable *table, SetId id, SetOrigin origin, Timestamp ts)
 {
     SetInfo *set = &table->sets[id];
     Timestamp restore_ts = set_awaits_restore(set) ? set->restore_ts : ts;
@@ -70,45 +71,82 @@ static void mark_set(SetTable *table, SetId id, bool is_used, Timestamp ts)
         return;
     }
     set->phase = SET_REPAIRING;
-    set_table_refound(table, id, is_used ? ORIGIN_BACKUP : ORIGIN_NOTHING, 0);
+    set_table_refound(table, id, origin, 0);
     set->restore_ts = restore_ts;
 }
 
-Status spread_mark_sets(Ctx *ctx, Node *home, const char *location, Timestamp ts, uint32_t nodes)
+/* `location` is NULL for the object store. A set that awaits a backup still does so there. */
+static Status mark_sets(Ctx *ctx, Scope *scope, Node *home, const char *location, Timestamp ts,
+                        uint32_t nodes)
 {
     static const RelationId obsolete[] = {RELATION_SHARD_OUTCOMES, RELATION_SLOTS};
     Status st = OK;
-    Scope *scope = scope_open(NULL, "set table");
     SetTable *table = scope_new(scope, SetTable);
-    const char *path = strstr(location, "://") ? location : files_absolute(scope, location);
-    bool is_used[SETS_MAX];
+    bool is_used[SETS_MAX], awaits_backup = false;
 
     TRY(rows_read_sets(ctx, home->storage, table));
     if (table->last == 0)
-        goto done;
-    if (strlen(path) >= sizeof table->backup)
+        return OK;
+    if (location && strlen(location) >= sizeof table->backup)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "the backup's location is longer than %zu bytes",
              sizeof table->backup - 1);
     TRY(rows_find_used_sets(ctx, home->storage, NULL, is_used, NULL));
     TRY(clear_relations(ctx, home, obsolete, ARRAY_COUNT(obsolete)));
-    memcpy(table->backup, path, strlen(path) + 1);
-    table->restore_nodes = nodes ? nodes : count_leaders(table, is_used);
-    for (SetId id = 1; id <= table->last; id++)
-        mark_set(table, id, is_used[id], ts);
+    if (location) {
+        memcpy(table->backup, location, strlen(location) + 1);
+        table->restore_nodes = nodes ? nodes : count_leaders(table, is_used);
+    }
+    for (SetId id = 1; id <= table->last; id++) {
+        const SetInfo *set = &table->sets[id];
+        bool is_in_backup = location || (set_awaits_restore(set) && set->origin == ORIGIN_BACKUP);
+
+        awaits_backup |= is_in_backup;
+        mark_set(table, id,
+                 !is_used[id]   ? ORIGIN_NOTHING
+                 : is_in_backup ? ORIGIN_BACKUP
+                                : ORIGIN_STORE,
+                 ts);
+    }
+    if (!awaits_backup)
+        table->restore_nodes = 1;
     table->version++;
     TRY(rows_write_sets(ctx, home->storage, table));
 done:
+    return st;
+}
+
+Status spread_mark_sets(Ctx *ctx, Node *home, const char *location, Timestamp ts, uint32_t nodes)
+{
+    Scope *scope = scope_open(NULL, "set table");
+    Status st =
+        mark_sets(ctx, scope, home,
+                  strstr(location, "://") ? location : files_absolute(scope, location), ts, nodes);
+
+    scope_close(scope);
+    return st;
+}
+
+Status spread_mark_stored_sets(Ctx *ctx, Node *home)
+{
+    Scope *scope = scope_open(NULL, "set table");
+    Status st = mark_sets(ctx, scope, home, NULL, storage_installed_ts(home->storage), 0);
+
     scope_close(scope);
     return st;
 }
 
 /* What was only prepared at that time committed later or never. */
-static Status detach_set(Ctx *ctx, void *arg UNUSED, Node *node, Timestamp ts UNUSED)
+Status spread_detach_set(Ctx *ctx, Node *node)
 {
     static const RelationId obsolete[] = {RELATION_SHARD_PREPARES, RELATION_SHARD_OUTCOMES,
                                           RELATION_TIMELINE};
 
     return clear_relations(ctx, node, obsolete, ARRAY_COUNT(obsolete));
+}
+
+static Status detach_set(Ctx *ctx, void *arg UNUSED, Node *node, Timestamp ts UNUSED)
+{
+    return spread_detach_set(ctx, node);
 }
 
 Status spread_restore_set(Ctx *ctx, Repository *repository, const SetInfo *set,

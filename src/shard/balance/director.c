@@ -3,6 +3,7 @@
 // The thread that keeps the set table. Each round it sends a directive to all live
 // nodes, takes in the reports of the sets' leaders, and logs the planner's changes. Until the first
 // table is sharded it does nothing.
+#include "shard/backup/stored.h"
 #include "shard/balance/directive.h"
 #include "shard/balance/planner.h"
 #include "shard/coord/coordinator.h"
@@ -77,6 +78,7 @@ static void install_locked(Coordinator *self, const SetTable *table)
         self->reports[id].is_settled = false;
     }
     self->table = *table;
+    stored_note_sets(self->node, table, true);
     self->fence_version = table->fence_version;
     self->table_version = table->version;
     self->may_need_moves = true;
@@ -340,6 +342,7 @@ static bool plan(Director *director)
 static Status log_table(Ctx *ctx, Coordinator *self, SetTable *table)
 {
     table->version++;
+    stored_note_sets(self->node, table, false); /* SHARD-17 */
     Status st = rows_write_sets(ctx, self->node->storage, table);
     if (st == OK)
         coordinator_install_table(self, table);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Repairs a set that has lost its quorum. The operator's command begins a new incarnation, whose
-// founder starts from a replica, a backup or nothing (set/refounding.h). What it then holds may be
-// older than the catalog and than the other sets, so its pieces and indexes are put right.
+// founder starts from a replica, the object store, a backup or nothing (set/refounding.h). What it
+// then holds may be older than the catalog and than the other sets, so its pieces and indexes are
+// put right.
+#include "bucket/member/parts.h"
 #include "catalog/property/stale.h"
 #include "node/piece.h"
 #include "retention/retention.h"
@@ -24,6 +26,7 @@ typedef struct Repair {
     Str location;
     const Standing *standing;
     Storage *home;
+    Timestamp stored_ts; /* how far the object store has the set; 0: not at all */
 } Repair;
 
 static Status check_exists(Ctx *ctx, SetId set, const SetTable *table)
@@ -68,7 +71,8 @@ static Status begin_incarnation(Ctx *ctx, void *arg, SetTable *table)
 {
     static const SetOrigin origins[] = {[REPAIR_FROM_REPLICA] = ORIGIN_REPLICA,
                                         [REPAIR_FROM_BACKUP] = ORIGIN_BACKUP,
-                                        [REPAIR_FROM_NOTHING] = ORIGIN_NOTHING};
+                                        [REPAIR_FROM_NOTHING] = ORIGIN_NOTHING,
+                                        [REPAIR_FROM_STORE] = ORIGIN_STORE};
     Status st = OK;
     const Repair *repair = arg;
     NodeId founder = 0;
@@ -92,7 +96,7 @@ static Status begin_incarnation(Ctx *ctx, void *arg, SetTable *table)
     }
     SetInfo *set = &table->sets[repair->set];
     Timestamp restore_ts =
-        set_awaits_restore(set) && repair->source == REPAIR_FROM_BACKUP ? set->restore_ts : 0;
+        set_awaits_restore(set) && origins[repair->source] >= ORIGIN_BACKUP ? set->restore_ts : 0;
     set->phase = SET_REPAIRING;
     set_table_refound(table, repair->set, origins[repair->source], founder);
     set->restore_ts = restore_ts; /* its backup may go on beyond the rest of the cluster */
@@ -181,16 +185,22 @@ done:
     return st;
 }
 
-/* A replica that was down before the others can be far behind the log archive. */
+/* A replica that was down before the others can be far behind the log archive. It gets what it
+   lacks of the object store. */
 static Status choose_newest(Ctx *ctx, Scope *scope, Coordinator *self, Repair *repair)
 {
     const GroupStanding *group = &repair->standing->groups[repair->set];
     Timestamp reach_ts;
     Status st = find_newest_backup(ctx, scope, self, repair, &reach_ts);
 
-    repair->source = st == OK && group->survivor && group->survivor_last.commit_ts >= reach_ts
-                         ? REPAIR_FROM_REPLICA
-                         : REPAIR_FROM_BACKUP;
+    if (st != OK)
+        return st;
+    if (group->survivor && group->survivor_last.commit_ts >= reach_ts)
+        repair->source = REPAIR_FROM_REPLICA;
+    else if (repair->stored_ts && repair->stored_ts >= reach_ts)
+        repair->source = REPAIR_FROM_STORE;
+    else
+        repair->source = REPAIR_FROM_BACKUP;
     return st;
 }
 
@@ -220,7 +230,8 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
 {
     static const char *const sources[] = {[REPAIR_FROM_REPLICA] = "a surviving replica",
                                           [REPAIR_FROM_BACKUP] = "a backup",
-                                          [REPAIR_FROM_NOTHING] = "nothing; its rows are lost"};
+                                          [REPAIR_FROM_NOTHING] = "nothing; its rows are lost",
+                                          [REPAIR_FROM_STORE] = "the object store"};
     Status st = OK;
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "repair");
@@ -231,6 +242,10 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
 
     TRY(coordinator_check(ctx, self));
     TRY(check_lost(ctx, &repair, &repair.standing->facts.table));
+    if (source >= REPAIR_FROM_STORE && self->node->bucket)
+        TRY(parts_find_reach(ctx, self->node->bucket, set, &repair.stored_ts));
+    if (source == REPAIR_FROM_STORE && !repair.stored_ts)
+        FAIL(ctx, E_UNDEFINED_FILE, "set %u is not in an object store", set);
     if (source == REPAIR_FROM_NEWEST)
         TRY(choose_newest(ctx, scope, self, &repair));
     if (repair.source == REPAIR_FROM_BACKUP)
@@ -243,6 +258,8 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     TRY(st);
     if (repair.source == REPAIR_FROM_BACKUP)
         TRY(erase_note_return(ctx, self->node, set, 0));
+    else if (repair.source == REPAIR_FROM_STORE)
+        TRY(erase_note_return(ctx, self->node, set, repair.stored_ts));
     else if (repair.source == REPAIR_FROM_REPLICA)
         TRY(erase_note_return(ctx, self->node, set,
                               repair.standing->groups[set].survivor_last.commit_ts));

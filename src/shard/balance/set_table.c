@@ -123,7 +123,7 @@ void set_table_decode(ByteReader *reader, SetTable *out)
         }
         set->restore_ts = format >= 4 ? bytes_take_u64(reader) : 0;
         reader->bad |= set->members.count > set->policy.replicas || set->phase > SET_REPAIRING ||
-                       set->origin > ORIGIN_BACKUP;
+                       set->origin > ORIGIN_STORE;
     }
     if (format >= 3) {
         out->fence_version = bytes_take_u64(reader);

@@ -36,7 +36,12 @@ typedef enum SetPhase {
 } SetPhase;
 
 /* What its founder starts from. */
-typedef enum SetOrigin { ORIGIN_NOTHING = 0, ORIGIN_REPLICA = 1, ORIGIN_BACKUP = 2 } SetOrigin;
+typedef enum SetOrigin {
+    ORIGIN_NOTHING = 0,
+    ORIGIN_REPLICA = 1,
+    ORIGIN_BACKUP = 2,
+    ORIGIN_STORE = 3,
+} SetOrigin;
 
 typedef struct SetInfo {
     ShardPolicy policy;   /* of the tables that it stores */

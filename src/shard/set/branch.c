@@ -49,7 +49,7 @@ Status branch_enter(Ctx *ctx, Served *call)
     mutex_lock(&self->mutex);
     while (branch->is_listed && !self->is_serving) /* participant_stop resets it */
         condition_wait(&self->changed, &self->mutex);
-    if (!branch->participant && self->is_serving) {
+    if (!branch->participant && self->is_serving && !self->is_draining) {
         ClusterRole role = self->is_reader ? CLUSTER_FOLLOWING : cluster_view(self->group).role;
         branch->is_listed = call->header.ops.len ? role == CLUSTER_LEADING
                                                  : self->is_reader || cluster_role_leads(role);

@@ -39,7 +39,8 @@ typedef struct Participant {
     uint64_t term;
     Cluster *group;
     Node *node;
-    bool is_reader; /* it serves only reads of the past, in any role */
+    bool is_reader;   /* it serves only reads of the past, in any role */
+    bool is_draining; /* a reader takes no new branches, since its node is about to be reopened */
     _Atomic bool is_serving, is_stopping;
     _Atomic uint32_t transactions; /* open branches, for a planned transfer */
     Thread resolver;

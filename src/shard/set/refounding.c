@@ -6,6 +6,7 @@
 
 #include "shard/backup/refill.h"
 #include "shard/backup/spread.h"
+#include "shard/backup/stored.h"
 #include "shard/health/events.h"
 
 struct Refounding {
@@ -64,9 +65,15 @@ static void refounding_main(void *arg)
 {
     Refounding *self = arg;
     Scope *scope = scope_open(NULL, "refounding");
-    Status st = self->set.origin == ORIGIN_REPLICA ? recover_replica(&self->ctx, scope, self)
-                                                   : restore_backup(&self->ctx, scope, self);
+    Status st;
 
+    if (self->set.origin == ORIGIN_REPLICA)
+        st = recover_replica(&self->ctx, scope, self);
+    else if (self->set.origin == ORIGIN_BACKUP)
+        st = restore_backup(&self->ctx, scope, self);
+    else
+        st = stored_copy_set(&self->ctx, cluster_store(*self->service->home), self->id, &self->set,
+                             self->settings, self->restored_dir);
     ASSERT(st == self->ctx.error.status);
     scope_close(scope);
     self->is_done = true;

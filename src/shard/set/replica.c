@@ -4,6 +4,7 @@
 // unable to write, so it loses its leaderships and in time its replicas. See replica.h.
 #include "shard/set/replica.h"
 
+#include "bucket/member/member.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replicas.h"
 #include "storage/export/retention.h"
@@ -80,6 +81,22 @@ static uint32_t count_transactions(void *arg)
     return ((Replica *)arg)->participant.transactions;
 }
 
+static uint32_t drain(void *arg, bool drains)
+{
+    Participant *reader = &((Replica *)arg)->reader;
+
+    mutex_lock(&reader->mutex);
+    reader->is_draining = drains;
+    bool is_read = reader->branches != NULL;
+    mutex_unlock(&reader->mutex);
+    return is_read;
+}
+
+static bool may_use_store(void *arg)
+{
+    return ((Replica *)arg)->may_use_store;
+}
+
 static void on_stop(void *arg)
 {
     ((Replica *)arg)->has_stopped = true;
@@ -110,6 +127,7 @@ static Status make_settings(Ctx *ctx, const Replica *self, const ReplicaOrders *
     };
 
     *out = settings_copy(base);
+    TRY(bucket_clear_settings(ctx, *out)); /* it has the home group's store */
     for (size_t i = 0; i < ARRAY_COUNT(changes); i++)
         TRY(settings_set(ctx, *out, changes[i].id, str_from(changes[i].value)));
     TRY(files_make_dir(ctx, files_os(), self->sets_dir));
@@ -136,6 +154,8 @@ static Status open_group(Ctx *ctx, Replica *self, const ReplicaOrders *orders)
                         .changed = on_event,
                         .barrier_passed = on_event,
                         .count_transactions = count_transactions,
+                        .drain = drain,
+                        .may_use_store = may_use_store,
                         .stop = on_stop};
     SetOpening opening = {.set = self->id,
                           .founds =
@@ -268,7 +288,7 @@ static Status prepare_directory(Ctx *ctx, Replica *self, const ReplicaOrders *or
         TRY(end_refounding(ctx, self));
     if (origin != ORIGIN_REPLICA)
         TRY(discard(ctx, self, orders->scratch));
-    if (origin == ORIGIN_BACKUP)
+    if (origin == ORIGIN_BACKUP || origin == ORIGIN_STORE)
         TRY(files_rename(ctx, files_os(), restored_dir_of(self, orders->scratch),
                          dir_of(self, orders->scratch)));
     self->is_on_disk = false;
@@ -383,6 +403,7 @@ void replica_supervise(Ctx *ctx, Replica *self, const ReplicaOrders *orders)
     bool refounds = is_founder(orders) && self->prepared_for < orders->set.incarnation &&
                     !(self->is_on_disk && self->incarnation == orders->set.incarnation);
 
+    self->may_use_store = orders->is_known && !orders->set.policy.regions[0];
     if (self->refounding && !(refounds && self->refounding_for == orders->set.incarnation) &&
         end_refounding(ctx, self) != OK)
         error_clear(ctx); /* the orders have changed */
@@ -407,6 +428,17 @@ void replica_supervise(Ctx *ctx, Replica *self, const ReplicaOrders *orders)
     }
     if (st != OK)
         note_failure(ctx, self);
+}
+
+bool replica_awaits_store(Replica *self)
+{
+    Participant *leader = &self->participant;
+
+    mutex_lock(&leader->mutex);
+    bool awaits = leader->is_serving && bucket_is_in_use(leader->node->bucket) &&
+                  !member_offer_checkpoint(leader->node->bucket, 0);
+    mutex_unlock(&leader->mutex);
+    return awaits;
 }
 
 void replica_stop(Ctx *ctx, Replica *self)

@@ -22,6 +22,7 @@ typedef struct Replica {
     _Atomic uint32_t incarnation; /* of what is on disk; UINT32_MAX: it cannot be read */
     bool is_on_disk;
     _Atomic bool has_stopped;
+    _Atomic bool may_use_store; /* it is known not to be limited to regions */
     int64_t opened_ns, reopen_ns;
     int64_t outcast_ns; /* since when its set has had a leader and no seat for it; 0: not so */
     Status failure;     /* that stopped it, until it has worked again for a while */
@@ -42,6 +43,8 @@ void replica_init(Replica *self, ShardService *service, SetId id, const char *se
 Status replica_find_on_disk(Ctx *ctx, Replica *self, Scope *scratch);
 /* Takes the next step towards the orders. It logs its errors. */
 void replica_supervise(Ctx *ctx, Replica *self, const ReplicaOrders *orders);
+/* Its group is to lie in an object store, which has no checkpoint of it yet. Only on its leader. */
+bool replica_awaits_store(Replica *self);
 /* Waits until it has handed its leadership over, and closes it. */
 void replica_stop(Ctx *ctx, Replica *self);
 

@@ -3,6 +3,7 @@
 // The supervisor thread, and what other threads ask about the replicas.
 // See replicas.h.
 #include "shard/set/replicas.h"
+#include "bucket/bucket.h"
 #include "session/monitor/replication.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replica.h"
@@ -39,7 +40,8 @@ static void supervise(Ctx *ctx, Replicas *self, Replica *replica, NodeId node)
     mutex_unlock(&self->mutex);
     replica_supervise(ctx, replica, &orders);
     if (replica->participant.is_serving && !self->service->retiring &&
-        replica->incarnation == orders.set.incarnation) {
+        replica->incarnation == orders.set.incarnation &&
+        (orders.set.is_founded || !replica_awaits_store(replica))) { /* SHARD-17 */
         monitor_add_unfit_nodes(self->service->monitor, &avoided);
         report = replicas_steer(replica->group, &orders.set, &avoided);
     }
@@ -142,9 +144,20 @@ bool replicas_is_outdated(Replicas *self, const SetHeader *header)
            MAX(header->incarnation, self->service->incarnations[header->set]); /* SHARD-12 */
 }
 
+/* To be freed; NULL: there is none. */
+static char *find_upload_error(Bucket *bucket)
+{
+    Ctx ctx = {0};
+    char *error = bucket_check_uploads(&ctx, bucket) == OK ? NULL : mem_strdup(ctx.error.message);
+
+    ctx_free(&ctx);
+    return error;
+}
+
 void replicas_note_archive(ShardService *service, SetId set, Node *leading)
 {
     ReplicationLink *link = leading ? &node_replication(leading)->archive : NULL;
+    const char *action = "archive";
     char *error = NULL;
 
     if (link) {
@@ -159,13 +172,17 @@ void replicas_note_archive(ShardService *service, SetId set, Node *leading)
                          NULL});
     else if (set == 0)
         notes_clear(service->notes, PROBLEM_BACKUP_MISSING, 0);
+    if (!error && leading && leading->bucket) {
+        error = find_upload_error(leading->bucket);
+        action = "upload";
+    }
     if (!error) {
         notes_clear(service->notes, PROBLEM_ARCHIVE_FAILING, set);
         return;
     }
     NodeId node = shard_home_view(service).self;
-    char *message = set ? mem_printf("node %u cannot archive the log of set %u", node, set)
-                        : mem_printf("node %u cannot archive the log", node);
+    char *message = set ? mem_printf("node %u cannot %s the log of set %u", node, action, set)
+                        : mem_printf("node %u cannot %s the log", node, action);
     notes_put(service->notes, (Note){PROBLEM_ARCHIVE_FAILING, set, message, error});
     mem_free(message);
     mem_free(error);

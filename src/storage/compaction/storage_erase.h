@@ -16,6 +16,7 @@ typedef enum EraseWait {
     ERASE_RAFT_LOG = 4,
     ERASE_SHARDS = 5,
     ERASE_FAILED = 6,
+    ERASE_REBASE = 7,
     ERASE_WAITS_END
 } EraseWait;
 

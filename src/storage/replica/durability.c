@@ -57,11 +57,6 @@ Timestamp storage_synced_ts(const Storage *storage)
     return wal_durable_ts(storage->wal);
 }
 
-Status storage_wait_synced(Ctx *ctx, Storage *storage, Timestamp ts)
-{
-    return wal_wait_durable(ctx, storage->wal, ts);
-}
-
 Timestamp storage_durable_ts(const Storage *storage)
 {
     if (UNLIKELY(storage_is_replica(storage))) {

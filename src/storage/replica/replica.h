@@ -32,8 +32,6 @@ Status storage_promote(Ctx *ctx, Storage *storage, Outbox *outbox);
 void storage_sync_every(Storage *storage, int64_t ns);
 /* The newest commit that this directory has after a crash. Any thread. */
 Timestamp storage_synced_ts(const Storage *storage);
-/* Waits until that is at least `ts`, whatever else a commit waits for. Any thread. */
-Status storage_wait_synced(Ctx *ctx, Storage *storage, Timestamp ts);
 /* The error of the last flush, if the disk was its cause. Any thread. */
 Status storage_check_disk(Ctx *ctx, Storage *storage);
 /* True if committing the set may wait for the network, so that no event loop should do it. */

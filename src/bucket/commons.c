@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the groups of one process share: the clients of the store, the room of the cache, and the
+// branch. See member/member.h.
+#include "bucket/bucket_int.h"
+
+Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char *url,
+                   BucketCommons **out)
+{
+    BucketCommons *self = *out = scope_new(scope, BucketCommons);
+
+    self->scope = scope;
+    self->cache_bytes = (uint64_t)settings_int(settings, SETTING_OBJECT_STORE_CACHE_SIZE);
+    self->room = cache_room_new(scope, self->cache_bytes);
+    return stores_open(ctx, scope, scope_strdup(scope, url), &self->stores);
+}
+
+static Status check_settings(Ctx *ctx, const Settings *settings)
+{
+    if (settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_DISK &&
+        !settings_int(settings, SETTING_SUSPEND_AFTER) &&
+        !settings_bool(settings, SETTING_BEHIND_GATEWAY))
+        return OK;
+    error_raise(ctx, E_CONFIG_FILE,
+                "commit_to, suspend_after and behind_gateway are for single servers");
+    error_hint(ctx, "A cluster acknowledges a commit when a majority of its replicas have it.");
+    return E_CONFIG_FILE;
+}
+
+Status bucket_commons_open(Ctx *ctx, const Settings *settings, const char *dir, BucketCommons **out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "object store");
+    Str url = settings_string(settings, SETTING_OBJECT_STORE);
+    Str branch = settings_string(settings, SETTING_BRANCH);
+    LocalState local;
+
+    *out = NULL;
+    TRY(check_settings(ctx, settings));
+    TRY(local_state_read(ctx, scope, dir, &local));
+    bool is_attached = local_state_is_attached(&local);
+    if (!is_attached && url.len == 0)
+        goto done;
+    TRY(commons_new(ctx, scope, settings, url.len ? url.ptr : local.url, out));
+    (*out)->branch = branch.len    ? str_to_c(scope, branch)
+                     : is_attached ? local.branch
+                                   : BRANCH_MAIN;
+    if (local.cluster_id && strcmp((*out)->branch, local.branch) != 0)
+        FAIL(ctx, E_CONFIG_FILE, "data directory \"%s\" belongs to the cluster of branch \"%s\"",
+             dir, local.branch);
+done:
+    if (!*out)
+        scope_close(scope);
+    return st;
+}
+
+void bucket_commons_close(BucketCommons *commons)
+{
+    if (commons)
+        scope_close(commons->scope);
+}
+
+BucketCommons *bucket_commons(const Bucket *bucket)
+{
+    return bucket->commons;
+}
+
+Status member_check_branch(Ctx *ctx, const BucketCommons *commons, Str branch)
+{
+    if (commons && str_is(branch, commons->branch))
+        return OK;
+    error_raise(ctx, E_CONFIG_FILE,
+                "the cluster keeps its data in branch \"%.*s\" of an object store",
+                (int)MIN(branch.len, BRANCH_NAME_SIZE), branch.ptr);
+    error_hint(ctx, "Give every node the same --object-store and --branch.");
+    return E_CONFIG_FILE;
+}

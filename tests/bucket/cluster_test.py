@@ -1,0 +1,354 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Clusters in an object store: one copy, rebases, holds, erasure, branches of sharded tables, repairs and recovery.
+
+    tests/bucket/cluster_test.py PROGRAM [TEST...]"""
+
+import concurrent.futures
+import contextlib
+import json
+import pathlib
+import shutil
+import sys
+import threading
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "shard"))
+
+from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+
+QUICK = ("--archive-timeout", "50ms", "--object-store-checkpoint-interval", "500ms", "--autovacuum=off", *STEADY)
+FORGETFUL = ("--history-retention", "0", "--object-store-collect-interval", "300ms")
+TABLE = "CREATE TABLE {0} (k int PRIMARY KEY, v text UNIQUE) {1}; "
+ROWS = "INSERT INTO {0} SELECT g, md5(g::text) FROM generate_series({1}, {2}) g; "
+# The second figure comes from the unique index.
+SUMMARY = "SELECT count(*), (SELECT k FROM {0} WHERE v = md5('7')) FROM {0}"
+
+
+class StoredCluster(ShardedCluster):
+    def __init__(self, program, size=3, flags=()):
+        super().__init__(program, size, (*QUICK, *flags))
+        self.store = self.directory / "store"
+        self.flags += ("--object-store", self.store)
+
+    def succeed(self, *arguments):
+        result = self.run(*arguments)
+        expect(result.returncode == 0, f"{arguments}: {result.stdout}{result.stderr}")
+        return result.stdout
+
+    def collect(self):
+        """It fails if an object that is needed is missing."""
+        return json.loads(self.succeed("branch", "collect", "--object-store", self.store, "--json"))
+
+    def serve_alone(self, *flags):
+        return self.new(member=False).launch("--object-store", self.store, *flags).ready()
+
+    def files_with(self, text):
+        found = []
+        for path in self.directory.rglob("*"):
+            with contextlib.suppress(OSError):  # a directory, or gone by now
+                if path.parent != self.directory:  # not the servers' logs
+                    found += [path] * (text in path.read_bytes())
+        return found
+
+
+def status(node, column):
+    return int(node.rows(f"SELECT {column} FROM dbaspot.object_store")[0][0])
+
+
+def rebases(node):
+    return node.text().count("rebased")
+
+
+def await_rows(node, table, count):
+    wait_for(lambda: node.local(SUMMARY.format(table)) == [[str(count), "7"]], f"{count} rows on {node}")
+
+
+def expect_exit(node, text):
+    expect(node.exit_code() == 1 and text in node.text(), f"{node} has not ended with {text}")
+
+
+def lead(cluster, node):
+    cluster.settle()
+    cluster.leader().admin("transfer-leader", node.id())
+    expect(cluster.leader() is node, f"{node} does not lead")
+
+
+def test_replicas_share_one_copy(program):
+    with StoredCluster(program) as cluster:
+        leader, second, third = cluster.roles()
+        leader.rows(TABLE.format("t", "") + ROWS.format("t", 1, 100000))
+        second.rows("CHECKPOINT")
+        stored = status(leader, "stored_bytes")
+        expect(stored > 4000000, f"only {stored} bytes are stored")
+        expect(max(status(node, "uploaded_bytes") for node in (second, third)) < 10000, "a follower uploads")
+
+        joiner = cluster.add()
+        await_rows(joiner, "t", 100000)
+        expect("sending a snapshot" not in leader.text(), "files were sent")
+        expect_equal(status(joiner, "local_bytes"), 0)
+
+        # The next leader continues the same log, so the history survives.
+        before = leader.rows("SELECT clock_timestamp()")[0][0]
+        leader.rows(ROWS.format("t", 100001, 100010))
+        leader.kill()
+        cluster.leader().rows(ROWS.format("t", 100011, 100020))
+        cluster.leader().rows(f"SELECT dbaspot_create_branch('past', 'main', '{before}'), dbaspot_create_branch('now')")
+        await_rows(cluster.serve_alone("--branch", "past"), "t", 100000)
+        await_rows(cluster.serve_alone("--branch", "now"), "t", 100020)
+        leader.start().ready()
+        wait_for(lambda: rebases(leader), "the rebase of the former leader")
+        await_rows(leader, "t", 100020)
+
+        for node in cluster.nodes:
+            node.kill()
+        expect_exit(cluster.new(member=False).launch("--object-store", cluster.store), "belongs to a cluster")
+        heir = cluster.serve_alone("--force")
+        await_rows(heir, "t", 100020)
+        expect_exit(second.start(), "taken by another server")
+
+
+def test_nodes_must_agree_on_the_store(program):
+    with StoredCluster(program, size=1) as cluster:
+        first, flags = cluster.nodes[0], cluster.flags
+        first.rows(TABLE.format("t", "") + ROWS.format("t", 1, 10))
+        expect_exit(cluster.new("--commit-to", "store", member=False).start(), "are for single servers")
+        expect_exit(cluster.new(member=False).start(join=False), "belongs to a cluster")
+        cluster.flags = flags[:-2]
+        second = cluster.new().start()
+        expect_exit(second, "keeps its data in branch \"main\"")
+        cluster.flags = flags
+        await_rows(second.start(), "t", 10)
+        second.stop()
+        cluster.flags = flags[:-2]  # its directory remembers
+        await_rows(second.start(), "t", 10)
+        first.rows("SELECT dbaspot_create_branch('other')")
+        cluster.succeed("branch", "drop", "main", "--object-store", cluster.store)
+        for node in cluster.nodes:
+            expect_exit(node, "dropped or reset")
+
+
+def test_a_rebase_fails_no_statement(program):
+    with StoredCluster(program, flags=(*FORGETFUL, "--object-store-cache-size", "8MB")) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows(TABLE.format("t", "") + TABLE.format("s", "WITH (shard_key = 'k', shards = 3)") + "CREATE TABLE n (v int)")
+        leader.rows(ROWS.format("t", 1, 20000) + ROWS.format("s", 1, 20000) + "INSERT INTO n VALUES (0)")
+        stop = threading.Event()
+
+        def count():
+            """Each read sees the write before it."""
+            with follower.connect() as client:
+                for turn in range(1, 1 << 30):
+                    client.rows("UPDATE n SET v = v + 1")
+                    client.rows(ROWS.format("s", 20000 + turn, 20000 + turn))
+                    expect_equal(client.rows("SELECT v, (SELECT count(*) FROM s) FROM n"), [[str(turn), str(20000 + turn)]])
+                    if stop.wait(0.02):
+                        return
+
+        with (follower.connect() as bound, follower.connect() as writer, follower.connect() as sleeper,
+              concurrent.futures.ThreadPoolExecutor() as pool):
+            bound.rows("CREATE TEMP TABLE mine AS SELECT 5; LISTEN c; SET work_mem = '5MB'; PREPARE p AS TABLE mine")
+            writer.rows("BEGIN; INSERT INTO t VALUES (0, 'open')")
+            sleeper.rows("SELECT pg_advisory_lock(1)")
+            leader_side = leader.connect()
+            leader_side.rows("SELECT pg_advisory_lock(2)")
+            waiting = pool.submit(sleeper.rows, "SELECT pg_advisory_lock(2), 'woken'")
+            counting, wanted = pool.submit(count), rebases(follower) + 3
+            try:
+                wait_for(lambda: counting.done() or (rebases(follower) >= wanted and "set 1: rebased" in "".join(
+                    node.text() for node in cluster.nodes)), "rebases")
+            finally:
+                stop.set()
+                leader_side.close()
+            counting.result()
+            expect_equal(waiting.result(), [["", "woken"]])
+            writer.rows("COMMIT")
+            leader.rows("NOTIFY c")
+            expect("A" in wire.kinds(bound.run("SELECT pg_sleep(0.2)")), "no notification")
+            expect_equal(bound.rows("EXECUTE p") + bound.rows("SHOW work_mem"), [["5"], ["5MB"]])
+
+            # A transaction on the follower itself puts the rebase off.
+            wait_for(lambda: writer.rows("ROLLBACK; SET dbaspot.consistency = eventual; BEGIN ISOLATION LEVEL REPEATABLE READ;"
+                                         "SELECT count(*) FROM t") == [["20001"]], "the commit")
+            seen = follower.text().count("LOG:  rebased")
+            leader.rows("DELETE FROM t WHERE k = 0; CHECKPOINT")
+            time.sleep(3)
+            expect_equal(writer.rows("SELECT count(*) FROM t; COMMIT"), [["20001"]])
+            wait_for(lambda: follower.text().count("LOG:  rebased") > seen, "the rebase after the transaction")
+
+
+def test_a_stopped_replica_keeps_its_objects_until_it_is_removed(program):
+    with StoredCluster(program, size=1, flags=(*FORGETFUL, "--object-store-cache-size", "64kB")) as cluster:
+        first = cluster.nodes[0]
+        first.rows(TABLE.format("t", "") + ROWS.format("t", 1, 50000) + "CHECKPOINT")
+        cluster.flags += ("--object-store-collect-interval", "0")  # so these two have no reason to rebase
+        second, third = cluster.add(), cluster.add()
+        cluster.settle()
+        old = {path for path in cluster.store.glob("objects/*/*") if path.stat().st_size > 500000}
+        third.stop()
+        first.rows("VACUUM FULL t")
+        first.rows("REINDEX TABLE t")
+        first.rows("SELECT dbaspot_forget_history()")
+        expect(old and all(path.exists() for path in old), "a held object is gone")
+        await_rows(third.start(), "t", 50000)
+        lead(cluster, third)
+        third.rows("DROP TABLE t")
+        second.stop()
+        third.admin("remove", "2")
+        third.rows("VACUUM (ERASE)")
+        wait_for(lambda: third.rows("SELECT dbaspot_forget_history()") and not any(path.exists() for path in old), "the deletion")
+        cluster.collect()
+
+
+def test_erasure_reaches_every_cache_and_set(program):
+    with StoredCluster(program) as cluster:
+        leader = cluster.leader()
+        secret = "ZqXv93hTkPw71LmB"
+        for table, options in (("t", ""), ("s", "WITH (shard_key = 'k', shards = 3)")):
+            leader.rows(TABLE.format(table, options) + ROWS.format(table, 1, 500) + f"INSERT INTO {table} VALUES (0, '{secret}')")
+        leader.rows("CHECKPOINT")
+        wait_for(lambda: any(cluster.store in path.parents for path in cluster.files_with(secret.encode())), "the upload")
+        leader.rows("DELETE FROM t WHERE k = 0; DELETE FROM s WHERE k = 0")
+        leader.rows("VACUUM (ERASE)")
+        remaining = "SELECT kind FROM dbaspot.erasure WHERE NOT erased"
+        wait_for(lambda: leader.rows(remaining) == [["history"]], "the erasure on the nodes")
+        wait_for(lambda: leader.rows("SELECT dbaspot_forget_history()") and leader.rows(remaining) == [], "the erasure in the store")
+        expect_equal(cluster.files_with(secret.encode()), [])
+        for node in cluster.nodes:
+            await_rows(node, "t", 500)
+            await_rows(node, "s", 500)
+
+
+def test_a_branch_cuts_all_sets_at_one_time(program):
+    total = "SELECT sum(balance), count(*), (SELECT count(*) FROM transfers) = sum(moves) / 2 FROM accounts"
+    with StoredCluster(program) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows("CREATE TABLE accounts (k int PRIMARY KEY, balance int, moves int) WITH (shard_key = 'k', shards = 6);"
+                    "INSERT INTO accounts SELECT g, 100, 0 FROM generate_series(1, 50) g; CREATE TABLE transfers (n int);"
+                    + TABLE.format("s", "WITH (shard_key = 'k', shards = 3)"))
+        leader.rows(ROWS.format("s", 1, 60000))
+        leader.rows("VACUUM s")
+        wait_for(lambda: leader.rows("SELECT dbaspot_create_branch('settled'), pg_sleep(1), dbaspot_drop_branch('settled')") and
+                 sum(path.stat().st_size for path in cluster.store.glob("objects/*/*")) > 3000000, "the sets' checkpoints")
+        stop = threading.Event()
+
+        def transfer():
+            with leader.connect() as client:
+                for n in range(1 << 30):
+                    client.rows(f"UPDATE accounts SET balance = balance - 1, moves = moves + 1 WHERE k = {n % 50 + 1};"
+                                f"UPDATE accounts SET balance = balance + 1, moves = moves + 1 WHERE k = {n * 7 % 47 + 1};"
+                                f"INSERT INTO transfers VALUES ({n})")
+                    if stop.is_set():
+                        return
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            moving = pool.submit(transfer)
+            try:
+                follower.rows(ROWS.format("s", 60001, 60001))
+                follower.rows("SELECT dbaspot_create_branch('merged')")
+                cluster.succeed("branch", "create", "spread", "--object-store", cluster.store)
+                exported = cluster.new(member=False)
+                cluster.succeed("restore", "--object-store", cluster.store, "--data", exported.data)
+            finally:
+                stop.set()
+            moving.result()
+        cluster.succeed("check", exported.data)
+        for node in cluster.nodes:
+            node.kill()
+        cluster.nodes.clear()
+        spread = cluster.add("--branch", "spread")
+        for node in (exported.launch().ready(), cluster.serve_alone("--branch", "merged"), spread, cluster.serve_alone("--force")):
+            expect_equal(node.rows(total), [["5000", "50", "t"]])
+            expect_equal(node.rows(SUMMARY.format("s")), [["60001", "7"]])
+            node.rows(ROWS.format("s", 60002, 60002))
+        expect(status(spread, "uploaded_bytes") < 1000000, f"the branch has uploaded {status(spread, 'uploaded_bytes')} bytes")
+
+        # It outlives its parent, grows, and can be branched in turn.
+        for node in cluster.made:
+            if node.is_running() and node is not spread:
+                node.stop()
+        cluster.succeed("branch", "drop", "main", "--object-store", cluster.store)
+        spread.rows("SELECT dbaspot_forget_history()")
+        second = cluster.add("--branch", "spread")
+        expect_equal(second.rows(SUMMARY.format("s")), [["60002", "7"]])
+        second.rows("SELECT dbaspot_create_branch('third')")
+        expect_equal(cluster.serve_alone("--branch", "third").rows(SUMMARY.format("s")), [["60002", "7"]])
+        cluster.collect()
+
+
+def test_a_lost_set_is_repaired_from_the_store(program):
+    with StoredCluster(program, flags=("--cluster-election-timeout", "2s", "--cluster-replace-after", "2s")) as cluster:
+        leader = cluster.leader()
+        leader.rows(TABLE.format("s", "WITH (shard_key = 'k', shards = 3, replicas = 1)") + ROWS.format("s", 1, 3000))
+        cluster.await_shards("count(DISTINCT leader) = 3")
+        leader.rows("SELECT dbaspot_create_branch('uploaded')")
+        lost = cluster.roles()[1]
+        lost.kill()
+        shutil.rmtree(lost.data)
+        wait_for(lambda: cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'") == "1", "the loss")
+        expect("from the object store" in cluster.succeed("cluster", "repair", leader.url, "--force"), "another source")
+        expect_equal(cluster.rows(SUMMARY.format("s")), [["3000", "7"]])
+        leader.rows(ROWS.format("s", 3001, 3100) + "COMMIT; SELECT dbaspot_create_branch('repaired')")
+        await_rows(cluster.serve_alone("--branch", "repaired"), "s", 3100)
+
+
+def test_a_set_in_a_region_stays_out_of_the_store(program):
+    with StoredCluster(program, size=1, flags=("--region", "eu")) as cluster:
+        node = cluster.nodes[0]
+        node.rows(TABLE.format("s", "WITH (regions = 'eu')") + "INSERT INTO s VALUES (1, 'ZqXv93hTkPw71LmB')")
+        with node.connect() as client:
+            expect_error(client, "SELECT dbaspot_create_branch('b')", "55000")
+        node.rows("CHECKPOINT")
+        found = cluster.files_with(b"ZqXv93hTkPw71LmB")
+        expect(found and not any(cluster.store in path.parents for path in found), f"the row is in {found}")
+
+
+def test_a_running_cluster_moves_in_and_a_survivor_takes_over(program):
+    cluster = StoredCluster(program)
+    flags, cluster.flags = cluster.flags, cluster.flags[:-2]
+    with cluster:
+        cluster.leader().rows(TABLE.format("t", "") + TABLE.format("s", "WITH (shard_key = 'k', shards = 3)"))
+        cluster.leader().rows(ROWS.format("t", 1, 20000) + ROWS.format("s", 1, 20000))
+        cluster.flags = flags
+        for node in reversed(cluster.roles()):
+            node.stop()
+            node.start().ready()
+            cluster.await_health()
+        wait_for(lambda: all(len(list(node.data.glob("**/bucket/state"))) == 4 for node in cluster.nodes), "the move", 120)
+        leader, survivor, third = cluster.roles()
+        survivor.stop()  # so the store has commits that it lacks
+        cluster.rows(ROWS.format("t", 20001, 20005).replace(";", " ON CONFLICT DO NOTHING"))
+        cluster.rows(ROWS.format("s", 20001, 20005).replace(";", " ON CONFLICT DO NOTHING"))
+        leader.rows("SELECT dbaspot_create_branch('uploaded')")
+        leader.kill()
+        third.kill()
+        cluster.succeed("cluster", "recover", "--data", survivor.data, "--force")
+        survivor.launch().ready()
+        survivor.rows("SELECT dbaspot_drop_branch('uploaded'), dbaspot_forget_history()")
+        survivor.stop()
+        heir = cluster.serve_alone()
+        for table in "ts":
+            await_rows(heir, table, 20005)
+
+
+def test_a_cluster_outlasts_its_store(program):
+    with StoredCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
+        leader = cluster.leader()
+        leader.rows(TABLE.format("t", "") + ROWS.format("t", 1, 1000) + "CHECKPOINT")
+        away = cluster.store.rename(cluster.directory / "away")
+        leader.rows(ROWS.format("t", 1001, 2000))
+        leader.kill()
+        heir = cluster.leader()
+        heir.rows(ROWS.format("t", 2001, 3000))
+        wait_for(lambda: any("cannot upload" in message for _, message in heir.problems()), "the report")
+        await_rows(leader.start(), "t", 3000)
+        joiner = cluster.new().start()
+        away.rename(cluster.store)
+        await_rows(joiner, "t", 3000)
+        cluster.await_health()
+        heir.rows("SELECT dbaspot_create_branch('b')")
+        await_rows(cluster.serve_alone("--branch", "b"), "t", 3000)
+
+
+if __name__ == "__main__":
+    wire.main()
