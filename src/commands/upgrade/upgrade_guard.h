@@ -8,7 +8,7 @@
 #include "catalog/object.h"
 
 /* The first protocol (cluster/protocol.h) whose programs read all that the guard knows. */
-#define UPGRADE_GUARD_PROTOCOL 8
+#define UPGRADE_GUARD_PROTOCOL 9
 
 struct Ddl;
 
