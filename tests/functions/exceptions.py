@@ -7,6 +7,7 @@ import re
 # Patterns that match the start of "name(argument types)".
 NOT_COMPARED = {
     "depends on earlier calls (tests/sql/types/large_objects.slt)": r"lo_|loread|lowrite",
+    "needs an open cursor (tests/sql/types/xml_mapping.slt)": r"cursor_to_xml",
     "transaction IDs do not age": r"(mxid_)?age\(xid",
     "PostgreSQL does not have it": r"dbaspot_|row\(|row_is_",
     "PostgreSQL has only the special syntax, which tests/generate/objects compares": (
@@ -30,6 +31,10 @@ NOT_COMPARED = {
 
 # (reason, pattern in the statement, pattern of "our outcome, PostgreSQL's outcome")
 KNOWN_DIFFERENCES = [
+    ("PostgreSQL does not escape the namespace", r'_to_xml.*\'[^\']*["<>&][^\']*\'::"text"', "value value"),
+    ("an empty query or schema name has another error", r'_to_xml\w*"\(\'\'', "0A000 42P11|42602 3F000"),
+    ("a state of the wrong length is an internal error in PostgreSQL", r'"float8_(co|regr_)', "value XX000"),
+    ("PostgreSQL calls it only for an aggregate", r'"int4_avg_combine"', "value XX000"),
     ("a negative integer equals no xid", r""""xid".*'-\d+'::"int4""", "value value"),
     ("PostgreSQL ignores weights and prefix marks", r'(=|<>|tsquery_(eq|ne)).*"tsquery"', "value value"),
     ("IPv6 networks are abbreviated as they are printed", r'"abbrev".*:.*\'::"cidr"', "value value"),

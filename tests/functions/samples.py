@@ -101,6 +101,7 @@ EDGES |= {
 }
 # Used only where a signature names the type.
 RARE = {
+    "_int8": words("{0,0}|{2,7}|{3,-4}"),
     "cid": words("0|3"),
     "xml": words('|a &amp; b|<a/><b/>|<?xml version="1.1" standalone="no"?><a/>|<!DOCTYPE a><a/>|<a b="1">x<b>é</b><b/><!--c--></a>'),
 }

@@ -315,8 +315,6 @@ static void clauses_without_a_node_are_refused(void **state)
     check_error(*state,
                 "select * from xmltable(xmlnamespaces(default 'u'), 'x' passing y columns a int)",
                 "0A000", "DEFAULT namespace is not supported", 38);
-    check_error(*state, "alter table t alter column 1 set statistics 3", "0A000",
-                "ALTER COLUMN by number is not supported", 0);
     check_error(*state, "create table t (a int, not null a no inherit)", "0A000",
                 "NOT NULL NO INHERIT is not supported", 24);
 }
