@@ -15,9 +15,10 @@ class Version(unittest.TestCase):
     def test_the_driver_has_it(self):
         self.assertEqual(json.loads((ROOT / "drivers/js/package.json").read_text())["version"], VERSION)
 
-    def test_the_chart_has_it(self):
-        chart = (ROOT / "packaging/helm/dbaspot/Chart.yaml").read_text()
-        self.assertEqual(re.findall(r"^(?:version|appVersion): (.*)", chart, re.MULTILINE), [VERSION, VERSION])
+    def test_the_charts_have_it(self):
+        for name in ("dbaspot", "dbaspot-gateway"):
+            chart = (ROOT / "packaging/helm" / name / "Chart.yaml").read_text()
+            self.assertEqual(re.findall(r"^(?:version|appVersion): (.*)", chart, re.MULTILINE), [VERSION, VERSION])
 
     def test_the_changelog_begins_with_it(self):
         self.assertEqual(re.search(r"^## (\S+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1], VERSION)

@@ -6,6 +6,8 @@ import collections
 import contextlib
 import os
 import pathlib
+import shutil
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Sequence
@@ -93,6 +95,49 @@ def tenants(args: argparse.Namespace) -> None:
             )
 
 
+def tree_seconds(pid: int) -> float:
+    """Of a process and its children. Ask once those of closed connections have ended."""
+    family = [str(pid), *pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+    ticks = 0
+    for member in family:
+        with contextlib.suppress(FileNotFoundError):
+            fields = pathlib.Path(f"/proc/{member}/stat").read_text().rsplit(")", 1)[1].split()
+            ticks += sum(map(int, fields[11:15]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def ideal(args: argparse.Namespace) -> None:
+    """Four servers that share nothing, as if sharding were free. A client that connects to any of
+    four nodes finds its rows elsewhere three times in four, and then only socat is in between."""
+    if not shutil.which("socat"):
+        print("ideal is left out: it needs socat")
+        return
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(Cluster(args.dbaspot)).add() for _ in range(NODES)]
+        doors: list[Endpoint] = []
+        relays = []
+        for server in servers:
+            server.rows(TENANT_SCHEMA.format(options=""))
+            address, port = server.url.split("@")[1].split("/")[0], peers.free_port()
+            listen = f"TCP-LISTEN:{port},bind=127.0.0.1,fork,nodelay,backlog=256"
+            relays.append(subprocess.Popen(["socat", listen, f"TCP:{address},nodelay"]))
+            stack.callback(relays[-1].wait)
+            stack.callback(relays[-1].terminate)
+            door = Endpoint(server.name, server.url.replace(address, f"127.0.0.1:{port}"))
+            systems.wait_for(lambda door=door: door.rows("SELECT 1"))  # type: ignore[misc]
+            doors += [server, *[door] * (NODES - 1)]
+
+        def seconds() -> list[float]:
+            time.sleep(0.3)
+            return [
+                systems.usage(server.process.pid)[0] + tree_seconds(relay.pid)
+                for server, relay in zip(servers, relays, strict=True)
+            ]
+
+        measure(args, f"{NODES} separate servers, clients at their own", servers, seconds)
+        measure(args, f"{NODES} separate servers, three in four through socat", doors, seconds)
+
+
 def in_database(node: Endpoint, number: int) -> Endpoint:
     return Endpoint(node.name, f"{node.url.rsplit('/', 1)[0]}/tenant{number}")
 
@@ -154,26 +199,6 @@ def placed(args: argparse.Namespace) -> None:
                 )
 
 
-def family_seconds(server: peers.Postgres) -> float:
-    """Of the postmaster and its children, after those of closed connections have ended."""
-    time.sleep(0.3)
-    pid = server.pid()
-    family = [str(pid), *pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
-    ticks = 0
-    for member in family:
-        with contextlib.suppress(FileNotFoundError):
-            ticks += sum(
-                map(
-                    int,
-                    pathlib.Path(f"/proc/{member}/stat")
-                    .read_text()
-                    .rsplit(")", 1)[1]
-                    .split()[11:15],
-                )
-            )
-    return ticks / os.sysconf("SC_CLK_TCK")
-
-
 def partition(servers: Sequence[peers.Postgres]) -> None:
     """Each server stores a range of tenants, and reaches the others through foreign partitions.
     The keys and the trigger are those of the stored partitions."""
@@ -221,7 +246,8 @@ def foreign(args: argparse.Namespace) -> None:
                 partition(servers)
 
             def seconds(measured: Sequence[peers.Postgres] = tuple(servers)) -> list[float]:
-                return [family_seconds(server) for server in measured]
+                time.sleep(0.3)
+                return [tree_seconds(server.pid()) for server in measured]
 
             measure(
                 args,

@@ -254,7 +254,8 @@ void bucket_note_erased(Bucket *bucket, Timestamp ts)
 void bucket_set_address(Bucket *bucket, const char *address)
 {
     mutex_lock(&bucket->mutex);
-    snprintf(bucket->head->address, sizeof bucket->head->address, "%s", address);
+    snprintf(bucket->address, sizeof bucket->address, "%s", address);
+    memcpy(bucket->head->address, bucket->address, sizeof bucket->address);
     bucket->version++;
     bucket->keeper.asked++;
     condition_signal(&bucket->keeper.wakes);
@@ -301,11 +302,6 @@ BucketStatus bucket_status(Bucket *bucket)
         status.erased_ts = bucket->local.erased_ts;
     mutex_unlock(&bucket->mutex);
     return status;
-}
-
-Str bucket_gateway_secret(const Bucket *bucket)
-{
-    return str_make((const char *)bucket->secret, sizeof bucket->secret);
 }
 
 const char *bucket_branch(const Bucket *bucket)

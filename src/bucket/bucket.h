@@ -68,8 +68,6 @@ Status bucket_expire(Ctx *ctx, Bucket *bucket);
 void bucket_note_erased(Bucket *bucket, Timestamp ts);
 /* Tells gateways where this server accepts their connections. */
 void bucket_set_address(Bucket *bucket, const char *address);
-/* ROOT_SECRET_BYTES of it. */
-Str bucket_gateway_secret(const Bucket *bucket);
 const char *bucket_branch(const Bucket *bucket);
 struct Stores *bucket_stores(const Bucket *bucket);
 

@@ -40,6 +40,8 @@ struct BucketCommons {
     CacheRoom *room;
     uint64_t cache_bytes;
     const char *branch;
+    _Atomic bool has_secret;
+    uint8_t secret[ROOT_SECRET_BYTES];
     /* From the home group, for the sets; 0: not known yet. */
     _Atomic uint32_t branch_group;
     _Atomic Timestamp floor_ts; /* where its history begins */
@@ -56,7 +58,6 @@ struct Bucket {
     BucketFiles *files;
     const RemoteFiles *remote;
     Storage *storage;
-    uint8_t secret[ROOT_SECRET_BYTES];
     bool commits_to_store, is_new_branch;
     bool is_taken;
     _Atomic bool is_started;
@@ -89,6 +90,7 @@ struct Bucket {
     uint64_t log_bytes;     /* since the last checkpoint */
     uint64_t changes_count; /* of the files, as of the last checkpoint */
     Timestamp erased_ts;
+    char address[HEAD_ADDRESS_SIZE]; /* for gateways */
     Service shipper, publisher, keeper, watch;
 };
 
@@ -99,10 +101,15 @@ Status bucket_new(Ctx *ctx, const BucketOptions *options, const char *url, Bucke
 /* The same as bucket_open_files, and makes them ready for storage. */
 Status bucket_open_as_it_is(Ctx *ctx, Bucket *bucket);
 Status bucket_check_root(Ctx *ctx, const Bucket *bucket, const Root *root);
+/* For a directory without a store. */
+Status bucket_refuse_settings(Ctx *ctx, const Settings *settings);
 
 /* commons.c: they live as long as `scope`. */
 Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char *url,
                    BucketCommons **out);
+
+/* One thread at a time. */
+void commons_note_secret(BucketCommons *commons, const Root *root);
 
 /* bucket.c: starts the threads that upload. */
 Status bucket_start_uploading(Ctx *ctx, Bucket *bucket);

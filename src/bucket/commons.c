@@ -4,6 +4,8 @@
 // branch. See member/member.h.
 #include "bucket/bucket_int.h"
 
+#include "os/crypto.h"
+
 Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char *url,
                    BucketCommons **out)
 {
@@ -15,15 +17,31 @@ Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char 
     return stores_open(ctx, scope, scope_strdup(scope, url), &self->stores);
 }
 
+void commons_note_secret(BucketCommons *commons, const Root *root)
+{
+    if (commons->has_secret)
+        return;
+    memcpy(commons->secret, root->secret, sizeof commons->secret);
+    commons->has_secret = true;
+}
+
+bool bucket_commons_know_root(const BucketCommons *commons)
+{
+    return commons->has_secret && commons->branch_group;
+}
+
+bool bucket_commons_admit(const BucketCommons *commons, uint32_t group, const uint8_t *secret)
+{
+    return commons->has_secret && group == commons->branch_group &&
+           crypto_equal(secret, commons->secret, sizeof commons->secret);
+}
+
 static Status check_settings(Ctx *ctx, const Settings *settings)
 {
-    if (settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_DISK &&
-        !settings_int(settings, SETTING_SUSPEND_AFTER) &&
-        !settings_bool(settings, SETTING_BEHIND_GATEWAY))
+    if (settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_DISK)
         return OK;
-    error_raise(ctx, E_CONFIG_FILE,
-                "commit_to, suspend_after and behind_gateway are for single servers");
-    error_hint(ctx, "A cluster acknowledges a commit when a majority of its replicas have it.");
+    error_raise(ctx, E_CONFIG_FILE, "commit_to is for single servers");
+    error_hint(ctx, "A cluster acknowledges a commit when a majority of its voters have it.");
     return E_CONFIG_FILE;
 }
 
@@ -39,8 +57,10 @@ Status bucket_commons_open(Ctx *ctx, const Settings *settings, const char *dir, 
     TRY(check_settings(ctx, settings));
     TRY(local_state_read(ctx, scope, dir, &local));
     bool is_attached = local_state_is_attached(&local);
-    if (!is_attached && url.len == 0)
+    if (!is_attached && url.len == 0) {
+        st = bucket_refuse_settings(ctx, settings);
         goto done;
+    }
     TRY(commons_new(ctx, scope, settings, url.len ? url.ptr : local.url, out));
     (*out)->branch = branch.len    ? str_to_c(scope, branch)
                      : is_attached ? local.branch

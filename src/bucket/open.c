@@ -276,7 +276,8 @@ static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
     LocalState *local = &bucket->local;
     bool is_diverged =
         plan == PLAN_CONTINUE &&
-        (local->is_diverged || (is_recovered(local, head) && local->counter != head->counter));
+        (local->is_diverged || (is_recovered(local, head) && local->counter != head->counter &&
+                                local->token != head->token));
 
     if (plan != PLAN_CONTINUE || local->phase == PHASE_SEALED)
         bucket->was_covered = true;
@@ -387,7 +388,7 @@ static Status find_branch(Ctx *ctx, Opening *self)
     TRY(bucket_check_root(ctx, bucket, &self->root));
     if (local->root_id != self->root.id)
         bucket->local.group = 0;
-    memcpy(bucket->secret, self->root.secret, sizeof bucket->secret);
+    commons_note_secret(bucket->commons, &self->root);
     TRY(root_require(ctx, &self->root, name, &self->branch));
 done:
     return st;
@@ -463,6 +464,14 @@ bool bucket_is_configured(const Settings *settings)
            settings_bool(settings, SETTING_BEHIND_GATEWAY);
 }
 
+Status bucket_refuse_settings(Ctx *ctx, const Settings *settings)
+{
+    if (!bucket_is_configured(settings))
+        return OK;
+    return error_raise(ctx, E_CONFIG_FILE,
+                       "branch, commit_to, suspend_after and behind_gateway need object_store");
+}
+
 Status bucket_clear_settings(Ctx *ctx, Settings *settings)
 {
     static const struct {
@@ -506,9 +515,7 @@ Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
         goto done;
     if (!local_state_is_attached(&state) && url.len == 0 &&
         !(options->member && options->member->commons)) {
-        if (bucket_is_configured(options->settings))
-            FAIL(ctx, E_CONFIG_FILE,
-                 "branch, commit_to, suspend_after and behind_gateway need object_store");
+        st = bucket_refuse_settings(ctx, options->settings);
         goto done;
     }
     TRY(bucket_new(ctx, options, url.len ? url.ptr : state.url, out));

@@ -32,7 +32,10 @@ static const char usage[] =
     "  --look-interval TIME    How often it looks for sleeping branches with work to do. [1min]\n"
     "  --max-connections N     [1000]\n"
     "  --max-servers N         Of those that it starts itself. [64]\n"
-    "  --wakes-per-second N    On average; twice as many may come at once. [10]\n";
+    "  --wakes-per-second N    On average; twice as many may come at once. [10]\n"
+    "  --max-readers N         Read-only nodes that a branch gets as its load grows. [0]\n"
+    "  --min-readers N         Those that it has whenever it has read-only clients. [0]\n"
+    "  --quiet-after TIME      How long the load must be low before a reader is drained. [1min]\n";
 
 static _Atomic bool is_stopped;
 static Log *gateway_log;
@@ -63,7 +66,7 @@ static Status parse_time(Ctx *ctx, const char *flag, const char *text, int64_t *
 static Status parse(Ctx *ctx, Scope *scope, char **arguments, GatewayOptions *out)
 {
     Status st = OK;
-    const char *wake_timeout = "60s", *look_interval = "1min";
+    const char *wake_timeout = "60s", *look_interval = "1min", *quiet_after = "1min";
     const Flag flags[] = {
         {"--object-store", .text = &out->object_store},
         {"--data", .text = &out->dir},
@@ -78,6 +81,9 @@ static Status parse(Ctx *ctx, Scope *scope, char **arguments, GatewayOptions *ou
         {"--max-connections", .number = &out->connections_max, .low = 1, .high = 100000},
         {"--max-servers", .number = &out->servers_max, .low = 1, .high = 100000},
         {"--wakes-per-second", .number = &out->wakes_per_second, .low = 1, .high = 100000},
+        {"--max-readers", .number = &out->readers_max, .low = 0, .high = GATEWAY_READERS_MAX},
+        {"--min-readers", .number = &out->readers_min, .low = 0, .high = GATEWAY_READERS_MAX},
+        {"--quiet-after", .text = &quiet_after},
     };
 
     TRY(flags_parse(ctx, scope, flags, ARRAY_COUNT(flags), arguments));
@@ -88,6 +94,9 @@ static Status parse(Ctx *ctx, Scope *scope, char **arguments, GatewayOptions *ou
     if (out->launcher && *out->server_arguments)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "with --launcher, that command chooses the servers' settings");
+    if (out->readers_min > out->readers_max)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "--min-readers must not exceed --max-readers");
+    TRY(parse_time(ctx, "--quiet-after", quiet_after, &out->quiet_ms));
     TRY(parse_time(ctx, "--wake-timeout", wake_timeout, &out->wake_timeout_ms));
     TRY(parse_time(ctx, "--look-interval", look_interval, &out->look_ms));
 done:
@@ -112,6 +121,9 @@ static Status read_server_settings(Ctx *ctx, Scope *scope, int count, char **arg
              "once");
     if (settings_string(settings, SETTING_HTTP_LISTEN).len)
         FAIL(ctx, E_CONFIG_FILE, "a gateway's servers cannot share an HTTP port");
+    if (out->readers_max && !str_is(settings_show(settings, scope, SETTING_COMMIT_TO), "disk"))
+        FAIL(ctx, E_CONFIG_FILE,
+             "a server with readers is a cluster's node, and cannot commit to the store");
     Str audit_dir = settings_string(settings, SETTING_AUDIT_DIR),
         archive = settings_string(settings, SETTING_ARCHIVE);
     out->audit_dir = audit_dir.len && !str_is(audit_dir, "off") ? str_to_c(scope, audit_dir) : NULL;

@@ -148,4 +148,9 @@ typedef struct RecoverFinish {
 Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
                        const RecoverFinish *finish, LogPoint *end);
 
+/* Offline: the directory of a cluster's only voter becomes a single server's, and loses nothing.
+ *is_done false: it is not that, or `check` has returned STATUS_ENOUGH. */
+Status cluster_dissolve(Ctx *ctx, const Settings *settings, const RecoverFinish *check,
+                        bool *is_done);
+
 #endif

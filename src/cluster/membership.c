@@ -267,6 +267,22 @@ static void describe_self(Cluster *cluster)
     }
 }
 
+/* A gateway's readers come and go without their directories. */
+static bool release_reader(const Cluster *cluster, MemberTable *table)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        Member *member = &table->members[i];
+
+        if (member->profile.read_only && !member->is_voter &&
+            cluster->shared.health[i] == HEALTH_LOST &&
+            settings_bool(cluster->settings, SETTING_BEHIND_GATEWAY)) {
+            members_remove(table, member->id);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void place_voters(Cluster *cluster)
 {
     MemberTable next = cluster->shared.members;
@@ -275,7 +291,8 @@ static void place_voters(Cluster *cluster)
     if (factor && factor != next.replication_factor) {
         next.replication_factor = factor;
         propose(cluster, &next);
-    } else if (placement_step(&next, cluster->shared.health, cluster->id)) {
+    } else if (placement_step(&next, cluster->shared.health, cluster->id) ||
+               release_reader(cluster, &next)) {
         propose(cluster, &next);
     } else if (cluster->is_unfit || !placement_is_eligible(members_find(&next, cluster->id))) {
         leadership_transfer(cluster, 0);

@@ -4,6 +4,7 @@
 // committed and acknowledged, so all of it is applied. Removing the state file is the last step;
 // until then the command can be repeated. One thread.
 #include "cluster/cluster_int.h"
+#include "storage/export/checkpoint.h"
 #include "storage/export/timeline.h"
 
 static Status apply_log(Ctx *ctx, Node *node, RaftLog *log)
@@ -19,10 +20,23 @@ static Status apply_log(Ctx *ctx, Node *node, RaftLog *log)
         TRY(raftlog_read(ctx, log, &cursor, index + 1, &entry));
         TRY(engine_apply_entry(ctx, node, &entry));
     }
-    TRY(node_promote(ctx, node));
-    TRY(storage_wait_durable(ctx, storage, storage_installed_ts(storage)));
+    TRY(checkpoint_sync_log(ctx, storage));
 done:
     raftlog_cursor_close(&cursor);
+    return st;
+}
+
+static Status remove_log(Ctx *ctx, Scope *scope, const RaftLogOptions *disk, RaftLog **log)
+{
+    Status st = OK;
+    const char *raft_dir = scope_printf(scope, "%s/" NODE_RAFT_DIR, disk->dir);
+
+    raftlog_close(*log);
+    *log = NULL;
+    TRY(files_unlink(ctx, disk->files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk->dir)));
+    TRY(files_sync_dir(ctx, disk->files, raft_dir));
+    TRY(files_remove_tree(ctx, disk->files, raft_dir));
+done:
     return st;
 }
 
@@ -32,7 +46,6 @@ Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
     Status st = OK;
     Scope *scope = scope_open(NULL, "recover");
     RaftLogOptions disk = setup_disk(scope, settings);
-    const char *raft_dir = scope_printf(scope, "%s/" NODE_RAFT_DIR, disk.dir);
     RaftLog *log = NULL;
     File *lock = NULL;
     Node *node = NULL;
@@ -57,20 +70,61 @@ Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
     state.members.cluster_id++;
     TRY(raftlog_set_members(ctx, log, 0, &state.members));
     TRY(apply_log(ctx, node, log));
+    TRY(node_promote(ctx, node));
+    TRY(checkpoint_sync_log(ctx, node_storage(node)));
     if (finish)
         TRY(finish->run(ctx, finish->arg, node));
     CopyMark mark; /* commits may have been lost: backups need a new timeline */
     TRY(copy_mark_new(ctx, &mark));
     TRY(copy_mark_write(ctx, disk.dir, &mark));
-    raftlog_close(log);
-    log = NULL;
-    TRY(files_unlink(ctx, disk.files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk.dir)));
-    TRY(files_sync_dir(ctx, disk.files, raft_dir));
-    TRY(files_remove_tree(ctx, disk.files, raft_dir));
+    TRY(remove_log(ctx, scope, &disk, &log));
 done:
     node_close(node);
     raftlog_close(log);
     file_close(lock);
     scope_close(scope);
     return st;
+}
+
+/* An only voter would commit the rest of its log at its next start. */
+Status cluster_dissolve(Ctx *ctx, const Settings *settings, const RecoverFinish *check,
+                        bool *is_done)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "dissolve");
+    RaftLogOptions disk = setup_disk(scope, settings);
+    RaftLog *log = NULL;
+    File *lock = NULL;
+    Node *node = NULL;
+    NodeState state;
+    bool is_member;
+
+    *is_done = false;
+    TRY(node_is_cluster_member(ctx, disk.dir, &is_member));
+    if (!is_member)
+        goto done;
+    TRY(setup_lock(ctx, scope, disk.dir, &lock));
+    TRY(raftlog_open(ctx, &disk, &state, &log));
+    for (uint32_t i = 0; i < state.members.count; i++) {
+        const Member *member = &state.members.members[i];
+
+        if (member->id == state.id ? !member->is_voter
+                                   : member->is_voter || !member->profile.read_only)
+            goto done;
+    }
+    TRY(engine_open_node(ctx, settings, disk.dir, log, (NodeCommons){0},
+                         (BucketMember){.cluster_id = state.members.cluster_id, .id = state.id},
+                         &node));
+    if (!node)
+        goto done;
+    TRY(apply_log(ctx, node, log));
+    TRY(check->run(ctx, check->arg, node));
+    TRY(remove_log(ctx, scope, &disk, &log));
+    *is_done = true;
+done:
+    node_close_fast(node);
+    raftlog_close(log);
+    file_close(lock);
+    scope_close(scope);
+    return st == STATUS_ENOUGH ? OK : st;
 }

@@ -10,11 +10,13 @@
 #include "os/socket.h"
 #include "server/wire.h"
 
-#define HELLO_BYTES_MAX ((size_t)64 << 10)
-#define HELLO_NS        (10000 * MS_NS)
-#define LOOK_MS         200
-#define ANSWER_MS       10000
-#define REQUESTS_MAX    2
+#define HELLO_BYTES_MAX  ((size_t)64 << 10)
+#define HELLO_NS         (10000 * MS_NS)
+#define LOOK_MS          200
+#define ANSWER_MS        10000
+#define REQUESTS_MAX     2
+/* Of the branch in a TLS server name. */
+#define READ_ONLY_SUFFIX "--ro"
 
 /* RFC 8446, section 6. */
 enum { ALERT_INTERNAL_ERROR = 80, ALERT_UNRECOGNIZED_NAME = 112 };
@@ -27,7 +29,7 @@ typedef struct Client {
     StrBuf in;          /* what the server is to get */
     bool asked_for_tls; /* and was told yes */
     bool speaks_tls, cancels;
-    const char *branch;
+    HelloWishes wishes;
 } Client;
 
 /* False: it has left, or has taken too long or too much. */
@@ -54,6 +56,17 @@ static bool receive_at_least(Client *self, size_t bytes)
     return true;
 }
 
+static void choose_by_label(Client *self, Str label)
+{
+    size_t length = strlen(READ_ONLY_SUFFIX);
+
+    self->wishes.is_read_only =
+        self->gateway->options.readers_max && label.len > length &&
+        str_is(str_make(label.ptr + label.len - length, length), READ_ONLY_SUFFIX);
+    label.len -= self->wishes.is_read_only ? length : 0;
+    self->wishes.branch = str_to_c(self->scope, label);
+}
+
 static bool read_tls_hello(Client *self)
 {
     const char *domain = self->gateway->options.domain;
@@ -70,7 +83,7 @@ static bool read_tls_hello(Client *self)
     size_t dot = name.len - strlen(domain) - 1;
     if (name.len > strlen(domain) && name.ptr[dot] == '.' &&
         str_equal_nocase(str_make(name.ptr + dot + 1, strlen(domain)), str_from(domain)))
-        self->branch = scope_strndup(self->scope, name.ptr, dot);
+        choose_by_label(self, str_make(name.ptr, dot));
     return result == HELLO_READ;
 }
 
@@ -92,8 +105,8 @@ static bool read_hello(Client *self)
         if (code != REQUEST_SSL && code != REQUEST_GSSENC) {
             self->cancels = code == REQUEST_CANCEL;
             if (!self->cancels)
-                self->branch =
-                    hello_startup_branch(self->scope, str_make(self->in.ptr + 2 * sizeof code,
+                self->wishes =
+                    hello_startup_wishes(self->scope, str_make(self->in.ptr + 2 * sizeof code,
                                                                length - 2 * sizeof code));
             return self->cancels || code >> 16 == PROTOCOL_3_0 >> 16;
         }
@@ -148,9 +161,10 @@ static Status hand_over(Ctx *ctx, const Client *self, int server)
     if (answer == 'N')
         gateway_say(self->gateway,
                     "the gateway offers TLS, but the server of branch \"%s\" does not",
-                    self->branch);
+                    self->wishes.branch);
     return error_raise(ctx, E_CONNECTION_FAILURE,
-                       "the server of branch \"%s\" has closed the connection", self->branch);
+                       "the server of branch \"%s\" has closed the connection",
+                       self->wishes.branch);
 }
 
 /* libpq tries again without TLS, and so without its host name, when a branch has refused it. */
@@ -158,13 +172,13 @@ static Status choose_branch(Ctx *ctx, Client *self)
 {
     const GatewayOptions *options = &self->gateway->options;
 
-    if (!self->branch && options->offers_tls && !self->speaks_tls) {
+    if (!self->wishes.branch && options->offers_tls && !self->speaks_tls) {
         error_raise(ctx, E_INVALID_AUTHORIZATION, "a connection without TLS must name its branch");
         error_hint(ctx, "Use sslmode=require, or the option \"-c branch=NAME\".");
         return E_INVALID_AUTHORIZATION;
     }
-    if (!self->branch)
-        self->branch = options->default_branch;
+    if (!self->wishes.branch)
+        self->wishes.branch = options->default_branch;
     return OK;
 }
 
@@ -176,7 +190,7 @@ void client_serve(Gateway *gateway, int fd, const DialPeer *peer)
                    .fd = fd,
                    .deadline_ns = clock_mono_ns() + HELLO_NS};
     Ctx ctx = {.cancel = gateway->options.stop};
-    int server = -1;
+    Route route = {.fd = -1};
 
     strbuf_init_in(&self.in, self.scope);
     socket_keep_alive(fd, &keep_alive);
@@ -184,14 +198,14 @@ void client_serve(Gateway *gateway, int fd, const DialPeer *peer)
     if (is_client && self.cancels) {
         targets_broadcast(gateway, peer, strbuf_str(&self.in));
     } else if (is_client && choose_branch(&ctx, &self) == OK &&
-               targets_connect(&ctx, gateway, self.branch, peer, &server) == OK &&
-               hand_over(&ctx, &self, server) == OK) {
-        socket_keep_alive(server, &keep_alive);
-        dial_relay(fd, server, &gateway->cuts_clients);
+               targets_connect(&ctx, gateway, &self.wishes, peer, &route) == OK &&
+               hand_over(&ctx, &self, route.fd) == OK) {
+        socket_keep_alive(route.fd, &keep_alive);
+        dial_relay(fd, route.fd, &gateway->cuts_clients);
     } else if (is_client) {
         refuse(&self, &ctx.error);
     }
-    dial_close(server);
+    targets_disconnect(gateway, &route);
     ctx_free(&ctx);
     scope_close(self.scope);
 }

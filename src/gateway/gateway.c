@@ -115,12 +115,13 @@ static Status wake_due_branches(Ctx *ctx, Scope *scope, Gateway *self)
     TRY(branch_list(ctx, scope, self->stores, &branches));
     for (uint32_t i = 0; i < branches.count; i++) {
         const BranchInfo *info = &branches.data[i];
-        int fd = -1;
+        Route route = {.fd = -1};
 
         if (info->state == HEAD_RELEASED && info->wake_us && info->wake_us <= clock_wall_us() &&
-            targets_connect(ctx, self, info->branch.name, &(DialPeer){"127.0.0.1", 0}, &fd) != OK)
+            targets_connect(ctx, self, &(HelloWishes){.branch = info->branch.name},
+                            &(DialPeer){"127.0.0.1", 0}, &route) != OK)
             error_clear(ctx); /* it is logged, and tried again */
-        dial_close(fd);
+        targets_disconnect(self, &route);
     }
 done:
     return st;
@@ -234,7 +235,7 @@ Status gateway_run(Ctx *ctx, const GatewayOptions *options)
     Gateway self = {.options = *options,
                     .scope = scope_open(NULL, "gateway"),
                     .root_scope = scope_open(NULL, "root")};
-    Thread root_reader = {0}, upkeep = {0};
+    Thread root_reader = {0}, upkeep = {0}, scaler = {0};
     int listener = -1;
     DialPeer bound;
 
@@ -246,10 +247,13 @@ Status gateway_run(Ctx *ctx, const GatewayOptions *options)
     if (options->dir) {
         self.options.dir = files_absolute(self.scope, options->dir);
         TRY(files_make_dir(ctx, files_os(), self.options.dir));
+        TRY(launcher_prepare(ctx, &self));
     }
     TRY(dial_listen(ctx, options->listen, &listener, &bound));
     TRY(thread_start(ctx, &root_reader, "root", run_root_reader, &self));
     TRY(thread_start(ctx, &upkeep, "upkeep", run_upkeep, &self));
+    if (options->readers_max)
+        TRY(thread_start(ctx, &scaler, "scaler", readers_run, &self));
     gateway_say(&self,
                 strchr(bound.host, ':') ? "gateway listening on [%s]:%u"
                                         : "gateway listening on %s:%u",
@@ -259,8 +263,10 @@ done:
     *options->stop = true;
     dial_close(listener);
     thread_join(&upkeep);
+    thread_join(&scaler);
     thread_join(&root_reader);
     drain(&self);
+    launcher_clean_up(&self);
     condition_free(&self.changed);
     mutex_free(&self.mutex);
     scope_close(self.root_scope);

@@ -7,6 +7,8 @@
 
 #include "base/settings.h"
 
+#define GATEWAY_READERS_MAX 15
+
 typedef struct GatewayOptions {
     const char *object_store, *listen;
     const char *dir;      /* for the servers' data directories, if it starts them itself */
@@ -20,6 +22,8 @@ typedef struct GatewayOptions {
     bool offers_tls;
     int64_t connections_max, servers_max, wakes_per_second;
     int64_t wake_timeout_ms, look_ms, collect_ms;
+    /* Read-only nodes of each branch. One goes after the load has been low for quiet_ms. */
+    int64_t readers_min, readers_max, quiet_ms;
     void (*log)(const char *message); /* any thread */
     _Atomic bool *stop;
 } GatewayOptions;

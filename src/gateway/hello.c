@@ -87,19 +87,26 @@ HelloResult hello_server_name(Scope *scope, Str records, Str *name)
 
 typedef struct Search {
     Scope *scope;
-    const char *branch;
+    HelloWishes wishes;
 } Search;
 
-static Status note_parameter(Ctx *ctx UNUSED, void *arg, Str name, Str value)
+static Status note_parameter(Ctx *ctx, void *arg, Str name, Str value)
 {
     Search *search = arg;
+    SettingId id = setting_find(name);
 
-    if (setting_find(name) == SETTING_BRANCH)
-        search->branch = str_to_c(search->scope, value);
-    return OK;
+    if (id == SETTING_BRANCH)
+        search->wishes.branch = str_to_c(search->scope, value);
+    if (id != SETTING_DEFAULT_TRANSACTION_READ_ONLY)
+        return OK;
+    Settings *settings = settings_new();
+    Status st = settings_set(ctx, settings, id, value);
+    search->wishes.is_read_only = settings_bool(settings, id);
+    settings_free(settings);
+    return st;
 }
 
-const char *hello_startup_branch(Scope *scope, Str parameters)
+HelloWishes hello_startup_wishes(Scope *scope, Str parameters)
 {
     Search search = {.scope = scope};
     Ctx ctx = {0};
@@ -114,5 +121,5 @@ const char *hello_startup_branch(Scope *scope, Str parameters)
         if (st != OK)
             error_clear(&ctx); /* the server tells the client */
     }
-    return search.branch;
+    return search.wishes;
 }

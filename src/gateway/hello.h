@@ -13,8 +13,12 @@ typedef enum HelloResult { HELLO_INCOMPLETE, HELLO_MALFORMED, HELLO_READ } Hello
 
 /* `records` are all bytes received so far. *name is empty if it has none, and in lower case. */
 HelloResult hello_server_name(Scope *scope, Str records, Str *name);
-/* From the name=value pairs that follow the protocol version: "branch", also within "options". NULL
-   if there is none. */
-const char *hello_startup_branch(Scope *scope, Str parameters);
+typedef struct HelloWishes {
+    const char *branch; /* NULL: it names none */
+    bool is_read_only;  /* by default_transaction_read_only */
+} HelloWishes;
+
+/* From the name=value pairs that follow the protocol version, also within "options". */
+HelloWishes hello_startup_wishes(Scope *scope, Str parameters);
 
 #endif

@@ -1,63 +1,133 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Starts servers: as processes of this program, each with a directory below DIR/branches and a Unix
-// socket below DIR/sockets, or by an operator's command. See gateway_int.h.
+// socket below DIR/sockets, or by an operator's command. With readers, a branch's server is the
+// only voter of a cluster on loopback, and each reader begins with an empty directory below
+// DIR/readers. See gateway_int.h.
 #include "gateway/gateway_int.h"
 
+#include "base/memory.h"
 #include "bucket/local_state.h"
+#include "os/clock.h"
 #include "os/file.h"
+#include "os/random.h"
 #include "os/subprocess.h"
 
 #define BRANCHES_DIR "%s/branches"
 #define SOCKETS_DIR  "%s/sockets"
 /* A branch's name could make the socket's path too long. */
 #define SOCKET_DIR   SOCKETS_DIR "/%u"
+#define READERS_DIR  "%s/readers"
+#define SECRET_PATH  "%s/cluster-secret"
+
+typedef ARRAY(const char *) Arguments;
 
 const char *launcher_address(Scope *scope, const Gateway *self, const Target *target)
 {
     return scope_printf(scope, SOCKET_DIR "/.s.PGSQL.5432", self->options.dir, target->group);
 }
 
-static Status start_process(Ctx *ctx, Scope *scope, Gateway *self, Target *target)
+const char *launcher_reader_address(Scope *scope, const Gateway *self, const Target *target,
+                                    uint32_t slot)
+{
+    return scope_printf(scope, SOCKET_DIR "/%u/.s.PGSQL.5432", self->options.dir, target->group,
+                        slot);
+}
+
+Status launcher_prepare(Ctx *ctx, Gateway *self)
+{
+    Status st = OK;
+    const char *path = scope_printf(self->scope, SECRET_PATH, self->options.dir);
+    unsigned long long numbers[3];
+    bool exists;
+
+    TRY(files_exists(ctx, files_os(), path, &exists));
+    if (exists || !self->options.readers_max)
+        return OK;
+    TRY(random_entropy(ctx, numbers, sizeof numbers));
+    TRY(files_replace(ctx, files_os(), path,
+                      str_from(scope_printf(self->scope, "%016llx%016llx%016llx\n", numbers[0],
+                                            numbers[1], numbers[2]))));
+done:
+    return st;
+}
+
+/* A directory of another store is not this gateway's to remove. */
+static bool is_dropped_locked(const Gateway *self, const LocalState *state)
+{
+    return local_state_is_attached(state) && state->root_id == self->root.id &&
+           state->group < self->root.next_group && !root_find_group(&self->root, state->group);
+}
+
+typedef struct Launch {
+    const char *dir, *socket_dir;
+    const char *audit_name;
+    const char *join; /* NULL unless it is a reader */
+} Launch;
+
+static void add_arguments(Scope *scope, Arguments *out, const char *const *given)
+{
+    for (; *given; given++)
+        array_push(scope, out, *given);
+}
+
+static Status start_process(Ctx *ctx, Scope *scope, const Gateway *self, const Target *target,
+                            const Launch *launch, int *pid)
 {
     Status st = OK;
     const GatewayOptions *options = &self->options;
-    const char *socket_dir = scope_printf(scope, SOCKET_DIR, options->dir, target->group);
-    const char *const own[] = {"--data",
-                               scope_printf(scope, BRANCHES_DIR "/%s", options->dir, target->name),
-                               "--object-store",
-                               stores_url(self->stores),
-                               "--branch",
-                               target->name,
-                               "--listen=",
-                               "--socket",
-                               socket_dir,
-                               "--advertise=",
-                               "--behind-gateway",
-                               "--suspend-after",
-                               options->suspend_after,
-                               NULL};
-    ARRAY(const char *) arguments = {0};
+    Arguments arguments = {0};
 
-    array_push(scope, &arguments, "dbaspot");
-    array_push(scope, &arguments, "server");
-    for (const char *const *given = options->server_arguments; *given; given++)
-        array_push(scope, &arguments, *given);
+    add_arguments(scope, &arguments, (const char *[]){"dbaspot", "server", NULL});
+    if (options->readers_max)
+        add_arguments(scope, &arguments,
+                      (const char *[]){"--cluster-listen", "127.0.0.1:0", "--cluster-secret-file",
+                                       scope_printf(scope, SECRET_PATH, options->dir),
+                                       "--cluster-replace-after", "5s", NULL});
+    add_arguments(scope, &arguments, options->server_arguments);
     if (options->audit_dir) {
         TRY(files_make_dir(ctx, files_os(), options->audit_dir));
-        array_push(scope, &arguments,
-                   scope_printf(scope, "--audit-dir=%s/%s.%u", options->audit_dir, target->name,
-                                target->group));
+        array_push(
+            scope, &arguments,
+            scope_printf(scope, "--audit-dir=%s/%s", options->audit_dir, launch->audit_name));
     }
     if (options->archive)
         array_push(scope, &arguments,
                    scope_printf(scope, "--archive=%s/%s", options->archive, target->name));
-    for (size_t i = 0; i < ARRAY_COUNT(own); i++)
-        array_push(scope, &arguments, own[i]);
-    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, BRANCHES_DIR, options->dir)));
-    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, SOCKETS_DIR, options->dir)));
-    TRY(files_make_dir(ctx, files_os(), socket_dir));
-    TRY(subprocess_start_self(ctx, arguments.data, &target->pid));
+    add_arguments(scope, &arguments,
+                  (const char *[]){"--data", launch->dir, "--object-store",
+                                   stores_url(self->stores), "--branch", target->name,
+                                   "--listen=", "--socket", launch->socket_dir,
+                                   "--advertise=", "--behind-gateway", "--suspend-after",
+                                   options->suspend_after, NULL});
+    if (launch->join)
+        add_arguments(scope, &arguments,
+                      (const char *[]){"--replica", "read-only", "--join", launch->join, NULL});
+    array_push(scope, &arguments, NULL);
+    TRY(files_make_dir(ctx, files_os(), launch->socket_dir));
+    TRY(subprocess_start_self(ctx, arguments.data, pid));
+done:
+    return st;
+}
+
+static Status start_server(Ctx *ctx, Scope *scope, Gateway *self, Target *target)
+{
+    Status st = OK;
+    const char *dir = self->options.dir;
+    Launch launch = {scope_printf(scope, BRANCHES_DIR "/%s", dir, target->name),
+                     scope_printf(scope, SOCKET_DIR, dir, target->group),
+                     scope_printf(scope, "%s.%u", target->name, target->group), NULL};
+    LocalState state;
+
+    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, BRANCHES_DIR, dir)));
+    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, SOCKETS_DIR, dir)));
+    TRY(local_state_read(ctx, scope, launch.dir, &state));
+    mutex_lock(&self->mutex);
+    bool is_reset = state.cluster_id && is_dropped_locked(self, &state);
+    mutex_unlock(&self->mutex);
+    if (is_reset) /* a cluster's node does not start again by itself, as a single server does */
+        TRY(files_remove_tree(ctx, files_os(), launch.dir));
+    TRY(start_process(ctx, scope, self, target, &launch, &target->pid));
 done:
     if (st != OK) {
         mutex_lock(&self->mutex);
@@ -68,17 +138,72 @@ done:
     return st;
 }
 
+/* Each reader has an audit log of its own, which outlives it. */
+static Status start_reader(Ctx *ctx, Scope *scope, const Gateway *self, const Target *target,
+                           uint32_t slot, const char *join, int *pid)
+{
+    Status st = OK;
+    const char *dir = self->options.dir;
+    Launch launch = {scope_printf(scope, READERS_DIR "/%s.%u", dir, target->name, slot),
+                     scope_printf(scope, SOCKET_DIR "/%u", dir, target->group, slot),
+                     scope_printf(scope, "%s.%u.reader-%lld", target->name, target->group,
+                                  (long long)clock_wall_us()),
+                     join};
+
+    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, READERS_DIR, dir)));
+    TRY(files_remove_tree(ctx, files_os(), launch.dir));
+    TRY(start_process(ctx, scope, self, target, &launch, pid));
+done:
+    return st;
+}
+
+/* A valid name and a decoded address have no quote in them. */
+static Status run_command(Ctx *ctx, Scope *scope, const Gateway *self, const Target *target,
+                          const char *join)
+{
+    Str output;
+
+    return subprocess_run(ctx, scope, "the launcher",
+                          scope_printf(scope, "%s %s%s", self->options.launcher, target->name,
+                                       join ? scope_printf(scope, " '%s'", join) : ""),
+                          (int)(self->options.wake_timeout_ms / 1000 + 1), &output);
+}
+
+Status launcher_start_reader(Ctx *ctx, Gateway *self, const Target *target, uint32_t slot,
+                             const char *join, int *pid)
+{
+    Scope *scope = scope_open(NULL, "launch");
+    Status st = self->options.dir ? start_reader(ctx, scope, self, target, slot, join, pid)
+                                  : run_command(ctx, scope, self, target, join);
+
+    scope_close(scope);
+    return st;
+}
+
+Status launcher_remove_reader(Ctx *ctx, const Gateway *self, const Target *target, uint32_t slot)
+{
+    char *dir = mem_printf(READERS_DIR "/%s.%u", self->options.dir, target->name, slot);
+    Status st = files_remove_tree(ctx, files_os(), dir);
+
+    mem_free(dir);
+    return st;
+}
+
+void launcher_clean_up(const Gateway *self)
+{
+    Ctx ctx = {0};
+
+    if (self->options.dir && self->options.readers_max &&
+        files_remove_tree(&ctx, files_os(),
+                          scope_printf(self->scope, READERS_DIR, self->options.dir)) != OK)
+        error_clear(&ctx); /* each reader empties its own before it starts */
+}
+
 Status launcher_start(Ctx *ctx, Gateway *self, Target *target)
 {
     Scope *scope = scope_open(NULL, "launch");
-    Str output;
-    /* A valid name needs no quoting. */
-    Status st =
-        self->options.dir
-            ? start_process(ctx, scope, self, target)
-            : subprocess_run(ctx, scope, "the launcher",
-                             scope_printf(scope, "%s %s", self->options.launcher, target->name),
-                             (int)(self->options.wake_timeout_ms / 1000 + 1), &output);
+    Status st = self->options.dir ? start_server(ctx, scope, self, target)
+                                  : run_command(ctx, scope, self, target, NULL);
 
     scope_close(scope);
     return st;
@@ -99,7 +224,6 @@ bool launcher_is_running_locked(Gateway *self, Target *target, bool *has_failed)
     return false;
 }
 
-/* A directory of another store is not this gateway's to remove. */
 static Status prune_if_dropped(Ctx *ctx, Scope *scope, Gateway *self, const char *name)
 {
     Status st = OK;
@@ -110,9 +234,7 @@ static Status prune_if_dropped(Ctx *ctx, Scope *scope, Gateway *self, const char
     TRY(files_remove_tree(ctx, files_os(), doomed));
     TRY(local_state_read(ctx, scope, dir, &state));
     mutex_lock(&self->mutex);
-    bool is_dropped = local_state_is_attached(&state) && state.root_id == self->root.id &&
-                      state.group < self->root.next_group &&
-                      !root_find_group(&self->root, state.group);
+    bool is_dropped = is_dropped_locked(self, &state);
     for (const Target *target = self->targets; target; target = target->next)
         is_dropped &= strcmp(target->name, name) != 0 || (!target->users && !target->pid);
     st = is_dropped ? files_rename(ctx, files_os(), dir, doomed) : OK;

@@ -49,20 +49,28 @@ bool gateway_send(int fd, Str bytes)
     return true;
 }
 
-static bool greet(Wake *self, const char *address)
+int targets_greet(const Greeting *greeting, const char *address)
 {
     int fd = *address ? dial_connect(address, CONNECT_MS) : -1;
     StrBuf packet = {0};
     char answer = 0;
 
-    greeting_encode(&packet, &self->greeting);
+    greeting_encode(&packet, greeting);
     if (fd >= 0 && gateway_send(fd, strbuf_str(&packet)))
         (void)socket_receive(fd, &answer, 1, ANSWER_MS);
     strbuf_free(&packet);
-    if (answer != GREETING_ACCEPTED) {
-        dial_close(fd);
+    if (answer == GREETING_ACCEPTED)
+        return fd;
+    dial_close(fd);
+    return -1;
+}
+
+static bool greet(Wake *self, const char *address)
+{
+    int fd = targets_greet(&self->greeting, address);
+
+    if (fd < 0)
         return false;
-    }
     self->fd = fd;
     if (address != self->address)
         snprintf(self->address, sizeof self->address, "%s", address);
@@ -72,7 +80,7 @@ static bool greet(Wake *self, const char *address)
 /* --- waking --------------------------------------------------------------------------------- */
 
 /* Waking comes before authentication, so anybody can ask for it. */
-static Status admit_launch(Ctx *ctx, Gateway *gateway)
+Status targets_admit_launch(Ctx *ctx, Gateway *gateway)
 {
     Status st = OK;
     int64_t now_ns = clock_mono_ns();
@@ -133,7 +141,7 @@ static Status look_at_head(Ctx *ctx, Wake *self, Head *head, int64_t *rest_ns)
         self->failed_ns = 0;
         *rest_ns = CHILD_POLL_NS;
         TRY(ctx_check_cancel(ctx)); /* the gateway is stopping its servers */
-        TRY(admit_launch(ctx, self->gateway));
+        TRY(targets_admit_launch(ctx, self->gateway));
         TRY(launcher_start(ctx, self->gateway, self->target));
     } else if (self->failed_ns &&
                (head->state != HEAD_OWNED || clock_mono_ns() - self->failed_ns > RIVAL_NS)) {
@@ -242,23 +250,66 @@ static void introduce(Greeting *greeting, const DialPeer *peer)
     greeting->port = peer->port;
 }
 
-Status targets_connect(Ctx *ctx, Gateway *gateway, const char *name, const DialPeer *peer, int *fd)
+/* Is entered and left with the mutex held. A reader that fails is passed over from then on. */
+static Reader *connect_to_reader_locked(Wake *self)
+{
+    Reader *reader;
+
+    while (self->target->group == self->branch.group &&
+           (reader = readers_choose_locked(self->target)) != NULL) {
+        memcpy(self->address, reader->address, sizeof self->address);
+        reader->clients_count++;
+        mutex_unlock(&self->gateway->mutex);
+        bool is_accepted = greet(self, self->address);
+        mutex_lock(&self->gateway->mutex);
+        if (is_accepted)
+            return reader;
+        reader->clients_count--;
+        reader->is_ready = false;
+    }
+    return NULL;
+}
+
+Status targets_connect(Ctx *ctx, Gateway *gateway, const HelloWishes *wishes, const DialPeer *peer,
+                       Route *out)
 {
     Status st = OK;
     Wake self = {.gateway = gateway, .scope = scope_open(NULL, "wake"), .fd = -1};
 
     introduce(&self.greeting, peer);
-    TRY(gateway_find_branch(ctx, self.scope, gateway, name, &self.greeting, &self.branch));
+    TRY(gateway_find_branch(ctx, self.scope, gateway, wishes->branch, &self.greeting,
+                            &self.branch));
     mutex_lock(&gateway->mutex);
-    self.target = find_locked(gateway, name);
+    self.target = find_locked(gateway, wishes->branch);
     self.target->users++;
-    st = connect_locked(ctx, &self);
-    self.target->users--;
+    if (wishes->is_read_only && gateway->options.readers_max) {
+        out->target = self.target;
+        self.target->readers.clients_count++;
+        self.target->readers.has_new_client = true;
+        out->reader = connect_to_reader_locked(&self);
+    }
+    if (!out->reader)
+        st = connect_locked(ctx, &self);
+    self.target->users -= !out->target;
     mutex_unlock(&gateway->mutex);
 done:
-    *fd = self.fd;
+    out->fd = self.fd;
     scope_close(self.scope);
     return st;
+}
+
+void targets_disconnect(Gateway *gateway, const Route *route)
+{
+    dial_close(route->fd);
+    if (!route->target)
+        return;
+    mutex_lock(&gateway->mutex);
+    if (route->reader)
+        route->reader->clients_count--;
+    route->target->readers.clients_count--;
+    route->target->readers.used_ns = clock_mono_ns();
+    route->target->users--;
+    mutex_unlock(&gateway->mutex);
 }
 
 void targets_broadcast(Gateway *gateway, const DialPeer *peer, Str packet)
@@ -275,6 +326,11 @@ void targets_broadcast(Gateway *gateway, const DialPeer *peer, Str packet)
         memcpy(server.greeting.secret, gateway->root.secret, sizeof server.greeting.secret);
         memcpy(server.address, target->address, sizeof server.address);
         array_push(scope, &servers, server);
+        for (uint32_t i = 0; i < GATEWAY_READERS_MAX; i++) {
+            memcpy(server.address, target->readers.all[i].address, sizeof server.address);
+            if (target->readers.all[i].clients_count)
+                array_push(scope, &servers, server);
+        }
     }
     mutex_unlock(&gateway->mutex);
     for (Wake *server = servers.data; servers.count > 0; servers.count--, server++) {
@@ -297,12 +353,15 @@ uint32_t targets_reap(Gateway *gateway, bool stops)
         bool is_running =
             target->is_waking || launcher_is_running_locked(gateway, target, &has_failed);
 
-        if (is_running && !target->is_waking && stops && !target->is_stopping) {
+        uint32_t readers_count = readers_reap_locked(gateway, target, stops || !is_running);
+
+        if (is_running && !target->is_waking && stops && !target->is_stopping && !readers_count) {
             target->is_stopping = true;
             subprocess_stop(target->pid);
         }
-        running_count += is_running;
-        if (is_running || target->users || (!stops && root_find(&gateway->root, target->name))) {
+        running_count += is_running + readers_count;
+        if (is_running || readers_count || target->users ||
+            (!stops && root_find(&gateway->root, target->name))) {
             at = &target->next;
             continue;
         }

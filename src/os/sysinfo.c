@@ -6,8 +6,10 @@
 #include "os/sysinfo.h"
 #include "os/cgroup.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -108,6 +110,23 @@ uint64_t sysinfo_files_limit(void)
     struct rlimit limit;
 
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 1024;
+}
+
+int64_t sysinfo_queued_ns(void)
+{
+    DIR *threads = opendir("/proc/self/task");
+    int64_t sum_ns = 0;
+
+    for (const struct dirent *entry; threads && (entry = readdir(threads)) != NULL;) {
+        char path[sizeof entry->d_name + 32], line[96];
+
+        snprintf(path, sizeof path, "/proc/self/task/%s/schedstat", entry->d_name);
+        if (entry->d_name[0] != '.' && read_small(path, line, sizeof line))
+            sum_ns += strtoll(line + strcspn(line, " "), NULL, 10);
+    }
+    if (threads)
+        closedir(threads);
+    return sum_ns;
 }
 
 CpuTicks sysinfo_cpu_ticks(void)

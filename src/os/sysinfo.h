@@ -24,6 +24,9 @@ uint64_t sysinfo_raise_files_limit(uint64_t files);
 uint64_t sysinfo_files_limit(void);
 uint64_t sysinfo_page_bytes(void);
 
+/* How long this process's present threads have waited for a core, together; 0 if unknown. */
+int64_t sysinfo_queued_ns(void);
+
 /* Time of all the machine's cores since it started; zero if unknown. */
 typedef struct CpuTicks {
     uint64_t busy, all;

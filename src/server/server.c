@@ -534,7 +534,8 @@ static Status serve(Ctx *ctx, Server *server)
         TRY(server->options->front_end->open(ctx, server));
     metric_history_start(server->history, &server->loops[0]);
     TRY(server_listen(ctx, server));
-    behind_announce(server);
+    if (!is_clustered(server))
+        behind_announce(server, server->node);
     atomic_store(&server->is_serving, true);
     if (is_clustered(server))
         TRY(server_cluster_open(ctx, server));
@@ -662,8 +663,12 @@ done:
 
 static Status close_node(Ctx *ctx, Server *server)
 {
-    if (server->cluster)
-        return server_cluster_close(ctx, server);
+    if (server->cluster) {
+        bool has_run = ctx->error.status == OK;
+        Status closed = server_cluster_close(ctx, server);
+
+        return closed == OK && has_run ? suspend_leave_cluster(ctx, server) : closed;
+    }
     Node *node = server->node;
     server_detach_node(server);
     Status st = node_close_checked(ctx, node);

@@ -43,6 +43,11 @@ class StoredCluster(ShardedCluster):
     def serve_alone(self, *flags):
         return self.new(member=False).launch("--object-store", self.store, *flags).ready()
 
+    def column_files(self):
+        """The large ones in the store."""
+        return {path for path in self.store.glob("objects/*/*")
+                if not path.suffix and path.stat().st_size > 100000 and path.read_bytes().startswith(b"PAR1")}
+
     def files_with(self, text):
         found = []
         for path in self.directory.rglob("*"):
@@ -112,7 +117,7 @@ def test_nodes_must_agree_on_the_store(program):
     with StoredCluster(program, size=1) as cluster:
         first, flags = cluster.nodes[0], cluster.flags
         first.rows(TABLE.format("t", "") + ROWS.format("t", 1, 10))
-        expect_exit(cluster.new("--commit-to", "store", member=False).start(), "are for single servers")
+        expect_exit(cluster.new("--commit-to", "store", member=False).start(), "is for single servers")
         expect_exit(cluster.new(member=False).start(join=False), "belongs to a cluster")
         cluster.flags = flags[:-2]
         second = cluster.new().start()
@@ -228,8 +233,7 @@ def test_a_branch_cuts_all_sets_at_one_time(program):
                     + TABLE.format("s", "WITH (shard_key = 'k', shards = 3)"))
         leader.rows(ROWS.format("s", 1, 60000))
         leader.rows("VACUUM s")
-        wait_for(lambda: leader.rows("SELECT dbaspot_create_branch('settled'), pg_sleep(1), dbaspot_drop_branch('settled')") and
-                 sum(path.stat().st_size for path in cluster.store.glob("objects/*/*")) > 3000000, "the sets' checkpoints")
+        wait_for(lambda: len({path.parent for path in cluster.column_files()}) == 3, "the sets' checkpoints")
         stop = threading.Event()
 
         def transfer():
@@ -256,12 +260,15 @@ def test_a_branch_cuts_all_sets_at_one_time(program):
         for node in cluster.nodes:
             node.kill()
         cluster.nodes.clear()
+        files = cluster.column_files()
         spread = cluster.add("--branch", "spread")
+        cluster.await_health()
+        expect_equal(spread.rows(SUMMARY.format("s")), [["60001", "7"]])
+        expect_equal(cluster.column_files(), files)
         for node in (exported.launch().ready(), cluster.serve_alone("--branch", "merged"), spread, cluster.serve_alone("--force")):
             expect_equal(node.rows(total), [["5000", "50", "t"]])
             expect_equal(node.rows(SUMMARY.format("s")), [["60001", "7"]])
             node.rows(ROWS.format("s", 60002, 60002))
-        expect(status(spread, "uploaded_bytes") < 1000000, f"the branch has uploaded {status(spread, 'uploaded_bytes')} bytes")
 
         # It outlives its parent, grows, and can be branched in turn.
         for node in cluster.made:

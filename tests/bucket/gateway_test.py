@@ -221,5 +221,74 @@ def test_usage(site):
         equal(client.rows("table dbaspot.metering"), [])
 
 
+READING = "-c default_transaction_read_only=on"
+
+
+def node_of(client):
+    return client.rows("select dbaspot_cluster_node()")[0][0]
+
+
+def await_reader(gateway, other_than="1"):
+    found = []
+
+    def look():
+        client = Client(gateway, options=READING)
+        if node_of(client) not in other_than:
+            found.append(client)
+        else:
+            client.close()
+        return found
+    wait_for(look, "a reader")
+    return found[0]
+
+
+@case
+def test_readers_come_and_go_with_the_load(site):
+    gateway = Gateway(site, "g", "--max-readers", 2, "--quiet-after", "2s", "--suspend-after", "5s", "--", "--threads", 1)
+    sql(gateway, "create table t as select 0 as v")
+    spin = wire.query("select count(*) from t, generate_series(1, 10000000000000)")
+    with Client(gateway) as writer, Client(gateway, options=READING) as first:
+        writer.rows("listen keeps_it_awake")
+        equal(node_of(first), "1")
+        first.send(spin)
+        with await_reader(gateway) as second:
+            for turn in range(1, 30):
+                writer.rows("update t set v = v + 1")
+                equal(second.rows("select v, dbaspot_cluster_node() from t"), [[str(turn), "2"]])
+            second.send(spin)
+            with await_reader(gateway, "12") as third:
+                equal(third.rows("table t"), [["29"]])
+            for client in (first, second):
+                wire.cancel(gateway, client)
+                equal(wire.error_of(client.until_ready()), "57014")
+        first.close()
+        wait_for(lambda: writer.rows("select count(*) from dbaspot.nodes") == [["1"]], "the readers' end")
+    await_sleep(site)
+    wait_for(lambda: not any((gateway.directory / "readers").iterdir()), "the removal of their directories")
+    equal(sql(gateway, "update t set v = v + 1 returning v"), [["30"]])
+    gateway.stop()
+    equal(value(site.open("alone"), "table t"), "30")
+
+
+@case
+def test_a_server_with_readers_survives_a_crash_and_a_reset(site):
+    gateway = Gateway(site, "g", "--min-readers", 1, "--max-readers", 1, has_rivals=True)
+    sql(gateway, "create table t as select 1 as v", "select dbaspot_create_branch('before')", "update t set v = 2")
+    await_reader(gateway).close()
+    children = []
+    for task in os.listdir(f"/proc/{gateway.process.pid}/task"):
+        with contextlib.suppress(OSError), open(f"/proc/{gateway.process.pid}/task/{task}/children") as more:
+            children += more.read().split()
+    for pid in set(children):
+        os.kill(int(pid), signal.SIGKILL)
+    wait_for(lambda: gateway.text().count("has failed") == 2, "the crash")
+    with await_reader(gateway) as reader:
+        equal(reader.rows("table t"), [["2"]])
+    site.branch("reset", "main", "--from", "before")
+    equal(value(gateway, "table t"), "1")
+    with await_reader(gateway) as reader:
+        equal(reader.rows("table t"), [["1"]])
+
+
 if __name__ == "__main__":
     wire.main()

@@ -101,6 +101,9 @@ static Status take_head(Ctx *ctx, Scope *scope, Bucket *bucket, Head *head, Loca
         head->term = membership->term;
         head->commits_to_store = false;
         head->is_behind = true;
+        mutex_lock(&bucket->mutex);
+        memcpy(head->address, bucket->address, sizeof head->address);
+        mutex_unlock(&bucket->mutex);
         st = head_write(ctx, bucket->stores, head, &bucket->tag, &is_written);
         if (is_written)
             break;

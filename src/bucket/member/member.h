@@ -21,6 +21,9 @@ Status bucket_commons_open(Ctx *ctx, const Settings *settings, const char *dir,
 /* NULL allowed. */
 void bucket_commons_close(BucketCommons *commons);
 BucketCommons *bucket_commons(const Bucket *bucket);
+bool bucket_commons_know_root(const BucketCommons *commons);
+/* True for the group of its branch and the root's secret, by which servers know gateways. */
+bool bucket_commons_admit(const BucketCommons *commons, uint32_t group, const uint8_t *secret);
 /* E_CONFIG_FILE unless the node is set up for the branch that its leader names. NULL allowed. */
 Status member_check_branch(Ctx *ctx, const BucketCommons *commons, Str branch);
 

@@ -5,6 +5,7 @@
 #include "bucket/member/member_int.h"
 
 #include "os/clock.h"
+#include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
 
 bool member_has_joined(const Bucket *bucket)
@@ -64,6 +65,7 @@ Status member_read_head(Ctx *ctx, Bucket *bucket, const Root *root, Head *out, S
     TRY(bucket_check_root(ctx, bucket, root));
     if (bucket_is_part(bucket))
         return read_part(ctx, bucket, root, out, tag);
+    commons_note_secret(bucket->commons, root);
     if (!local_state_is_attached(&bucket->local))
         TRY(root_require(ctx, root, bucket->local.branch, &branch));
     else if (!(branch = root_find_group(root, bucket->local.group)))
@@ -242,6 +244,8 @@ Status member_use_storage(Ctx *ctx, Bucket *bucket)
         return owner_start(ctx, bucket);
     if (!bucket->local.is_diverged)
         TRY(replay_log(ctx, bucket));
+    TRY(checkpoint_sync_log(ctx,
+                            bucket->storage)); /* a recovery that is repeated keeps the directory */
 done:
     return st;
 }

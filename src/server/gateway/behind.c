@@ -5,26 +5,63 @@
 // See behind.h.
 #include "server/gateway/behind.h"
 
-#include "bucket/bucket.h"
-#include "bucket/share.h"
-#include "os/crypto.h"
+#include "bucket/member/member.h"
+#include "os/clock.h"
 #include "os/file.h"
+#include "os/sysinfo.h"
 #include "server/gateway/greeting.h"
+#include "server/route/route_int.h"
 #include "session/node_state.h"
 
 #include <stdio.h>
 
-void behind_announce(Server *server)
+void behind_announce(Server *server, Node *node)
 {
     Str advertised = settings_string(server->settings, SETTING_ADVERTISE);
 
     if (!settings_bool(server->settings, SETTING_BEHIND_GATEWAY))
         return;
     Scope *scope = scope_open(NULL, "address");
-    bucket_set_address(server->node->bucket, advertised.len ? advertised.ptr
-                                             : *server->address
-                                                 ? server->address
-                                                 : files_absolute(scope, server->socket_path));
+    bucket_set_address(node->bucket, advertised.len ? advertised.ptr
+                                     : *server->address
+                                         ? server->address
+                                         : files_absolute(scope, server->socket_path));
+    scope_close(scope);
+}
+
+static bool is_ready(const Cluster *cluster)
+{
+    return cluster_has_caught_up(cluster) && bucket_commons_know_root(cluster_store(cluster));
+}
+
+static bool admits(const Server *server, const Greeting *greeting)
+{
+    return bucket_commons_admit(server->cluster ? cluster_store(server->cluster->cluster)
+                                                : bucket_commons(server->node->bucket),
+                                greeting->group, greeting->secret);
+}
+
+static void answer_load(Conn *conn)
+{
+    const Server *server = conn->loop->server;
+    Scope *scope = scope_open(NULL, "load");
+    ServerLoad load = {clock_processor_ns(), sysinfo_queued_ns(), server->loops_count, "", {0}};
+    MemberTable *table = scope_new(scope, MemberTable);
+    Health health[MEMBERS_MAX];
+
+    if (server->cluster)
+        cluster_members(server->cluster->cluster, table, health);
+    for (uint32_t i = 0; i < table->count; i++) {
+        const MemberProfile *profile = &table->members[i].profile;
+
+        if (table->members[i].id == cluster_view(server->cluster->cluster).self)
+            load.cluster_address = profile->cluster_address;
+        else if (profile->read_only && health[i] >= HEALTH_BEHIND && *profile->address)
+            array_push(scope, &load.readers, profile->address);
+    }
+    strbuf_append_char(&conn->out, GREETING_ACCEPTED);
+    server_load_encode(&conn->out, &load);
+    conn->wants_close = true;
     scope_close(scope);
 }
 
@@ -34,19 +71,28 @@ void behind_accept_greeting(Conn *conn, Str payload)
     struct sockaddr_in6 address = {0};
     Greeting greeting;
 
+    if (server->cluster && settings_bool(server->settings, SETTING_BEHIND_GATEWAY) &&
+        !is_ready(server->cluster->cluster)) { /* the gateway asks again, so it is not logged */
+        conn->wants_close = true;
+        return;
+    }
     if (!settings_bool(server->settings, SETTING_BEHIND_GATEWAY) || conn->tls ||
         conn->far_client.sin6_family || !greeting_decode(payload, &greeting) ||
-        greeting.group != bucket_group(server->node->bucket) ||
-        !crypto_equal(greeting.secret, bucket_gateway_secret(server->node->bucket).ptr,
-                      sizeof greeting.secret) ||
-        (uv_ip4_addr(greeting.host, greeting.port, (struct sockaddr_in *)&address) != 0 &&
+        !admits(server, &greeting) ||
+        (*greeting.host &&
+         uv_ip4_addr(greeting.host, greeting.port, (struct sockaddr_in *)&address) != 0 &&
          uv_ip6_addr(greeting.host, greeting.port, &address) != 0)) {
         conn_fatal(conn, E_INVALID_AUTHORIZATION, "this server does not serve that gateway");
         return;
     }
-    suspend_postpone(server);
+    if (*greeting.host)
+        suspend_postpone(server);
     if (atomic_load(&server->stopping)) { /* the gateway starts another */
         conn_fatal(conn, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
+        return;
+    }
+    if (!*greeting.host) {
+        answer_load(conn);
         return;
     }
     conn->far_client = address;

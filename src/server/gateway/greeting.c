@@ -29,3 +29,38 @@ bool greeting_decode(Str payload, Greeting *out)
     out->port = (uint16_t)bytes_take_u32(&reader);
     return !reader.bad && reader.rest.len == 0;
 }
+
+void server_load_encode(StrBuf *out, const ServerLoad *load)
+{
+    bytes_put_u64(out, (uint64_t)load->running_ns);
+    bytes_put_u64(out, (uint64_t)load->queued_ns);
+    bytes_put_u32(out, load->threads);
+    bytes_put_str(out, str_from(load->cluster_address));
+    bytes_put_u32(out, load->readers.count);
+    for (uint32_t i = 0; i < load->readers.count; i++)
+        bytes_put_str(out, str_from(load->readers.data[i]));
+}
+
+/* An address may become a word of a shell command. */
+static const char *take_address(Scope *scope, ByteReader *reader)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_[]";
+    const char *address = envelope_take_text(scope, reader);
+
+    reader->bad |= address[strspn(address, allowed)] != '\0';
+    return address;
+}
+
+bool server_load_decode(Scope *scope, Str bytes, ServerLoad *out)
+{
+    ByteReader reader = {.rest = bytes};
+
+    *out = (ServerLoad){.running_ns = (int64_t)bytes_take_u64(&reader)};
+    out->queued_ns = (int64_t)bytes_take_u64(&reader);
+    out->threads = bytes_take_u32(&reader);
+    out->cluster_address = take_address(scope, &reader);
+    for (uint32_t left = bytes_take_count(&reader, sizeof(uint32_t)); left > 0; left--)
+        array_push(scope, &out->readers, take_address(scope, &reader));
+    return !reader.bad && out->threads > 0 && out->running_ns >= 0 && out->queued_ns >= 0;
+}

@@ -15,7 +15,8 @@
 typedef struct Greeting {
     uint8_t secret[ROOT_SECRET_BYTES];
     uint32_t group;                /* of the branch that the client wants */
-    char host[GREETING_HOST_SIZE]; /* its numeric address */
+    char host[GREETING_HOST_SIZE]; /* its numeric address; empty: the gateway asks for a ServerLoad
+                                    */
     uint16_t port;
 } Greeting;
 
@@ -23,5 +24,17 @@ typedef struct Greeting {
 void greeting_encode(StrBuf *out, const Greeting *greeting);
 /* From what follows the packet's length and code. */
 bool greeting_decode(Str payload, Greeting *out);
+
+/* It follows GREETING_ACCEPTED, and then the server closes the connection. */
+typedef struct ServerLoad {
+    /* The time that its threads have run, and that they have waited for a core. */
+    int64_t running_ns, queued_ns;
+    uint32_t threads;
+    const char *cluster_address; /* where readers join; empty: it is a single server */
+    ARRAY(const char *) readers; /* the addresses of the live ones, as far as they have any */
+} ServerLoad;
+
+void server_load_encode(StrBuf *out, const ServerLoad *load);
+bool server_load_decode(Scope *scope, Str bytes, ServerLoad *out);
 
 #endif

@@ -3,6 +3,7 @@
 // The server as the cluster's host. The cluster's threads only set flags and wake the loops; each
 // loop then takes or releases the node, and looks after its own connections.
 #include "base/memory.h"
+#include "server/gateway/behind.h"
 #include "server/route/route_int.h"
 #include "shard/backup/stored.h"
 
@@ -41,6 +42,8 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
     ClusterControl control = cluster_control(host->cluster);
 
     control.shards = shard_attach(host->shards, node);
+    if (!host->reads_locally)
+        behind_announce(server, node);
     Status st = server_attach_node(ctx, server, node, control);
 
     mutex_lock(&host->mutex);
@@ -251,6 +254,7 @@ Status server_cluster_open(Ctx *ctx, Server *server)
         server->loops[i].cluster = mem_alloc_zero(sizeof(LoopCluster));
     host->shards = shard_service_new(server->settings, &host->cluster, &callbacks);
     Status st = cluster_open(ctx, server->settings, server->address, &callbacks, &host->cluster);
+    server->has_object_store = cluster_store(host->cluster) != NULL;
     return st == OK ? shard_service_start(ctx, host->shards) : st;
 }
 

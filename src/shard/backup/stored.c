@@ -141,6 +141,19 @@ done:
 
 /* --- a running cluster ---------------------------------------------------------------------- */
 
+bool shard_may_have_sets(Node *home)
+{
+    SetTable *table = mem_alloc(sizeof *table);
+    Ctx ctx = {0};
+    bool has_sets = rows_read_sets(&ctx, home->storage, table) != OK;
+
+    for (SetId id = 1; !has_sets && id <= table->last; id++)
+        has_sets = table->sets[id].phase != SET_RETIRED;
+    ctx_free(&ctx);
+    mem_free(table);
+    return has_sets;
+}
+
 void stored_note_sets(Node *home, const SetTable *table, bool is_committed)
 {
     SetFacts facts[SETS_MAX];

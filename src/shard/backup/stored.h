@@ -19,6 +19,9 @@ Status shard_merge_export(Ctx *ctx, const Settings *settings, const char *dir,
                           struct BucketCommons *store, void (*warn)(void *arg, const char *message),
                           void *arg);
 
+/* True unless it is known that the database has no set in use. */
+bool shard_may_have_sets(Node *home);
+
 /* Makes the directory from which the set's incarnation is founded. */
 Status stored_copy_set(Ctx *ctx, struct BucketCommons *store, SetId id, const SetInfo *set,
                        const Settings *settings, const char *dir);
