@@ -230,6 +230,13 @@ if(TARGET dbaspot)
     add_test(NAME "bucket/${name}" COMMAND tests/${script} $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("bucket/${name}" PROPERTIES LABELS "soak;search" ENVIRONMENT IN_STORE=1)
   endforeach()
+  foreach(test "faults;cluster/faults_test.py" "sharded_faults;cluster/faults_test.py;--sharded" "suite;shard/suite_test.py"
+      "isolation;isolation/run;--sharded")
+    list(POP_FRONT test name script)
+    add_test(NAME "bucket/cluster/${name}" COMMAND tests/${script} $<TARGET_FILE:dbaspot> ${test}
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("bucket/cluster/${name}" PROPERTIES LABELS "soak;search" ENVIRONMENT "IN_STORE=1;SHARDING=follower")
+  endforeach()
   add_test(NAME "integration/bucket" COMMAND tests/bucket/faults_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/bucket" PROPERTIES LABELS integration TIMEOUT 1200 ENVIRONMENT SEAWEEDFS=1)
@@ -396,7 +403,7 @@ list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_con
 set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite bucket/suite
   APPEND PROPERTY LABELS optimized)
 # These start hundreds of nodes. Under the sanitizers, cluster/operations and shard/crash repair and move shards too.
-set_property(TEST shard/balance shard/placed shard/repair APPEND PROPERTY LABELS optimized)
+set_property(TEST shard/balance shard/placed shard/repair bucket/cluster APPEND PROPERTY LABELS optimized)
 if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
   set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
   set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)

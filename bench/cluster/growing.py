@@ -107,11 +107,28 @@ class Network:
         return f"{host}:{server.sockets[0].getsockname()[1]}"
 
 
+@contextlib.contextmanager
+def capped(pid: int, cores: float) -> Iterator[None]:
+    """The process gets at most this many cores. It takes a writable CPU_GROUPS."""
+    group = CPU_GROUPS / f"dbaspot-bench-{pid}"
+    group.mkdir()
+    try:
+        (group / "cpu.cfs_period_us").write_text(str(CAP_PERIOD_US))
+        (group / "cpu.cfs_quota_us").write_text(str(int(cores * CAP_PERIOD_US)))
+        (group / "cgroup.procs").write_text(str(pid))
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            (CPU_GROUPS / "cgroup.procs").write_text(str(pid))
+        group.rmdir()
+
+
 class Cluster(contextlib.ExitStack):
     """Node 1 leads, and a node's id is its position."""
 
-    def __init__(self, program: str, network: Network | None = None) -> None:
+    def __init__(self, program: str, network: Network | None = None, flags: Sequence[str] = ()) -> None:
         super().__init__()
+        self.flags = flags
         self.program = program
         self.network = network
         self.directory = pathlib.Path(
@@ -145,6 +162,7 @@ class Cluster(contextlib.ExitStack):
                         self.program,
                         "server",
                         *(f"--{name}={value}" for name, value in flags.items()),
+                        *self.flags,
                     ],
                     stdout=log,
                     stderr=log,
@@ -173,16 +191,9 @@ class Cluster(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def capped(self, cores: float) -> Iterator[None]:
-        """Each node gets at most this many cores. It takes a writable CPU_GROUPS."""
-        groups = [CPU_GROUPS / f"dbaspot-bench-{node.process.pid}" for node in self.nodes]
         with contextlib.ExitStack() as undo:
-            for node, group in zip(self.nodes, groups, strict=True):
-                group.mkdir()
-                undo.callback(group.rmdir)
-                (group / "cpu.cfs_period_us").write_text(str(CAP_PERIOD_US))
-                (group / "cpu.cfs_quota_us").write_text(str(int(cores * CAP_PERIOD_US)))
-                (group / "cgroup.procs").write_text(str(node.process.pid))
-                undo.callback((CPU_GROUPS / "cgroup.procs").write_text, str(node.process.pid))
+            for node in self.nodes:
+                undo.enter_context(capped(node.process.pid, cores))
             yield
 
     def processor_seconds(self) -> list[float]:

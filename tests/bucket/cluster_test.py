@@ -338,6 +338,28 @@ def test_a_running_cluster_moves_in_and_a_survivor_takes_over(program):
             await_rows(heir, table, 20005)
 
 
+def test_an_encrypted_cluster_rotates_and_fails_over(program):
+    cluster = StoredCluster(program, flags=FORGETFUL)
+    key = ("--encryption-key-file", cluster.secret("key"))
+    cluster.flags += key
+    with cluster:
+        leader, second, third = cluster.roles()
+        for table, options in (("t", ""), ("s", "WITH (shard_key = 'k', shards = 3)")):
+            leader.rows(TABLE.format(table, options) + ROWS.format(table, 1, 5000) + f"INSERT INTO {table} VALUES (0, 'ZqXv93hTkPw71LmB')")
+        for node in (third, leader):
+            node.rows("SELECT dbaspot_rotate_data_key()")
+        seen = second.text().count("LOG:  rebased")
+        leader.rows("DELETE FROM t WHERE k = 5000; CHECKPOINT")
+        wait_for(lambda: second.text().count("LOG:  rebased") > seen, "a rebase")
+        leader.kill()
+        cluster.rows("DELETE FROM s WHERE k = 5000")
+        cluster.leader().rows("SELECT dbaspot_create_branch('b')")
+        for node in (second, third, leader.start(), cluster.serve_alone("--branch", "b", *key)):
+            for table in "ts":
+                await_rows(node, table, 5000)
+        expect_equal(cluster.files_with(b"ZqXv93hTkPw71LmB"), [])
+
+
 def test_a_cluster_outlasts_its_store(program):
     with StoredCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
         leader = cluster.leader()
