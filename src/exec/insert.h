@@ -17,6 +17,8 @@ Status inserter_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const ModifyPla
 /* All columns of the table, in order; may hold more behind them. After STATUS_LOCK_WAIT or
    STATUS_RETRY the caller undoes the batch's writes and gives the batch again. */
 Status inserter_batch(Ctx *ctx, Inserter *inserter, const Batch *rows);
+/* After a batch has failed: which of its rows the error is about, from 1. 0: that is not known. */
+uint32_t inserter_failed_row(const Inserter *inserter);
 /* After the last batch: foreign keys. May be called again after STATUS_LOCK_WAIT. */
 Status inserter_finish(Ctx *ctx, Inserter *inserter);
 /* The same without foreign keys: the rows are where later statements look for them. */

@@ -69,6 +69,21 @@ def test_copy_converts_before_it_splits(server):
         same((error.fields()["C"], error.fields()["W"]), ("22P05", "COPY t, line 2"))
 
 
+def test_copy_names_the_line_that_breaks_a_constraint(server):
+    with Client(server) as c:
+        c.rows("""BEGIN; CREATE TABLE plain (a int PRIMARY KEY, b int UNIQUE CHECK (b < 100), c int NOT NULL);
+                  CREATE TABLE parted (LIKE plain INCLUDING CONSTRAINTS, PRIMARY KEY (a)) PARTITION BY RANGE (a);
+                  CREATE TABLE low PARTITION OF parted FOR VALUES FROM (0) TO (10);
+                  CREATE TABLE high PARTITION OF parted FOR VALUES FROM (10) TO (20); SAVEPOINT empty""")
+        for table, condition, bad in [("plain", "", "11,4,0"), ("plain", "", "4,1,0"), ("plain", "", "4,100,0"),
+                                      ("plain", "", "4,4,"), ("plain", "WHERE a <> 2", "11,4,0"),
+                                      ("parted", "", "11,4,0"), ("parted", "", "2,4,0"), ("parted", "", "30,4,0")]:
+            data = f"11,1,0\n2,2,0\n13,3,0\n{bad}\n5,5,0\n".encode()
+            error = first(copy_in(c, f"COPY {table} FROM STDIN CSV {condition}", data), "E").fields()
+            same(error["W"], f"COPY {table}, line 4")
+            c.rows("ROLLBACK TO empty")
+
+
 def test_copy_reads_every_line_end(server):
     with Client(server) as c:
         c.rows("CREATE TEMP TABLE t (id int, city text)")

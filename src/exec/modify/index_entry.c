@@ -241,6 +241,7 @@ Status index_violation(RowWriter *writer, const Index *index, const Vector *cons
 
     Status st = error_raise(ctx, E_UNIQUE_VIOLATION,
                             "duplicate key value violates unique constraint \"%s\"", name);
+    writer->failed_row = row + 1;
     strbuf_init(&text);
     index_key_text(writer, index, values, row, &text);
     if (acl_session_may_read(writer->worker->query->env->catalog, &writer->table->object))

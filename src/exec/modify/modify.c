@@ -444,6 +444,11 @@ done:
     return st;
 }
 
+uint32_t inserter_failed_row(const Inserter *inserter)
+{
+    return inserter->writer->failed_row;
+}
+
 Status inserter_finish(Ctx *ctx, Inserter *inserter)
 {
     inserter->worker->ctx = ctx;

@@ -165,6 +165,7 @@ Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
     for (uint32_t i = 0; i < rows->rows_count && st == OK; i++) {
         scope_reset(worker->batch);
         st = apply_row(writer, rows, i, applied);
+        writer->failed_row = st == OK ? 0 : i + 1;
     }
     scope_close(worker->batch);
     worker->batch = batch_scope;

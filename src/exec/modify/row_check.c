@@ -120,6 +120,7 @@ static Status raise_null(RowWriter *writer, const char *column, const Batch *row
                     "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
                     column, text_of(writer, writer->table->object.name));
 
+    writer->failed_row = row + 1;
     row_writer_error_object(writer, column, NULL);
     add_row_detail(writer, rows, row);
     return st;
@@ -153,6 +154,7 @@ static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch
     const char *relation = text_of(writer, writer->table->object.name);
     Status st;
 
+    writer->failed_row = row + 1;
     if (check->not_null)
         return raise_null(writer, check->not_null, rows, row);
     if (check->domain && check->name == NULL)

@@ -315,7 +315,9 @@ static Status find_routes(RowWriter *root, Batch *rows, Route *routes)
         Route *route = &routes[row];
         route->row = row;
         if (plan->kind == MODIFY_INSERT) {
-            TRY(find_leaf(root, rows, row, &route->to));
+            st = find_leaf(root, rows, row, &route->to);
+            root->failed_row = st == OK ? 0 : row + 1;
+            TRY(st);
             route->from = route->to;
             continue;
         }
@@ -368,6 +370,16 @@ static int by_leaf(const void *a, const void *b)
     return x->to != y->to ? (int)x->to - (int)y->to : (int)x->row - (int)y->row;
 }
 
+/* After an INSERT into a leaf has failed. `order`: the root's numbers of the leaf's rows. */
+static void note_failed_row(RowWriter *root, uint32_t leaf, const uint32_t *order, uint32_t count)
+{
+    const LeafWriters *open = root->router->leaves[leaf];
+    const RowWriter *writer = open ? open->writers[MODIFY_INSERT] : NULL;
+    uint32_t row = count == 1 ? 1 : writer ? writer->failed_row : 0;
+
+    root->failed_row = row > 0 && row <= count ? order[row - 1] + 1 : 0;
+}
+
 Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
 {
     Status st = OK;
@@ -396,8 +408,11 @@ Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
         while (++end < count && route.from == route.to && routes[end].from == route.to &&
                routes[end].to == route.to);
         batch_slice(&run, scope, &all, order + first, end - first);
-        TRY(route.from == route.to ? write_to_leaf(root, route.to, plan->kind, &run, applied)
-                                   : move_row(root, route, &run, applied));
+        st = route.from == route.to ? write_to_leaf(root, route.to, plan->kind, &run, applied)
+                                    : move_row(root, route, &run, applied);
+        if (st != OK && plan->kind == MODIFY_INSERT)
+            note_failed_row(root, route.to, order + first, end - first);
+        TRY(st);
     }
 done:
     return st;

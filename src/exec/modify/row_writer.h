@@ -67,6 +67,7 @@ typedef struct RowWriter {
     Referential *referential; /* NULL: no foreign key is concerned */
     const Index *arbiter;     /* its entry is written first, and a live one is no error */
     uint64_t inserted;        /* rows so far, by this statement */
+    uint32_t failed_row; /* of the batch at hand, from 1: the last error is about it; 0: unknown */
     RowLoad load;
     struct Triggers *triggers;   /* NULL: none */
     struct ChangeLog *changes;   /* NULL: no incremental view reads the table */

@@ -42,8 +42,10 @@ typedef struct CopyIn {
     Batch input;        /* the table's columns, of which those with defaults are not filled */
     uint32_t input_at;  /* the first of its rows that is not pending or inserted */
     uint32_t pending_at;
-    bool row_by_row; /* see sql/plan/row_order.h */
-    Batch pending;   /* complete, not yet inserted: a lock was met */
+    const uint32_t *kept; /* by pending row: its number before WHERE; NULL: there is no WHERE */
+    bool has_lines;       /* the input is text that was parsed */
+    bool row_by_row;      /* see sql/plan/row_order.h */
+    Batch pending;        /* complete, not yet inserted: a lock was met */
     bool has_pending;
     bool client_done;
     bool has_statement; /* txn_statement_begin was called */
@@ -347,6 +349,7 @@ static Status make_batch(Session *session, CopyIn *copy, uint32_t rows)
     st = convert_columns(session, copy, rows, columns, &rows);
     TRY(put_off(session, copy, st, rows));
     set_input(copy, columns, rows);
+    copy->has_lines = true;
 done:
     return st;
 }
@@ -364,6 +367,7 @@ static void take_given(CopyIn *copy)
         columns[copy->column_at[i]] = given->columns[i];
     }
     copy->given = NULL;
+    copy->has_lines = false;
     set_input(copy, columns, given->rows_count);
 }
 
@@ -387,8 +391,27 @@ static Status filter_pending(Session *session, CopyIn *copy)
     Batch filtered;
     batch_slice(&filtered, copy->batch_scope, batch, kept, kept_count);
     copy->pending = filtered;
+    copy->kept = kept;
 done:
     return st;
+}
+
+/* Names the line of the pending row that has failed, if it is known which one that is. */
+static void describe_bad_row(Session *session, const CopyIn *copy)
+{
+    Str name = copy->table->object.name;
+    uint32_t failed = copy->pending.rows_count == 1 ? 1 : inserter_failed_row(copy->inserter);
+
+    if (!copy->has_lines || failed == 0 || failed > copy->pending.rows_count) {
+        error_add_context(&session->ctx, "COPY %.*s", (int)name.len, name.ptr);
+        return;
+    }
+    uint32_t row = copy->pending_at + (copy->kept ? copy->kept[failed - 1] : failed - 1);
+
+    if (copy->screen)
+        row = copy_screen_source(copy->screen, row);
+    error_add_context(&session->ctx, "COPY %.*s, line %llu", (int)name.len, name.ptr,
+                      (unsigned long long)copy_parser_line(copy->parser, row));
 }
 
 static Status insert_pending(Session *session, CopyIn *copy)
@@ -404,9 +427,7 @@ static Status insert_pending(Session *session, CopyIn *copy)
         return st;
     }
     if (st != OK) {
-        uint32_t row =
-            copy->screen ? copy_screen_source(copy->screen, copy->pending_at) : copy->pending_at;
-        error_at_line(session, copy, copy_parser_line(copy->parser, row), NULL);
+        describe_bad_row(session, copy);
         return st;
     }
     copy->has_pending = false;
