@@ -455,7 +455,7 @@ Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *ke
     TRY(open_referenced_partitions(d, key->references));
     KeyDraft k = {
         .d = d, .table = table, .referenced = alter_table_now(d, key->references), .key = *key};
-    ForeignKeyTables tables = {d->catalog, table, k.referenced};
+    ForeignKeyTables tables = {.catalog = d->catalog, .table = table, .referenced = k.referenced};
 
     TRY(sql_parse(d->ctx, d->scope,
                   foreign_key_sql(d->scope, &tables, key, FOREIGN_KEY_VALIDATE, false), &parsed));

@@ -192,6 +192,12 @@ static void add_has_gap(Writer *w, bool locks)
     strbuf_printf(&w->out, "%s) p)) IS NOT TRUE", locks ? " FOR KEY SHARE OF pk" : "");
 }
 
+static void add_writer(Writer *w)
+{
+    if (w->tables->of_one_writer)
+        strbuf_printf(&w->out, " AND fk.xmin" EQUALS "$%u", w->key->columns_count + 1);
+}
+
 static void add_validate_period(Writer *w)
 {
     add_list(w, "SELECT ", w->key->columns_count, add_own);
@@ -219,6 +225,7 @@ static void add_search_period(Writer *w, bool are_references)
         strbuf_printf(&w->out, "%sk.k%u", i == last && !are_references ? OVERLAPS : EQUALS, i + 1);
         add_conversion(w, i);
     }
+    add_writer(w);
     strbuf_append_c(&w->out, " WHERE ");
     add_has_gap(w, true);
     strbuf_append_c(&w->out, " LIMIT 1 FOR KEY SHARE OF fk");
@@ -255,6 +262,7 @@ static void add_search(Writer *w, bool orphans)
     add_table(w, w->tables->table, "fk");
     strbuf_append_c(&w->out, " ON ");
     add_match(w, add_converted);
+    add_writer(w);
     if (orphans) {
         strbuf_append_c(&w->out, " WHERE NOT EXISTS (SELECT 1 FROM ");
         add_table(w, w->tables->referenced, "pk");

@@ -24,6 +24,7 @@ typedef struct ForeignKeyTables {
     const Catalog *catalog;
     const Table *table;      /* that references */
     const Table *referenced; /* may be the same */
+    bool of_one_writer;      /* a search takes only the referencing rows whose xmin is $n+1 */
 } ForeignKeyTables;
 
 /* The text lies in `scope`. `deleted`: the keys' rows were deleted, not updated. */

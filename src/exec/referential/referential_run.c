@@ -8,6 +8,7 @@
 #include "exec/internal.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "exec/referential/referential.h"
+#include "txn/writer_id.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -123,7 +124,9 @@ static bool is_check(ForeignKeyStatement kind)
 static Status run_statement(Run *run, ForeignKeyStatement kind)
 {
     const ReferentialEvent *event = run->event;
-    ForeignKeyTables tables = {run->env->catalog, event->table, run->referenced};
+    /* Under a key that is not valid, an old orphan may have the key of a new row that is gone. */
+    ForeignKeyTables tables = {run->env->catalog, event->table, run->referenced,
+                               .of_one_writer = event->added && event->key->not_valid};
     bool follows = kind == FOREIGN_KEY_FOLLOW;
     InternalStatement statement = {
         .text = foreign_key_sql(run->scope, &tables, event->key, kind, event->deleted),
@@ -135,6 +138,12 @@ static Status run_statement(Run *run, ForeignKeyStatement kind)
         .params_count = follows ? run->params_count : event->key->columns_count,
         .sink = &(ExecSink){raise_violation, run}};
 
+    if (tables.of_one_writer) {
+        uint32_t at = statement.params_count++;
+        run->types[at] = sql_type(OID_XID);
+        run->params[at] =
+            (Datum){.type = run->types[at], .int64 = (uint32_t)txn_writer_id(run->env->txn)};
+    }
     return exec_run_internal(run->ctx, run->scope, run->env, &statement, NULL);
 }
 
@@ -219,8 +228,8 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
                .env = env,
                .event = event,
                .referenced = (const Table *)catalog_by_oid(env->catalog, event->key->references),
-               .types = scope_new_array(own, SqlType, count),
-               .params = scope_new_array(own, Datum, count),
+               .types = scope_new_array(own, SqlType, count + 1),
+               .params = scope_new_array(own, Datum, count + 1),
                .params_count = count};
 
     ASSERT(run.referenced != NULL);
