@@ -6,6 +6,7 @@
 #include "catalog/class/class.h"
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/members.h"
+#include "catalog/external/own_schema.h"
 #include "catalog/external/wrapper.h"
 #include "catalog/iceberg/option.h"
 #include "catalog/partition/partition.h"
@@ -67,8 +68,10 @@ static bool write_namespace(void *arg, const Object *object)
 
 Status view_pg_namespace(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    Object own = {.oid = OID_SCHEMA_OWN_VIEWS, .name = STR("dbaspot"), .owner = OID_ROLE_POSTGRES};
+    Object own = own_views_schema.object;
 
+    own.acl = NULL; /* a dump must not grant anything on it */
+    own.acl_count = 0;
     if (catalog_extension(catalog, OWN_VIEWS_EXTENSION))
         write_namespace(&(ViewWalk){ctx, writer, catalog}, &own);
     return walk(ctx, writer, catalog, OBJECT_SCHEMA, write_namespace);

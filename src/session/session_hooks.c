@@ -9,6 +9,7 @@
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/members.h"
+#include "catalog/external/own_schema.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "catalog/types/domain.h"
@@ -393,12 +394,14 @@ static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t
         goto done;
     }
     TRY(ident_parse_name(ctx, scope, text, &name));
+    if ((type == OID_REGNAMESPACE || type == OID_REGROLE) && name.schema.len)
+        FAIL(ctx, E_INVALID_NAME, "invalid name syntax");
     *out = -1;
     if (type == OID_REGCLASS) {
         TRY(session_check_schema(session, ctx, &name));
         TRY(input_class(session, ctx, &name, out));
     } else if (type == OID_REGNAMESPACE) {
-        const Schema *schema = catalog_schema(session->catalog, name.name);
+        const Schema *schema = catalog_described_schema(session->catalog, name.name);
         what = "schema";
         *out = schema ? (int64_t)schema->object.oid : -1;
     } else if (type == OID_REGROLE) {
@@ -528,7 +531,7 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
         scope_close(scope);
         return true;
     }
-    object = session->catalog ? catalog_by_oid(session->catalog, (Oid)value) : NULL;
+    object = session->catalog ? catalog_described_object(session->catalog, (Oid)value) : NULL;
     if (names_code(type) && object &&
         (object->kind == OBJECT_ROUTINE || object->kind == OBJECT_OPERATOR)) {
         BindEnv env;

@@ -7,6 +7,7 @@
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/external/own_schema.h"
 #include "catalog/routine/language.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
@@ -88,7 +89,7 @@ static Status find_by_name(Question *q, Str text, ObjectKind kind, const Object 
             FAIL(q->ctx, E_UNDEFINED_OBJECT, "%s \"%.*s\" does not exist", object_class(kind)->noun,
                  STR_ARGS(text));
     } else if (kind == OBJECT_SCHEMA) {
-        *out = (const Object *)catalog_schema(catalog, text);
+        *out = (const Object *)catalog_described_schema(catalog, text);
         if (*out == NULL)
             FAIL(q->ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist", STR_ARGS(text));
     } else {
@@ -174,7 +175,7 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
     if (is_text(q->object)) {
         TRY(find_by_name(q, strview_str(&q->object->string), kind, &object, &view));
     } else {
-        object = catalog_by_oid(catalog, number(q->object));
+        object = catalog_described_object(catalog, number(q->object));
         view = object ? NULL : system_view_by_oid(number(q->object));
     }
     *found = object || view;

@@ -255,7 +255,8 @@ static Status add_like(CreateTable *t, const AstTableLike *ast)
     if (object->kind == OBJECT_VIEW) {
         const View *view = (const View *)object;
         for (uint32_t i = 0; i < view->columns_count; i++)
-            TRY(like_column(t, &view->columns[i], ast->options & AST_LIKE_COMMENTS));
+            TRY(like_column(t, &view->columns[i],
+                            ast->options & (AST_LIKE_COMMENTS | AST_LIKE_DEFAULTS)));
         return OK;
     }
     if (object->kind != OBJECT_TABLE)

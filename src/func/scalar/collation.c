@@ -182,3 +182,17 @@ DATUM_KERNEL(func_collation_for)
                            "collations are not supported by type %s", type->sql_name);
     return kernel_return(type->oid == OID_NAME ? STR("\"C\"") : STR("\"default\""), out);
 }
+
+/* Stands for the text that is searched under a nondeterministic collation. */
+Status func_collation_unsearchable(FuncCall *call, const Vector *const *args, uint32_t rows,
+                                   Vector *out)
+{
+    for (uint32_t row = 0; row < rows; row++) {
+        if (!vector_is_null(args[0], row) && !vector_is_null(args[1], row))
+            return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                               "nondeterministic collations are not supported for pattern matching "
+                               "and substring searches");
+    }
+    vector_init_const(out, call->scope, out->type, NULL);
+    return OK;
+}

@@ -20,8 +20,11 @@ void bind_note_named(Binder *b, Expr *reference);
 void bind_note_dependency(Binder *b, Oid relation, uint32_t column_id);
 /* bind_range_ref for a column that the text names, alone or with `*`, but not as a whole row. */
 Expr *bind_named_ref(Binder *b, const RangeColumn *column, int32_t location);
-/* For the assigned columns; without a list, for all. */
+/* For the assigned columns; with an empty list, for any one; without a list, for all. */
 void bind_need_targets(Binder *b, const Object *relation, const AstList *targets,
                        uint32_t privilege);
+/* The columns that an INSERT gives values for: those `listed`, or else the first `given`. */
+AstList bind_inserted_columns(Binder *b, const Object *relation, const AstList *listed,
+                              uint32_t given);
 
 #endif

@@ -117,15 +117,32 @@ void bind_need_targets(Binder *b, const Object *relation, const AstList *targets
         return;
     }
     bind_need_any_column(b, relation->oid, privilege);
-    for (uint32_t i = 0; i < (targets && targets->count ? targets->count : shape.count); i++) {
+    for (uint32_t i = 0; i < (targets ? targets->count : shape.count); i++) {
         uint32_t at = i;
-        if (targets && targets->count)
+        if (targets)
             at = ast_is(targets->items[i], AST_TARGET)
                      ? row_shape_find(&shape, ((const AstTarget *)targets->items[i])->name)
                      : shape.count;
         need(b, (Access){relation->oid, b->role, privilege,
                          at < shape.count ? (int)shape.columns[at].id + 1 : WHOLE_RELATION});
     }
+}
+
+AstList bind_inserted_columns(Binder *b, const Object *relation, const AstList *listed,
+                              uint32_t given)
+{
+    if (listed->count)
+        return *listed;
+    RowShape shape = row_shape_of_relation(relation);
+    AstList columns = {scope_new_array(b->scope, AstNode *, given + 1), given};
+    AstTarget *targets = scope_new_array(b->scope, AstTarget, given + 1);
+
+    for (uint32_t i = 0; i < given; i++) {
+        targets[i] = (AstTarget){.node = {.kind = AST_TARGET, .location = -1},
+                                 .name = shape.columns[i].name};
+        columns.items[i] = &targets[i].node;
+    }
+    return columns;
 }
 
 static Status denied(Binder *b, const char *kind, Str name)

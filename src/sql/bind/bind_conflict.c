@@ -252,7 +252,7 @@ static void need_arbiter_columns(Binder *b, const ViewTarget *view, const AstOnC
         target->name = ((const AstIndexKey *)clause->infer.items[i])->column;
         names.items[names.count++] = &target->node;
     }
-    bind_need_targets(b, &view->view->object, &names, ACL_SELECT);
+    bind_need_targets(b, &view->view->object, names.count ? &names : NULL, ACL_SELECT);
 }
 
 Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const ViewTarget *view,

@@ -2,6 +2,7 @@
 //
 // INSERT: each row is made whole (values cast to their columns, defaults for the others) and given
 // to PLAN_MODIFY. VALUES lists become PLAN_VALUES at once, a query is projected.
+#include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "sql/bind/access.h"
 #include "sql/bind/derived/derived.h"
@@ -18,6 +19,7 @@ typedef struct Insert {
     Level *level;
     uint32_t *targets; /* positions in table->columns, in the order values are given */
     uint32_t targets_count;
+    uint32_t given;  /* values in each row */
     Expr **defaults; /* by table column, bound when first needed */
     ColumnId *ids;   /* the new row's columns */
 } Insert;
@@ -67,7 +69,7 @@ done:
     return st;
 }
 
-static Status check_count(Binder *b, const Insert *insert, uint32_t given, int32_t location)
+static Status check_count(Binder *b, Insert *insert, uint32_t given, int32_t location)
 {
     Status st = OK;
     const AstList *columns = &insert->ast->columns;
@@ -77,6 +79,7 @@ static Status check_count(Binder *b, const Insert *insert, uint32_t given, int32
     if (given < insert->targets_count && columns->count > 0)
         BIND_FAIL(b, columns->items[given]->location, E_SYNTAX,
                   "INSERT has more target columns than expressions");
+    insert->given = given;
     for (uint32_t i = 0; !insert->view && columns->count == 0 && i < given; i++)
         bind_note_dependency(b, insert->table->object.oid, insert->table->columns[i].id);
     for (uint32_t i = 0; insert->view && i < given; i++) {
@@ -547,6 +550,16 @@ static void hide_target(Binder *b, const Insert *insert)
     item->cols_visible = false;
 }
 
+/* Asks for INSERT on the columns that have got values, and returns them. */
+static AstList need_columns(Binder *b, const Insert *insert)
+{
+    const Object *relation = insert->view ? &insert->view->view->object : &insert->table->object;
+    AstList columns = bind_inserted_columns(b, relation, &insert->ast->columns, insert->given);
+
+    bind_need_targets(b, relation, &columns, ACL_INSERT);
+    return columns;
+}
+
 Status bind_insert(Binder *b, const AstInsert *ast, BoundQuery *out)
 {
     Status st = OK;
@@ -572,7 +585,8 @@ Status bind_insert(Binder *b, const AstInsert *ast, BoundQuery *out)
     insert.ids = ids;
     TRY(bind_generated_plan(b, insert.table, ids, &child));
     TRY(bind_insert_plan(b, &insert, child, out));
-    bind_view_privileges(b, insert.view, &ast->columns);
+    AstList written = need_columns(b, &insert);
+    bind_view_privileges(b, insert.view, &written);
     if (ast->with)
         out->plan = bind_with_wrap(b, insert.level, ast->with, out->plan);
 done:
@@ -592,6 +606,7 @@ Status bind_insert_row(Binder *b, Level *level, const Table *table, ViewTarget *
         return complete_row(b, &insert, NULL, 0, row);
     TRY(bind_row(b, &insert, values, &list));
     memcpy(row, list.data, list.count * sizeof *row);
+    need_columns(b, &insert);
 done:
     return st;
 }

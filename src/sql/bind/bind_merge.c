@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/property/property.h"
 #include "catalog/security/policy.h"
+#include "sql/bind/access.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/partition/partition.h"
@@ -78,7 +79,7 @@ static Status bind_target(Binder *b, Merge *m)
             return bind_unsupported(b, -1, "MERGE into a view with INSTEAD OF triggers is");
     }
     if (!modifies)
-        bind_need(b, object->oid, ACL_SELECT);
+        bind_need_any_column(b, object->oid, ACL_SELECT);
     if (object->kind == OBJECT_VIEW && (!modifies || m->table->object.kind != OBJECT_TABLE ||
                                         property_is_true(&m->table->object, PROPERTY_ROW_SECURITY)))
         return bind_unsupported(b, -1, "this MERGE into a view is");
@@ -558,6 +559,16 @@ done:
     return st;
 }
 
+static void need_below_view(Binder *b, const ViewTarget *view, const AstMergeWhen *when)
+{
+    AstList written = when->targets;
+
+    if (view && when->action == AST_MERGE_INSERT && when->values)
+        written =
+            bind_inserted_columns(b, &view->view->object, &written, when->values->values.count);
+    bind_view_privileges(b, view, &written);
+}
+
 Status bind_merge(Binder *b, const AstMerge *ast, BoundQuery *out)
 {
     Status st = OK;
@@ -580,7 +591,7 @@ Status bind_merge(Binder *b, const AstMerge *ast, BoundQuery *out)
     TRY(bind_rows(b, &m, child, plan, out));
     TRY(bind_merge_policies(b, m.target, &plan->modify));
     for (uint32_t i = 0; i < ast->when.count; i++)
-        bind_view_privileges(b, m.views[i], &when_at(&m, i)->targets);
+        need_below_view(b, m.views[i], when_at(&m, i));
     if (ast->with)
         out->plan = bind_with_wrap(b, m.level, ast->with, out->plan);
 done:

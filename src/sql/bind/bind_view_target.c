@@ -428,7 +428,7 @@ static bool is_listed(const AstList *columns, Str name)
             str_equal(((const AstTarget *)columns->items[i])->name, name))
             return true;
     }
-    return columns->count == 0;
+    return false;
 }
 
 /* The view's listed columns under their names in the relation that it reads. */

@@ -43,7 +43,7 @@ Status bind_view_columns(Binder *b, const ViewTarget *t, Level *level, const Ran
 Status bind_view_rows(Binder *b, const ViewTarget *t, Level *level, const AstTableRef *ref,
                       Plan **plan);
 /* Asks for the privileges on the relations below the view. Call it after the rest of the statement
-   is bound. `columns`: INSERT's or SET's; without any, all are written. */
+   is bound. `columns`: those that INSERT or SET writes. */
 void bind_view_privileges(Binder *b, const ViewTarget *t, const AstList *columns);
 /* WITH CHECK OPTION, beside the table's CHECKs. */
 Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify);

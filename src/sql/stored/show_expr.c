@@ -141,6 +141,14 @@ void show_print_children(ShowStyle style, AstNode *node)
     ast_walk(&node, print_child, &(Children){style, node});
 }
 
+/* A row constructor takes a row type as its own. A cast to text is an operation on it. */
+static bool only_names_row_type(const AstCast *cast)
+{
+    const TypeInfo *type = type_by_name(cast->type->name.name);
+
+    return cast->arg->kind == AST_ROW && (type == NULL || type->category != 'S');
+}
+
 static void print_cast(ShowStyle style, AstCast *cast, StrBuf *out)
 {
     const AstConst *constant = ast_is(cast->arg, AST_CONST) ? (AstConst *)cast->arg : NULL;
@@ -155,7 +163,7 @@ static void print_cast(ShowStyle style, AstCast *cast, StrBuf *out)
         strbuf_append_char(out, '\'');
     } else {
         Str text = print_operand(style, cast->arg, &cast->node);
-        bool bare = (style.pretty && text.ptr[0] != '-') || cast->arg->kind == AST_ROW ||
+        bool bare = (style.pretty && text.ptr[0] != '-') || only_names_row_type(cast) ||
                     str_is(text, "NULL") || str_is(text, "ARRAY[]");
 
         strbuf_append_str(out, bare ? text : parenthesize(style, text));

@@ -90,8 +90,6 @@ def is_excused(steps, ours, theirs):
         return intended("aliases-after-renaming")
     if not ours.error and theirs.error == "42P13" and " SET " in statement and "return type" in theirs.message:
         return intended("late-body-check")
-    if "CREATE EXTENSION" in statement and not differs(ours, theirs) and any("CREATE EVENT TRIGGER" in s for s in steps):
-        return intended("extension-scripts")
     if "pg_get_functiondef" in statement and any(s.startswith("ALTER TYPE pair ADD") for s in steps):
         bare = re.sub(r"NULL::\w+(?=(, NULL::\w+)*\)::)", "NULL", str(ours.rows))
         return bare != str(ours.rows) and bare == str(theirs.rows) and intended("added-attribute-null")

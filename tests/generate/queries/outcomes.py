@@ -158,6 +158,9 @@ def compare_errors(ours, theirs):
     # PostgreSQL cannot plan every FULL JOIN, nor hash every type.
     if errors[0] is theirs and theirs.code in ("0A000", "XX000"):
         return None
+    # Its EXECUTE fails if folding the parameters changes a type modifier of the result.
+    if errors[0] is theirs and theirs.message == "query result type does not match portal result type":
+        return None
     if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
         return None
     if errors[0] is theirs and re.match(rf"could not identify an \w+ operator for type {UNORDERED}$", theirs.message) and intended("unordered-types"):

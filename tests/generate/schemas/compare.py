@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares what was observed on dbaspot and on PostgreSQL after a step."""
 
+import collections
 import re
 
+from catalog import names_in
 from differences import intended
 from harness import Difference
 from step import Event
@@ -15,7 +17,7 @@ ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
     "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
-    "cannot alter (type|table) .* because (default value for )?column .* uses": intended("stored-types-change"),
+    "cannot alter (type|table) .* because ((default value for )?column|type) .* uses": intended("stored-types-change"),
     "infinite recursion detected in policy": intended("policy-recursion"),
     "foreign key constraint .* cannot be implemented": intended("wider-foreign-key"),
     "unsafe use of new value": intended("new-enum-label"),
@@ -99,6 +101,22 @@ def may_leave_literal_unused(step):
     return not str(step).startswith(("INSERT", "COPY")) or bool(re.search("ON CONFLICT|SELECT|OVERRIDING", str(step)))
 
 
+def rechecks_old_orphan(ours, theirs):
+    """Whether PostgreSQL refuses a key that the table had before the step, under a constraint that is not valid.
+
+    The step has failed there, so `theirs` has the old rows. Here it must not have added a row with that key.
+    """
+    named = re.fullmatch(r'insert or update on table "(\w+)" violates foreign key constraint "(\w+)"', theirs.outcome.message)
+    if not named or not any(row[:3] == [named[1], named[2], "f"] and row[4] == "f" for row in theirs.catalog["constraints"]):
+        return False
+    definition = next(row[5] for row in theirs.catalog["constraints"] if row[:2] == [named[1], named[2]])
+    at = [int(row[1]) - 1 for row in theirs.catalog["columns"] if row[0] == named[1] and row[2] in names_in(definition)]
+    new, old = (collections.Counter(tuple(row[i] for i in at) for row in side.contents[named[1]]) for side in (ours, theirs))
+    key = re.match(r"Key \((.*?)\)=\((.*)\) is not present|", theirs.outcome.detail)
+    return any(new[values] <= count for values, count in old.items()
+               if not key[2] or sorted(", ".join(map(str, values)).split(", ")) == sorted(key[2].split(", ")))
+
+
 def is_excused(step, ours, theirs):
     """Whether two observations differ as the manual says."""
     message = theirs.outcome.message
@@ -126,6 +144,8 @@ def is_excused(step, ours, theirs):
         return intended("keys-after-dropped-attribute")
     if theirs.outcome.error == "23503" and not ours.outcome.error and retypes_in_vain(step, ours, theirs):
         return intended("same-type-keeps-keys")
+    if not ours.outcome.error and rechecks_old_orphan(ours, theirs):
+        return intended("unchanged-foreign-key")
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.

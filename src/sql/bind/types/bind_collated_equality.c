@@ -6,7 +6,8 @@
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/collation_key.h"
 
-#define ANY_VALUE_AGG_OID 6291
+#define ANY_VALUE_AGG_OID     6291
+#define UNSEARCHABLE_FUNC_OID 14459
 
 typedef struct OidRange {
     Oid first, last;
@@ -67,6 +68,18 @@ done:
     return st;
 }
 
+/* As in PostgreSQL, the search fails only when it meets two values. */
+static void refuse_when_evaluated(Binder *b, Expr *search)
+{
+    Expr *refusal = expr_new(b->scope, EXPR_FUNC, search->args[0]->type, 2);
+
+    refusal->func.info = func_by_oid(UNSEARCHABLE_FUNC_OID);
+    refusal->location = search->location;
+    refusal->args[0] = search->args[0];
+    refusal->args[1] = expr_copy(b->scope, search->args[1]);
+    search->args[0] = refusal;
+}
+
 Status bind_collate_equality(Binder *b, Expr *call)
 {
     Status st = OK;
@@ -77,6 +90,11 @@ Status bind_collate_equality(Binder *b, Expr *call)
     if (!searches_text && !is_among(equalities, ARRAY_COUNT(equalities), oid))
         return OK;
     TRY(bind_equality_order(b, call->args, 2, &order));
+    if (order.len && searches_text && call->func.info->strict &&
+        !expr_has_subquery(call->args[1])) {
+        refuse_when_evaluated(b, call);
+        return OK;
+    }
     if (order.len && searches_text)
         BIND_FAIL(b, call->location, E_FEATURE_NOT_SUPPORTED,
                   "nondeterministic collations are not supported for pattern matching and "
