@@ -445,6 +445,21 @@ static bool key_matches(const ForeignKey *key, const Table *referenced, const Ke
 }
 
 /* A table's own go with it; others are reported. */
+/* Whether the key starts from the column that is dropped, in its table or in a partition. */
+static bool goes_with_column(const DropSet *set, const Table *referrer, const ForeignKey *key)
+{
+    const Table *subject = set->subject_table, *above = referrer;
+
+    while (subject && above && above->object.oid != subject->object.oid)
+        above = catalog_partition_parent(set->d->catalog, set->d->scope, above->object.oid);
+    for (uint32_t i = 0; subject && above && i < key->columns_count; i++) {
+        if (str_equal(referrer->columns[ddl_column_by_id(referrer, key->columns[i])].name,
+                      subject->columns[ddl_column_by_id(subject, set->subject_column)].name))
+            return true;
+    }
+    return false;
+}
+
 static Status add_foreign_keys(DropSet *set, const Table *table, KeyFilter filter, const char *on)
 {
     Status st = OK;
@@ -463,10 +478,11 @@ static Status add_foreign_keys(DropSet *set, const Table *table, KeyFilter filte
                 listed |= set->foreign_keys.data[n].key == key->oid;
             if (listed || !key_matches(key, table, &filter))
                 continue;
-            report(set,
-                   scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(key->name),
-                                ddl_describe(d, &referrer->object)),
-                   on);
+            if (!goes_with_column(set, referrer, key))
+                report(set,
+                       scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(key->name),
+                                    ddl_describe(d, &referrer->object)),
+                       on);
             array_push(d->scope, &set->foreign_keys, (KeyItem){referrer->object.oid, key->oid});
         }
     }
