@@ -50,48 +50,82 @@ static void give(Edit *edit, Oid grantee, uint32_t privileges)
         item->grantable |= privileges;
 }
 
-/* What the role may still give on, by anybody's grant; the owner everything. */
-static uint32_t still_grantable(const Edit *edit, Oid role)
+/* What the role may give on by its own entries in a list. */
+static uint32_t own_options(const AclList *items, Oid role)
 {
-    uint32_t grantable = role == edit->object->owner ? acl_valid(edit->object->kind) : 0;
+    uint32_t grantable = 0;
 
-    for (uint32_t i = 0; i < edit->items.count; i++) {
-        if (edit->items.data[i].grantee == role)
-            grantable |= edit->items.data[i].grantable;
+    for (uint32_t i = 0; i < items->count; i++) {
+        if (items->data[i].grantee == role)
+            grantable |= items->data[i].grantable;
     }
     return grantable;
 }
 
-/* Takes privileges back, then those that rested on them. Lists are short and chains end: each round
-   removes at least one bit. */
-static Status take(Edit *edit, Oid grantee, uint32_t privileges, bool option_only)
+/* The same with the entries of its groups. The owner may give on everything. */
+static uint32_t held_options(const Edit *edit, Oid role)
+{
+    const Catalog *catalog = edit->d->catalog;
+    uint32_t grantable = acl_has_role(catalog, role, edit->object->owner) ? UINT32_MAX : 0;
+
+    for (uint32_t i = 0; i < edit->items.count; i++) {
+        const AclItem *item = &edit->items.data[i];
+        if (item->grantable && acl_has_role(catalog, role, item->grantee))
+            grantable |= item->grantable;
+    }
+    return grantable;
+}
+
+/* Takes privileges out of an entry, then those that rested on its grant options. Chains end,
+   because each step removes at least one bit. */
+static Status take_from(Edit *edit, AclItem *item, uint32_t privileges, bool option_only)
 {
     Status st = OK;
-    AclItem *item = find_item(&edit->items, grantee, edit->grantor);
-    bool again = true;
+    uint32_t lost = item->grantable & privileges;
 
-    if (item == NULL)
-        return OK;
     item->grantable &= ~privileges;
     if (!option_only)
         item->privileges &= ~privileges;
-    while (again) {
-        again = false;
-        for (uint32_t i = 0; i < edit->items.count; i++) {
-            AclItem *other = &edit->items.data[i];
-            uint32_t baseless = other->privileges & ~still_grantable(edit, other->grantor);
-            if (baseless == 0)
-                continue;
-            if (!edit->ast->cascade) {
-                st = error_raise(edit->d->ctx, E_DEPENDENT_OBJECTS, "dependent privileges exist");
-                error_hint(edit->d->ctx, "Use CASCADE to revoke them too.");
-                goto done;
-            }
-            other->privileges &= ~baseless;
-            other->grantable &= ~baseless;
-            again = true;
+    if (lost)
+        lost &= ~held_options(edit, item->grantee);
+    for (uint32_t i = 0; lost && i < edit->items.count; i++) {
+        AclItem *other = &edit->items.data[i];
+        if (other->grantor != item->grantee || !(other->privileges & lost))
+            continue;
+        if (!edit->ast->cascade) {
+            st = error_raise(edit->d->ctx, E_DEPENDENT_OBJECTS, "dependent privileges exist");
+            error_hint(edit->d->ctx, "Use CASCADE to revoke them too.");
+            goto done;
         }
+        TRY(take_from(edit, other, lost, false));
     }
+done:
+    return st;
+}
+
+static Status take(Edit *edit, Oid grantee, uint32_t privileges, bool option_only)
+{
+    AclItem *item = find_item(&edit->items, grantee, edit->grantor);
+
+    return item ? take_from(edit, item, privileges, option_only) : OK;
+}
+
+/* Grant options in a circle would support each other after their source is revoked. */
+static Status check_no_circle(const Edit *edit, Oid grantee, uint32_t privileges)
+{
+    Status st = OK;
+    Edit trial = {.d = edit->d, .ast = &(AstGrant){.cascade = true}, .object = edit->object};
+    uint32_t needed = privileges & held_options(edit, edit->grantor);
+
+    for (uint32_t i = 0; i < edit->items.count; i++)
+        array_push(edit->d->scope, &trial.items, edit->items.data[i]);
+    for (uint32_t i = 0; i < trial.items.count; i++) {
+        if (trial.items.data[i].grantee == grantee)
+            TRY(take_from(&trial, &trial.items.data[i], UINT32_MAX, true));
+    }
+    if (needed & ~held_options(&trial, edit->grantor))
+        FAIL(edit->d->ctx, E_INVALID_GRANT_OPERATION,
+             "grant options cannot be granted back to your own grantor");
 done:
     return st;
 }
@@ -194,6 +228,44 @@ done:
     return st;
 }
 
+/* The table or view, if the object is the list of one of its columns; else NULL. */
+static const Object *table_of_list(const Edit *edit)
+{
+    return edit->object->kind == OBJECT_COLUMN_ACL
+               ? catalog_by_oid(edit->d->catalog, ((const ClassObject *)edit->object)->parent)
+               : NULL;
+}
+
+/* The entries that a grant can rest on: for a column also those of its table. */
+static AclList sources_of_grant(const Edit *edit)
+{
+    const Object *table = table_of_list(edit);
+    AclList all = {0};
+
+    for (uint32_t i = 0; table && i < table->acl_count; i++)
+        array_push(edit->d->scope, &all, table->acl[i]);
+    for (uint32_t i = 0; i < edit->items.count; i++)
+        array_push(edit->d->scope, &all, edit->items.data[i]);
+    return all;
+}
+
+/* A role without any privilege on the object may not even try to grant one. */
+static Status check_has_any(const Edit *edit)
+{
+    Ddl *d = edit->d;
+    const Object *object = edit->object, *table = table_of_list(edit);
+
+    if (acl_privileges(d->catalog, d->bind->role, object) ||
+        (table && (acl_privileges(d->catalog, d->bind->role, table) & acl_valid(object->kind))))
+        return OK;
+    if (table)
+        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+                           "permission denied for column %s of relation \"%s\"", object->name.ptr,
+                           table->name.ptr);
+    return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %.*s",
+                       ddl_kind_words(object->kind), STR_ARGS(object->name));
+}
+
 /* Members of the owner act for him; others with what they were given to give on. */
 static Status choose_grantor(Edit *edit, uint32_t *privileges)
 {
@@ -207,19 +279,19 @@ static Status choose_grantor(Edit *edit, uint32_t *privileges)
          acl_is_member(d->catalog, role, edit->object->owner)))
         return OK;
     edit->grantor = role;
-    *privileges &= still_grantable(edit, role);
-    for (uint32_t i = 0; i < edit->items.count; i++) { /* a group may hold more grant options */
-        Oid group = edit->items.data[i].grantee;
-        uint32_t held = wanted & still_grantable(edit, group);
+    AclList sources = sources_of_grant(edit);
+    *privileges &= own_options(&sources, role);
+    for (uint32_t i = 0; i < sources.count; i++) { /* a group may hold more grant options */
+        Oid group = sources.data[i].grantee;
+        uint32_t held = wanted & own_options(&sources, group);
         if (__builtin_popcount(held) > __builtin_popcount(*privileges) &&
             acl_has_role(d->catalog, role, group)) {
             edit->grantor = group;
             *privileges = held;
         }
     }
-    if (*privileges == 0 && acl_privileges(d->catalog, role, edit->object) == 0)
-        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %.*s",
-                           ddl_kind_words(edit->object->kind), STR_ARGS(edit->object->name));
+    if (*privileges == 0 && check_has_any(edit) != OK)
+        return E_INSUFFICIENT_PRIVILEGE;
     if (*privileges != wanted && (*privileges == 0 || edit->ast->privileges.count))
         ddl_notice(d, edit->ast->grant ? "01007" : "01006",
                    edit->ast->grant ? "%s privileges were granted for \"%.*s\""
@@ -257,6 +329,8 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         } else if (ast->grant && ast->grant_option) {
             FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "grant options can only be granted to roles");
         }
+        if (ast->grant && ast->grant_option)
+            TRY(check_no_circle(&edit, oid, privileges));
         if (ast->grant)
             give(&edit, oid, privileges);
         else
@@ -330,7 +404,9 @@ static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *objec
         TRY(edit_object(d, ast, object, whole));
     for (uint32_t i = 0; i < lists.count && !ast->grant; i++) {
         const Object *list = &lists.data[i]->object;
-        uint32_t revoked = whole & acl_grantable(d->catalog, d->bind->role, list);
+        uint32_t revoked = whole & acl_valid(list->kind) &
+                           (acl_grantable(d->catalog, d->bind->role, list) |
+                            acl_grantable(d->catalog, d->bind->role, object));
         if (revoked)
             TRY(edit_object(d, ast, list, revoked));
     }

@@ -58,6 +58,18 @@ done:
     return st;
 }
 
+/* The query will not run, so it needs no privileges, like that of a view. */
+static Status bind_for_columns(Ddl *d, const AstNode *query, PlannedStatement *out)
+{
+    BindEnv *outer = d->bind, env = *outer;
+
+    env.defines = true;
+    d->bind = &env;
+    Status st = ddl_bind_query(d, query, out);
+    d->bind = outer;
+    return st;
+}
+
 Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
 {
     Status st = OK;
@@ -77,8 +89,10 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     }
     if (ast->materialized_view)
         TRY(ddl_define_view(d, ast->query, &view, &query));
-    if (!ast->materialized_view || !ast->with_no_data) /* a definition's plan cannot be run */
+    if (!ast->with_no_data) /* a definition's plan cannot be run */
         TRY(ddl_bind_query(d, ast->query, &query));
+    else if (!ast->materialized_view)
+        TRY(bind_for_columns(d, ast->query, &query));
     ddl_draft_new(d, schema, name, &draft);
     view.populated = !ast->with_no_data;
     draft.table.definition = ast->materialized_view ? &view : NULL;
