@@ -27,6 +27,9 @@ INTENDED = {
     "same-type-keeps-keys": Intended(
         "No value changes, and a deferred check that is pending still runs at the commit.",
         "sql.md", "Such a change does not validate its foreign keys again"),
+    "written-casts": Intended(
+        "The definition keeps the meaning that it was written with. PostgreSQL drops the cast when it stores it.",
+        "sql.md", "keeps a cast of a column to its own type"),
     "exclusion-predicate": Intended(
         "The constraint goes with its column, as a partial index does. The released versions accept it.",
         "sql.md", "needs no `CASCADE` for an exclusion constraint that has the column only in its `WHERE`"),
@@ -147,6 +150,9 @@ INTENDED = {
     "extension-scripts": Intended(
         "An extension is a part of the program, and has no script of statements.",
         "routines.md", "`CREATE EXTENSION` fires event triggers once, as one command"),
+    "refresh-statements": Intended(
+        "The rows are compared without the temporary tables that PostgreSQL creates, alters and drops for it.",
+        "routines.md", "So does `REFRESH MATERIALIZED VIEW CONCURRENTLY`"),
     "added-attribute-null": Intended(
         "The stored definition gains a NULL, which cannot be told from a written one.",
         "compatibility.md", "The `NULL` that it gains for a new attribute has a cast"),

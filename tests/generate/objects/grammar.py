@@ -39,6 +39,7 @@ MISSING = intended("extension-functions") and "^(querytree\\x7c_intbig_\\x7cltre
 NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proargtypes)"
 # PostgreSQL runs the script of an extension with this search path.
 IN_SCRIPT = intended("extension-scripts") and "(current_setting(''search_path'') LIKE ''%, pg_temp'')"
+IN_REFRESH = intended("refresh-statements") and "(current_query() LIKE ''REFRESH % CONCURRENTLY %'' AND tg_tag NOT LIKE ''REFRESH %'')"
 NOT_A_COPY = intended("referenced-partitions") and "(contype <> 'f' OR conparentid = 0)"
 
 PUBLISHABLE = ("t", "u", "w", "doc", "big", "kid", "side", "grandkid", "seen", "names", "node", "page", "spans", "one", "two",
@@ -282,7 +283,7 @@ token:
     {asciiword|word, uint|email, float|asciihword, hword_part, hword_asciipart}
 
 event:
-    CREATE TABLE seen (line text); CREATE FUNCTION see() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN IF NOT IN_SCRIPT THEN INSERT INTO public.seen VALUES (tg_event \x7c\x7c tg_tag); END IF; END'
+    CREATE TABLE seen (line text); CREATE FUNCTION see() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN IF NOT IN_SCRIPT AND NOT IN_REFRESH THEN INSERT INTO public.seen VALUES (tg_event \x7c\x7c tg_tag); END IF; END'
     CREATE EVENT TRIGGER {e1|e2} ON {ddl_command_start|ddl_command_end} {|WHEN TAG IN ('ALTER TABLE', 'COMMENT') }EXECUTE FUNCTION see()
     {ALTER EVENT TRIGGER {e1|e2} {DISABLE|ENABLE|ENABLE REPLICA}|CREATE EVENT TRIGGER e3 ON sql_drop WHEN TAG IN ('DROP VIEW', 'DROP TABLE') EXECUTE FUNCTION see()}
     DELETE FROM seen RETURNING line
@@ -433,7 +434,7 @@ load:
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
 """.replace("NOT_MISSING", NOT_MISSING).replace("NOT_A_COPY", NOT_A_COPY).replace("FORGET", FORGET)
-TEXT = TEXT.replace("IN_SCRIPT", IN_SCRIPT)
+TEXT = TEXT.replace("IN_SCRIPT", IN_SCRIPT).replace("IN_REFRESH", IN_REFRESH)
 TEXT = TEXT.replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),

@@ -78,6 +78,17 @@ def differs(ours, theirs):
     return ours._replace(message=None) != theirs._replace(message=None)
 
 
+def counts_dropped_checks(steps, ours, theirs):
+    """A fault of PostgreSQL: if ONLY a parent drops a column, its children still count its checks as inherited."""
+    columns = re.findall(r"^ALTER TABLE ONLY \w+ DROP (\w+)", "\n".join(steps), re.MULTILINE)
+    if "coninhcount" not in steps[-1] or not ours.rows or not theirs.rows:
+        return False
+    own, other = only_in(ours, theirs).rows, only_in(theirs, ours).rows
+    return 0 < len(own) == len(other) and all(
+        a[:2] + a[4:] == b[:2] + b[4:] and a[3] < b[3] and any(f"(({name} ".encode() in a[4] for name in columns)
+        for a, b in zip(own, other, strict=True))
+
+
 def is_excused(steps, ours, theirs):
     """For the last of the steps. XX000 is a fault of PostgreSQL."""
     statement = steps[-1]
@@ -98,7 +109,7 @@ def is_excused(steps, ours, theirs):
         return intended("unwritten-children")
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
-    return theirs.error == "XX000" or (
+    return theirs.error == "XX000" or counts_dropped_checks(steps, ours, theirs) or (
         not ours.error and bool(theirs.error) and any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE))
 
 

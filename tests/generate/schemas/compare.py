@@ -146,6 +146,8 @@ def is_excused(step, ours, theirs):
         return intended("same-type-keeps-keys")
     if not ours.outcome.error and rechecks_old_orphan(ours, theirs):
         return intended("unchanged-foreign-key")
+    if re.fullmatch(r"function (\w+\.)?pure\d+\(.*\) does not exist", message) and re.search(r"ALTER \w+ TYPE", str(step)):
+        return not ours.outcome.error and intended("written-casts")  # their argument always has a cast
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
