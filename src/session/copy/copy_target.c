@@ -173,3 +173,27 @@ Str copy_insert_text(Session *session, Scope *scope, const Table *table, const u
     strbuf_free(&text);
     return sql;
 }
+
+Status copy_plan_text(Session *session, Scope *scope, Str text, PlannedStatement *out)
+{
+    Status st = OK;
+    AstList statements;
+    SqlType *params = NULL;
+    uint32_t params_count = 0;
+
+    TRY(sql_parse(&session->ctx, scope, text, &statements));
+    TRY(session_plan(session, ((const AstStatement *)statements.items[0])->body, text, &params,
+                     &params_count, out));
+done:
+    return st;
+}
+
+Status copy_check_no_policies(Session *session, const PlannedStatement *insert)
+{
+    if (!insert->plan->modify.has_policies)
+        return OK;
+    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                "COPY FROM not supported with row-level security");
+    error_hint(&session->ctx, "Use INSERT statements instead.");
+    return E_FEATURE_NOT_SUPPORTED;
+}

@@ -16,6 +16,10 @@ void copy_append_table(Session *session, StrBuf *out, const Table *table);
    `has_marker`: the input can ask for the defaults of these columns. */
 Str copy_insert_text(Session *session, Scope *scope, const Table *table, const uint32_t *column_at,
                      uint32_t count, bool has_marker);
+/* Plans a statement that COPY has made up from the table's qualified name. */
+Status copy_plan_text(Session *session, Scope *scope, Str text, PlannedStatement *out);
+/* 0A000 if row-level security applies to that INSERT. */
+Status copy_check_no_policies(Session *session, const PlannedStatement *insert);
 /* COPY TO reads a table's partitions, but not its children. */
 const char *copy_from_words(Session *session, Scope *scope, const Table *table);
 /* Readers of binary COPY take a column named ctid for PostgreSQL's six bytes, as DuckDB's scanner

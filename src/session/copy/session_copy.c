@@ -62,21 +62,6 @@ static bool named(const AstNames *names, Str name)
     return false;
 }
 
-/* Plans a statement that is made up here from the table's qualified name. */
-static Status plan_text(Session *session, Scope *scope, Str text, PlannedStatement *out)
-{
-    Status st = OK;
-    AstList statements;
-    SqlType *params = NULL;
-    uint32_t params_count = 0;
-
-    TRY(sql_parse(&session->ctx, scope, text, &statements));
-    TRY(session_plan(session, ((const AstStatement *)statements.items[0])->body, text, &params,
-                     &params_count, out));
-done:
-    return st;
-}
-
 static Status bind_default(Session *session, CopyIn *copy, uint32_t at)
 {
     Status st = OK;
@@ -478,16 +463,6 @@ done:
     return st;
 }
 
-static Status check_no_policies(Session *session, const PlannedStatement *insert)
-{
-    if (!insert->plan->modify.has_policies)
-        return OK;
-    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                "COPY FROM not supported with row-level security");
-    error_hint(&session->ctx, "Use INSERT statements instead.");
-    return E_FEATURE_NOT_SUPPORTED;
-}
-
 static bool must_go_row_by_row(const CopyIn *copy)
 {
     uint32_t count = copy->table->columns_count;
@@ -531,8 +506,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     copy->column_at = column_at;
     Str insert = copy_insert_text(session, scope, copy->table, column_at, copy->columns_count,
                                   copy->options.default_marker.ptr != NULL);
-    TRY(plan_text(session, scope, insert, &copy->target));
-    TRY(check_no_policies(session, &copy->target));
+    TRY(copy_plan_text(session, scope, insert, &copy->target));
+    TRY(copy_check_no_policies(session, &copy->target));
     session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
     TxnVerdict verdict = TXN_GRANTED;
     if (!session_coordinates(session))
@@ -676,8 +651,8 @@ static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
     copy_append_table(session, &text, table);
     CopyTarget target = {session->catalog, table, column_at, count};
     TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
-    TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
-    TRY(check_no_policies(session, &plan));
+    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
+    TRY(copy_check_no_policies(session, &plan));
     TRY(run_locked(session, run, &plan, &sink));
     snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)run->rows);
 done:
@@ -878,7 +853,7 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
     }
     strbuf_append_c(&text, copy_from_words(session, scope, table));
     copy_append_table(session, &text, table);
-    TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
+    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
 done:
     strbuf_free(&text);
     return st;
