@@ -338,7 +338,6 @@ DIFFERENCES = {
     "CREATE SEQUENCE s.new OWNED BY s.t.n": ("42501", ["grantee"]),
     "ALTER ROLE pg_monitor LOGIN": ("42501", set(ROLES) - {"manager"}),
     # Privileges are checked during planning; PostgreSQL waits until execution.
-    "CREATE TABLE open.new AS TABLE s.t WITH NO DATA": ("42501", ["stranger"]),
     "DEALLOCATE ALL; PREPARE p AS DELETE FROM s.t": ("42501", NON_WRITERS),
     # Maintenance commands count as writes.
     **dict.fromkeys(["ANALYZE s.t", "REINDEX TABLE s.t", "REINDEX INDEX s.i", "CLUSTER s.t USING i"],

@@ -106,10 +106,18 @@ void bind_need_column(Binder *b, const RangeColumn *column, bool is_written)
                          info->attnum > 0 ? info->attnum : WHOLE_RELATION});
 }
 
+/* A view with INSTEAD OF triggers comes as the Table that stands for it. */
+static RowShape shape_of_target(Binder *b, const Object *relation)
+{
+    if (relation->kind == OBJECT_VIEW)
+        relation = catalog_by_oid(b->env->catalog, relation->oid);
+    return row_shape_of_relation(relation);
+}
+
 void bind_need_targets(Binder *b, const Object *relation, const AstList *targets,
                        uint32_t privilege)
 {
-    RowShape shape = row_shape_of_relation(relation);
+    RowShape shape = shape_of_target(b, relation);
 
     if (privilege == ACL_DELETE ||
         (acl_privileges(b->env->catalog, b->role, relation) & privilege)) {
@@ -133,7 +141,7 @@ AstList bind_inserted_columns(Binder *b, const Object *relation, const AstList *
 {
     if (listed->count)
         return *listed;
-    RowShape shape = row_shape_of_relation(relation);
+    RowShape shape = shape_of_target(b, relation);
     AstList columns = {scope_new_array(b->scope, AstNode *, given + 1), given};
     AstTarget *targets = scope_new_array(b->scope, AstTarget, given + 1);
 
