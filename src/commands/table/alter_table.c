@@ -44,6 +44,21 @@ done:
 
 // --- owner and options --------------------------------------------------------------------------
 
+/* With another owner than its table's, the sequence could not be restored from a dump. */
+static Status check_not_linked(Ddl *d, const Sequence *sequence, const Role *owner)
+{
+    const Object *table = catalog_by_oid(d->catalog, sequence->owned_by_table);
+
+    if (table == NULL || owner->object.oid == sequence->object.owner ||
+        owner->object.oid == table->owner)
+        return OK;
+    error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%.*s\"",
+                STR_ARGS(sequence->object.name));
+    error_detail(d->ctx, "Sequence \"%.*s\" is linked to table \"%.*s\".",
+                 STR_ARGS(sequence->object.name), STR_ARGS(table->name));
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
 /* Indexes and owned sequences follow their table. */
 static Status alter_owner(Ddl *d, const Object *object, const AstRole *ast)
 {
@@ -52,7 +67,14 @@ static Status alter_owner(Ddl *d, const Object *object, const AstRole *ast)
     const Role *role;
 
     TRY(ddl_find_role(d, ast, &role));
+    if (object->kind == OBJECT_INDEX) { /* old dumps have such statements */
+        if (object->owner != role->object.oid)
+            ddl_notice(d, "01000", "cannot change owner of index \"%.*s\"", STR_ARGS(object->name));
+        return OK;
+    }
     TRY(ddl_check_new_owner(d, object, role));
+    if (object->kind == OBJECT_SEQUENCE)
+        TRY(check_not_linked(d, (const Sequence *)object, role));
     ddl_permit(d, object->oid);
     TRY(ddl_put_owner(d, object, role->object.oid));
     if (object->kind != OBJECT_TABLE)

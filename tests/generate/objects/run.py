@@ -79,8 +79,8 @@ def differs(ours, theirs):
 
 
 def counts_dropped_checks(steps, ours, theirs):
-    """A fault of PostgreSQL: if ONLY a parent drops a column, its children still count its checks as inherited."""
-    columns = re.findall(r"^ALTER TABLE ONLY \w+ DROP (\w+)", "\n".join(steps), re.MULTILINE)
+    """A fault of PostgreSQL: if a child keeps a column that its parent drops, it still counts the checks as inherited."""
+    columns = re.findall(r"^ALTER TABLE (?:ONLY )?\w+ DROP (\w+)", "\n".join(steps), re.MULTILINE)
     if "coninhcount" not in steps[-1] or not ours.rows or not theirs.rows:
         return False
     own, other = only_in(ours, theirs).rows, only_in(theirs, ours).rows
