@@ -153,6 +153,9 @@ def is_excused(step, ours, theirs):
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
         return True
+    # Another: it fails internally when it rebuilds a foreign key on a composite type.
+    if theirs.outcome.error == "XX000" and message.startswith("could not find cast from") and not ours.outcome.error:
+        return True
     # Another: a view gives a generated column the default of its domain, so that no row can be inserted through it.
     generated = re.fullmatch(r'cannot insert a non-DEFAULT value into column "(\w+)"', message)
     if generated and re.search(r"INSERT INTO v\d", str(step)) and not re.search(rf"\b{generated[1]}\b", str(step)):
