@@ -42,8 +42,10 @@ typedef struct CopyIn {
     Batch input;        /* the table's columns, of which those with defaults are not filled */
     uint32_t input_at;  /* the first of its rows that is not pending or inserted */
     uint32_t pending_at;
-    bool row_by_row; /* see sql/plan/row_order.h */
-    Batch pending;   /* complete, not yet inserted: a lock was met */
+    const uint32_t *kept; /* by pending row: its number before WHERE; NULL: there is no WHERE */
+    bool has_lines;       /* the input is text that was parsed */
+    bool row_by_row;      /* see sql/plan/row_order.h */
+    Batch pending;        /* complete, not yet inserted: a lock was met */
     bool has_pending;
     bool client_done;
     bool has_statement; /* txn_statement_begin was called */
@@ -58,21 +60,6 @@ static bool named(const AstNames *names, Str name)
             return true;
     }
     return false;
-}
-
-/* Plans a statement that is made up here from the table's qualified name. */
-static Status plan_text(Session *session, Scope *scope, Str text, PlannedStatement *out)
-{
-    Status st = OK;
-    AstList statements;
-    SqlType *params = NULL;
-    uint32_t params_count = 0;
-
-    TRY(sql_parse(&session->ctx, scope, text, &statements));
-    TRY(session_plan(session, ((const AstStatement *)statements.items[0])->body, text, &params,
-                     &params_count, out));
-done:
-    return st;
 }
 
 static Status bind_default(Session *session, CopyIn *copy, uint32_t at)
@@ -347,6 +334,7 @@ static Status make_batch(Session *session, CopyIn *copy, uint32_t rows)
     st = convert_columns(session, copy, rows, columns, &rows);
     TRY(put_off(session, copy, st, rows));
     set_input(copy, columns, rows);
+    copy->has_lines = true;
 done:
     return st;
 }
@@ -364,6 +352,7 @@ static void take_given(CopyIn *copy)
         columns[copy->column_at[i]] = given->columns[i];
     }
     copy->given = NULL;
+    copy->has_lines = false;
     set_input(copy, columns, given->rows_count);
 }
 
@@ -387,8 +376,27 @@ static Status filter_pending(Session *session, CopyIn *copy)
     Batch filtered;
     batch_slice(&filtered, copy->batch_scope, batch, kept, kept_count);
     copy->pending = filtered;
+    copy->kept = kept;
 done:
     return st;
+}
+
+/* Names the line of the pending row that has failed, if it is known which one that is. */
+static void describe_bad_row(Session *session, const CopyIn *copy)
+{
+    Str name = copy->table->object.name;
+    uint32_t failed = copy->pending.rows_count == 1 ? 1 : inserter_failed_row(copy->inserter);
+
+    if (!copy->has_lines || failed == 0 || failed > copy->pending.rows_count) {
+        error_add_context(&session->ctx, "COPY %.*s", (int)name.len, name.ptr);
+        return;
+    }
+    uint32_t row = copy->pending_at + (copy->kept ? copy->kept[failed - 1] : failed - 1);
+
+    if (copy->screen)
+        row = copy_screen_source(copy->screen, row);
+    error_add_context(&session->ctx, "COPY %.*s, line %llu", (int)name.len, name.ptr,
+                      (unsigned long long)copy_parser_line(copy->parser, row));
 }
 
 static Status insert_pending(Session *session, CopyIn *copy)
@@ -404,9 +412,7 @@ static Status insert_pending(Session *session, CopyIn *copy)
         return st;
     }
     if (st != OK) {
-        uint32_t row =
-            copy->screen ? copy_screen_source(copy->screen, copy->pending_at) : copy->pending_at;
-        error_at_line(session, copy, copy_parser_line(copy->parser, row), NULL);
+        describe_bad_row(session, copy);
         return st;
     }
     copy->has_pending = false;
@@ -457,16 +463,6 @@ done:
     return st;
 }
 
-static Status check_no_policies(Session *session, const PlannedStatement *insert)
-{
-    if (!insert->plan->modify.has_policies)
-        return OK;
-    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                "COPY FROM not supported with row-level security");
-    error_hint(&session->ctx, "Use INSERT statements instead.");
-    return E_FEATURE_NOT_SUPPORTED;
-}
-
 static bool must_go_row_by_row(const CopyIn *copy)
 {
     uint32_t count = copy->table->columns_count;
@@ -510,8 +506,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     copy->column_at = column_at;
     Str insert = copy_insert_text(session, scope, copy->table, column_at, copy->columns_count,
                                   copy->options.default_marker.ptr != NULL);
-    TRY(plan_text(session, scope, insert, &copy->target));
-    TRY(check_no_policies(session, &copy->target));
+    TRY(copy_plan_text(session, scope, insert, &copy->target));
+    TRY(copy_check_no_policies(session, &copy->target));
     session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
     TxnVerdict verdict = TXN_GRANTED;
     if (!session_coordinates(session))
@@ -655,8 +651,8 @@ static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
     copy_append_table(session, &text, table);
     CopyTarget target = {session->catalog, table, column_at, count};
     TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
-    TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
-    TRY(check_no_policies(session, &plan));
+    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
+    TRY(copy_check_no_policies(session, &plan));
     TRY(run_locked(session, run, &plan, &sink));
     snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)run->rows);
 done:
@@ -857,7 +853,7 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
     }
     strbuf_append_c(&text, copy_from_words(session, scope, table));
     copy_append_table(session, &text, table);
-    TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
+    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
 done:
     strbuf_free(&text);
     return st;

@@ -78,6 +78,17 @@ def differs(ours, theirs):
     return ours._replace(message=None) != theirs._replace(message=None)
 
 
+def counts_dropped_checks(steps, ours, theirs):
+    """A fault of PostgreSQL: if a child keeps a column that its parent drops, it still counts the checks as inherited."""
+    columns = re.findall(r"^ALTER TABLE (?:ONLY )?\w+ DROP (\w+)", "\n".join(steps), re.MULTILINE)
+    if "coninhcount" not in steps[-1] or not ours.rows or not theirs.rows:
+        return False
+    own, other = only_in(ours, theirs).rows, only_in(theirs, ours).rows
+    return 0 < len(own) == len(other) and all(
+        a[:2] + a[4:] == b[:2] + b[4:] and a[3] < b[3] and any(f"(({name} ".encode() in a[4] for name in columns)
+        for a, b in zip(own, other, strict=True))
+
+
 def is_excused(steps, ours, theirs):
     """For the last of the steps. XX000 is a fault of PostgreSQL."""
     statement = steps[-1]
@@ -90,17 +101,18 @@ def is_excused(steps, ours, theirs):
         return intended("aliases-after-renaming")
     if not ours.error and theirs.error == "42P13" and " SET " in statement and "return type" in theirs.message:
         return intended("late-body-check")
-    if "CREATE EXTENSION" in statement and not differs(ours, theirs) and any("CREATE EVENT TRIGGER" in s for s in steps):
-        return intended("extension-scripts")
     if "pg_get_functiondef" in statement and any(s.startswith("ALTER TYPE pair ADD") for s in steps):
         bare = re.sub(r"NULL::\w+(?=(, NULL::\w+)*\)::)", "NULL", str(ours.rows))
         return bare != str(ours.rows) and bare == str(theirs.rows) and intended("added-attribute-null")
     child = re.match(r'cannot (?:update|delete from) table "(\w*kid|side)"', theirs.message or "")
     if child and not ours.error and not re.search(rf"(UPDATE|FROM|INTO) (ONLY )?{child[1]}\b", statement):
         return intended("unwritten-children")
+    # A fault of PostgreSQL: it sees a circle if a grant option on a column rests on one for the table.
+    if "granted back to your own grantor" in (theirs.message or "") and not ours.error and "(id)" in statement:
+        return True
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
-    return theirs.error == "XX000" or (
+    return theirs.error == "XX000" or counts_dropped_checks(steps, ours, theirs) or (
         not ours.error and bool(theirs.error) and any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE))
 
 
