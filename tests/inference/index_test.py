@@ -78,6 +78,32 @@ def test_searches_bring_newer_rows_into_graphs(site):
 
 
 @case
+def test_only_the_nearest_newer_rows_are_fetched(site):
+    with Client(site.start("a")) as c:
+        load(c)
+        c.rows(INDEX)
+        c.rows("SET dbaspot.fast_paths = force; BEGIN")  # no background move takes uncommitted rows
+        c.rows("UPDATE t SET v = v + '[0.1,0,0.1,0]' WHERE id % 3 = 0; DELETE FROM t WHERE id % 30 = 1")
+        c.rows("INSERT INTO t VALUES (-2, '[1,0,1,0]'), (-3, NULL), (-4, '[3e38,-3e38,0,0]')")
+        expect(uses_graph(c), "a thousand updated rows were fetched")
+        filtered = SEARCH.replace("ORDER", "WHERE id % 60 = 0 ORDER")
+        equal(c.rows(filtered), exact(c, filtered))
+
+
+@case
+def test_newer_vectors_outside_their_rows(site):
+    """An update moves a value of more than 4 kB out of its row."""
+    search = "SELECT id FROM t ORDER BY v <-> array_fill(500.2, '{1500}')::vector LIMIT 3"
+    with Client(site.start("a")) as c:
+        c.rows(TABLE.format(", row_group_rows = 100").replace("(4)", "(1500)"))
+        c.rows("INSERT INTO t SELECT i, array_fill(i, '{1500}') FROM generate_series(1, 300) i")
+        c.rows(INDEX)
+        c.rows("SET dbaspot.fast_paths = force; BEGIN; UPDATE t SET v = array_fill(id + 400, '{1500}') WHERE id % 2 = 0")
+        equal(c.rows(search), [["100"], ["102"], ["98"]])
+        expect(rows_fetched(c, search) < 100, "all updated rows were fetched")
+
+
+@case
 def test_graphs_survive_crashes_and_damage(site):
     server = site.start("a")
     with Client(server) as c:

@@ -163,6 +163,16 @@ done:
     return st;
 }
 
+static const RowCodec *codec_of_column(Scope *scope, const Relation *relation, uint32_t column_id)
+{
+    const RowSchema *schema = relation_schema(relation);
+    uint32_t at = 0;
+
+    while (at < schema->columns_count && schema->columns[at].column_id != column_id)
+        at++;
+    return row_codec_new(scope, relation, &at, 1);
+}
+
 static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
@@ -188,6 +198,8 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
     self->codec = row_codec_new(query->scope, &plan->scan.table->relation, plan->scan.column_at,
                                 self->table->columns_count);
     TRY(scan_filter_new(query->caller, plan, &self->filter));
+    search.codec =
+        codec_of_column(query->scope, &plan->scan.table->relation, search.spec.column_id);
     search.filter = self->filter ? filter_keys : NULL;
     search.arg = self;
     for (uint32_t i = 0; i < ranges_count; i++)

@@ -7,6 +7,7 @@
 #define DBASPOT_STORAGE_ANN_ANN_H
 
 #include "base/array.h"
+#include "storage/row.h"
 #include "storage/table/table.h"
 
 /* Identifies a graph among those of a column file. */
@@ -28,11 +29,12 @@ void ann_drop(Storage *storage, RelationId relation, const AnnSpec *spec);
 typedef struct AnnQuery {
     RelationId relation; /* not sharded */
     AnnSpec spec;
-    Str vector;       /* floats */
-    uint32_t count;   /* of nearest rows that are wanted */
-    uint32_t breadth; /* ef_search */
-    bool is_forced;   /* missing graphs are built first, and graphs are used whatever the cost */
-    bool on_loop;     /* STATUS_TO_POOL instead of reading a graph from its file */
+    const RowCodec *codec; /* decodes the indexed column alone */
+    Str vector;            /* floats */
+    uint32_t count;        /* of nearest rows that are wanted */
+    uint32_t breadth;      /* ef_search */
+    bool is_forced; /* missing graphs are built first, and graphs are used whatever the cost */
+    bool on_loop;   /* STATUS_TO_POOL instead of reading a graph from its file */
     /* Keeps, in their order, those of up to ANN_FILTER_KEYS keys whose rows are wanted. NULL: all.
      */
     Status (*filter)(void *arg, Str *keys, uint32_t *count);
@@ -42,7 +44,7 @@ typedef struct AnnQuery {
 
 /* Each row is in it at most once. */
 typedef struct AnnResult {
-    ARRAY(Str) keys;        /* candidates from graphs, and rows that are newer than their files */
+    ARRAY(Str) keys;        /* candidates from graphs, and from rows newer than their files */
     ARRAY(KeyRange) ranges; /* to be scanned */
     uint64_t ranges_rows;   /* an estimate */
     uint64_t work;          /* of the search, in rows of a scan */

@@ -182,3 +182,32 @@ void quantizer_encode(const Quantizer *self, float *vector, void *out)
         code->elements[i] = (int8_t)(vector[i] / code->scale + copysignf(0.5f, vector[i]));
     code->squared_length = code->scale * code->scale * (float)dot(code, code, self->code_bytes);
 }
+
+// --- vectors without codes ----------------------------------------------------------------------
+
+size_t codes_padded_bytes(uint32_t dimensions)
+{
+    return padded(dimensions * sizeof(float));
+}
+
+VECTORIZED_FLOATS static void scale(float *vector, size_t bytes, float factor)
+{
+    for (size_t i = 0; i < bytes / sizeof(Lanes); i++)
+        ((Lanes *)vector)[i] *= factor;
+}
+
+float codes_exact_distance(uint32_t metric, uint32_t dimensions, const float *target, float *vector)
+{
+    size_t bytes = codes_padded_bytes(dimensions);
+
+    if (metric == NEAREST_COSINE) {
+        float squared_length = -floats_product(vector, vector, bytes);
+        if (!isnormal(squared_length) || squared_length < 0)
+            return NAN;
+        scale(vector, bytes, 1 / sqrtf(squared_length));
+    }
+    float distance = metric == NEAREST_PRODUCT ? floats_product(target, vector, bytes)
+                     : metric == NEAREST_L1    ? floats_l1(target, vector, bytes)
+                                               : floats_l2(target, vector, bytes);
+    return fabsf(distance) < FLT_MAX ? distance : NAN;
+}

@@ -27,4 +27,11 @@ void quantizer_find_centre(const Quantizer *self, const float *sample, uint32_t 
 /* Overwrites the prepared vector. */
 void quantizer_encode(const Quantizer *self, float *vector, void *out);
 
+/* The room for a vector of floats that is padded with zeros to whole SIMD registers. */
+size_t codes_padded_bytes(uint32_t dimensions);
+/* Orders padded vectors as the metric does, without quantizing; NaN if floats cannot tell. The
+   target is prepared, and `vector` is overwritten. */
+float codes_exact_distance(uint32_t metric, uint32_t dimensions, const float *target,
+                           float *vector);
+
 #endif

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A search takes each segment by itself. Its newer versions hide rows of its file, and are all
-// candidates. The file's graph is searched with growing breadth until enough of its rows pass the
-// filter; when a scan would be cheaper, the segment is left to one (ANN-2). See ann.h.
-#include "storage/ann/ann_int.h"
+// A search takes each segment by itself. Its newer versions hide rows of its file, and the nearest
+// of them are candidates. The file's graph is searched with growing breadth until enough of its
+// rows pass the filter; when a scan would be cheaper, the segment is left to one (ANN-2). See
+// ann.h.
+#include "storage/ann/newer.h"
 
 #include "storage/storage_core.h"
 #include "storage/table/table_int.h"
 #include "types/contrib/embedding.h"
 
-#define STEP_ROWS       256u
+/* One of so many newer rows is looked up in the file, to estimate how many of its rows they hide.
+ */
+#define SAMPLE_STEP     16u
 #define BREADTH_MAX     8192
 /* In units of about ten nanoseconds. */
 #define COST_OF_BREADTH 300
@@ -17,13 +20,14 @@
 #define COST_OF_VECTOR  15
 /* In rows of a scan. */
 #define WORK_OF_BREADTH 50
-#define WORK_OF_NEWER   10
+#define WORK_OF_NEWER   4
 
 typedef struct Search {
     Ctx *ctx;
     Scope *scope, *scratch;
     const Snapshot *snapshot;
     const AnnQuery *query;
+    float *target; /* the prepared vector; NULL if it has no distances */
     AnnResult *result;
     AnnDemand demand;
     uint32_t wanted; /* of each file: more than query->count, since codes only estimate distances */
@@ -32,8 +36,8 @@ typedef struct Search {
     RosFile *file;
     AnnGraph *graph;
     uint32_t first_row, end_row;
-    uint64_t *hidden; /* by row; NULL: none is */
-    uint32_t hidden_count;
+    NewerRows newer;
+    uint32_t hidden_count; /* an estimate */
 } Search;
 
 static Status add_key(Search *s, Str key)
@@ -48,60 +52,78 @@ static void add_range(Search *s, KeyRange range, uint64_t rows)
     s->result->ranges_rows += rows;
 }
 
-// --- newer rows ---------------------------------------------------------------------------------
-
-static Status hide_row(Search *s, Str key)
+/* Adds the keys that pass the filter, until *passed reaches s->wanted. */
+static Status add_filtered(Search *s, Str *keys, uint32_t count, uint32_t *passed)
 {
-    uint32_t row;
-    bool is_in_file;
-    Status st = ros_file_find(s->ctx, s->file, key, &row, &is_in_file);
+    Status st = OK;
 
-    if (st != OK || !is_in_file)
-        return st;
-    if (!s->hidden)
-        s->hidden = scope_new_array(s->scratch, uint64_t, bitmap_words(s->file->rows_count));
-    bitmap_set(s->hidden, row);
-    s->hidden_count++;
-    return OK;
+    if (s->query->filter && count)
+        TRY(s->query->filter(s->query->arg, keys, &count));
+    for (uint32_t i = 0; i < count && *passed < s->wanted; i++, ++*passed)
+        TRY(add_key(s, keys[i]));
+done:
+    return st;
 }
 
-/* *is_few is false, and not all are added, if they outnumber the file's rows. */
+/* How many keys are worth giving to add_filtered next. */
+static uint32_t step_keys(const Search *s, uint32_t passed)
+{
+    return s->query->filter ? ANN_FILTER_KEYS : MIN(s->wanted - passed, ANN_FILTER_KEYS);
+}
+
+// --- newer rows ---------------------------------------------------------------------------------
+
+static Status estimate_hidden(Search *s)
+{
+    Status st = OK;
+    uint32_t count = s->newer.keys.count,
+             step = count > SAMPLE_STEP * SAMPLE_STEP ? SAMPLE_STEP : 1;
+
+    for (uint32_t i = step / 2; i < count; i += step) {
+        uint32_t row;
+        bool is_in_file;
+        TRY(ros_file_find(s->ctx, s->file, s->newer.keys.data[i], &row, &is_in_file));
+        s->hidden_count += is_in_file ? step : 0;
+    }
+    s->hidden_count = MIN(s->hidden_count, s->end_row - s->first_row);
+done:
+    return st;
+}
+
+/* *is_few is false, and none is added, if they outnumber the file's rows. */
 static Status add_newer(Search *s, Timestamp floor, bool *is_few)
 {
     Status st = OK;
-    TableMergeSpec spec = {
-        .relation = s->query->relation, .range = s->range, .floor = floor, .tombstones = true};
-    Str keys[STEP_ROWS], rows[STEP_ROWS];
-    uint64_t total = 0;
-    TableMerge *merge;
+    NewerSpec spec = {s->snapshot, s->query, s->target, s->range, floor, s->file->rows_count};
+    bool is_limited = s->query->on_loop && spec.rows_max > BREADTH_MAX;
+    Str keys[ANN_FILTER_KEYS];
 
-    *is_few = true;
-    TRY(table_merge_open(s->ctx, s->scratch, s->snapshot, &spec, &merge));
-    for (uint32_t count = 1; count && *is_few;) {
-        TRY(ctx_check_cancel(s->ctx));
-        TRY(table_merge_next(s->ctx, merge, keys, rows, STEP_ROWS, &count));
-        for (uint32_t i = 0; i < count; i++) {
-            TRY(hide_row(s, keys[i]));
-            if (rows[i].ptr)
-                TRY(add_key(s, keys[i]));
-        }
-        total += count;
-        *is_few = total <= s->file->rows_count;
-        if (s->query->on_loop && total > BREADTH_MAX)
-            return STATUS_TO_POOL;
-    }
+    if (is_limited)
+        spec.rows_max = BREADTH_MAX;
+    TRY(newer_rows_read(s->ctx, s->scratch, &spec, &s->newer));
+    *is_few = s->newer.is_complete;
+    if (is_limited && !*is_few)
+        return STATUS_TO_POOL;
+    uint64_t total = *is_few ? s->newer.keys.count : (uint64_t)spec.rows_max + 1;
     s->demand.newer_rows += total;
     s->result->work += total * WORK_OF_NEWER;
+    if (!*is_few)
+        return OK;
+    for (uint32_t i = 0; i < s->newer.unranked.count; i++)
+        TRY(add_key(s, s->newer.unranked.data[i]));
+    for (uint32_t passed = 0; passed < s->wanted && s->newer.nearest.count;) {
+        uint32_t count = 0;
+        while (count < step_keys(s, passed) && newer_rows_take(&s->newer, &keys[count]))
+            count++;
+        TRY(ctx_check_cancel(s->ctx));
+        TRY(add_filtered(s, keys, count, &passed));
+    }
+    st = estimate_hidden(s);
 done:
     return st;
 }
 
 // --- the graph ----------------------------------------------------------------------------------
-
-static bool is_visible(const Search *s, uint32_t row)
-{
-    return row >= s->first_row && row < s->end_row && !(s->hidden && bitmap_get(s->hidden, row));
-}
 
 static Status read_key(Search *s, uint32_t row, Str *out)
 {
@@ -124,15 +146,14 @@ static Status add_passing(Search *s, const uint32_t *rows, uint32_t rows_count, 
 
     *passed = 0;
     for (uint32_t at = 0; at < rows_count && *passed < s->wanted;) {
-        uint32_t count = 0, room = s->query->filter ? ANN_FILTER_KEYS : s->wanted - *passed;
-        for (; at < rows_count && count < MIN(room, ANN_FILTER_KEYS); at++) {
-            if (is_visible(s, rows[at]))
-                TRY(read_key(s, rows[at], &keys[count++]));
+        uint32_t count = 0;
+        for (; at < rows_count && count < step_keys(s, *passed); at++) {
+            if (rows[at] < s->first_row || rows[at] >= s->end_row)
+                continue;
+            TRY(read_key(s, rows[at], &keys[count]));
+            count += !newer_rows_hide(&s->newer, keys[count]);
         }
-        if (s->query->filter && count)
-            TRY(s->query->filter(s->query->arg, keys, &count));
-        for (uint32_t i = 0; i < count && *passed < s->wanted; i++, ++*passed)
-            TRY(add_key(s, keys[i]));
+        TRY(add_filtered(s, keys, count, passed));
     }
 done:
     return st;
@@ -159,9 +180,7 @@ static Status search_graph(Search *s, bool *is_enough)
     double breadth = MAX(s->query->breadth, s->wanted) / share;
 
     *is_enough = false;
-    embedding_widen(OID_VECTOR, s->query->vector, vector);
-    if (!quantizer_prepare(quantizer, vector))
-        return OK;
+    memcpy(vector, s->target, quantizer->dimensions * sizeof *vector);
     quantizer_encode(quantizer, vector, code);
     while (!*is_enough && graph_pays(s, breadth, share)) {
         uint32_t count = (uint32_t)breadth, passed;
@@ -217,13 +236,12 @@ static Status search_segment(Search *s, const Segment *segment)
     scope_reset(s->scratch);
     s->file = segment_file(segment, s->snapshot->read_ts);
     s->graph = NULL;
-    s->hidden = NULL;
     s->hidden_count = s->first_row = s->end_row = 0;
     if (s->file) {
         s->demand.file_rows += s->file->rows_count;
         TRY(open_graph(s));
     }
-    if (s->graph)
+    if (s->graph && s->target)
         TRY(add_newer(s, segment->through, &is_served));
     if (is_served)
         TRY(search_graph(s, &is_served));
@@ -249,6 +267,15 @@ static bool clip(const RosTable *table, uint32_t segment, KeyRange range, KeyRan
     return !out->has_high || str_compare(out->low, out->high) < 0;
 }
 
+static float *prepare_target(Scope *scope, const AnnQuery *query)
+{
+    Quantizer quantizer = quantizer_make(query->spec.metric, query->spec.dimensions);
+    float *target = scope_alloc(scope, codes_padded_bytes(quantizer.dimensions));
+
+    embedding_widen(OID_VECTOR, query->vector, target);
+    return quantizer_prepare(&quantizer, target) ? target : NULL;
+}
+
 Status ann_search(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const AnnQuery *query,
                   KeyRange range, AnnResult *out)
 {
@@ -264,6 +291,7 @@ Status ann_search(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const AnnQue
                 .wanted = MAX(2 * MIN(query->count, BREADTH_MAX), (query->breadth + 1) / 2)};
 
     ASSERT(embedding_dimensions(query->vector) == query->spec.dimensions);
+    s.target = prepare_target(scope, query);
     if (snapshot->observer) /* any new row might be nearer */
         snapshot->observer->note(snapshot->observer, query->relation, &range, NULL);
     for (uint32_t i = 0; table && i < table->segments_count; i++) {
