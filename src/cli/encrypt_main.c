@@ -8,6 +8,7 @@
 #include "cluster/engine.h"
 #include "cluster/log/log_keys.h"
 #include "os/kms/kms.h"
+#include "server/metrics/metrics.h"
 #include "storage/keys/convert.h"
 
 #include <stdio.h>
@@ -110,11 +111,14 @@ static Status finish(Ctx *ctx, EncryptJob *job, const char *dir)
 {
     Status st = OK;
     Keyring *ring = NULL;
-    bool is_member, is_encrypted, is_begun;
+    bool is_member, is_encrypted, is_begun, has_metrics;
 
     TRY(node_is_cluster_member(ctx, dir, &is_member));
     TRY(has(ctx, job, dir, KEYRING_NAME, &is_encrypted));
     TRY(has(ctx, job, dir, KEYRING_CONVERTING, &is_begun));
+    TRY(has(ctx, job, dir, METRICS_FILE, &has_metrics));
+    if (is_begun && has_metrics)
+        TRY(files_unlink(ctx, files_os(), scope_printf(job->scope, "%s/" METRICS_FILE, dir)));
     if (is_begun)
         TRY(convert_files(ctx, files_os(), dir, job->provider));
     if (is_member)

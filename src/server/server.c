@@ -616,6 +616,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .cluster = cluster,
     };
 
+    metric_history_attach(server->history, server, storage_files(node_storage(node)));
     node_set_control(node, &control);
     mutex_lock(&server->config_mutex);
     server->node = node;

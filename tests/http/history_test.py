@@ -34,6 +34,25 @@ def test_restart(program):
             equal([moment for moment in series(server)[0]["time"] if moment in before["time"]], [])
 
 
+def test_encrypted(program):
+    with tempfile.TemporaryDirectory() as home:
+        saved, key = pathlib.Path(home, "data/metrics"), pathlib.Path(home, "key")
+        key.write_text("5a" * 32)
+        flags = ("--encryption-key", f"file:{key}")
+        with web.Server(program, directory=home) as server:
+            server.rows(web.ROLES)
+        web.expect(b"queries" in saved.read_bytes(), "a plain file names its metrics")
+        subprocess.run([program, "encrypt", saved.parent, *flags], check=True, capture_output=True)
+        web.expect(not saved.exists(), "the conversion left the plain file")
+        with web.Server(program, *flags, directory=home) as server:
+            wait_for(lambda: series(server)[0]["time"], "a sample")
+            before = series(server)[0]["time"]
+            server.rows("SELECT dbaspot_rotate_data_key()")
+        web.expect(b"queries" not in saved.read_bytes(), "the file is plain")
+        with web.Server(program, *flags, directory=home) as server:
+            equal(series(server)[0]["time"][:len(before)], before)
+
+
 def test_dead_leader(program):
     with web.Cluster(program) as cluster:
         leader, follower, _ = cluster.roles()

@@ -72,20 +72,26 @@ MetricHistory *metric_history_new(void)
     return history;
 }
 
-void metric_history_start(MetricHistory *history, Loop *loop)
+void metric_history_attach(MetricHistory *history, Server *server, Files *files)
 {
-    Server *server = loop->server;
     Str directory = settings_string(server->settings, SETTING_DATA_DIRECTORY);
 
-    history->loop = loop;
-    if (directory.len && !str_is(directory, ":memory:"))
-        history->path = mem_printf("%s/metrics", directory.ptr);
+    history->files = files;
+    if (history->path || directory.len == 0 || str_is(directory, ":memory:"))
+        return;
+    history->path = mem_printf("%s/" METRICS_FILE, directory.ptr);
     mutex_lock(&history->mutex);
-    metric_history_load(history);
-    const MetricSample *last = sample_at(history->rings, history->rings->count - 1);
-    atomic_store(&server->backup_s, (int64_t)last->values[METRIC_BACKUP_TIME]);
-    atomic_store(&server->backup_done_s, (int64_t)last->values[METRIC_BACKUP_DONE_TIME]);
+    if (metric_history_load(history)) {
+        const MetricSample *last = sample_at(history->rings, history->rings->count - 1);
+        atomic_store(&server->backup_s, (int64_t)last->values[METRIC_BACKUP_TIME]);
+        atomic_store(&server->backup_done_s, (int64_t)last->values[METRIC_BACKUP_DONE_TIME]);
+    }
     mutex_unlock(&history->mutex);
+}
+
+void metric_history_start(MetricHistory *history, Loop *loop)
+{
+    history->loop = loop;
     uv_timer_init(&loop->uv, &history->timer);
     history->timer.data = history;
     uv_timer_start(&history->timer, on_timer, 0, 0);

@@ -2,7 +2,7 @@
 //
 // The samples in a file: a CRC-32C of the rest, the version, the names of the metrics, and for each
 // resolution its samples, oldest first. Values are matched by name, so another release can read it.
-// It holds only figures that /metrics serves to anybody, and is not encrypted. See history_int.h.
+// Key rotation passes it over, because each save rewrites it. See history_int.h.
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "os/file.h"
@@ -57,7 +57,7 @@ Status metric_history_save(Ctx *ctx, MetricHistory *history)
     mutex_unlock(&history->mutex);
     uint32_t crc = crc32c(0, file.ptr + sizeof crc, file.len - sizeof crc);
     memcpy(file.ptr, &crc, sizeof crc);
-    Status st = files_replace(ctx, files_os(), history->path, strbuf_str(&file));
+    Status st = files_replace(ctx, history->files, history->path, strbuf_str(&file));
     strbuf_free(&file);
     return st;
 }
@@ -65,6 +65,7 @@ Status metric_history_save(Ctx *ctx, MetricHistory *history)
 /* `ids`: of the file's metrics; METRICS_COUNT for one that this program lacks. */
 static void take_ring(ByteReader *reader, const int *ids, uint32_t ids_count, Ring *ring)
 {
+    ring->count = 0;
     for (uint32_t left = bytes_take_count(reader, sizeof(double)); left && !reader->bad; left--) {
         MetricSample sample = {.time_s = take_double(reader)};
 
@@ -80,13 +81,13 @@ static void take_ring(ByteReader *reader, const int *ids, uint32_t ids_count, Ri
     }
 }
 
-static void take_file(Scope *scope, ByteReader *reader, MetricHistory *history)
+static bool take_file(Scope *scope, ByteReader *reader, MetricHistory *history)
 {
     uint32_t crc = bytes_take_u32(reader);
 
     if (reader->bad || crc != crc32c(0, reader->rest.ptr, reader->rest.len) ||
         bytes_take_u32(reader) != FORMAT_VERSION)
-        return;
+        return false;
     uint32_t count = bytes_take_count(reader, sizeof(uint32_t));
     int *ids = scope_new_array(scope, int, count + 1);
     for (uint32_t i = 0; i < count; i++) {
@@ -96,17 +97,20 @@ static void take_file(Scope *scope, ByteReader *reader, MetricHistory *history)
     }
     for (size_t level = 0; level < LEVELS; level++)
         take_ring(reader, ids, count, &history->rings[level]);
+    return true;
 }
 
-void metric_history_load(MetricHistory *history)
+bool metric_history_load(MetricHistory *history)
 {
     Scope *scope = scope_open(NULL, "saved metrics");
     ByteReader reader = {0};
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (history->path && files_read_all(&ctx, scope, files_os(), history->path, &reader.rest) == OK)
+    bool is_loaded =
+        files_read_all(&ctx, scope, history->files, history->path, &reader.rest) == OK &&
         take_file(scope, &reader, history);
     ctx_free(&ctx);
     scope_close(scope);
+    return is_loaded;
 }

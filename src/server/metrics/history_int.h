@@ -29,6 +29,7 @@ struct MetricHistory {
     uv_timer_t timer;
     int64_t warned_ns; /* about the disk; 0: it is not low */
     char *path;        /* of the saved samples; NULL: there is no data directory */
+    Files *files;      /* those of the open node */
     Mutex mutex;       /* guards the rest */
     uint32_t node;
     Ring rings[LEVELS];
@@ -42,7 +43,7 @@ static inline MetricSample *sample_at(Ring *ring, uint64_t at)
 
 /* The finest resolution that covers so many seconds. */
 size_t metric_history_level(int32_t seconds);
-/* Fills the empty rings from the saved samples. A missing or damaged file leaves them empty. */
-void metric_history_load(MetricHistory *history);
+/* Replaces the rings with the saved samples. False if the file is missing or damaged. */
+bool metric_history_load(MetricHistory *history);
 
 #endif

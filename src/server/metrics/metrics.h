@@ -6,6 +6,7 @@
 #define DBASPOT_SERVER_METRICS_METRICS_H
 
 #include "base/str.h"
+#include "os/file.h"
 
 #include <stdatomic.h>
 
@@ -41,6 +42,7 @@ typedef struct MetricSample {
 } MetricSample;
 
 typedef struct Loop Loop;
+typedef struct Server Server;
 typedef struct MetricHistory MetricHistory;
 
 /* These run on the loop's thread. */
@@ -53,8 +55,14 @@ void metrics_expose(Loop *loop, StrBuf *out);
    `with_shards`. */
 const char *metrics_unready_reason(const Loop *loop, bool with_shards);
 
+/* The saved history, in the data directory. */
+#define METRICS_FILE "metrics"
+
 MetricHistory *metric_history_new(void);
-/* Loads the saved samples, and takes more until the loop closes its handles. */
+/* With each node that the server opens; the first call loads the saved samples. `files` encrypt if
+   the directory does, and must be valid whenever that node saves the history. */
+void metric_history_attach(MetricHistory *history, Server *server, Files *files);
+/* Takes samples until the loop closes its handles. */
 void metric_history_start(MetricHistory *history, Loop *loop);
 void metric_history_free(MetricHistory *history);
 /* Appends a JSON object with an array per metric; counters become rates. Any thread. */
