@@ -89,6 +89,9 @@ foreach(target dbaspot dbaspot_manual dbaspot_static)
 endforeach()
 
 # --- tests ------------------------------------------------------------------------------------------------
+if(DBASPOT_PORTABLE)
+  return() # tests/packages runs the packages that are made of this build
+endif()
 foreach(source ${DBASPOT_TEST_SOURCES})
   dbaspot_add_unit_test(${source})
 endforeach()
@@ -106,6 +109,7 @@ if(EXISTS "${CMAKE_SOURCE_DIR}/tests/CMakeLists.txt")
   add_subdirectory(tests/http)
   add_subdirectory(tests/iceberg)
   add_subdirectory(tests/operations)
+  add_subdirectory(tests/packages)
   add_subdirectory(tests/paths)
   add_subdirectory(tests/python)
   add_subdirectory(tests/spot)

@@ -5,6 +5,7 @@
 BUILD_JOBS ?= $(shell nproc)
 TEST_JOBS  ?= 2
 PREFIX     ?= /usr/local
+ARCHS      ?= x86_64 aarch64
 export TEST_JOBS
 # Otherwise ccache runs the preprocessor once more for each file that it does not have.
 export CCACHE_DEPEND ?= 1
@@ -118,10 +119,18 @@ site: | build  ## the manual as a searchable site in build/site; a broken link f
 	@echo "To read it: python3 -m http.server --bind 127.0.0.1 --directory build/site"
 
 .PHONY: package
-package: release  ## a .deb, a Python wheel and the JavaScript driver, in build/packages
+package: release  ## a .deb, the JavaScript driver, and an archive and a wheel for each of ARCHS, in build/packages
 	@tools/setup package
 	@rm -rf build/packages
-	@tools/package build/release build/packages
+	@tools/package build/release build/packages deb npm
+	@for arch in $(ARCHS); do $(MAKE) --no-print-directory package-$$arch || exit 1; done
+	@ls -d build/packages/*
+
+package-%: | build
+	@tools/setup portable
+	@tools/fetch-portable $*
+	@$(call build_preset,portable-$*,--target product)
+	@tools/package build/portable-$* build/packages archive wheel
 
 .PHONY: clean
 clean:  ## remove what was built; data/ stays

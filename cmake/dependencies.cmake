@@ -33,7 +33,9 @@ dbaspot_find(LIBEDIT libedit)
 dbaspot_find(CURL libcurl>=7.88) # headers only: the library is loaded on first use
 dbaspot_find(LIBXML libxml-2.0>=2.9.11) # the same
 dbaspot_find(AVRO avro-c>=1.11) # the same
-dbaspot_find(CMOCKA cmocka)
+if(NOT DBASPOT_PORTABLE)
+  dbaspot_find(CMOCKA cmocka)
+endif()
 
 # libstemmer has no pkg-config file.
 find_library(STEMMER_LIBRARY NAMES stemmer)
@@ -84,8 +86,15 @@ if(NOT in_range)
   set_property(SOURCE src/storage/wos/rocks_open.c APPEND PROPERTY COMPILE_DEFINITIONS ROCKSDB_WITHOUT_IN_RANGE)
 endif()
 
+if(DBASPOT_PORTABLE)
+  # As RocksDB's makers compile it.
+  set_property(SOURCE src/storage/wos/rocks_shim.cc APPEND PROPERTY COMPILE_OPTIONS -fno-rtti -D_GLIBCXX_USE_CXX11_ABI=0)
+  set_property(SOURCE src/os/bundle.c APPEND PROPERTY COMPILE_DEFINITIONS DBASPOT_PORTABLE)
+endif()
+
 # What the engine needs of the system; a program that links it statically must name them, too.
-set(DBASPOT_ENGINE_LIBRARIES ROCKSDB LIBUV OPENSSL ZSTD LZ4 SNAPPY ZLIB ICU PCRE2)
+# The portable RocksDB exports older copies of the compression libraries, so it must come after them.
+set(DBASPOT_ENGINE_LIBRARIES LIBUV OPENSSL ZSTD LZ4 SNAPPY ZLIB ICU PCRE2 ROCKSDB)
 add_library(dbaspot_engine_deps INTERFACE)
 target_link_libraries(dbaspot_engine_deps INTERFACE dbaspot_grammar ${STEMMER_LIBRARY} Threads::Threads m dl)
 foreach(prefix ${DBASPOT_ENGINE_LIBRARIES})
@@ -98,7 +107,12 @@ target_link_libraries(dbaspot_program_deps INTERFACE PkgConfig::LIBPQ PkgConfig:
 
 # libbacktrace comes with GCC. Its header is copied, since GCC's other headers must not reach clang.
 foreach(file libbacktrace.a include/backtrace.h)
-  execute_process(COMMAND gcc -print-file-name=${file} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(DBASPOT_PORTABLE)
+    string(REGEX REPLACE "^lib" "lib/lib" path "${file}")
+    string(PREPEND path "${DBASPOT_PORTABLE_PREFIX}/")
+  else()
+    execute_process(COMMAND gcc -print-file-name=${file} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
+  endif()
   if(NOT EXISTS "${path}")
     message(FATAL_ERROR "Not found: GCC's ${file}.\nRun tools/setup, which installs what the build needs.")
   endif()

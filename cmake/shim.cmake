@@ -10,6 +10,14 @@ if(NOT CARGO_PROGRAM OR NOT PROTOC_PROGRAM)
 endif()
 
 set(DBASPOT_CARGO_DIR "${CMAKE_SOURCE_DIR}/build/cargo" CACHE PATH "where cargo builds the shim")
+set(cargo_build "${CARGO_PROGRAM}" build --quiet --release --locked)
+set(cargo_output release)
+if(DBASPOT_PORTABLE)
+  get_filename_component(rust_bin "${CARGO_PROGRAM}" DIRECTORY)
+  set(cargo_build ${CMAKE_COMMAND} -E env --modify "PATH=path_list_prepend:${rust_bin}"
+    "RUSTFLAGS=--remap-path-prefix=$ENV{HOME}=~" ${cargo_build} --target ${DBASPOT_PORTABLE}-unknown-linux-gnu)
+  set(cargo_output ${DBASPOT_PORTABLE}-unknown-linux-gnu/release)
+endif()
 set(shim_dir "${CMAKE_SOURCE_DIR}/src/cluster/shim")
 set(shim_object "${CMAKE_BINARY_DIR}/dbaspot_shim.o")
 set(shim_library "${CMAKE_BINARY_DIR}/libdbaspot_shim.a")
@@ -18,10 +26,9 @@ file(GLOB shim_sources CONFIGURE_DEPENDS "${shim_dir}/*.rs" "${shim_dir}/Cargo.*
 # Without PROTOC, raft-proto's build script may run a binary that its crate bundles. Only the shim's own symbols stay
 # global: Rust's runtime defines cbrt, fmod and others, which would replace libm's and change SQL results.
 add_custom_command(OUTPUT "${shim_library}"
-  COMMAND ${CMAKE_COMMAND} -E env "PROTOC=${PROTOC_PROGRAM}"
-          "${CARGO_PROGRAM}" build --quiet --release --locked --target-dir "${DBASPOT_CARGO_DIR}"
+  COMMAND ${CMAKE_COMMAND} -E env "PROTOC=${PROTOC_PROGRAM}" ${cargo_build} --target-dir "${DBASPOT_CARGO_DIR}"
   COMMAND ${CMAKE_LINKER} -r -u consensus_new -u gossip_new -o "${shim_object}"
-          "${DBASPOT_CARGO_DIR}/release/libdbaspot_shim.a"
+          "${DBASPOT_CARGO_DIR}/${cargo_output}/libdbaspot_shim.a"
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=consensus_* --keep-global-symbol=gossip_*
           --remove-section=.llvmbc --remove-section=.llvmcmd "${shim_object}"
   COMMAND ${CMAKE_COMMAND} -E rm -f "${shim_library}"
@@ -40,10 +47,10 @@ set(TOKENIZER_LIBRARY "${CMAKE_BINARY_DIR}/libdbaspot_tokenizer.a")
 # Section groups are dissolved, or the linker would merge those that the other library has too. Collected
 # sections leave their weak references behind as strong ones, which --strip-unneeded removes.
 add_custom_command(OUTPUT "${TOKENIZER_LIBRARY}"
-  COMMAND "${CARGO_PROGRAM}" build --quiet --release --locked --target-dir "${DBASPOT_CARGO_DIR}/tokenizer"
+  COMMAND ${cargo_build} --target-dir "${DBASPOT_CARGO_DIR}/tokenizer"
   COMMAND ${CMAKE_LINKER} -r --gc-sections --force-group-allocation --strip-debug
           -u tokenizer_new -u tokenizer_encode -u tokenizer_free -o "${tokenizer_object}"
-          "${DBASPOT_CARGO_DIR}/tokenizer/release/libdbaspot_tokenizer.a"
+          "${DBASPOT_CARGO_DIR}/tokenizer/${cargo_output}/libdbaspot_tokenizer.a"
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=tokenizer_* --strip-unneeded
           --remove-section=.llvmbc --remove-section=.llvmcmd "${tokenizer_object}"
   COMMAND ${CMAKE_COMMAND} -E rm -f "${TOKENIZER_LIBRARY}"

@@ -3,7 +3,7 @@
 # libdbaspot.a: the engine, libpg_query and the tokenizers, joined into one object whose only global symbols are dbaspot_*, so that a
 # program that links it keeps palloc, equal, errmsg and every other name for itself. Release only: it takes seconds.
 
-if(CMAKE_BUILD_TYPE STREQUAL "Release")
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT DBASPOT_PORTABLE)
   set(joined "${CMAKE_BINARY_DIR}/libdbaspot_joined.o")
   set(archive "${CMAKE_BINARY_DIR}/libdbaspot.a")
   add_custom_command(OUTPUT "${archive}"

@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "cli/stack_trace.h"
 #include "cli/workload/workload.h"
+#include "os/bundle.h"
 
 #include <stdio.h>
 
@@ -76,6 +77,7 @@ static int help(int argc, char **argv)
 int main(int argc, char **argv)
 {
     stack_trace_report_crashes();
+    bundle_set_environment();
     if (argc >= 2) {
         const Subcommand *found = find(argv[1]);
         if (found)

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define STACK_BYTES         ((size_t)128 << 10)
@@ -83,9 +84,9 @@ static void on_signal(int number)
 
     while (signals[at].number != number)
         at++;
-    if (atomic_compare_exchange_strong(&report.thread, &first, gettid()))
+    if (atomic_compare_exchange_strong(&report.thread, &first, (pid_t)syscall(SYS_gettid)))
         write_report(signals[at].name);
-    else if (first != gettid())
+    else if (first != (pid_t)syscall(SYS_gettid))
         sleep(REPORT_SECONDS_MAX); /* the first thread ends the process after its report */
     sigaction(number, &signals[at].before, NULL);
     raise(number);

@@ -4,6 +4,7 @@
 // cancellation is a flag that nobody signals. See host.h.
 #include "os/host.h"
 
+#include "os/bundle.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -33,9 +34,11 @@ void host_set_variable(const char *name, const char *value)
 
 bool host_load_function(const char *library, const char *name, void *out)
 {
-    void *handle = dlopen(library, RTLD_NOW | RTLD_LOCAL);
-    void *address = handle ? dlsym(handle, name) : NULL;
+    void *handle = bundle_open_library(library);
 
+    if (handle == NULL)
+        handle = dlopen(library, RTLD_NOW | RTLD_LOCAL);
+    void *address = handle ? dlsym(handle, name) : NULL;
     memcpy(out, &address, sizeof address);
     return address != NULL;
 }

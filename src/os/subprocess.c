@@ -7,17 +7,41 @@
 #include "os/clock.h"
 #include "os/host.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define OUTPUT_BYTES_MAX ((size_t)64 << 10)
 #define SELF_PATH        "/proc/self/exe"
 #define POLL_NS          INT64_C(10000000)
+
+#if __GLIBC_PREREQ(2, 34)
+static int close_others(posix_spawn_file_actions_t *actions)
+{
+    return posix_spawn_file_actions_addclosefrom_np(actions, STDERR_FILENO + 1);
+}
+#else
+/* A descriptor that another thread opens meanwhile is missed, but ours all have O_CLOEXEC. */
+static int close_others(posix_spawn_file_actions_t *actions)
+{
+    DIR *descriptors = opendir("/proc/self/fd");
+
+    if (descriptors == NULL)
+        return errno;
+    for (const struct dirent *entry; (entry = readdir(descriptors));) {
+        int fd = (int)strtol(entry->d_name, NULL, 10);
+        if (fd > STDERR_FILENO)
+            (void)posix_spawn_file_actions_addclose(actions, fd);
+    }
+    return closedir(descriptors) == 0 ? 0 : errno;
+}
+#endif
 
 /* Returns an errno value. */
 static int start(const char *program, const char *const *arguments, int output_fd, pid_t *out)
@@ -36,8 +60,9 @@ static int start(const char *program, const char *const *arguments, int output_f
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int error = posix_spawn(out, program, &actions, &attributes, (char **)arguments, environ);
+    int error = close_others(&actions);
+    if (error == 0)
+        error = posix_spawn(out, program, &actions, &attributes, (char **)arguments, environ);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     return error;

@@ -4,6 +4,8 @@
 // See tls_sender.h.
 #include "os/tls_sender.h"
 
+#include "os/bundle.h"
+
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -42,8 +44,10 @@ static Status failure(Ctx *ctx, const TlsSender *sender, const char *action)
 
 static bool load_files(SSL_CTX *context, const TlsOptions *options)
 {
-    if ((options->ca_file ? SSL_CTX_load_verify_locations(context, options->ca_file, NULL)
-                          : SSL_CTX_set_default_verify_paths(context)) != 1)
+    const char *ca_file = options->ca_file ? options->ca_file : bundle_authorities();
+
+    if ((ca_file ? SSL_CTX_load_verify_locations(context, ca_file, NULL)
+                 : SSL_CTX_set_default_verify_paths(context)) != 1)
         return false;
     return !options->cert_file ||
            (SSL_CTX_use_certificate_chain_file(context, options->cert_file) == 1 &&

@@ -20,7 +20,3 @@ foreach(test dashboard)
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/${test}" PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()
-
-add_test(NAME integration/notes COMMAND "${CMAKE_SOURCE_DIR}/build/frames/bin/python" tests/http/notes_test.py $<TARGET_FILE:dbaspot>
-  WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-set_tests_properties(integration/notes PROPERTIES LABELS integration TIMEOUT 600)

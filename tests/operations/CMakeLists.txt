@@ -2,7 +2,7 @@
 #
 # Tests with third-party programs, which `tools/setup integration` installs.
 
-foreach(test containers openapi packages prometheus)
+foreach(test containers openapi prometheus)
   add_test(NAME "integration/${test}"
     COMMAND "${CMAKE_SOURCE_DIR}/build/operations/python/bin/python" tests/operations/${test}_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two users of examples/notes, each in a browser context of their own. notes_test.py starts the servers.
+// Two users of examples/notes, each in a browser context of their own. examples_test.py starts the servers.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { chromium } from "playwright-core";

@@ -27,8 +27,12 @@ static char *(*crypt_salt)(const char *prefix, unsigned long count, const char *
 
 static void load_library(void)
 {
-    if (host_load_function(LIBRARY, "crypt_gensalt_rn", &crypt_salt))
-        host_load_function(LIBRARY, "crypt_rn", &crypt_hash);
+    /* libxcrypt has the second name where it does not replace glibc's own libcrypt. */
+    static const char *const names[] = {LIBRARY, "libcrypt.so.2"};
+
+    for (size_t i = 0; crypt_hash == NULL && i < ARRAY_COUNT(names); i++)
+        if (host_load_function(names[i], "crypt_gensalt_rn", &crypt_salt))
+            host_load_function(names[i], "crypt_rn", &crypt_hash);
 }
 
 static Status need_library(Ctx *ctx)

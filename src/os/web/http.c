@@ -4,6 +4,7 @@
 // use none neither link it nor pay for its dependencies at start-up. See http.h.
 #include "os/web/http.h"
 
+#include "os/bundle.h"
 #include "os/cipher.h"
 #include "os/clock.h"
 #include "os/host.h"
@@ -98,7 +99,13 @@ static int on_progress(void *ctx, curl_off_t to_get UNUSED, curl_off_t got UNUSE
 
 static void configure_security(CURL *handle, const HttpCall *call)
 {
+    const char *authorities = bundle_authorities();
+
     curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
+    if (authorities) {
+        curl.easy_setopt(handle, CURLOPT_CAINFO, authorities);
+        curl.easy_setopt(handle, CURLOPT_PROXY_CAINFO, authorities);
+    }
     if (call->is_secret && strncmp(call->url, "https:", strlen("https:")) != 0)
         curl.easy_setopt(handle, CURLOPT_PROXY, "");
     if (call->needs_tls_1_3)

@@ -6,8 +6,11 @@
 #include "types/tz/tzdata.h"
 
 #include "base/memory.h"
+#include "os/bundle.h"
 #include "os/file.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #ifndef DBASPOT_TZDATA_DIR
@@ -22,6 +25,7 @@ typedef struct Entry {
 } Entry;
 
 typedef struct Index {
+    char directory[PATH_MAX];
     uint32_t count;
     Entry entries[]; /* sorted by name, ignoring case */
 } Index;
@@ -43,27 +47,43 @@ static int compare_entries(const void *left, const void *right)
 }
 
 /* Appends an Entry for each file below `prefix`; false if that is not a directory. */
-static bool list_directory(Scope *scope, const char *prefix, int depth, StrBuf *out)
+static bool list_directory(Scope *scope, const char *root, const char *prefix, int depth,
+                           StrBuf *out)
 {
     Ctx ctx;
     char **names;
     uint32_t count;
 
     ctx_init(&ctx);
-    Status st = files_list(&ctx, scope, files_os(),
-                           scope_printf(scope, DBASPOT_TZDATA_DIR "/%s", prefix), &names, &count);
+    Status st = files_list(&ctx, scope, files_os(), scope_printf(scope, "%s/%s", root, prefix),
+                           &names, &count);
     ctx_free(&ctx);
     for (uint32_t i = 0; st == OK && depth < DEPTH_MAX && i < count; i++) {
         const char *name = scope_printf(scope, "%s%s", prefix, names[i]);
         Entry entry = {0};
         /* Tables have a suffix; the zones of right/ count leap seconds. */
         if (strchr(name, '.') || strcmp(name, "right") == 0 || strlen(name) >= NAME_BYTES_MAX ||
-            list_directory(scope, scope_printf(scope, "%s/", name), depth + 1, out))
+            list_directory(scope, root, scope_printf(scope, "%s/", name), depth + 1, out))
             continue;
         memcpy(entry.name, name, strlen(name) + 1);
         strbuf_append(out, &entry, sizeof entry);
     }
     return st == OK;
+}
+
+/* The system's zones come first, because the system updates them. */
+static const char *choose_directory(Scope *scope)
+{
+    const char *bundled = bundle_path(scope, "zoneinfo");
+    bool has_own = false;
+    Ctx ctx;
+
+    if (bundled == NULL)
+        return DBASPOT_TZDATA_DIR;
+    ctx_init(&ctx);
+    Status st = files_exists(&ctx, files_os(), DBASPOT_TZDATA_DIR "/UTC", &has_own);
+    ctx_free(&ctx);
+    return st == OK && has_own ? DBASPOT_TZDATA_DIR : bundled;
 }
 
 /* A failed listing is not remembered: the process may only be short of file descriptors. */
@@ -77,8 +97,10 @@ static Index *get_index(void)
     Scope *scope = scope_open(NULL, "tzdata");
     StrBuf entries;
     strbuf_init_in(&entries, scope);
-    if (list_directory(scope, "", 0, &entries) && entries.len > 0) {
+    const char *root = choose_directory(scope);
+    if (list_directory(scope, root, "", 0, &entries) && entries.len > 0) {
         Index *made = mem_alloc(sizeof *made + entries.len);
+        (void)snprintf(made->directory, sizeof made->directory, "%s", root);
         made->count = (uint32_t)(entries.len / sizeof(Entry));
         memcpy(made->entries, entries.ptr, entries.len);
         qsort(made->entries, made->count, sizeof(Entry), compare_entries);
@@ -101,8 +123,9 @@ static const TimeZone *load(Entry *entry)
         return known;
     Scope *scope = scope_open(NULL, "tzdata");
     ctx_init(&ctx);
-    Status st = files_read_all(&ctx, scope, files_os(),
-                               scope_printf(scope, DBASPOT_TZDATA_DIR "/%s", entry->name), &bytes);
+    Status st =
+        files_read_all(&ctx, scope, files_os(),
+                       scope_printf(scope, "%s/%s", get_index()->directory, entry->name), &bytes);
     TimeZone *zone = st == OK ? tzif_parse(bytes) : NULL;
     ctx_free(&ctx);
     scope_close(scope);

@@ -12,7 +12,11 @@
 #include <libxml/xpath.h>
 #include <libxml/xpathInternals.h>
 
-#define LIBRARY            "libxml2.so.2"
+#if LIBXML_VERSION >= 21400
+#define LIBRARY "libxml2.so.16"
+#else
+#define LIBRARY "libxml2.so.2"
+#endif
 /* libxml2 cannot be interrupted, so its work is limited to about a second. */
 #define TEXT_BYTES_MAX     ((size_t)64 << 20)
 #define XPATH_STEPS_MAX    20000000
@@ -23,7 +27,7 @@
     X(InitParser) X(ReadMemory) X(FreeDoc) X(XPathNewContext) X(XPathFreeContext)           \
     X(XPathRegisterNs) X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString)             \
     X(DocCopyNode) X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)   \
-    X(XPathCastToString)
+    X(XPathCastToString) X(BufferContent) X(BufferLength)
 // clang-format on
 
 static struct {
@@ -127,7 +131,8 @@ static void append_node(StrBuf *out, xmlDoc *document, xmlNode *node)
     xmlNode *copy = node->type == XML_ELEMENT_NODE ? xml.DocCopyNode(node, document, 1) : NULL;
     xmlBuffer *buffer = xml.BufferCreate();
     if (buffer && xml.NodeDump(buffer, document, copy ? copy : node, 0, 0) >= 0)
-        strbuf_append_str(out, (Str){(const char *)buffer->content, buffer->use});
+        strbuf_append_str(out, str_make((const char *)xml.BufferContent(buffer),
+                                        (size_t)xml.BufferLength(buffer)));
     xml.BufferFree(buffer);
     xml.FreeNode(copy);
 }
