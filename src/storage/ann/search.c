@@ -20,7 +20,7 @@
 #define COST_OF_VECTOR  15
 /* In rows of a scan. */
 #define WORK_OF_BREADTH 50
-#define WORK_OF_NEWER   4
+#define WORK_OF_NEWER   10
 
 typedef struct Search {
     Ctx *ctx;
