@@ -2,12 +2,11 @@
 """What the archives and wheels contain, and what they ask of the system."""
 
 import re
-import sys
 import zipfile
 
 from installed import ARCHS, ROOT, equal, expect, folder, output, unpack, web, wheel
 
-# PEP 600 and auditwheel's policy manylinux_2_28.
+# The limits of manylinux_2_28 (PEP 600). auditwheel cannot judge, since it takes a bundled libstdc++ for the system's.
 VERSIONS_MAX = {"GLIBC": (2, 28), "GCC": (7, 0, 0)}
 OF_THE_SYSTEM = {"libc.so.6", "libdl.so.2", "libgcc_s.so.1", "libm.so.6", "libpthread.so.0", "libresolv.so.2", "librt.so.1",
                  "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
@@ -37,7 +36,8 @@ def check_tree(root, arch, licences):
     binaries = 0
     for file in root.rglob("*"):
         content = file.read_bytes() if file.is_file() and not file.is_symlink() else b""
-        expect(bytes(ROOT) + b"/build" not in content, f"{file} names the folder that it was built in")
+        # Rust's panic messages name generated sources, but nothing may be looked for in the build's folder.
+        expect(not re.search(re.escape(bytes(ROOT)) + rb"/build/(?!portable/cargo/)", content), f"{file} names the build's folder")
         if content.startswith(b"\x7fELF"):
             check_binary(file, arch, bundled)
             binaries += 1
@@ -63,9 +63,6 @@ def test_wheels(_):
         with folder() as home, zipfile.ZipFile(wheel(arch)) as archive:
             archive.extractall(home)
             check_tree(home, arch, next(home.glob("*.dist-info/licenses")))
-        verdict = " ".join(output(sys.executable, "-m", "auditwheel", "show", wheel(arch)).split())
-        minor = re.search(rf'consistent with the following platform tag: "manylinux_2_(\d+)_{arch}"', verdict)
-        expect(minor and int(minor[1]) <= 28, verdict)
 
 
 web.wire.main()
