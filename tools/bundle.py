@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Makes files of a portable build independent of the system's libraries, except for glibc and libgcc.
+"""Makes files of a portable build independent of the system, except for glibc and libgcc.
 
     tools/bundle.py PREFIX FOLDER FILE...
 
-Copies what the FILEs link or load from PREFIX (build/portable/ARCH) to FOLDER, and edits them to look there. The copies get
-private names, because the loader would take any library of the same name that the process already has. src/os/bundle.c is
+Copies what the FILEs link or load from PREFIX (build/portable/ARCH) to FOLDER, and edits them to
+look there. The copies get private names, because the loader would take any library of the same
+name that the process already has. src/os/bundle.c is
 the counterpart at run time.
 """
 
@@ -18,7 +19,13 @@ import struct
 import subprocess
 
 PRIVATE = "dbaspot-"
-LOADED_ON_FIRST_USE = ["libavro.so.23", "libcrypt.so.2", "libcurl.so.4", "libpq.so.5", "libxml2.so.16"]
+LOADED_ON_FIRST_USE = [
+    "libavro.so.23",
+    "libcrypt.so.2",
+    "libcurl.so.4",
+    "libpq.so.5",
+    "libxml2.so.16",
+]
 OF_THE_SYSTEM = re.compile(r"(lib(c|dl|gcc_s|m|pthread|resolv|rt|util)\.so|ld-linux)")
 
 SHT_DYNSYM = 11
@@ -31,15 +38,19 @@ def patchelf(*arguments: str | pathlib.Path) -> str:
 
 
 def needed_by(file: pathlib.Path) -> list[str]:
-    return [name for name in patchelf("--print-needed", file).split() if not OF_THE_SYSTEM.match(name)]
+    return [
+        name for name in patchelf("--print-needed", file).split() if not OF_THE_SYSTEM.match(name)
+    ]
 
 
 def weaken_unique_symbols(file: pathlib.Path) -> None:
-    """The loader merges unique symbols across the process, even between two copies of libstdc++. Their streams can then crash."""
+    """The loader would merge them between two copies of libstdc++, which can crash streams."""
     data = bytearray(file.read_bytes())
     sections_at, section_bytes, count = struct.unpack_from("<40xQ10xHH", data)
     for index in range(count):
-        kind, start, size = struct.unpack_from("<4xI16xQQ", data, sections_at + index * section_bytes)
+        kind, start, size = struct.unpack_from(
+            "<4xI16xQQ", data, sections_at + index * section_bytes
+        )
         if kind != SHT_DYNSYM:
             continue
         for at in range(start + SYMBOL_INFO_AT, start + size, SYMBOL_BYTES):
@@ -50,7 +61,9 @@ def weaken_unique_symbols(file: pathlib.Path) -> None:
 
 def redirect(file: pathlib.Path, folder: pathlib.Path) -> None:
     weaken_unique_symbols(file)
-    renames = [word for name in needed_by(file) for word in ("--replace-needed", name, PRIVATE + name)]
+    renames = [
+        word for name in needed_by(file) for word in ("--replace-needed", name, PRIVATE + name)
+    ]
     if renames:
         patchelf(*renames, file)
     patchelf("--set-rpath", f"$ORIGIN/{os.path.relpath(folder, file.parent)}", file)
@@ -74,11 +87,17 @@ def bundle(prefix: pathlib.Path, folder: pathlib.Path, files: list[pathlib.Path]
         # The symbol table stays, for the stack traces of crash reports.
         subprocess.run([strip, "--strip-debug", file], check=True)
         redirect(file, folder)
-    shutil.copytree(prefix / "share/zoneinfo", folder / "zoneinfo", ignore=shutil.ignore_patterns("*.*", "right", "build"))
+    shutil.copytree(
+        prefix / "share/zoneinfo",
+        folder / "zoneinfo",
+        ignore=shutil.ignore_patterns("*.*", "right", "build"),
+    )
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("prefix", type=pathlib.Path)
     parser.add_argument("folder", type=pathlib.Path)
     parser.add_argument("files", type=pathlib.Path, nargs="+")
