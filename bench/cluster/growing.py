@@ -126,7 +126,8 @@ def capped(pid: int, cores: float) -> Iterator[None]:
 class Cluster(contextlib.ExitStack):
     """Node 1 leads, and a node's id is its position."""
 
-    def __init__(self, program: str, network: Network | None = None, flags: Sequence[str] = ()) -> None:
+    def __init__(self, program: str, network: Network | None = None,
+                 flags: Sequence[str] = ()) -> None:
         super().__init__()
         self.flags = flags
         self.program = program
