@@ -92,7 +92,7 @@ static bool take_branches(TxnManager *manager, Str *row, HeldBranches *out)
     out->key = bytes_take_str(&reader);
     out->sets = bytes_take_str(&reader);
     for (RelationId relation; (relation = bytes_take_u32(&reader)) != 0;)
-        row_ids_reserve_sharded(manager->row_ids, relation, bytes_take_u64(&reader));
+        row_ids_reserve(manager->row_ids, relation, bytes_take_u64(&reader));
     *row = reader.rest;
     return !reader.bad;
 }
@@ -169,9 +169,8 @@ static Status take_locks(Ctx *ctx, Txn *txn, Str name, const RowHeader *header, 
 }
 
 /* Hidden row ids that it has taken are not to be given again. */
-static Status keep_row_ids(Ctx *ctx, Scope *scope, const Txn *txn)
+static void keep_row_ids(Scope *scope, const Txn *txn)
 {
-    Status st = OK;
     WriteIter *iter = writeset_iter_new(scope, txn->writes);
     WriteItem last = {0}, item;
     bool more;
@@ -179,11 +178,9 @@ static Status keep_row_ids(Ctx *ctx, Scope *scope, const Txn *txn)
     do {
         more = writeset_iter_next(iter, &item);
         if (last.relation && (!more || item.relation != last.relation))
-            TRY(row_ids_keep(ctx, txn->manager->row_ids, last.relation, last.key));
+            row_ids_keep(txn->manager->row_ids, last.relation, last.key);
         last = item;
     } while (more);
-done:
-    return st;
 }
 
 static Status take_writes(Ctx *ctx, Txn *txn, Str row)
@@ -198,7 +195,7 @@ static Status take_writes(Ctx *ctx, Txn *txn, Str row)
     TRY(writeset_decode(ctx, decoder, row.ptr, row.len));
     TRY(writeset_decode_end(ctx, decoder));
     if (!txn->manager->remote.horizon) /* the row ids of shards come from the coordinator */
-        TRY(keep_row_ids(ctx, scope, txn));
+        keep_row_ids(scope, txn);
 done:
     scope_close(scope);
     return st;

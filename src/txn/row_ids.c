@@ -64,6 +64,17 @@ done:
     return st;
 }
 
+static uint64_t *floor_locked(RowIds *ids, RelationId relation)
+{
+    uint64_t *floor = u64map_get(ids->floors, relation);
+
+    if (!floor) {
+        floor = scope_new(ids->scope, uint64_t);
+        u64map_put(ids->floors, relation, floor);
+    }
+    return floor;
+}
+
 /* REQUIRES: the lock. */
 static Status counter_locked(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t **out)
 {
@@ -77,34 +88,27 @@ static Status counter_locked(Ctx *ctx, RowIds *ids, RelationId relation, uint64_
     scope = scope_open(NULL, "row id");
     TRY(recover_next(ctx, scope, ids, (Snapshot){.read_ts = storage_installed_ts(ids->storage)},
                      relation, &next));
-    *out = scope_new(ids->scope, uint64_t);
-    **out = next;
+    *out = floor_locked(ids, relation);
+    **out = MAX(**out, next);
     u64map_put(ids->counters, relation, *out);
 done:
     scope_close(scope);
     return st;
 }
 
-Status row_ids_keep(Ctx *ctx, RowIds *ids, RelationId relation, Str key)
+/* The relation is not read yet: it may be an index or have a primary key, and then its other keys
+   need not look like ids. */
+void row_ids_keep(RowIds *ids, RelationId relation, Str key)
 {
-    Status st = OK;
     static const KeyColumn column = {.type = {OID_INT8, -1}};
     Scope *scope = scope_open(NULL, "row id");
-    uint64_t *counter;
+    Ctx ctx = {0};
     Datum id;
 
-    if (key_decode(ctx, scope, &column, &key, &id) != OK) {
-        error_clear(ctx);
-        goto done;
-    }
-    mutex_lock(&ids->lock);
-    st = counter_locked(ctx, ids, relation, &counter);
-    if (st == OK)
-        *counter = MAX(*counter, (uint64_t)id.int64 + 1);
-    mutex_unlock(&ids->lock);
-done:
+    if (key_decode(&ctx, scope, &column, &key, &id) == OK)
+        row_ids_reserve(ids, relation, (uint64_t)id.int64 + 1);
+    error_clear(&ctx);
     scope_close(scope);
-    return st;
 }
 
 Status row_ids_take(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t count, uint64_t *first)
@@ -130,18 +134,7 @@ uint64_t row_ids_peek(RowIds *ids, RelationId relation)
     return next;
 }
 
-static uint64_t *floor_locked(RowIds *ids, RelationId relation)
-{
-    uint64_t *floor = u64map_get(ids->floors, relation);
-
-    if (!floor) {
-        floor = scope_new(ids->scope, uint64_t);
-        u64map_put(ids->floors, relation, floor);
-    }
-    return floor;
-}
-
-void row_ids_reserve_sharded(RowIds *ids, RelationId relation, uint64_t next)
+void row_ids_reserve(RowIds *ids, RelationId relation, uint64_t next)
 {
     mutex_lock(&ids->lock);
     uint64_t *floor = floor_locked(ids, relation);

@@ -15,7 +15,7 @@ void row_ids_free(RowIds *ids);
 /* `count` ids in a row, the first in *first. */
 Status row_ids_take(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t count, uint64_t *first);
 /* This row's id, and those below it, will not be given; a key of another form says nothing. */
-Status row_ids_keep(Ctx *ctx, RowIds *ids, RelationId relation, Str key);
+void row_ids_keep(RowIds *ids, RelationId relation, Str key);
 
 /* The counter of a sharded relation is recovered beforehand, since that waits for the network. Its
    keys are the ids shifted left by SHARD_SLOT_BITS. `snapshot` is the newest, without a view. */
@@ -24,6 +24,6 @@ Status row_ids_recover_sharded(Ctx *ctx, RowIds *ids, Snapshot snapshot, Relatio
 
 /* The next id, or 0 if the counter is not known; and a bound for its recovery. */
 uint64_t row_ids_peek(RowIds *ids, RelationId relation);
-void row_ids_reserve_sharded(RowIds *ids, RelationId relation, uint64_t next);
+void row_ids_reserve(RowIds *ids, RelationId relation, uint64_t next);
 
 #endif

@@ -128,5 +128,23 @@ def test_what_was_read_is_kept(program):
         shutil.rmtree(directory, ignore_errors=True)
 
 
+def test_keys_that_look_like_row_ids(program):
+    """The key that it writes can be read as a bigint, and the greatest one of the index cannot."""
+    directory = tempfile.mkdtemp(prefix="dbaspot-prepared-test-")
+    try:
+        with Server(program, directory=directory) as server, Client(server) as client:
+            client.rows("CREATE TABLE t (n int, s text); CREATE UNIQUE INDEX ON t (s DESC, n)")
+            client.rows("CREATE TABLE word (s text PRIMARY KEY); INSERT INTO word VALUES ('z')")
+            client.rows("INSERT INTO t VALUES (12, 'é'), (0, '')")
+            client.rows("BEGIN; DELETE FROM t WHERE n = 12; INSERT INTO word VALUES ('long enough')")
+            client.rows("PREPARE TRANSACTION 'x'")
+        with Server(program, directory=directory) as server, Client(server) as client:
+            client.rows("COMMIT PREPARED 'x'")
+            expect(client.rows("SELECT n, s FROM t, LATERAL (SELECT FROM word) w") == [["0", ""]] * 2,
+                   "its writes are lost")
+    finally:
+        shutil.rmtree(directory, ignore_errors=True)
+
+
 if __name__ == "__main__":
     main()

@@ -87,7 +87,7 @@ class Schemas:
             log = self.ours.server.text()[-1800:]
             self.ours.close()
             self.ours = self.start()
-            return harness.Difference("the server fails", f"{failure!r}\n{log}", None)
+            return harness.Difference("the server fails", f"{failure.__context__ or failure!r}\n{log}", None)
         if difference and is_new:
             del steps[count:]
             if self.depends_on_order(steps, expected[count - 1]):
