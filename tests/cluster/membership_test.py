@@ -21,6 +21,18 @@ def expect_refusal(node, text):
     expect(node.exit_code() == 1 and text in node.text(), f"{node} did not say: {text}")
 
 
+def test_a_follower_stops_cleanly_after_a_bulk_load(program):
+    with Cluster(program, size=2, flags=(*STEADY, "--cache-limit", "1kB")) as cluster:
+        leader, follower = cluster.roles()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v text);" + load(0, 0))
+        follower.rows("TABLE t")
+        follower.stop()  # which flushes, so it must search RocksDB for keys among the loaded ones
+        follower.start().ready()
+        leader.rows(load(1, 50000))
+        expect(follower.rows("SELECT count(*) FROM t") == [["50001"]], "rows are missing")
+        follower.stop()
+
+
 def test_an_encrypted_database_becomes_a_cluster(program):
     with Cluster(program, size=0) as cluster:
         key = ("--encryption-key-file", cluster.secret("key"))

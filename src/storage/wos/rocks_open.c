@@ -347,6 +347,7 @@ void wos_close(Wos *wos)
 {
     if (!wos)
         return;
+    ASSERT(atomic_load(&wos->users) == 0);
     close_db(wos);
     mutex_free(&wos->reopening);
     rocksdb_writeoptions_destroy(wos->sync_options);

@@ -45,6 +45,7 @@ static Status next_in_segment(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
                               const TableMergeSpec *spec, RosFile *file, Str *out, bool *found)
 {
     Status st = OK;
+    Scope *scan = scope_open(scope, "gap"); /* its iterator must not outlive the snapshot */
     TableMerge *merge;
     uint32_t count;
     Str above, row;
@@ -52,12 +53,13 @@ static Status next_in_segment(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
     *found = false;
     if (file)
         TRY(next_in_file(ctx, scope, file, &spec->range, out, found));
-    TRY(table_merge_open(ctx, scope, snapshot, spec, &merge));
+    TRY(table_merge_open(ctx, scan, snapshot, spec, &merge));
     TRY(table_merge_next(ctx, merge, &above, &row, 1, &count));
     if (count && (!*found || str_compare(above, *out) < 0))
         *out = str_copy(scope, above);
     *found = *found || count;
 done:
+    scope_close(scan);
     return st;
 }
 
