@@ -356,6 +356,11 @@ static Status check_supported(Ctx *ctx, const SettingInfo *info, const SettingVa
     return st;
 }
 
+static bool same_value(const SettingValue *a, const SettingValue *b)
+{
+    return a->number == b->number && a->real == b->real && str_is(str_from(a->text), b->text);
+}
+
 Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text)
 {
     Status st = OK;
@@ -379,6 +384,10 @@ Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text)
     if (info->supported && !str_is(text, info->initial))
         st = check_supported(ctx, info, &value);
     if (st != OK) {
+        mem_free((char *)value.text);
+        goto done;
+    }
+    if (same_value(&value, &settings->values[id])) { /* copies and comparisons go on skipping it */
         mem_free((char *)value.text);
         goto done;
     }
@@ -463,11 +472,6 @@ Str settings_plain(const Settings *settings, Scope *scope, SettingId id)
     if (info->kind != SETTING_INT)
         return settings_show(settings, scope, id);
     return str_from(scope_printf(scope, "%lld", (long long)(value->number / bare)));
-}
-
-static bool same_value(const SettingValue *a, const SettingValue *b)
-{
-    return a->number == b->number && a->real == b->real && str_is(str_from(a->text), b->text);
 }
 
 /* The first setting from `id` on that may differ from `base`. Few are ever set. */

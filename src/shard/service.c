@@ -235,6 +235,7 @@ bool shard_confirm_leadership(const ShardService *service, Cluster *group)
         return cluster_role_leads(view.role);
     int64_t deadline_ns = clock_mono_ns() + service->timeout_ns;
     uint64_t ticket = cluster_request_barrier(group);
+    shard_note_wait();
     for (;; shard_sleep(SHARD_MS_NS)) {
         bool has_passed = cluster_barrier_passed(group, ticket);
         if (!cluster_role_leads(cluster_view(group).role) || clock_mono_ns() > deadline_ns)

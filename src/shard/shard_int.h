@@ -74,6 +74,8 @@ void shard_return_coordinator(ShardService *service);
 
 void shard_log(const ShardService *service, const char *format, ...) PRINTF_LIKE(2, 3);
 bool shard_on_event_loop(void);
+/* Before a local call waits, so that the pool can replace its caller's thread meanwhile. */
+void shard_note_wait(void);
 /* Raises STATUS_TO_POOL. */
 Status shard_to_pool(Ctx *ctx);
 void shard_sleep(int64_t ns);

@@ -6,6 +6,8 @@
 
 import contextlib
 import itertools
+import signal
+import time
 
 from sharded import BACKGROUND, ShardedServer, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
 
@@ -320,6 +322,47 @@ def test_new_statistics_move_no_transaction(server):
     with table.visit(table.first, table.second, LEVELS[1]) as client:
         table.nodes[table.home].rows("ANALYZE analyzed; CREATE VIEW defined AS SELECT 1")
         expect_equal(client.value(table.touch(table.second)), table.home)
+
+
+def test_a_stall_of_the_leader_moves_no_transaction(server):
+    table = Table(server, "stalled")
+    leader = table.nodes[table.home]
+
+    def stays():
+        with table.visit(table.first, table.first, "REPEATABLE READ") as client:
+            leader.pause()
+            time.sleep(0.85)  # the delegation runs out
+            client.send(wire.query(table.touch(table.first)))
+            time.sleep(0.05)
+            leader.process.send_signal(signal.SIGCONT)
+            return first_value(client.until_ready()) == table.first
+    wait_for(stays, "a transaction that waits for the next renewal")  # on busy cores a stall can last too long
+
+
+def test_a_burst_shares_sequence_values_and_hides_no_deadlock(server):
+    table = Table(server, "crowded")
+    node = table.nodes[table.first]
+    node.rows("CREATE SEQUENCE tickets CACHE 1000")
+    with contextlib.ExitStack() as stack:
+        one = stack.enter_context(table.visit(table.first, table.first))
+        other = stack.enter_context(table.visit(table.first, table.second))
+        crowd = [stack.enter_context(node.connect()) for _ in range(24)]
+        tickets = []
+        for _ in range(10):
+            for client in crowd:
+                client.send(wire.query(f"SELECT nextval('tickets') FROM crowded {table.where(table.first)}"))
+            tickets += [int(first_value(client.until_ready())) for client in crowd]
+        expect_equal(len(set(tickets)), 240)
+        expect(max(tickets) <= 3 * 240, f"values up to {max(tickets)} were drawn")
+
+        for client in crowd:
+            client.send(wire.query(table.touch(table.first)))
+        time.sleep(0.2)  # so that the next waits are not among the node's first
+        ends = [BACKGROUND.submit(client.run, f"{table.touch(target)}; ROLLBACK")
+                for client, target in ((one, table.second), (other, table.first))]
+        expect("40P01" in [wire.error_of(end.result()) for end in ends], "no deadlock was found")
+        for client in crowd:
+            expect(wire.error_of(client.until_ready()) in (None, "40P01"), "a waiting update has failed")
 
 
 def test_a_slow_client_delays_nobody(server):

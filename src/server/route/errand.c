@@ -6,7 +6,7 @@
 #include "os/clock.h"
 #include "server/route/route_int.h"
 
-#define ERRAND_NS (500 * ROUTE_MS_NS)
+#define ERRAND_NS (2000 * ROUTE_MS_NS)
 
 void errand_end(Conn *conn)
 {

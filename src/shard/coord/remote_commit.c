@@ -97,8 +97,7 @@ static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_commi
     bool is_delegated = self->role == REMOTE_DELEGATED;
     CommitWindow window = {0};
 
-    if (!is_delegated)
-        TRY(open_window(ctx, coordinator, &window));
+    TRY(is_delegated ? delegated_await_renewal(ctx, self) : open_window(ctx, coordinator, &window));
     /* After a pause the window has passed; the commit record then raises the ceiling. */
     if (is_delegated ? !delegated_begin_commit(self, &window) : window.now_ts > window.limit_ts)
         return OK;

@@ -153,6 +153,15 @@ void remote_block(RemoteTxn *self)
     self->is_waiting = true;
 }
 
+/* Local calls seldom wait, and each replacement of a pool thread costs several context switches. */
+static _Thread_local RemoteTxn *exchanging;
+
+void shard_note_wait(void)
+{
+    if (exchanging)
+        remote_block(exchanging);
+}
+
 RemoteBranch *remote_branch(RemoteTxn *self, SetId set)
 {
     if (!self->branches[set]) {
@@ -238,7 +247,8 @@ Status remote_exchange(Ctx *ctx, RemoteTxn *self)
             branch->has_replied = branch->call->is_pending;
         if (!branch || !branch->has_replied)
             continue;
-        remote_block(self);
+        if (!set_call_is_local(branch->call))
+            remote_block(self);
         set_call_send(branch->call);
         pending[count++] = branch;
         if (!branch->call->call.channel) { /* local work goes on while the others' replies come */
@@ -246,7 +256,10 @@ Status remote_exchange(Ctx *ctx, RemoteTxn *self)
             pending[0] = branch;
         }
     }
+    RemoteTxn *outer = exchanging;
+    exchanging = self;
     for (uint32_t i = 0; i < count; i++)
         is_ok &= finish(ctx, self, pending[i]);
+    exchanging = outer;
     return is_ok ? OK : ctx->error.status;
 }

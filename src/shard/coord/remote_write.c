@@ -8,8 +8,12 @@
 #include "shard/delegate/delegate.h"
 
 /* A report to a leader in another region would delay a short wait. */
-#define FAR_REPORT_NS  (200 * SHARD_MS_NS)
-#define BULK_BYTES_MIN ((size_t)16 << 10)
+#define FAR_REPORT_NS      (200 * SHARD_MS_NS)
+/* A wait is reported at every poll. Beyond a few, that would load the leader in proportion to the
+   whole cluster, so the others start later, as after PostgreSQL's deadlock_timeout. */
+#define PROMPT_REPORTS_MAX 3u
+#define LATE_REPORT_NS     (1000 * SHARD_MS_NS)
+#define BULK_BYTES_MIN     ((size_t)16 << 10)
 
 void remote_queue(RemoteTxn *self, SetId set, const RowOp *op, WriteMark mark)
 {
@@ -66,7 +70,10 @@ static Status note_wait(Ctx *ctx, RemoteTxn *self, RemoteWait *wait, const RowsR
 {
     if (self->role == REMOTE_LEADER)
         return deadlock_note_wait(ctx, self->coordinator, wait, result, asked_ns);
-    bool is_early = self->coordinator->is_far_from_home && asked_ns - since_ns < FAR_REPORT_NS;
+    int64_t delay_ns = self->coordinator->is_far_from_home ? FAR_REPORT_NS : 0;
+    if (self->coordinator->holder->reported_waits_count >= PROMPT_REPORTS_MAX)
+        delay_ns = LATE_REPORT_NS;
+    bool is_early = !self->delegated.has_reported_wait && asked_ns - since_ns < delay_ns;
     return is_early ? OK : delegated_report_wait(ctx, self, wait->set, result);
 }
 

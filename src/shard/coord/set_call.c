@@ -103,6 +103,7 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
          attempt++) {
         if (shard_on_event_loop() && !self->was_open)
             return shard_to_pool(ctx);
+        shard_note_wait();
         if (self->result == CALL_LOST && (self->flags & HEADER_DELEGATED) &&
             attempt >= SUSPENDING_ATTEMPTS)
             holder_suspend(coordinator->holder);

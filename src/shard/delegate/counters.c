@@ -21,6 +21,8 @@ typedef struct Supply {
     Block block;
     uint64_t draws; /* halved for each HALF_LIFE_NS that had passed at `halved_ns` */
     int64_t halved_ns;
+    const RemoteTxn *drawer; /* asks the leader for the next block; the others wait for that */
+    uint32_t waiters_count;  /* that have come since the last block was asked for */
 } Supply;
 
 /* Stops where another session's value or a cycle breaks the series, which leaves a gap. */
@@ -103,7 +105,8 @@ static uint64_t size_block(const RemoteTxn *self, Supply *supply, uint64_t key, 
     supply->draws >>= MIN(halvings, 63);
     if (!(key & SEQUENCE_BIT) || self->coordinator->is_far_from_home)
         return count_max;
-    return supply->draws < BUSY_DRAWS ? 1 : MIN(supply->draws, count_max);
+    uint64_t count = supply->draws < BUSY_DRAWS ? 1 : supply->draws;
+    return MIN(MAX(count, supply->waiters_count), count_max);
 }
 
 static bool take_from(Block *block, uint64_t count, uint64_t *first)
@@ -116,36 +119,77 @@ static bool take_from(Block *block, uint64_t count, uint64_t *first)
     return true;
 }
 
-static Status take(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count, uint64_t block_count,
+/* Waits while another transaction draws the values that it lacks. NULL: it is outside the epoch. */
+static Supply *await_supply_locked(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count)
+{
+    Holder *holder = self->coordinator->holder;
+    Supply *supply = supply_locked(self, key);
+
+    if (!supply || !supply->drawer || shard_on_event_loop())
+        return supply;
+    supply->waiters_count++;
+    remote_block(self);
+    while (supply && supply->drawer && supply->block.count < count && ctx_check_cancel(ctx) == OK) {
+        condition_wait_until(&holder->drawn, &holder->mutex, clock_mono_ns() + HOLDER_POLL_NS);
+        supply = supply_locked(self, key);
+    }
+    return supply;
+}
+
+static Status draw(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count, uint64_t wanted,
                    uint64_t *first)
 {
     Status st = OK;
     Holder *holder = self->coordinator->holder;
     Call *call = &self->delegated.call;
+    Block block = {0};
 
-    TRY(remote_enter_briefly(ctx, self));
-    mutex_lock(&holder->mutex);
-    Supply *shared = supply_locked(self, key);
-    bool is_taken = shared && take_from(&shared->block, count, first);
-    uint64_t wanted = shared && !is_taken ? size_block(self, shared, key, block_count) : 0;
-    if (shared && (is_taken || !shard_on_event_loop()))
-        shared->draws++;
-    mutex_unlock(&holder->mutex);
-    if (is_taken)
-        goto done;
     bytes_put_u64(call_begin(call, CALL_DRAW), key);
     bytes_put_u32(&call->request, (uint32_t)MAX(count, MIN(wanted, BLOCK_COUNT_MAX)));
     TRY(delegated_call(ctx, self, NULL));
-    Block block = {.next = bytes_take_u64(&call->reply)};
+    block.next = bytes_take_u64(&call->reply);
     block.step = bytes_take_u64(&call->reply);
     block.count = bytes_take_u64(&call->reply);
     call->reply.bad |= !take_from(&block, count, first);
     TRY(call_check(ctx, &call->reply));
+done:
     mutex_lock(&holder->mutex);
-    shared = supply_locked(self, key);
-    if (shared && block.count)
+    Supply *shared = supply_locked(self, key);
+    if (st == OK && shared && block.count)
         shared->block = block;
+    shared = holder->blocks ? u64map_get(holder->blocks, key) : NULL; /* also after a lapse */
+    if (shared && shared->drawer == self) {
+        shared->drawer = NULL;
+        condition_broadcast(&holder->drawn);
+    }
     mutex_unlock(&holder->mutex);
+    return st;
+}
+
+static Status take(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count, uint64_t block_count,
+                   uint64_t *first)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+    uint64_t wanted = 0;
+
+    TRY(remote_enter_briefly(ctx, self));
+    mutex_lock(&holder->mutex);
+    Supply *shared = await_supply_locked(ctx, self, key, count);
+    st = ctx->error.status;
+    bool is_taken = shared && take_from(&shared->block, count, first);
+    bool refills = st == OK && shared && !is_taken && !shard_on_event_loop();
+    if (refills) {
+        wanted = size_block(self, shared, key, block_count);
+        shared->waiters_count = 0;
+        if (block_count >= BUSY_DRAWS * count) /* a smaller block could not serve all who wait */
+            shared->drawer = self;
+    }
+    if (is_taken || refills)
+        shared->draws++;
+    mutex_unlock(&holder->mutex);
+    if (st == OK && !is_taken)
+        st = draw(ctx, self, key, count, wanted, first);
 done:
     return remote_leave(self, st);
 }

@@ -11,8 +11,12 @@
 #include "txn/delegated.h"
 
 /* A grant is valid for this long after it was requested. */
-#define DELEGATION_NS (800 * SHARD_MS_NS)
-#define RENEWAL_NS    (100 * SHARD_MS_NS)
+#define DELEGATION_NS  (800 * SHARD_MS_NS)
+/* A delegation that has run out is waited for this long, since its leader may only have stalled. */
+#define LAPSE_NS       (1500 * SHARD_MS_NS)
+/* Who waits for the holder looks this often for a cancel or a new leader. */
+#define HOLDER_POLL_NS (20 * SHARD_MS_NS)
+#define RENEWAL_NS     (100 * SHARD_MS_NS)
 
 /* The leader's stand-in for a follower's transaction. */
 typedef struct Proxy {
@@ -71,10 +75,11 @@ typedef struct Grantor {
 typedef struct Holder {
     Coordinator *coordinator;
     Thread thread;
-    _Atomic Timestamp floor_ts; /* at or above all that its sessions have seen */
+    _Atomic Timestamp floor_ts;            /* at or above all that its sessions have seen */
+    _Atomic uint32_t reported_waits_count; /* lock waits that the leader is being told of */
 
     Mutex mutex; /* guards the rest, and the claims of its transactions */
-    Condition changed, committed;
+    Condition changed, committed, drawn, renewed;
     bool is_running, has_news;
     int64_t used_ns, suspended_until_ns;
     uint64_t term;
@@ -133,6 +138,8 @@ Timestamp errand_clock(uint64_t hold_number, uint64_t term);
 Holder *holder_new(Coordinator *coordinator);
 void holder_stop(Holder *self);
 bool holder_is_valid_locked(const Holder *self);
+/* It is not valid, but its next renewal will probably continue the epoch. */
+bool holder_has_lapsed_locked(const Holder *self);
 bool holder_covers_locked(const Holder *self, const LockTag *tag, uint8_t mode);
 bool holder_covers(void *coordinator, uint32_t table);
 /* At or below the leader's clock. */
@@ -150,6 +157,8 @@ Timestamp holder_horizon(Holder *self);
 /* delegated_txn.c */
 /* Whether the present delegation protects all its locks. */
 bool delegated_is_covered_locked(RemoteTxn *self);
+/* Waits while the delegation has lapsed. It may still be invalid afterwards. */
+Status delegated_await_renewal(Ctx *ctx, RemoteTxn *self);
 /* And its pinned definitions are those of that delegation. */
 bool delegated_is_current(RemoteTxn *self);
 /* A call to the leader that begins with the claim. The second function raises 40001 without a

@@ -16,6 +16,23 @@ bool delegated_is_covered_locked(RemoteTxn *self)
     return claim->epoch == holder->epoch;
 }
 
+/* Otherwise every transaction of every node would move to a leader that is slow already. */
+Status delegated_await_renewal(Ctx *ctx, RemoteTxn *self)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+
+    mutex_lock(&holder->mutex);
+    while (holder_has_lapsed_locked(holder)) {
+        TRY(shard_on_event_loop() ? shard_to_pool(ctx) : ctx_check_cancel(ctx));
+        remote_block(self);
+        condition_wait_until(&holder->renewed, &holder->mutex, clock_mono_ns() + HOLDER_POLL_NS);
+    }
+done:
+    mutex_unlock(&holder->mutex);
+    return st;
+}
+
 bool delegated_is_current(RemoteTxn *self)
 {
     Holder *holder = self->coordinator->holder;
@@ -118,10 +135,13 @@ done:
 /* Also called inside other operations, so it does not enter; only the session's thread locks. */
 static Status lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode)
 {
-    Status st = OK;
+    Status st = delegated_await_renewal(ctx, self);
     Holder *holder = self->coordinator->holder;
     Timestamp clock_ts;
 
+    remote_unblock(self);
+    if (st != OK)
+        return st;
     mutex_lock(&holder->mutex);
     if (!delegated_is_covered_locked(self) || !holder_covers_locked(holder, tag, mode)) {
         mutex_unlock(&holder->mutex);
@@ -151,6 +171,7 @@ static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool runs_routines, bool *
     Holder *holder = self->coordinator->holder;
 
     TRY(remote_enter_briefly(ctx, self));
+    TRY(delegated_await_renewal(ctx, self));
     mutex_lock(&holder->mutex);
     bool is_covered = delegated_is_covered_locked(self);
     *is_valid = is_covered && txn_profile(self->txn).snapshot->read_ts >= holder->epoch;
@@ -170,6 +191,10 @@ Status delegated_report_wait(Ctx *ctx, RemoteTxn *self, SetId set, const RowsRes
     if (!result && !self->delegated.has_reported_wait)
         return OK;
     StrBuf *request = delegated_request(self, CALL_WAIT);
+    if (!result)
+        self->coordinator->holder->reported_waits_count--;
+    else if (!self->delegated.has_reported_wait)
+        self->coordinator->holder->reported_waits_count++;
     self->delegated.has_reported_wait = result != NULL;
     if (result) {
         bytes_put_u32(request, set);

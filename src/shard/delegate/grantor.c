@@ -224,7 +224,7 @@ static bool has_live_grantee(Grantor *self)
 
     mutex_lock(&self->mutex);
     for (uint32_t i = 0; i < self->grantees_count; i++)
-        has |= self->grantees[i].until_ns > clock_boot_ns();
+        has |= self->grantees[i].until_ns + LAPSE_NS > clock_boot_ns();
     mutex_unlock(&self->mutex);
     return has;
 }

@@ -29,6 +29,18 @@ bool holder_is_valid_locked(const Holder *self)
            storage_durable_ts(coordinator->node->storage) >= self->epoch;
 }
 
+bool holder_has_lapsed_locked(const Holder *self)
+{
+    const ShardService *service = self->coordinator->service;
+    int64_t late_ns = clock_boot_ns() - self->until_ns;
+
+    if (LIKELY(late_ns < 0) || late_ns > LAPSE_NS || self->epoch <= self->recalled_epoch)
+        return false;
+    ClusterView view = shard_home_view(service);
+    return view.term == self->term && view.leader &&
+           cluster_is_reachable(*service->home, view.leader);
+}
+
 bool holder_covers_locked(const Holder *self, const LockTag *tag, uint8_t mode)
 {
     return u64map_get(self->cover, cover_key(tag, mode)) != NULL;
@@ -60,6 +72,7 @@ static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
     self->limit_ts = limit_ts;
     self->until_ns = sent_ns + DELEGATION_NS;
     self->clock_offset = MAX(self->clock_offset, clock_ts - elapsed);
+    condition_broadcast(&self->renewed);
     return true;
 }
 
@@ -72,11 +85,10 @@ static SnapshotHold hold_locked(const Holder *self)
     return hold;
 }
 
-static bool renew_locked(Holder *self)
+static bool renew_locked(Holder *self, Call *call)
 {
     ClusterView view = shard_home_view(self->coordinator->service);
-    Call call = coordinator_call(self->coordinator, DELEGATION_NS);
-    StrBuf *request = call_begin(&call, CALL_RENEW);
+    StrBuf *request = call_begin(call, CALL_RENEW);
     int64_t sent_ns = clock_boot_ns();
     Ctx ctx;
 
@@ -89,11 +101,11 @@ static bool renew_locked(Holder *self)
         bytes_put_u64(request, txn->delegated.claim.number);
     mutex_unlock(&self->mutex);
     ctx_init(&ctx);
-    call_send(&call, view.leader);
-    bool is_granted = call_receive(&ctx, &call) == CALL_OK;
+    call->deadline_ns = clock_mono_ns() + DELEGATION_NS;
+    call_send(call, view.leader);
+    bool is_granted = call_receive(&ctx, call) == CALL_OK;
     mutex_lock(&self->mutex);
-    is_granted = is_granted && take_grant_locked(self, &call.reply, sent_ns);
-    call_close(&call);
+    is_granted = is_granted && take_grant_locked(self, &call->reply, sent_ns);
     ctx_free(&ctx);
     return is_granted;
 }
@@ -115,7 +127,11 @@ static void end_released_locked(Holder *self)
 static void holder_main(void *arg)
 {
     Holder *self = arg;
+    Call call = coordinator_call(self->coordinator, DELEGATION_NS);
 
+    /* If a renewal had to connect to a busy leader, the delegation could end, and make it busier.
+     */
+    call.keeps_channel = true;
     mutex_lock(&self->mutex);
     for (int64_t due_ns = 0; end_released_locked(self), self->is_running;) {
         int64_t now_ns = clock_mono_ns();
@@ -125,10 +141,11 @@ static void holder_main(void *arg)
             condition_wait_until(&self->changed, &self->mutex, due_ns);
         } else {
             self->has_news = false;
-            due_ns = now_ns + (renew_locked(self) ? RENEWAL_NS : RETRY_NS);
+            due_ns = now_ns + (renew_locked(self, &call) ? RENEWAL_NS : RETRY_NS);
         }
     }
     mutex_unlock(&self->mutex);
+    call_close(&call);
 }
 
 bool holder_covers(void *coordinator, uint32_t table)
@@ -146,7 +163,7 @@ bool holder_covers(void *coordinator, uint32_t table)
     }
     bool is_valid = holder_is_valid_locked(self);
     bool covers =
-        is_valid && self->used_ns >= self->suspended_until_ns &&
+        (is_valid || holder_has_lapsed_locked(self)) && self->used_ns >= self->suspended_until_ns &&
         (!table || holder_covers_locked(self, &(LockTag){.kind = LOCK_TABLE, .object = table}, 0));
     if (!is_valid)
         condition_signal(&self->changed);
@@ -259,6 +276,8 @@ static void holder_free(void *arg)
 
     ASSERT(!self->txns);
     scope_close(self->scope);
+    condition_free(&self->renewed);
+    condition_free(&self->drawn);
     condition_free(&self->committed);
     condition_free(&self->changed);
     mutex_free(&self->mutex);
@@ -274,6 +293,8 @@ Holder *holder_new(Coordinator *coordinator)
     mutex_init(&self->mutex);
     condition_init(&self->changed);
     condition_init(&self->committed);
+    condition_init(&self->drawn);
+    condition_init(&self->renewed);
     scope_defer(coordinator->node->scope, holder_free, self);
     return self;
 }

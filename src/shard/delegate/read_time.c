@@ -29,6 +29,9 @@ static Status check_definitions(Ctx *ctx, RemoteTxn *self)
 {
     if (delegated_is_current(self))
         return OK;
+    Status st = delegated_await_renewal(ctx, self);
+    if (st != OK || delegated_is_current(self))
+        return st;
     return has_one_snapshot(self) || self->delegated.statement.runs_routines
                ? txn_move(ctx, self->txn, 0)
                : STATUS_RETRY;

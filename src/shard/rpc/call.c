@@ -6,15 +6,29 @@
 
 #include "shard/set/participant.h"
 
-#define IDLE_MAX 256u
+#define IDLE_MAX  256u
+/* A TLS handshake costs as much as dozens of calls, and is made by the peer's Raft thread. In a
+   burst, the other callers wait for their turn or for a connection that becomes idle. */
+#define DIALS_MAX 4u
+#define POLL_NS   (20 * SHARD_MS_NS)
 
 typedef struct IdleChannel {
     NodeId node;
     Channel *channel;
 } IdleChannel;
 
+/* A caller without a connection. */
+typedef struct Dialer {
+    struct Dialer *next;
+    NodeId node;
+    bool is_connecting;
+    Channel *given;
+    Condition changed;
+} Dialer;
+
 typedef struct ChannelPool {
     Mutex mutex;
+    Dialer *dialers; /* oldest first */
     uint32_t count;
     IdleChannel idle[IDLE_MAX];
 } ChannelPool;
@@ -50,14 +64,77 @@ static Channel *take_idle(ChannelPool *pool, NodeId node)
     return channel;
 }
 
+static Dialer *first_waiting_locked(const ChannelPool *pool, NodeId node)
+{
+    Dialer *dialer = pool->dialers;
+
+    while (dialer && (dialer->node != node || dialer->is_connecting || dialer->given))
+        dialer = dialer->next;
+    return dialer;
+}
+
+static void start_dials_locked(const ChannelPool *pool, NodeId node)
+{
+    uint32_t count = 0;
+
+    for (const Dialer *dialer = pool->dialers; dialer; dialer = dialer->next)
+        count += dialer->node == node && dialer->is_connecting;
+    for (Dialer *next; count < DIALS_MAX && (next = first_waiting_locked(pool, node)) != NULL;
+         count++) {
+        next->is_connecting = true;
+        condition_signal(&next->changed);
+    }
+}
+
+/* NULL: it has failed, or run out of patience. */
+static Channel *obtain_channel(ShardService *service, NodeId node, Patience patience)
+{
+    ChannelPool *pool = service->channels;
+    Dialer self = {.node = node, .given = take_idle(pool, node)}, **at = &pool->dialers;
+    bool is_patient = !self.given && patience.holds(patience.arg);
+
+    if (!is_patient)
+        return self.given;
+    condition_init(&self.changed);
+    mutex_lock(&pool->mutex);
+    while (*at)
+        at = &(*at)->next;
+    *at = &self;
+    start_dials_locked(pool, node);
+    while (is_patient && !self.given && !self.is_connecting) {
+        condition_wait_until(&self.changed, &pool->mutex, clock_mono_ns() + POLL_NS);
+        mutex_unlock(&pool->mutex);
+        is_patient = patience.holds(patience.arg);
+        mutex_lock(&pool->mutex);
+    }
+    Channel *channel = self.given;
+    if (is_patient && self.is_connecting) {
+        mutex_unlock(&pool->mutex);
+        channel = channel_connect(*service->home, node, patience);
+        mutex_lock(&pool->mutex);
+    }
+    for (at = &pool->dialers; *at != &self;)
+        at = &(*at)->next;
+    *at = self.next;
+    start_dials_locked(pool, node);
+    mutex_unlock(&pool->mutex);
+    condition_free(&self.changed);
+    return channel;
+}
+
 static void release_channel(Call *call)
 {
     ChannelPool *pool = call->service->channels;
 
     mutex_lock(&pool->mutex);
-    bool fits = pool->count < IDLE_MAX;
-    if (fits)
+    Dialer *waiting = first_waiting_locked(pool, call->node);
+    bool fits = waiting || pool->count < IDLE_MAX;
+    if (waiting) {
+        waiting->given = call->channel;
+        condition_signal(&waiting->changed);
+    } else if (fits) {
         pool->idle[pool->count++] = (IdleChannel){call->node, call->channel};
+    }
     mutex_unlock(&pool->mutex);
     if (!fits)
         channel_close(call->channel);
@@ -97,15 +174,14 @@ StrBuf *call_begin(Call *call, CallKind kind)
 
 void call_send(Call *call, NodeId to)
 {
-    ASSERT(call->is_open ? to == call->node : !call->channel);
+    ASSERT(call->is_open ? to == call->node : !call->channel || call->keeps_channel);
+    if (call->channel && to != call->node)
+        release_channel(call);
     call->node = to;
     if (is_local(call))
         return;
-    if (!call->is_open)
-        call->channel = take_idle(call->service->channels, to);
-    if (!call->is_open && !call->channel && is_worth_waiting(call))
-        call->channel =
-            channel_connect(*call->service->home, to, (Patience){is_worth_waiting, call});
+    if (!call->is_open && !call->channel)
+        call->channel = obtain_channel(call->service, to, (Patience){is_worth_waiting, call});
     if (call->channel && !channel_send(call->channel, strbuf_str(&call->request),
                                        (Patience){is_worth_waiting, call}))
         lose_channel(call);
@@ -133,7 +209,7 @@ CallResult call_receive(Ctx *ctx, Call *call)
         lose_channel(call);
         return CALL_LOST;
     }
-    if (call->channel && !call->is_open)
+    if (call->channel && !call->is_open && !call->keeps_channel)
         release_channel(call);
     if (st == STATUS_TO_POOL) {
         (void)shard_to_pool(ctx);

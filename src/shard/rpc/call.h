@@ -18,6 +18,7 @@ typedef struct Call {
     ShardService *service;
     const _Atomic bool *active; /* waiting ends when it turns false; may be NULL */
     int64_t deadline_ns;        /* and then; 0: never */
+    bool keeps_channel;         /* between calls to one node, until it is closed */
     NodeId node;
     bool is_open; /* the other end holds state */
     StrBuf request;

@@ -74,6 +74,8 @@ static Status dispatch(Ctx *ctx, Served *call)
     call->participant = call->branch->participant && call->branch->participant->is_reader
                             ? call->branch->participant
                             : replicas_participant(call->service->replicas, &call->header);
+    if (kind != CALL_ROWS && kind != CALL_GET && kind != CALL_SCAN) /* these say when they wait */
+        shard_note_wait();
     TRY(branch_enter(ctx, call));
     if (call->header.flags & HEADER_DELEGATED)
         st = participant_admit_delegate(ctx, call->participant, call->header.home_term);

@@ -155,6 +155,7 @@ static bool await_grant(Branch *branch)
     while (txn_is_waiting(branch->txn)) {
         if (!in_time)
             return false;
+        shard_note_wait();
         mutex_lock(&branch->mutex);
         in_time = branch->is_granted ||
                   condition_wait_until(&branch->granted, &branch->mutex, deadline_ns);

@@ -146,6 +146,8 @@ Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int
         return storage_leader_changed(ctx);
     if (shard_on_event_loop() && (!self->is_writing || self->writes_much))
         return shard_to_pool(ctx);
+    if (!self->is_writing || self->writes_much)
+        shard_note_wait();
     if (*deadline_ns == 0 || self->is_writing || ready) /* only silence of the coordinator counts */
         *deadline_ns = now_ns + self->service->timeout_ns;
     if (ready)
@@ -304,6 +306,7 @@ Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const 
         return OK;
     if (shard_on_event_loop())
         return shard_to_pool(ctx);
+    shard_note_wait();
     if (storage_wait_durable(ctx, storage, needed_ts) == OK)
         return OK;
     error_clear(ctx);
@@ -318,6 +321,7 @@ Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_ter
         return OK;
     if (shard_on_event_loop()) /* a refusal, since nothing of the call is applied */
         return storage_leader_changed(ctx);
+    shard_note_wait();
     mutex_lock(&self->mutex);
     while (self->is_pushing && self->is_serving)
         condition_wait_until(&self->changed, &self->mutex, clock_mono_ns() + RETRY_NS);
