@@ -7,7 +7,9 @@
 
 /* Small entries in flight; what commits meanwhile shares the next one. */
 #define PIPELINE_ENTRIES_MAX     2u
-#define PIPELINE_BYTES_MAX       ((uint64_t)4 << 20)
+/* A commit waits behind all bytes in flight, but a link between regions needs many to be full. */
+#define PIPELINE_BYTES_MAX       ((uint64_t)1 << 20)
+#define FAR_PIPELINE_BYTES_MAX   ((uint64_t)4 << 20)
 /* A follower takes no entries while this much is committed and not applied. */
 #define BACKLOG_BYTES_MAX        ((uint64_t)64 << 20)
 #define SNAPSHOT_RETENTION_BYTES ((uint64_t)4 << 30)
@@ -289,6 +291,19 @@ static void start_round(Cluster *cluster)
     consensus_read_index(cluster->consensus, str_make((const char *)&round, sizeof round));
 }
 
+static bool pipeline_has_room(const Cluster *cluster, uint64_t bytes)
+{
+    const MemberTable *table = &cluster->shared.members;
+
+    if (bytes < PIPELINE_BYTES_MAX)
+        return true;
+    for (uint32_t i = 1; i < table->count; i++) {
+        if (strcmp(table->members[i].profile.region, table->members[0].profile.region) != 0)
+            return bytes < FAR_PIPELINE_BYTES_MAX;
+    }
+    return false;
+}
+
 static void propose_commits(Cluster *cluster)
 {
     Outbox *outbox = engine_outbox(cluster->engine);
@@ -297,7 +312,7 @@ static void propose_commits(Cluster *cluster)
     if (!outbox || cluster->status.is_transferring)
         return;
     uint64_t bytes = raftlog_bytes_after(cluster->log, cluster->status.commit);
-    while (bytes < PIPELINE_BYTES_MAX &&
+    while (pipeline_has_room(cluster, bytes) &&
            outbox_take(outbox, entries++ >= PIPELINE_ENTRIES_MAX, &cluster->proposal)) {
         bool proposed =
             consensus_propose(cluster->consensus, false, strbuf_str(&cluster->proposal));
