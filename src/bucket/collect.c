@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The order matters: it reads the root, then the heads, then lists the store, and marks what the
-// heads and holds name. It then writes the root, which fails if a branch was made or dropped
+// heads, holds and loans name. It then writes the root, which fails if a branch was made or dropped
 // meanwhile (OBJ-3). Only then does it delete, and only objects that can never be named again
 // (OBJ-5). The clock decides how long history is, and nothing else. tests/bucket/collection.pml is
 // the model. See collect.h.
@@ -39,6 +39,7 @@ typedef struct Collector {
     Collection *out;
     Root root;
     StoreTag tag;
+    bool has_ended_loans;
     StrBuf *heads; /* encoded: those of the branches, and then those of the parts */
     U64Map *held_epochs;
     StoreObjects listing;
@@ -246,6 +247,19 @@ done:
     return st;
 }
 
+/* OBJ-10. A loan that came too late names an object that is gone, and nobody uses it. */
+static void mark_loans(Collector *self, const Head *head)
+{
+    Root *root = &self->root;
+
+    if (head_newest(head)->id.group == head->group)
+        self->has_ended_loans |= root_end_loans(root, head_newest(head)->id);
+    for (uint32_t i = 0; i < root->loans.count; i++) {
+        if (root->loans.data[i].from.group == head->group)
+            (void)mark(self, FOLDER_OBJECTS, root->loans.data[i].object, false);
+    }
+}
+
 static Status mark_group(Ctx *ctx, Collector *self, const Head *head, BranchBytes *bytes,
                          bool is_live)
 {
@@ -267,6 +281,7 @@ static Status mark_group(Ctx *ctx, Collector *self, const Head *head, BranchByte
     self->bytes = &bytes->history;
     TRY(mark_history(ctx, self, head, 0, head->checkpoints_count - 1));
     TRY(mark_holds(ctx, self, head));
+    mark_loans(self, head);
 done:
     return st;
 }
@@ -412,7 +427,7 @@ static Status try_collect(Ctx *ctx, Scope *result_scope, Collector *self, bool *
     if (st == E_UNDEFINED_FILE || (st == OK && self->missing.count))
         return check_missing(ctx, self, is_done);
     TRY(st);
-    *is_done = !self->options.deletes || self->garbage.count == 0;
+    *is_done = !self->options.deletes || (self->garbage.count == 0 && !self->has_ended_loans);
     if (*is_done)
         return OK;
     TRY(root_write(ctx, self->stores, &self->root, &self->tag, is_done));

@@ -103,6 +103,10 @@ static Status capture(Ctx *ctx, Publication *self)
 
     if (storage_checkpoint(ctx, bucket->storage) != OK)
         error_clear(ctx); /* then it includes more of the WAL */
+    /* OBJ-10: a borrowed file could be committed and compacted away before the objects are listed.
+     */
+    self->entry.id = self->image.id = reserve_name(self);
+    cache_keep_foreign_objects(bucket->cache, self->scope);
     TRY(checkpoint_open(ctx, bucket->storage, &checkpoint));
     self->changes_count = bucket_files_changes(bucket->files);
     self->entry.from_ts = self->entry.end_ts = checkpoint->end_ts;
@@ -110,7 +114,6 @@ static Status capture(Ctx *ctx, Publication *self)
         upload_request(bucket->files, checkpoint_source(checkpoint, i));
     for (uint32_t i = 0; i < checkpoint->files_count; i++)
         TRY(add_file(ctx, self, checkpoint, i));
-    self->entry.id = self->image.id = reserve_name(self);
     sealer_use(&sealer, storage_keyring(bucket->storage));
     TRY(image_encode(ctx, &sealer, &self->image, &self->encoded));
 done:

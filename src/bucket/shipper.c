@@ -141,8 +141,6 @@ static Status describe_file(Ctx *ctx, void *arg, const char *path, StrBuf *out)
 {
     Status st = OK;
     Bucket *bucket = ((Shipper *)arg)->bucket;
-    Scope *scope = scope_open(NULL, "loaded file");
-    RemoteObject *object;
 
     upload_request(bucket->files, path);
     mutex_lock(&bucket->mutex);
@@ -150,11 +148,8 @@ static Status describe_file(Ctx *ctx, void *arg, const char *path, StrBuf *out)
     bucket->head->is_behind = true;
     mutex_unlock(&bucket->mutex);
     TRY(owner_sync(ctx, bucket, false));
-    TRY(upload_await(ctx, scope, bucket->files, path, &object));
-    FileObject described = object_describe(object);
-    file_object_put(out, &described);
+    TRY(upload_describe(ctx, bucket->files, path, out));
 done:
-    scope_close(scope);
     return st;
 }
 

@@ -15,6 +15,7 @@ typedef enum Protocol {
     PROTOCOL_CLAIMS,     /* a relayed session carries the claims of its client's token */
     PROTOCOL_STORE,      /* groups may lie in an object store, and a snapshot may say so */
     PROTOCOL_OBJECTS,    /* the catalog objects of commands/upgrade/upgrade_guard.h */
+    PROTOCOL_LOANS,      /* in an object store, shards move by the names of their files */
     PROTOCOLS_END
 } Protocol;
 

@@ -38,7 +38,7 @@ typedef bool (*DescribePiece)(Storage *storage, const WriteSet *own, Scope *scop
                               StorageTable *out);
 Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe);
 /* Adds the files of a load image, for a piece that nobody else writes to. */
-Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image);
+Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image, Str borrowed);
 
 /* prepared.c: a validated branch with its locks and writes, as bytes and back. */
 Status txn_branch_encode(Ctx *ctx, const Txn *txn, StrBuf *out);

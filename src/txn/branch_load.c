@@ -165,8 +165,8 @@ done:
     return st;
 }
 
-Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image)
+Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image, Str borrowed)
 {
     txn_open_writes(txn);
-    return load_image_decode(ctx, txn->manager->storage, image, txn->writes);
+    return load_image_decode(ctx, txn->manager->storage, image, borrowed, txn->writes);
 }

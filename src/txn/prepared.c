@@ -566,7 +566,7 @@ Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out)
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, out));
     TRY(take_state(ctx, *out, name, &header, image));
     if (loads.rest.len)
-        TRY(load_image_decode(ctx, manager->storage, &loads, (*out)->writes));
+        TRY(load_image_decode(ctx, manager->storage, &loads, STR(""), (*out)->writes));
 done:
     if (st != OK && *out)
         txn_abort(*out);

@@ -45,8 +45,12 @@ class StoredCluster(ShardedCluster):
 
     def column_files(self):
         """The large ones in the store."""
-        return {path for path in self.store.glob("objects/*/*")
-                if not path.suffix and path.stat().st_size > 100000 and path.read_bytes().startswith(b"PAR1")}
+        found = set()
+        for path in self.store.glob("objects/*/*"):
+            with contextlib.suppress(FileNotFoundError):  # collected by now
+                if not path.suffix and path.stat().st_size > 100000 and path.read_bytes().startswith(b"PAR1"):
+                    found.add(path)
+        return found
 
     def files_with(self, text):
         found = []
@@ -281,6 +285,47 @@ def test_a_branch_cuts_all_sets_at_one_time(program):
         second.rows("SELECT dbaspot_create_branch('third')")
         expect_equal(cluster.serve_alone("--branch", "third").rows(SUMMARY.format("s")), [["60002", "7"]])
         cluster.collect()
+
+
+def test_shards_move_by_the_names_of_their_files(program):
+    summary = "SELECT count(*), sum(k), count(*) FILTER (WHERE v = md5(k::text)) FROM s"
+    wanted = [["59999", str(60000 * 60001 // 2 - 9), "59998"]]
+    with StoredCluster(program, size=2, flags=(*FORGETFUL, "--object-store-cache-size", "64kB")) as cluster:
+        leader, flags = cluster.leader(), cluster.flags
+        cluster.flags += ("--object-store-collect-interval", "0")  # so it has no reason to rebase
+        stopped = cluster.add()
+        cluster.flags = flags
+        cluster.settle()
+        leader.rows("CREATE TABLE s (k int PRIMARY KEY, v text) WITH (shard_key = 'k', shards = 3, replicas = 1);"
+                    "CREATE TABLE other (k int) WITH (shard_key = 'k', replicas = 3)")
+        cluster.await_shards()
+        leader.rows(ROWS.format("s", 1, 60000))
+        leader.rows("VACUUM s")
+        leader.rows("UPDATE s SET v = 'new' WHERE k = 8; DELETE FROM s WHERE k = 9")
+        wait_for(lambda: len(cluster.column_files()) == 3, "the uploads")
+        files = cluster.column_files()
+        leader.rows("ALTER TABLE s SET (replicas = 3)")
+        cluster.await_shards("min(cardinality(replicas)) = 3")
+        expect_equal(cluster.rows(summary), wanted)
+        leader.rows("SELECT dbaspot_create_branch('moved'), dbaspot_forget_history()")
+        expect_equal(cluster.column_files(), files)
+        expect_equal([path for node in cluster.nodes for path in node.data.glob("sets/*/ros/*.parquet")], [])
+        branch = cluster.serve_alone("--branch", "moved")
+        expect_equal(branch.rows(summary), wanted)
+        branch.stop()
+
+        # Only the stopped node needs the files now.
+        stopped.stop()
+        leader.rows("SELECT dbaspot_drop_branch('moved')")
+        leader.rows("UPDATE s SET v = v")
+        leader.rows("VACUUM s")
+        for _ in range(3):
+            leader.rows("SELECT dbaspot_forget_history()")
+        expect(files <= cluster.column_files(), "a borrowed object is gone")
+        stopped.start().ready()
+        wait_for(lambda: stopped.local(summary) == wanted, "the stopped node's replicas")
+        wait_for(lambda: leader.rows("SELECT dbaspot_forget_history()") and not any(path.exists() for path in files), "the deletion")
+        expect_equal(cluster.rows(summary), wanted)
 
 
 def test_a_lost_set_is_repaired_from_the_store(program):

@@ -47,6 +47,7 @@ void cache_free(BlockCache *cache);
 
 /* New objects belong to this group and epoch. */
 void cache_set_epoch(BlockCache *cache, uint32_t group, uint32_t epoch);
+ObjectId cache_next_id(BlockCache *cache);
 /* A reference to an object with a new name, which the caller uploads. */
 RemoteObject *object_new(BlockCache *cache, uint64_t bytes);
 /* A reference to one that is in the store. NULL if the same id is known with other contents. */
@@ -55,6 +56,8 @@ RemoteObject *object_ref(RemoteObject *object);
 /* A ScopeCleanup. NULL allowed. */
 void object_unref(void *arg);
 FileObject object_describe(const RemoteObject *object);
+/* Takes a reference to each object of another group, until `scope` closes. */
+void cache_keep_foreign_objects(BlockCache *cache, Scope *scope);
 /* Appends all objects that have references. No other one before *settled will ever be named. */
 void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectId *settled);
 

@@ -51,6 +51,8 @@ void upload_request(BucketFiles *self, const char *path);
 /* Waits for its object, which has a reference until `scope` closes. */
 Status upload_await(Ctx *ctx, Scope *scope, BucketFiles *self, const char *path,
                     RemoteObject **out);
+/* Waits likewise, and appends the object's description. */
+Status upload_describe(Ctx *ctx, BucketFiles *self, const char *path, StrBuf *out);
 
 typedef struct BucketFilesStats {
     uint64_t files_count, remote_bytes, local_bytes;

@@ -67,6 +67,14 @@ void cache_set_epoch(BlockCache *cache, uint32_t group, uint32_t epoch)
     mutex_unlock(&cache->room->mutex);
 }
 
+ObjectId cache_next_id(BlockCache *cache)
+{
+    mutex_lock(&cache->room->mutex);
+    ObjectId id = cache->next_id;
+    mutex_unlock(&cache->room->mutex);
+    return id;
+}
+
 static RemoteObject *add_locked(BlockCache *cache, ObjectId id, uint64_t bytes)
 {
     RemoteObject *object = mem_alloc(sizeof *object);
@@ -144,6 +152,19 @@ FileObject object_describe(const RemoteObject *object)
     return (FileObject){
         object->id, object->bytes,
         str_make((const char *)object->checksums, object->blocks_count * sizeof(uint32_t))};
+}
+
+void cache_keep_foreign_objects(BlockCache *cache, Scope *scope)
+{
+    void *object;
+    Str key;
+
+    mutex_lock(&cache->room->mutex);
+    for (uint32_t at = 0; strmap_next(cache->objects, &at, &key, &object);) {
+        if (((RemoteObject *)object)->id.group != cache->next_id.group)
+            scope_defer(scope, object_unref, object_ref(object));
+    }
+    mutex_unlock(&cache->room->mutex);
 }
 
 void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectId *settled)

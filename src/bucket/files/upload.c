@@ -95,6 +95,20 @@ done:
     return st;
 }
 
+Status upload_describe(Ctx *ctx, BucketFiles *self, const char *path, StrBuf *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "described file");
+    RemoteObject *object;
+
+    TRY(upload_await(ctx, scope, self, path, &object));
+    FileObject described = object_describe(object);
+    file_object_put(out, &described);
+done:
+    scope_close(scope);
+    return st;
+}
+
 /* --- dropping local copies ------------------------------------------------------------------ */
 
 /* Is entered and left with the mutex held. The caller is a user of each inode. */

@@ -70,6 +70,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         root_prune(&root);
         for (uint32_t i = 0; i < root.holds.count; i++)
             ASSERT(root_has_group(&root, root.holds.data[i].group));
+        if (root.loans.count)
+            (void)root_end_loans(&root, root.loans.data[0].from);
     }
     use_head(&ctx, scope, enveloped(&buffer, ENVELOPE_HEAD, input));
     use_sealed(&ctx, scope, &buffer, input);

@@ -7,6 +7,7 @@
 #define BRANCH_BYTES_MIN 52u
 #define PART_BYTES_MIN   36u
 #define HOLD_BYTES       (24u + OBJECT_ID_SIZE)
+#define LOAN_BYTES       (OBJECT_ID_SIZE + OBJECT_ID_SIZE)
 
 static void put_parts_and_holds(StrBuf *out, const Root *root)
 {
@@ -34,6 +35,15 @@ static void put_parts_and_holds(StrBuf *out, const Root *root)
     }
 }
 
+static void put_loans(StrBuf *out, const Root *root)
+{
+    bytes_put_u32(out, root->loans.count);
+    for (uint32_t i = 0; i < root->loans.count; i++) {
+        object_id_put(out, root->loans.data[i].object);
+        object_id_put(out, root->loans.data[i].from);
+    }
+}
+
 void root_encode(StrBuf *out, const Root *root)
 {
     size_t start = envelope_begin(out, ENVELOPE_ROOT);
@@ -57,6 +67,8 @@ void root_encode(StrBuf *out, const Root *root)
         bytes_put_str(out, branch->origin);
     }
     put_parts_and_holds(out, root);
+    if (root->loans.count) /* only then, for the older nodes of a cluster that is being upgraded */
+        put_loans(out, root);
     envelope_end(out, start);
 }
 
@@ -105,6 +117,17 @@ static void take_parts_and_holds(Scope *scope, ByteReader *reader, Root *root)
     }
 }
 
+static void take_loans(Scope *scope, ByteReader *reader, Root *root)
+{
+    for (uint32_t left = bytes_take_count(reader, LOAN_BYTES); left > 0; left--) {
+        Loan loan = {.object = object_id_take(reader)};
+
+        loan.from = object_id_take(reader);
+        reader->bad |= loan.object.epoch == 0 || loan.from.epoch == 0;
+        array_push(scope, &root->loans, loan);
+    }
+}
+
 Status root_decode(Ctx *ctx, Scope *scope, Str bytes, Root *out)
 {
     Status st = OK;
@@ -121,6 +144,8 @@ Status root_decode(Ctx *ctx, Scope *scope, Str bytes, Root *out)
         array_push(scope, &out->branches, take_branch(scope, &reader, out));
     if (reader.rest.len)
         take_parts_and_holds(scope, &reader, out);
+    if (reader.rest.len)
+        take_loans(scope, &reader, out);
     TRY(envelope_close(ctx, ROOT_NAME, &reader));
 done:
     return st;
@@ -162,6 +187,31 @@ bool root_has_parts(const Root *root, uint32_t branch_group)
     return false;
 }
 
+bool root_end_loans(Root *root, ObjectId newest)
+{
+    ObjectId oldest = newest;
+    uint32_t count = root->loans.count;
+
+    for (uint32_t i = 0; i < root->holds.count; i++) {
+        const Hold *hold = &root->holds.data[i];
+
+        if (hold->group != newest.group)
+            continue;
+        if (hold->id.group != newest.group) /* the checkpoint that the group began with */
+            return false;
+        if (object_id_precedes(hold->id, oldest))
+            oldest = hold->id;
+    }
+    root->loans.count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        Loan loan = root->loans.data[i];
+
+        if (loan.from.group != newest.group || object_id_precedes(oldest, loan.from))
+            root->loans.data[root->loans.count++] = loan;
+    }
+    return root->loans.count < count;
+}
+
 void root_prune(Root *root)
 {
     uint32_t kept = 0;
@@ -177,6 +227,12 @@ void root_prune(Root *root)
             root->holds.data[kept++] = root->holds.data[i];
     }
     root->holds.count = kept;
+    kept = 0;
+    for (uint32_t i = 0; i < root->loans.count; i++) {
+        if (root_has_group(root, root->loans.data[i].from.group))
+            root->loans.data[kept++] = root->loans.data[i];
+    }
+    root->loans.count = kept;
 }
 
 bool branch_name_is_valid(Str name)

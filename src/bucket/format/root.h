@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The root: the one object that lists a store's branches, their parts, and the holds of replicas.
+// The root: the one object that lists a store's branches, their parts, holds and loans.
 // It is replaced by conditional writes, and has no row of a started branch. Plain data.
 #ifndef DBASPOT_BUCKET_FORMAT_ROOT_H
 #define DBASPOT_BUCKET_FORMAT_ROOT_H
@@ -46,6 +46,12 @@ typedef struct Hold {
     Timestamp erased_ts; /* the last erasure that had finished in what it keeps */
 } Hold;
 
+/* Keeps an object that a group has taken over from another (OBJ-10). */
+typedef struct Loan {
+    ObjectId object;
+    ObjectId from; /* the borrower's checkpoints from this id on name it if they need it */
+} Loan;
+
 typedef struct Root {
     uint64_t id;                       /* random */
     uint64_t nonce;                    /* random for each version */
@@ -54,6 +60,7 @@ typedef struct Root {
     ARRAY(Branch) branches;
     ARRAY(Part) parts;
     ARRAY(Hold) holds;
+    ARRAY(Loan) loans;
 } Root;
 
 void root_encode(StrBuf *out, const Root *root);
@@ -65,7 +72,10 @@ Branch *root_find_group(const Root *root, uint32_t group);
 /* Of a branch or of a part. */
 bool root_has_group(const Root *root, uint32_t group);
 bool root_has_parts(const Root *root, uint32_t branch_group);
-/* Removes the parts and holds of groups that are no longer listed. */
+/* Removes the loans that a group with this newest checkpoint no longer needs. True: there were any.
+ */
+bool root_end_loans(Root *root, ObjectId newest);
+/* Removes the parts, holds and loans of groups that are no longer listed. */
 void root_prune(Root *root);
 /* Valid names can be labels of host names, apart from underscores, and names of directories. */
 bool branch_name_is_valid(Str name);

@@ -97,6 +97,9 @@ static Status copy_piece(Ctx *ctx, Move *move, const Shard *source, const Shard 
         TRY(copy_part(ctx, move, target->set, &request, &part));
         strbuf_clear(&from);
         strbuf_append_str(&from, part.next);
+        /* Above the ceiling the step would be prepared, which logs even a borrowed file whole. */
+        if (request.bulk_bytes && part.bytes && move->step.coordinator->node->bucket)
+            TRY(coordinator_tick(ctx, move->step.coordinator, 0));
         TRY(step_commit(ctx, &move->step));
         TRY(step_throttle(ctx, &move->step));
     }

@@ -2,9 +2,11 @@
 //
 // The copying of a move, from the source's leader straight to the target's. The mover asks the
 // target to take the next part of a piece into its branch, and the target asks the source for it.
-// A part is a column file with the rows that are newer, or rows alone.
+// A part is a column file with the rows that are newer, or rows alone. In an object store the
+// target first borrows the file, and then gets only its name.
 #include "shard/set/handover.h"
 
+#include "bucket/member/loans.h"
 #include "node/piece.h"
 #include "retention/retention.h"
 #include "shard/coord/coordinator.h"
@@ -128,29 +130,65 @@ done:
     return st;
 }
 
-/* The reply is the timestamp that was read at, a PartResult, the rows, and perhaps a file. */
+static Status find_part(Ctx *ctx, Giving *self)
+{
+    Status st = OK;
+    KeyPlace from = {self->request.source.piece, self->request.from};
+    uint64_t file_bytes_max;
+
+    ctx->cancel = &self->call->participant->is_stopping;
+    TRY(reads_open_piece(ctx, self->call, from.relation, &self->snapshot));
+    TRY(find_file_limit(ctx, self, &file_bytes_max));
+    self->part = table_part_at(self->snapshot, &from, file_bytes_max);
+done:
+    return st;
+}
+
+/* Empty unless the part has a file that is worth a loan. A move goes on while the store fails. */
+static Str make_offer(Ctx *ctx, const Giving *self)
+{
+    Bucket *bucket = self->call->participant->node->bucket;
+    const char *path = table_part_path(self->call->scope, &self->part, PART_BYTES_MIN);
+    StrBuf *offer = scope_new(self->call->scope, StrBuf);
+
+    strbuf_init_in(offer, self->call->scope);
+    if (path && loans_are_possible(bucket) && loan_offer(ctx, bucket, path, offer) != OK)
+        error_clear(ctx);
+    return strbuf_str(offer);
+}
+
+Status handover_serve_offer(Ctx *ctx, Served *call)
+{
+    Giving self = {.call = call, .request = part_request_decode(&call->body)};
+    Status st = find_part(ctx, &self);
+
+    if (st == OK)
+        strbuf_append_str(call->reply, make_offer(ctx, &self));
+    return st;
+}
+
+/* The reply is the timestamp that was read at, a PartResult, the rows, whether a taken offer still
+   holds, and perhaps a file. */
 Status handover_serve_give(Ctx *ctx, Served *call)
 {
     Status st = OK;
     Giving self = {.call = call, .request = part_request_decode(&call->body)};
-    KeyPlace from = {self.request.source.piece, self.request.from};
+    Str taken = call->body.rest;
     StrBuf file = {0};
     StorageTable table;
-    uint64_t file_bytes_max, file_rows = 0;
+    uint64_t file_rows = 0;
 
-    ctx->cancel = &call->participant->is_stopping;
-    TRY(reads_open_piece(ctx, call, from.relation, &self.snapshot));
-    TRY(find_file_limit(ctx, &self, &file_bytes_max));
-    bool has_files =
-        piece_describe(call->participant->node->storage, call->scope, from.relation, &table) &&
-        !table.rows_only;
+    TRY(find_part(ctx, &self));
+    bool is_lent = taken.len && str_equal(taken, make_offer(ctx, &self));
+    bool has_files = piece_describe(call->participant->node->storage, call->scope,
+                                    self.request.source.piece, &table) &&
+                     !table.rows_only;
     self.bytes_max = MAX(has_files ? self.request.bulk_bytes : 0, PART_BYTES_MIN);
-    self.part = table_part_at(self.snapshot, &from, file_bytes_max);
     self.result = (PartResult){.has_more = self.part.range.has_high, .next = self.part.range.high};
     st = self.part.segment ? table_part_news(ctx, self.snapshot, &self.part, put_row, &self)
                            : STATUS_ENOUGH;
     if (st == OK) {
-        TRY(table_part_encode(ctx, &self.part, self.request.target, &file, &file_rows));
+        TRY(table_part_encode(ctx, &self.part, self.request.target, is_lent, &file, &file_rows));
     } else if (st == STATUS_ENOUGH) { /* too much is newer than the file, if there is one */
         strbuf_clear(&self.rows);
         self.result.rows = 0;
@@ -161,6 +199,8 @@ Status handover_serve_give(Ctx *ctx, Served *call)
     self.result.bytes = self.rows.len + file.len;
     part_result_encode(call->reply, &self.result);
     bytes_put_str(call->reply, strbuf_str(&self.rows));
+    if (taken.len)
+        bytes_put_u8(call->reply, is_lent);
     strbuf_append_str(call->reply, strbuf_str(&file));
 done:
     strbuf_free(&self.rows);
@@ -187,25 +227,59 @@ done:
     return st;
 }
 
+/* Leaves the reply after its timestamp. */
+static Status ask(Ctx *ctx, const Served *call, SetCall *source, CallKind kind,
+                  const PartRequest *request, Str rest)
+{
+    StrBuf *body = set_call_begin(
+        source, kind,
+        (SetHeader){.read_ts = call->header.read_ts, .home_term = call->header.home_term});
+
+    part_request_encode(body, request);
+    strbuf_append_str(body, rest);
+    Status st = set_call_run(ctx, source);
+    if (st == OK)
+        bytes_take_u64(&source->call.reply);
+    return st;
+}
+
+/* *out is the offer that has been taken. If it is empty, the file is copied. */
+static Status borrow(Ctx *ctx, Served *call, SetCall *source, const PartRequest *request, Str *out)
+{
+    Status st = OK;
+    Bucket *bucket = call->participant->node->bucket;
+
+    *out = STR("");
+    if (!request->bulk_bytes || request->map.len || !loans_are_possible(bucket) ||
+        cluster_protocol(*call->service->home) < PROTOCOL_LOANS)
+        return OK;
+    TRY(ask(ctx, call, source, CALL_OFFER, request, STR("")));
+    Str offer = source->call.reply.rest;
+    if (offer.len && loan_take(ctx, call->scope, bucket, offer) == OK)
+        *out = str_copy(call->scope, offer);
+    error_clear(ctx);
+done:
+    return st;
+}
+
 static Status take(Ctx *ctx, Served *call, Coordinator *coordinator, const PartRequest *request)
 {
     Status st = OK;
     SetCall *source = set_call_new(call->scope, coordinator, request->source.set);
     ByteReader *reply = &source->call.reply;
+    Str borrowed;
 
-    part_request_encode(set_call_begin(source, CALL_GIVE,
-                                       (SetHeader){.read_ts = call->header.read_ts,
-                                                   .home_term = call->header.home_term}),
-                        request);
-    TRY(set_call_run(ctx, source));
-    bytes_take_u64(reply);
+    TRY(borrow(ctx, call, source, request, &borrowed));
+    TRY(ask(ctx, call, source, CALL_GIVE, request, borrowed));
     PartResult result = part_result_decode(reply);
     Str rows = bytes_take_str(reply);
+    if (borrowed.len && !bytes_take_u8(reply))
+        borrowed = STR("");
     TRY(call_check(ctx, reply));
     if (result.bytes)
         TRY(branch_open(ctx, call));
     if (reply->rest.len)
-        TRY(txn_branch_take_load(ctx, call->branch->txn, reply));
+        TRY(txn_branch_take_load(ctx, call->branch->txn, reply, borrowed));
     TRY(put_rows(ctx, call->branch->txn, request->target, (ByteReader){.rest = rows}));
     part_result_encode(call->reply, &result);
 done:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bodies of CALL_TAKE and CALL_GIVE, by which a move copies a piece part by part.
+// The bodies of CALL_TAKE, CALL_OFFER and CALL_GIVE, by which a move copies a piece part by part.
 // Pure functions.
 #ifndef DBASPOT_SHARD_SET_HANDOVER_H
 #define DBASPOT_SHARD_SET_HANDOVER_H

@@ -6,14 +6,14 @@
 // the staged one gives way, and is sent again at its own commit.
 #include "shard/set/participant.h"
 #include "storage/sharded/shard_storage.h"
-#include "storage/write/load.h"
+#include "storage/write/load_image.h"
 
 /* Less is sent within tens of milliseconds. */
 #define STAGE_BYTES_MIN ((size_t)4 << 20)
 
 bool stage_is_worthwhile(const WriteSet *writes)
 {
-    return writeset_encoded_bytes(writes) >= STAGE_BYTES_MIN || writeset_first_load(writes);
+    return writeset_encoded_bytes(writes) >= STAGE_BYTES_MIN || loads_have_contents(writes);
 }
 
 static bool reserve(Participant *self, const WriteSet *writes)

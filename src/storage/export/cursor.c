@@ -97,13 +97,12 @@ static Status emit_object(Ctx *ctx, const LogCursor *cursor, const char *path, u
                           StreamEmit emit, void *arg)
 {
     Status st = OK;
-    StrBuf payload = {0};
+    StrBuf description = {0};
 
-    bytes_put_u64(&payload, id);
-    TRY(cursor->describe(ctx, arg, path, &payload));
-    TRY(emit(ctx, arg, &(StreamRecord){.kind = STREAM_OBJECT, .payload = strbuf_str(&payload)}));
+    TRY(cursor->describe(ctx, arg, path, &description));
+    TRY(stream_emit_object(ctx, strbuf_str(&description), id, emit, arg));
 done:
-    strbuf_free(&payload);
+    strbuf_free(&description);
     return st;
 }
 

@@ -8,7 +8,8 @@
 #include "storage/write/load.h"
 #include "storage/write/writeset_int.h"
 
-#define QUEUE_BYTES_MAX ((size_t)2 << 20)
+/* Small commits wait behind so much of a large one. */
+#define QUEUE_BYTES_MAX ((size_t)512 << 10)
 #define HELD_BYTES_MAX  ((size_t)8 << 10)
 
 typedef struct OutboxChunk {
@@ -262,6 +263,10 @@ static Status ship_files(Ctx *ctx, Scope *scope, Outbox *outbox, const RosTable 
         if (!loaded)
             continue;
         TRY(ctx_check_cancel(ctx));
+        if (loaded->borrowed.len) {
+            st = stream_emit_object(ctx, loaded->borrowed, loaded->id, enqueue_piece, outbox);
+            continue;
+        }
         TRY(file_open(ctx, loaded->store->files,
                       ros_file_path(scope, loaded->store, loaded->relation, loaded->id), FILE_READ,
                       &file));

@@ -54,3 +54,15 @@ done:
     strbuf_free(&piece);
     return st;
 }
+
+Status stream_emit_object(Ctx *ctx, Str description, uint64_t id, StreamEmit emit, void *arg)
+{
+    StrBuf payload = {0};
+
+    bytes_put_u64(&payload, id);
+    strbuf_append_str(&payload, description);
+    Status st =
+        emit(ctx, arg, &(StreamRecord){.kind = STREAM_OBJECT, .payload = strbuf_str(&payload)});
+    strbuf_free(&payload);
+    return st;
+}

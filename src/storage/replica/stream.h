@@ -25,7 +25,7 @@ typedef enum StreamKind {
     STREAM_ROWS = 4,   /* the next bytes of the encoded write set */
     STREAM_END = 5,    /* its last bytes, possibly none */
     STREAM_ABORT = 6,
-    STREAM_OBJECT = 7, /* only in an object store's log: u64 file id, then where that file lies */
+    STREAM_OBJECT = 7, /* only with an object store: u64 file id, then where that file lies */
 } StreamKind;
 
 typedef struct StreamRecord {
@@ -41,5 +41,6 @@ void stream_record_encode(StrBuf *out, const StreamRecord *record);
 Status stream_record_decode(Ctx *ctx, Str *rest, StreamRecord *out);
 /* Emits the plaintext of a loaded file as STREAM_FILE records. */
 Status stream_emit_file(Ctx *ctx, File *file, uint64_t id, StreamEmit emit, void *arg);
+Status stream_emit_object(Ctx *ctx, Str description, uint64_t id, StreamEmit emit, void *arg);
 
 #endif

@@ -56,6 +56,7 @@ typedef struct RosFile {
     uint32_t rows_count;
     uint64_t bytes;
     ParquetTail tail; /* no bytes: not known */
+    Str borrowed; /* describes its object, if its load has it from another storage; else empty */
     RowSchema schema;
     uint32_t groups_count;
     const RosGroup *groups;

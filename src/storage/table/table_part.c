@@ -33,6 +33,15 @@ TablePart table_part_at(const Snapshot *snapshot, const KeyPlace *from, uint64_t
     return part;
 }
 
+const char *table_part_path(Scope *scope, const TablePart *part, uint64_t bytes_min)
+{
+    const RosFile *file = part->segment ? part->segment->file : NULL;
+
+    if (!file || file->bytes < bytes_min)
+        return NULL;
+    return ros_file_path(scope, file->store, file->relation, file->id);
+}
+
 Status table_part_news(Ctx *ctx, const Snapshot *snapshot, const TablePart *part, PartRow each,
                        void *arg)
 {
@@ -57,9 +66,9 @@ done:
     return st;
 }
 
-Status table_part_encode(Ctx *ctx, const TablePart *part, RelationId target, StrBuf *out,
-                         uint64_t *rows)
+Status table_part_encode(Ctx *ctx, const TablePart *part, RelationId target, bool is_lent,
+                         StrBuf *out, uint64_t *rows)
 {
     *rows = part->segment->file->rows_count;
-    return load_image_of_file(ctx, part->segment->file, target, out);
+    return load_image_of_file(ctx, part->segment->file, target, is_lent, out);
 }

@@ -15,13 +15,15 @@ typedef struct TablePart {
 
 /* Larger files count as rows. The result lives as long as the snapshot. */
 TablePart table_part_at(const Snapshot *snapshot, const KeyPlace *from, uint64_t file_bytes_max);
+/* NULL unless it has a file of at least that size. */
+const char *table_part_path(Scope *scope, const TablePart *part, uint64_t bytes_min);
 /* A row whose ptr is NULL has been deleted. */
 typedef Status (*PartRow)(void *arg, Str key, Str row);
 /* Calls `each` for what is newer than the part's file, in key order. */
 Status table_part_news(Ctx *ctx, const Snapshot *snapshot, const TablePart *part, PartRow each,
                        void *arg);
 /* Appends its file for load_image_decode, as a load into `target`. *rows: those in the file. */
-Status table_part_encode(Ctx *ctx, const TablePart *part, RelationId target, StrBuf *out,
-                         uint64_t *rows);
+Status table_part_encode(Ctx *ctx, const TablePart *part, RelationId target, bool is_lent,
+                         StrBuf *out, uint64_t *rows);
 
 #endif

@@ -4,6 +4,7 @@
 // Relation 0 ends the list. See load_image.h.
 #include "storage/write/load_image.h"
 
+#include "storage/remote_files.h"
 #include "storage/storage_core.h"
 #include "storage/write/gap.h"
 #include "storage/write/load.h"
@@ -24,7 +25,7 @@ done:
     return st;
 }
 
-static Status put_table(Ctx *ctx, const RosTable *table, StrBuf *out)
+static Status put_table(Ctx *ctx, const RosTable *table, bool is_lent, StrBuf *out)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "image of a load");
@@ -35,7 +36,7 @@ static Status put_table(Ctx *ctx, const RosTable *table, StrBuf *out)
     bytes_put_u32(out, table->relation);
     bytes_put_str(out, strbuf_str(&encoded));
     for (uint32_t i = 0; i < table->segments_count; i++) {
-        if (table->segments[i].file)
+        if (table->segments[i].file && !is_lent)
             TRY(put_file(ctx, scope, table->segments[i].file, out));
     }
 done:
@@ -49,14 +50,14 @@ Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out)
 
     for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
         if (load_table(load))
-            TRY(put_table(ctx, load_table(load), out));
+            TRY(put_table(ctx, load_table(load), false, out));
     }
     bytes_put_u32(out, 0);
 done:
     return st;
 }
 
-Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, StrBuf *out)
+Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, bool is_lent, StrBuf *out)
 {
     StrBuf end = {0};
 
@@ -66,7 +67,7 @@ Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, StrBuf *
                           {.low = file->groups[0].first_key, .since = 1, .file = file},
                           {.low = strbuf_str(&end)}};
     RosTable *table = ros_table_new(relation, segments, ARRAY_COUNT(segments));
-    Status st = put_table(ctx, table, out);
+    Status st = put_table(ctx, table, is_lent, out);
     bytes_put_u32(out, 0);
     ros_table_unref(table);
     strbuf_free(&end);
@@ -79,7 +80,25 @@ static Status malformed(Ctx *ctx)
                        "the loaded files of a prepared transaction cannot be read");
 }
 
-/* A crash leaves it to the sweep at the next start. */
+/* Gives it an id of this storage, and returns its path. A crash leaves the file to the sweep at the
+   next start. */
+static const char *name_file(Scope *scope, RosFile *loaded)
+{
+    loaded->id = atomic_fetch_add(&loaded->store->next_id, 1);
+    atomic_store(&loaded->obsolete, true); /* until the commit publishes it */
+    return ros_file_path(scope, loaded->store, loaded->relation, loaded->id);
+}
+
+static Status borrow_file(Ctx *ctx, Scope *scope, const RemoteFiles *remote, Str description,
+                          RosFile *loaded)
+{
+    uint64_t bytes;
+    Status st = remote->adopt(ctx, remote->files, name_file(scope, loaded), description, &bytes);
+
+    loaded->borrowed = str_copy(loaded->scope, description);
+    return st == OK && bytes != loaded->bytes ? malformed(ctx) : st;
+}
+
 static Status take_file(Ctx *ctx, Scope *scope, ByteReader *reader, RosFile *loaded)
 {
     Status st = OK;
@@ -88,11 +107,8 @@ static Status take_file(Ctx *ctx, Scope *scope, ByteReader *reader, RosFile *loa
 
     if (reader->bad)
         return malformed(ctx);
-    loaded->id = atomic_fetch_add(&loaded->store->next_id, 1);
-    atomic_store(&loaded->obsolete, true); /* until the commit publishes it */
-    TRY(file_open(ctx, loaded->store->files,
-                  ros_file_path(scope, loaded->store, loaded->relation, loaded->id),
-                  FILE_WRITE | FILE_CREATE, &file));
+    TRY(file_open(ctx, loaded->store->files, name_file(scope, loaded), FILE_WRITE | FILE_CREATE,
+                  &file));
     TRY(file_write(ctx, file, contents.ptr, contents.len, 0));
     TRY(file_sync(ctx, file));
 done:
@@ -119,7 +135,8 @@ done:
     return st;
 }
 
-Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSet *set)
+Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, Str borrowed,
+                         WriteSet *set)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "image of loads");
@@ -131,8 +148,12 @@ Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSe
         TRY(ros_table_decode(ctx, &storage->ros, relation, bytes_take_str(reader), &table));
         writeset_adopt_load(set, table);
         for (uint32_t i = 0; i < table->segments_count; i++) {
-            if (table->segments[i].file)
-                TRY(take_file(ctx, scope, reader, table->segments[i].file));
+            RosFile *file = table->segments[i].file;
+
+            if (file && borrowed.len)
+                TRY(borrow_file(ctx, scope, storage->options.remote, borrowed, file));
+            else if (file)
+                TRY(take_file(ctx, scope, reader, file));
         }
         TRY(load_check_room(ctx, scope, storage, table, &fits));
     }
@@ -143,4 +164,17 @@ Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSe
 done:
     scope_close(scope);
     return st;
+}
+
+bool loads_have_contents(const WriteSet *set)
+{
+    for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
+        const RosTable *table = load_table(load);
+
+        for (uint32_t i = 0; table && i < table->segments_count; i++) {
+            if (table->segments[i].file && table->segments[i].file->borrowed.len == 0)
+                return true;
+        }
+    }
+    return false;
 }

@@ -11,10 +11,14 @@
 #include "storage/write/writeset.h"
 
 Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out);
-/* The image of a load of just this file into `relation`. */
-Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, StrBuf *out);
-/* Writes the files into this storage, and adds the loads to the set, which has its other writes. */
-Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, WriteSet *set);
+/* The image of a load of just this file into `relation`. That of a lent file lacks its contents. */
+Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, bool is_lent, StrBuf *out);
+/* Writes the files into this storage, and adds the loads to the set, which has its other writes.
+   `borrowed` describes the object of a lent file, and is otherwise empty. */
+Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, Str borrowed,
+                         WriteSet *set);
+/* Whether replicating the set's loads takes the contents of any file. */
+bool loads_have_contents(const WriteSet *set);
 /* Clears *fits if this storage has versions among the keys of a load that another one made. That
    one had collected them, but an older snapshot here may need them (LOAD-1). */
 Status load_check_room(Ctx *ctx, Scope *scope, Storage *storage, const RosTable *table, bool *fits);
