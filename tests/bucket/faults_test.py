@@ -12,13 +12,17 @@ import itertools
 import os
 import random
 import subprocess
+import sys
 import threading
 import time
 
-from stores import ROUNDS, SEED, Client, Workload, case, equal, error, expect, kill, sql, status, stored, value, wait_for, wire
+from stores import ROUNDS, SEED, TESTS, Client, Workload, case, equal, error, expect, kill, sql, status, stored, value, wait_for, wire
+
+sys.path.append(str(TESTS / "shard"))
 
 import cloud  # isort: skip
 import s3_test  # isort: skip
+import sharded  # isort: skip
 
 PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION = range(5)
 DELAY = 0.03 if os.environ.get("SEAWEEDFS") else 0
@@ -96,9 +100,8 @@ def open_past(site, proxy, name, *flags):
     return site.servers[-1]
 
 
-@behind_proxy
-def test_flaky_store(site, proxy):
-    """No request fails twice in a row, so retries hide every fault. A lost answer must not be taken for another owner."""
+def make_flaky(proxy):
+    """No request fails twice in a row, so retries hide every fault."""
     chance, failed = random.Random(SEED), set()
 
     def choose(request):
@@ -109,6 +112,12 @@ def test_flaky_store(site, proxy):
         failed.add(name)
         return chance.choice((REFUSE, DROP_REQUEST, DROP_ANSWER, DROP_ANSWER))
     proxy.choose = choose
+
+
+@behind_proxy
+def test_flaky_store(site, proxy):
+    """A lost answer must not be taken for another owner."""
+    make_flaky(proxy)
     flags = ("--commit-to", "store", "--object-store-cache-size", "1MB", "--force")
     server = site.open("a", *flags)
     work = Workload(server)
@@ -123,6 +132,35 @@ def test_flaky_store(site, proxy):
         equal(sql(server, work.QUERY), work.expected())
     server.stop()
     equal(site.export("plain", "--branch", f"b{turn}"), site.checksum("a"))
+
+
+@behind_proxy
+def test_shards_move_in_a_flaky_store(site, proxy):
+    """Beside kills and constant collection. The table moves to and fro between sets of one replica and of three."""
+    make_flaky(proxy)
+    chance = random.Random(SEED)
+    summary = "SELECT count(*), count(*) FILTER (WHERE v = md5(k::text)) FROM s"
+    flags = ("--object-store", site.store, "--object-store-cache-size", "1MB", "--history-retention", "0", "--cluster-election-timeout", "2s",
+             "--object-store-checkpoint-interval", "2s", "--object-store-collect-interval", "3s")
+    with sharded.ShardedCluster(site.program, flags=flags) as cluster:
+        cluster.leader().rows("CREATE TABLE s (k int PRIMARY KEY, v text) WITH (shards = 2, replicas = 1)")
+        cluster.rows("INSERT INTO s SELECT g, md5(g::text) FROM generate_series(1, 30000) g ON CONFLICT DO NOTHING")
+        cluster.rows("VACUUM s")
+        turns = 4 if DELAY else ROUNDS
+        for turn in range(1, turns + 1):
+            replicas = 3 if turn % 2 else 1
+            cluster.rows(f"ALTER TABLE s SET (replicas = {replicas})")
+            cluster.rows(f"UPDATE s SET v = 'new' WHERE k = {turn}")
+            time.sleep(chance.random())
+            cluster.restart(chance.choice(cluster.nodes))
+            cluster.await_shards(f"bool_and(cardinality(replicas) = {replicas})")
+            equal(cluster.rows(summary), [["30000", str(30000 - turn)]])
+        cluster.await_health()
+        cluster.rows("SELECT dbaspot_create_branch('moved')")
+    proxy.choose = lambda request: PASS
+    server = site.open("a", "--branch", "moved")
+    sql(server, "select dbaspot_collect_objects()", "select dbaspot_drop_branch('main')", "select dbaspot_collect_objects()")
+    equal(sql(server, summary), [["30000", str(30000 - turns)]])
 
 
 @behind_proxy
