@@ -91,6 +91,7 @@ Status names_decode(Ctx *ctx, Scope *scope, const char *name, Str bytes, ObjectI
     *required_count = bytes_take_u32(&reader);
     for (uint32_t left = bytes_take_count(&reader, OBJECT_ID_SIZE); left > 0; left--)
         array_push(scope, out, object_id_take(&reader));
+    reader.bad |= *required_count > out->count;
     TRY(envelope_close(ctx, name, &reader));
 done:
     return st;
