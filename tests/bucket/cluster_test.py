@@ -266,8 +266,8 @@ def test_a_branch_cuts_all_sets_at_one_time(program):
         cluster.nodes.clear()
         files = cluster.column_files()
         spread = cluster.add("--branch", "spread")
+        expect_equal(spread.rows("BEGIN ISOLATION LEVEL REPEATABLE READ;" + SUMMARY.format("s")), [["60001", "7"]])  # it waits for the sets
         cluster.await_health()
-        expect_equal(spread.rows(SUMMARY.format("s")), [["60001", "7"]])
         expect_equal(cluster.column_files(), files)
         for node in (exported.launch().ready(), cluster.serve_alone("--branch", "merged"), spread, cluster.serve_alone("--force")):
             expect_equal(node.rows(total), [["5000", "50", "t"]])

@@ -183,9 +183,12 @@ static Status ensure_txn(Ctx *ctx, Served *call)
 Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out)
 {
     Status st = OK;
+    Timestamp ts = call->header.read_ts, founded_ts = call->participant->founded_ts;
 
+    if (ts >= call->participant->restored_ts) /* no row has changed in between */
+        ts = MAX(ts, founded_ts);
     TRY(ensure_txn(ctx, call));
-    *out = txn_branch_pin(call->branch->txn, call->header.read_ts, own_mark);
+    *out = txn_branch_pin(call->branch->txn, ts, own_mark);
     if (*out)
         return hidden_refresh(ctx, call->branch->txn);
     st = error_raise(ctx, E_SERIALIZATION_FAILURE,

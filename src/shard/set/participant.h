@@ -41,6 +41,9 @@ typedef struct Participant {
     Node *node;
     bool is_reader;   /* it serves only reads of the past, in any role */
     bool is_draining; /* a reader takes no new branches, since its node is about to be reopened */
+    /* If it has founded a restored or branched set: the time of that set's rows, and the first
+       that its storage can read. Otherwise zeros. */
+    _Atomic Timestamp restored_ts, founded_ts;
     _Atomic bool is_serving, is_stopping;
     _Atomic uint32_t transactions; /* open branches, for a planned transfer */
     Thread resolver;

@@ -41,6 +41,10 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
 
     replica->node = node;
     replica->incarnation = cluster_incarnation(cluster_view(replica->group).term);
+    if (replica->participant.founded_ts || replica->incarnation != replica->prepared_for)
+        replica->participant.restored_ts = 0; /* it has been reopened since */
+    replica->participant.founded_ts =
+        replica->participant.restored_ts ? storage_installed_ts(node->storage) : 0;
     txn_manager_follow_horizon(node->txns, &replica->participant.service->horizon);
     retention_set_limit(node->storage,
                         (uint64_t)settings_int(replica->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE));
@@ -293,6 +297,8 @@ static Status prepare_directory(Ctx *ctx, Replica *self, const ReplicaOrders *or
                          dir_of(self, orders->scratch)));
     self->is_on_disk = false;
     self->prepared_for = orders->set.incarnation;
+    self->participant.founded_ts = 0;
+    self->participant.restored_ts = orders->set.restore_ts;
     notes_clear(self->participant.service->notes, PROBLEM_REPAIR_FAILING, self->id);
 done:
     return st;
