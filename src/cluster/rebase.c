@@ -9,6 +9,8 @@
 #include "os/clock.h"
 #include "session/node_state.h"
 #include "storage/export/retention.h"
+#include "storage/keys/rotation.h"
+#include "storage/storage_key.h"
 
 #define LOOK_NS            (250 * MS_NS)
 #define POLL_NS            (2 * MS_NS)
@@ -135,7 +137,9 @@ bool rebase_step(Rebase *self, Node *node, uint64_t applied_index)
         self->patience_ns = MIN(MAX(2 * self->patience_ns, PATIENCE_NS_MIN), PATIENCE_NS_MAX);
         set_draining(self, now_ns + self->patience_ns);
     }
-    if (host->drain(host->arg, true) == 0 || (is_forced && now_ns >= self->drain_ns))
+    bool is_idle = host->drain(host->arg, true) == 0 &&
+                   rotation_try_unregister(storage_keyring(node_storage(node)));
+    if (is_idle || (is_forced && now_ns >= self->drain_ns))
         return true;
     self->step_ns = now_ns + POLL_NS;
     if (now_ns >= self->drain_ns) {

@@ -33,9 +33,8 @@ void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner)
     mutex_unlock(&list_mutex);
 }
 
-void rotation_unregister(Keyring *ring)
+static void unregister_locked(Keyring *ring)
 {
-    mutex_lock(&list_mutex);
     for (Registered **at = &list; *at;) {
         Registered *entry = *at;
 
@@ -50,7 +49,26 @@ void rotation_unregister(Keyring *ring)
             mem_free(entry);
         }
     }
+}
+
+void rotation_unregister(Keyring *ring)
+{
+    mutex_lock(&list_mutex);
+    unregister_locked(ring);
     mutex_unlock(&list_mutex);
+}
+
+bool rotation_try_unregister(Keyring *ring)
+{
+    bool is_claimed = false;
+
+    mutex_lock(&list_mutex);
+    for (const Registered *entry = list; entry; entry = entry->next)
+        is_claimed |= entry->ring == ring && entry->claim;
+    if (!is_claimed)
+        unregister_locked(ring);
+    mutex_unlock(&list_mutex);
+    return !is_claimed;
 }
 
 static bool is_below(const Registered *entry, const char *dir)

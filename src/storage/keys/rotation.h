@@ -15,6 +15,8 @@ void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner);
 /* Interrupts a rotation of the keyring and waits for it. It need not be registered; NULL allowed.
  */
 void rotation_unregister(Keyring *ring);
+/* The same, but it interrupts no rotation. False: one has yet to finish this keyring. */
+bool rotation_try_unregister(Keyring *ring);
 
 typedef enum RotationKind {
     ROTATE_MASTER_KEY, /* wraps the data keys anew */
