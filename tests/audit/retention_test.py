@@ -337,15 +337,39 @@ def test_the_names_in_a_holds_code_keep_their_meaning(site):
             create function m.k(int) returns bool return $1 = 7; create function n.k(int) returns bool return false;
             create function p.j(int) returns bool return true; create function p.j(int8) returns bool return false;
             create function near(int, int) returns bool return true; create operator ~~~ (function = near, leftarg = int, rightarg = int);
+            create collation plain from "C";
             create function held(int) returns bool language plpgsql set search_path = p, public
-                as 'begin return m.k($1::small) and j($1) and $1 ~~~ 7; end';
+                as 'begin return m.k($1::small) and j($1) and $1 ~~~ 7 and length($1::text collate plain) = 1; end';
             create table t as select 7 c;""" + HOLD.format("h", "t", "when (held(old.c))"))
         for change in ("alter schema m rename to x", "alter schema p rename to x", "drop schema m cascade", "drop function p.j(int)",
+                       "alter collation plain rename to x",
                        "alter function p.j(int) rename to x", "alter function p.j(int) set schema q", "alter domain small rename to x",
                        "create domain p.small as int", "create operator p.~~~ (function = int4ne, leftarg = int, rightarg = int)",
                        "drop operator ~~~ (int, int)", "create or replace function near(int, int) returns bool return false", "delete from t"):
             same((change, code(client, change)), (change, "55000"))
         client.rows("alter schema free rename to other; create domain large as int; alter function held rename to kept")
+
+
+@case
+def test_a_template_is_copied_exactly_beside_holds_and_casts(site):
+    server = site.start("a")
+    sql(server, "create table other (s text)", HOLD.format("h", "other", "when (old.s = 'bob')"), "create role app login",
+        "create database source owner app")
+    with Client(server, database="source", user="app") as client:
+        client.rows("""create type mood as enum ('sad', 'ok'); create function label(mood) returns text return 'ok';
+            create cast (mood as text) with function label;
+            create function is_owner(int) returns bool return current_user = 'app';
+            create domain own as int check (is_owner(value)); create type pair as (m mood, n own);
+            create table t (k int, "A m" mood, p pair, ms mood[]);
+            insert into t values (1, 'sad', '(sad,1)', '{sad}'), (2, null, '(,)', '{}'), (3, 'ok', null, null);
+            alter table t enable row level security, force row level security;
+            create function held(int) returns bool language sql as 'select abs($1) = 1';""" + HOLD.format("h", "t", "when (held(old.k))"))
+    sql(server, "create database copy template source")
+    with Client(server, database="copy") as client:
+        same(client.rows("table t order by k"), [["1", "sad", "(sad,1)", "{sad}"], ["2", None, "(,)", "{}"], ["3", "ok", None, None]])
+        same(code(client, "delete from t"), "55000")
+        client.rows("drop trigger h on t")
+    sql(server, "drop database copy")
 
 
 @case

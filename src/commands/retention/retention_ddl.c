@@ -153,6 +153,7 @@ typedef struct HoldSearch {
 
     Oid shape;          /* a type whose values the condition reads whole; 0: none */
     bool searches_text; /* as the condition may */
+    Oid database;
     const Trigger *found;
 } HoldSearch;
 
@@ -161,7 +162,7 @@ static bool find_hold(void *arg, const Object *object)
     HoldSearch *search = arg;
     const Trigger *hold = (const Trigger *)object;
 
-    if (!object_is_legal_hold(object))
+    if (!object_is_legal_hold(object) || object->database != search->database)
         return true;
     Oid row = catalog_object_type(catalog_by_oid(search->d->catalog, hold->head.parent));
     if (search->type && catalog_type_contains(search->d->catalog, row, search->type))
@@ -248,10 +249,10 @@ static bool changes_result(const Routine *before, const Routine *after)
 static Status check_names(Ddl *d, const Object *before, const Object *after)
 {
     ObjectKind kind = (after ? after : before)->kind;
-    HoldSearch search = {.d = d};
+    HoldSearch search = {.d = d, .database = (after ? after : before)->database};
 
     if (kind != OBJECT_ROUTINE && kind != OBJECT_OPERATOR && kind != OBJECT_TYPE &&
-        kind != OBJECT_SCHEMA)
+        kind != OBJECT_SCHEMA && kind != OBJECT_COLLATION)
         return OK;
     if (before && after && str_equal(before->name, after->name) && before->schema == after->schema)
         return OK;
@@ -308,6 +309,7 @@ static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *a
         search.shape = catalog_object_type(before);
     else
         return OK;
+    search.database = any->database;
     catalog_each(d->catalog, OBJECT_TRIGGER, find_hold, &search);
     return search.found ? refuse(d, search.found) : OK;
 }
@@ -326,7 +328,8 @@ Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
         TRY(check_held_table(d, (const Table *)before, (const Table *)after));
     if (before && before->kind == OBJECT_PARTITION)
         TRY(check_detach(d, (const Partition *)before, (const Partition *)after));
-    if (before || after) {
+    if ((before || after) &&
+        !ast_is(d->statement, AST_CREATE_DATABASE)) { /* a copy changes nothing */
         TRY(check_names(d, before, after));
         TRY(check_needed_by_hold(d, before, after));
     }

@@ -6,9 +6,11 @@
 #include "catalog/property/property.h"
 #include "catalog/sequence.h"
 #include "commands/acl/privilege.h"
+#include "commands/table/online.h"
 #include "commands/table/sharding.h"
 #include "commands/template/template.h"
 #include "commands/type_ddl.h"
+#include "sql/deparse.h"
 #include "sql/parse/parse.h"
 #include "types/range/range.h"
 
@@ -121,20 +123,41 @@ done:
     return st;
 }
 
+/* By the type's output function, since a user can define the cast to text. */
+static Status column_as_text(Ddl *d, Str column, AstNode **out)
+{
+    StrBuf name = {0};
+
+    sql_quote_identifier(&name, column);
+    const char *text = scope_printf(d->scope,
+                                    "CASE WHEN pg_catalog.num_nulls(%.*s) OPERATOR(pg_catalog.=) 0 "
+                                    "THEN pg_catalog.concat(%.*s) END",
+                                    STR_ARGS(strbuf_str(&name)), STR_ARGS(strbuf_str(&name)));
+    strbuf_free(&name);
+    return sql_parse_expr(d->ctx, d->scope, str_from(text), out);
+}
+
+typedef struct RowsCopy {
+    Ddl *d;
+    const Copied *table;
+} RowsCopy;
+
 /* Values of user-defined types contain oids, so they travel as text. */
-static Status copy_rows(Ddl *d, const Table *from, const Table *to)
+static Status copy_rows(void *arg)
 {
     Status st = OK;
+    const RowsCopy *copy = arg;
+    Ddl *d = copy->d;
+    const Table *from = (const Table *)copy->table->from, *to = (const Table *)copy->table->to;
     Scope *scope = d->scope;
     AstNode **values = scope_new_array(scope, AstNode *, from->columns_count + 1);
 
     d->scope = scope_open(scope, "copied table");
     for (uint32_t i = 0; i < from->columns_count; i++) {
-        AstNode *column = values[i] = ddl_ast_column(d, from->columns[i].name);
-        if (!type_is_user(from->columns[i].type.oid))
-            continue;
-        TRY(sql_parse_expr(d->ctx, d->scope, STR("x::pg_catalog.text"), &values[i]));
-        ((AstCast *)values[i])->arg = column;
+        if (type_is_user(from->columns[i].type.oid))
+            TRY(column_as_text(d, from->columns[i].name, &values[i]));
+        else
+            values[i] = ddl_ast_column(d, from->columns[i].name);
     }
     TRY(ddl_copy_rows(d, from, to, values));
 done:
@@ -182,8 +205,8 @@ static Status copy_all(DatabaseCopy *c)
     for (Copied *o = c->objects.data; o < end; o++)
         TRY(copy_definition(c, o));
     for (Copied *o = c->objects.data; o < end; o++) {
-        if (o->from->kind == OBJECT_TABLE)
-            TRY(copy_rows(d, (const Table *)o->from, (const Table *)o->to));
+        if (o->from->kind == OBJECT_TABLE) /* reading a value can run a domain's checks */
+            TRY(ddl_run_as_owner(d, o->from, copy_rows, &(RowsCopy){d, o}));
     }
     catalog_look_at(d->catalog, c->target->oid);
     for (Copied *o = c->objects.data; o < end; o++) {
