@@ -6,7 +6,6 @@
 
 #include "admin/admin_int.h"
 #include "audit/keys.h"
-#include "bucket/bucket.h"
 #include "os/kms/kms.h"
 #include "storage/keys/rotation.h"
 
@@ -107,8 +106,6 @@ Status admin_rotate_keys(Session *session, FuncCall *call, const Datum *arg UNUS
     st = rotation_run(call->ctx, node->dir, kind, &complete);
     if (st == OK && kind == ROTATE_MASTER_KEY)
         st = rewrap_audit_keys(call->ctx, session);
-    if (st == OK && node->bucket) /* so that an empty disk needs no old key */
-        st = bucket_publish(call->ctx, node->bucket, false);
     exec_pool_wait_end(node->pool);
     out->boolean = complete;
 done:

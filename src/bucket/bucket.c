@@ -7,8 +7,10 @@
 #include "bucket/share.h"
 #include "os/clock.h"
 #include "storage/export/retention.h"
+#include "storage/keys/rotation.h"
 #include "storage/replica/replica.h"
 #include "storage/sharded/shard_storage.h"
+#include "storage/storage_key.h"
 
 #include <stdio.h>
 
@@ -29,12 +31,19 @@ bool bucket_is_alone(const Bucket *bucket)
     return !bucket->membership && bucket->is_taken;
 }
 
+/* So that an empty disk needs no old key. */
+static Status on_rotated(Ctx *ctx, void *bucket)
+{
+    return bucket_publish(ctx, bucket, false);
+}
+
 Status bucket_use_storage(Ctx *ctx, Bucket *bucket, Storage *storage)
 {
     Status st = OK;
     Timestamp through_ts = bucket->head->through_ts, held_ts;
 
     bucket->storage = storage;
+    rotation_follow(storage_keyring(storage), on_rotated, bucket);
     if (bucket->membership)
         return member_use_storage(ctx, bucket);
     if (!bucket->is_taken)

@@ -7,6 +7,8 @@
 #include "os/clock.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
+#include "storage/keys/rotation.h"
+#include "storage/storage_key.h"
 
 bool member_has_joined(const Bucket *bucket)
 {
@@ -240,6 +242,8 @@ Status member_use_storage(Ctx *ctx, Bucket *bucket)
     /* Until it has seen the head, it keeps all of its WAL that the store may lack. */
     if (local_state_is_attached(&bucket->local))
         TRY(retention_hold(ctx, bucket->storage, REMOTE_SLOT, 0, &held_ts));
+    if (bucket->membership->is_rebased) /* it may have rotated its master key before its leader */
+        TRY(rotation_rewrap(ctx, storage_keyring(bucket->storage)));
     if (opening < MEMBER_RECOVERED)
         return owner_start(ctx, bucket);
     if (!bucket->local.is_diverged)

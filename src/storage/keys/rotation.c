@@ -13,6 +13,8 @@ typedef struct Registered {
     Keyring *ring;
     Reencrypt reencrypt;
     void *owner;
+    Status (*rotated)(Ctx *ctx, void *arg); /* may be NULL */
+    void *rotated_arg;
     const void *claim; /* of the rotation that has yet to finish it; NULL: none */
     bool is_busy;      /* that rotation works on it now */
 } Registered;
@@ -31,6 +33,38 @@ void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner)
         end = &(*end)->next;
     *end = entry;
     mutex_unlock(&list_mutex);
+}
+
+/* Waits until no rotation works on it. NULL: it is not registered. */
+static Registered *find_idle_locked(const Keyring *ring)
+{
+    for (;; condition_wait(&became_idle, &list_mutex)) {
+        Registered *entry = list;
+
+        while (entry && entry->ring != ring)
+            entry = entry->next;
+        if (!entry || !entry->is_busy)
+            return entry;
+    }
+}
+
+void rotation_follow(Keyring *ring, Status (*rotated)(Ctx *ctx, void *arg), void *arg)
+{
+    mutex_lock(&list_mutex);
+    Registered *entry = find_idle_locked(ring);
+    if (entry) {
+        entry->rotated = rotated;
+        entry->rotated_arg = arg;
+    }
+    mutex_unlock(&list_mutex);
+}
+
+Status rotation_rewrap(Ctx *ctx, Keyring *ring)
+{
+    mutex_lock(&list_mutex);
+    Status st = find_idle_locked(ring) ? keyring_rewrap(ctx, ring) : OK;
+    mutex_unlock(&list_mutex);
+    return st;
 }
 
 static void unregister_locked(Keyring *ring)
@@ -176,6 +210,8 @@ Status rotation_run(Ctx *ctx, const char *dir, RotationKind kind, bool *complete
             st = kind == ROTATE_MASTER_KEY
                      ? rotate_master_key(ctx, entry->ring, visited == 0)
                      : rotate_data_key(ctx, entry, kind == ROTATE_DATA_KEY, &is_done);
+        if (st == OK && entry->rotated)
+            st = entry->rotated(ctx, entry->rotated_arg);
         *complete = *complete && is_done;
     }
     if (st == OK && visited < claimed) {

@@ -12,6 +12,10 @@
 typedef Status (*Reencrypt)(Ctx *ctx, void *owner, bool *complete);
 
 void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner);
+/* Each rotation of this registered keyring is to end with that call. */
+void rotation_follow(Keyring *ring, Status (*rotated)(Ctx *ctx, void *arg), void *arg);
+/* Wraps one keyring with the first master key, beside any rotation. */
+Status rotation_rewrap(Ctx *ctx, Keyring *ring);
 /* Interrupts a rotation of the keyring and waits for it. It need not be registered; NULL allowed.
  */
 void rotation_unregister(Keyring *ring);
