@@ -140,12 +140,13 @@ static Status await_nodes(Session *session, Scope *scope, Timestamp ts, EraseRep
 
     for (int64_t active_ns = clock_mono_ns();;) {
         scope_reset(scope);
-        TRY(erase_report(session_ctx(session), scope, session_node(session), ts, out));
+        erase_report_nodes(scope, session_node(session), ts, out);
         active_ns = out->is_working ? clock_mono_ns() : active_ns;
         if (out->is_finished || clock_mono_ns() - active_ns > patience_ms(session) * 1000000)
             break;
         TRY(host_sleep_until(session_ctx(session), clock_mono_ns() + POLL_NS));
     }
+    TRY(erase_report(session_ctx(session), scope, session_node(session), ts, out));
 done:
     return st;
 }

@@ -230,11 +230,12 @@ static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
     Bucket *bucket = node->bucket;
     Collection found = {0};
     EraseRequest request;
-    Unerased unerased;
+    Unerased unerased = {.is_in_history = true};
     Root root;
 
     TRY(erase_read_request(ctx, scope, node, &request));
-    TRY(parts_find_unerased(ctx, bucket, ts, request.sets, &unerased));
+    if (report->is_finished)
+        TRY(parts_find_unerased(ctx, bucket, ts, request.sets, &unerased));
     if (!unerased.is_in_history && !unerased.is_held)
         TRY(collect(ctx, scope, bucket_stores(bucket), (CollectOptions){0}, &found));
     add(scope, report, "history", "in the object store",
@@ -254,7 +255,12 @@ static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
                 "it has its own copy; erase there too, or drop it");
     }
 done:
-    return st;
+    if (st != E_IO)
+        return st;
+    add(scope, report, "history", "and branches",
+        scope_printf(scope, "the object store fails: %s", ctx->error.message));
+    error_clear(ctx);
+    return OK;
 }
 
 static Status add_returns(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *report)
@@ -283,7 +289,7 @@ static Status add_snapshots(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, Er
     return st;
 }
 
-Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *out)
+void erase_report_nodes(Scope *scope, Node *node, Timestamp ts, EraseReport *out)
 {
     ClusterNodeRow *members;
     uint32_t count = list_members(scope, node, &members);
@@ -295,6 +301,11 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
     for (uint32_t i = 0; i < count; i++)
         add_node(scope, members[i].id, strbuf_str(&answers), ts, out);
     strbuf_free(&answers);
+}
+
+Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *out)
+{
+    erase_report_nodes(scope, node, ts, out);
     mutex_lock(&node->settings_mutex);
     if (settings_string(node->settings, SETTING_ARCHIVE).len)
         add(scope, out, "archive", "of the WAL", "it has the commits that wrote them");
@@ -310,7 +321,7 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
         st = add_returns(ctx, scope, node, ts, out);
     if (st == OK)
         st = add_snapshots(ctx, scope, node, ts, out);
-    if (st == OK && bucket_is_in_use(node->bucket) && out->is_finished)
+    if (st == OK && bucket_is_in_use(node->bucket))
         st = add_object_store(ctx, scope, node, ts, out);
     return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
 }

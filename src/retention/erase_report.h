@@ -21,5 +21,7 @@ typedef struct EraseReport {
 
 /* For the request at `ts`; in `scope`. */
 Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *out);
+/* Only the nodes and their backups, which takes no request to the object store. */
+void erase_report_nodes(Scope *scope, Node *node, Timestamp ts, EraseReport *out);
 
 #endif

@@ -438,7 +438,13 @@ static bool depart(Conn *conn, NodeId node, uint8_t flags)
 
 Gate relay_depart(Conn *conn, NodeId leader)
 {
-    return depart(conn, leader, 0) ? relay_forward(conn) : route_hold(conn);
+    bool leaves_branches = session_is_distributed(conn->session);
+
+    if (!depart(conn, leader, 0))
+        return route_hold(conn);
+    if (!leaves_branches) /* a rebase need not wait for it, and an erasure waits for the rebase */
+        route_set_busy(conn, false);
+    return relay_forward(conn);
 }
 
 Gate relay_visit(Conn *conn, NodeId node, bool is_leader)
