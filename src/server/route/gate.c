@@ -9,11 +9,12 @@
 #include "server/route/route_int.h"
 
 /* Without a quorum, logins go on with the roles that this node has. */
-#define LOGIN_WAIT_NS    (1000 * ROUTE_MS_NS)
-#define QUERY_BYTES_KEPT ((size_t)32 << 10)
+#define LOGIN_WAIT_NS     (1000 * ROUTE_MS_NS)
+#define LED_LOGIN_WAIT_NS (5000 * ROUTE_MS_NS)
+#define QUERY_BYTES_KEPT  ((size_t)32 << 10)
 /* Backend process ids are unique across nodes, as long as each stays within its range. */
-#define PID_RANGES       200
-#define PID_RANGE        10000000
+#define PID_RANGES        200
+#define PID_RANGE         10000000
 
 void route_open(Conn *conn)
 {
@@ -281,11 +282,22 @@ static ClusterView look(Conn *conn)
     return view;
 }
 
+/* A busy follower, or one that has just reopened, needs longer to learn of a new role or database.
+ */
+static int64_t login_patience_ns(const Conn *conn, const ClusterView *view)
+{
+    const ServerCluster *host = route_host(conn);
+    bool is_led = view->leader && view->leader != view->self &&
+                  cluster_is_reachable(host->cluster, view->leader);
+
+    return MIN(is_led ? LED_LOGIN_WAIT_NS : LOGIN_WAIT_NS, host->timeout_ns / 2);
+}
+
 bool route_admit_login(Conn *conn)
 {
     ConnRoute *route = conn->route;
     ClusterView view = look(conn);
-    int64_t waited_ns = conn->opened_ns + MIN(LOGIN_WAIT_NS, route_host(conn)->timeout_ns / 2);
+    int64_t waited_ns = conn->opened_ns + login_patience_ns(conn, &view);
 
     if (conn->loop->stopping) {
         conn_fatal(conn, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
