@@ -218,8 +218,16 @@ def test_erasure_reaches_every_cache_and_set(program):
         leader.rows("CHECKPOINT")
         wait_for(lambda: any(cluster.store in path.parents for path in cluster.files_with(secret.encode())), "the upload")
         leader.rows("DELETE FROM t WHERE k = 0; DELETE FROM s WHERE k = 0")
-        leader.rows("VACUUM (ERASE)")
         remaining = "SELECT kind FROM dbaspot.erasure WHERE NOT erased"
+        leader.rows("SELECT dbaspot_create_branch('b')")
+        with leader.connect() as reader, cluster.roles()[1].connect() as client:
+            reader.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM t")
+            client.rows("UPDATE t SET v = v WHERE k = 1; SET lock_timeout = '1s'")
+            client.rows("VACUUM (ERASE)")
+            expect({"node", "history", "branch"} <= {kind for kind, in client.rows(remaining)}, "an unfinished erasure hides the store")
+            reader.rows("COMMIT; SELECT dbaspot_drop_branch('b')")
+            client.rows("SET lock_timeout = '2min'")
+            client.rows("VACUUM (ERASE)")  # its own node has to rebase meanwhile
         wait_for(lambda: leader.rows(remaining) == [["history"]], "the erasure on the nodes")
         wait_for(lambda: leader.rows("SELECT dbaspot_forget_history()") and leader.rows(remaining) == [], "the erasure in the store")
         expect_equal(cluster.files_with(secret.encode()), [])
@@ -403,6 +411,45 @@ def test_an_encrypted_cluster_rotates_and_fails_over(program):
             for table in "ts":
                 await_rows(node, table, 5000)
         expect_equal(cluster.files_with(b"ZqXv93hTkPw71LmB"), [])
+
+
+def test_an_old_master_key_is_needless_once_all_nodes_have_rotated(program):
+    cluster = StoredCluster(program, size=2, flags=("--object-store-checkpoint-interval", "1h"))
+    old, new, keys = cluster.secret("old"), cluster.secret("new"), pathlib.Path(cluster.secret("keys"))
+    keys.write_text(f"file:{old}\n")
+    key = ("--encryption-key", f"list:{keys}")
+    cluster.flags += key
+    with cluster:
+        leader, follower = cluster.roles()
+        leader.rows(TABLE.format("s", "WITH (shard_key = 'k', shards = 2)") + ROWS.format("s", 1, 100))
+        cluster.await_health()
+        keys.write_text(f"file:{new}\nfile:{old}\n")
+        follower.rows("SELECT dbaspot_rotate_master_key()")
+        leader.rows("VACUUM (ERASE)")  # the follower rebases on a checkpoint with the old key
+        wait_for(lambda: not leader.rows("SELECT FROM dbaspot.erasure WHERE kind = 'node' AND NOT erased"), "the rebases")
+        leader.rows("SELECT dbaspot_rotate_master_key()")
+        keys.write_text(f"file:{new}\n")
+        leader.rows(ROWS.format("s", 101, 101) + "COMMIT; SELECT dbaspot_create_branch('b')")
+        follower.stop()
+        for node in (follower.start(), cluster.serve_alone("--branch", "b", *key)):
+            await_rows(node, "s", 101)
+
+
+def test_published_tables_stay_unsharded(program):
+    with StoredCluster(program, size=1) as cluster, cluster.leader().connect() as client:
+        client.rows("CREATE TABLE i (k int PRIMARY KEY) WITH (iceberg = true); CREATE TABLE p (k int) PARTITION BY LIST (k);"
+                    "CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); ALTER TABLE p SET (iceberg = true);"
+                    "CREATE TABLE s (k int) WITH (shard_key = 'k'); CREATE TABLE z (k int PRIMARY KEY)")
+        for text in ("ALTER TABLE i SET (shards = 2)", "ALTER TABLE p1 SET (shards = 2)", "ALTER TABLE s SET (iceberg = true)",
+                     "CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2) WITH (shard_key = 'k')",
+                     "ALTER TABLE p ATTACH PARTITION s FOR VALUES IN (2)"):
+            expect_error(client, text, "42809")
+        client.rows("ALTER DATABASE postgres SET dbaspot.placement = auto")
+        client.rows("CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2)")
+        names = "SELECT string_agg(DISTINCT table_name::text, ' ') FROM dbaspot.shards"
+        wait_for(lambda: client.value(names) == "s z", "the placement of the other table")
+        client.rows("ALTER TABLE i RESET (iceberg)")
+        wait_for(lambda: client.value(names) == "i s z", "the placement of a table that is no longer published")
 
 
 def test_a_cluster_outlasts_its_store(program):

@@ -89,6 +89,20 @@ Tables iceberg_lineage(const Catalog *catalog, Scope *scope, const Table *table)
     return all;
 }
 
+bool iceberg_reads_rows(const Catalog *catalog, const Table *table, uint32_t group)
+{
+    bool is_read = false;
+
+    if (group == 0)
+        return false;
+    Scope *scope = scope_open(NULL, "lineage");
+    Tables lineage = iceberg_lineage(catalog, scope, table);
+    for (uint32_t i = 0; i < lineage.count; i++)
+        is_read |= iceberg_is_published(lineage.data[i], group);
+    scope_close(scope);
+    return is_read;
+}
+
 Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options)
 {
     const char *shown = "";

@@ -29,6 +29,8 @@ uint32_t iceberg_retention_seconds(const Table *table);
 bool iceberg_is_protected(const Catalog *catalog, Scope *scope, const Table *table);
 /* The table, then all tables through which its rows can be read: as a partition or a child. */
 Tables iceberg_lineage(const Catalog *catalog, Scope *scope, const Table *table);
+/* Any table of its lineage is published, so it cannot be sharded. */
+bool iceberg_reads_rows(const Catalog *catalog, const Table *table, uint32_t group);
 /* Options as pg_class shows them. A publication is "iceberg=auto", which every server accepts, so
    that a dump can be restored anywhere. */
 Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options);

@@ -8,6 +8,7 @@
 #include "catalog/iceberg/option.h"
 #include "catalog/table_layout.h"
 #include "storage/parquet/portable.h"
+#include "txn/remote.h"
 
 #define SECONDS_DIGITS_MAX 9
 
@@ -57,7 +58,7 @@ Status iceberg_stored_value(Ddl *d, const AstOption *option, Str *value)
     return str_is(option->name, ICEBERG_RETENTION_OPTION) ? check_seconds(d, *value) : OK;
 }
 
-// --- row security -------------------------------------------------------------------------------
+// --- row security and shards --------------------------------------------------------------------
 
 /* The tables through which some rows can be read that are published, and under row security. */
 typedef struct Path {
@@ -88,6 +89,13 @@ static Path extended(Ddl *d, Path path, const Table *table, const Table *changed
     return path;
 }
 
+/* A large table is sharded in the background, after its options have changed. */
+static bool is_sharded(const Ddl *d, const Table *table)
+{
+    return relation_is_sharded(table->relation_id) ||
+           (table_layout(table->options).is_sharded && txn_can_shard(d->txn));
+}
+
 /* Checks the table and its descendants, to each of which `above` applies too. */
 static Status check_tree(Ddl *d, Path above, const Table *table)
 {
@@ -95,6 +103,11 @@ static Status check_tree(Ddl *d, Path above, const Table *table)
 
     for (uint32_t i = 0; i < family.count; i++) {
         Path path = extended(d, above, family.data[i], table);
+        if (path.published && is_sharded(d, family.data[i]))
+            return error_raise(
+                d->ctx, E_WRONG_OBJECT_TYPE,
+                "table \"%s\" cannot be published to Iceberg while table \"%s\" is sharded",
+                path.published->object.name.ptr, family.data[i]->object.name.ptr);
         if (path.published && path.protected) {
             error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
                         "table \"%s\" cannot be published to Iceberg while table \"%s\" has row "
@@ -160,13 +173,12 @@ static Status check_table(Ddl *d, Path path, const Table *before, const Table *a
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
              "must be superuser to change the Iceberg publication of table \"%s\"",
              after->object.name.ptr);
-    if (is_published &&
-        (catalog_is_temp(d->catalog, &after->object) ||
-         table_layout(after->options).is_incremental || relation_is_sharded(after->relation_id)))
+    if (is_published && (catalog_is_temp(d->catalog, &after->object) ||
+                         table_layout(after->options).is_incremental))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
-             "temporary tables, sharded tables and incremental views cannot be published to "
-             "Iceberg");
-    if (changes || iceberg_is_protected(d->catalog, d->scope, after))
+             "temporary tables and incremental views cannot be published to Iceberg");
+    if (changes || iceberg_is_protected(d->catalog, d->scope, after) ||
+        (before && !is_sharded(d, before) && is_sharded(d, after)))
         TRY(check_tree(d, path, after));
     if (is_published)
         warn_of_columns(d, was_published ? before : NULL, after);

@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/codec.h"
+#include "catalog/iceberg/option.h"
 #include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -172,6 +173,24 @@ done:
     return st;
 }
 
+/* A new table is not linked to its parents yet. */
+static bool will_be_published(Ddl *d, const Table *table)
+{
+    uint32_t group = iceberg_target(d->catalog).group;
+    bool is_published = iceberg_is_published(table, group);
+
+    if (!ast_is(d->statement, AST_CREATE_TABLE))
+        return is_published;
+    AstList parents = ((const AstCreateTable *)d->statement)->inherits;
+    for (uint32_t i = 0; i < parents.count; i++) {
+        const Object *parent = ddl_find(d, &((const AstTableRef *)parents.items[i])->name);
+
+        if (parent && parent->kind == OBJECT_TABLE)
+            is_published |= iceberg_reads_rows(d->catalog, (const Table *)parent, group);
+    }
+    return is_published;
+}
+
 void sharding_choose(Ddl *d, TableDraft *draft)
 {
     Table *table = &draft->table;
@@ -182,8 +201,8 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     bool wants_shards = placement == PLACEMENT_NONE
                             ? d->env->shards_new_tables && !layout.is_incremental
                             : placement == PLACEMENT_AUTO;
-    bool shards =
-        layout.is_sharded || relation_is_sharded(table->relation_id) || (is_new && wants_shards);
+    bool shards = layout.is_sharded || relation_is_sharded(table->relation_id) ||
+                  (is_new && wants_shards && !will_be_published(d, table));
     uint32_t id;
 
     shards = shards && !layout.is_reference && txn_can_shard(d->txn) &&

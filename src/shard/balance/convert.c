@@ -4,6 +4,8 @@
 // placed database, or has grown beyond auto_shard_size. The steps are those of a move, but the keys
 // are collected here, and the switch gives the table new relations under ACCESS EXCLUSIVE. The keys
 // themselves do not change.
+#include "bucket/share.h"
+#include "catalog/iceberg/option.h"
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -187,6 +189,14 @@ typedef struct Choice {
 
 } Choice;
 
+static bool is_published(const Choice *choice, const Table *table)
+{
+    const Bucket *bucket = choice->coordinator->node->bucket;
+
+    return bucket && !relation_is_sharded(table->relation_id) &&
+           iceberg_reads_rows(choice->catalog, table, bucket_group(bucket));
+}
+
 static bool is_content(void *arg, const Object *object)
 {
     Choice *choice = arg;
@@ -205,8 +215,9 @@ static bool is_content(void *arg, const Object *object)
     bool is_asked = layout.is_sharded || placement != PLACEMENT_NONE;
     if (!is_asked && bytes <= choice->bytes_max)
         return true;
-    if (layout.is_incremental) {
-        choice->deferred = table;
+    if (layout.is_incremental || is_published(choice, table)) {
+        if (bytes > choice->bytes_max)
+            choice->deferred = table;
         return true;
     }
     if (blocks_has(choice->coordinator->blocks, table->relation_id, NULL))
@@ -246,7 +257,7 @@ static void choose(Scope *scope, Choice *choice)
         notes_put(notes,
                   (Note){PROBLEM_SHARDING_DEFERRED, 0,
                          "a table has outgrown auto_shard_size and stays unsharded, because it is "
-                         "an incremental view",
+                         "an incremental view or is published to Iceberg",
                          scope_printf(scope, "table %s",
                                       table_full_name(choice->catalog, scope, choice->deferred))});
     else if (!choice->table)
