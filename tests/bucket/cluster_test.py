@@ -312,7 +312,9 @@ def test_shards_move_by_the_names_of_their_files(program):
         leader.rows("UPDATE s SET v = 'new' WHERE k = 8; DELETE FROM s WHERE k = 9")
         wait_for(lambda: len(cluster.column_files()) == 3, "the uploads")
         files = cluster.column_files()
-        leader.rows("ALTER TABLE s SET (replicas = 3)")
+        with cluster.stopped_at(cluster.nodes, "commit-received", lambda: leader.rows("ALTER TABLE s SET (replicas = 3)")):
+            time.sleep(1.2)  # the first file misses its commit window, which this read closes
+            leader.rows("CREATE TABLE later (); COMMIT; SELECT count(*) FROM other")
         cluster.await_shards("min(cardinality(replicas)) = 3")
         expect_equal(cluster.rows(summary), wanted)
         leader.rows("SELECT dbaspot_create_branch('moved'), dbaspot_forget_history()")

@@ -11,8 +11,9 @@
 #include "shard/set/handover.h"
 #include "txn/lock.h"
 
-#define FORMAT     1u
-#define BULK_BYTES ((uint64_t)8 << 20)
+#define FORMAT       1u
+#define ATTEMPTS_MAX 8u
+#define BULK_BYTES   ((uint64_t)8 << 20)
 
 static const KeyPlace move_place = {RELATION_SHARD_STATE, {"move", 4}};
 
@@ -72,17 +73,47 @@ done:
     return remote_leave(remote, st);
 }
 
+/* A borrowed file cannot be prepared. So the ceiling is raised first, and a step that misses its
+   window all the same is repeated, in the end with rows. */
+static Status commit_part(Ctx *ctx, Move *move, SetId set, PartRequest request, bool *has_more,
+                          StrBuf *next)
+{
+    Status st = OK;
+    PartResult part;
+
+    for (uint32_t attempt = 1;; attempt++) {
+        bool may_borrow = request.bulk_bytes && move->step.coordinator->node->bucket;
+
+        TRY(step_begin(ctx, &move->step));
+        TRY(check_unchanged(ctx, move));
+        TRY(copy_part(ctx, move, set, &request, &part));
+        *has_more = part.has_more;
+        strbuf_clear(next);
+        strbuf_append_str(next, part.next);
+        if (may_borrow && part.bytes)
+            TRY(coordinator_tick(ctx, move->step.coordinator, 0));
+        st = step_commit(ctx, &move->step);
+        if (st != E_SERIALIZATION_FAILURE || !may_borrow)
+            break;
+        error_clear(ctx);
+        if (attempt == ATTEMPTS_MAX)
+            request.bulk_bytes = 0;
+    }
+done:
+    return st;
+}
+
 /* Each step reads at a snapshot of its own: what changes in between is among the collected keys.
    A set that is being watched takes no loads. */
 static Status copy_piece(Ctx *ctx, Move *move, const Shard *source, const Shard *target)
 {
     Status st = OK;
     bool takes_loads = move->plan->count == 1 && source->set != target->set;
-    StrBuf from = {0}, map = {0};
+    StrBuf from = {0}, next = {0}, map = {0};
 
     if (move->plan->targets_count > 1)
         shard_map_encode(&map, &move->next);
-    for (PartResult part = {.has_more = true}; part.has_more;) {
+    for (bool has_more = true; has_more;) {
         uint64_t rate =
             (uint64_t)coordinator_setting(move->step.coordinator, SETTING_SHARD_MOVE_RATE);
         PartRequest request = {.source = *source,
@@ -92,19 +123,14 @@ static Status copy_piece(Ctx *ctx, Move *move, const Shard *source, const Shard 
                                .bulk_bytes =
                                    takes_loads && rate >= 2 * BULK_BYTES ? BULK_BYTES : 0};
 
-        TRY(step_begin(ctx, &move->step));
-        TRY(check_unchanged(ctx, move));
-        TRY(copy_part(ctx, move, target->set, &request, &part));
+        TRY(commit_part(ctx, move, target->set, request, &has_more, &next));
         strbuf_clear(&from);
-        strbuf_append_str(&from, part.next);
-        /* Above the ceiling the step would be prepared, which logs even a borrowed file whole. */
-        if (request.bulk_bytes && part.bytes && move->step.coordinator->node->bucket)
-            TRY(coordinator_tick(ctx, move->step.coordinator, 0));
-        TRY(step_commit(ctx, &move->step));
+        strbuf_append_str(&from, strbuf_str(&next));
         TRY(step_throttle(ctx, &move->step));
     }
 done:
     strbuf_free(&from);
+    strbuf_free(&next);
     strbuf_free(&map);
     return st;
 }

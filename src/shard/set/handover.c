@@ -14,7 +14,7 @@
 #include "storage/table/table_part.h"
 
 #define STEP_ROWS      256u
-/* A file is in memory several times while it is prepared. */
+/* A copied file is in memory several times while it is prepared. */
 #define FILE_BYTES_MAX ((uint64_t)128 << 20)
 #define MEMORY_SHARE   16
 /* Of the rows that are read for one part, over those that it may have. */
@@ -84,19 +84,11 @@ static Status put_row(void *arg, Str key, Str row)
     return self->rows.len < self->bytes_max ? OK : STATUS_ENOUGH;
 }
 
-/* 0: no file may go. One that awaits an erasure would bring deleted rows to a set that has none. */
-static Status find_file_limit(Ctx *ctx, const Giving *self, uint64_t *out)
+static uint64_t copied_bytes_max(const Served *call)
 {
-    Node *node = self->call->participant->node;
-    uint64_t memory = (uint64_t)settings_int(self->call->service->settings, SETTING_MEMORY_LIMIT);
-    EraseRequest erasure = {0};
-    Status st = erase_read_request(ctx, self->call->scope, node, &erasure);
+    uint64_t memory = (uint64_t)settings_int(call->service->settings, SETTING_MEMORY_LIMIT);
 
-    *out = memory ? MIN(memory / MEMORY_SHARE, FILE_BYTES_MAX) : FILE_BYTES_MAX;
-    if (!self->request.bulk_bytes || self->request.map.len ||
-        erasure.ts > node_retention(node)->erased_ts)
-        *out = 0;
-    return st;
+    return memory ? MIN(memory / MEMORY_SHARE, FILE_BYTES_MAX) : FILE_BYTES_MAX;
 }
 
 static Status read_rows(Ctx *ctx, Giving *self)
@@ -130,16 +122,20 @@ done:
     return st;
 }
 
+/* A file that awaits an erasure would bring deleted rows to a set that has none. */
 static Status find_part(Ctx *ctx, Giving *self)
 {
     Status st = OK;
     KeyPlace from = {self->request.source.piece, self->request.from};
-    uint64_t file_bytes_max;
+    Node *node = self->call->participant->node;
+    EraseRequest erasure;
 
     ctx->cancel = &self->call->participant->is_stopping;
     TRY(reads_open_piece(ctx, self->call, from.relation, &self->snapshot));
-    TRY(find_file_limit(ctx, self, &file_bytes_max));
-    self->part = table_part_at(self->snapshot, &from, file_bytes_max);
+    TRY(erase_read_request(ctx, self->call->scope, node, &erasure));
+    bool may_give_files = self->request.bulk_bytes && !self->request.map.len &&
+                          erasure.ts <= node_retention(node)->erased_ts;
+    self->part = table_part_at(self->snapshot, &from, may_give_files);
 done:
     return st;
 }
@@ -148,11 +144,12 @@ done:
 static Str make_offer(Ctx *ctx, const Giving *self)
 {
     Bucket *bucket = self->call->participant->node->bucket;
-    const char *path = table_part_path(self->call->scope, &self->part, PART_BYTES_MIN);
     StrBuf *offer = scope_new(self->call->scope, StrBuf);
 
+    if (table_part_bytes(&self->part) < PART_BYTES_MIN || !loans_are_possible(bucket))
+        return STR("");
     strbuf_init_in(offer, self->call->scope);
-    if (path && loans_are_possible(bucket) && loan_offer(ctx, bucket, path, offer) != OK)
+    if (loan_offer(ctx, bucket, table_part_path(self->call->scope, &self->part), offer) != OK)
         error_clear(ctx);
     return strbuf_str(offer);
 }
@@ -180,6 +177,8 @@ Status handover_serve_give(Ctx *ctx, Served *call)
 
     TRY(find_part(ctx, &self));
     bool is_lent = taken.len && str_equal(taken, make_offer(ctx, &self));
+    if (!is_lent && table_part_bytes(&self.part) > copied_bytes_max(call))
+        self.part.segment = NULL;
     bool has_files = piece_describe(call->participant->node->storage, call->scope,
                                     self.request.source.piece, &table) &&
                      !table.rows_only;

@@ -6,6 +6,7 @@
 // the staged one gives way, and is sent again at its own commit.
 #include "shard/set/participant.h"
 #include "storage/sharded/shard_storage.h"
+#include "storage/write/load.h"
 #include "storage/write/load_image.h"
 
 /* Less is sent within tens of milliseconds. */
@@ -13,7 +14,9 @@
 
 bool stage_is_worthwhile(const WriteSet *writes)
 {
-    return writeset_encoded_bytes(writes) >= STAGE_BYTES_MIN || loads_have_contents(writes);
+    if (writeset_first_load(writes))
+        return !loads_are_borrowed(writes);
+    return writeset_encoded_bytes(writes) >= STAGE_BYTES_MIN;
 }
 
 static bool reserve(Participant *self, const WriteSet *writes)

@@ -9,36 +9,39 @@
 
 #define STEP_ROWS 256u
 
-static bool is_whole(const Snapshot *snapshot, const Segment *segment, uint64_t bytes_max)
+static bool is_whole(const Snapshot *snapshot, const Segment *segment)
 {
     return segment_file(segment, snapshot->read_ts) && !segment->part &&
-           segment->through <= snapshot->read_ts && segment->file->bytes <= bytes_max;
+           segment->through <= snapshot->read_ts;
 }
 
-TablePart table_part_at(const Snapshot *snapshot, const KeyPlace *from, uint64_t file_bytes_max)
+TablePart table_part_at(const Snapshot *snapshot, const KeyPlace *from, bool has_files)
 {
     const RosTable *table = snapshot_table(snapshot, from->relation);
     TablePart part = {.range.low = from->key};
 
-    if (!table)
+    if (!table || !has_files)
         return part;
     uint32_t at = ros_table_find(table, from->key);
-    if (is_whole(snapshot, &table->segments[at], file_bytes_max) &&
+    if (is_whole(snapshot, &table->segments[at]) &&
         str_compare(from->key, table->segments[at].file->groups[0].first_key) <= 0)
         part.segment = &table->segments[at];
     while (!part.segment && at + 1 < table->segments_count &&
-           !is_whole(snapshot, &table->segments[at + 1], file_bytes_max))
+           !is_whole(snapshot, &table->segments[at + 1]))
         at++;
     part.range.has_high = ros_table_high(table, at, &part.range.high);
     return part;
 }
 
-const char *table_part_path(Scope *scope, const TablePart *part, uint64_t bytes_min)
+uint64_t table_part_bytes(const TablePart *part)
 {
-    const RosFile *file = part->segment ? part->segment->file : NULL;
+    return part->segment ? part->segment->file->bytes : 0;
+}
 
-    if (!file || file->bytes < bytes_min)
-        return NULL;
+const char *table_part_path(Scope *scope, const TablePart *part)
+{
+    const RosFile *file = part->segment->file;
+
     return ros_file_path(scope, file->store, file->relation, file->id);
 }
 

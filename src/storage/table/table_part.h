@@ -13,10 +13,12 @@ typedef struct TablePart {
     const struct Segment *segment; /* NULL: they can only be read as rows */
 } TablePart;
 
-/* Larger files count as rows. The result lives as long as the snapshot. */
-TablePart table_part_at(const Snapshot *snapshot, const KeyPlace *from, uint64_t file_bytes_max);
-/* NULL unless it has a file of at least that size. */
-const char *table_part_path(Scope *scope, const TablePart *part, uint64_t bytes_min);
+/* The result lives as long as the snapshot. */
+TablePart table_part_at(const Snapshot *snapshot, const KeyPlace *from, bool has_files);
+/* Of its file; 0 if it has none. */
+uint64_t table_part_bytes(const TablePart *part);
+/* REQUIRES: it has a file. */
+const char *table_part_path(Scope *scope, const TablePart *part);
 /* A row whose ptr is NULL has been deleted. */
 typedef Status (*PartRow)(void *arg, Str key, Str row);
 /* Calls `each` for what is newer than the part's file, in key order. */

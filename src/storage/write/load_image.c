@@ -48,6 +48,8 @@ Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out)
 {
     Status st = OK;
 
+    if (loads_are_borrowed(set))
+        FAIL(ctx, E_SERIALIZATION_FAILURE, "a commit of borrowed files has come too late");
     for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
         if (load_table(load))
             TRY(put_table(ctx, load_table(load), false, out));
@@ -166,13 +168,13 @@ done:
     return st;
 }
 
-bool loads_have_contents(const WriteSet *set)
+bool loads_are_borrowed(const WriteSet *set)
 {
     for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
         const RosTable *table = load_table(load);
 
         for (uint32_t i = 0; table && i < table->segments_count; i++) {
-            if (table->segments[i].file && table->segments[i].file->borrowed.len == 0)
+            if (table->segments[i].file && table->segments[i].file->borrowed.len)
                 return true;
         }
     }

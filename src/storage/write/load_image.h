@@ -17,8 +17,9 @@ Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, bool is_
    `borrowed` describes the object of a lent file, and is otherwise empty. */
 Status load_image_decode(Ctx *ctx, Storage *storage, ByteReader *reader, Str borrowed,
                          WriteSet *set);
-/* Whether replicating the set's loads takes the contents of any file. */
-bool loads_have_contents(const WriteSet *set);
+/* Whether any of the set's files is borrowed. It then has no image, and must commit in one phase.
+ */
+bool loads_are_borrowed(const WriteSet *set);
 /* Clears *fits if this storage has versions among the keys of a load that another one made. That
    one had collected them, but an older snapshot here may need them (LOAD-1). */
 Status load_check_room(Ctx *ctx, Scope *scope, Storage *storage, const RosTable *table, bool *fits);
