@@ -130,6 +130,9 @@ static Status read_part(Ctx *ctx, void *arg, uint32_t index)
     const Cut *cut = arg;
     StoreTag tag;
 
+    /* With a short history, a later version of the head may no longer reach back to the cut. */
+    if (cut->heads[index].checkpoints_count && cut->heads[index].through_ts >= cut->ts)
+        return OK;
     return head_read_of_part(ctx, cut->stores, &cut->parts.data[index], &cut->heads[index], &tag);
 }
 

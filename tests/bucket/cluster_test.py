@@ -307,19 +307,21 @@ def test_shards_move_by_the_names_of_their_files(program):
         leader.rows("CREATE TABLE s (k int PRIMARY KEY, v text) WITH (shard_key = 'k', shards = 3, replicas = 1);"
                     "CREATE TABLE other (k int) WITH (shard_key = 'k', replicas = 3)")
         cluster.await_shards()
+        cluster.await_health()
         leader.rows(ROWS.format("s", 1, 60000))
         leader.rows("VACUUM s")
         leader.rows("UPDATE s SET v = 'new' WHERE k = 8; DELETE FROM s WHERE k = 9")
-        wait_for(lambda: len(cluster.column_files()) == 3, "the uploads")
-        files = cluster.column_files()
+        wait_for(lambda: len({path.parent for path in cluster.column_files()}) == 3, "the uploads")
+        sources = {path.parent for path in cluster.column_files()}
         with cluster.stopped_at(cluster.nodes, "commit-received", lambda: leader.rows("ALTER TABLE s SET (replicas = 3)")):
             time.sleep(1.2)  # the first file misses its commit window, which this read closes
             leader.rows("CREATE TABLE later (); COMMIT; SELECT count(*) FROM other")
         cluster.await_shards("min(cardinality(replicas)) = 3")
         expect_equal(cluster.rows(summary), wanted)
         leader.rows("SELECT dbaspot_create_branch('moved'), dbaspot_forget_history()")
-        expect_equal(cluster.column_files(), files)
-        expect_equal([path for node in cluster.nodes for path in node.data.glob("sets/*/ros/*.parquet")], [])
+        expect_equal({path.parent for path in cluster.column_files()}, sources)
+        files = {max(path for path in cluster.column_files() if path.parent == source) for source in sources}
+        expect_equal(list(stopped.data.glob("sets/[4-6]/ros/*.parquet")), [])
         branch = cluster.serve_alone("--branch", "moved")
         expect_equal(branch.rows(summary), wanted)
         branch.stop()

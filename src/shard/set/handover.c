@@ -256,6 +256,9 @@ static Status borrow(Ctx *ctx, Served *call, SetCall *source, const PartRequest 
     Str offer = source->call.reply.rest;
     if (offer.len && loan_take(ctx, call->scope, bucket, offer) == OK)
         *out = str_copy(call->scope, offer);
+    else if (offer.len)
+        shard_log(call->service, "set %u: a file is copied, since it cannot be borrowed: %s",
+                  call->participant->set, ctx->error.message);
     error_clear(ctx);
 done:
     return st;
