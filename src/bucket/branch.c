@@ -164,8 +164,12 @@ static Status cut_parts(Ctx *ctx, Scope *scope, const Creation *self, const Root
     const Part *backward;
 
     for (uint32_t i = 0; i < root->parts.count; i++) {
-        if (root->parts.data[i].branch_group == parent->group)
-            array_push(scope, &cut->parts, root->parts.data[i]);
+        const Part *part = &root->parts.data[i];
+        Str omitted = self->request->omitted_sets;
+
+        if (part->branch_group == parent->group &&
+            !(omitted.len && memchr(omitted.ptr, (int)part->set, omitted.len)))
+            array_push(scope, &cut->parts, *part);
     }
     cut->heads = scope_new_array(scope, Head, cut->parts.count + 1);
     for (;;) {
@@ -221,7 +225,8 @@ static Status add_parts(Ctx *ctx, Scope *scope, Creation *self, Root *root, cons
         error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                     "the object store does not have set %u as of that time", part->set);
         error_hint(ctx, "A set that is limited to regions stays on its nodes' disks. Any other is "
-                        "there after its first checkpoint.");
+                        "there after its first checkpoint. \"dbaspot restore --object-store\" with "
+                        "--stale-sets restores everything else.");
         return E_NOT_IN_PREREQUISITE_STATE;
     }
     for (uint32_t i = 0; i < cut->parts.count; i++) {

@@ -19,6 +19,8 @@ typedef struct BranchRequest {
        the time to do that. */
     uint32_t current_group;
     Timestamp needed_ts; /* of that group: it is an error if its sets do not get this far */
+    Str omitted_sets;    /* their ids, a byte each; only for an export, whose tables then lack their
+                            rows */
 } BranchRequest;
 
 /* *at_ts: the branch has the parent's commits up to here. */

@@ -121,7 +121,7 @@ Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *re
     TRY(bucket_new(ctx, &options, settings_string(settings, SETTING_OBJECT_STORE).ptr, &bucket));
     TRY(branch_create(ctx, bucket->stores, &pin, at_ts));
     st = copy_branch(ctx, scope, bucket, pin.name);
-    if (st == OK && bucket->has_parts)
+    if (st == OK && (bucket->has_parts || request->omitted_sets.len))
         st = finish->run(ctx, finish->arg, options.dir, bucket->commons);
     if (branch_drop(&cleanup, bucket->stores, pin.name) != OK)
         error_clear(&cleanup); /* it stays in the list of branches, where it can be dropped */

@@ -366,6 +366,16 @@ def test_a_set_in_a_region_stays_out_of_the_store(program):
         found = cluster.files_with(b"ZqXv93hTkPw71LmB")
         expect(found and not any(cluster.store in path.parents for path in found), f"the row is in {found}")
 
+        node.rows(TABLE.format("t", "") + TABLE.format("u", "WITH (shards = 2)") + ROWS.format("t", 1, 10) + ROWS.format("u", 1, 10))
+        restored = cluster.new(member=False)
+        restore = ("restore", "--object-store", cluster.store, "--data", restored.data)
+        expect("--stale-sets" in cluster.run(*restore).stderr, "a restore without the set is not refused with advice")
+        result = cluster.run(*restore, "--stale-sets", "1")
+        expect(result.returncode == 0 and "public.s" in result.stderr and "public.u" not in result.stderr, result.stderr)
+        expect_equal(restored.launch("--region", "eu").ready().rows("TABLE s"), [])
+        for table in "tu":
+            await_rows(restored, table, 10)
+
 
 def test_a_running_cluster_moves_in_and_a_survivor_takes_over(program):
     cluster = StoredCluster(program)

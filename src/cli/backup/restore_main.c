@@ -27,6 +27,7 @@ static const char restore_usage[] =
     "  --timeline ID               Follow this timeline instead of the newest.\n"
     "  --stale-sets ID,...         Restore these sets of a sharded cluster only as far as\n"
     "                              their own archives reach, and the others further.\n"
+    "                              From a branch, leave them empty.\n"
     "  --keep-shards               Leave the shards in DEST, for the nodes of a new cluster\n"
     "                              to restore side by side. DIR founds that cluster.\n"
     "  --nodes N                   They begin when N data nodes have joined.\n"
@@ -87,7 +88,7 @@ done:
 }
 
 typedef struct BranchRestore {
-    BackupCommand *command;
+    const ShardRestore *shards;
     Settings *settings;
 } BranchRestore;
 
@@ -95,13 +96,15 @@ static Status merge_sets(Ctx *ctx, void *arg, const char *dir, struct BucketComm
 {
     const BranchRestore *self = arg;
 
-    return shard_merge_export(ctx, self->settings, dir, store, warn, self->command);
+    return shard_merge_export(ctx, self->settings, dir, store, self->shards);
 }
 
 static Status restore_branch(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
     BranchRequest request = {.parent = command->branch};
+    ShardRestore shards = {.warn = warn, .arg = command};
+    char omitted[SETS_MAX];
     Settings *settings;
     Staging *staging;
     Timestamp end_ts;
@@ -111,9 +114,15 @@ static Status restore_branch(Ctx *ctx, BackupCommand *command)
         TRY(settings_set(ctx, settings, SETTING_MEMORY_LIMIT, str_from(command->memory_limit)));
     if (command->at)
         TRY(commit_time_parse(ctx, command->at, &request.at_ts));
+    TRY(shard_restore_parse_sets(ctx, command->stale_sets, &shards));
+    request.omitted_sets.ptr = omitted;
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        if (shards.is_stale[id])
+            omitted[request.omitted_sets.len++] = (char)id;
+    }
     TRY(staging_open(ctx, command->scope, command->dir, false, &staging));
     TRY(branch_export(ctx, settings, &request, staging->dir,
-                      &(ExportFinish){merge_sets, &(BranchRestore){command, settings}}, &end_ts));
+                      &(ExportFinish){merge_sets, &(BranchRestore){&shards, settings}}, &end_ts));
     TRY(staging_commit(ctx, staging));
     if (!command->quiet)
         printf("restored branch %s: last commit %s\n",
@@ -131,7 +140,7 @@ int restore_main(int argc UNUSED, char **argv)
         restore};
     static const BackupCommandSpec branch_spec = {
         restore_usage, "--object-store --data ",
-        "--branch --at --encryption-key-file --encryption-key --memory-limit --quiet ",
+        "--branch --at --stale-sets --encryption-key-file --encryption-key --memory-limit --quiet ",
         restore_branch};
 
     for (char **argument = argv + 1; *argument; argument++) {

@@ -12,6 +12,7 @@
 typedef struct Merging {
     const Node *home;
     BucketCommons *store;
+    const bool *is_stale;
 } Merging;
 
 /* As a replica, which names the part's files and has applied its log. */
@@ -91,7 +92,7 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
     for (SetId id = 1; st == OK && id < SETS_MAX; id++) {
         Node *node = NULL;
 
-        if (is_used[id])
+        if (is_used[id] && !self->is_stale[id])
             st = open_copy(ctx, self->store, id, UINT32_MAX, self->home->settings, dir, &node);
         if (node)
             st = merge_copy_set(ctx, merge, id, node->storage);
@@ -106,7 +107,7 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
 static Status merge_parts(Ctx *ctx, Node *node, BucketCommons *store, const ShardRestore *shards)
 {
     return merge_shards(ctx, node,
-                        &(MergeSource){.arg = &(Merging){node, store},
+                        &(MergeSource){.arg = &(Merging){node, store, shards->is_stale},
                                        .copy_sets = copy_sets,
                                        .shards = shards,
                                        .is_consistent = true});
@@ -124,7 +125,7 @@ Status shard_merge_branch(Ctx *ctx, Node *node, void (*warn)(void *arg, const ch
 }
 
 Status shard_merge_export(Ctx *ctx, const Settings *settings, const char *dir, BucketCommons *store,
-                          void (*warn)(void *arg, const char *message), void *arg)
+                          const ShardRestore *shards)
 {
     Status st = OK;
     Settings *own = settings_copy(settings);
@@ -132,7 +133,7 @@ Status shard_merge_export(Ctx *ctx, const Settings *settings, const char *dir, B
 
     TRY(bucket_clear_settings(ctx, own));
     TRY(node_open(ctx, &(NodeOptions){.dir = dir, .settings = own, .replica = true}, &node));
-    TRY(merge_parts(ctx, node, store, &(ShardRestore){.warn = warn, .arg = arg}));
+    TRY(merge_parts(ctx, node, store, shards));
 done:
     node_close(node);
     settings_free(own);

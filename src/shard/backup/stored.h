@@ -6,6 +6,7 @@
 #ifndef DBASPOT_SHARD_BACKUP_STORED_H
 #define DBASPOT_SHARD_BACKUP_STORED_H
 
+#include "shard/backup/cluster_backup.h"
 #include "shard/balance/set_table.h"
 #include "shard/shard.h"
 
@@ -14,10 +15,9 @@
 Status shard_spread_branch(Ctx *ctx, Node *node);
 Status shard_merge_branch(Ctx *ctx, Node *node, void (*warn)(void *arg, const char *message),
                           void *arg);
-/* The same for the directory of an export. */
+/* The same for the directory of an export. Stale sets are left empty. */
 Status shard_merge_export(Ctx *ctx, const Settings *settings, const char *dir,
-                          struct BucketCommons *store, void (*warn)(void *arg, const char *message),
-                          void *arg);
+                          struct BucketCommons *store, const ShardRestore *shards);
 
 /* True unless it is known that the database has no set in use. */
 bool shard_may_have_sets(Node *home);
