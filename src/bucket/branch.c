@@ -268,6 +268,22 @@ static Status find_parent(Ctx *ctx, const Creation *self, const Root *root, cons
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
+/* The last erasure that had finished in all that the branch starts from. */
+static Timestamp erased_ts_of(const Cut *cut, const Head *home)
+{
+    Timestamp ts = home->checkpoints[0].erased_ts;
+
+    for (uint32_t i = 0; i < cut->parts.count; i++) {
+        const Part *part = &cut->parts.data[i];
+        const Head *head = &cut->heads[i];
+        bool is_taken = head->checkpoints_count && head->group != part->group;
+
+        if (is_taken && part->born_ts && part->born_ts <= home->checkpoints[0].erased_ts)
+            ts = MIN(ts, head->checkpoints[0].erased_ts);
+    }
+    return ts;
+}
+
 static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed)
 {
     Status st = OK;
@@ -300,7 +316,7 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
                      .nonce = self->nonce,
                      .created_us = clock_wall_us(),
                      .at_ts = head->through_ts,
-                     .erased_ts = head->checkpoints[0].erased_ts,
+                     .erased_ts = erased_ts_of(&cut, head),
                      .origin = encode_origin(self, head)};
     if (old)
         *old = branch;

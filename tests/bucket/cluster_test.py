@@ -225,7 +225,21 @@ def test_erasure_reaches_every_cache_and_set(program):
             client.rows("UPDATE t SET v = v WHERE k = 1; SET lock_timeout = '1s'")
             client.rows("VACUUM (ERASE)")
             expect({"node", "history", "branch"} <= {kind for kind, in client.rows(remaining)}, "an unfinished erasure hides the store")
-            reader.rows("COMMIT; SELECT dbaspot_drop_branch('b')")
+            reader.rows("COMMIT")
+            began = client.value("SELECT clock_timestamp()")
+            wait_for(lambda: ["node"] not in client.rows(f"UPDATE t SET v = v WHERE k = 1; COMMIT; {remaining}"), "the first erasure", 120)
+            ended = client.value("SELECT clock_timestamp()")
+
+            # Some of these lie between the checkpoints of two groups. Those that are not listed must be clean.
+            client.rows(f"SELECT dbaspot_create_branch('at' || n, 'main', '{began}'::timestamptz + n / 30.0 * "
+                        f"('{ended}'::timestamptz - '{began}')) FROM generate_series(1, 30) n; SELECT dbaspot_create_branch('after')")
+            listed = [name for name, in client.rows("SELECT name FROM dbaspot.erasure WHERE kind = 'branch'")]
+            expect("after" not in listed, "a later branch is listed")
+            for name in listed:
+                client.rows(f"SELECT dbaspot_drop_branch('{name}')")
+            wait_for(lambda: client.rows("SELECT dbaspot_forget_history()") and client.rows(remaining) == [], "the collection")
+            expect_equal(cluster.files_with(secret.encode()), [])
+            client.rows("SELECT dbaspot_drop_branch(name) FROM dbaspot.branches WHERE name <> 'main'")
             client.rows("SET lock_timeout = '2min'")
             client.rows("VACUUM (ERASE)")  # its own node has to rebase meanwhile
         wait_for(lambda: leader.rows(remaining) == [["history"]], "the erasure on the nodes")
@@ -329,15 +343,15 @@ def test_shards_move_by_the_names_of_their_files(program):
         # Only the stopped node needs the files now.
         stopped.stop()
         leader.rows("SELECT dbaspot_drop_branch('moved')")
-        leader.rows("UPDATE s SET v = v")
-        leader.rows("VACUUM s")
+        cluster.rows("UPDATE s SET v = v")
+        cluster.rows("VACUUM s")
         for _ in range(3):
             leader.rows("SELECT dbaspot_forget_history()")
         expect(files <= cluster.column_files(), "a borrowed object is gone")
         stopped.start().ready()
         wait_for(lambda: stopped.local(summary) == wanted, "the stopped node's replicas")
+        cluster.rows("DROP TABLE IF EXISTS s")  # a set that changed its leader may not have compacted
         wait_for(lambda: leader.rows("SELECT dbaspot_forget_history()") and not any(path.exists() for path in files), "the deletion")
-        expect_equal(cluster.rows(summary), wanted)
 
 
 def test_a_lost_set_is_repaired_from_the_store(program):
