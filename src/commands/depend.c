@@ -719,6 +719,51 @@ static void gather(DropSet *set)
         catalog_each_of(catalog, kinds[i], are_temp, collect, set);
 }
 
+/* A partition that goes because of its own key would keep its parent from dropping that column. */
+static Status drop_keyed_partitions(DropSet *set)
+{
+    Ddl *d = set->d;
+    DropSet *early = ddl_drop_new(d, true);
+
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        Oid oid = set->items.data[i].object->oid;
+
+        if (set->items.data[i].object->kind != OBJECT_TABLE ||
+            !catalog_partition_key(d->catalog, d->scope, oid))
+            continue;
+        const Table *parent = catalog_partition_parent(d->catalog, d->scope, oid);
+
+        if (parent && !contains(set, parent->object.oid) && !set->items.data[i].named)
+            ddl_drop_add(early, catalog_by_oid(d->catalog, oid));
+    }
+    return early->items.count ? ddl_drop_run(early) : OK;
+}
+
+static Status drop_columns(DropSet *set)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+
+    if (set->columns.count)
+        TRY(drop_keyed_partitions(set));
+    for (uint32_t i = 0; i < set->columns.count; i++) {
+        const DefaultItem *item = &set->columns.data[i];
+
+        if (contains(set, item->table))
+            continue;
+        if (!type_is_composite(item->table)) {
+            TRY(drop_column(d, item)); /* ALTER TABLE has its own RowChange */
+        } else if (catalog_by_oid(d->catalog, item->table)) {
+            RowChange change = ddl_row_change_begin(d, item->table);
+
+            TRY(ddl_drop_attribute(d, item->table, item->column_id, true));
+            TRY(ddl_row_change_end(d, &change));
+        }
+    }
+done:
+    return st;
+}
+
 static Status drop_all(DropSet *set)
 {
     Status st = OK;
@@ -745,17 +790,11 @@ static Status drop_all(DropSet *set)
         ddl_notice(d, "00000", "drop cascades to %u other objects", set->reported);
     for (uint32_t i = 0; i < set->checks.count; i++)
         TRY(ddl_remove_check(d, set->checks.data[i].table, set->checks.data[i].key));
-    for (uint32_t i = 0; i < set->columns.count; i++) {
-        const DefaultItem *item = &set->columns.data[i];
-        RowChange change = ddl_row_change_begin(d, item->table);
-        TRY(type_is_composite(item->table)
-                ? ddl_drop_attribute(d, item->table, item->column_id, true)
-                : drop_column(d, item));
-        TRY(ddl_row_change_end(d, &change));
-    }
+    /* Before the columns, which would take their keys with them. */
     for (uint32_t i = 0; i < set->foreign_keys.count; i++)
         TRY(ddl_drop_foreign_key(d, set->foreign_keys.data[i].table,
                                  set->foreign_keys.data[i].key));
+    TRY(drop_columns(set));
     for (uint32_t i = set->items.count; i > 0; i--) {
         const Object *now = catalog_by_oid(d->catalog, set->items.data[i - 1].object->oid);
         if (now) /* an index may have gone with its table */

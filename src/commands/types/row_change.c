@@ -43,7 +43,32 @@ static bool add_view(void *arg, const Object *object)
     return true;
 }
 
-static Status rewrite(Ddl *d, const Table *table, const AttributeChange *change)
+static bool has_attribute(RowType type, const Column *attribute)
+{
+    return ddl_column_at(type.columns, type.count, attribute->name) != UINT32_MAX;
+}
+
+/* Converts a stored value. Several attributes go at once if a column has generated ones. */
+static AstNode *reshaped(Ddl *d, const RowChange *change, AstNode *value)
+{
+    RowType before = change->before, after = catalog_row_type(d->catalog, change->type);
+
+    for (uint32_t at = before.count; at-- > 0;) {
+        if (!has_attribute(after, &before.columns[at]))
+            value = stored_reshape_call(d->scope,
+                                        &(AttributeChange){.type = change->type, .at = at}, value);
+    }
+    for (uint32_t at = 0; at < after.count; at++) {
+        AttributeChange adding = {
+            .type = change->type, .at = at, .added = after.columns[at].type.oid};
+
+        if (!has_attribute(before, &after.columns[at]))
+            value = stored_reshape_call(d->scope, &adding, value);
+    }
+    return value;
+}
+
+static Status rewrite(Ddl *d, const Table *table, const RowChange *change)
 {
     Status st = OK;
     Oid type = change->type;
@@ -57,8 +82,7 @@ static Status rewrite(Ddl *d, const Table *table, const AttributeChange *change)
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (!catalog_type_contains(d->catalog, table->columns[i].type.oid, type))
             continue;
-        AstNode *call =
-            stored_reshape_call(d->scope, change, ddl_ast_column(d, table->columns[i].name));
+        AstNode *call = reshaped(d, change, ddl_ast_column(d, table->columns[i].name));
         TRY(sql_bind_expr(d->ctx, d->scope, d->bind, call, table, sql_type(OID_INVALID),
                           &values[i]));
         alter_forget_statistics(d, &draft, table->columns[i].id);
@@ -139,7 +163,6 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
         catalog_type_contains(d->catalog, after.columns[at].type.oid, change->type))
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
              "composite type %s cannot be made a member of itself", name);
-    Oid added = after.count > before.count ? after.columns[at].type.oid : OID_INVALID;
     bool retyped =
         before.count == after.count && !type_equal(before.columns[at].type, after.columns[at].type);
     catalog_each(d->catalog, OBJECT_TABLE, add_table, &users);
@@ -155,8 +178,7 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
             TRY(check_definitions(d, change->type, table));
         ddl_permit(d, table->oid);
         if (before.count != after.count)
-            TRY(rewrite(d, (const Table *)table,
-                        &(AttributeChange){.type = change->type, .at = at, .added = added}));
+            TRY(rewrite(d, (const Table *)table, change));
     }
     catalog_each(d->catalog, OBJECT_VIEW, add_view, &users);
     for (uint32_t i = 0; i < users.views.count && !d->cascading; i++)
