@@ -44,6 +44,13 @@ static bool is_part(const Object *object)
            (object_class(object->kind) && ((const ClassObject *)object)->parent);
 }
 
+/* As in PostgreSQL, the heir of a relation or type needs no privilege on its schema. */
+static bool passes_unchecked(const Object *object)
+{
+    return is_part(object) || object->kind == OBJECT_TABLE || object->kind == OBJECT_VIEW ||
+           object->kind == OBJECT_SEQUENCE || object->kind == OBJECT_TYPE;
+}
+
 static Status change(Owned *owned, const Object *object)
 {
     Status st = OK;
@@ -60,7 +67,7 @@ static Status change(Owned *owned, const Object *object)
         if (object->kind != OBJECT_DATABASE && !is_part(object))
             ddl_drop_add(owned->drops, object);
     } else if (object->kind != OBJECT_DEFAULT_ACL && object->kind != OBJECT_MAPPING) {
-        if (!is_part(object))
+        if (!passes_unchecked(object))
             TRY(ddl_check_new_owner(d, object, owned->heir));
         ddl_permit(d, object->oid);
         TRY(ddl_put_owner(d, object, owned->heir->object.oid));
