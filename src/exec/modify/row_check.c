@@ -6,6 +6,7 @@
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_writer.h"
 #include "storage/overflow/overflow.h"
+#include "types/compare.h"
 
 #define FIELD_BYTES_MAX 64
 
@@ -182,9 +183,27 @@ static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch
     return st;
 }
 
-static Status run_checks(RowWriter *writer, const Batch *rows, bool of_domains)
+/* The old row follows the new one. If it comes from another partition, it has the root's order. */
+static bool keeps_value(const RowWriter *writer, const Batch *rows, uint32_t row, uint32_t column)
+{
+    uint32_t old_column = column;
+
+    if (writer->routed_by && writer->routed_by->plan->kind != writer->plan->kind) {
+        old_column = 0;
+        while (writer->to_root[old_column] != column)
+            old_column++;
+    }
+    Datum after = datum_from_vector(&rows->columns[column], row);
+    Datum before =
+        datum_from_vector(&rows->columns[writer->table->columns_count + old_column], row);
+
+    return datum_is_identical(&after, &before);
+}
+
+static Status run_checks(RowWriter *writer, const Batch *rows, PolicyStage stage, bool of_domains)
 {
     Status st = OK;
+    bool has_old_rows = stage == POLICY_UPDATED_ROW || writer->plan->kind == MODIFY_UPDATE;
     const Vector *v;
 
     for (uint32_t i = 0; i < writer->plan->checks_count; i++) {
@@ -193,7 +212,10 @@ static Status run_checks(RowWriter *writer, const Batch *rows, bool of_domains)
             continue;
         TRY(eval_run(writer->worker, writer->checks[i], rows, &v));
         for (uint32_t row = 0; row < rows->rows_count; row++) {
-            if (eval_bool_at(v, row) == 0)
+            if (eval_bool_at(v, row) != 0)
+                continue;
+            if (!check->unassigned || !has_old_rows ||
+                !keeps_value(writer, rows, row, check->unassigned - 1))
                 TRY(raise_check(writer, check, rows, row));
         }
     }
@@ -246,11 +268,11 @@ Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
 {
     Status st = OK;
 
-    TRY(run_checks(writer, rows, true));
+    TRY(run_checks(writer, rows, stage, true));
     if (stage != POLICY_NONE)
         TRY(row_writer_check_policies(writer, stage, rows));
     TRY(check_not_null(writer, rows));
-    TRY(run_checks(writer, rows, false));
+    TRY(run_checks(writer, rows, stage, false));
 done:
     return st;
 }

@@ -315,6 +315,8 @@ static Status bind_when(Binder *b, Merge *m, uint32_t at, MergeAction *out)
         if (modify->kind == MODIFY_UPDATE) {
             modify->updated = scope_new_array(b->scope, bool, count + 1);
             TRY(bind_update_row(b, m, when, modify->updated, row));
+            modify->assigned = memcpy(scope_new_array(b->scope, bool, count + 1), modify->updated,
+                                      count * sizeof(bool));
             modify->assignment_lock = table_assignment_lock(m->table, modify->updated);
         } else {
             AstInsert insert = {.columns = when->targets, .overriding = when->overriding};

@@ -228,12 +228,24 @@ done:
     return st;
 }
 
-/* Whether the statement leaves the column as it is, which a NOT VALID check may not accept. */
-static bool keeps_column(const ModifyPlan *modify, uint32_t at)
+/* A value that the statement leaves as it is need not pass a NOT VALID check. */
+static Status add_domain_checks(Binder *b, const ModifyPlan *modify, uint32_t at, const Expr *value,
+                                CheckList *checks)
 {
-    return modify->kind == MODIFY_UPDATE && modify->updated && !modify->updated[at] &&
-           modify->table->columns[at].generated != GENERATED_STORED && !modify->is_leaf &&
-           !(modify->triggers && modify->triggers->before_row);
+    Status st = OK;
+    const Column *column = &modify->table->columns[at];
+    const bool *assigned = modify->conflict ? modify->conflict->updated : modify->assigned;
+    bool is_unassigned = assigned && !assigned[at] && column->generated != GENERATED_STORED;
+    uint32_t first = checks->count;
+
+    if (is_unassigned && modify->kind == MODIFY_UPDATE &&
+        !(modify->triggers && modify->triggers->before_row))
+        return OK;
+    TRY(bind_domain_checks(b, column->domain, value, checks));
+    for (uint32_t i = first; is_unassigned && i < checks->count; i++)
+        checks->data[i].unassigned = at + 1;
+done:
+    return st;
 }
 
 Status bind_row_checks(Binder *b, ModifyPlan *modify)
@@ -252,11 +264,8 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     TRY(bind_triggers(b, modify));
     CheckList checks = {0};
     /* An outer join can put NULL into a materialized view's column of a NOT NULL domain. */
-    for (uint32_t i = 0; checked && !table->definition && i < table->columns_count; i++) {
-        if (!keeps_column(modify, i))
-            TRY(bind_domain_checks(b, table->columns[i].domain,
-                                   level->items.data[0]->columns[i].expr, &checks));
-    }
+    for (uint32_t i = 0; checked && !table->definition && i < table->columns_count; i++)
+        TRY(add_domain_checks(b, modify, i, level->items.data[0]->columns[i].expr, &checks));
     for (uint32_t i = 0; checked && i < table->checks_count; i++) {
         CheckExpr check = {.name = bind_c(b, table->checks[i].name)};
         if (table->checks[i].not_enforced ||

@@ -230,6 +230,8 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
                          ids));
     TRY(bind_returning(b, returning, &ast->returning, plan, out));
     TRY(bind_set_list(b, &set, &ast->set));
+    plan->modify.assigned =
+        memcpy(scope_new_array(b->scope, bool, count + 1), set.updated, count * sizeof(bool));
     plan->modify.assignment_lock = table_assignment_lock(table, set.updated);
     TRY(bind_row_checks(b, &plan->modify));
     if (target->view)

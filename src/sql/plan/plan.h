@@ -82,6 +82,7 @@ typedef struct CheckExpr {
     bool of_partition;    /* the bound of a partition */
     PolicyStage policy;   /* of the restrictive policy `name`, or of the permissive ones */
     const char *not_null; /* the column, if it stands for a NOT NULL that is not valid yet */
+    uint32_t unassigned;  /* from 1: a column whose domain applies only if a trigger changes it */
 } CheckExpr;
 typedef ARRAY(CheckExpr) CheckList;
 
@@ -109,6 +110,7 @@ typedef struct ModifyPlan {
     ExprList returning;          /* over new_columns (DELETE: old) and the child's extra columns */
     struct Published *published; /* published.h; NULL: no publication has the table */
     bool *updated;               /* UPDATE: which table columns may change */
+    const bool *assigned;        /* the columns that SET names; NULL: it has no SET */
     bool in_with;                /* a common table expression: its rows are not the statement's */
     MergeAction *actions;
     uint32_t actions_count;

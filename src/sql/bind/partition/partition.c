@@ -359,6 +359,16 @@ static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, ModifyPlan *
     return bind_conflict(b, &ast, leaf->table, root->table, NULL, &leaf->conflict);
 }
 
+/* Flags by column of the root, in the order of the leaf's columns. */
+static bool *leaf_flags(Binder *b, const PartitionLeaf *leaf, const bool *of_root)
+{
+    bool *flags = scope_new_array(b->scope, bool, leaf->table->columns_count + 1);
+
+    for (uint32_t i = 0; i < leaf->table->columns_count; i++)
+        flags[i] = leaf->from_root[i] != NO_ROOT_COLUMN && of_root[leaf->from_root[i]];
+    return flags;
+}
+
 /* The optimiser does not see a leaf's plan, so its slots are resolved here. */
 static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, ModifyKind kind)
 {
@@ -369,19 +379,16 @@ static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, 
     ModifyPlan *modify = leaf->plans[kind] = &plan->modify;
     bool has_subquery = false;
 
-    *modify = (ModifyPlan){
-        .kind = kind,
-        .table = table,
-        .is_leaf = true,
-        .new_columns = scope_new_array(b->scope, ColumnId, table->columns_count + 1),
-        .updated = kind == MODIFY_UPDATE ? scope_new_array(b->scope, bool, table->columns_count + 1)
-                                         : NULL};
+    *modify =
+        (ModifyPlan){.kind = kind,
+                     .table = table,
+                     .is_leaf = true,
+                     .new_columns = scope_new_array(b->scope, ColumnId, table->columns_count + 1),
+                     .updated = kind == MODIFY_UPDATE ? leaf_flags(b, leaf, root->updated) : NULL,
+                     .assigned = root->assigned ? leaf_flags(b, leaf, root->assigned) : NULL};
     for (uint32_t i = 0; i < table->columns_count; i++) {
         modify->new_columns[i] = bind_new_column(b, NULL);
         rows->columns[i] = (PlanColumn){modify->new_columns[i], table->columns[i].type, ""};
-        if (modify->updated)
-            modify->updated[i] =
-                leaf->from_root[i] != NO_ROOT_COLUMN && root->updated[leaf->from_root[i]];
     }
     if (root->conflict)
         TRY(bind_leaf_conflict(b, root, modify));
