@@ -121,9 +121,6 @@ INTENDED = {
     "shared-type-names": Intended(
         "The released versions accept it, so their dumps must restore.",
         "sql.md", "A table or view can have the name of an enum or domain"),
-    "quoted-integers": Intended(
-        "In ORDER BY and GROUP BY a bare number would mean a column.",
-        "compatibility.md", "`'4'::integer` keeps its quotes and its cast"),
     "late-body-check": Intended(
         "The settings may change what its names mean.",
         "sql.md", "The body of a SQL function with a `SET` clause is checked only when it is called"),

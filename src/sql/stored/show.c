@@ -503,6 +503,70 @@ static bool annotate(void *arg, AstNode **slot)
     return false;
 }
 
+/* The constant that has the cast's type and value without quotes, else the cast. */
+static AstNode *unquoted(Show *s, AstCast *cast)
+{
+    const Datum *value = u64map_get(s->trace.literals, trace_key(cast->arg->location));
+    AstConst *constant = (AstConst *)cast->arg;
+    bool has_own_type;
+
+    if (value == NULL || value->is_null || cast->type->typmods.count ||
+        traced(s, &cast->node).domain)
+        return &cast->node;
+    switch (value->type.oid) {
+    case OID_BOOL:
+    case OID_INT2:
+    case OID_INT4:
+    case OID_INT8:
+    case OID_NUMERIC: break;
+    default: return &cast->node;
+    }
+    StrBuf *text = show_buffer((ShowStyle){.scope = s->scope});
+    TypeIoContext io = stored_io(s->env.catalog);
+
+    type_output_datum(text, value, &io);
+    if (value->type.oid == OID_BOOL) {
+        constant->kind = AST_CONST_BOOL;
+        constant->boolean = text->ptr[0] == 't';
+        return &constant->node;
+    }
+    has_own_type = value->type.oid == OID_INT4 || strchr(strbuf_c(text), '.');
+    constant->text = strbuf_str(text);
+    if (!has_own_type || text->ptr[0] == '-')
+        return &cast->node;
+    constant->kind = AST_CONST_FLOAT; /* the deparser copies its text */
+    return &constant->node;
+}
+
+/* Whether a bare constant would be the number of a column there, or a syntax error. */
+static bool needs_cast(const AstNode *parent, AstNode *const *slot)
+{
+    if (ast_is(parent, AST_SELECT)) {
+        const AstSelect *select = (const AstSelect *)parent;
+
+        return slot != &select->where && slot != &select->having;
+    }
+    return ast_is(parent, AST_SORT_KEY) || ast_is(parent, AST_GROUPING_SET) ||
+           ast_is(parent, AST_ROWS_FROM_ITEM) ||
+           (ast_is(parent, AST_ROW) && !((const AstRow *)parent)->row_word);
+}
+
+static bool unquote_constants(void *arg, AstNode **slot)
+{
+    Show *s = arg;
+    AstNode *node = *slot, *parent = s->parent;
+
+    if (node == parent)
+        return true;
+    s->parent = node;
+    ast_walk(slot, unquote_constants, s);
+    s->parent = parent;
+    if (node->kind == AST_CAST && ast_is_string(((AstCast *)node)->arg) &&
+        !needs_cast(parent, slot))
+        *slot = unquoted(s, (AstCast *)node);
+    return false;
+}
+
 static Status parse(Show *s, Str sql, AstNode **out)
 {
     if (!s->is_body)
@@ -590,6 +654,7 @@ static Status make_explicit(Show *s, Str sql, AstNode **out)
         show_unique_aliases(s->scope, out);
         TRY(bind_copy(s, out));
     }
+    ast_walk(out, unquote_constants, s);
 done:
     return st;
 }

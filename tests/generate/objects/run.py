@@ -49,7 +49,7 @@ def unescape(text):
 def plain(value):
     if value and value.startswith(b"{") and b"check_option=" in value and intended("check-option-last"):
         return sorted(value[1:-1].split(b","))
-    return b"4" if value == b"'4'::integer" and intended("quoted-integers") else value
+    return value
 
 
 def run_step(client, statement):
@@ -94,9 +94,6 @@ def is_excused(steps, ours, theirs):
     statement = steps[-1]
     if not ours.error and theirs.error == "42P07" and "ALTER TYPE pair RENAME TO renamed" in steps:
         return "renamed" in theirs.message and intended("shared-type-names")
-    may_update = statement.startswith(("UPDATE", "SELECT early(", "SELECT cell(", "SELECT (cell(", "CALL pr("))
-    if may_update and (ours.message or "").startswith("value for domain") and not theirs.error:
-        return intended("domain-after-trigger")
     if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
         return intended("aliases-after-renaming")
     if not ours.error and theirs.error == "42P13" and " SET " in statement and "return type" in theirs.message:
