@@ -74,12 +74,15 @@ static bool consider_node(void *arg, Expr *expr)
     return true;
 }
 
-static Level *level_of(Binder *b, Level *level, Expr *agg)
+/* The first `direct` arguments are not aggregated, and so do not count. */
+static Level *level_of(Binder *b, Level *level, Expr *agg, uint32_t direct)
 {
     LevelSearch search = {.b = b, .from = level};
 
-    for (uint32_t i = 0; i < agg->args_count; i++)
+    for (uint32_t i = direct; i < agg->args_count; i++)
         expr_walk(agg->args[i], consider_node, &search);
+    for (uint32_t i = 0; i < agg->agg.order_count; i++)
+        expr_walk(agg->agg.order[i].expr, consider_node, &search);
     if (agg->agg.filter)
         expr_walk(agg->agg.filter, consider_node, &search);
     return search.found ? search.found : level;
@@ -87,7 +90,7 @@ static Level *level_of(Binder *b, Level *level, Expr *agg)
 
 Level *bind_owner_level(Binder *b, Level *level, const ExprList *exprs)
 {
-    return level_of(b, level, &(Expr){.args = exprs->data, .args_count = exprs->count});
+    return level_of(b, level, &(Expr){.args = exprs->data, .args_count = exprs->count}, 0);
 }
 
 typedef struct NestedSearch {
@@ -95,12 +98,23 @@ typedef struct NestedSearch {
     bool found;
 } NestedSearch;
 
+static bool reads_column(const Expr *node, ColumnId id)
+{
+    for (uint32_t i = 0; node->kind == EXPR_SUBQUERY && i < node->subquery.outer_count; i++) {
+        if (node->subquery.outer[i] == id)
+            return true;
+    }
+    return node->kind == EXPR_COLUMN && node->column.id == id;
+}
+
 static bool find_own_aggregate(void *arg, Expr *expr)
 {
     NestedSearch *search = arg;
 
-    for (uint32_t i = 0; expr->kind == EXPR_COLUMN && i < search->level->aggs.count; i++)
-        search->found |= search->level->aggs.data[i].id == expr->column.id;
+    for (uint32_t i = 0; i < search->level->aggs.count; i++)
+        search->found |= reads_column(expr, search->level->aggs.data[i].id);
+    for (uint32_t i = 0; i < search->level->groupings.count; i++)
+        search->found |= reads_column(expr, search->level->groupings.data[i].id);
     return !search->found;
 }
 
@@ -172,7 +186,8 @@ static Status check_distinct_order(Binder *b, const Expr *agg)
     return OK;
 }
 
-/* count(t) and count((a, b)): a row as a whole is not NULL, so that counting it is count(*). */
+/* count(t) and count((a, b)): a row as a whole is not NULL, so that counting it is count(*).
+   The argument stays if it may decide which query the aggregate belongs to. */
 static Status counts_rows(Binder *b, Level *level, const AstFuncCall *ast, bool *out)
 {
     Status st = OK;
@@ -182,22 +197,30 @@ static Status counts_rows(Binder *b, Level *level, const AstFuncCall *ast, bool 
     Expr *expr = NULL;
 
     *out = false;
-    if (!str_is(ast->name.name, "count") || ast->distinct || arg == NULL)
+    if (!str_is(ast->name.name, "count") || ast->distinct || arg == NULL ||
+        (ast->filter && level->up) || (ast->over && level->has_grouping_sets))
         goto done;
     if (ast_is(arg, AST_ROW)) {
         const AstRow *row = (const AstRow *)arg;
-        for (uint32_t i = 0; i < row->args.count; i++)
-            TRY(bind_expr(b, level, row->args.items[i], &expr));
+
         *out = true;
+        for (uint32_t i = 0; *out && i < row->args.count; i++) {
+            TRY(bind_expr(b, level, row->args.items[i], &expr));
+            *out = !expr_is_volatile(expr) &&
+                   bind_owner_level(b, level, &(ExprList){.data = &expr, .count = 1}) == level;
+        }
         goto done;
     }
     if (!ast_is(arg, AST_COLUMN_REF) || ref->path.count != 1)
         goto done;
-    if (!ref->star)
-        TRY(bind_find_column_here(b, level, ref->path.items[0], arg->location, &expr));
+    for (Level *at = level; at && !ref->star && expr == NULL; at = at->up)
+        TRY(bind_find_column_here(b, at, ref->path.items[0], arg->location, &expr));
     if (expr == NULL)
         TRY(bind_find_item(b, level, (Str){0}, ref->path.items[0], arg->location, &item));
-    *out = item != NULL && !item->nullable;
+    for (uint32_t i = 0;
+         item && !item->nullable && !item->is_scalar && !item->exists && i < level->items.count;
+         i++)
+        *out |= level->items.data[i] == item;
 done:
     return st;
 }
@@ -452,7 +475,11 @@ Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     TRY(st);
     TRY(check_distinct_order(b, agg));
     TRY(bind_collate_aggregate(b, agg));
-    Level *owner = level_of(b, level, agg);
+    Level *owner = level_of(b, level, agg, ast->within_group ? ast->args.count : 0);
+    if (owner != level && owner != level_of(b, level, agg, 0))
+        BIND_FAIL(
+            b, ast->node.location, E_GROUPING,
+            "outer-level aggregate cannot contain a lower-level variable in its direct arguments");
     TRY(check_allowed(b, owner, agg, ast->node.location));
     *out = bind_collated_result(b, agg, place(b, owner, agg));
     (*out)->location = ast->node.location;
