@@ -7,6 +7,8 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/plan/collation_key.h"
+#include "sql/plan/effects.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
 {
@@ -295,32 +297,71 @@ static const char *expr_text(Binder *b, const Expr *expr)
     return text;
 }
 
+/* Computes `value` in a projection over *child, and returns its column. */
+static Expr *hoist(Binder *b, Level *level, Expr *value, Plan **child)
+{
+    TargetList targets = {0};
+
+    for (uint32_t k = 0; k < (*child)->columns_count; k++) {
+        const PlanColumn *column = &(*child)->columns[k];
+        array_push(b->scope, &targets,
+                   (Target){.expr = expr_column(b->scope, column->id, column->type, column->name),
+                            .name = str_from(column->name)});
+    }
+    array_push(b->scope, &targets, (Target){.expr = value, .name = STR("argument")});
+    ColumnId *ids = scope_new_array(b->scope, ColumnId, targets.count);
+
+    *child = bind_project(b, level, *child, &targets, ids);
+    return expr_column(b->scope, ids[targets.count - 1], value->type, "argument");
+}
+
 /* The sort keys of a DISTINCT aggregate must stay equal to its arguments, but the optimiser plans
    each subquery anew. So such arguments are computed below the aggregate. */
-static Plan *hoist_subqueries(Binder *b, Level *level, Expr *agg, Plan *child)
+static void hoist_subqueries(Binder *b, Level *level, Expr *agg, Plan **child)
 {
     for (uint32_t i = 0; agg->agg.distinct && agg->agg.order_count && i < agg->args_count; i++) {
         Expr *arg = agg->args[i];
         if (!expr_has_subquery(arg))
             continue;
-        TargetList targets = {0};
-        for (uint32_t k = 0; k < child->columns_count; k++) {
-            const PlanColumn *column = &child->columns[k];
-            array_push(
-                b->scope, &targets,
-                (Target){.expr = expr_column(b->scope, column->id, column->type, column->name),
-                         .name = str_from(column->name)});
-        }
-        array_push(b->scope, &targets, (Target){.expr = arg, .name = STR("argument")});
-        ColumnId *ids = scope_new_array(b->scope, ColumnId, targets.count);
-        child = bind_project(b, level, child, &targets, ids);
-        agg->args[i] = expr_column(b->scope, ids[targets.count - 1], arg->type, "argument");
+        agg->args[i] = hoist(b, level, arg, child);
         for (uint32_t k = 0; k < agg->agg.order_count; k++) {
             if (expr_equal(agg->agg.order[k].expr, arg))
                 agg->agg.order[k].expr = agg->args[i];
         }
     }
-    return child;
+}
+
+static Expr **without_collation_key(Expr **slot)
+{
+    return collation_key_order(*slot).len ? &(*slot)->args[0] : slot;
+}
+
+/* A volatile value that is both sorted and aggregated is computed once, below the aggregate. */
+static void hoist_volatile_keys(Binder *b, Level *level, Expr *agg, Plan **child)
+{
+    for (uint32_t k = 0; k < agg->agg.order_count; k++) {
+        Expr **key = without_collation_key(&agg->agg.order[k].expr), *value = *key, *column = NULL;
+
+        if (!expr_is_volatile(value))
+            continue;
+        if (agg->agg.info->ordered_set) /* its argument may have gained a cast */
+            value = *without_collation_key(&agg->args[agg->args_count - 1]);
+        for (uint32_t i = 0; i < agg->args_count; i++) {
+            Expr **arg = without_collation_key(&agg->args[i]), **filter = &agg->agg.filter;
+
+            if (!expr_equal(*arg, value))
+                continue;
+            if (column == NULL && *filter) {
+                *filter = hoist(b, level, *filter, child);
+                column = hoist(b, level,
+                               expr_guarded(b->scope, expr_copy(b->scope, *filter), value), child);
+            } else if (column == NULL) {
+                column = hoist(b, level, value, child);
+            }
+            *arg = expr_copy(b->scope, column);
+            *key = column;
+        }
+    }
 }
 
 Plan *bind_aggregate_plan(Binder *b, Grouping *grouping, Plan *child)
@@ -331,13 +372,17 @@ Plan *bind_aggregate_plan(Binder *b, Grouping *grouping, Plan *child)
 
     plan->children[0] = child;
     for (uint32_t i = 0; i < groups; i++) {
-        const Expr *group = grouping->groups.data[i];
+        Expr *group = grouping->groups.data[i];
         plan->columns[i] = (PlanColumn){grouping->ids.data[i], group->type, expr_text(b, group)};
+        /* bind_groups_by_keys reads such a value twice. */
+        if (expr_is_volatile(group) && bind_equality_key(b, group) != group)
+            grouping->groups.data[i] = hoist(b, grouping->level, group, &plan->children[0]);
     }
     plan->aggregate.groups = grouping->groups;
     for (uint32_t i = 0; i < aggs; i++) {
         const AggEntry *entry = &level->aggs.data[i];
-        plan->children[0] = hoist_subqueries(b, grouping->level, entry->agg, plan->children[0]);
+        hoist_volatile_keys(b, grouping->level, entry->agg, &plan->children[0]);
+        hoist_subqueries(b, grouping->level, entry->agg, &plan->children[0]);
         array_push(b->scope, &plan->aggregate.aggs, entry->agg);
         plan->columns[groups + i] =
             (PlanColumn){entry->id, entry->agg->type, expr_text(b, entry->agg)};

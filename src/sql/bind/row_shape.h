@@ -26,6 +26,24 @@ Expr *bind_field_at(Binder *b, Expr *row, uint32_t at, SqlType type);
 /* An anonymous record that carries the names of its fields. */
 Status bind_named_row(Binder *b, const TargetList *fields, int32_t location, Expr **out);
 
+/* An entry of a written row: an expression, or one of the columns that a star stands for. */
+typedef struct RowEntry {
+    const AstNode *ast;
+    const Expr *column;
+} RowEntry;
+typedef ARRAY(RowEntry) RowEntries;
+
+/* bind_row.c: ROW(t.*) */
+bool bind_is_lone_star(const AstRow *row);
+Status bind_row_entries(Binder *b, Level *level, const AstRow *row, RowEntries *out);
+/* Each call makes a new tree. */
+Status bind_row_entry(Binder *b, Level *level, RowEntry entry, Expr **out);
+/* Stands for `value`, with its collation, in the body of an expr_with_operand. */
+Expr *bind_operand_for(Binder *b, const Expr *value);
+
+/* bind_subquery.c: = or <> between a row and a subquery, which runs once for all its columns. */
+Status bind_row_with_query(Binder *b, const RowPair *rows, Str op, Expr **out);
+
 /* bind_composite.c */
 bool bind_is_row_constructor(const Expr *expr);
 /* Coerces the fields of a constructor to the attributes of a composite type. */

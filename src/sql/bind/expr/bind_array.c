@@ -134,18 +134,25 @@ done:
     return st;
 }
 
-/* (ROW(…)).f1: the fields of a written row are called f1, f2 …. */
+/* (ROW(…)).f1: the fields of a written row are called f1, f2 …. All are bound, since an
+   aggregate or a set-returning call in any of them changes the query. */
 static Status bind_row_field(Binder *b, Level *level, const AstRow *row, const AstField *field,
                              Expr **out)
 {
     Status st = OK;
+    RowEntries entries;
 
-    for (uint32_t i = 0; i < row->args.count; i++) {
-        if (!str_is(field->name, scope_printf(b->scope, "f%u", i + 1)))
-            continue;
-        TRY(bind_expr(b, level, row->args.items[i], out));
-        return bind_resolve_unknown(b, out);
+    *out = NULL;
+    TRY(bind_row_entries(b, level, row, &entries));
+    for (uint32_t i = 0; i < entries.count; i++) {
+        Expr *value;
+
+        TRY(bind_row_entry(b, level, entries.data[i], &value));
+        if (str_is(field->name, scope_printf(b->scope, "f%u", i + 1)))
+            *out = value;
     }
+    if (*out)
+        return bind_resolve_unknown(b, out);
     BIND_FAIL(b, row->node.location, E_UNDEFINED_COLUMN,
               "could not identify column \"%.*s\" in record data type", STR_ARGS(field->name));
 done:
@@ -164,8 +171,8 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
     if (ast_is(ast->arg, AST_COLUMN_REF) && ref->path.count == 1 && ast->steps.count == 1 &&
         !field->star)
         TRY(bind_find_item(b, level, (Str){0}, ref->path.items[0], -1, &item));
-    if (item != NULL)
-        TRY(bind_find_column_here(b, level, ref->path.items[0], -1, &arg));
+    for (Level *at = level; item && at && arg == NULL; at = at->up)
+        TRY(bind_find_column_here(b, at, ref->path.items[0], -1, &arg));
     if (item != NULL && (arg == NULL || !type_is_row(arg->type.oid))) {
         Str path[2] = {ref->path.items[0], field->name};
         AstColumnRef whole = {.node = ref->node, .path = {.items = path, .count = 2}};

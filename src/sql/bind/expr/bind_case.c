@@ -5,6 +5,7 @@
 // what is evaluated only sometimes. One thread.
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
 
@@ -39,7 +40,7 @@ static Status bind_case_arg(Binder *b, Level *level, const AstNode *arg, Expr **
             goto done;
         *shared = *out;
     }
-    *out = expr_operand(b->scope, *shared);
+    *out = bind_operand_for(b, *shared);
 done:
     return st;
 }
@@ -148,6 +149,18 @@ Status bind_min_max(Binder *b, Level *level, const AstMinMax *ast, Expr **out)
                       ast->node.location, out);
 }
 
+/* NULLIF as a CASE that evaluates the first argument once. */
+static Status nullif_once(Binder *b, Expr *sides[2], int32_t location, Expr **out)
+{
+    Expr *choice = expr_new(b->scope, EXPR_CASE, sides[0]->type, 3);
+
+    choice->args[1] = expr_null(b->scope, choice->type);
+    choice->args[2] = bind_operand_for(b, sides[0]);
+    *out = expr_with_operand(b->scope, sides[0], choice);
+    return bind_apply_op(b, STR("="), bind_operand_for(b, sides[0]), sides[1], location,
+                         &choice->args[0]);
+}
+
 Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)
 {
     Status st = OK;
@@ -165,9 +178,12 @@ Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)
                     operand_type(op->right, sides[1], sides[0]->type.oid)};
     for (int i = 0; i < 2; i++)
         TRY(bind_coerce(b, sides[i], sql_type(types[i]), CAST_IMPLICIT, location, &sides[i]));
-    if (bind_equality_key(b, sides[0]) != sides[0] || bind_equality_key(b, sides[1]) != sides[1])
+    if (bind_equality_key(b, sides[0]) != sides[0] || bind_equality_key(b, sides[1]) != sides[1]) {
+        if (expr_is_volatile(sides[0]))
+            return nullif_once(b, sides, location, out);
         return bind_template(b, level, "CASE WHEN $1 = $2 THEN NULL ELSE $1 END",
                              (AstNode *[]){ast->left, ast->right}, out);
+    }
     expr->type = sides[0]->type;
     memcpy(expr->args, sides, sizeof sides);
     expr->func.info = op->func;

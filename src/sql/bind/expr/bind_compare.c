@@ -5,8 +5,10 @@
 #include "func/comparison.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/ctid.h"
+#include "sql/plan/effects.h"
 
 // --- ANY, ALL ----------------------------------------------------------------------------------
 
@@ -221,18 +223,23 @@ static Status in_of_equalities(Binder *b, Level *level, Expr *left, Expr *const 
     ExprKind kind = ast->negated ? EXPR_AND : EXPR_OR;
     Str op = ast->negated ? STR("<>") : STR("=");
     Expr *expr = expr_new(b->scope, kind, sql_type(OID_BOOL), count);
+    Expr *shared = first == 0 && count > 1 && expr_is_volatile(left) ? left : NULL;
 
     expr->args[0] = *out;
     expr->args_count = first > 0;
     for (uint32_t i = first; i < count; i++) {
         Expr **test = &expr->args[expr->args_count++];
-        if (i > 0)
+        if (shared)
+            left = bind_operand_for(b, shared);
+        else if (i > 0)
             TRY(bind_again(b, level, ast->arg, &left));
         TRY(bind_apply_op(b, op, left, items[i], location, test));
         TRY(bind_coerce_bool(b, *test, "IN", test));
     }
     expr->location = location;
     *out = count == 1 ? expr->args[0] : expr;
+    if (shared)
+        *out = expr_with_operand(b->scope, shared, *out);
 done:
     return st;
 }
@@ -327,19 +334,33 @@ done:
 
 // --- BETWEEN -----------------------------------------------------------------------------------
 
+static Status bind_bound(Binder *b, Level *level, const AstBetween *ast, Str op, const AstNode *end,
+                         Expr **out)
+{
+    Status st = OK;
+    Expr *arg, *bound;
+
+    if (ast_is(ast->arg, AST_ROW) && ast_is(end, AST_ROW)) {
+        RowPair rows = {level, (const AstRow *)ast->arg, (const AstRow *)end, NULL,
+                        ast->node.location};
+        return bind_row_op(b, &rows, op, out);
+    }
+    TRY(bind_again(b, level, ast->arg, &arg));
+    TRY(bind_expr(b, level, end, &bound));
+    TRY(bind_apply_op(b, op, arg, bound, ast->node.location, out));
+done:
+    return st;
+}
+
 static Status bind_range(Binder *b, Level *level, const AstBetween *ast, const AstNode *low,
                          const AstNode *high, Expr **out)
 {
     Status st = OK;
     int32_t location = ast->node.location;
-    Expr *arg, *bound, *from, *to;
+    Expr *from, *to;
 
-    TRY(bind_again(b, level, ast->arg, &arg));
-    TRY(bind_expr(b, level, low, &bound));
-    TRY(bind_apply_op(b, ast->negated ? STR("<") : STR(">="), arg, bound, location, &from));
-    TRY(bind_again(b, level, ast->arg, &arg));
-    TRY(bind_expr(b, level, high, &bound));
-    TRY(bind_apply_op(b, ast->negated ? STR(">") : STR("<="), arg, bound, location, &to));
+    TRY(bind_bound(b, level, ast, ast->negated ? STR("<") : STR(">="), low, &from));
+    TRY(bind_bound(b, level, ast, ast->negated ? STR(">") : STR("<="), high, &to));
     *out = bind_bool_expr(b, ast->negated ? EXPR_OR : EXPR_AND, from, to, location);
 done:
     return st;
@@ -447,19 +468,30 @@ static Expr *null_test(Binder *b, Expr *arg, bool negated, int32_t location)
     return bind_fold(b, expr);
 }
 
+/* An AND or OR needs two arguments. */
+static Expr *simplest(Binder *b, Expr *tests)
+{
+    if (tests->args_count == 0)
+        return expr_const(b->scope,
+                          &(Datum){.type = tests->type, .boolean = tests->kind == EXPR_AND});
+    return tests->args_count == 1 ? tests->args[0] : tests;
+}
+
 /* ROW(a, b) IS [NOT] NULL holds when it holds for every column. */
 static Status bind_row_null_test(Binder *b, Level *level, const AstNullTest *ast, Expr **out)
 {
     Status st = OK;
-    const AstRow *row = (const AstRow *)ast->arg;
-    Expr *all = expr_new(b->scope, EXPR_AND, sql_type(OID_BOOL), row->args.count);
+    RowEntries row;
 
-    for (uint32_t i = 0; i < row->args.count; i++) {
+    TRY(bind_row_entries(b, level, (const AstRow *)ast->arg, &row));
+    Expr *all = expr_new(b->scope, EXPR_AND, sql_type(OID_BOOL), row.count);
+
+    for (uint32_t i = 0; i < row.count; i++) {
         Expr *arg;
-        TRY(bind_expr(b, level, row->args.items[i], &arg));
+        TRY(bind_row_entry(b, level, row.data[i], &arg));
         all->args[i] = null_test(b, arg, ast->negated, ast->node.location);
     }
-    *out = row->args.count == 1 ? all->args[0] : all;
+    *out = simplest(b, all);
 done:
     return st;
 }
@@ -470,7 +502,7 @@ Status bind_null_test(Binder *b, Level *level, const AstNullTest *ast, Expr **ou
     Expr *arg;
     Str of_row = ast->negated ? STR("row_is_not_null") : STR("row_is_null");
 
-    if (ast_is(ast->arg, AST_ROW) && ((const AstRow *)ast->arg)->args.count > 0)
+    if (ast_is(ast->arg, AST_ROW))
         return bind_row_null_test(b, level, ast, out);
     TRY(bind_expr(b, level, ast->arg, &arg));
     if (type_is_row(arg->type.oid))
@@ -544,19 +576,22 @@ done:
 static Status distinct_rows(Binder *b, Level *level, const AstDistinctFrom *ast, Expr **out)
 {
     Status st = OK;
-    const AstRow *left = (const AstRow *)ast->left, *right = (const AstRow *)ast->right;
-    ExprKind kind = ast->negated ? EXPR_AND : EXPR_OR;
-    Expr *expr = expr_new(b->scope, kind, sql_type(OID_BOOL), left->args.count);
+    RowEntries left, right;
 
-    if (left->args.count != right->args.count || left->args.count == 0)
+    TRY(bind_row_entries(b, level, (const AstRow *)ast->left, &left));
+    TRY(bind_row_entries(b, level, (const AstRow *)ast->right, &right));
+    Expr *expr =
+        expr_new(b->scope, ast->negated ? EXPR_AND : EXPR_OR, sql_type(OID_BOOL), left.count);
+
+    if (left.count != right.count)
         BIND_FAIL(b, ast->node.location, E_SYNTAX, "unequal number of entries in row expressions");
-    for (uint32_t i = 0; i < left->args.count; i++) {
+    for (uint32_t i = 0; i < left.count; i++) {
         Expr *l, *r;
-        TRY(bind_expr(b, level, left->args.items[i], &l));
-        TRY(bind_expr(b, level, right->args.items[i], &r));
+        TRY(bind_row_entry(b, level, left.data[i], &l));
+        TRY(bind_row_entry(b, level, right.data[i], &r));
         TRY(distinct_pair(b, l, r, ast, &expr->args[i]));
     }
-    *out = left->args.count == 1 ? expr->args[0] : expr;
+    *out = simplest(b, expr);
 done:
     return st;
 }
@@ -566,8 +601,14 @@ Status bind_distinct_from(Binder *b, Level *level, const AstDistinctFrom *ast, E
     Status st = OK;
     Expr *left, *right;
 
-    if (ast_is(ast->left, AST_ROW) && ast_is(ast->right, AST_ROW))
-        return distinct_rows(b, level, ast, out);
+    if (ast_is(ast->left, AST_ROW) && ast_is(ast->right, AST_ROW)) {
+        st = distinct_rows(b, level, ast, out);
+        if (st != E_UNDEFINED_FUNCTION || !bind_is_lone_star((const AstRow *)ast->left) ||
+            !bind_is_lone_star((const AstRow *)ast->right))
+            return st;
+        error_clear(b->ctx); /* They are compared as records, as in bind_row_op. */
+        st = OK;
+    }
     TRY(bind_expr(b, level, ast->left, &left));
     TRY(bind_expr(b, level, ast->right, &right));
     TRY(distinct_pair(b, left, right, ast, out));

@@ -6,6 +6,8 @@
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
+#include "sql/plan/effects.h"
 #include "types/array.h"
 
 static Expr *make_row(Binder *b, const TargetList *fields, int32_t location)
@@ -19,6 +21,60 @@ static Expr *make_row(Binder *b, const TargetList *fields, int32_t location)
     return row;
 }
 
+static bool is_star(const AstNode *node)
+{
+    return (ast_is(node, AST_COLUMN_REF) && ((const AstColumnRef *)node)->star) ||
+           bind_is_field_star(node);
+}
+
+static Status expand_star(Binder *b, Level *level, const AstNode *star, TargetList *out)
+{
+    if (ast_is(star, AST_COLUMN_REF))
+        return bind_star(b, level, (const AstColumnRef *)star, out);
+    return bind_field_star(b, level, (const AstIndirection *)star, out);
+}
+
+Status bind_row_entries(Binder *b, Level *level, const AstRow *row, RowEntries *out)
+{
+    Status st = OK;
+
+    *out = (RowEntries){0};
+    for (uint32_t i = 0; i < row->args.count; i++) {
+        TargetList columns = {0};
+
+        if (is_star(row->args.items[i]))
+            TRY(expand_star(b, level, row->args.items[i], &columns));
+        else
+            array_push(b->scope, out, (RowEntry){.ast = row->args.items[i]});
+        for (uint32_t k = 0; k < columns.count; k++)
+            array_push(b->scope, out, (RowEntry){.column = columns.data[k].expr});
+    }
+done:
+    return st;
+}
+
+Status bind_row_entry(Binder *b, Level *level, RowEntry entry, Expr **out)
+{
+    if (entry.ast)
+        return bind_again(b, level, entry.ast, out);
+    *out = expr_copy(b->scope, entry.column);
+    return OK;
+}
+
+static Expr *collated_like(Binder *b, Expr *expr, const Expr *model)
+{
+    DerivedCollation derived = bind_derive_collation(b, model);
+
+    if (derived.collation)
+        bind_force_collation(b, &expr, derived);
+    return expr;
+}
+
+Expr *bind_operand_for(Binder *b, const Expr *value)
+{
+    return collated_like(b, expr_operand(b->scope, value), value);
+}
+
 Status bind_row_value(Binder *b, Level *level, const AstRow *ast, Expr **out)
 {
     Status st = OK;
@@ -27,12 +83,8 @@ Status bind_row_value(Binder *b, Level *level, const AstRow *ast, Expr **out)
     for (uint32_t i = 0; i < ast->args.count; i++) {
         const AstNode *arg = ast->args.items[i];
         Target field = {0};
-        if (ast_is(arg, AST_COLUMN_REF) && ((const AstColumnRef *)arg)->star) {
-            TRY(bind_star(b, level, (const AstColumnRef *)arg, &fields));
-            continue;
-        }
-        if (bind_is_field_star(arg)) {
-            TRY(bind_field_star(b, level, (const AstIndirection *)arg, &fields));
+        if (is_star(arg)) {
+            TRY(expand_star(b, level, arg, &fields));
             continue;
         }
         TRY(bind_expr(b, level, arg, &field.expr));
@@ -227,77 +279,161 @@ Expr *bind_not(Binder *b, Expr *arg, int32_t location)
     return expr;
 }
 
+typedef struct RowComparison {
+    const RowPair *rows;
+    RowEntries left, right;
+} RowComparison;
+
 /* The operands of column `at`, bound anew each time they are needed: a node has one parent. */
-static Status bind_pair(Binder *b, const RowPair *rows, Str op, uint32_t at, Expr **out)
+static Status bind_sides(Binder *b, const RowComparison *c, uint32_t at, Expr *out[2])
 {
     Status st = OK;
-    Expr *left, *right;
+    const RowPair *rows = c->rows;
 
-    TRY(bind_again(b, rows->level, rows->left->args.items[at], &left));
+    TRY(bind_row_entry(b, rows->level, c->left.data[at], &out[0]));
     if (rows->right)
-        TRY(bind_again(b, rows->level, rows->right->args.items[at], &right));
+        TRY(bind_row_entry(b, rows->level, c->right.data[at], &out[1]));
     else
-        TRY(bind_sublink_column(b, rows->level, rows->right_query, at, rows->left->args.count,
-                                &right));
-    TRY(bind_apply_op(b, op, left, right, rows->location, out));
-    TRY(bind_coerce_bool(b, *out, "row comparison", out));
+        TRY(bind_sublink_column(b, rows->level, rows->right_query, at, c->left.count, &out[1]));
 done:
     return st;
 }
 
+static Status compare_sides(Binder *b, const RowComparison *c, Str op, Expr *sides[2], Expr **out)
+{
+    Status st = bind_apply_op(b, op, sides[0], sides[1], c->rows->location, out);
+
+    return st == OK ? bind_coerce_bool(b, *out, "row comparison", out) : st;
+}
+
+static Status bind_pair(Binder *b, const RowComparison *c, Str op, uint32_t at, Expr **out)
+{
+    Expr *sides[2];
+    Status st = bind_sides(b, c, at, sides);
+
+    return st == OK ? compare_sides(b, c, op, sides, out) : st;
+}
+
 /* = ANDs, <> ORs the columns' results. */
-static Status bind_flat(Binder *b, const RowPair *rows, Str op, Expr **out)
+static Status bind_flat(Binder *b, const RowComparison *c, Str op, Expr **out)
 {
     Status st = OK;
-    uint32_t count = rows->left->args.count;
+    uint32_t count = c->left.count;
     ExprKind kind = str_is(op, "=") ? EXPR_AND : EXPR_OR;
     Expr *expr = expr_new(b->scope, kind, sql_type(OID_BOOL), count);
 
     for (uint32_t i = 0; i < count; i++)
-        TRY(bind_pair(b, rows, op, i, &expr->args[i]));
-    expr->location = rows->location;
+        TRY(bind_pair(b, c, op, i, &expr->args[i]));
+    expr->location = c->rows->location;
     *out = count == 1 ? expr->args[0] : expr;
 done:
     return st;
 }
 
+/* Moves the volatile sides into a row, and replaces them with its fields. NULL: there are none. */
+static Expr *share_volatile(Binder *b, Expr *sides[2])
+{
+    TargetList shared = {0};
+    Expr row = {.type = sql_type(OID_RECORD), .location = -1};
+
+    for (int i = 0; i < 2; i++) {
+        if (!expr_is_volatile(sides[i]))
+            continue;
+        Expr *field = bind_field_at(b, expr_operand(b->scope, &row), shared.count, sides[i]->type);
+
+        array_push(b->scope, &shared, (Target){.expr = sides[i]});
+        sides[i] = collated_like(b, field, sides[i]);
+    }
+    return shared.count ? make_row(b, &shared, -1) : NULL;
+}
+
 /* From the last column outwards: strict(i) OR (equal(i) AND rest). */
-static Status bind_ordered(Binder *b, const RowPair *rows, Str op, Expr **out)
+static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out)
 {
     Status st = OK;
     Str strict = str_make(op.ptr, 1);
-    uint32_t at = rows->left->args.count - 1;
-    Expr *rest, *less, *equal;
+    uint32_t at = c->left.count - 1;
+    Expr *rest, *less, *equal, *sides[2];
 
-    TRY(bind_pair(b, rows, op, at, &rest));
+    TRY(bind_pair(b, c, op, at, &rest));
     while (at > 0) {
         at--;
-        TRY(bind_pair(b, rows, strict, at, &less));
-        TRY(bind_pair(b, rows, STR("="), at, &equal));
-        rest = bind_bool_expr(b, EXPR_AND, equal, rest, rows->location);
-        rest = bind_bool_expr(b, EXPR_OR, less, rest, rows->location);
+        TRY(bind_sides(b, c, at, sides));
+        Expr *shared = share_volatile(b, sides);
+
+        TRY(compare_sides(b, c, strict, sides, &less));
+        TRY(bind_sides(b, c, at, sides));
+        if (shared)
+            share_volatile(b, sides);
+        TRY(compare_sides(b, c, STR("="), sides, &equal));
+        rest = bind_bool_expr(b, EXPR_AND, equal, rest, c->rows->location);
+        rest = bind_bool_expr(b, EXPR_OR, less, rest, c->rows->location);
+        if (shared)
+            rest = expr_with_operand(b->scope, shared, rest);
     }
     *out = rest;
 done:
     return st;
 }
 
-Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out)
+static Status compare_entries(Binder *b, const RowComparison *c, Str op, Expr **out)
 {
     Status st = OK;
+    const RowPair *rows = c->rows;
 
-    if (rows->right && rows->left->args.count != rows->right->args.count)
+    if (rows->right && c->left.count != c->right.count)
         BIND_FAIL(b, rows->location, E_SYNTAX, "unequal number of entries in row expressions");
-    if (rows->left->args.count == 0)
+    if (c->left.count == 0)
         BIND_FAIL(b, rows->location, E_FEATURE_NOT_SUPPORTED, "cannot compare rows of zero length");
     if (str_is(op, "=") || str_is(op, "<>"))
-        TRY(bind_flat(b, rows, op, out));
+        TRY(bind_flat(b, c, op, out));
     else if (str_is(op, "<") || str_is(op, "<=") || str_is(op, ">") || str_is(op, ">="))
-        TRY(bind_ordered(b, rows, op, out));
+        TRY(bind_ordered(b, c, op, out));
     else
         BIND_FAIL(b, rows->location, E_FEATURE_NOT_SUPPORTED,
                   "could not determine interpretation of row comparison operator %.*s",
                   STR_ARGS(op));
+done:
+    return st;
+}
+
+static bool find_volatile_query(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_SUBQUERY && plan_is_volatile(expr->subquery.plan);
+    return true;
+}
+
+bool bind_is_lone_star(const AstRow *row)
+{
+    return row && row->args.count == 1 && ast_is(row->args.items[0], AST_COLUMN_REF) &&
+           is_star(row->args.items[0]);
+}
+
+Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out)
+{
+    Status st = OK;
+    RowComparison c = {.rows = rows};
+    bool is_volatile = false;
+
+    TRY(bind_row_entries(b, rows->level, rows->left, &c.left));
+    if (rows->right)
+        TRY(bind_row_entries(b, rows->level, rows->right, &c.right));
+    st = compare_entries(b, &c, op, out);
+    /* Each column has its own copy of a subquery, and volatile ones could return different rows. */
+    if (st == OK && rows->right == NULL && c.left.count > 1 &&
+        (str_is(op, "=") || str_is(op, "<>")))
+        expr_walk(*out, find_volatile_query, &is_volatile);
+    if (is_volatile)
+        return bind_row_with_query(b, rows, op, out);
+    /* The released versions accept ROW(a.*) = ROW(b.*) also if a column has no operator. */
+    if (st == E_UNDEFINED_FUNCTION && bind_is_lone_star(rows->left) &&
+        bind_is_lone_star(rows->right)) {
+        error_clear(b->ctx);
+        c.left.data[0] = (RowEntry){.ast = rows->left->args.items[0]};
+        c.right.data[0] = (RowEntry){.ast = rows->right->args.items[0]};
+        c.left.count = c.right.count = 1;
+        st = compare_entries(b, &c, op, out);
+    }
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // what it takes from outside is noted for the optimiser, which unnests it.
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/deparse.h"
 #include "sql/plan/collation_key.h"
@@ -83,12 +84,13 @@ done:
 static Status bind_test(Binder *b, Level *level, const AstNode *test, ExprList *out)
 {
     Status st = OK;
-    const AstRow *row = (const AstRow *)test;
-    uint32_t count = ast_is(test, AST_ROW) ? row->args.count : 1;
+    RowEntries row = {.data = &(RowEntry){.ast = test}, .count = 1};
 
-    for (uint32_t i = 0; i < count; i++) {
+    if (ast_is(test, AST_ROW))
+        TRY(bind_row_entries(b, level, (const AstRow *)test, &row));
+    for (uint32_t i = 0; i < row.count; i++) {
         Expr *expr;
-        TRY(bind_expr(b, level, ast_is(test, AST_ROW) ? row->args.items[i] : test, &expr));
+        TRY(bind_row_entry(b, level, row.data[i], &expr));
         array_push(b->scope, out, expr);
     }
 done:
@@ -235,6 +237,29 @@ Status bind_sublink_column(Binder *b, Level *level, const AstSublink *ast, uint3
     query.columns[0] = (BoundColumn){.name = target.name, .id = id, .type = target.expr->type};
     *out = make_subquery(b, SUBQUERY_SCALAR, &query, target.expr->type, 0);
     (*out)->location = ast->node.location;
+done:
+    return st;
+}
+
+/* The join gives exactly one row, of NULLs if the query has none. So ANY means the same. */
+Status bind_row_with_query(Binder *b, const RowPair *rows, Str op, Expr **out)
+{
+    Status st = OK;
+    AstSublink any = *rows->right_query;
+    BoundQuery query;
+    Level *own = scope_new(b->scope, Level);
+
+    b->sublinks++;
+    st = bind_query(b, rows->level, any.query, false, &query);
+    b->sublinks--;
+    TRY(st);
+    level_init(own, rows->level);
+    query.plan = bind_join_plan(b, own, JOIN_SINGLE, bind_one_row(b), query.plan);
+    any.kind = AST_SUBLINK_ANY;
+    any.test = (AstNode *)&rows->left->node;
+    any.op = (AstName){.name = op};
+    TRY(bind_any_query(b, rows->level, &any, &query, out));
+    (*out)->location = rows->location;
 done:
     return st;
 }

@@ -129,6 +129,16 @@ static Expr *comparisons(Unnest *u, const Expr *subquery)
     return expr_and(u->o->scope, list.data, list.count);
 }
 
+/* A join would evaluate the tested value again for each row of the subquery. */
+static bool tests_volatile_value(const Expr *subquery)
+{
+    for (uint32_t i = 0; i < subquery->args_count; i++) {
+        if (expr_is_volatile(subquery->args[i]))
+            return true;
+    }
+    return false;
+}
+
 /* x op ANY (…): a semijoin; NOT of it, and ALL: an antijoin on what would make it untrue. */
 static bool any_as_join(Unnest *u, Expr *subquery, bool negated)
 {
@@ -173,7 +183,8 @@ bool unnest_conjunct(Unnest *u, Expr *conjunct)
         negated = !negated;
         conjunct = conjunct->args[0];
     }
-    if (conjunct->kind != EXPR_SUBQUERY || conjunct->subquery.reads_present)
+    if (conjunct->kind != EXPR_SUBQUERY || conjunct->subquery.reads_present ||
+        tests_volatile_value(conjunct))
         return false;
     switch (conjunct->subquery.kind) {
     case SUBQUERY_EXISTS: return exists_as_join(u, conjunct, negated);
@@ -216,7 +227,7 @@ Expr *unnest_any_value(Unnest *u, Expr *subquery, LiftMode mode)
 
     if (subquery->subquery.kind == SUBQUERY_ALL || (correlated && !certain && !mode.false_is_null))
         return subquery;
-    if (!compares_equal(subquery) && !correlated)
+    if ((!compares_equal(subquery) && !correlated) || tests_volatile_value(subquery))
         return subquery;
     Expr *test = comparisons(u, subquery);
     if (!free_plan(u, subquery->subquery.plan, &right, &conds))
