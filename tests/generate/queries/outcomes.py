@@ -179,10 +179,21 @@ def differ_by_elements(ours, theirs, step):
             all(a == b or a == (b[0], NUMERIC, -1) == (*b[:2], -1) for a, b in zip(ours, theirs, strict=True)))
 
 
+def overwrites_array(ours, theirs, step):
+    """A fault of PostgreSQL: above a set-returning function, a sort key's `||` appends to the output column itself."""
+    def is_extended(own, other):
+        return own == other or (isinstance(own, bytes) and isinstance(other, bytes) and own.startswith(b"{") and
+                                other.startswith(own[:-1] + b","))
+
+    return (re.search(r"(generate_series|unnest)\(.* order by \(+\w+\.\w+\)* \|\| ", str(step)) and len(ours) == len(theirs) and
+            all(all(map(is_extended, a, b)) for a, b in zip(ours, theirs, strict=True)))
+
+
 def compare(ours, theirs, step):
     """The kind of difference and what differs on each side, or None."""
     if (isinstance(theirs, Error) and not isinstance(ours, Error) and re.search("using [<>]", str(step)) and
-            re.match(f"operator does not exist: {UNORDERED} [<>] ", theirs.message) and intended("unordered-types")):
+            re.match(f"operator does not exist: {UNORDERED} [<>] |operator [<>] is not a valid ordering", theirs.message) and
+            intended("unordered-types")):
         return None
     if isinstance(ours, Error) or isinstance(theirs, Error):
         kind = compare_errors(ours, theirs)
@@ -192,6 +203,8 @@ def compare(ours, theirs, step):
     if ours.columns != theirs.columns and not any(
             is_intended(ours.columns, theirs.columns, step) for is_intended in (differ_by_folding, differ_by_elements)):
         return "columns", ours.columns, theirs.columns
+    if ours.rows != theirs.rows and overwrites_array(ours.rows, theirs.rows, step):
+        return None
     counts = [collections.Counter(map(tuple, outcome.rows)) for outcome in (ours, theirs)]
     if counts[0] != counts[1]:
         return "rows", list((counts[0] - counts[1]).elements())[:8], list((counts[1] - counts[0]).elements())[:8]
