@@ -168,7 +168,11 @@ bool point_path_insert(PointPath *path)
 
     ctx_init(&ctx);
     Txn *txn = lock_tables(path, &ctx);
+    bool on_loop = path->session->request.on_loop;
+
+    path->session->request.on_loop = true; /* a wait for a lock is left to the ordinary path */
     bool inserted = txn && insert_row(path, txn, &ctx) == OK;
+    path->session->request.on_loop = on_loop;
     error_clear(&ctx);
     return inserted;
 }

@@ -398,6 +398,22 @@ static Status deadlock(Ctx *ctx, const Txn *txn)
     return E_DEADLOCK;
 }
 
+/* A statement that runs again may release the row lock that it waited for, and ask for it once
+   more. Two of them would hand it back and forth forever, so such restarts are limited. */
+static bool must_wait_in_place(Txn *txn, const LockTag *tag)
+{
+    enum { ROW_RESTARTS_MAX = 16 };
+
+    if (txn->options.waiter->in_place || txn->waits_in_place)
+        return true;
+    if (tag->kind != LOCK_ROW || txn->blocks)
+        return false;
+    if (txn->row_restarts == ROW_RESTARTS_MAX)
+        return true;
+    txn->row_restarts++;
+    return false;
+}
+
 Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerdict *verdict)
 {
     Status st = OK;
@@ -409,7 +425,7 @@ Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVe
     case LOCK_GRANTED: break;
     case LOCK_DEADLOCK: return deadlock(ctx, txn);
     case LOCK_QUEUED:
-        if (txn->options.waiter && (txn->options.waiter->in_place || txn->waits_in_place))
+        if (txn->options.waiter && must_wait_in_place(txn, tag))
             return txn->options.waiter->wait(txn->options.waiter->arg, ctx);
         txn->runs_again = !txn->blocks;
         txn->is_parked_on_row = !txn->blocks && tag->kind == LOCK_ROW;

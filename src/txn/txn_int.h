@@ -137,6 +137,7 @@ struct Txn {
     uint32_t waits_in_place; /* see txn_wait_in_place */
     uint32_t claims_count;   /* see claim.h */
     bool is_restarted;       /* by txn_restart */
+    uint32_t row_restarts;   /* how often its statements ran again after a wait for a row lock */
     bool is_parked_on_row;   /* the statement runs again after a wait for a row lock */
     bool locks_for_update;   /* it has locked a row FOR UPDATE without writing it */
     bool is_branch;          /* see branch.h */

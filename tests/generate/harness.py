@@ -96,8 +96,12 @@ def run(generator, options):
     kinds = collections.Counter()
     seed = options.seed
     while seed - options.seed < options.cases and time.monotonic() < deadline and len(kinds) < options.kinds:
-        steps = generator.make(Choices(seed=seed))
-        difference = generator.check(steps)
+        try:
+            steps = generator.make(Choices(seed=seed))
+            difference = generator.check(steps)
+        except Exception as failure:  # A server that then fails to stop would hide it.
+            print(f"--- seed {seed}: {failure!r}", flush=True)
+            raise
         if difference:
             if difference.kind not in kinds:
                 report(seed, *shrink(generator, steps, difference, options.shrink_seconds))
