@@ -69,7 +69,7 @@ Status ddl_store_default(Ddl *d, const Column *column, const AstNode *expr, Str 
         return default_mismatch(d, column, expr);
     TRY(st);
     if (ast_is(expr, AST_CONST) && ((const AstConst *)expr)->kind == AST_CONST_NULL &&
-        column->domain == 0)
+        (column->domain == 0 || domain_is_array(column->domain)))
         return OK;
     if (ast_is_string(expr) && !stored_type_needs_resolving(column->type.oid))
         *out = literal_text(d, (const AstConst *)expr, column->type);

@@ -85,7 +85,7 @@ static Status cluster(Ddl *d, const Table *table, const Index *index)
     Status st = OK;
     Oid oid = table->object.oid;
 
-    if (index_is_inverted(index))
+    if (index_is_inverted(index) && index->method != METHOD_GIST)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "cannot cluster on index \"%s\" because access method does not support clustering",
              index->object.name.ptr);
@@ -100,7 +100,7 @@ static Status cluster(Ddl *d, const Table *table, const Index *index)
     if (keeps_order && !index->clustered)
         ddl_notice(d, "00000", "the rows of \"%s\" stay in the order of their key",
                    table->object.name.ptr);
-    if (!keeps_order)
+    if (!keeps_order && !index_is_inverted(index)) /* GiST defines no order */
         TRY(ddl_run_as_owner(d, &table->object, rewrite_sorted,
                              &(Clustering){d, alter_table_now(d, oid), index}));
 done:
