@@ -160,6 +160,9 @@ INTENDED = {
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",
         "values.md", "one plan may raise an error that another never reaches"),
+    "outer-grouping": Intended(
+        "Its meaning is the same as outside the subquery, and the released versions accept it.",
+        "sql.md", "`GROUPING` in a subquery accepts any grouped expression of the outer query"),
     "folded-modifiers": Intended(
         "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
         "values.md", "`CASE`, `COALESCE` and `UNION ALL` report a length or precision only if all their branches have it"),

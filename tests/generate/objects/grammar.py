@@ -41,6 +41,9 @@ NOT_MISSING = f"proname !~ '{MISSING}' AND NOT 'internal'::regtype = ANY (proarg
 IN_SCRIPT = intended("extension-scripts") and "(current_setting(''search_path'') LIKE ''%, pg_temp'')"
 IN_REFRESH = intended("refresh-statements") and "(current_query() LIKE ''REFRESH % CONCURRENTLY %'' AND tg_tag NOT LIKE ''REFRESH %'')"
 NOT_A_COPY = intended("referenced-partitions") and "(contype <> 'f' OR conparentid = 0)"
+# Of several sequences that a column owns, PostgreSQL names the one whose row happens to come first in pg_depend.
+HAS_ONE_SEQUENCE = ("NOT EXISTS (SELECT FROM pg_depend JOIN pg_sequence ON seqrelid = objid WHERE refobjsubid > 0 "
+                    "GROUP BY refobjid, refobjsubid HAVING count(*) > 1)")
 
 PUBLISHABLE = ("t", "u", "w", "doc", "big", "kid", "side", "grandkid", "seen", "names", "node", "page", "spans", "one", "two",
                "typed", "low", "high")
@@ -255,7 +258,7 @@ description:
     SELECT pg_get_indexdef(indexrelid{|, 1, true}), indisclustered, pg_get_expr(indpred, indrelid) FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE relnamespace OWN
     SELECT pg_get_viewdef('{v|mv}'::regclass{|, true})
     SELECT sequencename, data_type, start_value, min_value, max_value, increment_by, cycle FROM pg_sequences
-    SELECT pg_get_serial_sequence('{w', 'id|t', 'n}'), to_regclass('@relation'), to_regtype('@type'), to_regprocedure('@function')
+    SELECT CASE WHEN HAS_ONE_SEQUENCE THEN pg_get_serial_sequence('{w', 'id|t', 'n}') END, to_regclass('@relation'), to_regtype('@type'), to_regprocedure('@function')
     SELECT {pg_table_is_visible('@relation'::regclass)|pg_type_is_visible('@type'::regtype)|pg_function_is_visible('@function'::regprocedure)|pg_relation_is_updatable('@relation', true)|pg_column_is_updatable('@relation', 2::int2, false)}
     SELECT pg_index_has_property('i', '{clusterable|index_scan|backward_scan}'), pg_index_column_has_property('i', 1, '{asc|desc|nulls_first|orderable}')
     SELECT policyname, permissive, roles, cmd, qual FROM pg_policies
@@ -438,13 +441,32 @@ shape:
 cube:
     '{(1,2)|(0,0),(2,3)|1|(1,1,1),(4,0,2)}'::cube
 
+nesting:
+    SELECT {|id, }(SELECT @nested_call {|FROM u|FROM u|FROM u WHERE k > 1.5} LIMIT 1) FROM t{|| GROUP BY id}
+    SELECT id, l.* FROM t, LATERAL (SELECT @nested_call FROM u) l
+nested_call:
+    {count|sum|max}({t.id|k|t.id + k|1|(SELECT t.id)|(SELECT k)}){|| FILTER (WHERE {t.id|k} > 1)}
+    count({t|u|t.*|(t.id, 1)|(t.id, k)|(k, 1)}){|| FILTER (WHERE {t.id|k} > 1)}
+    array_agg({t.id|1} ORDER BY {t.id|k|(SELECT t.id)|k, t.id} DESC)
+    percentile_disc(0.5) WITHIN GROUP (ORDER BY {t.id|k|1})
+row_test:
+    WITH two AS {|NOT MATERIALIZED }(SELECT id, n FROM t) SELECT a.*, b.*, @row_condition FROM two a {CROSS JOIN two b|LEFT JOIN two b ON a.id = b.id + 1}
+    WITH two AS {|NOT MATERIALIZED }(SELECT id, n FROM t) SELECT a.*, b.* FROM two a, two b WHERE {|NOT }(@row_condition)
+row_condition:
+    @written_row {=|<>|<|>=|IS DISTINCT FROM|IS NOT DISTINCT FROM} @written_row
+    @written_row {|NOT }{BETWEEN {|SYMMETRIC }@written_row AND @written_row|IN (@written_row, @written_row)}
+    {@written_row {IN|NOT IN|=|<>|<}|ROW(a.*) {< ANY|>= ALL}} (SELECT * FROM two WHERE id = {2|3|4|b.n}{|| AND random() < 2})
+    {@written_row|(@written_row).f2} IS {|NOT }NULL
+written_row:
+    {ROW(a.*)|ROW(b.*)|ROW((b).*)|(a.id, b.n)|(a.n, b.id)|(2, 2)|(3, NULL::int)|(a.n + (random() * 0)::int, 1)}
+
 load:
     CREATE TABLE big (id int{| PRIMARY KEY| PRIMARY KEY}, n int{| REFERENCES t}, s text); INSERT INTO big SELECT {i|-i|i * 7919 % 40009}, 1 + i % 3, 'v' || i % 5000 FROM generate_series(1, 36000) i
     SET work_mem = '{64kB|4MB}'
     SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
     {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
 """.replace("NOT_MISSING", NOT_MISSING).replace("NOT_A_COPY", NOT_A_COPY).replace("FORGET", FORGET)
-TEXT = TEXT.replace("IN_SCRIPT", IN_SCRIPT).replace("IN_REFRESH", IN_REFRESH)
+TEXT = TEXT.replace("IN_SCRIPT", IN_SCRIPT).replace("IN_REFRESH", IN_REFRESH).replace("HAS_ONE_SEQUENCE", HAS_ONE_SEQUENCE)
 TEXT = TEXT.replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
@@ -453,7 +475,8 @@ TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privileg
           "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
           "extensions": ("extension",), "movements": ("movement",), "analysis": ("analysis",),
           "events": ("event", "event", "definition"), "families": ("family", "family_rows"), "ranges": ("range",),
-          "collations": ("caseless",), "values": ("markup", "shapes"), "tables": ("typed", "keyed", "wrapper")}
+          "collations": ("caseless",), "values": ("markup", "shapes"), "tables": ("typed", "keyed", "wrapper"),
+          "expressions": ("nesting", "row_test")}
 
 
 def read_rules(text):

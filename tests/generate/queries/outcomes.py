@@ -195,6 +195,9 @@ def compare(ours, theirs, step):
             re.match(f"operator does not exist: {UNORDERED} [<>] |operator [<>] is not a valid ordering", theirs.message) and
             intended("unordered-types")):
         return None
+    if (isinstance(theirs, Error) and not isinstance(ours, Error) and theirs.message.startswith("arguments to GROUPING") and
+            step.protocol == "describe" and re.search(r"\(select .*grouping\(", str(step)) and intended("outer-grouping")):
+        return None
     if isinstance(ours, Error) or isinstance(theirs, Error):
         kind = compare_errors(ours, theirs)
         return kind and (kind, ours, theirs)
