@@ -40,8 +40,11 @@ typedef struct DdlEnv {
     void (*notice)(void *arg, const char *sqlstate, const char *message);
     void *notice_arg;
     struct DdlLog *log; /* out, unless it is NULL: for event triggers (event/ddl_log.h) */
-    uint64_t rows;      /* out: rows of CREATE TABLE AS */
-    bool is_skipped;    /* out: CREATE TABLE IF NOT EXISTS … AS has found its table */
+    bool counts_plan;   /* EXPLAIN ANALYZE runs the statement */
+    const Plan *plan; /* out, with counts_plan: of the query that has filled a table, if one has */
+    ExecCounters counters; /* out: of that plan */
+    uint64_t rows;         /* out: rows of CREATE TABLE AS */
+    bool is_skipped;       /* out: CREATE TABLE IF NOT EXISTS … AS has found its table */
 } DdlEnv;
 
 /* True if it may not run inside a transaction block (CREATE DATABASE …): 25001 is the caller's. */

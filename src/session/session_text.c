@@ -131,6 +131,16 @@ static Status infer_params(Session *session, Prepared *prepared, const AstNode *
 
 static Oid explain_type(Session *session, const AstExplain *ast);
 
+/* A cursor or a new table is explained by its query. */
+static const AstNode *explained_query(const AstExplain *ast)
+{
+    switch (ast->statement->kind) {
+    case AST_DECLARE_CURSOR: return ((const AstDeclareCursor *)ast->statement)->query;
+    case AST_CREATE_TABLE_AS: return ((const AstCreateTableAs *)ast->statement)->query;
+    default: return ast->statement;
+    }
+}
+
 Status session_describe_utility(Session *session, Prepared *prepared)
 {
     const AstNode *ast = prepared->statement->body;
@@ -149,8 +159,8 @@ Status session_describe_utility(Session *session, Prepared *prepared)
     } else if (ast->kind != AST_EXPLAIN) {
         return OK;
     } else if (prepared->statement->params_max &&
-               statement_is_planned(((const AstExplain *)ast)->statement->kind)) {
-        Status st = infer_params(session, prepared, ((const AstExplain *)ast)->statement);
+               statement_is_planned(explained_query((const AstExplain *)ast)->kind)) {
+        Status st = infer_params(session, prepared, explained_query((const AstExplain *)ast));
         if (st != OK)
             return st;
     }
@@ -376,7 +386,7 @@ static Status explained(Session *session, const Run *run, Run *out)
 
     *out = (Run){.scope = run->scope,
                  .text = run->text,
-                 .ast = ((const AstExplain *)run->ast)->statement,
+                 .ast = explained_query((const AstExplain *)run->ast),
                  .params = run->params,
                  .params_count = run->params_count};
     if (ast_is(out->ast, AST_EXECUTE))
@@ -405,15 +415,13 @@ done:
     return st;
 }
 
-Status session_explain(Session *session, Run *run)
+static Status explain_query(Session *session, Run *run, ExplainOptions options)
 {
     Status st = OK;
     PlannedStatement plan = {0};
-    ExplainOptions options;
     ExecCounters counters = {0};
     Run what = {0};
 
-    TRY(read_options(session, (const AstExplain *)run->ast, &options));
     TRY(session_txn_ensure(session));
     TRY(explained(session, run, &what));
     uint32_t params_count = what.held ? what.held->params_count : what.params_count;
@@ -440,9 +448,50 @@ Status session_explain(Session *session, Run *run)
         array_push(run->scope, &tree.times,
                    (ExplainTime){"Execution Time", (double)running_ns / 1e6});
     TRY(send_tree(session, options.format, &tree));
-    snprintf(run->tag, sizeof run->tag, "EXPLAIN");
 done:
     session_plan_free(&plan);
     session_prepared_unref(what.held);
+    return st;
+}
+
+/* EXPLAIN ANALYZE of CREATE TABLE AS makes the table. */
+static Status explain_creation(Session *session, Run *run, ExplainOptions options)
+{
+    Status st = OK;
+    Run creation = {.scope = scope_open(run->scope, "explained statement"),
+                    .text = run->text,
+                    .ast = ((const AstExplain *)run->ast)->statement};
+    int64_t started_ns = clock_mono_ns();
+    ExecCounters counters;
+    const Plan *plan;
+
+    TRY(session_run_counted_ddl(session, &creation, &plan, &counters));
+    if (plan == NULL) {
+        options.analyze = false;
+        return explain_query(session, run, options);
+    }
+    ExplainTime time = {"Execution Time", (double)(clock_mono_ns() - started_ns) / 1e6};
+    ExplainTree tree = {.root = plan_explain(run->scope, plan, options.costs, &counters)};
+
+    if (options.summary)
+        array_push(run->scope, &tree.times, time);
+    TRY(send_tree(session, options.format, &tree));
+done:
+    return st;
+}
+
+Status session_explain(Session *session, Run *run)
+{
+    Status st = OK;
+    const AstExplain *ast = (const AstExplain *)run->ast;
+    ExplainOptions options;
+
+    TRY(read_options(session, ast, &options));
+    if (options.analyze && ast_is(ast->statement, AST_CREATE_TABLE_AS))
+        TRY(explain_creation(session, run, options));
+    else
+        TRY(explain_query(session, run, options));
+    snprintf(run->tag, sizeof run->tag, "EXPLAIN");
+done:
     return st;
 }

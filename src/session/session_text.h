@@ -10,6 +10,10 @@
 /* One row of one text column, as SHOW and EXPLAIN give. */
 Status session_send_text(Session *session, const char *column, const Str *lines, uint32_t count);
 Status session_explain(Session *session, Run *run);
+/* Runs CREATE TABLE AS for EXPLAIN ANALYZE. *plan is that of its query, or NULL if that did not
+ * run. It and the counters lie in run->scope. */
+Status session_run_counted_ddl(Session *session, Run *run, const Plan **plan,
+                               ExecCounters *counters);
 /* For a statement that may turn out to be slow; NULL: nobody asks for its plan. */
 ExecCounters *session_count_plan(Session *session, const PlannedStatement *statement);
 /* It has run: keeps its plan for the log if it was slow. */

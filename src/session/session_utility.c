@@ -24,6 +24,7 @@
 #include "session/routine/event.h"
 #include "session/session_snapshot.h"
 #include "session/table_locks.h"
+#include "sql/set_form.h"
 #include "txn/remote.h"
 #include "txn/undo.h"
 
@@ -174,7 +175,8 @@ static void pass_arguments(Scope *scope, const Run *query, DdlEnv *env)
     env->exec.params_count = query->params_count;
 }
 
-static Status run_ddl(Session *session, Run *run)
+Status session_run_counted_ddl(Session *session, Run *run, const Plan **plan,
+                               ExecCounters *counters)
 {
     Status st = OK;
     const Snapshot *snapshot = NULL;
@@ -203,6 +205,7 @@ static Status run_ddl(Session *session, Run *run)
             env.txns = atomic_load(&session->node->txns);
         env.may_commit = env.txns && session->nested.frame == NULL;
         env.has_committed = run->has_committed;
+        env.counts_plan = plan != NULL;
         env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
         st = event_execute_ddl(session, run->scope, &env, statement);
         if (st == OK)
@@ -211,6 +214,10 @@ static Status run_ddl(Session *session, Run *run)
         if (st == OK && env.goes_on)
             TRY(commit_first_part(session, run));
     } while (st == STATUS_RETRY || (st == OK && env.goes_on));
+    if (plan) {
+        *plan = env.plan;
+        *counters = env.counters;
+    }
     usage_prune(&session->usage.counters, session->catalog);
     if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS && !env.is_skipped &&
         (query.held || !((const AstCreateTableAs *)run->ast)->with_no_data))
@@ -219,6 +226,11 @@ done:
     if (query.held)
         session_prepared_unref(query.held);
     return st;
+}
+
+static Status run_ddl(Session *session, Run *run)
+{
+    return session_run_counted_ddl(session, run, NULL, NULL);
 }
 
 static const Object *find_relation(Session *session, const AstName *name)
@@ -489,9 +501,7 @@ static Status set_statement(Session *session, const AstSet *ast)
     Scope *scope = session->request.scope;
     Str text;
     SettingId id = ast->name.ptr ? setting_find(ast->name) : SETTINGS_COUNT;
-    AstSetForm form = id == SETTING_SEARCH_PATH ? AST_SET_IDENTIFIERS
-                      : id == SETTING_DATESTYLE ? AST_SET_LIST
-                                                : AST_SET_SCALAR;
+    AstSetForm form = set_form_of(id);
 
     switch (ast->kind) {
     case AST_SET_VALUE:

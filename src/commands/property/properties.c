@@ -8,6 +8,7 @@
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "os/clock.h"
+#include "sql/set_form.h"
 #include "types/timezone.h"
 #include <stdlib.h>
 
@@ -112,11 +113,7 @@ static Status read_setting(Ddl *d, const AstSet *set, Property *out)
         TRY(session->hooks->setting_get(session->session, d->ctx, d->scope, set->name, false,
                                         &value, &found));
     else if (set->kind == AST_SET_VALUE)
-        TRY(ast_set_text(d->ctx, d->scope, set,
-                         id == SETTING_SEARCH_PATH ? AST_SET_IDENTIFIERS
-                         : id == SETTING_DATESTYLE ? AST_SET_LIST
-                                                   : AST_SET_SCALAR,
-                         &value));
+        TRY(ast_set_text(d->ctx, d->scope, set, set_form_of(id), &value));
     else
         goto done;
     out->value = str_to_c(d->scope, value);

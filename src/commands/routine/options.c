@@ -5,6 +5,7 @@
 #include "base/settings.h"
 #include "commands/acl/privilege.h"
 #include "commands/routine/routine_ddl.h"
+#include "sql/set_form.h"
 
 #include <stdlib.h>
 
@@ -45,11 +46,7 @@ static Status apply_set(Ddl *d, const AstSet *set, Routine *routine)
         TRY(session->hooks->setting_get(session->session, d->ctx, d->scope, set->name, false,
                                         &added.value, &found));
     else if (set->kind == AST_SET_VALUE)
-        TRY(ast_set_text(d->ctx, d->scope, set,
-                         id == SETTING_SEARCH_PATH ? AST_SET_IDENTIFIERS
-                         : id == SETTING_DATESTYLE ? AST_SET_LIST
-                                                   : AST_SET_SCALAR,
-                         &added.value));
+        TRY(ast_set_text(d->ctx, d->scope, set, set_form_of(id), &added.value));
     if (set->kind == AST_SET_CURRENT || set->kind == AST_SET_VALUE) {
         TRY(check_setting(d, id, &added));
         array_push(d->scope, &kept, added);

@@ -97,7 +97,8 @@ static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *
 typedef struct DdlQuery {
     PlannedStatement *plan;
     const Snapshot *snapshot; /* NULL: the statement's */
-    InternalAudit audit; /* a query that the user wrote is audited; checks and copies are not */
+    InternalAudit audit;    /* a query that the user wrote is audited; checks and copies are not */
+    ExecCounters *counters; /* may be NULL */
 } DdlQuery;
 
 static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, bool parallel)
@@ -109,7 +110,8 @@ static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, b
                                    .audit = query->audit,
                                    .params = exec.params,
                                    .params_count = exec.params_count,
-                                   .sink = sink};
+                                   .sink = sink,
+                                   .counters = query->counters};
 
     if (query->snapshot)
         exec.snapshot = query->snapshot;
@@ -125,7 +127,7 @@ Status ddl_run_query(Ddl *d, const AstNode *query, const Snapshot *snapshot, con
 
     TRY(bind_stored_query(d, query, &statement));
     TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, &statement));
-    TRY(run_planned(d, &(DdlQuery){&statement, snapshot, INTERNAL_NOT_AUDITED}, sink, true));
+    TRY(run_planned(d, &(DdlQuery){&statement, snapshot, INTERNAL_NOT_AUDITED, NULL}, sink, true));
 done:
     return st;
 }
@@ -169,6 +171,11 @@ static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink,
     Status st = OK;
 
     TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query->plan));
+    if (query->counters) {
+        d->env->plan = query->plan->plan;
+        query->counters->count = query->plan->nodes_count;
+        query->counters->nodes = scope_new_array(d->scope, ExecCounter, query->counters->count + 1);
+    }
     if (query->plan->plan->rows_estimate <= BUFFERED_ROWS_MAX)
         TRY(run_buffered(d, query, sink));
     else
@@ -181,7 +188,9 @@ done:
 Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
                       const ExecSink *sink)
 {
-    return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED}, sink, sink->arg);
+    ExecCounters *counters = d->env->counts_plan ? &d->env->counters : NULL;
+
+    return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED, counters}, sink, sink->arg);
 }
 
 AstNode *ddl_ast_column(Ddl *d, Str name)
@@ -527,7 +536,7 @@ Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const E
     Str last = from->columns_count ? from->columns[from->columns_count - 1].name : (Str){0};
 
     TRY(bind_with_text(d, &select->node, last, &query)); /* it may be xmin */
-    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED}, filter,
+    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL}, filter,
                    copy->arg));
 done:
     return st;
@@ -544,7 +553,7 @@ Status ddl_copy_rows(Ddl *d, const Table *from, const Table *to, AstNode **value
                           &query));
     catalog_look_at(d->catalog, 0);
     TRY(ddl_copy_sink(d, to, &sink));
-    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED}, &sink,
+    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL}, &sink,
                    sink.arg));
 done:
     return st;

@@ -68,7 +68,7 @@ static Objects relations_in_use(Session *session, Scope *scope, AstKind kind)
 
     if (kind != AST_ALTER_TABLE && kind != AST_DROP && kind != AST_TRUNCATE &&
         kind != AST_CLUSTER && kind != AST_CREATE_INDEX && kind != AST_REFRESH &&
-        kind != AST_CREATE_TABLE_AS)
+        kind != AST_CREATE_TABLE_AS && kind != AST_EXPLAIN)
         return used;
     catalog_refresh(session->catalog);
     catalog_pin(session->catalog, scope);
