@@ -151,6 +151,8 @@ typedef struct PlProgram {
     VariableConflict conflict;
     bool print_strict_params;
     PlStatement *block;
+    bool is_built_in;
+    ARRAY(Str) shadowing; /* the declared names that hide others */
 } PlProgram;
 
 Status pl_compile(Ctx *ctx, Scope *scope, const Routine *routine, PlProgram **out);

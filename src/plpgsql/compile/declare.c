@@ -175,6 +175,8 @@ static void parse_declaration(PlParser *p, Str label, const PlName *outside)
         if (str_equal(other->name, name))
             pl_fail(p, E_SYNTAX, "duplicate declaration at or near \"%s\"", name.ptr);
     }
+    if (pl_find_name(outside, &name, 1, &(uint32_t){0}))
+        array_push(p->scope, &p->program->shadowing, name);
     if (pl_accept(p, "alias")) {
         pl_expect(p, "for");
         if (!pl_accept_variable(p, &aliased) || aliased.field.len)
@@ -269,6 +271,7 @@ Status pl_compile(Ctx *ctx, Scope *scope, const Routine *routine, PlProgram **ou
                   .lexer.text = routine->body.len ? routine->body : STR("")};
 
     program->scope = scope;
+    program->is_built_in = routine->head.object.oid && routine->head.object.oid < OID_USER_MIN;
     pl_advance(&p);
     declare_implicit(&p);
     parse_directives(&p);

@@ -4,6 +4,7 @@
 // block and returns a value, a row or the output parameters.
 #include "catalog/routine/event_trigger.h"
 #include "exec/share/cpu_share.h"
+#include "plpgsql/run/extra_checks.h"
 #include "plpgsql/run/run.h"
 #include "types/array.h"
 
@@ -232,6 +233,11 @@ static Status validate(Session *session, void *compiled)
         if (program->variables.data[i]->like.slot == PL_NO_SLOT)
             TRY(pl_resolve_type(session, program, program->variables.data[i]));
     }
+    for (uint32_t i = 0; i < program->shadowing.count; i++)
+        TRY(pl_check_report(session, program, PL_SHADOWED_VARIABLES,
+                            scope_printf(program->scope,
+                                         "variable \"%s\" shadows a previously defined variable",
+                                         program->shadowing.data[i].ptr)));
 done:
     return st;
 }

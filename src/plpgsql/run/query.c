@@ -2,6 +2,7 @@
 //
 // Runs the statements that execute SQL. A loop over a query computes its rows as it goes, and does
 // not see what its body changes.
+#include "plpgsql/run/extra_checks.h"
 #include "plpgsql/run/run.h"
 #include "sql/parse/parse.h"
 
@@ -65,6 +66,9 @@ static Status run_for_rows(PlRun *r, const PlSource *source, NestedResult *resul
 
     result->keep = KEEP_ALL;
     TRY(run_source(r, source, &command, result));
+    if (result->shape == NULL && r->current->kind == PL_RETURN_QUERY)
+        FAIL(r->ctx, E_SYNTAX, "%s query does not return tuples",
+             command.count ? ast_command_tag(command.queries[command.count - 1].ast) : "empty");
     if (result->shape == NULL)
         FAIL(r->ctx, E_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
              command.count ? ast_command_tag(command.queries[command.count - 1].ast) : "empty");
@@ -99,15 +103,16 @@ Status pl_run_sql(PlRun *r, const PlStatement *s)
     AstKind kind = s->source.dynamic ? AST_NONE : s->source.query->query.ast->kind;
     bool modifies =
         kind == AST_INSERT || kind == AST_UPDATE || kind == AST_DELETE || kind == AST_MERGE;
+    bool checks_rows = kind == AST_SELECT && s->targets.count && !s->strict &&
+                       pl_check_is_on(r->session, r->program, PL_TOO_MANY_ROWS);
     NestedResult result = {.scope = r->scratch,
-                           .keep = s->targets.count == 0 ? KEEP_NONE
-                                   : s->strict           ? KEEP_ONLY
-                                                         : KEEP_FIRST};
+                           .keep = s->targets.count == 0      ? KEEP_NONE
+                                   : s->strict || checks_rows ? KEEP_ONLY
+                                                              : KEEP_FIRST};
     Command command;
 
     TRY(run_source(r, &s->source, &command, &result));
-    r->row_count =
-        result.keep == KEEP_FIRST && kind == AST_SELECT ? result.count > 0 : result.count;
+    r->row_count = result.keep != KEEP_NONE && kind == AST_SELECT ? result.count > 0 : result.count;
     if (modifies || kind == AST_SELECT)
         pl_set_found(r, result.count > 0);
     if (s->targets.count == 0 && result.shape && s->kind == PL_SQL && !s->source.dynamic) {
@@ -120,6 +125,9 @@ Status pl_run_sql(PlRun *r, const PlStatement *s)
         return st;
     if (result.shape == NULL)
         FAIL(r->ctx, E_SYNTAX, "INTO used with a command that cannot return data");
+    if (checks_rows && result.count > 1)
+        TRY(pl_check_report(r->session, r->program, PL_TOO_MANY_ROWS,
+                            "query returned more than one row"));
     if (s->strict && result.count == 0)
         st = error_raise(r->ctx, E_NO_DATA_FOUND, "query returned no rows");
     else if ((s->strict || modifies) && result.count > 1)

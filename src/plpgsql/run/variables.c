@@ -3,6 +3,7 @@
 // Stores variables and serves them to embedded SQL. A row variable is kept as separate fields, so
 // reading or assigning one does not touch the others.
 #include "exec/eval/cell_change.h"
+#include "plpgsql/run/extra_checks.h"
 #include "plpgsql/run/run.h"
 
 static SqlType current_type(const PlSlot *slot)
@@ -283,6 +284,14 @@ Status pl_assign(PlRun *r, PlTarget target, Datum *value)
                : store(r, r->invocation->scope, slot->type, value, &slot->cell);
 }
 
+static Status check_width(PlRun *r, uint32_t targets_count, const RowShape *shape)
+{
+    if (shape == NULL || shape->count == targets_count)
+        return OK;
+    return pl_check_report(r->session, r->program, PL_STRICT_MULTI_ASSIGNMENT,
+                           "number of source and target fields in assignment does not match");
+}
+
 Status pl_assign_row(PlRun *r, const PlTargets *targets, const RowShape *shape, const Datum *fields)
 {
     Status st = OK;
@@ -290,9 +299,14 @@ Status pl_assign_row(PlRun *r, const PlTargets *targets, const RowShape *shape, 
 
     if (targets->count == 1 && first.field.len == 0 &&
         type_is_row(r->slots[first.slot].type.base.oid)) {
+        const PlSlot *slot = &r->slots[first.slot];
+
+        if (slot->type.base.oid != OID_RECORD)
+            TRY(check_width(r, slot->shape->count, shape));
         TRY(store_row(r, first.slot, shape, fields));
         return check_domain(r, first.slot);
     }
+    TRY(check_width(r, targets->count, shape));
     for (uint32_t i = 0; i < targets->count; i++) {
         Datum value = field_or_null(shape, fields, i);
         TRY(pl_assign(r, targets->data[i], &value));
