@@ -20,6 +20,7 @@
 #include "catalog/table_layout.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
+#include "catalog/types/system_column.h"
 #include "catalog/types/typed_table.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
@@ -202,9 +203,9 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_bool(w, property_is_true(row->object, PROPERTY_FORCE_ROW_SECURITY));
     writer_bool(w, row->kind != 'm' || ((const Table *)row->object)->definition->populated);
     const char *identity = property_get(row->object, PROPERTY_REPLICA_IDENTITY);
-    writer_c(w, row->kind == 'r' && identity           ? identity
-                : row->kind == 'r' || row->kind == 'm' ? "d"
-                                                       : "n");
+    if (!strchr("rm", row->kind) || row->object->schema == OID_SCHEMA_PG_CATALOG)
+        identity = "n";
+    writer_c(w, identity ? identity : "d");
     writer_acl(w, row->object);
     write_options(w, row->object->kind == OBJECT_TABLE ? (const Table *)row->object : NULL,
                   row->options);
@@ -438,6 +439,8 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     if (row->relation >= OID_USER_MIN && row->number > 0) {
         write_tuning(w, row);
         view_partition_attribute(w, row->relation, row->name);
+        writer_column_acl(w, row->relation, row->number);
+    } else if (row->relation >= OID_USER_MIN && row->number == TABLEOID_ATTNUM) {
         writer_column_acl(w, row->relation, row->number);
     } else {
         writer_null(w);

@@ -17,6 +17,19 @@ typedef struct UsageEntry {
     uint64_t counters[USAGE_COUNTERS];
 } UsageEntry;
 
+/* An object's counters in one session. They stand for zeros once their transaction has ended. */
+typedef struct TransactionEntry {
+    uint64_t number;
+    uint64_t counters[USAGE_DELETED + 1];
+} TransactionEntry;
+
+/* Guarded by the mutex of the session's shard. */
+typedef struct UsageTransaction {
+    uint64_t number;
+    Scope *scope;    /* NULL until something is counted */
+    U64Map *entries; /* by oid */
+} UsageTransaction;
+
 typedef struct UsageShard {
     Mutex mutex;
     Scope *scope;
@@ -68,13 +81,49 @@ static UsageEntry *entry_locked(UsageShard *shard, Oid object, Oid database)
     return entry;
 }
 
-UsageHandle usage_open(UsageStats *stats, Oid database)
+static void forget_transactions(void *arg)
+{
+    UsageTransaction *transaction = arg;
+
+    scope_close(transaction->scope);
+    *transaction = (UsageTransaction){0};
+}
+
+static uint64_t *transaction_counters_locked(UsageTransaction *transaction, Oid object)
+{
+    if (transaction->scope == NULL) {
+        transaction->scope = scope_open(NULL, "transaction counters");
+        transaction->entries = u64map_new(transaction->scope);
+    }
+    TransactionEntry *entry = u64map_get(transaction->entries, object);
+
+    if (entry == NULL) {
+        entry = scope_new(transaction->scope, TransactionEntry);
+        u64map_put(transaction->entries, object, entry);
+    }
+    if (entry->number != transaction->number)
+        *entry = (TransactionEntry){.number = transaction->number};
+    return entry->counters;
+}
+
+uint64_t usage_read_transaction(const UsageHandle *usage, Oid object, UsageCounter counter)
+{
+    ASSERT(counter <= USAGE_DELETED);
+    mutex_lock(&usage->shard->mutex);
+    uint64_t value = transaction_counters_locked(usage->transaction, object)[counter];
+    mutex_unlock(&usage->shard->mutex);
+    return value;
+}
+
+UsageHandle usage_open(UsageStats *stats, Scope *scope, Oid database)
 {
     UsageShard *shard = stats->shards[atomic_fetch_add(&stats->sessions_count, 1) % SHARDS_COUNT];
 
     mutex_lock(&shard->mutex);
-    UsageHandle usage = {shard, entry_locked(shard, database, database)};
+    UsageHandle usage = {shard, entry_locked(shard, database, database),
+                         scope_new(scope, UsageTransaction)};
     mutex_unlock(&shard->mutex);
+    scope_defer(scope, forget_transactions, usage.transaction);
     return usage;
 }
 
@@ -90,6 +139,8 @@ void usage_add(const UsageHandle *usage, Oid object, UsageCounter counter, uint6
         return;
     mutex_lock(&usage->shard->mutex);
     accumulate(usage->database->counters, counter, amount);
+    if (object && counter <= USAGE_DELETED)
+        transaction_counters_locked(usage->transaction, object)[counter] += amount;
     if (object)
         accumulate(entry_locked(usage->shard, object, usage->database->database)->counters, counter,
                    amount);
@@ -102,6 +153,9 @@ void usage_end_transaction(const UsageHandle *usage, bool committed, Oid index, 
     uint64_t *database = usage->database->counters;
 
     mutex_lock(&usage->shard->mutex);
+    usage->transaction->number++;
+    if (usage->transaction->scope && u64map_count(usage->transaction->entries) > PRUNE_ENTRIES_MIN)
+        forget_transactions(usage->transaction);
     database[committed ? USAGE_COMMITS : USAGE_ROLLBACKS]++;
     database[USAGE_INDEX_SCANS] += scans;
     database[USAGE_INDEX_ROWS] += rows;
@@ -155,7 +209,7 @@ void usage_read(UsageStats *stats, Oid object, uint64_t out[USAGE_COUNTERS])
     }
 }
 
-void usage_reset(UsageStats *stats, Oid database)
+void usage_reset(UsageStats *stats, Oid database, Oid object)
 {
     uint64_t oid;
     void *value;
@@ -165,7 +219,7 @@ void usage_reset(UsageStats *stats, Oid database)
         mutex_lock(&shard->mutex);
         for (uint32_t at = 0; u64map_next(shard->entries, &at, &oid, &value);) {
             UsageEntry *entry = value;
-            if (entry->database == database)
+            if (entry->database == database && (object == OID_INVALID || oid == object))
                 memset(entry->counters, 0, sizeof entry->counters);
         }
         mutex_unlock(&shard->mutex);

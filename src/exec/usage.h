@@ -8,8 +8,11 @@
 
 #include "catalog/catalog.h"
 
-/* In the order of the columns of dbaspot.usage. */
+/* From USAGE_SEQ_SCANS on, in the order of the columns of dbaspot.usage. */
 typedef enum UsageCounter {
+    USAGE_CALLS,
+    USAGE_CALL_NS,
+    USAGE_CALL_SELF_NS, /* without the calls that it makes */
     USAGE_SEQ_SCANS,
     USAGE_SEQ_ROWS,
     USAGE_INDEX_SCANS,
@@ -39,11 +42,13 @@ typedef struct UsageStats UsageStats;
 typedef struct UsageHandle {
     struct UsageShard *shard;
     struct UsageEntry *database;
+    struct UsageTransaction *transaction; /* what its current transaction has counted */
 } UsageHandle;
 
 /* Lives as long as `scope`. */
 UsageStats *usage_stats_new(Scope *scope);
-UsageHandle usage_open(UsageStats *stats, Oid database);
+/* The handle is valid as long as `scope`. */
+UsageHandle usage_open(UsageStats *stats, Scope *scope, Oid database);
 /* Counts for the object (0: none) and for the database. A NULL `usage` counts nothing. */
 void usage_add(const UsageHandle *usage, Oid object, UsageCounter counter, uint64_t amount);
 /* Counts index reads and the end of their transaction under one lock. */
@@ -52,7 +57,9 @@ void usage_end_transaction(const UsageHandle *usage, bool committed, Oid index, 
 /* Once there are many entries, forgets those of objects that are no longer in the catalog. */
 void usage_prune(const UsageHandle *usage, const Catalog *catalog);
 void usage_read(UsageStats *stats, Oid object, uint64_t out[USAGE_COUNTERS]);
-/* Zeroes the counters of a database and of its objects. */
-void usage_reset(UsageStats *stats, Oid database);
+/* The part of the handle's current transaction. REQUIRES: counter <= USAGE_DELETED. */
+uint64_t usage_read_transaction(const UsageHandle *usage, Oid object, UsageCounter counter);
+/* Zeroes the counters of one object of the database; for 0, of all and of the database itself. */
+void usage_reset(UsageStats *stats, Oid database, Oid object);
 
 #endif

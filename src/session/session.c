@@ -175,7 +175,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     session->advisory = advisory_new(atomic_load(&node->txns), session->info.backend_pid);
     TRY(session_audit_open(ctx, session));
     activity_enter(session);
-    session->usage.counters = usage_open(node->usage, session->database);
+    session->usage.counters = usage_open(node->usage, session->scope, session->database);
     usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
     replay_begin(session);
     nested_init(session);

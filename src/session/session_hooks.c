@@ -12,6 +12,7 @@
 #include "catalog/external/own_schema.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "commands/routine/definition.h"
 #include "session/route/delegation.h"
@@ -380,6 +381,42 @@ static Status input_class(Session *session, Ctx *ctx, const AstName *name, int64
     return OK;
 }
 
+static Status input_collation(Session *session, Ctx *ctx, Scope *scope, const AstName *name,
+                              int64_t *out)
+{
+    BindEnv env;
+    Oid oid;
+
+    session_bind_env(session, &env, NULL, 0);
+    Status st = sql_bind_collation(ctx, scope, &env, name, OID_TEXT, &oid);
+
+    *out = oid;
+    return st;
+}
+
+static bool append_collation(Session *session, Oid oid, StrBuf *out)
+{
+    const Collation *collation = session->catalog ? catalog_collation(session->catalog, oid) : NULL;
+    int64_t found;
+    Ctx ctx;
+
+    if (collation == NULL)
+        return false;
+    const Object *object = &collation->head.object;
+    Scope *scope = scope_open(NULL, "reg output");
+
+    ctx_init(&ctx);
+    if (input_collation(session, &ctx, scope, &(AstName){.name = object->name}, &found) != OK ||
+        found != oid) {
+        sql_quote_identifier(out, catalog_by_oid(session->catalog, object->schema)->name);
+        strbuf_append_char(out, '.');
+    }
+    sql_quote_identifier(out, object->name);
+    ctx_free(&ctx);
+    scope_close(scope);
+    return true;
+}
+
 /* 'pg_class'::regclass and its like. */
 static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t *out)
 {
@@ -397,11 +434,11 @@ static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t
     if ((type == OID_REGNAMESPACE || type == OID_REGROLE) && name.schema.len)
         FAIL(ctx, E_INVALID_NAME, "invalid name syntax");
     *out = -1;
-    if (name.schema.ptr && (type == OID_REGNAMESPACE || type == OID_REGROLE))
-        FAIL(ctx, E_INVALID_NAME, "invalid name syntax");
     if (type == OID_REGCLASS) {
         TRY(session_check_schema(session, ctx, &name));
         TRY(input_class(session, ctx, &name, out));
+    } else if (type == OID_REGCOLLATION) {
+        TRY(input_collation(session, ctx, scope, &name, out));
     } else if (type == OID_REGNAMESPACE) {
         const Schema *schema = catalog_described_schema(session->catalog, name.name);
         what = "schema";
@@ -540,6 +577,8 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
     }
     if (type_is_user(type))
         return session_enum_output(session, type, value, out);
+    if (type == OID_REGCOLLATION)
+        return append_collation(session, (Oid)value, out);
     if ((type == OID_REGTYPE || names_code(type)) && append_member(session, type, (Oid)value, out))
         return true;
     if (type == OID_REGTYPE) {

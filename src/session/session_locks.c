@@ -4,6 +4,7 @@
 // pg_locks. Called on the thread that runs the statement, which may block.
 #include "session/session_int.h"
 
+#include "base/map.h"
 #include "catalog/security/tenant.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
@@ -93,7 +94,8 @@ enum {
     COLUMN_TYPE,
     COLUMN_DATABASE,
     COLUMN_RELATION,
-    COLUMN_CLASS = 7,
+    COLUMN_TRANSACTION = 6,
+    COLUMN_CLASS,
     COLUMN_OBJECT,
     COLUMN_SUB_OBJECT,
     COLUMN_VIRTUAL_TRANSACTION,
@@ -160,6 +162,30 @@ static void put_what(const Session *session, const LockTag *tag, Datum *row)
         row[COLUMN_RELATION] = (Datum){.int64 = object ? object->oid : tag->object};
 }
 
+/* Monitoring queries find a transaction's locks through the one that it holds on its own id. Here
+ * that row is derived from its first lock that allows a change. */
+static void add_transaction_rows(Scope *scope, const LockRow *locks, FuncRows *out)
+{
+    U64Map *listed = u64map_new(scope);
+
+    for (uint32_t i = 0, count = out->count; i < count; i++) {
+        const LockRow *lock = &locks[i];
+
+        if (lock->tag.kind != LOCK_TABLE || !lock->granted ||
+            lock->mode < TABLE_ROW_EXCLUSIVE - TABLE_ACCESS_SHARE ||
+            u64map_get(listed, lock->owner))
+            continue;
+        Datum *row = out->values + (size_t)out->count++ * COLUMNS_COUNT;
+
+        u64map_put(listed, lock->owner, row);
+        memcpy(row, out->values + (size_t)i * COLUMNS_COUNT, COLUMNS_COUNT * sizeof *row);
+        row[COLUMN_TYPE] = text_datum("transactionid");
+        row[COLUMN_DATABASE].is_null = row[COLUMN_RELATION].is_null = true;
+        row[COLUMN_TRANSACTION] = (Datum){.int64 = (uint32_t)lock->owner};
+        row[COLUMN_MODE] = text_datum("ExclusiveLock");
+    }
+}
+
 Status session_lock_rows(Session *session, FuncCall *call, const Datum *arg UNUSED, FuncRows *out)
 {
     Scope *scope = call->state_scope;
@@ -172,7 +198,7 @@ Status session_lock_rows(Session *session, FuncCall *call, const Datum *arg UNUS
             locks[shown++] = locks[i];
     }
     out->count = shown;
-    out->values = scope_new_array(scope, Datum, (size_t)out->count * COLUMNS_COUNT + 1);
+    out->values = scope_new_array(scope, Datum, (size_t)out->count * 2 * COLUMNS_COUNT + 1);
     for (uint32_t i = 0; i < out->count; i++) {
         const LockRow *lock = &locks[i];
         Datum *row = out->values + (size_t)i * COLUMNS_COUNT;
@@ -188,6 +214,7 @@ Status session_lock_rows(Session *session, FuncCall *call, const Datum *arg UNUS
         if (!lock->granted)
             row[COLUMN_WAIT_START] = (Datum){.int64 = lock->wait_start_us - EPOCH_2000_US};
     }
+    add_transaction_rows(scope, locks, out);
     return OK;
 }
 

@@ -18,6 +18,7 @@ static bool refers_to_catalog(Oid oid)
     case OID_REGCLASS:
     case OID_REGTYPE:
     case OID_REGROLE:
+    case OID_REGCOLLATION:
     case OID_REGNAMESPACE:
         return true;
         /* Also those whose in-memory form would mean nothing outside. */

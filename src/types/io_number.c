@@ -572,6 +572,7 @@ const TypeIo *io_number_find(Oid oid)
     case OID_REGCLASS:
     case OID_REGTYPE:
     case OID_REGROLE:
+    case OID_REGCOLLATION:
     case OID_REGNAMESPACE: return &reg_io;
     case OID_TID: return &tid_io;
     case OID_FLOAT4: return &float4_io;

@@ -26,12 +26,11 @@ NOT_BUILT = {
     "current snapshots, and the status and commit times of transactions": (
         r"function ((pg|txid)_current_snapshot|txid_status|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
     "extended statistics on expressions, and their lists of common values": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
-    "regcollation": r".*regcollation",
     "replication origins, messages, text decoding, and moving or copying slots": (
         r"function pg_(replication_(origin|slot_advance)|show_replication_origin|logical_(emit|slot_(get|peek)_changes)|copy_logical)"),
     "views of configuration files, base backups and SQL conformance": (
         r"(readable|function|extra rows) (pg_hba_file|pg_file_settings|pg_show_all_file|pg_stat_progress_basebackup|sql_)"),
-    "resetting single counters; details of progress": r"function pg_(stat_reset_|stat_have_stats|stat_get_progress_info|indexam_progress)",
+    "resetting the counters of slots and subscriptions; details of progress": r"function pg_(stat_reset_(replication|subscription)|stat_have_stats|stat_get_progress_info|indexam_progress)",
     "indexes over the bytes of rows": r"function (bt)?record_?image_?cmp|opclass btree record_image",
     "transition functions of the averages, regressions and range aggregates": r"function .*#aggregate",
     "casts work, also as calls, but their functions and length casts are not listed": r"function (.*#cast|text\(xml)|cast \((bit|time with)",
@@ -42,7 +41,7 @@ NOT_BUILT = {
     "binary arrays of int2vector and oidvector": r"binary (int2|oid)vector\[\]",
     "writes to foreign tables, and their system columns": r"(extra )?rows (columns|tables) \S+\|fx_remote|rows fact1 fx_remote",
     "other functions and operators": (
-        r"function (aclcontains|like_escape|oidvector[gl]|pg_get_catalog_foreign_keys|pg_promote|pg_terminate_backend|"
-        r"pg_settings_get_flags|to_ascii)|operator ([<>]=?\(oidvector|@>\(aclitem)"),
+        r"function (aclcontains|oidvector[gl]|pg_get_catalog_foreign_keys|pg_promote|pg_terminate_backend|"
+        r"to_ascii)|operator ([<>]=?\(oidvector|@>\(aclitem)"),
     "restrict_nonsystem_relation_kind": r"setting restrict_nonsystem",
 }

@@ -30,7 +30,7 @@ typedef struct PartitionKey {
     PartitionStrategy strategy;
     uint32_t columns_count;
     const PartitionColumn *columns;
-    uint32_t locales_count; /* 0 unless ranges follow an ICU collation; then one for each column */
+    uint32_t locales_count; /* 0 unless an ICU collation matters; then one for each column */
     const Str *locales;     /* empty: byte order */
 } PartitionKey;
 

@@ -119,9 +119,14 @@ Status session_trigger_depth(Session *session, FuncCall *call UNUSED, const Datu
 /* The variant gives NULL until the transaction has written. */
 Status session_transaction_id(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
-    if (session->txn == NULL || (call->func->variant && !txn_has_written(session->txn)))
+    if (session->txn == NULL)
         return kernel_return_null(out);
-    out->int64 = (int64_t)txn_writer_id(session->txn);
+    uint64_t id = txn_writer_id(session->txn);
+
+    if (call->func->variant && !txn_has_written(session->txn) && session->usage.shown_id != id)
+        return kernel_return_null(out);
+    session->usage.shown_id = id;
+    out->int64 = (int64_t)id;
     return OK;
 }
 
@@ -166,7 +171,7 @@ done:
 Status session_usage_reset(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
                            Datum *out UNUSED)
 {
-    usage_reset(session->node->usage, session->database);
+    usage_reset(session->node->usage, session->database, OID_INVALID);
     usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
               (uint64_t)session->info.statement_start_us);
     return OK;

@@ -6,6 +6,7 @@
 
 #include "catalog/system_views.h"
 #include "catalog/view_keys.h"
+#include "func/datum_kernel.h"
 #include "session/session_int.h"
 
 void session_usage_flush(SessionUsage *usage)
@@ -33,7 +34,7 @@ static bool write_object(void *arg, const Object *object)
 
     usage_read(walk->stats, object->oid, counters);
     writer_int(walk->writer, object->oid);
-    for (UsageCounter counter = 0; counter < USAGE_COUNTERS; counter++) {
+    for (UsageCounter counter = USAGE_SEQ_SCANS; counter < USAGE_COUNTERS; counter++) {
         if (counter >= USAGE_LAST_VACUUM && counters[counter] == 0)
             writer_null(walk->writer);
         else
@@ -50,5 +51,74 @@ Status session_usage_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
     view_each(writer, OBJECT_DATABASE, write_object, &walk);
     view_each(writer, OBJECT_TABLE, write_object, &walk);
     view_each(writer, OBJECT_INDEX, write_object, &walk);
+    return OK;
+}
+
+/* NULL unless it belongs to the session's database. */
+static const Object *own_object(const Session *session, const Datum *oid)
+{
+    const Object *object = catalog_by_oid(session->catalog, (Oid)oid->int64);
+
+    return object && object->database == session->database ? object : NULL;
+}
+
+/* A routine that was not called has no figures. Times are in milliseconds. */
+static Status return_call_figure(uint64_t calls, uint64_t value, Datum *out)
+{
+    out->is_null = calls == 0;
+    if (out->type.oid == OID_FLOAT8)
+        out->float64 = (double)value / 1e6;
+    else
+        out->int64 = (int64_t)value;
+    return OK;
+}
+
+/* In this function and the next two, the variant is the UsageCounter. */
+Status session_usage_of_routine(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    uint64_t counters[USAGE_COUNTERS];
+
+    if (own_object(session, arg) == NULL)
+        return kernel_return_null(out);
+    usage_read(session->node->usage, (Oid)arg->int64, counters);
+    return return_call_figure(counters[USAGE_CALLS], counters[call->func->variant], out);
+}
+
+Status session_usage_current_of_routine(Session *session, FuncCall *call, const Datum *arg,
+                                        Datum *out)
+{
+    const UsageHandle *usage = &session->usage.counters;
+    Oid oid = (Oid)arg->int64;
+
+    if (own_object(session, arg) == NULL)
+        return kernel_return_null(out);
+    return return_call_figure(usage_read_transaction(usage, oid, USAGE_CALLS),
+                              usage_read_transaction(usage, oid, call->func->variant), out);
+}
+
+Status session_usage_current_of_relation(Session *session, FuncCall *call, const Datum *arg,
+                                         Datum *out)
+{
+    const Object *object = own_object(session, arg);
+    UsageCounter counter = call->func->variant;
+
+    if (object == NULL)
+        return OK;
+    if (object->kind == OBJECT_INDEX && counter == USAGE_SEQ_SCANS)
+        counter = USAGE_INDEX_SCANS;
+    if (object->kind == OBJECT_INDEX && counter == USAGE_SEQ_ROWS)
+        counter = USAGE_INDEX_ROWS;
+    session_usage_flush(&session->usage);
+    out->int64 = (int64_t)usage_read_transaction(&session->usage.counters, object->oid, counter);
+    return OK;
+}
+
+Status session_usage_reset_object(Session *session, FuncCall *call UNUSED, const Datum *arg,
+                                  Datum *out UNUSED)
+{
+    if (own_object(session, arg))
+        usage_reset(session->node->usage, session->database, (Oid)arg->int64);
+    usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
+              (uint64_t)session->info.statement_start_us);
     return OK;
 }

@@ -11,10 +11,19 @@
 
 typedef struct Session Session;
 
+/* A running call that track_functions counts. */
+typedef struct TrackedCall {
+    const struct TrackedCall *outer;
+    Oid routine;
+} TrackedCall;
+
 typedef struct SessionUsage {
     UsageHandle counters;
     Oid index; /* of the point reads that are not counted yet */
     uint32_t reads, rows;
+    int64_t called_ns; /* in all tracked calls that have returned, counting nested ones once */
+    const TrackedCall *call; /* the innermost; NULL: none */
+    uint64_t shown_id;       /* the last that txid_current() returned, which counts as assigned */
 } SessionUsage;
 
 void session_usage_flush(SessionUsage *usage);

@@ -7,6 +7,7 @@
 #include "exec/agg/agg_routine.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
+#include "os/clock.h"
 #include "session/route/move.h"
 #include "session/routine/hold.h"
 #include "session/routine/routine_int.h"
@@ -89,6 +90,58 @@ done:
     return st;
 }
 
+static Status run_body(Invocation *invocation, const Compiled *compiled)
+{
+    const Routine *routine = compiled->call->routine;
+
+    if (runs_as_owner(invocation, routine) || routine->settings_count)
+        return run_configured(invocation, compiled);
+    return compiled->language->run(invocation, compiled->body);
+}
+
+static bool is_tracked(const Session *session, const Compiled *compiled)
+{
+    enum { TRACK_NONE, TRACK_PL, TRACK_ALL }; /* the choices of track_functions */
+    int64_t needed = compiled->language == &sql_language ? TRACK_ALL : TRACK_PL;
+
+    return settings_int(session->settings, SETTING_TRACK_FUNCTIONS) >= needed &&
+           compiled->call->routine->head.object.oid >= OID_USER_MIN;
+}
+
+/* Whether a caller on the stack is the same routine, whose total time includes this call's. */
+static bool is_recursive(const TrackedCall *call)
+{
+    const TrackedCall *outer = call->outer;
+
+    while (outer && outer->routine != call->routine)
+        outer = outer->outer;
+    return outer != NULL;
+}
+
+/* As in PostgreSQL, a call that fails is not counted. */
+static Status run_tracked(Invocation *invocation, const Compiled *compiled)
+{
+    SessionUsage *usage = &invocation->session->usage;
+    TrackedCall call = {usage->call, compiled->call->routine->head.object.oid};
+    int64_t started_ns = clock_mono_ns(), called_ns = usage->called_ns;
+
+    usage->call = &call;
+    Status st = run_body(invocation, compiled);
+
+    usage->call = call.outer;
+    if (st != OK)
+        return st;
+    int64_t total_ns = clock_mono_ns() - started_ns;
+    int64_t self_ns = total_ns - (usage->called_ns - called_ns);
+
+    usage->called_ns += self_ns;
+    usage_add(&usage->counters, call.routine, USAGE_CALLS, invocation->paused == NULL);
+    usage_add(&usage->counters, call.routine, USAGE_CALL_SELF_NS, (uint64_t)self_ns);
+    if (!is_recursive(&call))
+        usage_add(&usage->counters, call.routine, USAGE_CALL_NS, (uint64_t)total_ns);
+    return OK;
+}
+
 Status routine_invoke(Session *session, Invocation *invocation, Compiled *compiled)
 {
     Status st = OK;
@@ -117,9 +170,8 @@ Status routine_invoke(Session *session, Invocation *invocation, Compiled *compil
         TRY(move_to_leader(session, &session->ctx));
     }
     TRY(nested_enter(session, &invocation->frame));
-    st = runs_as_owner(invocation, routine) || routine->settings_count
-             ? run_configured(invocation, compiled)
-             : compiled->language->run(invocation, compiled->body);
+    st = is_tracked(session, compiled) ? run_tracked(invocation, compiled)
+                                       : run_body(invocation, compiled);
     nested_leave(session);
     if (st == STATUS_MOVE && session->routing.needs_leader)
         compiled->leader_calls = LEADER_CALLS;

@@ -315,6 +315,7 @@ bool type_is_settings_bound(Oid oid)
     case OID_REGCLASS:
     case OID_REGTYPE:
     case OID_REGROLE:
+    case OID_REGCOLLATION:
     case OID_REGNAMESPACE:
     case OID_RECORD: return true;
     default: return false;
