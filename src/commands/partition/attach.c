@@ -55,14 +55,18 @@ static Status key_column(Ddl *d, const Table *table, const AstNode *ast, Partiti
         out->attnum = bound->kind == EXPR_COLUMN ? column->id + 1 : 0;
     }
     out->type = out->attnum ? bound->type : sql_type(bound->type.oid);
+    if (out->type.oid == OID_RECORD)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+             "a partition key cannot have the pseudo-type record");
     TRY(ddl_check_key_type(d, out->type));
-    if (catalog_is_nondeterministic(d->catalog, bound->collation))
-        return ddl_unsupported(d, -1, "a nondeterministic collation in a partition key is", NULL);
-    if (key->strategy == PARTITION_RANGE && type_is_collatable(out->type.oid) &&
-        out->type.oid != OID_NAME && !type_info(out->type.oid)->extension)
+    if (catalog_is_nondeterministic(d->catalog, bound->collation) ||
+        (key->strategy == PARTITION_RANGE && type_is_collatable(out->type.oid) &&
+         out->type.oid != OID_NAME && !type_info(out->type.oid)->extension))
         *locale = catalog_collation_locale(d->catalog, bound->collation);
     bool is_hashed = bound->kind == EXPR_FUNC && bound->func.info->oid == PARTITION_HASH_FUNC_OID;
-    if (type_is_row(out->type.oid) || (locale->len && !key_type_takes_collation(out->type.oid)) ||
+    if (type_is_row(out->type.oid) ||
+        (locale->len && key->strategy != PARTITION_HASH &&
+         !key_type_takes_collation(out->type.oid)) ||
         (key->strategy == PARTITION_HASH && !is_hashed && !partition_hash_supports(out->type.oid)))
         return ddl_unsupported(
             d, -1,
@@ -85,7 +89,7 @@ static Status set_key_class(Ddl *d, const AstIndexKey *ast, PartitionKey *key, u
     if (column.opclass == OID_INVALID)
         return OK;
     if (locale.len) /* the pattern classes would ignore it */
-        return ddl_unsupported(d, -1, "this operator class with a collation in a range key is",
+        return ddl_unsupported(d, -1, "this operator class with a collation in a partition key is",
                                "Write COLLATE \"C\".");
     property_set(d->scope, &key->head.object, "",
                  (Property){scope_printf(d->scope, PROPERTY_KEY_CLASS, at),
@@ -434,6 +438,12 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
             (column->generated == GENERATED_STORED) != (wanted->generated == GENERATED_STORED))
             FAIL(d->ctx, E_DATATYPE_MISMATCH,
                  "child table \"%s\" has different type for column \"%s\"", name, wanted->name.ptr);
+        /* Writes through the parent compute the parent's expression. */
+        if (wanted->generated == GENERATED_STORED &&
+            !ddl_same_check(d, parent, wanted->default_sql, table, column->default_sql))
+            FAIL(d->ctx, E_DATATYPE_MISMATCH,
+                 "column \"%s\" in child table has a conflicting generation expression",
+                 wanted->name.ptr);
         if (column->collation != wanted->collation)
             FAIL(d->ctx, E_COLLATION_MISMATCH,
                  "child table \"%s\" has different collation for column \"%s\"", name,
@@ -512,12 +522,17 @@ Status ddl_attach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast)
                  (OpenSpec){.kind = object->kind, .lock = TABLE_ACCESS_EXCLUSIVE}, &added));
     if (object->kind == OBJECT_TABLE)
         return attach(d, (const Table *)object, (const Table *)added, ast);
+    const Table *owner =
+        catalog_partition_parent(d->catalog, d->scope, ((const Index *)added)->table);
+
+    if (owner == NULL || owner->object.oid != ((const Index *)object)->table)
+        FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "index \"%s\" is not an index for any partition of the table of \"%s\"",
+             added->name.ptr, object->name.ptr);
     /* An index with the right definition is attached already. */
     const Index *index = (const Index *)added,
-                *above = partition_matching_index(
-                    table_of(d, index->table), index,
-                    catalog_partition_parent(d->catalog, d->scope, index->table));
-    if (above == NULL || above->table != ((const Index *)object)->table)
+                *above = partition_matching_index(table_of(d, index->table), index, owner);
+    if (above == NULL)
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
              "cannot attach index \"%s\" as a partition of index \"%s\"", added->name.ptr,
              object->name.ptr);

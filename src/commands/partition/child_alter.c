@@ -345,8 +345,15 @@ static Status drop_not_null(const Descent *s, Oid table)
 {
     Tables parents = inheritance_parents(s->d->catalog, s->d->scope, table);
 
-    if (catalog_is_postgres_18(s->d->catalog) &&
-        inheritance_not_null_count(&parents, s->command->name))
+    bool is_inherited = catalog_is_postgres_18(s->d->catalog) &&
+                        inheritance_not_null_count(&parents, s->command->name);
+
+    for (uint32_t i = 0; i < parents.count; i++) {
+        const Column *column = table_column_named(parents.data[i], s->command->name);
+
+        is_inherited |= column && not_null_pending(parents.data[i], column);
+    }
+    if (is_inherited)
         return refuse(s->d, "cannot drop inherited not-null constraint of column",
                       s->command->name);
     return repeat(s, table);

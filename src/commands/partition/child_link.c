@@ -5,6 +5,7 @@
 #include "commands/partition/inheritance_ddl.h"
 
 #include "base/map.h"
+#include "catalog/constraint/not_null.h"
 #include "catalog/incremental/incremental.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -141,8 +142,13 @@ static Status check_columns(Ddl *d, const Table *parent, const Table *child)
             FAIL(d->ctx, E_DATATYPE_MISMATCH, "child table is missing column \"%s\"",
                  wanted->name.ptr);
         TRY(ddl_check_child_column(d, child, own, wanted));
-        if (wanted->not_null && !own->not_null)
+        bool lacks_pending = not_null_pending(parent, wanted) && !not_null_pending(child, own);
+
+        if ((wanted->not_null || lacks_pending) && !own->not_null)
             problem = "must be marked NOT NULL";
+        else if (wanted->generated != GENERATED_STORED && own->generated == GENERATED_STORED &&
+                 catalog_is_postgres_18(d->catalog))
+            problem = "must not be a generated column";
         else if (wanted->generated == GENERATED_STORED && own->generated != GENERATED_STORED)
             problem = "must be a generated column";
         else if (wanted->generated == GENERATED_STORED && !catalog_is_postgres_18(d->catalog) &&

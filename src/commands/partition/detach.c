@@ -49,6 +49,9 @@ static Status open_partition(Ddl *d, Oid parent, const AstPartitionBound *ast, T
     Status st = OK;
     const Object *table;
 
+    if (!catalog_partition_key(d->catalog, d->scope, parent))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "table \"%s\" is not partitioned",
+             table_of(d, parent)->object.name.ptr);
     TRY(ddl_open(d, &ast->table->name, (OpenSpec){.kind = OBJECT_TABLE, .lock = lock}, &table));
     *out = catalog_partition(d->catalog, d->scope, table->oid);
     if (*out == NULL || (*out)->head.parent != parent)

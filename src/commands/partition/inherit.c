@@ -9,6 +9,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "sql/parse/parse.h"
+#include "types/collation/key_collation.h"
 
 Status ddl_open_partition(Ddl *d, Oid partition, TableLock lock, OidList *out)
 {
@@ -61,9 +62,24 @@ static Str constraint_text(Ddl *d, Oid constraint)
     return text;
 }
 
-/* Nothing is done if the partition has it under that name. An equal foreign key with another name
- * is replaced, or its actions would run twice. */
-static Status copy_constraint(Ddl *d, Oid constraint, Str name, Oid partition)
+/* The partition's own partitions follow through ddl_propagate. */
+static Status validate_below(Ddl *d, Oid partition, Str name)
+{
+    Status st = OK;
+    AstAlterCommand command = {.kind = AST_ALTER_VALIDATE_CONSTRAINT, .name = name};
+    bool is_alone = alter_begin(d);
+
+    alter_change(d, partition);
+    TRY(alter_validate_constraint(d, partition, &command));
+    if (is_alone)
+        TRY(alter_finish(d));
+done:
+    return st;
+}
+
+/* If the partition has it under that name, it only has to become as valid as the parent's. An equal
+ * foreign key with another name is replaced, or its actions would run twice. */
+static Status copy_constraint(Ddl *d, Oid constraint, Str name, bool not_valid, Oid partition)
 {
     Status st = OK;
     const Table *table = alter_table_now(d, partition);
@@ -73,14 +89,15 @@ static Status copy_constraint(Ddl *d, Oid constraint, Str name, Oid partition)
     for (uint32_t i = 0; i < table->checks_count; i++) {
         if (str_equal(table->checks[i].name, name) &&
             str_equal(constraint_text(d, table->checks[i].oid), wanted))
-            return OK;
+            return table->checks[i].not_valid && !not_valid ? validate_below(d, partition, name)
+                                                            : OK;
     }
     for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
         const ForeignKey *key = &table->foreign_keys[i];
         if (!str_equal(constraint_text(d, key->oid), wanted))
             continue;
         if (str_equal(key->name, name))
-            return OK;
+            return key->not_valid && !not_valid ? validate_below(d, partition, name) : OK;
         if (!partition_inherited_constraint(d->catalog, d->scope, table, key->name))
             TRY(ddl_drop_foreign_key(d, partition, key->oid));
     }
@@ -99,7 +116,7 @@ static Status copy_index(Ddl *d, const Index *index, Oid partition)
     AstNode *ast;
 
     if (index->constraint)
-        return copy_constraint(d, index->constraint_oid, (Str){0}, partition);
+        return copy_constraint(d, index->constraint_oid, (Str){0}, false, partition);
     TRY(ddl_parse_definition(d, DEFINITION_INDEX, index->object.oid, "", &ast));
     AstCreateIndex *create = (AstCreateIndex *)ast;
     create->name = (Str){0};
@@ -128,6 +145,18 @@ static bool is_listed(OidList oids, Oid oid)
     return false;
 }
 
+/* Whether the check stands for a NOT NULL that the partition has too, under any name. */
+static bool has_not_null_of(const Table *parent, const CheckConstraint *check,
+                            const Table *partition)
+{
+    if (check->not_null_attnum == 0)
+        return false;
+    const Column *own = table_column_named(
+        partition, parent->columns[ddl_column_by_id(parent, check->not_null_attnum - 1)].name);
+
+    return own && (own->not_null || not_null_pending(partition, own));
+}
+
 Status ddl_inherit(Ddl *d, Oid parent, Oid partition, OidList older)
 {
     Status st = OK;
@@ -148,13 +177,28 @@ Status ddl_inherit(Ddl *d, Oid parent, Oid partition, OidList older)
                 own.data[k] = own.data[--own.count];
         }
     }
-    for (uint32_t i = 0; i < from->checks_count; i++)
-        TRY(copy_constraint(d, from->checks[i].oid, from->checks[i].name, partition));
+    for (uint32_t i = 0; i < from->checks_count; i++) {
+        const CheckConstraint *check = &from->checks[i];
+
+        if (!has_not_null_of(from, check, alter_table_now(d, partition)))
+            TRY(copy_constraint(d, check->oid, check->name, check->not_valid, partition));
+    }
     for (uint32_t i = 0; i < from->foreign_keys_count; i++)
-        TRY(copy_constraint(d, from->foreign_keys[i].oid, from->foreign_keys[i].name, partition));
+        TRY(copy_constraint(d, from->foreign_keys[i].oid, from->foreign_keys[i].name,
+                            from->foreign_keys[i].not_valid, partition));
     TRY(ddl_propagate(d, partition, own, false));
 done:
     return st;
+}
+
+/* Under a nondeterministic collation, an index takes texts for equal that only the same collation
+ * keeps in one partition. */
+static bool has_coarser_equality(const IndexColumn *column, Str key_locale)
+{
+    const KeyCollation *collation = column->key.collation;
+
+    return collation && locale_is_nondeterministic(collation->locale) &&
+           !str_equal(collation->locale, key_locale);
 }
 
 /* Each partition enforces a key by itself, so equal keys must fall into the same partition. */
@@ -165,7 +209,8 @@ static bool covers_key(const Index *index, const PartitionKey *key)
         for (uint32_t k = 0; key->columns[i].attnum && k < index->columns_count; k++)
             found |= (index->columns[k].column == key->columns[i].attnum - 1 ||
                       str_equal(index->columns[k].expr_sql, key->columns[i].sql)) && /* "(c)" */
-                     (!index->exclusion || str_is(index->columns[k].excludes, "="));
+                     (!index->exclusion || str_is(index->columns[k].excludes, "=")) &&
+                     !has_coarser_equality(&index->columns[k], partition_key_locale(key, i));
         if (!found)
             return false;
     }

@@ -3,6 +3,8 @@
 // ALTER TABLE: constraints come and go. A primary key is the order in which rows are stored: adding
 // or dropping one copies the table into a new relation, sorted by it or by hidden row ids. One
 // thread.
+#include "catalog/partition/partition.h"
+#include "catalog/types/collation.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
@@ -96,7 +98,13 @@ static Status find_unique_index(Ddl *d, const Table *table, Str name, const Inde
         if (column->column == UINT32_MAX)
             FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "index \"%.*s\" contains expressions",
                  STR_ARGS(name));
-        if (column->key.descending || column->key.nulls_first)
+        /* The constraint would claim the column's equality, but enforce the index's. */
+        Oid own = table->columns[ddl_column_by_id(table, column->column)].collation;
+        bool has_other_equality = column->collation && column->collation != own &&
+                                  (catalog_is_nondeterministic(d->catalog, own) ||
+                                   catalog_is_nondeterministic(d->catalog, column->collation));
+
+        if (column->key.descending || column->key.nulls_first || has_other_equality)
             FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
                  "index \"%.*s\" column number %u does not have default sorting behavior",
                  STR_ARGS(name), i + 1);
@@ -115,6 +123,9 @@ static Status add_using_index(Ddl *d, Oid table, const AstConstraint *ast)
     TableDraft draft;
 
     TRY(find_unique_index(d, from, ast->using_index, &index));
+    /* The partitions' indexes would stay behind, and some partitions may have none. */
+    if (ast->kind == AST_CONSTR_UNIQUE && catalog_partitions(d->catalog, d->scope, table).count)
+        return ddl_unsupported(d, -1, "UNIQUE USING INDEX on a table with partitions is", NULL);
     TRY(check_one_primary_key(d, from, ast));
     if (ast->deferrable)
         return ddl_unsupported(d, -1, "DEFERRABLE with USING INDEX is", NULL);

@@ -41,8 +41,12 @@ static bool is_among(Oid oid, const Oid *oids, size_t count)
 
 static bool is_new_type(Oid type)
 {
-    static const Oid types[] = {OID_TXID_SNAPSHOT, OID_PG_SNAPSHOT, OID_HALFVEC_TYPE,
-                                OID_ANYCOMPATIBLE_RANGE_TYPE, OID_ANYCOMPATIBLE_MULTIRANGE_TYPE};
+    static const Oid types[] = {OID_TXID_SNAPSHOT,
+                                OID_PG_SNAPSHOT,
+                                OID_HALFVEC_TYPE,
+                                OID_REGCOLLATION,
+                                OID_ANYCOMPATIBLE_RANGE_TYPE,
+                                OID_ANYCOMPATIBLE_MULTIRANGE_TYPE};
     const TypeInfo *info = type_is_user(type) ? NULL : type_info(type);
 
     return is_among(info && info->element ? info->element : type, types, ARRAY_COUNT(types));
@@ -124,6 +128,9 @@ static const char *of_routine(const Routine *routine)
 
     for (uint32_t i = 0; i < routine->params_count; i++)
         is_new |= is_new_type(routine->params[i].type);
+    if (routine->kind == ROUTINE_AGGREGATE && routine->params_count &&
+        routine->params[routine->params_count - 1].mode == PARAM_VARIADIC)
+        return "a variadic aggregate";
     return is_new ? "a routine over this type" : NULL;
 }
 
@@ -137,6 +144,8 @@ static const char *of_partition_key(Ddl *d, const PartitionKey *key)
         if (partition_key_class_oid(d->scope, key, i) ||
             partition_key_user_class(d->catalog, d->scope, key, i))
             return "an operator class in a partition key";
+        if (locale_is_nondeterministic(partition_key_locale(key, i)))
+            return "a nondeterministic collation in a partition key";
         if (key->strategy == PARTITION_HASH &&
             !is_among(key->columns[i].type.oid, hashed, ARRAY_COUNT(hashed)))
             return "hash partitioning by this type";

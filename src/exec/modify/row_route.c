@@ -69,6 +69,13 @@ static Status key_value(RowWriter *root, const Expr *key, const Batch *rows, uin
     return scalar_run(&env, u64map_get(router->compiled, (uintptr_t)key), out);
 }
 
+static uint64_t add_to_hash(uint64_t hash, Datum value, Str locale)
+{
+    if (locale.len)
+        value = partition_hash_collated(&value, locale);
+    return partition_hash_add(hash, &value);
+}
+
 static const RoutingNode *child_for(StrBuf *key, const RoutingNode *node, const Datum *values)
 {
     const PartitionSpan *spans = node->spans.data;
@@ -78,7 +85,7 @@ static const RoutingNode *child_for(StrBuf *key, const RoutingNode *node, const 
     strbuf_clear(key);
     for (uint32_t i = 0; i < node->key->columns_count; i++) {
         if (node->key->strategy == PARTITION_HASH)
-            hash = partition_hash_add(hash, &values[i]);
+            hash = add_to_hash(hash, values[i], partition_key_locale(node->key, i));
         else if (node->key->strategy == PARTITION_RANGE && values[i].is_null)
             return node->otherwise;
         else

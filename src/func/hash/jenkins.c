@@ -8,6 +8,8 @@
 #include "func/datum_kernel.h"
 #include "types/array.h"
 #include "types/datetime.h"
+#include "types/range/range.h"
+#include "types/record.h"
 #include "types/scalar/lsn.h"
 
 #include <math.h>
@@ -133,6 +135,47 @@ static uint64_t hash_elements(const Datum *array, uint64_t seed)
     return result;
 }
 
+/* `span` is NULL for the empty range. */
+static uint64_t hash_span(const RangeSpan *span, uint64_t seed)
+{
+    enum {
+        EMPTY = 1,
+        LOWER_INCLUSIVE = 2,
+        LOWER_INFINITE = 8
+    }; /* the upper bound has the next bits */
+    uint64_t bounds[2] = {0};
+    int flags = span ? 0 : EMPTY;
+
+    for (int side = 0; span && side < 2; side++) {
+        const RangeBound *bound = side ? &span->upper : &span->lower;
+
+        if (bound->value.is_null) {
+            flags |= LOWER_INFINITE << side;
+            continue;
+        }
+        if (bound->inclusive)
+            flags |= LOWER_INCLUSIVE << side;
+        bounds[side] = jenkins_hash(&bound->value, seed);
+    }
+    uint64_t start = hash_integer(flags, seed) ^ bounds[0];
+
+    return ((uint64_t)rotate((uint32_t)(start >> 32), 1) << 32 | rotate((uint32_t)start, 1)) ^
+           bounds[1];
+}
+
+static uint64_t hash_spans(const Datum *value, uint64_t seed)
+{
+    RangeReader reader = range_read(datum_str(value));
+    uint64_t result = 1;
+    RangeSpan span;
+
+    if (!type_is_multirange(value->type.oid))
+        return hash_span(range_next(&reader, &span) ? &span : NULL, seed);
+    while (range_next(&reader, &span))
+        result = result * 31 + hash_span(&span, seed);
+    return result;
+}
+
 bool jenkins_supports(Oid type)
 {
     static const Oid types[] = {
@@ -143,6 +186,8 @@ bool jenkins_supports(Oid type)
         OID_INET,   OID_CIDR,    OID_MACADDR,   OID_MACADDR8,    OID_PG_LSN};
     const TypeInfo *info = type_info(type);
 
+    if (info->subtype)
+        return info->subtype != OID_BPCHAR && jenkins_supports(info->subtype);
     if (info->element) /* the elements of a char array keep their padding */
         return info->category == 'A' && info->element != OID_BPCHAR &&
                jenkins_supports(info->element);
@@ -173,6 +218,8 @@ uint64_t jenkins_hash(const Datum *value, uint64_t seed)
     case PHYS_INTERVAL: return hash_integer((int64_t)interval_sort_value(value->interval), seed);
     default: break;
     }
+    if (type_info(value->type.oid)->subtype)
+        return hash_spans(value, seed);
     return type_info(value->type.oid)->element ? hash_elements(value, seed)
                                                : hash(datum_flat_bytes(value), seed);
 }
@@ -185,4 +232,45 @@ DATUM_KERNEL(func_jenkins)
     else
         out->int64 = (int64_t)jenkins_hash(&arg[0], (uint64_t)arg[1].int64);
     return OK;
+}
+
+static Status hash_container(FuncCall *call, const Datum *value, uint64_t seed, uint64_t *out)
+{
+    Status st = OK;
+    uint32_t count;
+
+    *out = 0;
+    if (value->is_null)
+        return OK;
+    if (jenkins_supports(value->type.oid)) {
+        *out = jenkins_hash(value, seed);
+        return OK;
+    }
+    if (!type_is_row(value->type.oid))
+        FAIL(call->ctx, E_UNDEFINED_FUNCTION, "could not identify a hash function for type %s",
+             type_format(call->scope, value->type));
+    const Datum *fields = record_fields(call->scope, datum_str(value), &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t field;
+
+        TRY(hash_container(call, &fields[i], seed, &field));
+        *out = *out * 31 + field;
+    }
+done:
+    return st;
+}
+
+/* The same for arrays, ranges and rows, whose parts may have no hash function. */
+DATUM_KERNEL(func_jenkins_container)
+{
+    uint64_t result;
+    Status st =
+        hash_container(call, arg, call->args_count > 1 ? (uint64_t)arg[1].int64 : 0, &result);
+
+    if (call->args_count == 1)
+        out->int32 = (int32_t)result;
+    else
+        out->int64 = (int64_t)result;
+    return st;
 }

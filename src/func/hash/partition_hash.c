@@ -7,6 +7,8 @@
 #include "func/datum_kernel.h"
 #include "func/func_int.h"
 #include "func/hash/jenkins.h"
+#include "types/array.h"
+#include "types/collation/key_collation.h"
 #include "types/scalar/lsn.h"
 
 bool partition_hash_supports(Oid type)
@@ -23,6 +25,59 @@ uint64_t partition_hash_add(uint64_t hash, const Datum *value)
                        : jenkins_hash(value, PARTITION_HASH_SEED);
 
     return hash ^ (own + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
+}
+
+static uint64_t hash_sort_key(const Datum *value, const Collator *collator)
+{
+    uint64_t hash = 1;
+    StrBuf key = {0};
+    ArrayView view;
+
+    if (value->is_null)
+        return 0;
+    if (type_info(value->type.oid)->element) {
+        array_view(datum_str(value), &view);
+        for (uint32_t i = 0; i < view.count; i++) {
+            Datum element = array_get(&view, i);
+
+            hash = hash * 31 + hash_sort_key(&element, collator);
+        }
+        return hash;
+    }
+    collator_append_key(collator, datum_str(value), &key);
+    strbuf_append_char(&key, '\0');
+    Datum bytes = datum_string(OID_BYTEA, strbuf_str(&key));
+
+    hash = jenkins_hash(&bytes, PARTITION_HASH_SEED);
+    strbuf_free(&key);
+    return hash;
+}
+
+static Datum collated_hash(const Datum *value, const Collator *collator)
+{
+    return (Datum){.type = sql_type(PARTITION_HASH_TYPE),
+                   .is_null = value->is_null,
+                   .string = lsn_value(hash_sort_key(value, collator))};
+}
+
+Datum partition_hash_collated(const Datum *value, Str locale)
+{
+    return collated_hash(value, key_collation_get(locale, (Str){0})->collator);
+}
+
+static Status open_collator(Ctx *ctx, Scope *scope, Str locale, void **out)
+{
+    return collator_open(ctx, scope, locale.ptr, (Collator **)out);
+}
+
+DATUM_KERNEL(func_collated_hash)
+{
+    void *collator;
+    Status st = kernel_compiled(call, datum_str(&arg[1]), open_collator, &collator);
+
+    if (st == OK)
+        *out = collated_hash(&arg[0], collator);
+    return st;
 }
 
 DATUM_KERNEL(func_partition_hash)

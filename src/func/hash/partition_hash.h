@@ -13,9 +13,14 @@
 #define PARTITION_HASH_FUNC_OID 14492
 /* Its result type. No other key can have it. */
 #define PARTITION_HASH_TYPE     5069
+/* (value, locale) is partition_hash_collated. */
+#define COLLATED_HASH_FUNC_OID  16100
 
 bool partition_hash_supports(Oid type);
 /* Adds one key column to the hash of a row, which starts at 0. */
 uint64_t partition_hash_add(uint64_t hash, const Datum *value);
+
+/* Replaces a text, or an array of texts, by its hash under a nondeterministic collation. */
+Datum partition_hash_collated(const Datum *value, Str locale);
 
 #endif

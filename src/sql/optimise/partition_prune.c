@@ -126,7 +126,9 @@ static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partitio
     ExprList parts = {0};
 
     if (key->strategy == PARTITION_HASH)
-        return is_point ? test_hash(p, test->args[1], partition) : NULL;
+        return is_point && partition_key_locale(key, 0).len == 0
+                   ? test_hash(p, test->args[1], partition)
+                   : NULL;
     if (partition->is_default) {
         for (uint32_t i = 0; is_point && i + 1 < p->level->siblings.count; i++)
             array_push(scope, &parts,
@@ -153,7 +155,8 @@ static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partitio
 static Expr *guard_operator(const Pruning *p, ExprKind kind, const OperatorInfo *op, Expr *left,
                             Expr *right)
 {
-    if (op && strcmp(op->name, "=") == 0) {
+    /* Under a nondeterministic collation, equality compares keys already. */
+    if (op && strcmp(op->name, "=") == 0 && collation_key_order(left).len == 0) {
         left = in_key_order(p, left);
         right = in_key_order(p, right);
     }

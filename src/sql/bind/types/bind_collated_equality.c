@@ -2,9 +2,12 @@
 //
 // Applies nondeterministic collations. The executor compares, hashes and groups bytes, so wherever
 // such values are tested for equality their keys take their place. See bind_collation.h.
+#include "func/hash/partition_hash.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/collation_key.h"
+#include "sql/plan/partition.h"
+#include "types/ops.h"
 
 #define ANY_VALUE_AGG_OID     6291
 #define UNSEARCHABLE_FUNC_OID 14459
@@ -80,6 +83,20 @@ static void refuse_when_evaluated(Binder *b, Expr *search)
     search->args[0] = refusal;
 }
 
+/* The arguments of satisfies_hash_partition. */
+static void hash_by_keys(Binder *b, Expr *call)
+{
+    for (uint32_t i = 0; i < call->args_count; i++) {
+        Expr *value = call->args[i], *key = bind_equality_key(b, value);
+
+        if (key == value || !type_is_collatable(value->type.oid))
+            continue;
+        call->args[i] =
+            collation_call(b->scope, COLLATED_HASH_FUNC_OID, value, collation_key_order(key));
+        call->args[i]->type = sql_type(PARTITION_HASH_TYPE);
+    }
+}
+
 Status bind_collate_equality(Binder *b, Expr *call)
 {
     Status st = OK;
@@ -87,6 +104,8 @@ Status bind_collate_equality(Binder *b, Expr *call)
     bool searches_text = is_among(searches, ARRAY_COUNT(searches), oid);
     Str order;
 
+    if (oid == SATISFIES_HASH_FUNC_OID)
+        hash_by_keys(b, call);
     if (!searches_text && !is_among(equalities, ARRAY_COUNT(equalities), oid))
         return OK;
     TRY(bind_equality_order(b, call->args, 2, &order));
