@@ -24,7 +24,7 @@
     X(getResult) X(resultStatus) X(resultErrorField) X(nfields) X(fname) X(ftype) X(fmod)         \
     X(getCopyData) X(freemem) X(setnonblocking) X(flush) X(ntuples) X(getvalue) X(putCopyData)    \
     X(serverVersion) X(sendQueryParams) X(getlength) X(conninfo) X(conninfoFree) X(host) \
-    X(port) X(hostaddr)
+    X(port) X(hostaddr) X(conninfoParse)
 // clang-format on
 
 static struct {
@@ -48,6 +48,26 @@ static void load_library(void)
 #define LOAD(name) pq.loaded &= host_load_function(LIBRARY, "PQ" #name, &pq.name);
     PQ_FUNCTIONS(LOAD)
 #undef LOAD
+}
+
+static bool has_library(void)
+{
+    static Once once = ONCE_INIT;
+
+    once_run(&once, load_library);
+    return pq.loaded;
+}
+
+Status connection_check_info(Ctx *ctx, Scope *scope, Str info)
+{
+    if (!has_library()) /* connection_open reports that */
+        return OK;
+    PQconninfoOption *options = pq.conninfoParse(str_to_c(scope, info), NULL);
+
+    if (options == NULL)
+        return error_raise(ctx, E_SYNTAX, "invalid connection string syntax");
+    pq.conninfoFree(options);
+    return OK;
 }
 
 static Status lost(Ctx *ctx, const Connection *self)
@@ -362,7 +382,6 @@ Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options,
                                        "fallback_application_name",
                                        "replication",
                                        NULL};
-    static Once once = ONCE_INIT;
     Status st = OK;
     TlsClient tls = tls_of(scope, options);
     const char *values[] = {
@@ -383,8 +402,7 @@ Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options,
         NULL};
     Connection *self = *out = scope_new(scope, Connection);
 
-    once_run(&once, load_library);
-    if (!pq.loaded)
+    if (!has_library())
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
              "remote servers need " LIBRARY ", which could not be loaded");
     self->session = options->session;

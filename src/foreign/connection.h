@@ -26,6 +26,9 @@ typedef struct ConnectionOptions {
    this authority. NULL ends that. Any thread. */
 void connection_require_tls(const char *ca_file);
 
+/* 42601 if `info` is no connection string. The error does not quote it, as it may hold a password.
+ */
+Status connection_check_info(Ctx *ctx, Scope *scope, Str info);
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out);
 /* Keeps the last result. `sql` must stay while the rows of a COPY are read. */
 Status connection_execute(Ctx *ctx, Connection *self, const char *sql);

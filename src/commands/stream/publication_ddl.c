@@ -5,9 +5,11 @@
 #include "base/map.h"
 #include "catalog/acl.h"
 #include "catalog/stream/change_entry.h"
+#include "catalog/types/system_column.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
+#include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
 #include "foreign/foreign.h"
 #include "sql/ident.h"
@@ -81,6 +83,9 @@ static Status add_columns(Ddl *d, const Table *table, const AstNames *names,
     uint32_t *ids = scope_new_array(d->scope, uint32_t, names->count + 1), at;
 
     for (uint32_t i = 0; i < names->count; i++) {
+        if (is_system_column(names->items[i]))
+            FAIL(d->ctx, E_INVALID_COLUMN_REFERENCE,
+                 "cannot use system column \"%s\" in publication column list", names->items[i].ptr);
         TRY(ddl_table_column(d, table, names->items[i], &at));
         if (!column_is_published(&table->columns[at]))
             FAIL(d->ctx, E_INVALID_COLUMN_REFERENCE,
@@ -105,7 +110,7 @@ done:
 
 static bool check_built_in(void *arg, Expr *expr)
 {
-    *(bool *)arg &= expr->type.oid < OID_USER_MIN &&
+    *(bool *)arg &= expr->type.oid < OID_USER_MIN && expr->collation < OID_USER_MIN &&
                     (expr->kind != EXPR_FUNC || expr->func.info->oid < OID_USER_MIN);
     return true;
 }
@@ -121,6 +126,16 @@ static Status add_filter(Ddl *d, const Table *table, const AstNode *filter,
     TRY(ddl_store_check(d, table, filter, &member->filter_sql, &columns));
     TRY(ddl_bind_stored(d, table, member->filter_sql, sql_type(OID_BOOL), &bound));
     expr_walk(bound, check_built_in, &is_built_in);
+    /* An operator or function that was inlined shows only in the text. */
+    ClassObject uses = {0};
+
+    ddl_depend_on_text(d, &uses, member->filter_sql);
+    for (uint32_t i = 0; i < uses.depends_count; i++) {
+        const Object *used = catalog_by_oid(d->catalog, uses.depends[i].oid);
+
+        is_built_in &= !used || (used->kind != OBJECT_OPERATOR && used->kind != OBJECT_ROUTINE &&
+                                 used->kind != OBJECT_COLLATION);
+    }
     if (!is_built_in || !expr_is_immutable(bound)) {
         st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "invalid publication WHERE expression");
         error_detail(d->ctx, "Only built-in types and immutable built-in functions are allowed.");
@@ -172,6 +187,9 @@ static Status open_published(Ddl *d, const AstPublished *ast, bool drops, const 
     Status st = OK;
     const Schema *schema = NULL;
 
+    if (ast->table && !ddl_find(d, &ast->table->name) && ddl_is_system_view(d, &ast->table->name))
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "cannot add system catalog \"%s\" to publication",
+             ast->table->name.name.ptr);
     if (ast->table)
         return ddl_open(
             d, &ast->table->name,
@@ -183,6 +201,11 @@ static Status open_published(Ddl *d, const AstPublished *ast, bool drops, const 
     TRY(ddl_lock(d, schema->object.oid, TABLE_ACCESS_SHARE));
 done:
     return st;
+}
+
+static bool restricts(const PublicationMember *member)
+{
+    return member->filter_sql.len || member->columns_count;
 }
 
 static Status remove_member(Ddl *d, const ClassObject *member)
@@ -253,7 +276,9 @@ static Status change_members(Ddl *d, const Publication *publication, const AstRe
         if (drops && !member)
             FAIL(d->ctx, E_UNDEFINED_OBJECT, "%s is not part of the publication",
                  ddl_describe(d, published));
-        if (!drops && member && (ast->change == AST_LIST_ADD || is_restricted))
+        if (!drops && member &&
+            (ast->change == AST_LIST_ADD || is_restricted ||
+             restricts((const PublicationMember *)member)))
             FAIL(d->ctx, E_DUPLICATE_OBJECT, "%s is already member of publication \"%s\"",
                  ddl_describe(d, published), head->name.ptr);
         TRY(drops    ? remove_member(d, member)
@@ -282,8 +307,8 @@ static bool collect_table(void *arg, const Object *object)
     const PublicationMember *member = (const PublicationMember *)find_member(d, oid, object);
     PublishedIn list = table_memberships(d->catalog, d->scope, (const Table *)object);
 
-    if (member && (member->filter_sql.len || member->columns_count) &&
-        !walk->publication->via_root && catalog_partition_key(d->catalog, d->scope, object->oid))
+    if (member && restricts(member) && !walk->publication->via_root &&
+        catalog_partition_key(d->catalog, d->scope, object->oid))
         error_raise(
             d->ctx, E_INVALID_PARAMETER_VALUE,
             "a filter or column list for partitioned table \"%s\" needs publish_via_partition_root",

@@ -81,10 +81,8 @@ static Status apply_options(Ddl *d, const AstList *options, Subscription *subscr
              "invalid value for parameter \"synchronous_commit\"");
     if (str_is(subscription->slot, "none"))
         subscription->slot = STR("");
-    else if (subscription->slot.len)
+    else if (subscription->slot.len || ast_option_find(options, "slot_name"))
         TRY(slot_check_name(d->ctx, subscription->slot));
-    if (subscription->is_enabled && subscription->slot.len == 0)
-        FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "an enabled subscription needs a slot name");
     if (lsn.ptr)
         TRY(lsn_parse(d->ctx, d->scope, str_is(lsn, "none") ? STR("0/0") : lsn,
                       &subscription->skip_lsn));
@@ -102,13 +100,18 @@ static Status change_publications(Ddl *d, const AstReplication *ast, Subscriptio
     for (uint32_t i = 0; i < ast->publications.count; i++) {
         Str name = ast->publications.items[i];
         uint32_t at = 0;
+        for (uint32_t k = 0; k < i; k++) {
+            if (str_equal(ast->publications.items[k], name))
+                FAIL(d->ctx, E_DUPLICATE_OBJECT, "publication name \"%s\" used more than once",
+                     name.ptr);
+        }
         while (at < names.count && !str_equal(names.data[at], name))
             at++;
         if (at == names.count && ast->change == AST_LIST_DROP)
             FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
                  "publication \"%s\" is not in the subscription", name.ptr);
         if (at < names.count && ast->change != AST_LIST_DROP)
-            FAIL(d->ctx, E_DUPLICATE_OBJECT, "publication name \"%s\" used more than once",
+            FAIL(d->ctx, E_DUPLICATE_OBJECT, "publication \"%s\" is already in the subscription",
                  name.ptr);
         if (at == names.count)
             array_push(d->scope, &names, name);
@@ -231,11 +234,13 @@ static Status create(Ddl *d, const AstReplication *ast)
     TRY(apply_options(d, &ast->options, &subscription));
     if (!steps.connects && (subscription.is_enabled || steps.creates_slot || steps.copies_data))
         FAIL(d->ctx, E_SYNTAX, "connect = false excludes enabled, create_slot and copy_data");
-    if (steps.creates_slot && subscription.slot.len == 0)
-        FAIL(d->ctx, E_SYNTAX,
-             "subscription with slot_name = NONE must also set create_slot = false");
+    if ((subscription.is_enabled || steps.creates_slot) && subscription.slot.len == 0)
+        FAIL(d->ctx, E_SYNTAX, "subscription with slot_name = NONE must also set %s = false",
+             subscription.is_enabled ? "enabled" : "create_slot");
     if (steps.creates_slot)
         TRY(check_no_block(d, ast));
+    if (steps.connects) /* a dump may have a string that was never checked */
+        TRY(connection_check_info(d->ctx, d->scope, ast->connection));
     TRY(change_publications(d, ast, &subscription));
     TRY(store(d, &subscription, steps));
     if (!steps.connects)
@@ -261,10 +266,14 @@ static Status alter(Ddl *d, const AstReplication *ast, Subscription subscription
     TRY(ddl_bool_parameter(d, &ast->options, "refresh", &steps.connects));
     TRY(ddl_bool_parameter(d, &ast->options, "copy_data", &steps.copies_data));
     TRY(apply_options(d, &ast->options, &subscription));
+    if (subscription.is_enabled && subscription.slot.len == 0)
+        FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "an enabled subscription needs a slot name");
     if (ast_option_find(&ast->options, "slot_name")) /* it goes on where that slot is */
         TRY(progress_put(d->ctx, d->txn, subscription.head.object.oid, 0));
-    if (ast->connection.ptr)
+    if (ast->connection.ptr) {
+        TRY(connection_check_info(d->ctx, d->scope, ast->connection));
         subscription.connection = ast->connection;
+    }
     if (ast->action == AST_CHANGE_PUBLICATIONS)
         TRY(change_publications(d, ast, &subscription));
     TRY(store(d, &subscription, steps));
