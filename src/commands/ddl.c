@@ -158,6 +158,13 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
                    : ddl_unsupported(d, -1, "UPGRADE of anything but an index is", NULL);
     switch (ast->kind) {
     case AST_REINDEX_TABLE:
+        if (!ddl_find(d, &ast->relation->name) && ddl_is_system_view(d, &ast->relation->name)) {
+            if (concurrently)
+                FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                     "cannot reindex system catalogs concurrently");
+            return ddl_check_owner(
+                d, catalog_by_oid(d->catalog, d->bind->database)); /* as for SYSTEM */
+        }
         spec.kind = OBJECT_TABLE;
         TRY(ddl_open(d, &ast->relation->name, spec, &object));
         TRY(lock_for_check(d, object->oid, concurrently));

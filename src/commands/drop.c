@@ -3,6 +3,8 @@
 // DROP of relations and schemas, with PostgreSQL's words for what is missing or of another kind,
 // and TRUNCATE. Dependencies are depend.c's. One thread.
 #include "catalog/external/external.h"
+#include "catalog/routine/language.h"
+#include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
@@ -170,26 +172,41 @@ done:
     return st;
 }
 
+/* Nobody can create objects of these kinds, so only the built-in ones exist. */
+static bool is_known_missing(AstObjectType type, Str name)
+{
+    bool is_method = str_is(name, "heap");
+
+    for (int method = 0; method < METHODS_COUNT; method++)
+        is_method |= str_is(name, index_methods[method].name);
+    switch (type) {
+    case AST_OBJ_CONVERSION: return true;
+    case AST_OBJ_LANGUAGE: return language_by_name(name) == NULL;
+    case AST_OBJ_ACCESS_METHOD: return !is_method;
+    case AST_OBJ_TS_PARSER: return !str_is(name, "default");
+    case AST_OBJ_TS_TEMPLATE: return !str_is(name, "simple") && !str_is(name, "snowball");
+    default: return false;
+    }
+}
+
 /* Kinds of objects that this database does not have: none of them exists. */
 static Status drop_other(Ddl *d, const AstDrop *ast)
 {
     const char *words = ast_object_words(ast->type);
 
-    if (!ast->if_exists) {
-        Status st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "DROP %s is not supported", words);
-        error_hint(d->ctx, "There are no objects of this kind.");
-        return st;
-    }
-    for (uint32_t i = 0; i < ast->objects.count; i++) {
-        const AstObject *object = (const AstObject *)ast->objects.items[i];
-        StrBuf lower;
-        strbuf_init(&lower);
-        for (const char *c = words; *c; c++)
-            strbuf_append_char(&lower, *c >= 'A' && *c <= 'Z' ? (char)(*c + 32) : *c);
-        ddl_notice(d, "00000", "%s \"%s\" does not exist, skipping", strbuf_c(&lower),
-                   ddl_written_name(d, &object->name));
-        strbuf_free(&lower);
-    }
+    const AstName *first = &((const AstObject *)ast->objects.items[0])->name;
+    char *noun = scope_strdup(d->scope, words);
+
+    for (char *c = noun; *c; c++)
+        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c + 32 : *c);
+    if (!ast->if_exists && is_known_missing(ast->type, first->name))
+        return error_raise(d->ctx, E_UNDEFINED_OBJECT, "%s \"%s\" does not exist", noun,
+                           ddl_written_name(d, first));
+    if (!ast->if_exists)
+        return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "DROP %s is not supported", words);
+    for (uint32_t i = 0; i < ast->objects.count; i++)
+        ddl_notice(d, "00000", "%s \"%s\" does not exist, skipping", noun,
+                   ddl_written_name(d, &((const AstObject *)ast->objects.items[i])->name));
     return OK;
 }
 

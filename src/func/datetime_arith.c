@@ -227,7 +227,8 @@ static Status bin(Ctx *ctx, Interval stride, int64_t at, int64_t origin, int64_t
     if (width <= 0)
         FAIL(ctx, E_DATETIME_OVERFLOW, "stride must be greater than zero");
     int64_t rest = distance % width;
-    *out = at - rest - (rest < 0 ? width : 0);
+    if (__builtin_sub_overflow(at, rest < 0 ? rest + width : rest, out) || *out < TIMESTAMP_FIRST)
+        FAIL(ctx, E_DATETIME_OVERFLOW, "timestamp out of range");
 done:
     return st;
 }

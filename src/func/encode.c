@@ -449,7 +449,7 @@ static Status append_escape(Ctx *ctx, StrBuf *buf, uint32_t code, uint32_t *high
         code = 0x10000 + ((*high & 0x3FF) << 10) + (code & 0x3FF);
     *high = 0;
     if (code == 0 || code > 0x10FFFF)
-        FAIL(ctx, E_SYNTAX, "invalid Unicode code point: %04X", code);
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid Unicode code point: %04X", code);
     strbuf_append(buf, bytes, put_code_point(code, bytes));
 done:
     return st;

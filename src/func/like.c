@@ -6,6 +6,7 @@
 #include "func/func_int.h"
 
 #include "base/find.h"
+#include "func/datum_kernel.h"
 #include "func/padded.h"
 #include "types/unicode.h"
 
@@ -241,3 +242,23 @@ KERNEL_ROWS(func_like_escape, {
     }
     vector_flat(out, StrView)[i] = strview_make(bytes, length);
 })
+
+DATUM_KERNEL(func_like_escape_bytes)
+{
+    Str pattern = datum_str(&arg[0]), escape = datum_str(&arg[1]);
+    StrBuf *result = kernel_buffer(call);
+    bool is_escaped = false;
+
+    if (escape.len > 1)
+        return error_raise(call->ctx, E_INVALID_ESCAPE_SEQUENCE, "invalid escape string");
+    for (size_t i = 0; i < pattern.len; i++) {
+        bool escapes = !is_escaped && escape.len && pattern.ptr[i] == escape.ptr[0];
+
+        if (escapes || (!is_escaped && pattern.ptr[i] == '\\'))
+            strbuf_append_char(result, '\\');
+        if (!escapes)
+            strbuf_append_char(result, pattern.ptr[i]);
+        is_escaped = escapes;
+    }
+    return kernel_return(strbuf_str(result), out);
+}

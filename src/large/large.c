@@ -94,6 +94,11 @@ static Status find_present(const Call *c, const Object **object)
     return OK;
 }
 
+static bool checks_privileges(const Call *c)
+{
+    return !settings_bool(session_settings(c->session), SETTING_LO_COMPAT_PRIVILEGES);
+}
+
 static Status find(const Call *c, uint32_t privileges, LargeObject **out)
 {
     Status st = OK;
@@ -102,7 +107,8 @@ static Status find(const Call *c, uint32_t privileges, LargeObject **out)
     const Object *object = &(*out)->head.object;
     if (txn_past(c->store.txn))
         TRY(find_present(c, &object));
-    if (privileges & ~acl_privileges(session_catalog(c->session), session_role(c->session), object))
+    if (checks_privileges(c) && (privileges & ~acl_privileges(session_catalog(c->session),
+                                                              session_role(c->session), object)))
         FAIL(c->store.ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for large object %u",
              object->oid);
 done:
@@ -145,8 +151,8 @@ static Status unlink_object(const Call *c)
 
     TRY(find(c, 0, &object));
     Oid oid = object->head.object.oid;
-    if (!acl_has_role(session_catalog(c->session), session_role(c->session),
-                      object->head.object.owner))
+    if (checks_privileges(c) && !acl_has_role(session_catalog(c->session), session_role(c->session),
+                                              object->head.object.owner))
         FAIL(c->store.ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of large object %u", oid);
     TRY(large_remove(&c->store, object));
     for (uint32_t i = 0; i < open->all.count; i++) {

@@ -403,8 +403,12 @@ static NameStrength figure_name(const AstNode *node, Str *name)
     case AST_INDIRECTION: return figure_indirection((const AstIndirection *)node, name);
     case AST_FUNC_CALL: {
         const AstFuncCall *call = (const AstFuncCall *)node;
-        return call->json && call->json->kind == AST_JSON_IS ? NAME_NONE
-                                                             : strong(call->name.name, name);
+        bool is_test = call->json
+                           ? call->json->kind == AST_JSON_IS
+                           : str_is(call->name.name, "xml_is_document") && call->name.schema.ptr &&
+                                 str_is(call->name.schema, "pg_catalog");
+
+        return is_test ? NAME_NONE : strong(call->name.name, name);
     }
     case AST_NULLIF: return strong(STR("nullif"), name);
     case AST_CAST: {

@@ -254,8 +254,8 @@ static void deparse_group_item(StrBuf *buf, const AstNode *node)
 {
     static const char *const words[] = {
         [AST_GROUPING_EMPTY] = "",
-        [AST_GROUPING_ROLLUP] = "ROLLUP ",
-        [AST_GROUPING_CUBE] = "CUBE ",
+        [AST_GROUPING_ROLLUP] = "ROLLUP",
+        [AST_GROUPING_CUBE] = "CUBE",
         [AST_GROUPING_SETS] = "GROUPING SETS ",
     };
     const AstGroupingSet *set = (const AstGroupingSet *)node;

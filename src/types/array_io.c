@@ -197,7 +197,7 @@ static bool read_bound(ArrayReader *r, int32_t *out)
         r->p++;
     const char *start = r->p;
     for (; r->p < r->end && *r->p >= '0' && *r->p <= '9'; r->p++)
-        value = MIN(value * 10 + (*r->p - '0'), INT32_MAX);
+        value = MIN(value * 10 + (*r->p - '0'), (int64_t)INT32_MAX + negative);
     *out = (int32_t)(negative ? -value : value);
     return r->p > start;
 }

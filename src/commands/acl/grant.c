@@ -8,6 +8,7 @@
 #include "catalog/routine/shape.h"
 #include "catalog/system_views.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/system_column.h"
 #include "commands/acl/owned.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -375,12 +376,13 @@ static Status edit_column(Ddl *d, const AstGrant *ast, const Object *table, Str 
     static const AclItem none[1];
     RowShape shape = row_shape_of_relation(table);
     uint32_t at = row_shape_find(&shape, name);
+    bool is_tableoid = table->kind == OBJECT_TABLE && str_is(name, "tableoid");
 
-    if (at == shape.count)
+    if (at == shape.count && !is_tableoid)
         return error_raise(d->ctx, E_UNDEFINED_COLUMN,
                            "column \"%.*s\" of relation \"%s\" does not exist", STR_ARGS(name),
                            table->name.ptr);
-    uint32_t attnum = shape.columns[at].id + 1;
+    uint32_t attnum = is_tableoid ? (uint32_t)TABLEOID_ATTNUM : shape.columns[at].id + 1;
     const Object *list = column_acl_find(d->catalog, d->scope, table->oid, (int)attnum);
     if (list || !ast->grant)
         return list ? edit_object(d, ast, list, privileges) : OK;

@@ -49,6 +49,9 @@ static Status find_by_name(Ddl *d, AstObjectType type, const AstObject *ast, con
     *out = (const Object *)catalog_same_identity(d->catalog, d->scope, &like);
     for (uint32_t i = 0; !*out && !ast->name.schema.ptr && i < d->bind->search_path_count; i++) {
         like.object.schema = d->bind->search_path[i];
+        if (like.object.kind == OBJECT_STATISTICS &&
+            like.object.schema == catalog_temp_schema(d->catalog))
+            continue;
         *out = (const Object *)catalog_same_identity(d->catalog, d->scope, &like);
     }
     if (*out == NULL)

@@ -11,6 +11,7 @@
 #include "catalog/routine/language.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/system_column.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe.h"
 #include "commands/introspect/describe_int.h"
@@ -125,7 +126,11 @@ static Status has_any(Question *q, uint32_t held, uint32_t grantable, int64_t *o
         if (with_option)
             word.len -= option_length;
         uint32_t bit = acl_by_name(str_trim(word));
-        if (!(bit & q->valid))
+        /* Old tools still ask for RULE, which nobody has. */
+        bool is_obsolete = q->inquiry->kind == OBJECT_TABLE && !q->inquiry->counts_columns &&
+                           str_equal_nocase(word, STR("rule"));
+
+        if (!(bit & q->valid) && !is_obsolete)
             return error_raise(q->ctx, E_INVALID_PARAMETER_VALUE,
                                "unrecognized privilege type: \"%.*s\"", STR_ARGS(word));
         if (bit & (with_option ? grantable : held))
@@ -155,6 +160,11 @@ static Status check_column(Question *q, const Object *object, bool *found)
                                : columns[i].id + 1 == (uint32_t)q->column->int16)
             return OK;
     }
+    q->attnum = TABLEOID_ATTNUM;
+    if (object->kind == OBJECT_TABLE &&
+        (is_text(q->column) ? str_is(datum_str(q->column), "tableoid")
+                            : q->column->int16 == TABLEOID_ATTNUM))
+        return OK;
     *found = false;
     if (!is_text(q->column))
         return OK;
@@ -176,6 +186,8 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
         TRY(find_by_name(q, strview_str(&q->object->string), kind, &object, &view));
     } else {
         object = catalog_described_object(catalog, number(q->object));
+        if (object && (object->kind == OBJECT_DATABASE) != (kind == OBJECT_DATABASE))
+            object = NULL;
         view = object ? NULL : system_view_by_oid(number(q->object));
     }
     *found = object || view;

@@ -2,6 +2,7 @@
 //
 // Creates the objects that are defined by existing functions. Options that only guide PostgreSQL's
 // optimiser are accepted, because no result depends on them.
+#include "catalog/acl.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/routine/routine_ddl.h"
@@ -155,10 +156,8 @@ Status ddl_create_aggregate(Ddl *d, const AstDefineRoutine *written)
                     "combinefunc initcond parallel sortop msfunc minvfunc mstype msspace "
                     "mfinalfunc mfinalfunc_extra mfinalfunc_modify minitcond ");
     TRY(ddl_start_routine(d, &ast->name, &params, &routine));
-    if (params.count > ARRAY_COUNT((AggInfo){0}.args) ||
-        (params.count && routine.params[params.count - 1].mode == PARAM_VARIADIC))
-        return ddl_unsupported(d, -1, "aggregates with VARIADIC or more than four arguments are",
-                               NULL);
+    if (params.count > ARRAY_COUNT((AggInfo){0}.args))
+        return ddl_unsupported(d, -1, "aggregates with more than four arguments are", NULL);
     TRY(option_type(d, &ast->options, "stype", &spec->state_type));
     if (!spec->state_type || !ast_option_find(&ast->options, "sfunc"))
         FAIL(d->ctx, E_INVALID_FUNCTION_DEFINITION, "aggregate %s must be specified",
@@ -214,6 +213,10 @@ Status ddl_create_operator(Ddl *d, const AstDefineRoutine *ast)
                         &found));
     op.function = found.oid;
     op.result = found.result;
+    const Object *result = catalog_type_object(d->catalog, op.result);
+
+    if (result && result->kind == OBJECT_TYPE)
+        TRY(ddl_check_privilege(d, result, ACL_USAGE));
     ddl_depend_on_type(d, &op.head, op.left);
     ddl_depend_on_type(d, &op.head, op.right);
     TRY(ddl_class_put(d, &op.head));

@@ -111,6 +111,18 @@ static void consider(Str signature, const OidList *types, bool exact, SupportFun
                                                                         : OID_ANYARRAY;
 }
 
+/* False if none of the types is a domain. */
+static bool base_types(Ddl *d, const OidList *types, OidList *out)
+{
+    bool has_domain = false;
+
+    for (uint32_t i = 0; i < types->count; i++) {
+        array_push(d->scope, out, catalog_declared_type(d->catalog, types->data[i]).base.oid);
+        has_domain |= out->data[i] != types->data[i];
+    }
+    return has_domain;
+}
+
 Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, ClassObject *user,
                         SupportFunction *out)
 {
@@ -136,6 +148,10 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
                          (SupportFunction){r->head.object.oid, r->result, r->strict}, out);
         }
     }
+    OidList bases = {0};
+
+    if (out->oid == 0 && base_types(d, types, &bases))
+        return ddl_find_support(d, name, &bases, user, out);
     if (out->oid == 0)
         FAIL(d->ctx, E_UNDEFINED_FUNCTION, "function %s does not exist", call_text(d, name, types));
     if (catalog_routine(d->catalog, out->oid) == NULL)
@@ -236,6 +252,9 @@ static Status find_operator(Ddl *d, AstObjectType type UNUSED, const AstObject *
     OidList types;
 
     TRY(ddl_argument_types(d, &name->args, &types));
+    if (types.count == 2 && types.data[1] == OID_INVALID &&
+        !(ast_is(d->statement, AST_DROP) && ((const AstDrop *)d->statement)->if_exists))
+        FAIL(d->ctx, E_SYNTAX, "postfix operators are not supported");
     TRY(routine_find_visible(d->ctx, d->scope, d->bind, OBJECT_OPERATOR, &name->name, &all));
     for (uint32_t i = 0; i < all.count; i++) {
         *out = &all.data[i]->object;
@@ -291,6 +310,8 @@ static Status find_trigger(Ddl *d, AstObjectType type UNUSED, const AstObject *n
     Status st = OK;
     const Object *relation;
 
+    if (name->name.schema.ptr)
+        TRY(ddl_find_schema(d, name->name.schema, &(const Schema *){0}));
     TRY(ddl_open(d, &name->name, (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE}, &relation));
     ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, relation->oid);
     for (uint32_t i = 0; i < all.count; i++) {

@@ -7,6 +7,7 @@
 #include "commands/table/foreign_key.h"
 
 #include "catalog/statistics.h"
+#include "catalog/types/system_column.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/table/sharding.h"
 #include "commands/types/attribute_users.h"
@@ -247,6 +248,9 @@ Status alter_drop_column(Ddl *d, Oid table, const AstAlterCommand *command)
                    STR_ARGS(command->name), STR_ARGS(from->object.name));
         return OK;
     }
+    if (is_system_column(command->name))
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot drop system column \"%.*s\"",
+             STR_ARGS(command->name));
     TRY(ddl_table_column(d, from, command->name, &at));
     uint32_t column_id = from->columns[at].id;
     TRY(drop_computed(d, table, command));
@@ -400,6 +404,10 @@ static Status add_identity(Ddl *d, const Table *table, Column *column,
     ColumnParts parts = {.identity = constraint, .not_null = true};
     Datum missing = column->missing;
 
+    if (column->type.oid != OID_INT2 && column->type.oid != OID_INT4 &&
+        column->type.oid != OID_INT8)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
+             "identity column type must be smallint, integer, or bigint");
     if (problem)
         FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "column \"%.*s\" of relation \"%.*s\" %s",
              STR_ARGS(column->name), STR_ARGS(table->object.name), problem);

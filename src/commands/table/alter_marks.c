@@ -153,7 +153,10 @@ static Status check_marked_index(Ddl *d, const Table *table, const AstAlterComma
     const Object *object = catalog_relation(d->catalog, table->object.schema, command->name);
     const Index *index = (const Index *)object;
 
-    if (!object || object->kind != OBJECT_INDEX || index->table != table->object.oid)
+    if (object && (object->kind != OBJECT_INDEX || index->table != table->object.oid))
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is not an index for table \"%s\"",
+             object->name.ptr, table->object.name.ptr);
+    if (object == NULL)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "index \"%.*s\" for table \"%.*s\" does not exist",
              STR_ARGS(command->name), STR_ARGS(table->object.name));
     if (index->predicate_sql.len)

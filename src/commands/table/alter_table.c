@@ -409,6 +409,9 @@ static const char *action_words(AstAlterKind kind)
     case AST_ALTER_DROP_NOT_NULL: return "ALTER COLUMN ... DROP NOT NULL";
     case AST_ALTER_ADD_CONSTRAINT: return "ADD CONSTRAINT";
     case AST_ALTER_DROP_CONSTRAINT: return "DROP CONSTRAINT";
+    case AST_ALTER_ALTER_CONSTRAINT: return "ALTER CONSTRAINT";
+    case AST_ALTER_SET_COLUMN_OPTIONS: return "ALTER COLUMN ... SET";
+    case AST_ALTER_DETACH: return "DETACH PARTITION";
     case AST_ALTER_INHERIT: return "INHERIT";
     case AST_ALTER_NO_INHERIT: return "NO INHERIT";
     case AST_ALTER_SET_OPTIONS: return "SET";
@@ -454,7 +457,7 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
          (command->kind == AST_ALTER_ATTACH || command->kind == AST_ALTER_SET_OPTIONS ||
           command->kind == AST_ALTER_RESET_OPTIONS)))
         return OK;
-    if (words == NULL || object->kind == OBJECT_INDEX || is_foreign_table(object))
+    if (words == NULL || is_foreign_table(object))
         return unsupported_action(d, command);
     Status st = error_raise(d->ctx, E_WRONG_OBJECT_TYPE,
                             "ALTER action %s cannot be performed on relation \"%.*s\"", words,

@@ -3,6 +3,7 @@
 // CREATE INDEX: columns, expressions and partial indexes, of any access method.
 // The table's SHARE lock keeps writers out while it is filled, unless the build is online. One
 // thread.
+#include "catalog/types/system_column.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
@@ -57,6 +58,8 @@ static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexS
 
     if (key->column.ptr != NULL) {
         uint32_t at = ddl_column_at(table->columns, table->columns_count, key->column);
+        if (at == UINT32_MAX && is_system_column(key->column))
+            return ddl_unsupported(d, -1, "index creation on system columns is", NULL);
         if (at == UINT32_MAX)
             FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" does not exist",
                  STR_ARGS(key->column));

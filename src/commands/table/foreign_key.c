@@ -8,6 +8,7 @@
 #include "catalog/acl/column_acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/types/index_method.h"
+#include "catalog/types/system_column.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/alter_int.h"
@@ -143,6 +144,9 @@ static Status key_columns(const KeyDraft *k, const Table *table, const AstNames 
 
     for (uint32_t i = 0; i < names->count; i++) {
         uint32_t at = ddl_column_at(table->columns, table->columns_count, names->items[i]);
+        if (at == UINT32_MAX && is_system_column(names->items[i]))
+            FAIL(k->d->ctx, E_FEATURE_NOT_SUPPORTED,
+                 "system columns cannot be used in foreign keys");
         if (at == UINT32_MAX)
             FAIL(k->d->ctx, E_UNDEFINED_COLUMN,
                  "column \"%.*s\" referenced in foreign key constraint does not exist",

@@ -14,6 +14,10 @@ Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spe
     Status st = OK;
     const char *text = "";
 
+    if (name.ptr && str_is(name, "rtree")) {
+        ddl_notice(d, "00000", "substituting access method \"gist\" for obsolete method \"rtree\"");
+        name = STR("gist");
+    }
     while (name.ptr && spec->method < METHODS_COUNT &&
            !str_is(name, index_methods[spec->method].name))
         spec->method++;
@@ -30,8 +34,12 @@ Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spe
         Str value = STR("true");
         if (option->value)
             TRY(ast_option_string(d->ctx, d->scope, option, &value));
-        if (str_is(option->name, "buffering") && !str_is(value, "auto"))
-            TRY(type_input(d->ctx, d->scope, sql_type(OID_BOOL), value, NULL, &(Datum){0}));
+        if (str_is(option->name, "buffering") && !str_is(value, "auto") &&
+            type_input(d->ctx, d->scope, sql_type(OID_BOOL), value, NULL, &(Datum){0}) != OK) {
+            error_clear(d->ctx);
+            FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
+                 "invalid value for enum option \"buffering\": %.*s", STR_ARGS(value));
+        }
         text = scope_printf(d->scope, "%s%s%.*s=%.*s", text, i ? "," : "", STR_ARGS(option->name),
                             STR_ARGS(value));
     }

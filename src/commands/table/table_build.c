@@ -7,6 +7,7 @@
 #include "catalog/row_stamp.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
+#include "catalog/types/system_column.h"
 #include "commands/ddl_int.h"
 #include "commands/iceberg/iceberg_ddl.h"
 #include "commands/options.h"
@@ -122,17 +123,12 @@ Status ddl_table_column(Ddl *d, const Table *table, Str name, uint32_t *out)
 
 Status ddl_check_column_name(Ddl *d, Str name, int32_t location)
 {
-    static const char *const system_columns[] = {"ctid", "xmin", "cmin",
-                                                 "xmax", "cmax", "tableoid"};
-
-    for (size_t i = 0; i < ARRAY_COUNT(system_columns); i++) {
-        if (str_is(name, system_columns[i]))
-            return ddl_at(d, location,
-                          error_raise(d->ctx, E_DUPLICATE_COLUMN,
-                                      "column name \"%s\" conflicts with a system column name",
-                                      system_columns[i]));
-    }
-    return OK;
+    if (!is_system_column(name))
+        return OK;
+    return ddl_at(d, location,
+                  error_raise(d->ctx, E_DUPLICATE_COLUMN,
+                              "column name \"%.*s\" conflicts with a system column name",
+                              STR_ARGS(name)));
 }
 
 Status ddl_draft_add_column(Ddl *d, TableDraft *draft, const Column *column, int32_t location)

@@ -77,8 +77,12 @@ static Status follow(Search *search, AttributeUser user, StoredDefinition defini
     if (!may_use(search, definition.sql))
         return OK;
     env.role = user.object->owner;
-    definition.places_rows =
-        user.object->kind == OBJECT_INDEX || user.object->kind == OBJECT_PARTITION_KEY;
+    /* ALTER TABLE validates only the checks of the table that it changes. */
+    bool of_other_table = user.object->kind == OBJECT_TABLE && definition.table &&
+                          catalog_object_type(user.object) != search->change->type;
+
+    definition.places_rows = of_other_table || user.object->kind == OBJECT_INDEX ||
+                             user.object->kind == OBJECT_PARTITION_KEY;
     if (stored_follow_attribute(d->ctx, d->scope, &env, search->change, &definition, &is_used) !=
         OK) {
         error_clear(d->ctx);

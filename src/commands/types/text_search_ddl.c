@@ -17,7 +17,10 @@
 /* PostgreSQL leaves this check to a unique index, and migrations catch that error. */
 static Status duplicate(Ddl *d, const Object *existing)
 {
-    return error_raise(d->ctx, E_UNIQUE_VIOLATION, "%s already exists", ddl_describe(d, existing));
+    bool is_moved = ast_is(d->statement, AST_RENAME) || ast_is(d->statement, AST_SET_SCHEMA);
+
+    return error_raise(d->ctx, is_moved ? E_DUPLICATE_OBJECT : E_UNIQUE_VIOLATION,
+                       "%s already exists", ddl_describe(d, existing));
 }
 
 const ClassCommands search_config_commands = {.types = AST_OBJ_BIT(AST_OBJ_TS_CONFIGURATION),

@@ -5,6 +5,7 @@
 #include "exec/window/window.h"
 #include "types/datetime.h"
 #include "types/numeric.h"
+#include "types/scalar/timetz.h"
 
 #include <math.h>
 
@@ -30,6 +31,14 @@ static int64_t date_as_timestamp(int32_t date)
     return date == DATE_INFINITY ? INT64_MAX : INT64_MIN;
 }
 
+#define TIMETZ_OFFSETS ((int128_t)TIMETZ_OFFSET_END * 2)
+
+/* By the time in UTC, and then by the offset to the west. */
+static int128_t timetz_order(TimeTz value)
+{
+    return (value.time - value.offset_s * US_PER_SECOND) * TIMETZ_OFFSETS - value.offset_s;
+}
+
 static int128_t integer_at(const Vector *v, uint32_t row)
 {
     switch (v->phys) {
@@ -38,6 +47,7 @@ static int128_t integer_at(const Vector *v, uint32_t row)
         return v->type.oid == OID_DATE ? date_as_timestamp(vector_at(v, int32_t, row))
                                        : vector_at(v, int32_t, row);
     case PHYS_INTERVAL: return interval_sort_value(vector_at(v, Interval, row));
+    case PHYS_STRING: return timetz_order(timetz_unpack(strview_str(&vector_at(v, StrView, row))));
     default: return vector_at(v, int64_t, row);
     }
 }
@@ -90,6 +100,8 @@ static Status move_time(Run *run, const Vector *keys, int128_t base, Interval of
 
     if (keys->type.oid == OID_TIME)
         out->integer = base + offset.us; /* neither wraps nor looks at days, as in PostgreSQL */
+    else if (keys->type.oid == OID_TIMETZ)
+        out->integer = base + offset.us * TIMETZ_OFFSETS;
     else if (keys->type.oid == OID_INTERVAL)
         out->integer = base + interval_sort_value(offset);
     else if (moved == INT64_MAX || moved == INT64_MIN)

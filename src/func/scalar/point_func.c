@@ -72,3 +72,23 @@ DATUM_KERNEL(func_point_arithmetic)
         return error_raise(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
     return point_pack(call->ctx, call->scope, result, out);
 }
+
+/* (point, value, subscript). As in PostgreSQL, assigning NULL changes nothing. */
+DATUM_KERNEL(func_point_assign)
+{
+    if (arg[2].is_null)
+        return error_raise(call->ctx, E_NULL_VALUE_NOT_ALLOWED,
+                           "array subscript in assignment must not be null");
+    *out = arg[0];
+    if (arg[0].is_null || arg[1].is_null)
+        return OK;
+    Point point = point_unpack(datum_str(arg));
+
+    if (arg[2].int32 == 0)
+        point.x = arg[1].float64;
+    else if (arg[2].int32 == 1)
+        point.y = arg[1].float64;
+    else
+        return error_raise(call->ctx, E_ARRAY_SUBSCRIPT, "array subscript out of range");
+    return point_pack(call->ctx, call->scope, point, out);
+}

@@ -12,6 +12,8 @@ void bind_need_any_column(Binder *b, Oid relation, uint32_t privileges);
 void bind_need_scan(Binder *b, Oid relation, const RangeItem *item);
 /* SELECT on what the index holds. */
 void bind_need_index(Binder *b, const Index *index);
+/* SELECT on the table, or on that system column. */
+void bind_need_tableoid(Binder *b, Oid table);
 /* `is_written`: the reference is in the client's text. */
 void bind_need_column(Binder *b, const RangeColumn *column, bool is_written);
 /* Sets ColumnInfo.is_named, which decides whether a data change gets the SELECT policies. */

@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/routine/shape.h"
+#include "catalog/types/system_column.h"
 #include "sql/bind/access.h"
 #include "sql/stored/trace.h"
 
@@ -34,6 +35,11 @@ void bind_need(Binder *b, Oid relation, uint32_t privileges)
 void bind_need_any_column(Binder *b, Oid relation, uint32_t privileges)
 {
     need(b, (Access){relation, b->role, privileges, 0});
+}
+
+void bind_need_tableoid(Binder *b, Oid table)
+{
+    need(b, (Access){table, b->role, ACL_SELECT, TABLEOID_ATTNUM});
 }
 
 void bind_need_scan(Binder *b, Oid relation, const RangeItem *item)

@@ -5,6 +5,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "catalog/types/system_column.h"
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/partition/partition.h"
@@ -324,6 +325,11 @@ static Status missing_column(Binder *b, Level *level, Str table, Str name, int32
     NearMiss near = {.distance = NEAR_DISTANCE_MAX};
     Status st;
 
+    if (b->is_expression && is_system_column(name))
+        return bind_at(b, location,
+                       error_raise(b->ctx, E_INVALID_COLUMN_REFERENCE,
+                                   "cannot use system column \"%.*s\" in a stored expression",
+                                   STR_ARGS(name)));
     if (table.ptr)
         st = error_raise(b->ctx, E_UNDEFINED_COLUMN, "column %.*s.%.*s does not exist",
                          STR_ARGS(table), STR_ARGS(name));
@@ -369,7 +375,7 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
                                    .column = item->columns[0].expr->column,
                                    .location = location});
     if (item->table && location >= 0 && !b->stored && b->stored_depth == 0 && !b->is_expression)
-        bind_need(b, item->table->object.oid, ACL_SELECT); /* no column's privilege covers it */
+        bind_need_tableoid(b, item->table->object.oid);
     if (item->tableoid)
         return expr_copy(b->scope, item->tableoid);
     if (!item->scan && catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))

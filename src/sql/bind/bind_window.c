@@ -138,6 +138,7 @@ static Oid range_offset_type(Oid column)
     case OID_NUMERIC: return OID_NUMERIC;
     case OID_DATE:
     case OID_TIME:
+    case OID_TIMETZ:
     case OID_TIMESTAMP:
     case OID_TIMESTAMPTZ:
     case OID_INTERVAL: return OID_INTERVAL;

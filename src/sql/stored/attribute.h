@@ -30,7 +30,7 @@ typedef struct StoredDefinition {
     const View *view;
     const Table *table;
     SqlType target;
-    bool places_rows; /* an index's or a partition key's: stored rows depend on its old results */
+    bool places_rows; /* stored rows depend on its old results, as with an index or a check */
 } StoredDefinition;
 
 /* Rewrites definition->sql for the time after the change. *is_used tells whether it reads the

@@ -156,7 +156,7 @@ static void resolve_join(Resolver *r, AstJoin *join)
         return;
     join->natural = false;
     join->using_columns = *common;
-    if (common->count == 0) {
+    if (common->count == 0 && join->type != AST_JOIN_INNER) {
         AstConst *always = ast_new(r->scope, AST_CONST, AstConst, -1);
         always->kind = AST_CONST_BOOL;
         always->boolean = true;

@@ -188,11 +188,9 @@ static bool read_position(const char **at, TsWord *word)
 {
     for (word->position = 0, ++*at; isdigit((uint8_t) * *at); ++*at)
         word->position = MIN(word->position * 10 + (uint32_t)(**at - '0'), TS_POSITION_MAX);
-    word->weight = ts_weight(**at) < 0 ? 0 : (uint8_t)ts_weight(*(*at)++);
-    if (word->weight == 0 && **at == '*') { /* an old spelling of A */
-        word->weight = (uint8_t)ts_weight('A');
-        ++*at;
-    }
+    /* D is the default, so another weight may follow it. A star is an old spelling of A. */
+    for (word->weight = 0; word->weight == 0 && (**at == '*' || ts_weight(**at) >= 0); ++*at)
+        word->weight = (uint8_t)(**at == '*' ? ts_weight('A') : ts_weight(**at));
     return word->position > 0 && (**at == 0 || **at == ',' || isspace((uint8_t) * *at));
 }
 

@@ -111,6 +111,16 @@ static bool may_become_null(const Level *level, const AstFuncCall *ast)
     return has_column;
 }
 
+static bool is_function(Binder *b, Str name)
+{
+    uint32_t functions, aggregates;
+
+    func_overloads(name, &functions);
+    agg_overloads(name, &aggregates);
+    return functions || aggregates ||
+           catalog_named(b->env->catalog, b->scope, OBJECT_ROUTINE, name).count;
+}
+
 Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
@@ -125,6 +135,9 @@ Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     const Ranking *ranking = rankings;
     while (ranking < rankings + ARRAY_COUNT(rankings) && !str_is(ast->name.name, ranking->name))
         ranking++;
+    if (ranking == rankings + ARRAY_COUNT(rankings) && !is_function(b, ast->name.name))
+        BIND_FAIL(b, ast->node.location, E_UNDEFINED_FUNCTION, "function %.*s does not exist",
+                  STR_ARGS(ast->name.name));
     if (ranking == rankings + ARRAY_COUNT(rankings))
         BIND_FAIL(b, ast->node.location, E_WRONG_OBJECT_TYPE,
                   "WITHIN GROUP specified, but %.*s is not an ordered-set aggregate",

@@ -278,7 +278,7 @@ Status bind_no_overload(Binder *b, const AstFuncCall *ast, const Expr *agg, bool
     return bind_at(b, ast->node.location, st);
 }
 
-static Status choose(Binder *b, const AstFuncCall *ast, const Expr *agg, const AggInfo **out)
+static Status choose(Binder *b, const AstFuncCall *ast, Expr *agg, const AggInfo **out)
 {
     Status st = OK;
     Oid inputs[4];
@@ -289,7 +289,12 @@ static Status choose(Binder *b, const AstFuncCall *ast, const Expr *agg, const A
     TRY(bind_user_aggregate(b, ast, agg, out));
     if (*out)
         return OK;
-    for (uint32_t i = 0; i < agg->args_count && i < ARRAY_COUNT(inputs); i++)
+    if (ast->variadic)
+        return bind_unsupported(b, ast->node.location,
+                                "VARIADIC arguments of a built-in aggregate are");
+    if (agg->args_count > ARRAY_COUNT(inputs))
+        return bind_no_overload(b, ast, agg, false);
+    for (uint32_t i = 0; i < agg->args_count; i++)
         inputs[i] = agg->args[i]->type.oid;
     for (uint32_t i = 0; i < all_count; i++) {
         bool exact = all[i]->args_count == agg->args_count;
@@ -410,9 +415,8 @@ static Status check_agg_syntax(Binder *b, const AstFuncCall *ast)
     Status st = OK;
 
     TRY(check_within_group(b, ast));
-    if (ast->variadic)
-        TRY(bind_unsupported(b, ast->node.location, "VARIADIC aggregate arguments are"));
-    if (ast->args.count + (ast->within_group ? ast->order.count : 0) > 4)
+    if (ast->args.count + (ast->within_group ? ast->order.count : 0) > 4 &&
+        !bind_is_user_aggregate(b, ast))
         BIND_FAIL(b, ast->node.location, E_UNDEFINED_FUNCTION,
                   "function %.*s with %u arguments does not exist", STR_ARGS(ast->name.name),
                   ast->args.count);

@@ -352,6 +352,9 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
 {
     Status st = OK;
     Str strict = str_make(op.ptr, 1);
+
+    if (op.ptr[0] == '~')
+        strict = op.ptr[1] == '<' ? STR("~<~") : STR("~>~");
     uint32_t at = c->left.count - 1;
     Expr *rest, *less, *equal, *sides[2];
 
@@ -376,6 +379,13 @@ done:
     return st;
 }
 
+static bool is_inequality(Str op)
+{
+    if (op.len > 2 && op.ptr[0] == '~' && op.ptr[op.len - 1] == '~') /* of text_pattern_ops */
+        op = str_make(op.ptr + 1, op.len - 2);
+    return str_is(op, "<") || str_is(op, "<=") || str_is(op, ">") || str_is(op, ">=");
+}
+
 static Status compare_entries(Binder *b, const RowComparison *c, Str op, Expr **out)
 {
     Status st = OK;
@@ -387,7 +397,7 @@ static Status compare_entries(Binder *b, const RowComparison *c, Str op, Expr **
         BIND_FAIL(b, rows->location, E_FEATURE_NOT_SUPPORTED, "cannot compare rows of zero length");
     if (str_is(op, "=") || str_is(op, "<>"))
         TRY(bind_flat(b, c, op, out));
-    else if (str_is(op, "<") || str_is(op, "<=") || str_is(op, ">") || str_is(op, ">="))
+    else if (is_inequality(op))
         TRY(bind_ordered(b, c, op, out));
     else
         BIND_FAIL(b, rows->location, E_FEATURE_NOT_SUPPORTED,

@@ -4,6 +4,8 @@
 // its function; an aggregate gets bound calls of its support functions.
 #include "sql/bind/derived/derived.h"
 #include "catalog/partition/inheritance.h"
+#include "catalog/types/row_type.h"
+#include "catalog/types/typed_table.h"
 #include "func/quote.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -107,20 +109,27 @@ done:
 }
 
 /* The row of a child or partition converts to that of an ancestor. Such a cast has no oid. */
-static const UserCast *ancestor_cast(Binder *b, Oid from, Oid to)
+static bool is_ancestor(Binder *b, Oid from, Oid to)
 {
     const Catalog *catalog = b->env->catalog;
     const Object *child = catalog_by_oid(catalog, type_relation(from));
     const Object *above = catalog_by_oid(catalog, type_relation(to));
 
+    if (child && child->kind == OBJECT_TABLE && typed_table_type(child) == to)
+        return true;
     if (!child || !above || child->kind != OBJECT_TABLE || above->kind != OBJECT_TABLE)
-        return NULL;
+        return false;
     Tables family = inheritance_family(catalog, b->scope, (const Table *)above);
     const Table *table = (const Table *)child;
 
     while (table && !tables_contain(&family, table->object.oid))
         table = catalog_partition_parent(catalog, b->scope, table->object.oid);
-    if (table == NULL)
+    return table != NULL;
+}
+
+static const UserCast *ancestor_cast(Binder *b, Oid from, Oid to)
+{
+    if (!is_ancestor(b, from, to))
         return NULL;
     UserCast *cast = scope_new(b->scope, UserCast);
 
@@ -131,7 +140,7 @@ static const UserCast *ancestor_cast(Binder *b, Oid from, Oid to)
 static Status convert_to_ancestor(Binder *b, Oid type, Expr *row, Expr **out)
 {
     Status st = OK;
-    const Table *table = (const Table *)catalog_by_oid(b->env->catalog, type_relation(type));
+    RowType ancestor = catalog_row_type(b->env->catalog, type);
     StrBuf *sql = scope_new(b->scope, StrBuf);
 
     if (expr_is_volatile(row) || expr_has_subquery(row))
@@ -139,9 +148,9 @@ static Status convert_to_ancestor(Binder *b, Oid type, Expr *row, Expr **out)
                                 "converting a volatile row or a subquery to its parent's type is");
     strbuf_init_in(sql, b->scope);
     strbuf_append_c(sql, "ROW(");
-    for (uint32_t i = 0; i < table->columns_count; i++) {
+    for (uint32_t i = 0; i < ancestor.count; i++) {
         strbuf_append_c(sql, i ? ", (c0)." : "(c0).");
-        sql_quote_identifier(sql, table->columns[i].name);
+        sql_quote_identifier(sql, ancestor.columns[i].name);
     }
     strbuf_append_char(sql, ')');
     Target operands[] = {{.expr = row}, {0}};
@@ -205,7 +214,11 @@ static ClassObjects find_aggregates(Binder *b, const AstFuncCall *ast)
         error_clear(b->ctx); /* bind_routine_call reports it */
     for (uint32_t i = 0; i < found.count; i++) {
         const Routine *routine = (const Routine *)found.data[i];
-        if (routine->kind == ROUTINE_AGGREGATE && routine->params_count == ast->args.count)
+        uint32_t count = routine->params_count;
+        bool is_variadic = count && routine->params[count - 1].mode == PARAM_VARIADIC;
+
+        if (routine->kind == ROUTINE_AGGREGATE &&
+            (is_variadic ? count <= ast->args.count : count == ast->args.count))
             found.data[kept++] = found.data[i];
     }
     found.count = kept;
@@ -278,12 +291,33 @@ done:
     return st;
 }
 
-Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, const Expr *agg, const AggInfo **out)
+/* Replaces the arguments of the last parameter by one array. */
+static Status pack_variadic(Binder *b, const AggInfo *info, Expr *agg)
+{
+    Status st = OK;
+    uint32_t first = info->args_count - 1U;
+    Expr *array =
+        expr_new(b->scope, EXPR_ARRAY, sql_type(info->args[first]), agg->args_count - first);
+    SqlType element = sql_type(type_info(array->type.oid)->element);
+
+    for (uint32_t i = 0; i < array->args_count; i++) {
+        TRY(bind_coerce(b, agg->args[first + i], element, CAST_IMPLICIT, agg->location,
+                        &array->args[i]));
+        TRY(bind_plain_numeric(b, &array->args[i]));
+    }
+    agg->args[first] = array;
+    agg->args_count = first + 1;
+done:
+    return st;
+}
+
+Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const AggInfo **out)
 {
     Status st = OK;
     CallSite site = {.name = ast->name,
                      .args = agg->args,
                      .args_count = agg->args_count,
+                     .variadic = ast->variadic,
                      .location = ast->node.location};
     uint32_t count;
     const AggInfo *const *built_in = agg_overloads(ast->name.name, &count);
@@ -305,6 +339,8 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, const Expr *agg, c
     TRY(bind_check_execute(b, match->routine));
     TRY(plan_aggregate(b, match, bind_input_collation(b, agg->args, agg->args_count).collation,
                        planned));
+    if (match->spreads)
+        TRY(pack_variadic(b, &planned->info, agg));
     bind_trace_object(b, site.location, &match->routine->head.object);
     b->runs_routines = true;
     *out = &planned->info;

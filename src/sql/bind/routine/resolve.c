@@ -231,9 +231,31 @@ const char *bind_site_signature(Binder *b, const CallSite *site)
     return strbuf_c(text);
 }
 
+/* Whether a built-in function or aggregate has the name and the number of arguments. */
+static bool names_built_in(const CallSite *site)
+{
+    uint32_t functions_count, aggregates_count;
+    const FuncInfo *const *functions = func_overloads(site->name.name, &functions_count);
+    const AggInfo *const *aggregates = agg_overloads(site->name.name, &aggregates_count);
+    bool found = false;
+
+    for (uint32_t i = 0; i < functions_count; i++)
+        found |= functions[i]->args_count == site->args_count;
+    for (uint32_t i = 0; i < aggregates_count; i++)
+        found |= aggregates[i]->args_count == site->args_count;
+    return found && (!site->name.schema.ptr || str_is(site->name.schema, "pg_catalog"));
+}
+
 Status bind_no_routine(Binder *b, const CallSite *site, bool ambiguous)
 {
     const char *noun = site->is_procedure ? "procedure" : "function";
+
+    if (site->is_procedure && !ambiguous && names_built_in(site)) {
+        error_raise(b->ctx, E_WRONG_OBJECT_TYPE, "%s is not a procedure",
+                    bind_site_signature(b, site));
+        error_hint(b->ctx, "To call a function, use SELECT.");
+        return bind_at(b, site->location, E_WRONG_OBJECT_TYPE);
+    }
     Status st = error_raise(b->ctx, ambiguous ? E_AMBIGUOUS_FUNCTION : E_UNDEFINED_FUNCTION,
                             "%s %s %s", noun, bind_site_signature(b, site),
                             ambiguous ? "is not unique" : "does not exist");

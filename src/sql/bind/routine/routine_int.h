@@ -76,7 +76,7 @@ Status bind_user_quantifier(Binder *b, const AstOpAny *ast, Expr *left, Expr *ar
 const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext context);
 Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out);
 bool bind_is_user_aggregate(Binder *b, const AstFuncCall *ast);
-Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, const Expr *agg, const AggInfo **out);
+Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const AggInfo **out);
 
 /* variables.c */
 static inline bool bind_has_variables(const Binder *b)

@@ -182,6 +182,22 @@ static void answer_collation_for(Binder *b, Expr **call)
     bind_force_collation(b, call, derived);
 }
 
+enum { ILIKE_FUNC_OID = 1633, NOT_ILIKE_FUNC_OID = 1634 };
+
+/* ILIKE compares lower case, which only these languages map in a way of their own. */
+static void lower_by_language(Binder *b, Expr *ilike)
+{
+    Oid collation = bind_input_collation(b, ilike->args, 2).collation;
+    Str locale = collation == COLLATION_CONFLICT ? (Str){0} : locale_of(b, OID_TEXT, collation);
+    Str language =
+        str_make(locale.ptr, locale.len > 2 && strchr("-_@", locale.ptr[2]) ? 2 : locale.len);
+
+    if (!str_is(language, "tr") && !str_is(language, "az") && !str_is(language, "lt"))
+        return;
+    for (int i = 0; i < 2; i++)
+        ilike->args[i] = collation_call(b->scope, COLLATION_LOWER_FUNC_OID, ilike->args[i], locale);
+}
+
 Status bind_collate_call(Binder *b, Expr **call)
 {
     Status st = OK;
@@ -191,6 +207,9 @@ Status bind_collate_call(Binder *b, Expr **call)
 
     if (expr->args_count == 0 || (!b->collated && !holds_rows(expr->args[0])))
         return OK;
+    if (!chooses &&
+        (expr->func.info->oid == ILIKE_FUNC_OID || expr->func.info->oid == NOT_ILIKE_FUNC_OID))
+        lower_by_language(b, expr);
     if (!chooses && expr->func.info->oid == COLLATION_FOR_FUNC_OID)
         answer_collation_for(b, call);
     const struct CollatedFunction *function = chooses ? NULL : collated_function(expr->func.info);

@@ -31,6 +31,9 @@ Status sql_bind_collation(Ctx *ctx, Scope *scope, const BindEnv *env, const AstN
             env->catalog, scope, i ? env->search_path[i - 1] : OID_SCHEMA_PG_CATALOG, name->name);
     if (!found && (!name->schema.ptr || (schema && schema->object.oid == OID_SCHEMA_PG_CATALOG)))
         found = collation_of_libc_name(scope, name->name);
+    if (found == NULL && name->schema.ptr && schema == NULL)
+        return error_raise(ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
+                           STR_ARGS(name->schema));
     if (found == NULL)
         return error_raise(ctx, E_UNDEFINED_OBJECT,
                            "collation \"%.*s\" for encoding \"UTF8\" does not exist",

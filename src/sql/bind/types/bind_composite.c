@@ -115,7 +115,8 @@ Status bind_column_definitions(Binder *b, const AstList *definitions, TargetList
                           "column name \"%.*s\" specified more than once", STR_ARGS(column->name));
         }
         TRY(bind_type_domain(b, column->type, &type, &domain));
-        if (strchr("PX", type_info(type.oid)->category) && type.oid != OID_RECORD)
+        if (strchr("PX", type_info(type.oid)->category) && type.oid != OID_RECORD &&
+            type_info(type.oid)->element != OID_RECORD)
             BIND_FAIL(b, -1, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
                       STR_ARGS(column->name), bind_type_name(b, type.oid));
         TRY(sql_bind_collation(b->ctx, b->scope, b->env, &column->collation, type.oid, &collation));

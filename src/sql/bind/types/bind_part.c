@@ -6,10 +6,10 @@
 #include "sql/bind/row_shape.h"
 #include "types/array.h"
 
-enum { SET_FIELD, SET_ELEMENT, SET_SLICE, SET_JSONB, SET_HSTORE };
-static const char *const setters[] = {"dbaspot_row_set", "dbaspot_array_set_element",
+enum { SET_FIELD, SET_ELEMENT, SET_SLICE, SET_JSONB, SET_HSTORE, SET_POINT };
+static const char *const setters[] = {"dbaspot_row_set",         "dbaspot_array_set_element",
                                       "dbaspot_array_set_slice", "dbaspot_jsonb_assign",
-                                      "dbaspot_hstore_assign"};
+                                      "dbaspot_hstore_assign",   "dbaspot_point_assign"};
 
 bool bind_is_part_assignment(const Expr *expr)
 {
@@ -115,6 +115,12 @@ static Status subscript_setter(Binder *b, Level *level, const AstList *steps, Ex
         for (uint32_t i = 0; i < steps->count; i++)
             TRY(bind_json_subscript(b, level, (const AstSubscript *)steps->items[i],
                                     &(*out)->args[2 + i]));
+        return OK;
+    }
+    if (type == OID_POINT && steps->count == 1) {
+        TRY(bind_slice_bounds(b, level, steps, bounds));
+        *out = setter(b, SET_POINT, whole, 3);
+        (*out)->args[2] = bounds[1];
         return OK;
     }
     if (type_info(type)->element == OID_INVALID)
