@@ -110,6 +110,11 @@ done:
     return st;
 }
 
+static Status parse_stored(Ddl *d, Str sql, AstNode **out)
+{
+    return sql_parse_expr(d->ctx, d->scope, ddl_display_expr(d->bind, d->scope, sql), out);
+}
+
 static Status copy_index(Ddl *d, const Index *index, Oid partition)
 {
     Status st = OK;
@@ -119,6 +124,15 @@ static Status copy_index(Ddl *d, const Index *index, Oid partition)
         return copy_constraint(d, index->constraint_oid, (Str){0}, false, partition);
     TRY(ddl_parse_definition(d, DEFINITION_INDEX, index->object.oid, "", &ast));
     AstCreateIndex *create = (AstCreateIndex *)ast;
+    /* Indexes are matched by their stored text, which the printed definition may respell. */
+    for (uint32_t i = 0; i < create->keys.count; i++) {
+        AstIndexKey *key = (AstIndexKey *)create->keys.items[i];
+
+        if (key->expr && index->columns[i].expr_sql.len)
+            TRY(parse_stored(d, index->columns[i].expr_sql, &key->expr));
+    }
+    if (create->where)
+        TRY(parse_stored(d, index->predicate_sql, &create->where));
     create->name = (Str){0};
     create->table = (AstTableRef *)ddl_ast_table(d, catalog_by_oid(d->catalog, partition));
     TRY(ddl_create_index(d, create));
