@@ -257,6 +257,11 @@ if(TARGET dbaspot)
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "postgres18/random" COMMAND tests/postgres18/random_test.py $<TARGET_FILE:dbaspot> --reference sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  foreach(reference postgres sharded)
+    add_test(NAME "postgres18/keys/${reference}" COMMAND tests/postgres18/keys_test.py $<TARGET_FILE:dbaspot>
+      --reference ${reference} WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("postgres18/keys/${reference}" PROPERTIES LABELS "client;optimized" TIMEOUT 300)
+  endforeach()
   set_tests_properties("postgres18/features" PROPERTIES LABELS client TIMEOUT 300)
   set_tests_properties("postgres18/random" PROPERTIES LABELS "client;optimized" TIMEOUT 300)
   foreach(test kafka spark)

@@ -28,6 +28,8 @@ PATHS = ["$", "$.a", "$.a[*]", "$.a[0]", "strict $.a", "strict $.a[*].b", "$.*",
 
 
 class Grammar:
+    schema, contents = SCHEMA, CONTENTS
+
     def __init__(self, seed):
         self.random = random.Random(seed)
 
@@ -107,6 +109,46 @@ class Grammar:
         return self.pick(self.write, self.merge, self.json_query, self.json_query, self.temporal, self.temporal, self.definition)()
 
 
+class Extras(Grammar):
+    """Extensions, binary cursors, uuidv7 and MAINTAIN."""
+
+    schema = """CREATE EXTENSION btree_gin; CREATE EXTENSION tablefunc; CREATE EXTENSION earthdistance CASCADE; CREATE ROLE keeper;
+        CREATE TABLE place (k int PRIMARY KEY, kind int, size int, tags int[], at cube, id uuid DEFAULT uuidv7());
+        CREATE INDEX ON place USING gin (size, tags); CREATE INDEX ON place USING gist (at)"""
+    contents = "SELECT k, kind, size, tags, at, uuid_extract_version(id), has_table_privilege('keeper', 'place', 'MAINTAIN') FROM place"
+
+    def earth(self):
+        return f"ll_to_earth({self.number() * 11}, {self.number() * 23})"
+
+    def cube(self):
+        return f"cube(ARRAY[{self.number()}, {self.number()}], ARRAY[{self.number()}, {self.number()}])"
+
+    def write(self):
+        row = f"{self.random.randrange(30)}, {self.number() % 3}, {self.value()}, ARRAY[{self.number()}, {self.number()}], {self.cube()}"
+        return self.pick(*[f"INSERT INTO place VALUES ({row})"] * 2, f"DELETE FROM place WHERE k < 15 AND {self.condition()}",
+                         f"UPDATE place SET size = {self.value()}, at = {self.cube()}, id = DEFAULT WHERE {self.condition()}")
+
+    def condition(self):
+        size = f"size {self.pick('=', '<', '>=')} {self.number()}"
+        return self.pick(size, f"{size} AND tags @> '{{{self.number()}}}'", f"at {self.pick('&&', '@>', '<@')} {self.cube()}",
+                         f"earth_box({self.earth()}, 4e6) @> ll_to_earth(k, size * 20)")
+
+    def read(self):
+        rows = f"FROM place WHERE {self.condition()}"
+        categories = self.pick("", ", 'SELECT generate_series(0, 2)'")
+        return self.pick(f"SELECT k, round(earth_distance(ll_to_earth(k, size), {self.earth()})), at <-> {self.cube()} {rows}",
+                         f"SELECT * FROM crosstab($$SELECT size, kind, k {rows} ORDER BY 1, 2, 3$${categories}) c (size int, a int, b int, c int)",
+                         f"DECLARE c BINARY CURSOR FOR SELECT k, size, tags {rows} ORDER BY k; FETCH {self.number() + 1} c; CLOSE c")
+
+    def maintain(self):
+        privilege = self.pick("MAINTAIN ON place", "pg_maintain")
+        return self.pick(f"GRANT {privilege} TO keeper", *[f"REVOKE {privilege} FROM keeper"] * 2,
+                         f"SET LOCAL ROLE keeper; {self.pick('LOCK', 'REINDEX TABLE', 'TRUNCATE')} place")
+
+    def statement(self):
+        return self.pick(self.write, self.write, self.read, self.read, self.maintain)()
+
+
 def outcome(client, text):
     """Which of several possible errors comes first depends on the order of the rows."""
     answer = client.run(text)
@@ -115,18 +157,18 @@ def outcome(client, text):
     return sorted(repr(m.columns()) if m.kind == "D" else repr(m.body) for m in answer if m.kind in "DC")
 
 
-def compare(ours, theirs, seed, count):
-    grammar, history, succeeded = Grammar(seed), [], 0
+def compare(ours, theirs, seed, count, make_grammar=Grammar):
+    grammar, history, succeeded = make_grammar(seed), [], 0
     for client in (ours, theirs):
-        client.rows(SCHEMA)
+        client.rows(grammar.schema)
     for _ in range(count):
         history.append(grammar.statement())
-        for text in [history[-1]] + [CONTENTS] * (not history[-1].startswith("SELECT")):
+        for text in [history[-1]] + [grammar.contents] * (not history[-1].startswith("SELECT")):
             found, wanted = outcome(ours, text), outcome(theirs, text)
             if found != wanted or found == "an internal error":
                 print(";\n".join(history), f"\nseed {seed}: {text}\n  gives {found}\n  not   {wanted}")
                 return False
-            succeeded += text != CONTENTS and found != "an error"
+            succeeded += text != grammar.contents and found != "an error"
     print(f"{succeeded} of {count} statements succeeded")
     return succeeded > count // 3
 
@@ -142,7 +184,8 @@ def main():
                  else ShardedServer(options.program, "--postgres-version=18"))
     with reference as peer, Server(options.program, "--postgres-version=18") as server:
         with Client(server) as ours, Client(peer) as theirs:
-            passed = compare(ours, theirs, options.seed, options.statements)
+            passed = (compare(ours, theirs, options.seed, options.statements)
+                      and compare(ours, theirs, options.seed, options.statements // 2, Extras))
     print(f"{int(passed)} passed, {int(not passed)} failed")
     return not passed
 
