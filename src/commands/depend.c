@@ -13,6 +13,7 @@
 #include "commands/event/ddl_log.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
+#include "commands/routine/cast_users.h"
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
@@ -764,6 +765,23 @@ done:
     return st;
 }
 
+static Status check_casts(DropSet *set)
+{
+    Status st = OK;
+    OidList dropped = {0};
+
+    for (uint32_t i = 0; i < set->items.count; i++)
+        array_push(set->d->scope, &dropped, set->items.data[i].object->oid);
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        const Object *object = set->items.data[i].object;
+
+        if (object->kind == OBJECT_CAST)
+            TRY(ddl_check_cast_unused(set->d, (const UserCast *)object, dropped));
+    }
+done:
+    return st;
+}
+
 static Status drop_all(DropSet *set)
 {
     Status st = OK;
@@ -795,6 +813,7 @@ static Status drop_all(DropSet *set)
         TRY(ddl_drop_foreign_key(d, set->foreign_keys.data[i].table,
                                  set->foreign_keys.data[i].key));
     TRY(drop_columns(set));
+    TRY(check_casts(set));
     for (uint32_t i = set->items.count; i > 0; i--) {
         const Object *now = catalog_by_oid(d->catalog, set->items.data[i - 1].object->oid);
         if (now) /* an index may have gone with its table */

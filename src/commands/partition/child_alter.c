@@ -351,7 +351,8 @@ static Status drop_not_null(const Descent *s, Oid table)
     for (uint32_t i = 0; i < parents.count; i++) {
         const Column *column = table_column_named(parents.data[i], s->command->name);
 
-        is_inherited |= column && not_null_pending(parents.data[i], column);
+        is_inherited |=
+            column && (column->not_null_name.len || not_null_pending(parents.data[i], column));
     }
     if (is_inherited)
         return refuse(s->d, "cannot drop inherited not-null constraint of column",

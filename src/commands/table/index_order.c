@@ -6,6 +6,7 @@
 
 #include "catalog/table_layout.h"
 #include "catalog/types/collation.h"
+#include "catalog/types/row_type.h"
 #include "func/index/opclass.h"
 #include "types/collation/key_collation.h"
 #include "types/ops.h"
@@ -93,6 +94,40 @@ static Status check_foreign_key(Ddl *d, const Table *table, const ForeignKey *ke
     return OK;
 }
 
+/* A key compares the fields of a row by their bytes. */
+static Status refuse_field(Ddl *d)
+{
+    return ddl_unsupported(d, -1, "a nondeterministic collation in a field of a key is", NULL);
+}
+
+static bool has_nondeterministic(Ddl *d, const Column *columns, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (catalog_is_nondeterministic(d->catalog, columns[i].collation))
+            return true;
+    }
+    return false;
+}
+
+static bool decides_equality(const Index *index)
+{
+    return index->unique || index->constraint || index->exclusion;
+}
+
+static Status check_fields(Ddl *d, Oid type)
+{
+    Status st = OK;
+    Oid element = type_info(type)->element ? type_info(type)->element : type;
+    RowType row = type_is_composite(element) ? catalog_row_type(d->catalog, element) : (RowType){0};
+
+    if (has_nondeterministic(d, row.columns, row.count))
+        return refuse_field(d);
+    for (uint32_t i = 0; i < row.count; i++)
+        TRY(check_fields(d, row.columns[i].type.oid));
+done:
+    return st;
+}
+
 static Status check_table(Ddl *d, const Table *table)
 {
     Status st = OK;
@@ -102,6 +137,10 @@ static Status check_table(Ddl *d, const Table *table)
     while (table_layout_next_id(&ids, &id)) {
         if (is_nondeterministic(d, table->columns, table->columns_count, id))
             return ddl_unsupported(d, -1, "a nondeterministic collation in a shard key is", NULL);
+        uint32_t at = ddl_column_by_id(table, id);
+
+        if (at != UINT32_MAX)
+            TRY(check_fields(d, table->columns[at].type.oid));
     }
     for (uint32_t i = 0; i < table->key_columns_count; i++) {
         if (catalog_is_nondeterministic(d->catalog,
@@ -133,8 +172,18 @@ done:
 static Status check_index(Ddl *d, const Index *index)
 {
     const Table *table = (const Table *)catalog_by_oid(d->catalog, index->table);
-    bool decides = index->unique || index->constraint || index->exclusion;
+    bool decides = decides_equality(index);
 
+    for (uint32_t i = 0; decides && i < index->columns_count; i++) {
+        Oid type = index->columns[i].key.type.oid;
+        Status st = check_fields(d, type);
+
+        if (st != OK)
+            return st;
+        if (type == OID_RECORD && table &&
+            has_nondeterministic(d, table->columns, table->columns_count))
+            return refuse_field(d);
+    }
     for (uint32_t i = 0; table && !index->clustered && i < index->columns_count; i++) {
         const IndexColumn *column = &index->columns[i];
         bool of_patterns = index->method == METHOD_BTREE && column->opclass;
@@ -147,8 +196,42 @@ static Status check_index(Ddl *d, const Index *index)
     return OK;
 }
 
+typedef struct KeySearch {
+    const Catalog *catalog;
+    Oid type;
+    bool found;
+} KeySearch;
+
+static bool find_key_of_type(void *arg, const Object *object)
+{
+    const Index *index = (const Index *)object;
+    KeySearch *search = arg;
+
+    for (uint32_t i = 0; decides_equality(index) && i < index->columns_count; i++)
+        search->found |=
+            catalog_type_contains(search->catalog, index->columns[i].key.type.oid, search->type);
+    return !search->found;
+}
+
+/* Whether a row type that some key holds is getting such a field. */
+static bool spoils_key(Ddl *d, const Object *object)
+{
+    const UserType *type = (const UserType *)object;
+    const Table *table = (const Table *)object;
+    KeySearch search = {d->catalog, catalog_object_type(object), false};
+
+    if ((object->kind == OBJECT_TYPE &&
+         has_nondeterministic(d, type->columns, type->columns_count)) ||
+        (object->kind == OBJECT_TABLE &&
+         has_nondeterministic(d, table->columns, table->columns_count)))
+        catalog_each(d->catalog, OBJECT_INDEX, find_key_of_type, &search);
+    return search.found;
+}
+
 Status ddl_check_nondeterministic(Ddl *d, const Object *object)
 {
+    if (spoils_key(d, object))
+        return refuse_field(d);
     if (object->kind == OBJECT_TABLE)
         return check_table(d, (const Table *)object);
     return object->kind == OBJECT_INDEX ? check_index(d, (const Index *)object) : OK;

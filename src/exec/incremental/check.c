@@ -32,6 +32,9 @@ static bool check_node(void *arg, Expr *expr)
         check->refused = "user-defined functions";
     else if (calls && expr->func.info->result == OID_RECORD) /* ADD COLUMN would change them */
         check->refused = "row values";
+    else if (expr->kind == EXPR_AGG && expr->location < 0 &&
+             strcmp(expr->agg.info->name, "any_value") == 0) /* the binder's own */
+        check->refused = "grouping under a nondeterministic collation";
     else if (expr->kind == EXPR_AGG && accumulator_kind(expr) == ACCUMULATE_NONE)
         check->refused =
             scope_printf(check->scope, "the aggregate %s(%s)", expr->agg.info->name,

@@ -340,3 +340,20 @@ Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
     *is_edited |= f.is_edited;
     return f.status;
 }
+
+bool stored_uses_cast(Scope *scope, const BindEnv *env, const StoredDefinition *definition,
+                      Oid cast)
+{
+    Ctx ctx;
+    Follower f = {.ctx = &ctx, .scope = scope_open(scope, "stored definition"), .env = *env};
+    bool is_used = false;
+
+    ctx_init(&ctx);
+    if (bind_traced(&f, definition) != OK)
+        error_clear(&ctx);
+    for (uint32_t i = 0; i < f.trace.casts.count; i++)
+        is_used |= f.trace.casts.data[i] == cast;
+    scope_close(f.scope);
+    ctx_free(&ctx);
+    return is_used;
+}

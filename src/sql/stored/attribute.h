@@ -46,4 +46,8 @@ Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
 /* A call that gives `value` after an attribute has been added or dropped, at any depth. */
 AstNode *stored_reshape_call(Scope *scope, const AttributeChange *change, AstNode *value);
 
+/* Whether binding the definition applies a user's cast, even if it then fails. */
+bool stored_uses_cast(Scope *scope, const BindEnv *env, const StoredDefinition *definition,
+                      Oid cast);
+
 #endif

@@ -32,6 +32,7 @@ typedef struct BindTrace {
     U64Map *functions;
     U64Map *arguments;  /* trace_key of a parameter's name -> $n, with the fields that follow */
     bool ignores_usage; /* the text is the catalog's, so the reader needs no USAGE on its schemas */
+    StoredReferences casts; /* the users' casts that were applied */
 } BindTrace;
 
 static inline bool trace_ignores_usage(const BindEnv *env)

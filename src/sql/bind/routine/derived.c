@@ -9,6 +9,7 @@
 #include "func/quote.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/stored/trace.h"
 
 /* An operator's signature, so that it can be resolved like a function. */
 typedef struct OperatorSignature {
@@ -194,6 +195,8 @@ Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out)
 
     if (cast->head.object.oid == OID_INVALID)
         return convert_to_ancestor(b, cast->target, value, out);
+    if (b->env->trace)
+        array_push(b->scope, &b->env->trace->casts, cast->head.object.oid);
     if (cast->function == 0) {
         *out = io_cast(b, io_cast(b, value, OID_TEXT), cast->target);
         return OK;
