@@ -536,8 +536,8 @@ Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const E
     Str last = from->columns_count ? from->columns[from->columns_count - 1].name : (Str){0};
 
     TRY(bind_with_text(d, &select->node, last, &query)); /* it may be xmin */
-    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL}, filter,
-                   copy->arg));
+    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL},
+                   filter, copy->arg));
 done:
     return st;
 }
