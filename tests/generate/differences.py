@@ -163,6 +163,9 @@ INTENDED = {
     "outer-grouping": Intended(
         "Its meaning is the same as outside the subquery, and the released versions accept it.",
         "sql.md", "`GROUPING` in a subquery accepts any grouped expression of the outer query"),
+    "enum-hashes": Intended(
+        "No value could agree: two databases give the same label different oids.",
+        "sql.md", "`hash_array` and `hash_record` refuse enums"),
     "folded-modifiers": Intended(
         "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
         "values.md", "`CASE`, `COALESCE` and `UNION ALL` report a length or precision only if all their branches have it"),

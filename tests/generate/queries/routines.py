@@ -63,6 +63,8 @@ def read_catalog(client):
         if is_not_compared(signature) or any(re.match(pattern, signature) for pattern in LEFT_OUT):
             continue
         for *actual, returned in instances(arguments + arguments[-1:] * variadic, result):
+            if name.startswith("hash_array") and "_mood" in actual and intended("enum-hashes"):
+                continue
             if all(kind in VALUES for kind in [*actual, returned]) and not (
                     form == "aggregate" and set(actual) & set(WITHOUT_ORDER)):
                 routine = Routine(form, name, actual, returned, signature)
