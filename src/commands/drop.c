@@ -180,7 +180,6 @@ static bool is_known_missing(AstObjectType type, Str name)
     for (int method = 0; method < METHODS_COUNT; method++)
         is_method |= str_is(name, index_methods[method].name);
     switch (type) {
-    case AST_OBJ_CONVERSION: return true;
     case AST_OBJ_LANGUAGE: return language_by_name(name) == NULL;
     case AST_OBJ_ACCESS_METHOD: return !is_method;
     case AST_OBJ_TS_PARSER: return !str_is(name, "default");

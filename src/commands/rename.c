@@ -413,11 +413,6 @@ static Status rename_class_object(Ddl *d, const AstRename *ast)
     if (object_class(object->kind)->in_schema)
         TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, object->schema), ACL_CREATE));
     if (object->kind == OBJECT_TRIGGER) {
-        /* ENABLE TRIGGER on the parent finds the copies by their name. */
-        if (((const Trigger *)object)->inherited_from)
-            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                 "cannot rename trigger \"%s\" on a partition; rename it on the partitioned table",
-                 object->name.ptr);
         catalog_pin(d->catalog, d->scope);
         TRY(rename_trigger_copies(d, object->oid, ast->new_name));
     }

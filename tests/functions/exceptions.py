@@ -31,6 +31,7 @@ NOT_COMPARED = {
 
 # (reason, pattern in the statement, pattern of "our outcome, PostgreSQL's outcome")
 KNOWN_DIFFERENCES = [
+    ("PostgreSQL hashes an enum by the oid of its label", r'"hash_array.*"_mood"', "42883 value"),
     ("PostgreSQL does not escape the namespace", r'_to_xml.*\'[^\']*["<>&][^\']*\'::"text"', "value value"),
     ("an empty query or schema name has another error", r'_to_xml\w*"\(\' *\'', "0A000 (42P11|22000)|42602 3F000"),
     ("a state of the wrong length is an internal error in PostgreSQL", r'"float8_(co|regr_)', "value XX000"),

@@ -47,7 +47,7 @@ INTENDED = {
         "partitioning.md", "Changing a column's type keeps the names of the partitions' indexes"),
     "trigger-copies": Intended(
         "Programs for the released versions rename each copy themselves.",
-        "partitioning.md", "renaming its trigger does not rename the partitions' copies"),
+        "partitioning.md", "copy of a trigger can be renamed by itself"),
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),

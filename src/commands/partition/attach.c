@@ -9,6 +9,7 @@
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/system_column.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/stored/stored.h"
@@ -37,6 +38,11 @@ static Status key_column(Ddl *d, const Table *table, const AstNode *ast, Partiti
     PositionList used = {0};
     Expr *bound;
 
+    const AstNames *path = ast_is(ast, AST_COLUMN_REF) ? &((const AstColumnRef *)ast)->path : NULL;
+
+    if (path && path->count == 1 && is_system_column(path->items[0]))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "cannot use system column \"%.*s\" in partition key", STR_ARGS(path->items[0]));
     TRY(sql_bind_expr(d->ctx, d->scope, d->bind, ast, table, (SqlType){0}, &bound));
     ddl_expr_columns(d, bound, &used);
     if (!ddl_is_immutable(d, bound))

@@ -135,6 +135,20 @@ static uint64_t hash_elements(const Datum *array, uint64_t seed)
     return result;
 }
 
+static uint64_t hash_oids(const Datum *vector, uint64_t seed)
+{
+    StrBuf oids = {0};
+    ArrayView view;
+
+    array_view(datum_str(vector), &view);
+    for (uint32_t i = 0; i < view.count; i++)
+        strbuf_append(&oids, &(Oid){(Oid)array_get(&view, i).int64}, sizeof(Oid));
+    uint64_t result = hash(strbuf_str(&oids), seed);
+
+    strbuf_free(&oids);
+    return result;
+}
+
 /* `span` is NULL for the empty range. */
 static uint64_t hash_span(const RangeSpan *span, uint64_t seed)
 {
@@ -205,6 +219,9 @@ uint64_t jenkins_hash(const Datum *value, uint64_t seed)
     case OID_TIMETZ:
     case OID_INET:
     case OID_CIDR: return hash_sent(value, seed);
+    case OID_CHAR:
+        return hash_integer(value->string.len ? (int8_t)datum_str(value).ptr[0] : 0, seed);
+    case OID_OIDVECTOR: return hash_oids(value, seed);
     case OID_PG_LSN: return hash_integer((int64_t)lsn_number(datum_str(value)), seed);
     default: break;
     }
