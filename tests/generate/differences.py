@@ -47,7 +47,7 @@ INTENDED = {
         "partitioning.md", "Changing a column's type keeps the names of the partitions' indexes"),
     "trigger-copies": Intended(
         "Programs for the released versions rename each copy themselves.",
-        "partitioning.md", "renaming its trigger does not rename the partitions' copies"),
+        "partitioning.md", "copy of a trigger can be renamed by itself"),
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),
@@ -121,9 +121,6 @@ INTENDED = {
     "shared-type-names": Intended(
         "The released versions accept it, so their dumps must restore.",
         "sql.md", "A table or view can have the name of an enum or domain"),
-    "quoted-integers": Intended(
-        "In ORDER BY and GROUP BY a bare number would mean a column.",
-        "compatibility.md", "`'4'::integer` keeps its quotes and its cast"),
     "late-body-check": Intended(
         "The settings may change what its names mean.",
         "sql.md", "The body of a SQL function with a `SET` clause is checked only when it is called"),
@@ -163,6 +160,12 @@ INTENDED = {
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",
         "values.md", "one plan may raise an error that another never reaches"),
+    "outer-grouping": Intended(
+        "Its meaning is the same as outside the subquery, and the released versions accept it.",
+        "sql.md", "`GROUPING` in a subquery accepts any grouped expression of the outer query"),
+    "enum-hashes": Intended(
+        "No value could agree: two databases give the same label different oids.",
+        "sql.md", "`hash_array` and `hash_record` refuse enums"),
     "folded-modifiers": Intended(
         "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
         "values.md", "`CASE`, `COALESCE` and `UNION ALL` report a length or precision only if all their branches have it"),

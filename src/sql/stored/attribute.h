@@ -30,7 +30,7 @@ typedef struct StoredDefinition {
     const View *view;
     const Table *table;
     SqlType target;
-    bool places_rows; /* an index's or a partition key's: stored rows depend on its old results */
+    bool places_rows; /* stored rows depend on its old results, as with an index or a check */
 } StoredDefinition;
 
 /* Rewrites definition->sql for the time after the change. *is_used tells whether it reads the
@@ -45,5 +45,9 @@ Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
                                   bool *is_edited);
 /* A call that gives `value` after an attribute has been added or dropped, at any depth. */
 AstNode *stored_reshape_call(Scope *scope, const AttributeChange *change, AstNode *value);
+
+/* Whether binding the definition applies a user's cast, even if it then fails. */
+bool stored_uses_cast(Scope *scope, const BindEnv *env, const StoredDefinition *definition,
+                      Oid cast);
 
 #endif
