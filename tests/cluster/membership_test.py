@@ -5,6 +5,7 @@
     tests/cluster/membership_test.py PROGRAM [TEST...]"""
 
 import shutil
+import subprocess
 
 from nodes import Cluster, expect, wait_for, wire
 
@@ -31,6 +32,14 @@ def test_a_follower_stops_cleanly_after_a_bulk_load(program):
         leader.rows(load(1, 50000))
         expect(follower.rows("SELECT count(*) FROM t") == [["50001"]], "rows are missing")
         follower.stop()
+
+
+def test_a_dump_through_a_follower_has_unlogged_rows(program):
+    with Cluster(program, size=2, flags=STEADY) as cluster:
+        leader, follower = cluster.roles()
+        leader.rows("CREATE UNLOGGED TABLE t (k int PRIMARY KEY, v text);" + load(1, 3))
+        expect(subprocess.check_output(["pg_dump", follower.url], text=True).count("row-text-") == 3, "rows are missing")
+        expect(follower.rows("SELECT pg_is_in_recovery()") == [["t"]], "drivers cannot tell a follower")
 
 
 def test_an_encrypted_database_becomes_a_cluster(program):

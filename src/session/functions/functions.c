@@ -133,6 +133,11 @@ Status session_transaction_id(Session *session, FuncCall *call, const Datum *arg
 Status session_is_in_recovery(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
                               Datum *out)
 {
+    /* In recovery, pg_dump silently leaves out the rows of unlogged tables, which replicas have. */
+    if (str_is(settings_string(session->settings, SETTING_APPLICATION_NAME), "pg_dump")) {
+        out->boolean = false;
+        return OK;
+    }
     /* A relayed replication connection can change publications; Debezium asks first. */
     out->boolean = session->takes_commands ? session->node->replication->is_standby
                                            : session_in_recovery(session);
