@@ -109,9 +109,8 @@ done:
     return st;
 }
 
-/* PostgreSQL 16 allowed a child its own expression, and forbade generation where the parent has
-   none. */
-static Status check_generation(Ddl *d, const Column *inherited, const Column *own)
+/* PostgreSQL 16 forbade generation where the parent has none. */
+static Status check_generation(Ddl *d, const Column *inherited, const Column *own, bool has_default)
 {
     bool computes = own->generated == GENERATED_STORED;
     const char *problem = NULL;
@@ -121,10 +120,8 @@ static Status check_generation(Ddl *d, const Column *inherited, const Column *ow
             problem = "specifies a generation expression, but the inherited column has none";
     } else if (column_is_identity(own)) {
         problem = "inherits from generated column but specifies identity";
-    } else if (!computes && own->default_sql.len) {
+    } else if (!computes && (has_default || own->default_sql.len)) {
         problem = "inherits from generated column but specifies default";
-    } else if (computes && !catalog_is_postgres_18(d->catalog)) {
-        problem = "inherits from generated column but specifies generation expression";
     } else if (computes && own->is_virtual != inherited->is_virtual) {
         problem = "inherits from generated column of different kind";
     }
@@ -133,18 +130,19 @@ static Status check_generation(Ddl *d, const Column *inherited, const Column *ow
                    : OK;
 }
 
-Status ddl_merge_own_column(Ddl *d, Heritage *heritage, Column *inherited, const Column *own)
+Status ddl_merge_own_column(Ddl *d, Heritage *heritage, Column *inherited, const Column *own,
+                            bool has_default)
 {
     Status st = OK;
 
     ddl_notice(d, "00000", "merging column \"%.*s\" with inherited definition",
                STR_ARGS(own->name));
     TRY(check_same_type(d, "column", inherited, own));
-    TRY(check_generation(d, inherited, own));
+    TRY(check_generation(d, inherited, own, has_default));
     inherited->only_inherited = false;
     inherited->not_null |= own->not_null;
     inherited->comment = own->comment;
-    if (own->default_sql.len == 0 && own->generated == GENERATED_NONE)
+    if (!has_default && own->default_sql.len == 0 && own->generated == GENERATED_NONE)
         return OK;
     inherited->default_sql = own->default_sql;
     inherited->generated = own->generated;

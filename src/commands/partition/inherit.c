@@ -87,8 +87,12 @@ static Status copy_constraint(Ddl *d, Oid constraint, Str name, bool not_valid, 
     AstNode *ast;
 
     for (uint32_t i = 0; i < table->checks_count; i++) {
-        if (str_equal(table->checks[i].name, name) &&
-            str_equal(constraint_text(d, table->checks[i].oid), wanted))
+        if (!str_equal(table->checks[i].name, name))
+            continue;
+        Str own = constraint_text(d, table->checks[i].oid);
+        if (str_is(wanted, scope_printf(d->scope, "%.*s NOT ENFORCED", STR_ARGS(own))))
+            return OK; /* a partition may be stricter */
+        if (str_equal(own, wanted))
             return table->checks[i].not_valid && !not_valid ? validate_below(d, partition, name)
                                                             : OK;
     }

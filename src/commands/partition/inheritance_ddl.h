@@ -18,8 +18,10 @@ typedef struct Heritage {
 
 /* Locks the parents, and gives the empty draft their columns and checks. */
 Status ddl_inherit_definition(Ddl *d, const AstCreateTable *ast, TableDraft *draft, Heritage *out);
-/* Merges the table's own definition of a column into the inherited one. */
-Status ddl_merge_own_column(Ddl *d, Heritage *heritage, Column *inherited, const Column *own);
+/* Merges the table's own definition of a column into the inherited one. `has_default` tells DEFAULT
+ * NULL from none. */
+Status ddl_merge_own_column(Ddl *d, Heritage *heritage, Column *inherited, const Column *own,
+                            bool has_default);
 /* Links the table, which is in the catalog now, to its parents. */
 Status ddl_link_new_child(Ddl *d, const Heritage *heritage, Oid table);
 

@@ -103,12 +103,12 @@ static Status place_column(CreateTable *t, Column *column, int32_t location, uin
     return ddl_draft_add_column(t->d, draft, column, location);
 }
 
-static Status set_column(CreateTable *t, uint32_t at, const Column *column)
+static Status set_column(CreateTable *t, uint32_t at, const Column *column, bool has_default)
 {
     Column *place = &t->draft.columns.data[at];
 
     if (place->only_inherited)
-        return ddl_merge_own_column(t->d, &t->heritage, place, column);
+        return ddl_merge_own_column(t->d, &t->heritage, place, column, has_default);
     *place = *column;
     return OK;
 }
@@ -130,7 +130,7 @@ static Status add_column(CreateTable *t, const AstColumnDef *ast)
         TRY(ddl_column_finish(d, &draft->table.object, &parts, &column));
         if (parts.computed)
             column.generated = GENERATED_STORED;
-        TRY(set_column(t, at, &column));
+        TRY(set_column(t, at, &column, parts.default_ != NULL));
     } else {
         TRY(amend_column(t, ast, &parts));
     }
@@ -184,7 +184,7 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
         made.cycle = old->cycle;
         TRY(catalog_put(d->ctx, d->catalog, &made.object));
     }
-    TRY(set_column(t, at, &column));
+    TRY(set_column(t, at, &column, false));
 done:
     return st;
 }
@@ -362,10 +362,11 @@ static Status add_check(CreateTable *t, const AstConstraint *ast, uint32_t inher
         TRY(ddl_store_check(d, &t->draft.table, ast->expr, &sql, NULL));
         if (!ddl_same_check(d, &t->draft.table, sql, &t->draft.table, inherited->expr_sql))
             break;
-        if (ast->no_inherit)
+        if (ast->no_inherit || (ast->not_enforced && !inherited->not_enforced))
             FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
                  "constraint \"%.*s\" conflicts with inherited constraint", STR_ARGS(ast->name));
         inherited->only_inherited = false;
+        inherited->not_enforced = ast->not_enforced;
         ddl_notice(d, "00000", "merging constraint \"%.*s\" with inherited definition",
                    STR_ARGS(ast->name));
         return OK;
