@@ -74,6 +74,8 @@ static void check_table(Check *check, const Catalog *catalog, const Table *table
         return; /* of a session that is gone */
     if (relation_is_sharded(table->relation_id))
         return; /* its rows are checked with their sets */
+    if (table->definition && !table->definition->populated)
+        return;
     check->counts->tables++;
     check->table = table->object.oid;
     run(check, "TABLE", schema, &table->object);

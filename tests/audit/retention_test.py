@@ -358,6 +358,7 @@ def test_a_template_is_copied_exactly_beside_holds_and_casts(site):
     with Client(server, database="source", user="app") as client:
         client.rows("""create type mood as enum ('sad', 'ok'); create function label(mood) returns text return 'ok';
             create cast (mood as text) with function label;
+            create collation loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false); create domain word as text collate loose;
             create function is_owner(int) returns bool return current_user = 'app';
             create domain own as int check (is_owner(value)); create type pair as (m mood, n own);
             create table t (k int, "A m" mood, p pair, ms mood[]);
@@ -368,6 +369,7 @@ def test_a_template_is_copied_exactly_beside_holds_and_casts(site):
     with Client(server, database="copy") as client:
         same(client.rows("table t order by k"), [["1", "sad", "(sad,1)", "{sad}"], ["2", None, "(,)", "{}"], ["3", "ok", None, None]])
         same(code(client, "delete from t"), "55000")
+        same(client.value("select 'a'::word = 'A'"), "t")
         client.rows("drop trigger h on t")
     sql(server, "drop database copy")
 

@@ -480,6 +480,19 @@ def test_published_tables_stay_unsharded(program):
         wait_for(lambda: client.value(names) == "i s z", "the placement of a table that is no longer published")
 
 
+def test_an_owner_copies_a_database_without_its_publications(program):
+    with StoredCluster(program, size=0) as cluster:
+        node = cluster.serve_alone()
+        node.rows("CREATE ROLE app LOGIN CREATEDB")
+        node.rows("CREATE DATABASE source OWNER app")
+        node.rows("CREATE TABLE i WITH (iceberg = true, compression = 'lz4') AS SELECT 5;"
+                  "CREATE MATERIALIZED VIEW m AS TABLE i WITH NO DATA", database="source")
+        node.rows("CREATE DATABASE copy TEMPLATE source", user="app")
+        expect_equal(node.rows("SELECT (TABLE i), reloptions FROM pg_class WHERE relname = 'i'", database="copy"), [["5", "{compression=lz4}"]])
+        node.stop()
+        cluster.succeed("check", node.data)
+
+
 def test_a_cluster_outlasts_its_store(program):
     with StoredCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
         leader = cluster.leader()

@@ -103,22 +103,35 @@ bool iceberg_reads_rows(const Catalog *catalog, const Table *table, uint32_t gro
     return is_read;
 }
 
-Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options)
+/* Without a replacement, the publication is left out. */
+static Str replace_publication(Scope *scope, Str options, Str replacement)
 {
-    const char *shown = "";
+    const char *text = "";
     uint32_t group;
 
-    if (find_number(options, STR(ICEBERG_OPTION "="), UINT32_MAX) == UINT32_MAX)
-        return options;
     while (options.len) {
         Str option = next_option(&options);
-        if (read_option(option, STR(ICEBERG_OPTION "="), &group)) {
-            if (group == 0 || group != iceberg_target(catalog).group)
-                continue;
-            option = STR(ICEBERG_OPTION "=auto");
-        }
-        shown =
-            scope_printf(scope, "%s%s%.*s", shown, *shown ? "," : "", (int)option.len, option.ptr);
+        if (read_option(option, STR(ICEBERG_OPTION "="), &group))
+            option = replacement;
+        if (option.len)
+            text = scope_printf(scope, "%s%s%.*s", text, *text ? "," : "", (int)option.len,
+                                option.ptr);
     }
-    return str_from(shown);
+    return str_from(text);
+}
+
+Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options)
+{
+    uint32_t group = find_number(options, STR(ICEBERG_OPTION "="), UINT32_MAX);
+
+    if (group == UINT32_MAX)
+        return options;
+    bool is_published = group && group == iceberg_target(catalog).group;
+    return replace_publication(scope, options,
+                               is_published ? STR(ICEBERG_OPTION "=auto") : STR(""));
+}
+
+Str iceberg_unpublished_options(Scope *scope, Str options)
+{
+    return replace_publication(scope, options, STR(""));
 }

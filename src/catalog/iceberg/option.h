@@ -34,5 +34,6 @@ bool iceberg_reads_rows(const Catalog *catalog, const Table *table, uint32_t gro
 /* Options as pg_class shows them. A publication is "iceberg=auto", which every server accepts, so
    that a dump can be restored anywhere. */
 Str iceberg_shown_options(const Catalog *catalog, Scope *scope, Str options);
+Str iceberg_unpublished_options(Scope *scope, Str options);
 
 #endif

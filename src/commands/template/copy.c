@@ -3,6 +3,7 @@
 // Copies a database in one transaction: all definitions, then the rows, then the index entries,
 // whose expressions may need both.
 #include "catalog/codec.h"
+#include "catalog/iceberg/option.h"
 #include "catalog/property/property.h"
 #include "catalog/sequence.h"
 #include "commands/acl/privilege.h"
@@ -52,6 +53,14 @@ static Status put_table(Ddl *d, Table *table)
     Status st = OK;
     TableDraft draft;
 
+    if (iceberg_is_published(table, iceberg_target(d->catalog).group) &&
+        !ddl_current_role(d)->superuser) {
+        ddl_notice(
+            d, "01000",
+            "the copy of table \"%s\" is not published to Iceberg: only a superuser can publish it",
+            table->object.name.ptr);
+        table->options = iceberg_unpublished_options(d->scope, table->options);
+    }
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);
     draft.table.relation.schemas_count = 0;

@@ -150,6 +150,7 @@ static void renumber_type(const Renumbering *r, const UserType *type)
 {
     renumber(r, &type->base.oid);
     renumber(r, &type->base_domain);
+    renumber(r, &type->collation);
     renumber_text(r, &type->default_sql);
     renumber_columns(r, type->columns, type->columns_count);
     for (uint32_t i = 0; i < type->checks_count; i++)
