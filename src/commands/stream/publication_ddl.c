@@ -9,7 +9,6 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
-#include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
 #include "foreign/foreign.h"
 #include "sql/ident.h"
@@ -110,7 +109,7 @@ done:
 
 static bool check_built_in(void *arg, Expr *expr)
 {
-    *(bool *)arg &= expr->type.oid < OID_USER_MIN && expr->collation < OID_USER_MIN &&
+    *(bool *)arg &= expr->type.oid < OID_USER_MIN &&
                     (expr->kind != EXPR_FUNC || expr->func.info->oid < OID_USER_MIN);
     return true;
 }
@@ -126,16 +125,6 @@ static Status add_filter(Ddl *d, const Table *table, const AstNode *filter,
     TRY(ddl_store_check(d, table, filter, &member->filter_sql, &columns));
     TRY(ddl_bind_stored(d, table, member->filter_sql, sql_type(OID_BOOL), &bound));
     expr_walk(bound, check_built_in, &is_built_in);
-    /* An operator or function that was inlined shows only in the text. */
-    ClassObject uses = {0};
-
-    ddl_depend_on_text(d, &uses, member->filter_sql);
-    for (uint32_t i = 0; i < uses.depends_count; i++) {
-        const Object *used = catalog_by_oid(d->catalog, uses.depends[i].oid);
-
-        is_built_in &= !used || (used->kind != OBJECT_OPERATOR && used->kind != OBJECT_ROUTINE &&
-                                 used->kind != OBJECT_COLLATION);
-    }
     if (!is_built_in || !expr_is_immutable(bound)) {
         st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "invalid publication WHERE expression");
         error_detail(d->ctx, "Only built-in types and immutable built-in functions are allowed.");

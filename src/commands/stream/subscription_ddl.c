@@ -81,7 +81,7 @@ static Status apply_options(Ddl *d, const AstList *options, Subscription *subscr
              "invalid value for parameter \"synchronous_commit\"");
     if (str_is(subscription->slot, "none"))
         subscription->slot = STR("");
-    else if (subscription->slot.len || ast_option_find(options, "slot_name"))
+    else if (subscription->slot.len)
         TRY(slot_check_name(d->ctx, subscription->slot));
     if (lsn.ptr)
         TRY(lsn_parse(d->ctx, d->scope, str_is(lsn, "none") ? STR("0/0") : lsn,
