@@ -118,6 +118,7 @@ struct Level {
     bool no_sets;          /* inside CASE, COALESCE …: no set-returning function */
     const char *no_sets_words;
     bool is_single_row; /* of an INSERT's VALUES, which may then call set-returning functions */
+    bool has_group_by;
     bool has_grouping_sets;
     bool want_keys;   /* scans give their rows' keys too: rows will be locked */
     bool want_stamps; /* and their stamps, although the statement does not mention xmin */

@@ -37,6 +37,7 @@ static Status bind_clauses(Binder *b, Select *select)
     level->locking = ast->locking;
     level->where = ast->where;
     level->filtered = ast->from;
+    level->has_group_by = ast->group.count > 0;
     for (uint32_t i = 0; i < ast->group.count; i++)
         level->has_grouping_sets |= ast_is(ast->group.items[i], AST_GROUPING_SET);
     TRY(bind_from_list(b, level, &ast->from, &select->from));
