@@ -9,6 +9,9 @@ ARCHS      ?= x86_64 aarch64
 export TEST_JOBS
 # Otherwise ccache runs the preprocessor once more for each file that it does not have.
 export CCACHE_DEPEND ?= 1
+# Checkouts in different directories share the cache. Source paths are then relative to the build directory.
+export CCACHE_BASEDIR ?= $(CURDIR)
+export CCACHE_NOHASHDIR ?= 1
 
 build_preset = cmake --preset $(1) -Wno-dev >build/$(1).configure.log 2>&1 || \
 	{ cat build/$(1).configure.log; exit 1; }; cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
