@@ -700,8 +700,13 @@ static bool request_blocks(const Session *session)
 /* After its run has failed. */
 static SessionStep step_failed(Session *session)
 {
-    if (!move_take(session))
-        return is_lost(session) ? STEP_POOL : fail(session);
+    if (!move_take(session)) {
+        if (is_lost(session))
+            return STEP_POOL;
+        tell_reason(session);
+        if (!move_after_leader_change(session))
+            return fail(session);
+    }
     free_run(session);
     return STEP_DONE;
 }

@@ -24,6 +24,7 @@
 #define ATTEMPTS_MAX        20u
 /* Few, since it may be the statement that makes the leaders fail. */
 #define LEADER_ATTEMPTS_MAX 3u
+#define STARTS_OVER_MAX     2u
 
 /* A statement, and what the client knows of it. */
 typedef struct Told {
@@ -36,7 +37,7 @@ typedef struct Told {
 
 struct Replay {
     Told *first, *last;
-    uint32_t count, attempts;
+    uint32_t count, attempts, starts_over;
     size_t bytes;
     bool is_hopeless;    /* something cannot be done twice */
     bool differs;        /* the client would see another result */
@@ -121,14 +122,18 @@ static void search_plan(const Plan *plan, bool *once)
     search_plan(plan->children[1], once);
 }
 
+static const PlannedStatement *plan_of(const Run *run)
+{
+    return run->prepared ? &run->prepared->plan : &run->plan;
+}
+
 static bool may_repeat(const Run *run)
 {
-    const PlannedStatement *plan = run->prepared ? &run->prepared->plan : &run->plan;
     bool once = !statement_is_planned(run->ast->kind) || run->rows_max || run->declared ||
                 (run->portal && (run->portal->rows || run->portal->cursor));
 
     if (!once)
-        search_plan(plan->plan, &once);
+        search_plan(plan_of(run)->plan, &once);
     return !once;
 }
 
@@ -195,19 +200,38 @@ void replay_end(Session *session)
 
 // --- running again -----------------------------------------------------------------------------
 
-/* A statement on its own whose branch has ended with the leadership of a set, or whose snapshot
-   the set's new leader does not have. */
-static bool has_lost_set_leader(const Session *session)
+/* A statement on its own that has failed because a leader has changed, or because a set's new
+   leader does not have its snapshot. */
+static bool has_lost_leader(const Session *session)
 {
     const Txn *txn = session->txn;
     Status st = session->ctx.error.status;
 
-    return (st == E_LEADER_CHANGED ||
-            (st == E_SERIALIZATION_FAILURE && session->isolation == ISOLATION_READ_COMMITTED)) &&
-           session->block == BLOCK_NONE && txn && txn_is_distributed(txn) &&
+    return txn && session->block == BLOCK_NONE &&
+           (st == E_LEADER_CHANGED ||
+            (st == E_SERIALIZATION_FAILURE && session->isolation == ISOLATION_READ_COMMITTED &&
+             txn_is_distributed(txn))) &&
            (!txn_is_pinned(txn) || txn_is_delegated(txn)) && !session->replay->is_hopeless &&
-           session->replay->attempts < LEADER_ATTEMPTS_MAX && session->request.running &&
-           may_repeat(&session->request.run);
+           session->request.running && may_repeat(&session->request.run);
+}
+
+static bool has_lost_set_leader(const Session *session)
+{
+    return has_lost_leader(session) && txn_is_distributed(session->txn) &&
+           session->replay->attempts < LEADER_ATTEMPTS_MAX;
+}
+
+bool replay_may_start_over(Session *session)
+{
+    Replay *replay = session->replay;
+    const PlannedStatement *plan = plan_of(&session->request.run);
+
+    /* A routine may have sent notices. Without a plan, nobody knows what it would do. */
+    if (!has_lost_leader(session) || replay->count || !plan->plan || plan->runs_routines ||
+        replay->starts_over == STARTS_OVER_MAX)
+        return false;
+    replay->starts_over++;
+    return true;
 }
 
 bool replay_is_possible(Session *session, bool at_commit)

@@ -259,6 +259,34 @@ def test_sessions_survive_leader_changes(program):
         expect(int(running.value("SELECT nextval('s')")) > taken, "a sequence value was repeated")
 
 
+def test_a_lone_statement_outlasts_a_transfer(program):
+    """A lock keeps each statement running until the leader has changed, which rolls its holder back."""
+    with Cluster(program, flags=STEADY) as cluster:
+        cluster.leader().rows("""CREATE TABLE plain (k int PRIMARY KEY, v int);
+                                 CREATE TABLE spread (k int PRIMARY KEY, v int) WITH (shard_key = 'k', shards = 3);
+                                 INSERT INTO plain VALUES (1, 0); INSERT INTO spread VALUES (1, 0)""")
+        leader, successor, _ = cluster.roles()
+        tables = ("plain", "spread")
+        holder = leader.connect()
+        holder.rows("BEGIN; LOCK plain, spread")
+        texts = [text.format(table) for table in tables for text in ("SELECT count(*) FROM {}", "UPDATE {} SET v = v + 1")]
+        requests = [(node, wire.query(text)) for node in cluster.nodes for text in texts]
+        requests += [(leader, extended(text)) for text in texts]
+        clients = [node.connect() for node, _ in requests]
+        for client, (_, request) in zip(clients, requests, strict=True):
+            client.send(request)
+        waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted"
+        wait_for(lambda: leader.rows(waiting) == [[str(len(clients))]], "the waits")
+        leader.admin("transfer-leader", successor.id())
+        for client, (_, request) in zip(clients, requests, strict=True):
+            answer = client.until_ready()
+            wanted = ("DCZ" if b"count" in request else "CZ")
+            same(wire.kinds(answer).replace("S", ""), ("12" if request[:1] == b"P" else "T" if b"count" in request else "") + wanted)
+        same(error(holder, "COMMIT"), "40001")
+        for table in tables:
+            same(successor.rows(f"SELECT v FROM {table}"), [["4"]])
+
+
 def test_planned_changes_fail_no_statement(program):
     with Cluster(program, flags=STEADY) as cluster:
         gateway = cluster.add("--replica", "read-only")

@@ -329,7 +329,8 @@ class Client:
     def rows(self, text):
         """The rows of a simple query, as text; fails on an error."""
         answer = self.run(text)
-        expect(error_of(answer) is None, f"{text}: {error_of(answer)}")
+        for error in (m.fields() for m in answer if m.kind == "E"):
+            raise Failed(f"{text}: {error['C']} {error['M']}")
         return [[v if v is None else v.decode() for v in m.columns()]
                 for m in answer if m.kind == "D"]
 

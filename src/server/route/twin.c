@@ -295,6 +295,8 @@ static void suspend(Conn *conn)
                              ? 'T'
                              : session_transaction_status(conn->session);
     route->verdict = ROUTE_HERE;
+    if (moves)
+        route_repeat_bind(conn);
     twin_put_client(conn, &route->saved);
     session_export(conn->session, 0, true, moves, &route->saved);
     close_session(conn);

@@ -59,24 +59,56 @@ Status move_to_leader(Session *session, Ctx *ctx)
     return session_coordinates(session) ? txn_move(ctx, session->txn, 0) : OK;
 }
 
-bool move_take(Session *session)
+/* The request ends without an error, and the server hands it to the gate again. */
+static void rewind_request(Session *session, Route verdict, bool starts_over)
 {
     Routing *routing = &session->routing;
     const Request *request = &session->request;
 
-    if (session->ctx.error.status != STATUS_MOVE || !routing->context.can_rewind ||
-        request->run.rows_sent || !cursors_are_portable(session))
-        return false;
     error_clear(&session->ctx);
     session_audit_retract(session);
-    routing->node = txn_move_target(session->txn);
-    routing->wants_leader = routing->node == 0;
-    routing->verdict = routing->wants_leader ? ROUTE_LEADER : ROUTE_NODE;
+    routing->wants_leader = verdict != ROUTE_NODE;
+    routing->verdict = verdict;
     routing->resume_at = request->kind == REQUEST_QUERY ? request->at : 0;
-    if (routing->is_first) {
+    if (starts_over) {
         txn_start_over(session->txn);
         routing->has_led = false;
     }
     activity_rest(session);
+}
+
+static bool can_rewind(Session *session)
+{
+    return session->routing.context.can_rewind && !session->request.run.rows_sent &&
+           cursors_are_portable(session);
+}
+
+bool move_take(Session *session)
+{
+    Routing *routing = &session->routing;
+
+    if (session->ctx.error.status != STATUS_MOVE || !can_rewind(session))
+        return false;
+    routing->node = txn_move_target(session->txn);
+    rewind_request(session, routing->node ? ROUTE_NODE : ROUTE_LEADER, routing->is_first);
+    return true;
+}
+
+/* A twin may be about to close. Its client's node can take a request back only while nothing of it
+   has been answered, and a Bind has been. */
+static bool can_outlast_twin(const Session *session)
+{
+    return !session->routing.context.is_relayed ||
+           (session->request.kind == REQUEST_QUERY && session->request.statements.count == 1);
+}
+
+bool move_after_leader_change(Session *session)
+{
+    if (!session->routing.context.enabled || !can_rewind(session) || !can_outlast_twin(session) ||
+        session_is_bound(session) || !replay_may_start_over(session))
+        return false;
+    txn_cancel_wait(session->txn);
+    session->waits_for_lock = false;
+    rewind_request(session, ROUTE_CONFIRM, true);
     return true;
 }
