@@ -418,12 +418,13 @@ static void enqueue(WorkerPool *pool, PoolTask *task)
     *pool->end = task;
     pool->end = &task->next;
     pool->queued_count++;
-    condition_signal(&pool->work);
     if (pool->queued_count > pool->idle_count && !pool->closing)
         fill_locked(pool);
     if (pool->queued_count > pool->idle_count && !pool->watches)
         condition_signal(&pool->late);
     mutex_unlock(&pool->lock);
+    /* A thread that was woken under the lock would at once sleep on it again. */
+    condition_signal(&pool->work);
 }
 
 static void run_submitted(void *arg)
