@@ -657,7 +657,8 @@ void conn_process(Conn *conn)
     if (conn->at_eof && !goes_on && !(conn->route && route_is_waiting(conn)) &&
         conn->phase != CONN_POOL && conn->phase != CONN_WAIT)
         conn->wants_close = true;
-    if (conn->phase == CONN_WAIT && session_awaits_log(conn->session))
+    if (conn->phase == CONN_WAIT ? session_awaits_log(conn->session)
+                                 : conn->phase == CONN_RELAYED && route_awaits_answer(conn))
         return; /* the rest of the answer comes soon: one packet for all */
     conn_flush_soon(conn);
 }

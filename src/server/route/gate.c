@@ -283,14 +283,12 @@ static ClusterView look(Conn *conn)
 }
 
 /* A busy follower, or one that has just reopened, needs longer to learn of a new role or database.
- */
+   Gossip may call its leader unreachable just then, so only Raft's view counts. */
 static int64_t login_patience_ns(const Conn *conn, const ClusterView *view)
 {
-    const ServerCluster *host = route_host(conn);
-    bool is_led = view->leader && view->leader != view->self &&
-                  cluster_is_reachable(host->cluster, view->leader);
+    bool is_led = view->leader && view->leader != view->self;
 
-    return MIN(is_led ? LED_LOGIN_WAIT_NS : LOGIN_WAIT_NS, host->timeout_ns / 2);
+    return MIN(is_led ? LED_LOGIN_WAIT_NS : LOGIN_WAIT_NS, route_host(conn)->timeout_ns / 2);
 }
 
 bool route_admit_login(Conn *conn)
@@ -517,6 +515,14 @@ bool route_is_waiting(const Conn *conn)
            (conn->phase == CONN_RELAYED &&
             ((relay->awaited && !relay->is_copying) || relay->is_leaving ||
              stream_unsent_bytes(relay->stream) > RELAY_BYTES_MAX));
+}
+
+bool route_awaits_answer(const Conn *conn)
+{
+    const Relay *relay = &conn->route->relay;
+
+    return relay->awaited == 'S' && relay->departure.len && !relay->is_answered &&
+           !conn->has_answer && !conn->wants_close;
 }
 
 void route_woken(Conn *conn)
