@@ -8,14 +8,19 @@
 #include "sql/ast_walk.h"
 #include "sql/deparse.h"
 
+typedef ARRAY(const AstNode *) Nodes;
+
 typedef struct ViewDisplay {
     const BindEnv *env;
     Scope *scope;
     const View *view;
     StrList mentioned; /* column names in the query */
+    StrList rows;      /* names that may stand for a whole row */
     StrList ctes;      /* in scope at the node being visited */
     bool has_star;     /* a `*` of a view's query stands for columns that have no unique names */
     const AstNode *sampled; /* the table of the latest TABLESAMPLE */
+    Nodes renamed;          /* tables in joins whose aliases name columns by position */
+    Nodes whole;            /* tables in joins that are read as whole rows */
 } ViewDisplay;
 
 static bool has_name(const Str *names, uint32_t count, Str name)
@@ -38,6 +43,8 @@ static bool collect_mentioned(void *arg, AstNode **node)
         names = ((AstColumnRef *)*node)->path;
     for (uint32_t i = 0; i < names.count; i++)
         array_push(v->scope, &v->mentioned, names.items[i]);
+    if ((*node)->kind == AST_COLUMN_REF && names.count == 1)
+        array_push(v->scope, &v->rows, names.items[0]);
     return true;
 }
 
@@ -112,44 +119,79 @@ static bool find_star(void *found, AstNode **node)
     return true;
 }
 
-static bool is_in_source(const ViewSource *source, const Column *column)
+/* A NULL that keeps the place of a dropped column. */
+static void fill_gap(ViewDisplay *v, AstTarget *target, uint32_t position)
 {
-    for (uint32_t i = 0; i < source->columns_count; i++) {
-        if (source->column_ids[i] == column->id)
-            return true;
-    }
-    return false;
+    AstConst *null = ast_new(v->scope, AST_CONST, AstConst, -1);
+
+    null->kind = AST_CONST_NULL;
+    target->value = &null->node;
+    target->name = str_from(scope_printf(v->scope, "?dropped %u?", position + 1));
 }
 
-/* A `*` would take in the columns that the table has gained since. A subquery hides them. */
-static AstNode *without_new_columns(ViewDisplay *v, AstTableRef *ref, const ViewSource *source,
-                                    const Object *object)
+/* A subquery with the columns that the table had when the view was made. It hides new ones, which a
+   `*` would take in, and with `fills_gaps` keeps the others in their positions. */
+static AstNode *with_old_columns(ViewDisplay *v, AstTableRef *ref, const ViewSource *source,
+                                 const Object *object, bool fills_gaps)
 {
-    uint32_t count;
+    uint32_t count, kept = 0;
     const Column *columns = columns_of(object, &count);
     AstSelect *select = ast_new(v->scope, AST_SELECT, AstSelect, -1);
     AstSubselect *subquery = ast_new(v->scope, AST_SUBSELECT, AstSubselect, -1);
     bool has_aliases = ref->alias && ref->alias->columns.count;
 
-    select->targets.items = scope_new_array(v->scope, AstNode *, count + 1);
-    for (uint32_t i = 0; i < count; i++) {
-        if (!is_in_source(source, &columns[i]))
-            continue;
-        AstColumnRef *column = ast_new(v->scope, AST_COLUMN_REF, AstColumnRef, -1);
+    select->targets.items = scope_new_array(v->scope, AstNode *, source->columns_count + 1);
+    for (uint32_t i = 0; i < source->columns_count; i++) {
         AstTarget *target = ast_new(v->scope, AST_TARGET, AstTarget, -1);
 
-        column->path =
-            (AstNames){has_aliases ? &ref->alias->columns.items[i] : (Str *)&columns[i].name, 1};
-        target->value = &column->node;
+        if (kept < count && columns[kept].id == source->column_ids[i]) {
+            AstColumnRef *column = ast_new(v->scope, AST_COLUMN_REF, AstColumnRef, -1);
+
+            column->path = (AstNames){
+                has_aliases ? &ref->alias->columns.items[kept] : (Str *)&columns[kept].name, 1};
+            target->value = &column->node;
+            kept++;
+        } else if (fills_gaps) {
+            fill_gap(v, target, i);
+        } else {
+            continue;
+        }
         select->targets.items[select->targets.count++] = &target->node;
     }
-    if (select->targets.count == count)
+    if (kept == count && select->targets.count == count)
         return &ref->node;
     select->from = ast_list(v->scope, (AstNode *[]){&ref->node}, 1);
     subquery->query = &select->node;
     subquery->alias = ast_new(v->scope, AST_ALIAS, AstAlias, -1);
     subquery->alias->name = ref->alias ? ref->alias->name : ref->name.name;
     return &subquery->node;
+}
+
+static void add_tables(Scope *scope, const AstNode *item, Nodes *out)
+{
+    if (item->kind == AST_TABLE_REF) {
+        array_push(scope, out, item);
+    } else if (item->kind == AST_JOIN) {
+        add_tables(scope, ((const AstJoin *)item)->left, out);
+        add_tables(scope, ((const AstJoin *)item)->right, out);
+    }
+}
+
+static void note_join(ViewDisplay *v, const AstJoin *join)
+{
+    if (join->alias && join->alias->columns.count)
+        add_tables(v->scope, &join->node, &v->renamed);
+    else if (join->alias && has_name(v->rows.data, v->rows.count, join->alias->name))
+        add_tables(v->scope, &join->node, &v->whole);
+}
+
+static bool has_node(const Nodes *nodes, const AstNode *node)
+{
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        if (nodes->data[i] == node)
+            return true;
+    }
+    return false;
 }
 
 static void update_table_item(ViewDisplay *v, AstNode **node)
@@ -162,8 +204,10 @@ static void update_table_item(ViewDisplay *v, AstNode **node)
         (ref->name.schema.ptr == NULL && has_name(v->ctes.data, v->ctes.count, ref->name.name)))
         return;
     update_table_ref(v, ref, source, object);
-    if (v->has_star && *node != v->sampled)
-        *node = without_new_columns(v, ref, source, object);
+    bool is_renamed = has_node(&v->renamed, *node);
+
+    if (is_renamed || has_node(&v->whole, *node) || (v->has_star && *node != v->sampled))
+        *node = with_old_columns(v, ref, source, object, is_renamed);
 }
 
 /* schema.table.column loses its schema, which may have changed, unless two tables share the name.
@@ -193,6 +237,8 @@ static bool update_names(void *arg, AstNode **node)
     }
     if ((*node)->kind == AST_TABLE_SAMPLE)
         v->sampled = ((AstTableSample *)*node)->relation;
+    else if ((*node)->kind == AST_JOIN)
+        note_join(v, (const AstJoin *)*node);
     else if ((*node)->kind == AST_COLUMN_REF)
         update_column_ref(v, (AstColumnRef *)*node);
     if (with == NULL)

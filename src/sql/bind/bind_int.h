@@ -41,7 +41,8 @@ typedef struct RangeColumn {
     Oid view;   /* through which a table is changed: privileges on it count, not on the table */
     bool skips_star; /* it can only be named */
     int16_t view_attnum;
-    Expr *origin; /* of OLD and NEW: what `expr` gives where the row exists; else NULL */
+    uint32_t dropped_before; /* columns just before it, dropped since the view was made */
+    Expr *origin;            /* of OLD and NEW: what `expr` gives where the row exists; else NULL */
 } RangeColumn;
 
 /* One name in FROM. A join has its own, with the columns that are seen without a table's name. */
@@ -53,6 +54,7 @@ typedef struct RangeItem {
     RangeColumn *columns;
     uint32_t
         later_count; /* columns after those, added since the view was made: only in whole rows */
+    uint32_t dropped_last; /* as RangeColumn.dropped_before, after the last column */
     bool rel_visible;
     bool is_scalar; /* a function's one value: the item's name alone means it, not a row */
     bool cols_visible;

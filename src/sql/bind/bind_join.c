@@ -221,9 +221,32 @@ static bool is_merged(const JoinSides *sides, Str name)
 static void add_rest(const JoinSides *sides, const RangeItem *side, RangeItem *item)
 {
     for (uint32_t i = 0; i < side->columns_count; i++) {
-        if (!is_merged(sides, side->columns[i].name))
-            item->columns[item->columns_count++] = side->columns[i];
+        item->dropped_last += side->columns[i].dropped_before;
+        if (is_merged(sides, side->columns[i].name))
+            continue;
+        item->columns[item->columns_count] = side->columns[i];
+        item->columns[item->columns_count++].dropped_before = item->dropped_last;
+        item->dropped_last = 0;
     }
+    item->dropped_last += side->dropped_last;
+}
+
+/* The alias without its names for columns that have been dropped since the view was made. */
+static const AstAlias *surviving_alias(Binder *b, const RangeItem *item, const AstAlias *written)
+{
+    if (b->view == NULL)
+        return written;
+    AstAlias *alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+    AstNames *kept = &alias->columns;
+
+    alias->name = written->name;
+    kept->items = scope_new_array(b->scope, Str, item->columns_count + 1);
+    for (uint32_t i = 0, at = 0; i < item->columns_count; i++, at++) {
+        at += item->columns[i].dropped_before;
+        if (at < written->columns.count)
+            kept->items[kept->count++] = written->columns.items[at];
+    }
+    return alias;
 }
 
 static Status add_join_item(Binder *b, Level *level, JoinSides *sides)
@@ -244,7 +267,7 @@ static Status add_join_item(Binder *b, Level *level, JoinSides *sides)
     if (ast->alias) {
         for (uint32_t i = sides->first; i + 1 < level->items.count; i++)
             level->items.data[i]->rel_visible = false;
-        TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
+        TRY(bind_apply_alias(b, item, surviving_alias(b, item, ast->alias), ast->node.location));
     }
 done:
     return st;

@@ -106,6 +106,7 @@ const ViewSource *bind_view_source(const Binder *b, const AstName *name)
 void bind_apply_source(const Binder *b, const AstName *name, const Column *columns, RangeItem *item)
 {
     const ViewSource *source = bind_view_source(b, name);
+    uint32_t next = 0;
 
     if (source == NULL)
         return;
@@ -119,7 +120,10 @@ void bind_apply_source(const Binder *b, const AstName *name, const Column *colum
             break;
         }
         item->columns[i].name = source->column_names[at];
+        item->columns[i].dropped_before = at - next;
+        next = at + 1;
     }
+    item->dropped_last = source->columns_count - next;
     if (source->schema.len > 0)
         item->schema = source->schema;
 }

@@ -127,12 +127,10 @@ Status bind_view_columns(Binder *b, const ViewTarget *t, Level *level, const Ran
                             "updatable.");
     RangeItem *item = bind_add_item(b, level, name, t->view->columns_count);
     for (uint32_t i = 0; i < t->view->columns_count; i++)
-        item->columns[i] = (RangeColumn){t->view->columns[i].name,
-                                         targets.data[i].expr,
-                                         t->view->object.oid,
-                                         false,
-                                         (int16_t)(t->view->columns[i].id + 1),
-                                         NULL};
+        item->columns[i] = (RangeColumn){.name = t->view->columns[i].name,
+                                         .expr = targets.data[i].expr,
+                                         .view = t->view->object.oid,
+                                         .view_attnum = (int16_t)(t->view->columns[i].id + 1)};
     item->table_name = t->view->object.name;
     item->row_type = type_of_relation(t->view->object.oid);
     *out = item;
