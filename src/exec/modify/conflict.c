@@ -17,12 +17,41 @@ struct Conflict {
     const ConflictPlan *plan;
     Returning *returning;
     RowCodec *codec; /* all columns, and the stamp */
+    /* Its plan has the expressions of DO UPDATE: `writer`, or the one that routes rows to it. */
+    RowWriter *source;
     Eval *where;
     Eval **new_row;
     StrMap *seen; /* keys inserted or updated by this statement */
     RowLock mode;
     bool is_stale; /* the turn has met a newer row before it changed anything */
 };
+
+static Status compile_update(Conflict *self)
+{
+    Status st = OK;
+    RowWriter *source = self->plan->new_row.count ? self->writer : self->writer->routed_by;
+    const ConflictPlan *plan = source->plan->conflict;
+    uint32_t count = source->table->columns_count;
+    PlanColumn *existing = row_writer_columns(source, plan->existing);
+    Visible visible = {.first = existing,
+                       .first_count = count + 1,
+                       .second = row_writer_columns(source, plan->excluded),
+                       .second_count = count};
+
+    self->source = source;
+    existing[count] = (PlanColumn){.id = plan->stamp, .type = row_stamp_column.type};
+    if (plan->where)
+        TRY(eval_compile(source->worker, plan->where, &visible, &self->where));
+    TRY(eval_compile_list(source->worker, &plan->new_row, &visible, &self->new_row));
+done:
+    return st;
+}
+
+/* Where a column of the source's table is in the writer's. */
+static uint32_t own_position(const Conflict *self, uint32_t column)
+{
+    return self->source == self->writer ? column : self->writer->to_root[column];
+}
 
 Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
 {
@@ -44,15 +73,7 @@ Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
     self->mode = table_assignment_lock(table, plan->updated);
     self->codec = row_codec_new(worker->scope, &table->relation, all, table->columns_count + 1);
     self->seen = strmap_new(worker->scope);
-    PlanColumn *existing = row_writer_columns(writer, plan->existing);
-    existing[table->columns_count] = (PlanColumn){.id = plan->stamp, .type = row_stamp_column.type};
-    Visible visible = {.first = existing,
-                       .first_count = table->columns_count + 1,
-                       .second = row_writer_columns(writer, plan->excluded),
-                       .second_count = table->columns_count};
-    if (plan->where)
-        TRY(eval_compile(worker, plan->where, &visible, &self->where));
-    TRY(eval_compile_list(worker, &plan->new_row, &visible, &self->new_row));
+    TRY(compile_update(self));
 done:
     return st;
 }
@@ -219,18 +240,18 @@ done:
 static Status compute_row(const Conflict *self, const Batch *in, Vector *out)
 {
     Status st = OK;
-    const Table *table = self->writer->table;
+    const Table *table = self->source->table;
     const Vector *v;
 
     for (int is_late = 0; is_late < 2; is_late++) {
         for (uint32_t i = 0; i < table->columns_count; i++) {
             if ((table->columns[i].generated == GENERATED_STORED) == is_late) {
                 TRY(eval_run(self->writer->worker, self->new_row[i], in, &v));
-                out[i] = *v;
+                out[own_position(self, i)] = *v;
             }
         }
         for (uint32_t i = 0; !is_late && i < table->columns_count; i++)
-            in->columns[i] = out[i];
+            in->columns[i] = out[own_position(self, i)];
     }
 done:
     return st;
@@ -249,8 +270,11 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
     Batch in = {1, 2 * columns + 1, both}, row = {1, 2 * columns + 1, update};
     const Vector *v;
 
-    memcpy(both, existing->columns, (columns + 1) * sizeof *both);
-    memcpy(both + columns + 1, excluded->columns, columns * sizeof *both);
+    both[columns] = existing->columns[columns];
+    for (uint32_t i = 0; i < columns; i++) {
+        both[i] = existing->columns[own_position(self, i)];
+        both[columns + 1 + i] = excluded->columns[own_position(self, i)];
+    }
     /* Before the WHERE clause, which must not see a hidden row. */
     TRY(row_writer_check_policies(self->writer, POLICY_OLD_ROW, existing));
     if (self->where) {

@@ -335,13 +335,32 @@ done:
     return st;
 }
 
-static void find_subquery(void *found, Expr **expr)
+/* Flags by column of the root, in the order of the leaf's columns. */
+static bool *leaf_flags(Binder *b, const PartitionLeaf *leaf, const bool *of_root)
 {
-    *(bool *)found |= *expr && expr_has_subquery(*expr);
+    bool *flags = scope_new_array(b->scope, bool, leaf->table->columns_count + 1);
+
+    for (uint32_t i = 0; i < leaf->table->columns_count; i++)
+        flags[i] = leaf->from_root[i] != NO_ROOT_COLUMN && of_root[leaf->from_root[i]];
+    return flags;
 }
 
-static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, ModifyPlan *leaf)
+static bool has_subqueries(const ConflictPlan *conflict)
 {
+    bool found = conflict->where && expr_has_subquery(conflict->where);
+
+    for (uint32_t i = 0; i < conflict->new_row.count; i++)
+        found |= expr_has_subquery(conflict->new_row.data[i]);
+    return found;
+}
+
+/* Only the root's subqueries are planned. If DO UPDATE has any, the leaf gets no new row, and the
+   executor evaluates the root's expressions for it. */
+static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, const PartitionLeaf *partition,
+                                 ModifyPlan *leaf)
+{
+    Status st = OK;
+    bool uses_root = has_subqueries(root->conflict);
     AstInsert ast = *root->conflict->statement;
     AstTableRef table = *ast.table;
     AstOnConflict clause = *ast.on_conflict;
@@ -354,19 +373,19 @@ static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, ModifyPlan *
     table.alias = table.alias ? table.alias : &alias;
     if (clause.constraint.ptr && arbiter)
         clause.constraint = arbiter->object.name;
+    if (uses_root) {
+        clause.set = (AstList){0};
+        clause.where = NULL;
+    }
     ast.table = &table;
     ast.on_conflict = &clause;
-    return bind_conflict(b, &ast, leaf->table, root->table, NULL, &leaf->conflict);
-}
-
-/* Flags by column of the root, in the order of the leaf's columns. */
-static bool *leaf_flags(Binder *b, const PartitionLeaf *leaf, const bool *of_root)
-{
-    bool *flags = scope_new_array(b->scope, bool, leaf->table->columns_count + 1);
-
-    for (uint32_t i = 0; i < leaf->table->columns_count; i++)
-        flags[i] = leaf->from_root[i] != NO_ROOT_COLUMN && of_root[leaf->from_root[i]];
-    return flags;
+    TRY(bind_conflict(b, &ast, leaf->table, root->table, NULL, &leaf->conflict));
+    if (uses_root) {
+        leaf->conflict->new_row = (ExprList){0};
+        leaf->conflict->updated = leaf_flags(b, partition, root->conflict->updated);
+    }
+done:
+    return st;
 }
 
 /* The optimiser does not see a leaf's plan, so its slots are resolved here. */
@@ -377,7 +396,6 @@ static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, 
     Plan *plan = plan_new(b->scope, PLAN_MODIFY, 0),
          *rows = plan_new(b->scope, PLAN_VALUES, table->columns_count);
     ModifyPlan *modify = leaf->plans[kind] = &plan->modify;
-    bool has_subquery = false;
 
     *modify =
         (ModifyPlan){.kind = kind,
@@ -391,12 +409,9 @@ static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, 
         rows->columns[i] = (PlanColumn){modify->new_columns[i], table->columns[i].type, ""};
     }
     if (root->conflict)
-        TRY(bind_leaf_conflict(b, root, modify));
+        TRY(bind_leaf_conflict(b, root, leaf, modify));
     TRY(bind_row_checks(b, modify));
     bind_update_generated(modify);
-    plan_each_expr(plan, find_subquery, &has_subquery);
-    if (has_subquery)
-        return bind_unsupported(b, -1, "subqueries in ON CONFLICT of a partitioned table are");
     plan->children[0] = rows;
     TRY(plan_resolve(b->ctx, b->scope, plan, NULL));
 done:
