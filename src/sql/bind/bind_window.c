@@ -59,7 +59,7 @@ static Status bind_own_keys(Binder *b, Level *level, Window *window)
         uint32_t before = window->order_count;
         OrderKey options;
         TRY(add_key(b, level, key->expr, window->order, &window->order_count));
-        TRY(bind_sort_options(b, key, &options));
+        TRY(bind_sort_options(b, key, NULL, &options));
         if (window->order_count == before)
             continue;
         TRY(bind_check_collation(b, window->order[before].expr));

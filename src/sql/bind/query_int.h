@@ -106,7 +106,9 @@ typedef ARRAY(uint32_t) IndexList;
 /* `names_only`: of a set operation, whose ORDER BY may only name its columns. */
 Status bind_order(Binder *b, Level *level, const AstList *ast, bool names_only, TargetList *targets,
                   OrderList *out);
-Status bind_sort_options(Binder *b, const AstSortKey *ast, OrderKey *out);
+/* With USING ~<~ or ~>~, `*key` may be replaced by what sorts by code point. If `key` is NULL,
+   those operators are refused. */
+Status bind_sort_options(Binder *b, const AstSortKey *ast, Expr **key, OrderKey *out);
 /* What one item of GROUP BY, no grouping set, stands for. */
 Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList *targets,
                        Expr **out);

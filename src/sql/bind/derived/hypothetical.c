@@ -33,7 +33,7 @@ static Status precedes(Binder *b, const AstFuncCall *ast, const char *on_tie, co
     for (uint32_t i = ast->order.count; i > 0; i--) {
         uint32_t value = 2 * i, key = value + 1;
         OrderKey order = {0};
-        TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i - 1], &order));
+        TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i - 1], NULL, &order));
         *out = scope_printf(b->scope,
                             "CASE WHEN $%u IS DISTINCT FROM $%u "
                             "THEN coalesce($%u %c $%u, pg_catalog.num_nulls($%u) = %d) ELSE %s END",
@@ -81,7 +81,7 @@ static Status count_late(Binder *b, const AstFuncCall *ast, const Ranking *ranki
                                     ranking->is_distinct ? "DISTINCT " : "", keys);
     for (uint32_t i = 0; i < ast->order.count; i++) {
         OrderKey order = {0};
-        TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i], &order));
+        TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i], NULL, &order));
         directions =
             scope_printf(b->scope, "%s%d", directions, order.descending | order.nulls_first << 1);
         values = scope_printf(b->scope, "%s%scoalesce((%s)[0].f%u, $%u)", values, i ? ", " : "",
