@@ -117,9 +117,13 @@ Nearest segment_nearest_point(Segment segment, Point point)
     return (Nearest){foot, point_distance(foot, point)};
 }
 
+/* NaN is further than any number. */
 static Nearest nearer(Nearest known, Nearest other)
 {
-    return other.distance < known.distance ? other : known;
+    bool is_nearer =
+        isnan(known.distance) ? !isnan(other.distance) : other.distance < known.distance;
+
+    return is_nearer ? other : known;
 }
 
 Nearest segment_nearest_segment(Segment segment, Segment other)
@@ -174,7 +178,7 @@ bool box_meets_segment(const Shape *box, Segment segment)
 
 Nearest edges_nearest(Ctx *ctx, const Shape *shape, const Shape *other)
 {
-    Nearest best = {.distance = HUGE_VAL};
+    Nearest best = {.distance = NAN};
 
     for (uint32_t i = 0; i < shape_edges_count(shape) && may_go_on(ctx); i++) {
         Segment edge = shape_edge(shape, i);

@@ -51,8 +51,8 @@ Nearest segment_nearest_line(Segment segment, Line line);
 Nearest segment_nearest_point(Segment segment, Point point);
 Nearest segment_nearest_segment(Segment segment, Segment other);
 bool box_meets_segment(const Shape *box, Segment segment);
-/* Among the edges of the first shape; the second is a point or has edges. The distance is infinite
-   if there is no edge. */
+/* Among the edges of the first shape; the second is a point or has edges. The distance is NaN if
+   there is no edge. */
 Nearest edges_nearest(Ctx *ctx, const Shape *shape, const Shape *other);
 bool edges_cross(Ctx *ctx, const Shape *a, const Shape *b);
 

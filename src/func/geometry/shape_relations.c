@@ -53,7 +53,8 @@ DATUM_KERNEL(func_shape_compare)
     case ORDER_LE: out->boolean = a <= b + SHAPE_EPSILON; break;
     case ORDER_GT: out->boolean = a > b + SHAPE_EPSILON; break;
     case ORDER_GE: out->boolean = a + SHAPE_EPSILON >= b; break;
-    default: out->boolean = shape_is_near(a, b) == (call->func->variant == ORDER_EQ);
+    case ORDER_EQ: out->boolean = shape_is_near(a, b); break;
+    default: out->boolean = fabs(a - b) > SHAPE_EPSILON;
     }
     return OK;
 }
@@ -71,13 +72,17 @@ static bool are_same(Ctx *ctx, const Shape *a, const Shape *b)
     if (a->type == OID_LINE) {
         Line x = shape_line(a), y = shape_line(b);
         double ratio = line_ratio(x, y);
+        if (isnan(x.a) || isnan(x.b) || isnan(x.c))
+            return shape_is_identical(x.a, y.a) && shape_is_identical(x.b, y.b) &&
+                   shape_is_identical(x.c, y.c);
         return shape_is_near(x.a, ratio * y.a) && shape_is_near(x.b, ratio * y.b) &&
                shape_is_near(x.c, ratio * y.c);
     }
     if (!points_are_near(shape_point(a, 0), shape_point(b, 0)))
         return false;
     if (a->type == OID_CIRCLE)
-        return shape_is_near(shape_radius(a), shape_radius(b));
+        return shape_is_near(shape_radius(a), shape_radius(b)) ||
+               shape_is_identical(shape_radius(a), shape_radius(b));
     return points_are_near(shape_point(a, 1), shape_point(b, 1));
 }
 
@@ -264,8 +269,8 @@ DATUM_KERNEL(func_shape_closest)
 
     if (call->ctx->error.status != OK)
         return call->ctx->error.status;
-    return isfinite(found.distance) ? point_pack(call->ctx, call->scope, found.point, out)
-                                    : kernel_return_null(out);
+    return !isnan(found.distance) ? point_pack(call->ctx, call->scope, found.point, out)
+                                  : kernel_return_null(out);
 }
 
 static double between_lines(Line a, Line b)

@@ -47,9 +47,7 @@ DATUM_KERNEL(func_point_position)
     case POINT_ABOVE: out->boolean = b.y + SHAPE_EPSILON < a.y; break;
     case POINT_VERT: out->boolean = shape_is_near(a.x, b.x); break;
     case POINT_HORIZ: out->boolean = shape_is_near(a.y, b.y); break;
-    default:
-        out->boolean = (shape_is_near(a.x, b.x) && shape_is_near(a.y, b.y)) ==
-                       (call->func->variant == POINT_EQ);
+    default: out->boolean = points_are_near(a, b) == (call->func->variant == POINT_EQ);
     }
     return OK;
 }

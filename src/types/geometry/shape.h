@@ -35,8 +35,16 @@ static inline bool shape_is_zero(double a)
     return fabs(a) <= SHAPE_EPSILON;
 }
 
+/* NaN equals NaN. */
+static inline bool shape_is_identical(double a, double b)
+{
+    return a == b || (isnan(a) && isnan(b));
+}
+
 static inline bool points_are_near(Point a, Point b)
 {
+    if (isnan(a.x) || isnan(a.y))
+        return shape_is_identical(a.x, b.x) && shape_is_identical(a.y, b.y);
     return shape_is_near(a.x, b.x) && shape_is_near(a.y, b.y);
 }
 
