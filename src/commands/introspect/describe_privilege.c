@@ -142,6 +142,32 @@ static Status has_any(Question *q, uint32_t held, uint32_t grantable, int64_t *o
 }
 
 /* 42703 for a name that no column has; a number that none has gives NULL. */
+static Status missing_column(Question *q, Str relation, bool *found)
+{
+    *found = false;
+    if (!is_text(q->column))
+        return OK;
+    return error_raise(q->ctx, E_UNDEFINED_COLUMN,
+                       "column \"%.*s\" of relation \"%.*s\" does not exist",
+                       STR_ARGS(strview_str(&q->column->string)), STR_ARGS(relation));
+}
+
+/* The columns of both versions of the catalog count, and so do system columns. */
+static bool has_catalog_column(const SystemView *view, const Datum *column)
+{
+    static const char *const system[] = {"tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"};
+    bool found = view->shape_18 && has_catalog_column(view->shape_18, column);
+
+    if (!is_text(column))
+        return found || (column->int16 != 0 && column->int16 >= TABLEOID_ATTNUM &&
+                         column->int16 <= (int)view->columns_count);
+    for (uint32_t i = 0; i < view->columns_count; i++)
+        found |= str_is(datum_str(column), view->columns[i].name);
+    for (uint32_t i = 0; i < ARRAY_COUNT(system); i++)
+        found |= str_is(datum_str(column), system[i]);
+    return found;
+}
+
 static Status check_column(Question *q, const Object *object, bool *found)
 {
     const Column *columns = NULL;
@@ -165,12 +191,7 @@ static Status check_column(Question *q, const Object *object, bool *found)
         (is_text(q->column) ? str_is(datum_str(q->column), "tableoid")
                             : q->column->int16 == TABLEOID_ATTNUM))
         return OK;
-    *found = false;
-    if (!is_text(q->column))
-        return OK;
-    return error_raise(q->ctx, E_UNDEFINED_COLUMN,
-                       "column \"%.*s\" of relation \"%.*s\" does not exist",
-                       STR_ARGS(strview_str(&q->column->string)), STR_ARGS(object->name));
+    return missing_column(q, object->name, found);
 }
 
 /* *found false: there is no object of that number, the answer is NULL. */
@@ -192,6 +213,8 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
     }
     *found = object || view;
     q->valid = q->inquiry->counts_columns ? acl_all(kind) : acl_valid(kind);
+    if (view && q->column && !has_catalog_column(view, q->column))
+        return missing_column(q, str_from(view->name), found);
     if (view)
         return acl_is_superuser(catalog, q->role)
                    ? has_any(q, q->valid, q->valid, out)

@@ -241,6 +241,8 @@ static Status unsupported_action(Ddl *d, const AstAlterCommand *command)
         what = "ALTER CONSTRAINT";
     if (command->kind == AST_ALTER_CLUSTER_ON)
         what = "CLUSTER ON";
+    if (command->kind == AST_ALTER_TRIGGER_MODE || command->kind == AST_ALTER_ALL_TRIGGERS)
+        what = "ENABLE or DISABLE TRIGGER";
     return ddl_unsupported(d, -1, scope_printf(d->scope, "ALTER TABLE ... %s is", what), NULL);
 }
 
