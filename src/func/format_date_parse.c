@@ -7,6 +7,7 @@
 #include "func/json/path.h"
 #include "func/rows.h"
 #include "types/datetime.h"
+#include "types/tz/posix_rule.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@ typedef struct Fields {
     int32_t ms, us;
     int32_t precision; /* of FF1 to FF6, to which the result is rounded; 0: none */
     int32_t zone_sign, zone_hours, zone_minutes;
+    const TimeZone *zone; /* of an abbreviation */
     bool bc;
     bool clock12;
 } Fields;
@@ -308,6 +310,50 @@ static Status take_plain(Reader *r, int width, int32_t *field)
     return st;
 }
 
+static Status take_zone_hours(Reader *r)
+{
+    Fields *f = &r->fields;
+
+    if (more(r) && strchr("+- ", r->in.ptr[r->at]))
+        f->zone_sign = r->in.ptr[r->at++] == '-' ? -1 : 1;
+    else
+        f->zone_sign = r->extra_skip > 0 && r->in.ptr[r->at - 1] == '-' ? -1 : 1;
+    return take_plain(r, 2, &f->zone_hours);
+}
+
+/* HH or HH:MM, with a sign. */
+static Status take_offset(Reader *r)
+{
+    Status st = take_zone_hours(r);
+
+    if (st != OK || !more(r) || r->in.ptr[r->at] != ':')
+        return st;
+    r->at++;
+    return take_plain(r, 2, &r->fields.zone_minutes);
+}
+
+/* The longest abbreviation that the rest begins with, or else an offset. */
+static Status take_zone(Reader *r)
+{
+    Str rest = {r->in.ptr + r->at, r->in.len - r->at};
+    size_t letters = 0;
+
+    while (letters < MIN(rest.len, ZONE_ABBREVIATION_MAX) && lower(rest.ptr[letters]) >= 'a' &&
+           lower(rest.ptr[letters]) <= 'z')
+        letters++;
+    if (letters == 0)
+        return take_offset(r);
+    for (; letters > 0; letters--) {
+        r->fields.zone = timezone_abbreviation((Str){rest.ptr, letters});
+        if (r->fields.zone) {
+            r->fields.zone_sign = 0;
+            r->at += letters;
+            return OK;
+        }
+    }
+    return bad_value(r, rest, "Time zone abbreviation is not recognized.");
+}
+
 static const char *const halves[] = {"AM", "PM", "A.M.", "P.M."};
 static const char *const eras[] = {"AD", "BC", "A.D.", "B.C."};
 
@@ -336,21 +382,13 @@ static Status take_time_field(Reader *r)
         break;
     case KEY_MS: TRY(take_fraction(r, 3, 3, &f->ms)); break;
     case KEY_US: TRY(take_fraction(r, 6, 6, &f->us)); break;
-    case KEY_TZH:
-        if (more(r) && strchr("+- ", r->in.ptr[r->at]))
-            f->zone_sign = r->in.ptr[r->at++] == '-' ? -1 : 1;
-        else
-            f->zone_sign = r->extra_skip > 0 && r->in.ptr[r->at - 1] == '-' ? -1 : 1;
-        TRY(take_plain(r, 2, &f->zone_hours));
-        break;
+    case KEY_TZH: TRY(take_zone_hours(r)); break;
     case KEY_TZM:
         f->zone_sign = f->zone_sign ? f->zone_sign : 1;
         TRY(take_plain(r, 2, &f->zone_minutes));
         break;
-    case KEY_TZ:
-    case KEY_OF:
-        FAIL(r->ctx, E_FEATURE_NOT_SUPPORTED,
-             "formatting field \"%s\" is only supported in to_char", r->node->keyword->name);
+    case KEY_TZ: TRY(take_zone(r)); break;
+    case KEY_OF: TRY(take_offset(r)); break;
     default:
         f->precision = id - KEY_FF1 + 1;
         TRY(take_fraction(r, f->precision, 6, &f->us));
@@ -637,8 +675,8 @@ static Status check_time(Reader *r, DateTime *at)
     int64_t us = (int64_t)f->ms * 1000 + f->us;
 
     if (at->hour < 0 || at->hour > 23 || at->minute < 0 || at->minute > 59 || at->second < 0 ||
-        at->second > 59 || us < 0 || us >= US_PER_SECOND || f->zone_hours > 15 ||
-        f->zone_minutes > 59)
+        at->second > 59 || us < 0 || us >= US_PER_SECOND || f->zone_hours < 0 ||
+        f->zone_hours > 15 || f->zone_minutes < 0 || f->zone_minutes > 59)
         return out_of_range(r);
     at->us = (int32_t)us;
     return OK;
@@ -686,7 +724,7 @@ KERNEL_TRY_ROWS(func_to_timestamp_text, {
         KERNEL_RESULT(int64_t) =
             local - f->zone_sign * (f->zone_hours * US_PER_HOUR + f->zone_minutes * US_PER_MINUTE);
     else
-        TRY(timestamp_to_timestamptz(call->ctx, local, kernel_io(call)->zone,
+        TRY(timestamp_to_timestamptz(call->ctx, local, f->zone ? f->zone : kernel_io(call)->zone,
                                      &KERNEL_RESULT(int64_t)));
     if (f->precision)
         KERNEL_RESULT(int64_t) = timestamp_round(KERNEL_RESULT(int64_t), f->precision);
@@ -698,7 +736,7 @@ static Oid type_of_format(const FormatNode *node)
 
     for (; node->kind != NODE_END; node++) {
         int id = node->kind == NODE_ACTION ? node->keyword->id : KEY_FX;
-        if (id == KEY_TZH || id == KEY_TZM)
+        if (id == KEY_TZH || id == KEY_TZM || id == KEY_TZ || id == KEY_OF)
             zone = true;
         else if (id == KEY_AM || (id >= KEY_FF1 && id <= KEY_FF6) || id == KEY_HH24 ||
                  id == KEY_HH12 || id == KEY_MI || id == KEY_MS || id == KEY_SSSS || id == KEY_SS ||
@@ -758,10 +796,11 @@ Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out)
     TRY(settle_time(&r, &at));
     TRY(settle_date(&r, &at));
     TRY(check_time(&r, &at));
-    if (!join_item(&at, r.fields.precision, out) || r.fields.zone_hours < 0 ||
-        r.fields.zone_minutes < 0)
+    if (!join_item(&at, r.fields.precision, out))
         TRY(out_of_range(&r));
     out->offset_s = r.fields.zone_sign * (r.fields.zone_hours * 3600 + r.fields.zone_minutes * 60);
+    if (r.fields.zone && r.fields.zone_sign == 0)
+        out->offset_s = timezone_offset_local(r.fields.zone, (int64_t)out->local_us);
 done:
     return st;
 }

@@ -124,6 +124,47 @@ static void read_sign_key(NumberReader *r, int id)
     }
 }
 
+/* Takes the letters, which are given in upper case, if they come next in either case. */
+static bool take_letters(NumberReader *r, const char *letters, size_t count)
+{
+    if (r->in.len - r->at < count ||
+        !str_equal_nocase((Str){r->in.ptr + r->at, count}, (Str){letters, count}))
+        return false;
+    r->at += count;
+    return true;
+}
+
+/* `letters` stand for one, five and ten in the digit's decimal place. */
+static int read_roman_digit(NumberReader *r, const char *letters)
+{
+    if (take_letters(r, (char[]){letters[0], letters[2]}, 2))
+        return 9;
+    if (take_letters(r, letters, 2))
+        return 4;
+    int digit = take_letters(r, &letters[1], 1) ? 5 : 0;
+
+    while (digit % 5 < 3 && take_letters(r, letters, 1))
+        digit++;
+    return digit;
+}
+
+static Status read_roman(Ctx *ctx, NumberReader *r)
+{
+    static const char *const places[] = {"CDM", "XLC", "IVX"};
+    int value = 0;
+
+    while (peek(r) == ' ' || (peek(r) >= '\t' && peek(r) <= '\r'))
+        r->at++;
+    while (value < 3 && take_letters(r, "M", 1))
+        value++;
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++)
+        value = value * 10 + read_roman_digit(r, places[i]);
+    if (value == 0 || (peek(r) && strchr("IVXLCDMivxlcdm", peek(r))))
+        return error_raise(ctx, E_INVALID_TEXT, "invalid Roman numeral");
+    strbuf_printf(r->digits, "%d", value);
+    return OK;
+}
+
 static Status read_action(Ctx *ctx, NumberReader *r, int id)
 {
     switch (id) {
@@ -147,7 +188,7 @@ static Status read_action(Ctx *ctx, NumberReader *r, int id)
         skip_other(r);
         skip_other(r);
         break;
-    case NUM_RN: return error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "\"RN\" not supported for input");
+    case NUM_RN: return read_roman(ctx, r);
     default: break;
     }
     return OK;
@@ -183,7 +224,7 @@ static Status finish(FuncCall *call, const NumberReader *r, Numeric *out)
         strbuf_append_char(&text, '-');
     strbuf_append_str(&text, digits);
     TRY(numeric_parse(call->ctx, call->scope, strbuf_str(&text), out));
-    int precision = r->p->pre + r->p->multiplier + r->read_post;
+    int precision = (r->p->roman ? 4 : r->p->pre) + r->p->multiplier + r->read_post;
     if (precision == 0 && numeric_signum(out) != 0)
         FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "numeric field overflow");
     if (precision > 0 && precision <= 1000)

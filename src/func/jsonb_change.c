@@ -284,7 +284,7 @@ KERNEL_BUILD_ROWS(func_jsonb_delete_path, {
 
 /* --- without nulls --- */
 
-static void strip(JsonbBuilder *b, Str value)
+static void strip(JsonbBuilder *b, Str value, bool in_arrays)
 {
     if (jsonb_kind(value) < JSON_ARRAY) {
         jsonb_put(b, value);
@@ -293,19 +293,20 @@ static void strip(JsonbBuilder *b, Str value)
     jsonb_put_open(b, is_object(value));
     for (uint32_t i = 0; i < jsonb_count(value); i++) {
         Str part = jsonb_at(value, i);
-        if (is_object(value) && jsonb_kind(part) == JSON_NULL)
+        if ((is_object(value) || in_arrays) && jsonb_kind(part) == JSON_NULL)
             continue;
         if (is_object(value))
             jsonb_put_key(b, jsonb_key_at(value, i));
-        strip(b, part);
+        strip(b, part, in_arrays);
     }
     jsonb_put_close(b);
 }
 
-KERNEL_BUILD_ROWS(func_jsonb_strip_nulls, { strip(b, KERNEL_STR(0)); })
+KERNEL_BUILD_ROWS(func_jsonb_strip_nulls,
+                  { strip(b, KERNEL_STR(0), call->args_count > 1 && KERNEL_ARG(uint8_t, 1)); })
 
 /* A text is copied token by token, blanks left out; the stack is the text's own nesting. */
-static Status strip_text(Ctx *ctx, StrBuf *out, JsonValue value, uint32_t depth)
+static Status strip_text(Ctx *ctx, StrBuf *out, JsonValue value, bool in_arrays, uint32_t depth)
 {
     Status st = OK;
     JsonWalk walk;
@@ -332,7 +333,7 @@ static Status strip_text(Ctx *ctx, StrBuf *out, JsonValue value, uint32_t depth)
         TRY(json_next(ctx, &walk, &key, &part, &more));
         if (!more)
             break;
-        if (object && json_kind(part) == JSON_NULL)
+        if ((object || in_arrays) && json_kind(part) == JSON_NULL)
             continue;
         if (!first)
             strbuf_append_char(out, ',');
@@ -341,7 +342,7 @@ static Status strip_text(Ctx *ctx, StrBuf *out, JsonValue value, uint32_t depth)
             json_append_string(out, strbuf_str(&key));
             strbuf_append_char(out, ':');
         }
-        TRY(strip_text(ctx, out, part, depth + 1));
+        TRY(strip_text(ctx, out, part, in_arrays, depth + 1));
     }
     strbuf_append_char(out, object ? '}' : ']');
 done:
@@ -349,5 +350,7 @@ done:
     return st;
 }
 
-KERNEL_TEXT_ROWS(func_json_strip_nulls,
-                 { TRY(strip_text(call->ctx, &buf, json_value(KERNEL_STR(0), false), 0)); })
+KERNEL_TEXT_ROWS(func_json_strip_nulls, {
+    bool in_arrays = call->args_count > 1 && KERNEL_ARG(uint8_t, 1);
+    TRY(strip_text(call->ctx, &buf, json_value(KERNEL_STR(0), false), in_arrays, 0));
+})

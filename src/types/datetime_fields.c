@@ -308,6 +308,7 @@ Status interval_extract(Ctx *ctx, const FieldName *name, Interval interval, Nume
         return OK;
     switch (field) {
     case FIELD_DAY: *out = numeric_from_int64(interval.days); return OK;
+    case FIELD_WEEK: *out = numeric_from_int64(interval.days / 7); return OK;
     case FIELD_MONTH: *out = numeric_from_int64(months); return OK;
     case FIELD_QUARTER: *out = numeric_from_int64(months / 3 + 1); return OK;
     case FIELD_YEAR: *out = numeric_from_int64(years); return OK;

@@ -58,6 +58,8 @@ KNOWN_DIFFERENCES = [
     ("the date is not converted to a timestamp", r'"date_part".*5874897', "value 22008"),
     ("a series is computed a batch ahead of LIMIT", r'"generate_series".*timestamp', "22008 value"),
     ("the namespaces are checked before the document", r'"xpath.*"_text"', "2200[04] 2200M"),
+    ("PostgreSQL 15 cannot read these fields", r'"to_(timestamp|date|number)".*(TZ OF|RN)', ".* 0A000"),
+    ("an interval has weeks since PostgreSQL 18", r'"(extract|date_part)".*week.*"interval"', "value 0A000"),
     ("PostgreSQL lets the sum wrap around", r'"int[24]_sum"', "22003 value"),
     ("ntile reads its argument once for each partition", r'"ntile".*\(0, NULL', "value .*"),
     (
