@@ -287,6 +287,11 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     if (incremental_state_relation(&table->object) && !b->env->defines &&
         bind_incremental_sources(b, table) != OK)
         return b->ctx->error.status;
+    /* In a routine's body, dropping a column would shift the names of the alias. */
+    for (uint32_t i = 0; b->env->variables && ast->alias &&
+                         i < MIN(ast->alias->columns.count, table->columns_count);
+         i++)
+        bind_note_dependency(b, table->object.oid, table->columns[i].id);
     return bind_apply_alias(b, item, bind_surviving_alias(b, ast, table), ast->node.location);
 }
 

@@ -378,6 +378,42 @@ static void ignore_column(void *arg UNUSED, Oid relation UNUSED, uint32_t column
 {
 }
 
+/* Turns each table of the join into (SELECT * FROM t) t, whose star is then expanded. */
+static void pin_columns(Scope *scope, AstNode **item)
+{
+    if (ast_is(*item, AST_JOIN)) {
+        pin_columns(scope, &((AstJoin *)*item)->left);
+        pin_columns(scope, &((AstJoin *)*item)->right);
+    }
+    if (!ast_is(*item, AST_TABLE_REF))
+        return;
+    const AstTableRef *table = (const AstTableRef *)*item;
+    AstColumnRef *star = ast_new(scope, AST_COLUMN_REF, AstColumnRef, table->node.location);
+    AstTarget *target = ast_new(scope, AST_TARGET, AstTarget, -1);
+    AstSelect *select = ast_new(scope, AST_SELECT, AstSelect, -1);
+    AstSubselect *subquery = ast_new(scope, AST_SUBSELECT, AstSubselect, -1);
+
+    star->star = true;
+    target->value = &star->node;
+    select->targets = ast_list(scope, (AstNode *[]){&target->node}, 1);
+    select->from = ast_list(scope, (AstNode *[]){*item}, 1);
+    subquery->query = &select->node;
+    subquery->alias = ast_new(scope, AST_ALIAS, AstAlias, -1);
+    subquery->alias->name = table->alias ? table->alias->name : table->name.name;
+    *item = &subquery->node;
+}
+
+/* A join's alias names columns by position. A body does not record its tables' columns as a view
+   does, so a new column would shift them. */
+static bool pin_renamed_joins(void *scope, AstNode **node)
+{
+    const AstAlias *alias = ast_is(*node, AST_JOIN) ? ((AstJoin *)*node)->alias : NULL;
+
+    if (alias && alias->columns.count)
+        pin_columns(scope, node);
+    return true;
+}
+
 Status stored_resolve_statement(Ctx *ctx, Scope *scope, const BindEnv *env, AstNode **statement)
 {
     Status st = OK;
@@ -391,6 +427,7 @@ Status stored_resolve_statement(Ctx *ctx, Scope *scope, const BindEnv *env, AstN
     r.env.named = note_relation;
     r.env.named_column = ignore_column;
     r.env.named_arg = r.relations = u64map_new(scope);
+    ast_walk(statement, pin_renamed_joins, scope);
     TRY(sql_bind(ctx, scope, &r.env, *statement, &bound));
     ast_walk(statement, visit, &r);
     TRY(r.status);
