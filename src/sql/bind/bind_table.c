@@ -106,6 +106,7 @@ const ViewSource *bind_view_source(const Binder *b, const AstName *name)
 void bind_apply_source(const Binder *b, const AstName *name, const Column *columns, RangeItem *item)
 {
     const ViewSource *source = bind_view_source(b, name);
+    uint32_t next = 0;
 
     if (source == NULL)
         return;
@@ -119,7 +120,10 @@ void bind_apply_source(const Binder *b, const AstName *name, const Column *colum
             break;
         }
         item->columns[i].name = source->column_names[at];
+        item->columns[i].dropped_before = at - next;
+        next = at + 1;
     }
+    item->dropped_last = source->columns_count - next;
     if (source->schema.len > 0)
         item->schema = source->schema;
 }
@@ -283,6 +287,11 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     if (incremental_state_relation(&table->object) && !b->env->defines &&
         bind_incremental_sources(b, table) != OK)
         return b->ctx->error.status;
+    /* In a routine's body, dropping a column would shift the names of the alias. */
+    for (uint32_t i = 0; b->env->variables && ast->alias &&
+                         i < MIN(ast->alias->columns.count, table->columns_count);
+         i++)
+        bind_note_dependency(b, table->object.oid, table->columns[i].id);
     return bind_apply_alias(b, item, bind_surviving_alias(b, ast, table), ast->node.location);
 }
 
