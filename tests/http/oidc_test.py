@@ -77,6 +77,30 @@ def test_roles(program):
         guest.fails(403, "28000", f"{transaction}/sql", {"sql": WHO})
 
 
+def test_users_of_one_role_cannot_reach_each_other(program):
+    """Both are members of one role, which in PostgreSQL would let each see and stop the other."""
+    secret, hidden = "SELECT pg_backend_pid() AS private", [["<insufficient privilege>"]]
+    with Provider() as provider, web.Server(program, *provider.flags("*=clerk")) as server:
+        ann, bob = (Api(server, token=provider.token(sub=user)) for user in ("ann", "bob"))
+        transaction = ann.begin()
+        ((pid,),) = ann.ok(f"{transaction}/sql", {"sql": secret})["rows"]
+        look = f"SELECT query FROM pg_stat_activity WHERE pid = {pid}"
+        equal(bob.rows(look), hidden)
+        own = "SELECT query FROM pg_stat_activity WHERE pid = pg_backend_pid()"
+        equal(bob.rows(own), [[own]])
+        equal(Api(server, "clerk").rows(look), [[secret]])
+        for function in ("pg_cancel_backend", "pg_terminate_backend"):
+            bob.sql_fails(403, "42501", f"SELECT {function}({pid})")
+        socket = Socket(server, provider.token(sub="bob"))
+        socket.send("live", id=1, sql=look)
+        socket.expect("result", rows=hidden)
+        socket.send("live", id=2, sql=f"SELECT pg_terminate_backend({pid})")
+        equal(socket.expect("error")["error"]["sqlstate"], "42501")
+        server.rows("GRANT pg_read_all_stats, pg_signal_backend TO clerk")
+        equal(bob.rows(look), [[secret]])
+        equal(bob.rows(f"SELECT pg_terminate_backend({pid})"), [[True]])
+
+
 def test_key_rotation_and_outages(program):
     with Provider() as provider:
         provider.is_down = True

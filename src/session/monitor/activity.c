@@ -162,10 +162,29 @@ void activity_transaction(Session *session, uint64_t id, int64_t start_us)
 
 /* --- asking ---------------------------------------------------------------------------------- */
 
+/* An identity provider's users share a role, so it gives them no rights over its other sessions. */
+static bool acts_for_role(const Session *asks, Oid role)
+{
+    return asks->info.origin.claims.len == 0 && acl_has_role(asks->catalog, asks->role, role);
+}
+
+Status activity_check_origin(Ctx *ctx, const Session *asks)
+{
+    if (!asks->info.origin.is_shared)
+        return OK;
+    return error_raise(ctx, E_ORIGIN_IS_SHARED, "a shared live query cannot reach other sessions");
+}
+
 bool activity_is_visible(const Session *asks, Oid role)
 {
-    return acl_has_role(asks->catalog, asks->role, role) ||
+    return acts_for_role(asks, role) ||
            acl_has_role(asks->catalog, asks->role, ROLE_READ_ALL_STATS);
+}
+
+bool activity_shows_session(const Session *asks, int32_t pid, Oid role)
+{
+    return activity_is_visible(asks, role) ||
+           (pid == asks->info.backend_pid && acl_has_role(asks->catalog, asks->role, role));
 }
 
 bool activity_has_transaction(const Session *asks, uint64_t id)
@@ -284,15 +303,18 @@ static void write_name(const Catalog *catalog, Oid oid, RowWriter *writer)
     writer_text(writer, object ? object->name : STR("?"));
 }
 
-Status activity_write_running(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
+Status activity_write_running(Session *session, Ctx *ctx, RowWriter *writer)
 {
+    Status st = OK;
     ActivityList *list = session->node->activity;
     const Catalog *catalog = session->catalog;
 
+    TRY(activity_check_origin(ctx, session));
     mutex_lock(&list->mutex);
     for (Activity *activity = list->first; activity; activity = activity->next) {
         mutex_lock(&activity->mutex);
-        if (activity->state == STATE_ACTIVE && activity_is_visible(session, activity->role) &&
+        if (activity->state == STATE_ACTIVE &&
+            activity_shows_session(session, activity->session->info.backend_pid, activity->role) &&
             catalog_shows_database(catalog, activity->session->database)) {
             double progress = session_progress(activity->session);
             writer_int(writer, activity->session->info.backend_pid);
@@ -309,7 +331,8 @@ Status activity_write_running(Session *session, Ctx *ctx UNUSED, RowWriter *writ
         mutex_unlock(&activity->mutex);
     }
     mutex_unlock(&list->mutex);
-    return OK;
+done:
+    return st;
 }
 
 Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate)
@@ -321,9 +344,12 @@ Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate)
     if (acl_is_superuser(catalog, role))
         return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "must be a superuser to %s",
                            terminate ? "terminate superuser process" : "cancel superuser query");
-    if (acl_has_role(catalog, asks->role, role) ||
-        acl_has_role(catalog, asks->role, ROLE_SIGNAL_BACKEND))
+    if (acts_for_role(asks, role) || acl_has_role(catalog, asks->role, ROLE_SIGNAL_BACKEND))
         return OK;
+    if (asks->info.origin.claims.len)
+        return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
+                           "a session with an identity provider's token must be a member of "
+                           "pg_signal_backend to stop sessions");
     return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
                        "must be a member of the role whose %s or member of pg_signal_backend",
                        terminate ? "process is being terminated" : "query is being canceled");

@@ -39,7 +39,13 @@ enum {
 
 /* Of one session, or of all if `pid` is NULL. */
 Datum *activity_list_rows(Scope *scope, ActivityList *list, const Datum *pid, uint32_t *count);
-/* Members of a session's role may stop it, but only superusers a superuser's. Role 0 passes. */
+/* What a session may see or stop depends on its token. A live query that its subscribers share has
+   none, so it fails with E_ORIGIN_IS_SHARED, and then runs again for each of them. */
+Status activity_check_origin(Ctx *ctx, const Session *asks);
+/* Whether the session may see the statement and the client of that one. */
+bool activity_shows_session(const Session *asks, int32_t pid, Oid role);
+/* Members of a session's role may stop it, unless they came with an identity provider's token. Only
+   superusers may stop a superuser's. Role 0 passes. */
 Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate);
 
 #endif

@@ -195,13 +195,14 @@ Status cluster_activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum 
     RowList rows = collect(scope, asks->node, pid);
 
     *count = 0;
+    TRY(activity_check_origin(ctx, asks));
     *out = scope_new_array(scope, Datum, (size_t)rows.count * COLUMNS_COUNT + 1);
     for (size_t i = 0; i < rows.count; i++) {
         if (!catalog_shows_database(asks->catalog, (Oid)rows.data[i][COLUMN_DATABASE].int64))
             continue;
         Datum *row = memcpy(*out + (size_t)(*count)++ * COLUMNS_COUNT, rows.data[i],
                             COLUMNS_COUNT * sizeof *row);
-        if (activity_is_visible(asks, (Oid)row[COLUMN_ROLE].int64)) {
+        if (activity_shows_session(asks, row[COLUMN_PID].int32, (Oid)row[COLUMN_ROLE].int64)) {
             note_remote_wait(asks->node, row);
             TRY(convert_serial(ctx, scope, &row[COLUMN_SSL_SERIAL]));
             continue;
@@ -223,6 +224,7 @@ Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminat
     uint32_t count;
 
     *found = false;
+    TRY(activity_check_origin(ctx, asks));
     if (rows.count == 0 ||
         !catalog_shows_database(asks->catalog, (Oid)rows.data[0][COLUMN_DATABASE].int64))
         goto done;

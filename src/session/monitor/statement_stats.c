@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "catalog/acl.h"
 #include "catalog/security/tenant.h"
+#include "session/monitor/activity_row.h"
 #include "session/session_int.h"
 #include "sql/text_hash.h"
 
@@ -270,10 +271,12 @@ static void write_row(RowWriter *writer, const Counted *counted, bool allowed)
     writer_end(writer);
 }
 
-Status statement_stats_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
+Status statement_stats_write(Session *session, Ctx *ctx, RowWriter *writer)
 {
+    Status st = OK;
     StatementStats *stats = session->node->statements;
 
+    TRY(activity_check_origin(ctx, session));
     statement_stats_tell(session);
     for (uint32_t i = 0; i < GROUPS; i++) {
         Group *group = &stats->groups[i];
@@ -286,7 +289,8 @@ Status statement_stats_write(Session *session, Ctx *ctx UNUSED, RowWriter *write
         }
         mutex_unlock(&group->mutex);
     }
-    return OK;
+done:
+    return st;
 }
 
 Status statement_stats_reset(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
