@@ -36,6 +36,8 @@ bool audit_upkeep_is_needed(const Node *node);
 Status audit_upkeep_start(Job *job);
 Status audit_upkeep_finish(Job *job, bool saves);
 Status auto_analyze_start(Job *job);
+bool replica_graphs_are_needed(const Node *node);
+Status replica_graphs_start(Job *job);
 Status spot_fold_start(Job *job);
 bool prefetcher_is_needed(const Node *node);
 Status prefetcher_start(Job *job);

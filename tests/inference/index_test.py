@@ -13,7 +13,7 @@ import time
 from vectors import Points, copy, exact, plan, rows_fetched
 
 from answers import equal, fails  # isort: skip
-from fixture import Cluster, case, kill, sql
+from fixture import Cluster, case, kill, sql, url
 from label_test import tool
 from wire import Client, expect, main, wait_for
 
@@ -208,6 +208,20 @@ def test_a_search_conflicts_with_a_nearer_row(site):
             c.rows(f"BEGIN ISOLATION LEVEL SERIALIZABLE; {SEARCH}; INSERT INTO t VALUES ({key}, '[1,0,1,0]')")
         one.rows("COMMIT")
         fails(other, "COMMIT", "40001")
+
+
+@case
+def test_a_standby_keeps_graphs_without_searches(site):
+    primary = site.start("a")
+    standby = site.start("b", "--standby-of", url(primary))
+    with Client(primary) as c:
+        load(c, rows=9000)  # so many that the standby moves them into a file
+        c.rows(INDEX)
+        wait_for(lambda: graphs(site, "b"), "the standby's graph")
+        with Client(standby) as reader:
+            wait_for(lambda: uses_graph(reader), "a search by that graph")
+        c.rows("DROP INDEX near")
+        wait_for(lambda: not graphs(site, "b"), "the removal of the graph")
 
 
 def test_shards_build_their_graphs(program):

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What DDL and VACUUM do for hnsw and ivfflat indexes. Their graphs are derived from committed
-// column files, so building and removing them needs no rollback. Replicas and shards build theirs
-// when they are first searched. One thread.
+// column files, so building and removing them needs no rollback. Replicas build theirs in
+// node/replica_graphs.c, and shards when they are first searched. One thread.
 #ifndef DBASPOT_COMMANDS_TABLE_VECTOR_INDEX_H
 #define DBASPOT_COMMANDS_TABLE_VECTOR_INDEX_H
 

@@ -23,6 +23,9 @@ bool ann_spec_is_valid(const AnnSpec *spec);
 /* Builds the graphs that the relation's committed files lack, on up to `threads` threads. */
 Status ann_build(Ctx *ctx, Storage *storage, RelationId relation, const AnnSpec *spec,
                  uint32_t threads);
+/* Asks the background thread for them, if any is missing, and does not wait. It is meant to be
+   called periodically: the thread gives such builds at most a fifth of its time. */
+void ann_prepare(Storage *storage, RelationId relation, const AnnSpec *spec);
 /* Removes them. */
 void ann_drop(Storage *storage, RelationId relation, const AnnSpec *spec);
 

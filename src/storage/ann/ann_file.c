@@ -133,6 +133,15 @@ bool ann_file_is_possible(const RosFile *file, const AnnSpec *spec)
            ann_image_bytes(file, spec) <= column_cache_room(file->store->cache);
 }
 
+bool ann_file_is_missing(RosFile *file, const AnnSpec *spec)
+{
+    mutex_lock(&file->ann_mutex);
+    const AnnFile *self = find_locked(file, spec);
+    bool exists = self && (self->state == ANN_STORED || self->state == ANN_BUILDING);
+    mutex_unlock(&file->ann_mutex);
+    return !exists && ann_file_is_possible(file, spec);
+}
+
 /* *out is NULL if the graph is stored already. */
 static Status claim(Ctx *ctx, RosFile *file, const AnnSpec *spec, AnnFile **out)
 {

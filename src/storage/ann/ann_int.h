@@ -43,6 +43,8 @@ Status ann_graph_search(Ctx *ctx, AnnGraph *graph, const void *code, uint32_t *c
 
 /* The file has the column, and the graph would fit in the columnar cache. */
 bool ann_file_is_possible(const RosFile *file, const AnnSpec *spec);
+/* The graph is possible, and neither stored nor being built. */
+bool ann_file_is_missing(RosFile *file, const AnnSpec *spec);
 /* Does nothing if the graph exists or is not possible; waits if another thread is building it. */
 Status ann_file_build(Ctx *ctx, const AnnBuild *build);
 /* Pinned until `scope` ends; NULL if there is none. STATUS_TO_POOL if it is not cached and

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Builds the graphs of whole relations: for a statement, or on a background thread when searches
-// miss them. It needs no catalog, so it works alike on leaders, replicas and shards. Newer rows are
-// moved into files once scanning them has cost as much as new graphs would. See ann_int.h.
+// miss them or a replica prepares for searches. It needs no catalog, so it works alike on leaders,
+// replicas and shards. Newer rows are moved into files once scanning them has cost as much as new
+// graphs would. See ann_int.h.
 #include "storage/ann/ann_int.h"
 
 #include "base/memory.h"
@@ -10,21 +11,24 @@
 #include "storage/storage_core.h"
 
 /* Adding a row to a graph takes as long as scanning so many. */
-#define BUILD_COST_ROWS 400
-#define NEWER_ROWS_MIN  256
+#define BUILD_COST_ROWS     400
+#define NEWER_ROWS_MIN      256
 /* So many newer rows are moved at once, if the files have no more than that. */
-#define NEWER_ROWS_MANY 8192
+#define NEWER_ROWS_MANY     8192
 /* After a move, which an old snapshot may have prevented; and after a failure. */
-#define MOVE_REST_NS    INT64_C(2000000000)
-#define FAILURE_REST_NS INT64_C(30000000000)
+#define MOVE_REST_NS        INT64_C(2000000000)
+#define FAILURE_REST_NS     INT64_C(30000000000)
+/* Builds that no search has asked for wait so many times as long as the last one took. */
+#define PREPARE_REST_FACTOR 4
 
 typedef struct Request {
     struct Request *next;
     RelationId relation;
     AnnSpec spec;
-    uint64_t scanned_rows; /* newer ones, by all searches since the last move */
+    uint64_t scanned_rows;     /* newer ones, by all searches since the last move */
+    uint64_t rows, moved_rows; /* of the relation: when last noted, and at the last move */
     bool wants_move, wants_graphs;
-    int64_t next_move_ns, next_build_ns;
+    int64_t next_move_ns, next_build_ns, next_prepare_ns;
 } Request;
 
 struct AnnIndexer {
@@ -156,15 +160,19 @@ static void indexer_main(void *arg)
         }
         Request taken = *request;
         mutex_unlock(&self->mutex);
+        int64_t start_ns = clock_mono_ns();
         bool is_served = serve(self, &taken);
+        int64_t end_ns = clock_mono_ns();
         mutex_lock(&self->mutex);
+        request->next_prepare_ns = end_ns + PREPARE_REST_FACTOR * (end_ns - start_ns);
         request->wants_move = request->wants_graphs = false;
         if (taken.wants_move) {
             request->scanned_rows = 0;
-            request->next_move_ns = clock_mono_ns() + MOVE_REST_NS;
+            request->moved_rows = taken.rows;
+            request->next_move_ns = end_ns + MOVE_REST_NS;
         }
         if (!is_served)
-            request->next_build_ns = clock_mono_ns() + FAILURE_REST_NS;
+            request->next_build_ns = end_ns + FAILURE_REST_NS;
     }
     mutex_unlock(&self->mutex);
 }
@@ -196,6 +204,7 @@ void ann_indexer_note(AnnIndexer *self, RelationId relation, const AnnSpec *spec
         self->requests = request;
     }
     request->scanned_rows += demand.newer_rows;
+    request->rows = demand.file_rows + demand.newer_rows;
     bool is_due = request->scanned_rows / BUILD_COST_ROWS >= demand.file_rows + demand.newer_rows ||
                   demand.newer_rows >= MAX(demand.file_rows, NEWER_ROWS_MANY);
     if (now_ns >= request->next_build_ns) {
@@ -205,6 +214,33 @@ void ann_indexer_note(AnnIndexer *self, RelationId relation, const AnnSpec *spec
     if (request->wants_graphs)
         wake_locked(self);
     mutex_unlock(&self->mutex);
+}
+
+void ann_prepare(Storage *storage, RelationId relation, const AnnSpec *spec)
+{
+    AnnIndexer *self = storage->indexer;
+    AnnDemand demand = {0};
+    uint64_t rows, bytes;
+    RosFile *file;
+
+    mutex_lock(&self->mutex);
+    const Request *request = find_locked(self, relation, spec);
+    bool rests = request && (request->wants_graphs || clock_mono_ns() < request->next_prepare_ns);
+    uint64_t moved_rows = request ? request->moved_rows : 0;
+    mutex_unlock(&self->mutex);
+    if (rests)
+        return;
+    for (uint32_t at = 0; (file = next_file(storage, relation, &at)); ros_file_unref(file)) {
+        demand.lacks_graph |= ann_file_is_missing(file, spec);
+        demand.file_rows += file->rows_count;
+    }
+    storage_relation_size(storage, relation, &rows, &bytes);
+    uint64_t newer_rows = rows - MIN(rows, demand.file_rows);
+    /* A move may achieve nothing, as for a table that stays in the row store. So the next one waits
+       until the relation has doubled. */
+    if (newer_rows >= MAX(demand.file_rows, NEWER_ROWS_MANY) && rows / 2 >= moved_rows)
+        demand.newer_rows = newer_rows;
+    ann_indexer_note(self, relation, spec, demand);
 }
 
 bool ann_indexer_holds_obsolete(AnnIndexer *self)
