@@ -72,6 +72,22 @@ def test_upserts(server):
     Api(server, "clerk").fails(403, "42501", route("POST", "u", duplicates="update"), {"id": 10, "n": 0})
 
 
+def test_writes_need_only_the_privileges_of_their_columns(server):
+    """The relations are named like built-in types, and found through the search path."""
+    api, clerk = Api(server), Api(server, "clerk")
+    api.rows("CREATE SCHEMA clerk AUTHORIZATION clerk")
+    api.rows("CREATE TABLE clerk.date (id int PRIMARY KEY, name text, secret text DEFAULT 'x')")
+    api.rows("CREATE VIEW clerk.point AS TABLE clerk.date")
+    for key, relation in enumerate(("date", "point")):
+        api.rows(f"GRANT SELECT (id, name), INSERT (id, name), UPDATE (name) ON clerk.{relation} TO clerk")
+        equal(clerk.ok(route("POST", relation, select="id,name"), {"id": key, "name": "a"})["rows"], [[key, "a"]])
+        equal(clerk.ok(route("PATCH", relation, id=f"eq.{key}", select="name"), {"name": "b"})["rows"], [["b"]])
+        clerk.fails(403, "42501", route("PATCH", relation, id=f"eq.{key}", select="name"), {"secret": "y"})
+        clerk.fails(403, "42501", route("PATCH", relation, id=f"eq.{key}"), {"name": "c"})
+    clerk.fails(404, "42P01", route("POST", "absent"), {"id": 1})
+    api.rows("DROP SCHEMA clerk CASCADE")
+
+
 def test_functions(server):
     api = Api(server)
     api.rows("""CREATE FUNCTION pairs(items int[], doc jsonb DEFAULT '[]') RETURNS TABLE (n int, size int) LANGUAGE sql

@@ -10,8 +10,6 @@
 
 #define PAGE_ROWS     100
 #define ARGUMENTS_MAX 100
-/* A cast would find the built-in type if the table is named like one. */
-#define NULL_ROW      "(SELECT \"*row\" FROM %s \"*row\" LIMIT 0)"
 
 static Status read_url(Ctx *ctx, ApiCall *call, RowRequest **out)
 {
@@ -317,27 +315,45 @@ done:
     return st;
 }
 
-static void run_write(ApiCall *call, const RowRequest *request, const char *command)
+static void add_write(Query *query, const RowRequest *request, const char *command)
 {
-    add_statement(&call->query, request,
+    add_statement(query, request,
                   scope_printf(request->scope, "%s%s RETURNING %s", command,
                                strbuf_c(request->where), request->columns));
-    api_run(call);
 }
 
-typedef struct Insertion {
+/* An INSERT or UPDATE of the body's values. */
+typedef struct Write {
     RowRequest *request;
     ColumnNames names;
-    const char *command; /* up to ON CONFLICT */
-} Insertion;
+    uint32_t body_param;
+    bool has_many_rows;
+} Write;
+
+/* The body as rows of the relation's type. The cast names the schema, or it would find the built-in
+ * type if the relation is named like one. A subquery has no need of that, but takes the privilege
+ * to read all columns; it serves only while this node does not know the relation. */
+static const char *body_as_rows(Session *session, const Write *write)
+{
+    const RowRequest *request = write->request;
+    Scope *scope = request->scope;
+    Str schema = session_relation_schema(session, scope, request->schema, request->table);
+    const char *null_row =
+        schema.len
+            ? scope_printf(scope, "NULL::%s.%s", row_request_quote(request, schema),
+                           row_request_quote(request, request->table))
+            : scope_printf(scope, "(SELECT \"*row\" FROM %s \"*row\" LIMIT 0)", request->relation);
+
+    return scope_printf(scope, "pg_catalog.json_populate_record%s(%s, $%u)",
+                        write->has_many_rows ? "set" : "", null_row, write->body_param);
+}
 
 /* Without "on_conflict", an update is for duplicates of the primary key, and any duplicate is
  * ignored. */
-static Status put_conflict_clause(Ctx *ctx, Session *session, const Insertion *insertion,
-                                  StrBuf *out)
+static Status put_conflict_clause(Ctx *ctx, Session *session, const Write *write, StrBuf *out)
 {
     Status st = OK;
-    const RowRequest *request = insertion->request;
+    const RowRequest *request = write->request;
     bool ignores = str_is(request->duplicates, "ignore");
     StrBuf *target = http_buffer(request->scope);
     Str *keys = NULL;
@@ -356,94 +372,96 @@ static Status put_conflict_clause(Ctx *ctx, Session *session, const Insertion *i
                       row_request_quote(request, http_split(&rest, ',')));
     strbuf_printf(out, " ON CONFLICT %s%s DO %s", strbuf_c(target), target->len ? ")" : "",
                   ignores ? "NOTHING" : "UPDATE SET ");
-    for (uint32_t i = 0; !ignores && i < insertion->names.quoted.count; i++) {
-        const char *column = insertion->names.quoted.data[i];
+    for (uint32_t i = 0; !ignores && i < write->names.quoted.count; i++) {
+        const char *column = write->names.quoted.data[i];
         strbuf_printf(out, "%s%s = excluded.%s", i ? ", " : "", column, column);
     }
 done:
     return st;
 }
 
-static Status prepare_upsert(Ctx *ctx, Query *query, Session *session)
+static Status prepare_insert(Ctx *ctx, Query *query, Session *session)
 {
-    const Insertion *insertion = OWNER_OF(query, ApiCall, query)->state;
-    StrBuf *clause = http_buffer(query->scope);
-    Status st = put_conflict_clause(ctx, session, insertion, clause);
+    Status st = OK;
+    const Write *write = OWNER_OF(query, ApiCall, query)->state;
+    const RowRequest *request = write->request;
+    StrBuf *columns = http_buffer(query->scope), *sql = http_buffer(query->scope);
 
-    if (st == OK)
-        add_statement(query, insertion->request,
-                      scope_printf(query->scope, "%s%s RETURNING %s", insertion->command,
-                                   strbuf_c(clause), insertion->request->columns));
+    for (uint32_t i = 0; i < write->names.quoted.count; i++)
+        strbuf_printf(columns, "%s%s", i ? ", " : "", write->names.quoted.data[i]);
+    strbuf_printf(sql, "INSERT INTO %s AS t (%s) SELECT %s FROM %s", request->relation,
+                  strbuf_c(columns), strbuf_c(columns), body_as_rows(session, write));
+    if (request->duplicates.len || request->on_conflict.len)
+        TRY(put_conflict_clause(ctx, session, write, sql));
+    add_write(query, request, strbuf_c(sql));
+done:
     return st;
 }
 
 Status api_insert_rows(Ctx *ctx, ApiCall *call)
 {
     Status st = OK;
-    StrBuf *list = http_buffer(call->query.scope);
-    Insertion *insertion = scope_new(call->query.scope, Insertion);
-    ColumnNames *names = &insertion->names;
+    Write *write = scope_new(call->query.scope, Write);
     JsonValue body;
 
-    TRY(read_write_url(ctx, call, false, &insertion->request));
-    RowRequest *request = insertion->request;
+    TRY(read_write_url(ctx, call, false, &write->request));
+    RowRequest *request = write->request;
     if (request->duplicates.len && !str_is(request->duplicates, "update") &&
         !str_is(request->duplicates, "ignore"))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"duplicates\" must be update or ignore");
     TRY(fields_check_json(ctx, strbuf_str(&call->connection->request->body), &body));
-    bool is_array = json_kind(body) == JSON_ARRAY;
-    TRY((is_array ? read_rows : read_row)(ctx, request, body, names));
-    for (uint32_t i = 0; i < names->quoted.count; i++)
-        strbuf_printf(list, "%s%s", i ? ", " : "", names->quoted.data[i]);
-    const char *columns = strbuf_c(list);
+    write->has_many_rows = json_kind(body) == JSON_ARRAY;
+    TRY((write->has_many_rows ? read_rows : read_row)(ctx, request, body, &write->names));
+    write->body_param = row_request_bind(request, body.bytes);
     call->status = 201;
-    insertion->command = scope_printf(request->scope,
-                                      "INSERT INTO %s AS t (%s) SELECT %s FROM "
-                                      "pg_catalog.json_populate_record%s(" NULL_ROW ", $%u)",
-                                      request->relation, columns, columns, is_array ? "set" : "",
-                                      request->relation, row_request_bind(request, body.bytes));
-    if (request->duplicates.len || request->on_conflict.len) {
-        call->state = insertion;
-        call->events.prepare = prepare_upsert;
-        api_run(call);
-    } else {
-        run_write(call, request, insertion->command);
-    }
+    call->state = write;
+    call->events.prepare = prepare_insert;
+    api_run(call);
 done:
     return st;
+}
+
+static Status prepare_update(Ctx *ctx UNUSED, Query *query, Session *session)
+{
+    const Write *write = OWNER_OF(query, ApiCall, query)->state;
+    StrBuf *sql = http_buffer(query->scope);
+
+    strbuf_printf(sql, "UPDATE %s t SET ", write->request->relation);
+    for (uint32_t i = 0; i < write->names.quoted.count; i++) {
+        const char *column = write->names.quoted.data[i];
+        strbuf_printf(sql, "%s%s = given.%s", i ? ", " : "", column, column);
+    }
+    strbuf_printf(sql, " FROM %s given", body_as_rows(session, write));
+    add_write(query, write->request, strbuf_c(sql));
+    return OK;
 }
 
 Status api_update_rows(Ctx *ctx, ApiCall *call)
 {
     Status st = OK;
-    StrBuf *list = http_buffer(call->query.scope);
-    ColumnNames names = {0};
-    RowRequest *request;
+    Write *write = scope_new(call->query.scope, Write);
     JsonValue body;
 
-    TRY(read_write_url(ctx, call, true, &request));
+    TRY(read_write_url(ctx, call, true, &write->request));
     TRY(fields_check_json(ctx, strbuf_str(&call->connection->request->body), &body));
-    TRY(read_row(ctx, request, body, &names));
-    for (uint32_t i = 0; i < names.quoted.count; i++)
-        strbuf_printf(list, "%s%s = given.%s", i ? ", " : "", names.quoted.data[i],
-                      names.quoted.data[i]);
-    run_write(call, request,
-              scope_printf(request->scope,
-                           "UPDATE %s t SET %s FROM pg_catalog.json_populate_record(" NULL_ROW
-                           ", $%u) given",
-                           request->relation, strbuf_c(list), request->relation,
-                           row_request_bind(request, body.bytes)));
+    TRY(read_row(ctx, write->request, body, &write->names));
+    write->body_param = row_request_bind(write->request, body.bytes);
+    call->state = write;
+    call->events.prepare = prepare_update;
+    api_run(call);
 done:
     return st;
 }
 
 Status api_delete_rows(Ctx *ctx, ApiCall *call)
 {
+    Status st = OK;
     RowRequest *request;
-    Status st = read_write_url(ctx, call, true, &request);
 
-    if (st == OK)
-        run_write(call, request,
-                  scope_printf(request->scope, "DELETE FROM %s t", request->relation));
+    TRY(read_write_url(ctx, call, true, &request));
+    add_write(&call->query, request,
+              scope_printf(request->scope, "DELETE FROM %s t", request->relation));
+    api_run(call);
+done:
     return st;
 }

@@ -96,3 +96,13 @@ bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, S
     }
     return object != NULL;
 }
+
+Str session_relation_schema(Session *session, Scope *scope, Str schema, Str name)
+{
+    catalog_refresh(session->catalog);
+    const Object *object =
+        session_find_relation(session, &(AstName){.schema = schema, .name = name});
+    const Object *home = object ? catalog_by_oid(session->catalog, object->schema) : NULL;
+
+    return home ? str_copy(scope, home->name) : STR("");
+}

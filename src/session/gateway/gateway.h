@@ -25,5 +25,7 @@ bool session_recycle(Session *session, uint32_t statements_count);
 /* The names of the primary key's columns, if there is one. False: no such relation is known. */
 bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, Str **out,
                          uint32_t *count);
+/* The name of the schema in which the session finds the relation; empty if it finds none. */
+Str session_relation_schema(Session *session, Scope *scope, Str schema, Str name);
 
 #endif
