@@ -2,6 +2,7 @@
 """The Python package with pandas and Polars, compared with DuckDB's; SQLAlchemy; the example and the manual."""
 
 import datetime
+import gc
 import os
 import re
 import subprocess
@@ -15,8 +16,10 @@ import numpy
 import pandas
 import polars
 import sqlalchemy as sa
+from pgvector.sqlalchemy import VECTOR
 from sqlalchemy import orm
 from sqlalchemy.dialects import postgresql
+from sqlalchemy.dialects.postgresql import Range
 from staged import ROOT, SITE, dbaspot, equal, main, raises
 
 sale = pandas.DataFrame({
@@ -50,6 +53,78 @@ def test_numpy_and_pandas_io(_):
         sale[["kind", "n"]].to_sql("copied", connection, index=False)
         equal((pandas.read_sql("SELECT sum(n) AS s FROM copied", connection)["s"] * 2).tolist(), [30])
         equal((connection.execute("SELECT avg(n) AS a FROM copied").fetch_polars()["a"] * 2).to_list(), [7.5])
+
+
+def test_columns_that_arrow_lacks_become_text(_):
+    odd = pandas.DataFrame({"month": pandas.PeriodIndex(["2020-01", None], freq="M"), "bin": pandas.cut([1, 9], [0, 5]),
+                            "mixed": [1, "a"], "": [1, 2]})
+    equal(dbaspot.sql("SELECT month, bin, mixed, column4 FROM odd").fetchall(), [("2020-01", "(0, 5]", "1", 1), (None, None, "a", 2)])
+    equal(len(odd), 2)
+
+
+def test_rows_of_a_frame_as_parameters(_):
+    frame = pandas.DataFrame({"n": pandas.array([1, None], "Int64"), "at": pandas.to_datetime(["2024-01-31", None])})
+    with dbaspot.connect() as connection:
+        connection.execute("CREATE TABLE t (n int, at timestamp)")
+        connection.executemany("INSERT INTO t VALUES (?, ?)", frame.itertuples(index=False))
+        equal(connection.sql("TABLE t ORDER BY n").fetchall(), [(1, datetime.datetime(2024, 1, 31)), (None, None)])
+        for unit in ("D", "s", "ns"):
+            day = numpy.datetime64("2024-01-31", unit)
+            equal(connection.sql("SELECT n FROM t WHERE at = ? AND at = ANY (?)", [day, numpy.array([day])]).fetchall(), [(1,)])
+
+
+def test_infinite_dates(_):
+    query = "SELECT 'infinity'::date AS a, '-infinity'::date AS b, 'infinity'::timestamp AS c, '-infinity'::timestamp AS d"
+    ends = (datetime.date.max, datetime.date.min, datetime.datetime.max, datetime.datetime.min)
+    equal(duckdb.sql(query).fetchall(), [ends])
+    equal((dbaspot.sql(query).fetchall(), dbaspot.sql(query).pl().rows()), ([ends], [ends]))
+    equal([value.year for value in dbaspot.sql(query).df().iloc[0]], [9999, 1, 9999, 1])
+    equal(dbaspot.sql("SELECT '{infinity,NULL}'::date[]").fetchall(), [([datetime.date.max, None],)])
+    with raises(dbaspot.DataError, "22008"):
+        dbaspot.sql("SELECT '0044-03-15 BC'::date").fetchall()
+
+
+def test_a_frame_is_not_written(_):
+    """The rows would go to its temporary copy."""
+    for statement in ("INSERT INTO lazy SELECT * FROM lazy", "UPDATE ONLY lazy SET n = (SELECT max(n) FROM lazy)",
+                      'DELETE FROM "lazy" USING lazy AS other', "MERGE INTO lazy USING lazy AS s ON true WHEN MATCHED THEN DELETE"):
+        with raises(dbaspot.ProgrammingError, "42P01"):
+            dbaspot.sql(statement)
+
+
+def test_plans_print_whole(_):
+    plan = dbaspot.sql("EXPLAIN SELECT * FROM sale ORDER BY n")
+    equal(str(plan).splitlines(), [line for (line,) in plan.fetchall()])
+
+
+def test_a_collected_connection_ends_its_transaction(_):
+    with dbaspot.connect(":memory:collected", autocommit=True) as other:
+        other.execute("CREATE TABLE t (n int)")
+        connection = dbaspot.connect(":memory:collected")
+        connection.execute("LOCK t")  # its last cursor refers back to it
+        del connection
+        gc.collect()
+        other.sql("BEGIN; LOCK t NOWAIT; COMMIT")
+
+
+def test_sqlalchemy_types(_):
+    """Each value comes back as it went in."""
+    day, noon = datetime.date(2024, 1, 1), datetime.datetime(2024, 1, 1, 12, tzinfo=datetime.UTC)
+    values = {VECTOR(2): [1.0, 2.5], postgresql.JSONB(): {"a": [5, {"0": 6}]},
+              postgresql.INT4RANGE(): Range(1, None), postgresql.INT8RANGE(): Range(empty=True),
+              postgresql.NUMRANGE(): Range(Decimal("-1.5"), Decimal(2), bounds="(]"), postgresql.DATERANGE(): Range(None, day, bounds="()"),
+              postgresql.TSTZRANGE(): Range(noon, noon, bounds="[]"), postgresql.INT4MULTIRANGE(): [Range(1, 2), Range(5, 7)]}
+    table = sa.Table("t", sa.MetaData(), *(sa.Column(f"c{at}", kind) for at, kind in enumerate(values)))
+    engine = sa.create_engine("dbaspot://")
+    with engine.begin() as connection:
+        connection.exec_driver_sql("CREATE EXTENSION vector")
+        table.create(connection)
+        connection.execute(table.insert(), dict(zip(table.c.keys(), values.values(), strict=True)))
+        equal(list(connection.execute(table.select()).one()), list(values.values()))
+        vector, facts, span = table.c[:3]
+        found = sa.select(vector.l2_distance([1, 0.5]), facts["a"][0].as_integer(), facts["a"][1]["0"], span.contains(Range(2, 3)))
+        equal(connection.execute(found).one(), (2.0, 5, 6, True))
+    engine.dispose()
 
 
 def test_sqlalchemy(_):

@@ -4,6 +4,7 @@
 Numerics without a precision, vectors and composite values arrive as text, and arrays arrive flat with a column of
 shapes (src/capi/arrow/arrow_describe.c). Other columns pass through without a copy."""
 
+import contextlib
 import datetime
 import decimal
 import enum
@@ -12,7 +13,7 @@ from typing import Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
-from adbc_driver_manager import NotSupportedError
+from adbc_driver_manager import AdbcStatusCode, DataError, NotSupportedError
 
 from . import _sqltype
 from ._sqltype import SqlType
@@ -177,15 +178,46 @@ def _with_decimals(value: Any, sql_type: SqlType) -> Any:
     return decimal.Decimal(value)
 
 
+def _has_days(kind: pa.DataType) -> bool:
+    return bool(pa.types.is_date32(kind) or pa.types.is_timestamp(kind))
+
+
+def without_infinities(column: Any) -> Any:
+    """Infinite dates and timestamps become Python's first and last ones, as in DuckDB and psycopg2."""
+    kind = column.type
+    if pa.types.is_list(kind) and _has_days(kind.value_type) and isinstance(column, pa.Array):
+        return pa.ListArray.from_arrays(column.offsets, without_infinities(column.values), mask=column.is_null())
+    if not _has_days(kind):
+        return column
+    python_type = datetime.date if pa.types.is_date32(kind) else datetime.datetime
+    numbers, largest = column.cast(pa.int32() if kind.bit_width == 32 else pa.int64()), 2 ** (kind.bit_width - 1) - 1
+    column = pc.if_else(pc.equal(numbers, largest), pa.scalar(python_type.max, kind), column)
+    return pc.if_else(pc.less_equal(numbers, -largest), pa.scalar(python_type.min, kind), column)
+
+
+def _python_values(column: pa.Array, sql_type: SqlType) -> list[Any]:
+    if sql_type.attributes:
+        return list(column.to_pylist(maps_as_pydicts="lossy"))
+    with contextlib.suppress(OverflowError):
+        return list(column.to_pylist())
+    try:
+        return list(without_infinities(column).to_pylist())
+    except OverflowError as error:
+        raise DataError("Python has no dates outside the years 1 to 9999; cast the value to text",
+                        status_code=AdbcStatusCode.INVALID_DATA, sqlstate="22008") from error
+
+
 class Converter:
     """Converts the batches of one result."""
 
-    def __init__(self, schema: pa.Schema, query: _sqltype.Query) -> None:
+    def __init__(self, schema: pa.Schema, query: _sqltype.Query, has_text_vectors: bool = False) -> None:
         self._shape_columns = {int(field.metadata[b"dbaspot.shape_of"]): at for at, field in enumerate(schema)
                                if b"dbaspot.shape_of" in (field.metadata or {})}
         self._fields = list(schema)[:len(schema) - len(self._shape_columns)]
         self.names: list[str] = [field.name for field in self._fields]
         self._types = [_sqltype.of_field(query, field) for field in self._fields]
+        if has_text_vectors:
+            self._types = [SqlType("text", kind.is_array) if kind.name in _sqltype.VECTORS else kind for kind in self._types]
 
     def stream_schema(self) -> pa.Schema:
         return pa.schema([(field.name, _convert(pa.array([], field.type), sql_type, Numerics.FLOAT).type)
@@ -216,8 +248,7 @@ class Converter:
     def rows(self, raw: pa.RecordBatch) -> list[tuple[Any, ...]]:
         columns = []
         for at, sql_type in enumerate(self._types):
-            column = _convert(raw.column(at), sql_type, Numerics.TEXT)
-            values = column.to_pylist(maps_as_pydicts="lossy") if sql_type.attributes else column.to_pylist()
+            values = _python_values(_convert(raw.column(at), sql_type, Numerics.TEXT), sql_type)
             if _has_text_numerics(sql_type):
                 values = [_with_decimals(value, sql_type) for value in values]
             if shapes := self._shapes(raw, at):

@@ -33,7 +33,7 @@ class Connection(dbapi.Connection, Frames):
 
     def __init__(self, database: Any, key: str | None, settings: dict[str, str], *, autocommit: bool,
                  raw_types: bool) -> None:
-        self._closed = True
+        self._closed, self._is_collected = True, False
         self._key, self._settings, self._raw_types = key, settings, raw_types
         self._last: Cursor | None = None
         self._registered: dict[str, _frames.RowTypes] = {}
@@ -43,7 +43,10 @@ class Connection(dbapi.Connection, Frames):
         _connections.add(self)
 
     def __del__(self) -> None:
-        self.close()
+        """Cursors that are collected along with it have left `_cursors` while still open. The last of them closes it."""
+        self._is_collected = True
+        with contextlib.suppress(RuntimeError):
+            self.close()
 
     def __exit__(self, exc_type: type[BaseException] | None, exc_val: BaseException | None,
                  exc_tb: TracebackType | None) -> None:

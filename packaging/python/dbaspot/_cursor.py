@@ -41,6 +41,7 @@ class Cursor(dbapi.Cursor, Frames):
     """A cursor of PEP 249. A query runs as its rows are fetched, so a fetch can raise its error."""
 
     _conn: Connection
+    _has_text_vectors = False
 
     def __init__(self, conn: Connection, adbc_stmt_kwargs: Mapping[str, Any] | None = None) -> None:
         self._rows: RowStream | None = None
@@ -50,6 +51,8 @@ class Cursor(dbapi.Cursor, Frames):
 
     def __del__(self) -> None:
         self.close()
+        if hasattr(self, "_conn") and self._conn._is_collected:
+            self._conn.__del__()
 
     def _clear(self) -> None:
         self._rows = None
@@ -184,7 +187,7 @@ class Cursor(dbapi.Cursor, Frames):
 
         self._is_streaming = is_open
         self._rows = RowStream(reader.schema, guarded(_batches(reader, self._stmt)),
-                               Converter(reader.schema, self._conn._query))
+                               Converter(reader.schema, self._conn._query, self._has_text_vectors))
         return self._rows
 
     def _has_result(self) -> bool:

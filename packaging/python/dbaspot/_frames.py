@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Data frames on their way in: finding them by name, and giving their nested columns SQL types."""
 
+import contextlib
 import hashlib
 import inspect
 import sys
@@ -58,10 +59,33 @@ def find(names: Iterable[tuple[str, str]]) -> dict[str, Any]:
     return found
 
 
+def _column_of_series(series: Any) -> Any:
+    """Periods, the intervals of `pandas.cut` and objects of mixed types become text."""
+    categories = getattr(series.dtype, "categories", series)
+    if not any(_is_instance(categories.dtype, "pandas", name) for name in ("PeriodDtype", "IntervalDtype")):
+        with contextlib.suppress(pa.ArrowInvalid, pa.ArrowTypeError, OverflowError):
+            return pa.array(series, from_pandas=True)
+    texts = series.astype(str) if categories is series else series.cat.rename_categories(str)
+    return pa.array(texts.to_numpy(object), pa.string(), mask=series.isna().to_numpy())
+
+
+def _with_names(reader: pa.RecordBatchReader) -> pa.RecordBatchReader:
+    """SQL has no empty name, so such a column is named after its position."""
+    if all(reader.schema.names):
+        return reader
+    schema = pa.schema([field.with_name(field.name or f"column{at + 1}") for at, field in enumerate(reader.schema)])
+    return pa.RecordBatchReader.from_batches(schema, (batch.rename_columns(schema.names) for batch in reader))
+
+
 def reader_of(frame: Any) -> pa.RecordBatchReader:
+    return _with_names(_read(frame))
+
+
+def _read(frame: Any) -> pa.RecordBatchReader:
     """The index of a pandas frame is not a column."""
     if _is_instance(frame, "pandas", "DataFrame"):
-        frame = pa.Table.from_pandas(frame, preserve_index=False)
+        frame = pa.Table.from_arrays([_column_of_series(series) for _, series in frame.items()],
+                                     [str(name) for name in frame.columns])
     elif _is_instance(frame, "polars", "LazyFrame"):
         frame = frame.collect()
     elif isinstance(frame, pyarrow.dataset.Dataset | pyarrow.dataset.Scanner):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
 
-from ._columns import Converter
+from ._columns import Converter, without_infinities
 
 if TYPE_CHECKING:
     import pandas
@@ -42,7 +42,7 @@ def _unique_names(names: list[str]) -> list[str]:
 
 
 def _frame_columns(table: pa.Table) -> dict[str, Any]:
-    return {name: _durations(column) if pa.types.is_interval(column.type) else column
+    return {name: _durations(column) if pa.types.is_interval(column.type) else without_infinities(column)
             for name, column in zip(_unique_names(table.column_names), table.columns, strict=True)}
 
 
@@ -185,6 +185,9 @@ class Result(Frames):
         return iter(self._stream().take(None))
 
     def __repr__(self) -> str:
+        if self.columns == ["QUERY PLAN"]:
+            return "\n".join(str(line) for (line,) in self)
+
         def cell(value: object) -> str:
             text = "NULL" if value is None else str(value).replace("\n", "\\n")
             return text if len(text) <= _SHOWN_CHARACTERS else text[:_SHOWN_CHARACTERS - 1] + "…"

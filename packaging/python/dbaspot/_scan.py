@@ -84,6 +84,17 @@ def number_placeholders(sql: str) -> tuple[str, tuple[str, ...]]:
     return "".join(pieces) + sql[at:], tuple(numbers)
 
 
+def _folded(name: str) -> str:
+    return name[1:-1].replace('""', '"') if name.startswith('"') else name.translate(_ASCII_LOWER)
+
+
+def _is_write_target(lower: list[str], at: int) -> bool:
+    """Of INSERT, MERGE, UPDATE or DELETE, and without a schema."""
+    end = at - 1 if lower[at - 1] == "only" else at
+    return lower[at + 1] != "." and (
+        lower[end - 1] == "update" or lower[end - 2:end] in (["insert", "into"], ["merge", "into"], ["delete", "from"]))
+
+
 @functools.lru_cache(maxsize=256)
 def read_tables(sql: str) -> tuple[tuple[str, str], ...]:
     """The unqualified names that the statement may read rows from: each as it is spelled, and as SQL folds it."""
@@ -106,8 +117,8 @@ def read_tables(sql: str) -> tuple[tuple[str, str], ...]:
             in_from[-1] = word not in _ENDS_FROM
         elif starts_item and words[at + 1] not in (".", "("):
             if word.startswith('"'):
-                name = words[at][1:-1].replace('""', '"')
-                found[name] = name
+                found[_folded(words[at])] = _folded(words[at])
             elif word.isidentifier():
-                found[words[at]] = words[at].translate(_ASCII_LOWER)
-    return tuple(found.items())
+                found[words[at]] = _folded(words[at])
+    written = {_folded(words[at]) for at in range(2, len(words) - 1) if _is_write_target(lower, at)}
+    return tuple(names for names in found.items() if names[1] not in written)  # the write would go to the copy

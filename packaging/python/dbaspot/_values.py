@@ -25,8 +25,16 @@ def misuse(message: str) -> ProgrammingError:
 
 
 def _plain(value: Any) -> Any:
-    """NumPy's arrays become lists."""
-    return value.tolist() if getattr(value, "ndim", 0) else value
+    """NumPy's arrays become lists, its dates and times Python's, and the missing values of pandas None."""
+    if getattr(value, "ndim", 0):
+        has_times = getattr(getattr(value, "dtype", None), "kind", None) in ("m", "M")
+        return list(map(_plain, value)) if has_times else value.tolist()
+    kind = type(value).__name__
+    if kind in ("NAType", "NaTType"):
+        return None
+    if kind in ("datetime64", "timedelta64"):  # item() gives a plain number for nanoseconds
+        return value.astype(value.dtype.name.replace("[ns]", "[us]")).item()
+    return value
 
 
 def _quoted(text: str) -> str:

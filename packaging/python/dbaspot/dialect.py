@@ -4,17 +4,22 @@
 It is PostgreSQL's dialect over this package. A server needs none: use `postgresql+psycopg://`."""
 
 import datetime
+import decimal
+import re
 import uuid
-from typing import Any
+from collections.abc import Callable
+from typing import Any, cast
 
 from sqlalchemy import types
-from sqlalchemy.dialects.postgresql import INTERVAL
+from sqlalchemy.dialects.postgresql import INTERVAL, ranges
 from sqlalchemy.dialects.postgresql.base import PGDialect, PGExecutionContext
 
 import dbaspot
 
 
 class _Cursor(dbaspot.Cursor):
+    _has_text_vectors = True  # as from PostgreSQL's drivers, which the types of the package pgvector expect
+
     @property
     def description(self) -> list[tuple[Any, ...]] | None:
         """SQLAlchemy takes an empty description for a result."""
@@ -33,6 +38,51 @@ class _String(types.String):
     render_bind_cast = True
 
 
+class _JsonPosition(types.JSON.JSONIntIndexType):
+    """Without a cast of their own, both kinds of subscripts would be cast like strings."""
+
+    __visit_name__ = "json_int_index"
+    render_bind_cast = True
+
+
+class _JsonKey(types.JSON.JSONStrIndexType):
+    __visit_name__ = "json_str_index"
+    render_bind_cast = True
+
+
+# A range in SQL's text form; its bounds are numbers, dates or quoted timestamps.
+_RANGE = re.compile(r'empty|([\[(])"?([^",]*)"?,"?([^"\])]*)"?([\])])')
+_BOUND_PARSERS: dict[str, Callable[[str], Any]] = {
+    "INT4": int, "INT8": int, "NUM": decimal.Decimal, "DATE": datetime.date.fromisoformat,
+    "TS": datetime.datetime.fromisoformat, "TSTZ": datetime.datetime.fromisoformat}
+
+
+def _read_ranges(text: str, type_name: str) -> list[ranges.Range[Any]]:
+    parse = _BOUND_PARSERS[type_name.removesuffix("RANGE").removesuffix("MULTI")]
+
+    def bound(part: str) -> Any:
+        return None if part in ("", "infinity", "-infinity") else parse(part)
+
+    return [ranges.Range(bound(match[2]), bound(match[3]), bounds=cast(Any, match[1] + match[4])) if match[1]
+            else ranges.Range(empty=True) for match in _RANGE.finditer(text)]
+
+
+class _Range(ranges.AbstractSingleRangeImpl[Any]):
+    def bind_processor(self, dialect: Any) -> Any:
+        return lambda value: None if value is None else str(value)
+
+    def result_processor(self, dialect: Any, coltype: Any) -> Any:
+        return lambda text: None if text is None else _read_ranges(text, self.__visit_name__)[0]
+
+
+class _MultiRange(ranges.AbstractMultiRangeImpl[Any]):
+    def bind_processor(self, dialect: Any) -> Any:
+        return lambda value: value if value is None or isinstance(value, str) else "{" + ",".join(map(str, value)) + "}"
+
+    def result_processor(self, dialect: Any, coltype: Any) -> Any:
+        return lambda text: None if text is None else ranges.MultiRange(_read_ranges(text, self.__visit_name__))
+
+
 class _Interval(INTERVAL):
     def result_processor(self, dialect: Any, coltype: Any) -> Any:
         return lambda value: None if value is None else datetime.timedelta(
@@ -47,7 +97,9 @@ class DbaspotDialect(PGDialect):
     driver = "dbaspot"
     default_paramstyle = "numeric_dollar"
     execution_ctx_cls = _ExecutionContext
-    colspecs = {**PGDialect.colspecs, types.String: _String, types.Interval: _Interval, INTERVAL: _Interval}
+    colspecs = {**PGDialect.colspecs, types.String: _String, types.Interval: _Interval, INTERVAL: _Interval,
+                types.JSON.JSONIntIndexType: _JsonPosition, types.JSON.JSONStrIndexType: _JsonKey,
+                ranges.AbstractSingleRange: _Range, ranges.AbstractMultiRange: _MultiRange}
     supports_statement_cache = True
     supports_native_decimal = True
     supports_sane_rowcount_returning = False
