@@ -154,7 +154,15 @@ static Str dotted(Str name, char *buffer, size_t size)
     return (Str){buffer, name.len};
 }
 
-/* The value of argv[*at], which may be the next argument. */
+static bool is_boolean_word(const char *arg)
+{
+    Str word = str_from(arg);
+
+    return str_is(word, "on") || str_is(word, "off") || str_is(word, "true") ||
+           str_is(word, "false");
+}
+
+/* The value of argv[*at], which may be the next argument. A boolean needs none. */
 static Status take_value(Ctx *ctx, int argc, char **argv, int *at, SettingId id, Str *out)
 {
     const char *equals = strchr(argv[*at], '=');
@@ -162,7 +170,7 @@ static Status take_value(Ctx *ctx, int argc, char **argv, int *at, SettingId id,
     if (equals)
         *out = str_from(equals + 1);
     else if (id != SETTINGS_COUNT && setting_info(id)->kind == SETTING_BOOL)
-        *out = STR("on");
+        *out = *at + 1 < argc && is_boolean_word(argv[*at + 1]) ? str_from(argv[++*at]) : STR("on");
     else if (*at + 1 < argc)
         *out = str_from(argv[++*at]);
     else

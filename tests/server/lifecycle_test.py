@@ -209,5 +209,12 @@ def test_settings_come_from_everywhere(program):
         expect("wings" in said and "line 2" in said, said)
 
 
+def test_boolean_flags(program):
+    """The value may follow as a word of its own, or be left out."""
+    for flags, shown in (("--autovacuum off", "off"), ("--autovacuum=off --autovacuum --work-mem 8MB", "on")):
+        with Server(program, *flags.split()) as server, Client(server) as c:
+            expect(c.value("SHOW autovacuum") == shown, flags)
+
+
 if __name__ == "__main__":
     main()
