@@ -373,7 +373,9 @@ if(TARGET dbaspot)
   set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 600)
   add_test(NAME "integration/guides" COMMAND tests/docs/check.py $<TARGET_FILE:dbaspot> docs/inference.md
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("integration/guides" PROPERTIES LABELS integration TIMEOUT 300)
+  add_test(NAME "integration/snippets" COMMAND tests/docs/snippets_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/guides" "integration/snippets" PROPERTIES LABELS integration TIMEOUT 300)
 endif()
 
 # The manual's index, its site and its installation.
