@@ -12,6 +12,10 @@
 #define FAILURES_MAX  8
 #define CONFLICTS_MAX 40
 
+/* Seven digits: a group's number is also in the path of a gateway's Unix socket. */
+#define FIRST_GROUP_MIN    1000000u
+#define FIRST_GROUPS_COUNT 8000000u
+
 Status control_retry(Ctx *ctx, Status st, const char *key, int *attempts)
 {
     ++*attempts;
@@ -69,11 +73,15 @@ done:
     return st;
 }
 
+/* A catalog names the group on which a table is published, and can be restored and moved to
+   another store. Each store therefore numbers its groups from a random start. */
 static Status make_root(Ctx *ctx, Scope *scope, Root *out)
 {
     Status st = OK;
-    const uint32_t group = 1;
+    uint32_t group;
 
+    TRY(random_entropy(ctx, &group, sizeof group));
+    group = FIRST_GROUP_MIN + group % FIRST_GROUPS_COUNT;
     *out = (Root){.next_group = group + 1};
     TRY(random_entropy(ctx, &out->id, sizeof out->id));
     TRY(random_entropy(ctx, out->secret, sizeof out->secret));

@@ -243,6 +243,24 @@ def test_a_branch_starts_without_publications(lake):
 
 
 @case
+def test_a_copy_in_another_store_has_no_publications(lake):
+    lake.rows(*TABLE)
+    lake.publish("t")
+    backups = lake.root / "backups"
+    subprocess.run([lake.program, "backup", f"postgresql://postgres:{PASSWORD}@127.0.0.1:{lake.server.port}/postgres", "--to", backups],
+                   check=True, capture_output=True)
+    for name, source in (("restored", ("--object-store", lake.store)), ("backup", ("--from", backups))):
+        lake.stop()
+        (lake.root / name).mkdir()
+        subprocess.run([lake.program, "restore", *source, "--data", lake.root / name / "data"], check=True, capture_output=True)
+        lake.store = str(lake.root / f"store of {name}")
+        lake.start(name=name)
+        equal(lake.rows("SELECT reloptions, (SELECT count(*) FROM dbaspot.iceberg_tables) FROM pg_class WHERE relname = 't'"), [[None, "0"]])
+        lake.rows("ALTER TABLE t SET (iceberg)")
+        lake.check("t", read)
+
+
+@case
 def test_a_deposed_server_publishes_nothing(lake):
     lake.rows(*TABLE)
     lake.publish("t")
