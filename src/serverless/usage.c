@@ -7,6 +7,7 @@
 #include "serverless/serverless_int.h"
 
 #include "bucket/format/usage.h"
+#include "bucket/member/parts.h"
 #include "bucket/share.h"
 #include "bucket/stores.h"
 #include "catalog/acl.h"
@@ -37,6 +38,12 @@ typedef struct Reading {
     StoreNames keys;
     StrBuf *records;
 } Reading;
+
+/* The records of one day and tenant. */
+typedef struct Total {
+    UsageRow *row;
+    int64_t measured_us[USED_FIELDS_COUNT]; /* of each level in the row */
+} Total;
 
 static int32_t today(void)
 {
@@ -71,7 +78,8 @@ static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     int64_t awake_ns = clock_mono_ns() - state->meter->opened_ns;
     BucketStatus status = bucket_status(node->bucket);
     Tenancies tenants = {.scope = scope};
-    int64_t stored_bytes = node->is_clustered ? state->live_bytes : (int64_t)status.remote_bytes;
+    bool has_all_files = !node->is_clustered || parts_has_all_files(node->bucket);
+    int64_t stored_bytes = has_all_files ? (int64_t)status.remote_bytes : state->live_bytes;
     TenantMeter used;
 
     array_push(scope, out,
@@ -106,11 +114,13 @@ static Status make_record(Ctx *ctx, Scope *scope, Node *node, UsageRows *out, co
 
     mutex_lock(&state->mutex);
     Status st = measure(ctx, scope, node, out);
+    int64_t now_us = clock_wall_us();
     for (uint32_t i = 0; i < out->count; i++) {
         UsageRow *row = &out->data[i];
         const UsageRow *baseline = baseline_locked(state->meter, row->tenant);
 
         row->day = state->meter->day;
+        row->measured_us = now_us;
         for (UsageField field = 0; field < USED_STORED_BYTES; field++)
             row->values[field] -= baseline->values[field];
     }
@@ -207,35 +217,51 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     TRY(stores_each(ctx, reading.keys.count, fetch_record, &reading));
     for (uint32_t i = 0; i < reading.keys.count; i++)
         TRY(usage_decode(ctx, scope, reading.keys.data[i], strbuf_str(&reading.records[i]), out));
-    for (uint32_t i = 0; i < own.count; i++)
+    for (uint32_t i = 0; i < own.count; i++) {
+        own.data[i].measured_us = INT64_MAX; /* whatever the clocks of the others have said */
         array_push(scope, out, own.data[i]);
+    }
 done:
     return st;
 }
 
-/* Leaves one row for each day and tenant. Of a level, the last that is known counts. */
+static void add_row(Total *total, const UsageRow *row)
+{
+    int64_t *values = total->row->values;
+
+    for (UsageField field = 0; field < USED_STORED_BYTES; field++)
+        values[field] = (int64_t)((uint64_t)values[field] + (uint64_t)row->values[field]);
+    for (UsageField field = USED_STORED_BYTES; field < USED_FIELDS_COUNT; field++) {
+        bool is_later = values[field] < 0 || row->measured_us >= total->measured_us[field];
+
+        if (row->values[field] >= 0 && is_later) {
+            values[field] = row->values[field];
+            total->measured_us[field] = row->measured_us;
+        }
+    }
+}
+
+/* Leaves one row for each day and tenant. Of a level, the last that is known counts. The times
+   decide that, since the runs of a cluster's nodes overlap and are numbered at random. */
 static void add_up(Scope *scope, UsageRows *rows)
 {
-    U64Map *sums = u64map_new(scope);
+    U64Map *totals = u64map_new(scope);
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < rows->count; i++) {
         UsageRow row = rows->data[i];
         uint64_t key = (uint64_t)row.day << 32 | row.tenant;
-        UsageRow *sum = u64map_get(sums, key);
+        Total *total = u64map_get(totals, key);
 
-        if (!sum) {
-            rows->data[kept] = row;
-            u64map_put(sums, key, &rows->data[kept++]);
+        if (total) {
+            add_row(total, &row);
             continue;
         }
-        for (UsageField field = 0; field < USED_FIELDS_COUNT; field++) {
-            if (field < USED_STORED_BYTES)
-                sum->values[field] =
-                    (int64_t)((uint64_t)sum->values[field] + (uint64_t)row.values[field]);
-            else if (row.values[field] >= 0)
-                sum->values[field] = row.values[field];
-        }
+        u64map_put(totals, key, total = scope_new(scope, Total));
+        total->row = &rows->data[kept++];
+        *total->row = row;
+        for (UsageField field = USED_STORED_BYTES; field < USED_FIELDS_COUNT; field++)
+            total->measured_us[field] = row.measured_us;
     }
     rows->count = kept;
 }

@@ -493,6 +493,22 @@ def test_an_owner_copies_a_database_without_its_publications(program):
         cluster.succeed("check", node.data)
 
 
+def test_metering_shows_the_last_sizes(program):
+    """Each start of a node has a record of its own. Until it has collected, the sizes of the history are those of earlier ones."""
+    last = "SELECT {} FROM dbaspot.metering WHERE tenant IS NULL AND history_bytes IS NOT NULL ORDER BY day DESC LIMIT 1"
+    with StoredCluster(program, size=1) as cluster:
+        node = cluster.leader()
+        node.rows(TABLE.format("t", "") + ROWS.format("t", 1, 5000) + "CHECKPOINT")
+        wait_for(lambda: node.rows("SELECT max(stored_bytes) > 80000 FROM dbaspot.metering") == [["t"]], "the size of 5,000 hashes")
+        for turn in range(1, 5):
+            node.rows(ROWS.format("t", 5000 * turn + 1, 5000 * turn + 100) + "CHECKPOINT")
+            node.rows("SELECT dbaspot_collect_objects()")
+            collected = node.rows(last.format("history_bytes, unshared_bytes"))
+            node.stop()
+            node.start().ready()
+            expect_equal(node.rows(last.format("history_bytes, unshared_bytes")), collected)
+
+
 def test_a_cluster_outlasts_its_store(program):
     with StoredCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
         leader = cluster.leader()

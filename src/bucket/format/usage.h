@@ -23,6 +23,7 @@ typedef struct UsageRow {
     uint32_t tenant; /* its oid; 0: the whole server */
     int32_t day;     /* since 1970, in UTC */
     int64_t values[USED_FIELDS_COUNT];
+    int64_t measured_us; /* the same in all rows of a record; 0: not known */
 } UsageRow;
 typedef ARRAY(UsageRow) UsageRows;
 

@@ -123,6 +123,21 @@ void parts_note_sets(Bucket *bucket, const SetFacts *sets, uint32_t count)
     mutex_unlock(&bucket->mutex);
 }
 
+bool parts_has_all_files(Bucket *bucket)
+{
+    const Membership *membership = bucket->membership;
+    bool has_all = membership && bucket->is_started;
+    SetFacts facts;
+
+    mutex_lock(&bucket->mutex);
+    for (size_t at = 0; has_all && at < membership->sets.len; at += sizeof facts) {
+        memcpy(&facts, membership->sets.ptr + at, sizeof facts);
+        has_all = !facts.is_needed;
+    }
+    mutex_unlock(&bucket->mutex);
+    return has_all;
+}
+
 Status parts_store_facts(Ctx *ctx, Bucket *bucket)
 {
     Membership *membership = bucket->membership;

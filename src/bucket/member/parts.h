@@ -18,6 +18,8 @@ typedef struct SetFacts {
 
 /* For the home group, before a set can have rows. Its leader takes them to the store. */
 void parts_note_sets(Bucket *bucket, const SetFacts *sets, uint32_t count);
+/* This replica leads the home group, and no set may have rows, so its files are the branch's. */
+bool parts_has_all_files(Bucket *bucket);
 /* For a single server: its database needs only the parts of these sets, a byte each. */
 Status parts_end_others(Ctx *ctx, Bucket *bucket, Str sets);
 /* The last commit of a set that the store has; 0: it has none. */
