@@ -10,6 +10,7 @@
 #include "bucket/bucket.h"
 #include "bucket/control.h"
 #include "bucket/files/files.h"
+#include "bucket/format/usage.h"
 #include "bucket/local_state.h"
 #include "bucket/member/member.h"
 #include "os/thread.h"
@@ -45,6 +46,7 @@ struct BucketCommons {
     /* From the home group, for the sets; 0: not known yet. */
     _Atomic uint32_t branch_group;
     _Atomic Timestamp floor_ts; /* where its history begins */
+    UsageCarry usage;
 };
 
 struct Bucket {

@@ -4,7 +4,13 @@
 // branch. See member/member.h.
 #include "bucket/bucket_int.h"
 
+#include "bucket/share.h"
 #include "os/crypto.h"
+
+static void free_usage(void *usage)
+{
+    strbuf_free(&((UsageCarry *)usage)->record);
+}
 
 Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char *url,
                    BucketCommons **out)
@@ -14,7 +20,13 @@ Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char 
     self->scope = scope;
     self->cache_bytes = (uint64_t)settings_int(settings, SETTING_OBJECT_STORE_CACHE_SIZE);
     self->room = cache_room_new(scope, self->cache_bytes);
+    scope_defer(scope, free_usage, &self->usage);
     return stores_open(ctx, scope, scope_strdup(scope, url), &self->stores);
+}
+
+UsageCarry *bucket_usage_carry(const Bucket *bucket)
+{
+    return &bucket->commons->usage;
 }
 
 void commons_note_secret(BucketCommons *commons, const Root *root)

@@ -14,6 +14,8 @@ typedef struct Bucket Bucket;
 const char *bucket_url(const Bucket *bucket);
 /* Of this branch. It changes when the branch is reset. */
 uint32_t bucket_group(const Bucket *bucket);
+/* It outlives the bucket of a cluster's node. Only the home group's metering job may use it. */
+struct UsageCarry *bucket_usage_carry(const Bucket *bucket);
 /* A client for this thread, until `scope` closes. */
 Status bucket_client(Ctx *ctx, Scope *scope, Bucket *bucket, Store **out);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Metering. Each minute, and when it stops, a server writes what it has used today to
-// usage/BRANCH/DAY-GROUP-RUN. The run is the epoch, or on a cluster's node a random number. The
+// usage/BRANCH/DAY-GROUP-RUN. The run is the epoch, or in a cluster a process's random number. The
 // view adds up the records of the last days, with this run's as it is now. A crash loses at most
 // the last minute.
 #include "serverless/serverless_int.h"
@@ -20,12 +20,19 @@
 #define DAYS_SHOWN      93
 #define EPOCH_2000_DAYS 10957
 
+/* Of a tenant, or of the whole server. It stays when its tenant is dropped. */
+typedef struct Account {
+    int64_t baseline[USED_STORED_BYTES]; /* what to subtract from the sums that are measured */
+    UsageRow row;                        /* as last measured */
+} Account;
+
 typedef struct UsageMeter {
     Scope *scope;
     int64_t opened_ns;
-    uint32_t run;      /* 0: the epoch */
-    int32_t day;       /* that is being recorded */
-    U64Map *baselines; /* UsageRow by tenant: the sums when that day began */
+    uint32_t run; /* 0: the epoch */
+    int32_t day;  /* that is being recorded */
+    ARRAY(Account *) all;
+    U64Map *accounts; /* by tenant */
 } UsageMeter;
 
 typedef struct Tenancies {
@@ -54,8 +61,9 @@ UsageMeter *meter_new(Scope *scope)
 {
     UsageMeter *meter = scope_new(scope, UsageMeter);
 
-    *meter = (UsageMeter){scope_open(scope, "meter"), clock_mono_ns(), 0, today(), NULL};
-    meter->baselines = u64map_new(meter->scope);
+    *meter = (UsageMeter){
+        .scope = scope_open(scope, "meter"), .opened_ns = clock_mono_ns(), .day = today()};
+    meter->accounts = u64map_new(meter->scope);
     return meter;
 }
 
@@ -70,8 +78,8 @@ static bool add_tenant(void *arg, const Object *role)
     return true;
 }
 
-/* The sums are those since the node opened. */
-static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
+/* The sums are those since the node opened. It fails only if it reads the database. */
+static Status measure(Ctx *ctx, Scope *scope, Node *node, bool reads_database, UsageRows *out)
 {
     Status st = OK;
     const NodeServerless *state = node_serverless(node);
@@ -80,7 +88,6 @@ static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     Tenancies tenants = {.scope = scope};
     bool has_all_files = !node->is_clustered || parts_has_all_files(node->bucket);
     int64_t stored_bytes = has_all_files ? (int64_t)status.remote_bytes : state->live_bytes;
-    TenantMeter used;
 
     array_push(scope, out,
                (UsageRow){.values = {clock_processor_ns(), awake_ns, node->sent_bytes,
@@ -88,7 +95,10 @@ static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
                                      stored_bytes, state->history_bytes, state->own_bytes}});
     catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_ROLE, add_tenant, &tenants);
     for (uint32_t i = 0; i < tenants.oids.count; i++) {
-        TRY(tenants_meter(ctx, node, tenants.oids.data[i], &used));
+        TenantMeter used = tenants_counts(node, tenants.oids.data[i]);
+
+        if (reads_database)
+            TRY(tenants_meter(ctx, node, tenants.oids.data[i], &used));
         array_push(scope, out,
                    (UsageRow){.tenant = tenants.oids.data[i],
                               .values = {used.cpu_ns, awake_ns, used.sent_bytes,
@@ -98,55 +108,91 @@ done:
     return st;
 }
 
-static UsageRow *baseline_locked(UsageMeter *meter, Oid tenant)
+static Account *account_locked(UsageMeter *meter, Oid tenant)
 {
-    UsageRow *row = u64map_get(meter->baselines, tenant);
+    Account *account = u64map_get(meter->accounts, tenant);
 
-    if (!row)
-        u64map_put(meter->baselines, tenant, row = scope_new(meter->scope, UsageRow));
-    return row;
+    if (!account) {
+        u64map_put(meter->accounts, tenant, account = scope_new(meter->scope, Account));
+        array_push(meter->scope, &meter->all, account);
+    }
+    return account;
 }
 
 /* This run's record of the day that is being recorded, and its key. */
-static Status make_record(Ctx *ctx, Scope *scope, Node *node, UsageRows *out, const char **key)
+static Status make_record(Ctx *ctx, Scope *scope, Node *node, bool reads_database, UsageRows *out,
+                          const char **key)
 {
     NodeServerless *state = node_serverless(node);
+    UsageMeter *meter = state->meter;
+    UsageRows measured = {0};
 
     mutex_lock(&state->mutex);
-    Status st = measure(ctx, scope, node, out);
+    Status st = measure(ctx, scope, node, reads_database, &measured);
     int64_t now_us = clock_wall_us();
-    for (uint32_t i = 0; i < out->count; i++) {
-        UsageRow *row = &out->data[i];
-        const UsageRow *baseline = baseline_locked(state->meter, row->tenant);
+    for (uint32_t i = 0; i < measured.count; i++) {
+        Account *account = account_locked(meter, measured.data[i].tenant);
 
-        row->day = state->meter->day;
-        row->measured_us = now_us;
+        account->row = measured.data[i];
+        account->row.day = meter->day;
         for (UsageField field = 0; field < USED_STORED_BYTES; field++)
-            row->values[field] -= baseline->values[field];
+            account->row.values[field] -= account->baseline[field];
+    }
+    for (uint32_t i = 0; i < meter->all.count; i++) {
+        UsageRow row = meter->all.data[i]->row;
+
+        row.measured_us = now_us;
+        if (row.day == meter->day)
+            array_push(scope, out, row);
     }
     *key = scope_printf(scope, USAGE_FOLDER "/%s/%07d-%08x-%08x", bucket_branch(node->bucket),
-                        state->meter->day, bucket_group(node->bucket),
-                        state->meter->run ? state->meter->run : bucket_status(node->bucket).epoch);
+                        meter->day, bucket_group(node->bucket),
+                        meter->run ? meter->run : bucket_status(node->bucket).epoch);
     mutex_unlock(&state->mutex);
     return st;
 }
 
-/* A cluster's node is reopened within its process, whose counts go on. */
+static Status begin_run(Ctx *ctx, const Node *node, UsageCarry *carry)
+{
+    uint32_t run = 0;
+    Status st = random_entropy(ctx, &run, sizeof run);
+
+    carry->run = run | 1u << 31;
+    carry->day = today();
+    carry->cpu_ns = clock_processor_ns();
+    carry->requests = (int64_t)stores_counts(bucket_stores(node->bucket))->requests;
+    return st;
+}
+
+/* A cluster's node is reopened within its process, as for a rebase, and then continues its record.
+   The node's counts begin at zero again, and those of the process go on. */
 Status usage_start(Job *job)
 {
+    Status st = OK;
     NodeServerless *state = node_serverless(job->node);
-    uint32_t run;
+    UsageCarry *carry = bucket_usage_carry(job->node->bucket);
+    UsageRows rows = {0};
 
     if (!job->node->is_clustered)
         return OK;
-    Status st = random_entropy(job->ctx, &run, sizeof run);
+    if (carry->run == 0)
+        TRY(begin_run(job->ctx, job->node, carry));
+    if (carry->record.len)
+        TRY(usage_decode(job->ctx, job->lifetime, "usage", strbuf_str(&carry->record), &rows));
     mutex_lock(&state->mutex);
-    state->meter->run = run | 1u << 31;
-    UsageRow *baseline = baseline_locked(state->meter, 0);
-    baseline->values[USED_CPU_NS] = clock_processor_ns();
-    baseline->values[USED_REQUESTS] =
-        (int64_t)stores_counts(bucket_stores(job->node->bucket))->requests;
+    state->meter->run = carry->run;
+    state->meter->day = carry->day;
+    for (uint32_t i = 0; i < rows.count; i++) {
+        Account *account = account_locked(state->meter, rows.data[i].tenant);
+
+        account->row = rows.data[i];
+        for (UsageField field = 0; field < USED_STORED_BYTES; field++)
+            account->baseline[field] = -rows.data[i].values[field];
+    }
+    account_locked(state->meter, 0)->baseline[USED_CPU_NS] = carry->cpu_ns;
+    account_locked(state->meter, 0)->baseline[USED_REQUESTS] = carry->requests;
     mutex_unlock(&state->mutex);
+done:
     return st;
 }
 
@@ -160,14 +206,14 @@ Status usage_step(Job *job)
 
     if (bucket_group(job->node->bucket) == 0) /* its cluster has yet to move into the store */
         return OK;
-    TRY(make_record(job->ctx, job->scope, job->node, &rows, &key));
+    TRY(make_record(job->ctx, job->scope, job->node, true, &rows, &key));
     usage_encode(&bytes, &rows);
     TRY(stores_put(job->ctx, bucket_stores(job->node->bucket), key, strbuf_str(&bytes)));
     mutex_lock(&state->mutex);
     int32_t day = today();
     for (uint32_t i = 0; day > state->meter->day && i < rows.count; i++) {
         for (UsageField field = 0; field < USED_STORED_BYTES; field++)
-            baseline_locked(state->meter, rows.data[i].tenant)->values[field] +=
+            account_locked(state->meter, rows.data[i].tenant)->baseline[field] +=
                 rows.data[i].values[field];
     }
     state->meter->day = MAX(state->meter->day, day);
@@ -177,9 +223,32 @@ done:
     return st;
 }
 
+/* It waits for neither the store nor the database, so it delays no rebase and no election. */
+static Status carry_over(Job *job)
+{
+    Status st = OK;
+    NodeServerless *state = node_serverless(job->node);
+    UsageCarry *carry = bucket_usage_carry(job->node->bucket);
+    UsageRows rows = {0};
+    const char *key;
+
+    TRY(make_record(job->ctx, job->scope, job->node, false, &rows, &key));
+    strbuf_clear(&carry->record);
+    usage_encode(&carry->record, &rows);
+    mutex_lock(&state->mutex);
+    carry->day = state->meter->day;
+    carry->cpu_ns = account_locked(state->meter, 0)->baseline[USED_CPU_NS];
+    carry->requests = account_locked(state->meter, 0)->baseline[USED_REQUESTS];
+    mutex_unlock(&state->mutex);
+done:
+    return st;
+}
+
 Status usage_finish(Job *job, bool saves)
 {
-    return saves ? usage_step(job) : OK;
+    if (saves)
+        return usage_step(job);
+    return job->node->is_clustered ? carry_over(job) : OK;
 }
 
 /* --- the view ------------------------------------------------------------------------------- */
@@ -202,7 +271,7 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     StoreObjects objects = {0};
     UsageRows own = {0};
 
-    TRY(make_record(ctx, scope, node, &own, &own_key));
+    TRY(make_record(ctx, scope, node, true, &own, &own_key));
     TRY(stores_list(ctx, scope, reading.stores, folder, &objects));
     for (uint32_t i = 0; i < objects.count; i++) {
         const char *key = objects.data[i].key;

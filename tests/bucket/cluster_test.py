@@ -509,6 +509,26 @@ def test_metering_shows_the_last_sizes(program):
             expect_equal(node.rows(last.format("history_bytes, unshared_bytes")), collected)
 
 
+def test_metering_survives_rebases_and_dropped_tenants(program):
+    once = "SELECT sum(sent_bytes) BETWEEN 1000000 AND 1900000 FROM dbaspot.metering WHERE tenant {}"
+    with StoredCluster(program) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows("SELECT dbaspot.create_tenant('acme'); ALTER ROLE acme LOGIN")
+        leader.rows("CREATE DATABASE acme OWNER acme")
+        wait_for(lambda: follower.local("SELECT 1 FROM pg_database WHERE datname = 'acme'"), "the tenant's database")
+        follower.rows("SELECT repeat('x', 1000000)", user="acme", database="acme", options="-c dbaspot.consistency=eventual")
+        before = rebases(follower)
+        leader.rows("VACUUM (ERASE)")
+        wait_for(lambda: rebases(follower) > before, "the rebase")
+        for whose in ("= 'acme'", "IS NULL"):
+            wait_for(lambda whose=whose: follower.local(once.format(whose)) == [["t"]], f"the bytes of tenant {whose}")
+        leader.rows("DROP DATABASE acme")
+        leader.rows("DROP ROLE acme")
+        cluster.settle()
+        follower.stop()
+        expect_equal(cluster.leader().rows(once.format("IS NOT NULL")), [["t"]])
+
+
 def test_a_cluster_outlasts_its_store(program):
     with StoredCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
         leader = cluster.leader()

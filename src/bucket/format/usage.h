@@ -27,6 +27,14 @@ typedef struct UsageRow {
 } UsageRow;
 typedef ARRAY(UsageRow) UsageRows;
 
+/* What a cluster's node has measured, while it is reopened within its process. */
+typedef struct UsageCarry {
+    uint32_t run; /* 0: it has not been open before */
+    int32_t day;
+    int64_t cpu_ns, requests; /* the process's counts when that run or that day began */
+    StrBuf record;            /* the last of that day; may be empty */
+} UsageCarry;
+
 void usage_encode(StrBuf *out, const UsageRows *rows);
 /* Appends its rows. */
 Status usage_decode(Ctx *ctx, Scope *scope, const char *name, Str bytes, UsageRows *out);

@@ -60,13 +60,20 @@ static TenantUse *find_use(Tenants *tenants, Oid tenant)
     return use;
 }
 
-Status tenants_meter(Ctx *ctx, Node *node, Oid tenant, TenantMeter *out)
+TenantMeter tenants_counts(Node *node, Oid tenant)
 {
     TenantUse *use = find_use(node->tenants, tenant);
     const AccountCounts *counts = cpu_account_counts(use->cpu);
 
-    *out =
-        (TenantMeter){cpu_account_used_ns(use->cpu), counts->sent_bytes, counts->store_requests, 0};
+    return (TenantMeter){cpu_account_used_ns(use->cpu), counts->sent_bytes, counts->store_requests,
+                         -1};
+}
+
+Status tenants_meter(Ctx *ctx, Node *node, Oid tenant, TenantMeter *out)
+{
+    TenantUse *use = find_use(node->tenants, tenant);
+
+    *out = tenants_counts(node, tenant);
     return storage_use_measure(ctx, node, &use->storage, (StorageQuestion){0}, &out->stored_bytes);
 }
 

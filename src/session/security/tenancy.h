@@ -29,6 +29,8 @@ typedef struct TenantMeter {
     int64_t cpu_ns, sent_bytes, store_requests, stored_bytes;
 } TenantMeter;
 Status tenants_meter(Ctx *ctx, Node *node, Oid tenant, TenantMeter *out);
+/* The same without reading the database: stored_bytes is -1. */
+TenantMeter tenants_counts(Node *node, Oid tenant);
 /* Bytes that go to the session's client. Any thread. */
 void tenancy_count_sent(const Session *session, size_t bytes);
 
