@@ -221,6 +221,20 @@ def test_usage(site):
         equal(client.rows("table dbaspot.metering"), [])
 
 
+@case
+def test_waiting_is_not_metered_as_cpu_time(site):
+    """Expiry runs outside the pool of query threads. Its trigger sleeps for longer than the server computes for the tenant."""
+    server = site.open("a", "--retention-interval", "100ms")
+    sql(server, "select dbaspot.create_tenant('acme')", "alter role acme login", "create database acme owner acme")
+    with Client(server, user="acme", database="acme") as client:
+        client.rows("create table t (at date) with (expire_column = at, expire_after = '1 day');"
+                    "create function nap() returns trigger language plpgsql as $$begin perform pg_sleep(2); return old; end$$;"
+                    "create trigger nap before delete on t for each row execute function nap(); insert into t values ('2000-01-01')")
+        client.rows("select pg_sleep(2)")
+        wait_for(lambda: client.rows("table t") == [], "the expiry")
+    equal(value(server, "select sum(cpu_seconds) < 1.5 from dbaspot.metering where tenant = 'acme'"), "t")
+
+
 READING = "-c default_transaction_read_only=on"
 
 

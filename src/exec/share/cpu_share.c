@@ -16,6 +16,7 @@
 #define DEBT_NS_MAX 2000000000
 #define NAP_NS      5000000 /* a waiter looks again after this, in case the limit has gone */
 #define CHARGE_NS   250000  /* reading a thread's clock is a system call */
+#define READING_NS  1000000 /* so threads outside the pool read it at most this often */
 #define SATURATED   0.9     /* of the cores */
 #define LEAD        1.2     /* by which an account may be ahead */
 #define DECREASE    0.7
@@ -46,7 +47,8 @@ struct CpuShares {
 
 static _Thread_local struct {
     CpuAccount *account;
-    int64_t thread_ns, mono_ns; /* at the last charge */
+    int64_t mono_ns;            /* at the last charge */
+    int64_t thread_ns, read_ns; /* the thread's CPU time, and when it was last read */
 } meter;
 
 static void free_shares(void *shares)
@@ -160,15 +162,29 @@ static void adjust(CpuShares *shares, int64_t now_ns)
 
 // --- metering -----------------------------------------------------------------------------------
 
+/* This thread's CPU time since the last charge. An event loop cannot afford a system call for each
+   statement, so outside the pool the elapsed time counts while the last reading is recent. A
+   thread that has waited or was preempted is thus charged at most READING_NS too much. */
+static int64_t take_used_ns(int64_t now_ns)
+{
+    int64_t elapsed_ns = now_ns - meter.mono_ns;
+    bool is_pool = pool_has_this_thread();
+
+    meter.mono_ns = now_ns;
+    if (!is_pool && now_ns - meter.read_ns < READING_NS)
+        return elapsed_ns;
+    int64_t thread_ns = clock_thread_ns() + helper_used_ns();
+    int64_t used_ns = thread_ns - meter.thread_ns;
+    meter.thread_ns = thread_ns;
+    meter.read_ns = now_ns;
+    return is_pool ? used_ns : MIN(used_ns, elapsed_ns);
+}
+
 static void charge(int64_t now_ns)
 {
     CpuAccount *account = meter.account;
-    /* An event loop does not block, and cannot afford a system call for each statement. */
-    int64_t thread_ns = pool_has_this_thread() ? clock_thread_ns() + helper_used_ns() : now_ns;
-    int64_t used_ns = thread_ns - meter.thread_ns;
+    int64_t used_ns = take_used_ns(now_ns);
 
-    meter.thread_ns = thread_ns;
-    meter.mono_ns = now_ns;
     if (account == NULL)
         return;
     account->used_ns += used_ns;
