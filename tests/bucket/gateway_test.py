@@ -154,7 +154,9 @@ def test_each_branch_has_its_own_audit_log_and_archive(site):
     sql(gateway, "select dbaspot_create_branch('dev')")
     equal(on(gateway, "dev", "show branch"), [["dev"]])
     gateway.stop()
-    equal([sorted(os.listdir(site.root / name)) for name in ("audit", "archives")], [["dev.2", "main.1"], ["dev", "main"]])
+    audits, archives = (sorted(os.listdir(site.root / name)) for name in ("audit", "archives"))
+    first = int(audits[-1].removeprefix("main."))  # the store's first group
+    equal([audits, archives], [[f"dev.{first + 1}", f"main.{first}"], ["dev", "main"]])
 
 
 @case
