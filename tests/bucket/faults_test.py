@@ -284,6 +284,22 @@ def test_of_competing_servers_one_wins(site, _):
 
 
 @behind_proxy
+def test_loads_wait_for_a_slow_store(site, proxy):
+    """The first file exceeds what may wait for an upload, and takes longer than a writer waits for a store that hangs."""
+    load = "create table {} with (compression = none) as select repeat(md5(k::text), {}) from generate_series(1, 150000) k"
+    server = site.open("a", "--object-store-cache-size", "1MB", "--row-group-rows", "61440", "--autovacuum=off")
+
+    def choose(request):
+        if request.command == "PUT" and "partNumber" in request.path:
+            time.sleep(2.5)
+        return PASS
+    proxy.choose = choose
+    sql(server, load.format("a", 11), load.format("b", 1))
+    expect(int(status(server, "stored_bytes")) > 40000000, "the second load has not waited")
+    proxy.choose = lambda request: PASS
+
+
+@behind_proxy
 def test_a_store_without_conditions_is_refused(site, proxy):
     proxy.choose = lambda request: IGNORE_CONDITION
     site.refuse("a", fails="condition")

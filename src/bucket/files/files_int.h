@@ -63,6 +63,7 @@ struct BucketFiles {
     Condition queued, uploaded;
     Inode *first_queued, *last_queued;
     uint64_t queued_bytes;
+    _Atomic int64_t sent_ns; /* when an upload last got on by a block */
     bool is_uploading, drops_copies;
     char *failure; /* of the last upload; NULL: it has succeeded */
     _Atomic bool is_stopping;

@@ -11,7 +11,8 @@
 
 #define EAGER_BYTES_MIN ((uint64_t)4 << 20)
 #define RETRY_NS        INT64_C(1000000000)
-/* A writer waits no longer for room, so a store that hangs only fills the disk. */
+/* A writer waits no longer for uploads that stand still, so a store that hangs only fills the disk.
+ */
 #define ROOM_WAIT_NS    INT64_C(10000000000)
 
 /* --- the queue ------------------------------------------------------------------------------ */
@@ -35,14 +36,21 @@ void upload_note_finished_locked(BucketFiles *self, Inode *inode)
         enqueue_locked(self, inode);
 }
 
+static bool is_progressing(const BucketFiles *self, int64_t began_ns)
+{
+    int64_t sent_ns = self->sent_ns;
+
+    return clock_mono_ns() < MAX(began_ns, sent_ns) + ROOM_WAIT_NS;
+}
+
 int upload_await_room(BucketFiles *self)
 {
-    int64_t deadline_ns = clock_mono_ns() + ROOM_WAIT_NS;
+    int64_t began_ns = clock_mono_ns();
     int error = 0;
 
     mutex_lock(&self->mutex);
     while (self->queued_bytes > self->options.waiting_bytes_max && self->drops_copies &&
-           !self->failure && clock_mono_ns() < deadline_ns && (error = file_wait_check()) == 0)
+           !self->failure && is_progressing(self, began_ns) && (error = file_wait_check()) == 0)
         condition_wait_until(&self->uploaded, &self->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
     mutex_unlock(&self->mutex);
     return error;
@@ -174,6 +182,7 @@ static Status send_file(Ctx *ctx, Scope *scope, BucketFiles *self, File *file, R
         if (block.len)
             object_fill(object, i, block);
         TRY(store->ops->put(ctx, store, key.text, block, i + 1 >= object->blocks_count));
+        self->sent_ns = clock_mono_ns();
     }
 done:
     return st;
