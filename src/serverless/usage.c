@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Metering. Each minute, and when it stops, a server writes what it has used today to
-// usage/BRANCH/DAY-GROUP-RUN. The run is the epoch, or on a cluster's node a random number. The
+// usage/BRANCH/DAY-GROUP-RUN. The run is the epoch, or in a cluster a process's random number. The
 // view adds up the records of the last days, with this run's as it is now. A crash loses at most
 // the last minute.
 #include "serverless/serverless_int.h"
 
 #include "bucket/format/usage.h"
+#include "bucket/member/parts.h"
 #include "bucket/share.h"
 #include "bucket/stores.h"
 #include "catalog/acl.h"
@@ -19,12 +20,19 @@
 #define DAYS_SHOWN      93
 #define EPOCH_2000_DAYS 10957
 
+/* Of a tenant, or of the whole server. It stays when its tenant is dropped. */
+typedef struct Account {
+    int64_t baseline[USED_STORED_BYTES]; /* what to subtract from the sums that are measured */
+    UsageRow row;                        /* as last measured */
+} Account;
+
 typedef struct UsageMeter {
     Scope *scope;
     int64_t opened_ns;
-    uint32_t run;      /* 0: the epoch */
-    int32_t day;       /* that is being recorded */
-    U64Map *baselines; /* UsageRow by tenant: the sums when that day began */
+    uint32_t run; /* 0: the epoch */
+    int32_t day;  /* that is being recorded */
+    ARRAY(Account *) all;
+    U64Map *accounts; /* by tenant */
 } UsageMeter;
 
 typedef struct Tenancies {
@@ -38,6 +46,12 @@ typedef struct Reading {
     StrBuf *records;
 } Reading;
 
+/* The records of one day and tenant. */
+typedef struct Total {
+    UsageRow *row;
+    int64_t measured_us[USED_FIELDS_COUNT]; /* of each level in the row */
+} Total;
+
 static int32_t today(void)
 {
     return (int32_t)(clock_wall_us() / DAY_US);
@@ -47,8 +61,9 @@ UsageMeter *meter_new(Scope *scope)
 {
     UsageMeter *meter = scope_new(scope, UsageMeter);
 
-    *meter = (UsageMeter){scope_open(scope, "meter"), clock_mono_ns(), 0, today(), NULL};
-    meter->baselines = u64map_new(meter->scope);
+    *meter = (UsageMeter){
+        .scope = scope_open(scope, "meter"), .opened_ns = clock_mono_ns(), .day = today()};
+    meter->accounts = u64map_new(meter->scope);
     return meter;
 }
 
@@ -63,16 +78,16 @@ static bool add_tenant(void *arg, const Object *role)
     return true;
 }
 
-/* The sums are those since the node opened. */
-static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
+/* The sums are those since the node opened. It fails only if it reads the database. */
+static Status measure(Ctx *ctx, Scope *scope, Node *node, bool reads_database, UsageRows *out)
 {
     Status st = OK;
     const NodeServerless *state = node_serverless(node);
     int64_t awake_ns = clock_mono_ns() - state->meter->opened_ns;
     BucketStatus status = bucket_status(node->bucket);
     Tenancies tenants = {.scope = scope};
-    int64_t stored_bytes = node->is_clustered ? state->live_bytes : (int64_t)status.remote_bytes;
-    TenantMeter used;
+    bool has_all_files = !node->is_clustered || parts_has_all_files(node->bucket);
+    int64_t stored_bytes = has_all_files ? (int64_t)status.remote_bytes : state->live_bytes;
 
     array_push(scope, out,
                (UsageRow){.values = {clock_processor_ns(), awake_ns, node->sent_bytes,
@@ -80,7 +95,10 @@ static Status measure(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
                                      stored_bytes, state->history_bytes, state->own_bytes}});
     catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_ROLE, add_tenant, &tenants);
     for (uint32_t i = 0; i < tenants.oids.count; i++) {
-        TRY(tenants_meter(ctx, node, tenants.oids.data[i], &used));
+        TenantMeter used = tenants_counts(node, tenants.oids.data[i]);
+
+        if (reads_database)
+            TRY(tenants_meter(ctx, node, tenants.oids.data[i], &used));
         array_push(scope, out,
                    (UsageRow){.tenant = tenants.oids.data[i],
                               .values = {used.cpu_ns, awake_ns, used.sent_bytes,
@@ -90,53 +108,91 @@ done:
     return st;
 }
 
-static UsageRow *baseline_locked(UsageMeter *meter, Oid tenant)
+static Account *account_locked(UsageMeter *meter, Oid tenant)
 {
-    UsageRow *row = u64map_get(meter->baselines, tenant);
+    Account *account = u64map_get(meter->accounts, tenant);
 
-    if (!row)
-        u64map_put(meter->baselines, tenant, row = scope_new(meter->scope, UsageRow));
-    return row;
+    if (!account) {
+        u64map_put(meter->accounts, tenant, account = scope_new(meter->scope, Account));
+        array_push(meter->scope, &meter->all, account);
+    }
+    return account;
 }
 
 /* This run's record of the day that is being recorded, and its key. */
-static Status make_record(Ctx *ctx, Scope *scope, Node *node, UsageRows *out, const char **key)
+static Status make_record(Ctx *ctx, Scope *scope, Node *node, bool reads_database, UsageRows *out,
+                          const char **key)
 {
     NodeServerless *state = node_serverless(node);
+    UsageMeter *meter = state->meter;
+    UsageRows measured = {0};
 
     mutex_lock(&state->mutex);
-    Status st = measure(ctx, scope, node, out);
-    for (uint32_t i = 0; i < out->count; i++) {
-        UsageRow *row = &out->data[i];
-        const UsageRow *baseline = baseline_locked(state->meter, row->tenant);
+    Status st = measure(ctx, scope, node, reads_database, &measured);
+    int64_t now_us = clock_wall_us();
+    for (uint32_t i = 0; i < measured.count; i++) {
+        Account *account = account_locked(meter, measured.data[i].tenant);
 
-        row->day = state->meter->day;
+        account->row = measured.data[i];
+        account->row.day = meter->day;
         for (UsageField field = 0; field < USED_STORED_BYTES; field++)
-            row->values[field] -= baseline->values[field];
+            account->row.values[field] -= account->baseline[field];
+    }
+    for (uint32_t i = 0; i < meter->all.count; i++) {
+        UsageRow row = meter->all.data[i]->row;
+
+        row.measured_us = now_us;
+        if (row.day == meter->day)
+            array_push(scope, out, row);
     }
     *key = scope_printf(scope, USAGE_FOLDER "/%s/%07d-%08x-%08x", bucket_branch(node->bucket),
-                        state->meter->day, bucket_group(node->bucket),
-                        state->meter->run ? state->meter->run : bucket_status(node->bucket).epoch);
+                        meter->day, bucket_group(node->bucket),
+                        meter->run ? meter->run : bucket_status(node->bucket).epoch);
     mutex_unlock(&state->mutex);
     return st;
 }
 
-/* A cluster's node is reopened within its process, whose counts go on. */
+static Status begin_run(Ctx *ctx, const Node *node, UsageCarry *carry)
+{
+    uint32_t run = 0;
+    Status st = random_entropy(ctx, &run, sizeof run);
+
+    carry->run = run | 1u << 31;
+    carry->day = today();
+    carry->cpu_ns = clock_processor_ns();
+    carry->requests = (int64_t)stores_counts(bucket_stores(node->bucket))->requests;
+    return st;
+}
+
+/* A cluster's node is reopened within its process, as for a rebase, and then continues its record.
+   The node's counts begin at zero again, and those of the process go on. */
 Status usage_start(Job *job)
 {
+    Status st = OK;
     NodeServerless *state = node_serverless(job->node);
-    uint32_t run;
+    UsageCarry *carry = bucket_usage_carry(job->node->bucket);
+    UsageRows rows = {0};
 
     if (!job->node->is_clustered)
         return OK;
-    Status st = random_entropy(job->ctx, &run, sizeof run);
+    if (carry->run == 0)
+        TRY(begin_run(job->ctx, job->node, carry));
+    if (carry->record.len)
+        TRY(usage_decode(job->ctx, job->lifetime, "usage", strbuf_str(&carry->record), &rows));
     mutex_lock(&state->mutex);
-    state->meter->run = run | 1u << 31;
-    UsageRow *baseline = baseline_locked(state->meter, 0);
-    baseline->values[USED_CPU_NS] = clock_processor_ns();
-    baseline->values[USED_REQUESTS] =
-        (int64_t)stores_counts(bucket_stores(job->node->bucket))->requests;
+    state->meter->run = carry->run;
+    state->meter->day = carry->day;
+    for (uint32_t i = 0; i < rows.count; i++) {
+        Account *account = account_locked(state->meter, rows.data[i].tenant);
+
+        account->row = rows.data[i];
+        for (UsageField field = 0; field < USED_STORED_BYTES; field++)
+            account->baseline[field] = -rows.data[i].values[field];
+    }
+    account_locked(state->meter, 0)->baseline[USED_CPU_NS] = carry->cpu_ns;
+    account_locked(state->meter, 0)->baseline[USED_REQUESTS] = carry->requests;
     mutex_unlock(&state->mutex);
+done:
     return st;
 }
 
@@ -150,14 +206,14 @@ Status usage_step(Job *job)
 
     if (bucket_group(job->node->bucket) == 0) /* its cluster has yet to move into the store */
         return OK;
-    TRY(make_record(job->ctx, job->scope, job->node, &rows, &key));
+    TRY(make_record(job->ctx, job->scope, job->node, true, &rows, &key));
     usage_encode(&bytes, &rows);
     TRY(stores_put(job->ctx, bucket_stores(job->node->bucket), key, strbuf_str(&bytes)));
     mutex_lock(&state->mutex);
     int32_t day = today();
     for (uint32_t i = 0; day > state->meter->day && i < rows.count; i++) {
         for (UsageField field = 0; field < USED_STORED_BYTES; field++)
-            baseline_locked(state->meter, rows.data[i].tenant)->values[field] +=
+            account_locked(state->meter, rows.data[i].tenant)->baseline[field] +=
                 rows.data[i].values[field];
     }
     state->meter->day = MAX(state->meter->day, day);
@@ -167,9 +223,32 @@ done:
     return st;
 }
 
+/* It waits for neither the store nor the database, so it delays no rebase and no election. */
+static Status carry_over(Job *job)
+{
+    Status st = OK;
+    NodeServerless *state = node_serverless(job->node);
+    UsageCarry *carry = bucket_usage_carry(job->node->bucket);
+    UsageRows rows = {0};
+    const char *key;
+
+    TRY(make_record(job->ctx, job->scope, job->node, false, &rows, &key));
+    strbuf_clear(&carry->record);
+    usage_encode(&carry->record, &rows);
+    mutex_lock(&state->mutex);
+    carry->day = state->meter->day;
+    carry->cpu_ns = account_locked(state->meter, 0)->baseline[USED_CPU_NS];
+    carry->requests = account_locked(state->meter, 0)->baseline[USED_REQUESTS];
+    mutex_unlock(&state->mutex);
+done:
+    return st;
+}
+
 Status usage_finish(Job *job, bool saves)
 {
-    return saves ? usage_step(job) : OK;
+    if (saves)
+        return usage_step(job);
+    return job->node->is_clustered ? carry_over(job) : OK;
 }
 
 /* --- the view ------------------------------------------------------------------------------- */
@@ -192,7 +271,7 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     StoreObjects objects = {0};
     UsageRows own = {0};
 
-    TRY(make_record(ctx, scope, node, &own, &own_key));
+    TRY(make_record(ctx, scope, node, true, &own, &own_key));
     TRY(stores_list(ctx, scope, reading.stores, folder, &objects));
     for (uint32_t i = 0; i < objects.count; i++) {
         const char *key = objects.data[i].key;
@@ -207,35 +286,51 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     TRY(stores_each(ctx, reading.keys.count, fetch_record, &reading));
     for (uint32_t i = 0; i < reading.keys.count; i++)
         TRY(usage_decode(ctx, scope, reading.keys.data[i], strbuf_str(&reading.records[i]), out));
-    for (uint32_t i = 0; i < own.count; i++)
+    for (uint32_t i = 0; i < own.count; i++) {
+        own.data[i].measured_us = INT64_MAX; /* whatever the clocks of the others have said */
         array_push(scope, out, own.data[i]);
+    }
 done:
     return st;
 }
 
-/* Leaves one row for each day and tenant. Of a level, the last that is known counts. */
+static void add_row(Total *total, const UsageRow *row)
+{
+    int64_t *values = total->row->values;
+
+    for (UsageField field = 0; field < USED_STORED_BYTES; field++)
+        values[field] = (int64_t)((uint64_t)values[field] + (uint64_t)row->values[field]);
+    for (UsageField field = USED_STORED_BYTES; field < USED_FIELDS_COUNT; field++) {
+        bool is_later = values[field] < 0 || row->measured_us >= total->measured_us[field];
+
+        if (row->values[field] >= 0 && is_later) {
+            values[field] = row->values[field];
+            total->measured_us[field] = row->measured_us;
+        }
+    }
+}
+
+/* Leaves one row for each day and tenant. Of a level, the last that is known counts. The times
+   decide that, since the runs of a cluster's nodes overlap and are numbered at random. */
 static void add_up(Scope *scope, UsageRows *rows)
 {
-    U64Map *sums = u64map_new(scope);
+    U64Map *totals = u64map_new(scope);
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < rows->count; i++) {
         UsageRow row = rows->data[i];
         uint64_t key = (uint64_t)row.day << 32 | row.tenant;
-        UsageRow *sum = u64map_get(sums, key);
+        Total *total = u64map_get(totals, key);
 
-        if (!sum) {
-            rows->data[kept] = row;
-            u64map_put(sums, key, &rows->data[kept++]);
+        if (total) {
+            add_row(total, &row);
             continue;
         }
-        for (UsageField field = 0; field < USED_FIELDS_COUNT; field++) {
-            if (field < USED_STORED_BYTES)
-                sum->values[field] =
-                    (int64_t)((uint64_t)sum->values[field] + (uint64_t)row.values[field]);
-            else if (row.values[field] >= 0)
-                sum->values[field] = row.values[field];
-        }
+        u64map_put(totals, key, total = scope_new(scope, Total));
+        total->row = &rows->data[kept++];
+        *total->row = row;
+        for (UsageField field = USED_STORED_BYTES; field < USED_FIELDS_COUNT; field++)
+            total->measured_us[field] = row.measured_us;
     }
     rows->count = kept;
 }

@@ -493,6 +493,42 @@ def test_an_owner_copies_a_database_without_its_publications(program):
         cluster.succeed("check", node.data)
 
 
+def test_metering_shows_the_last_sizes(program):
+    """Each start of a node has a record of its own. Until it has collected, the sizes of the history are those of earlier ones."""
+    last = "SELECT {} FROM dbaspot.metering WHERE tenant IS NULL AND history_bytes IS NOT NULL ORDER BY day DESC LIMIT 1"
+    with StoredCluster(program, size=1) as cluster:
+        node = cluster.leader()
+        node.rows(TABLE.format("t", "") + ROWS.format("t", 1, 5000) + "CHECKPOINT")
+        wait_for(lambda: node.rows("SELECT max(stored_bytes) > 80000 FROM dbaspot.metering") == [["t"]], "the size of 5,000 hashes")
+        for turn in range(1, 5):
+            node.rows(ROWS.format("t", 5000 * turn + 1, 5000 * turn + 100) + "CHECKPOINT")
+            node.rows("SELECT dbaspot_collect_objects()")
+            collected = node.rows(last.format("history_bytes, unshared_bytes"))
+            node.stop()
+            node.start().ready()
+            expect_equal(node.rows(last.format("history_bytes, unshared_bytes")), collected)
+
+
+def test_metering_survives_rebases_and_dropped_tenants(program):
+    once = "SELECT sum(sent_bytes) BETWEEN 1000000 AND 1900000 FROM dbaspot.metering WHERE tenant {}"
+    with StoredCluster(program) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows("SELECT dbaspot.create_tenant('acme'); ALTER ROLE acme LOGIN")
+        leader.rows("CREATE DATABASE acme OWNER acme")
+        wait_for(lambda: follower.local("SELECT 1 FROM pg_database WHERE datname = 'acme'"), "the tenant's database")
+        follower.rows("SELECT repeat('x', 1000000)", user="acme", database="acme", options="-c dbaspot.consistency=eventual")
+        before = rebases(follower)
+        leader.rows("VACUUM (ERASE)")
+        wait_for(lambda: rebases(follower) > before, "the rebase")
+        for whose in ("= 'acme'", "IS NULL"):
+            wait_for(lambda whose=whose: follower.local(once.format(whose)) == [["t"]], f"the bytes of tenant {whose}")
+        leader.rows("DROP DATABASE acme")
+        leader.rows("DROP ROLE acme")
+        cluster.settle()
+        follower.stop()
+        expect_equal(cluster.leader().rows(once.format("IS NOT NULL")), [["t"]])
+
+
 def test_a_cluster_outlasts_its_store(program):
     with StoredCluster(program, flags=("--cluster-election-timeout", "2s")) as cluster:
         leader = cluster.leader()

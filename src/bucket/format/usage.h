@@ -23,8 +23,17 @@ typedef struct UsageRow {
     uint32_t tenant; /* its oid; 0: the whole server */
     int32_t day;     /* since 1970, in UTC */
     int64_t values[USED_FIELDS_COUNT];
+    int64_t measured_us; /* the same in all rows of a record; 0: not known */
 } UsageRow;
 typedef ARRAY(UsageRow) UsageRows;
+
+/* What a cluster's node has measured, while it is reopened within its process. */
+typedef struct UsageCarry {
+    uint32_t run; /* 0: it has not been open before */
+    int32_t day;
+    int64_t cpu_ns, requests; /* the process's counts when that run or that day began */
+    StrBuf record;            /* the last of that day; may be empty */
+} UsageCarry;
 
 void usage_encode(StrBuf *out, const UsageRows *rows);
 /* Appends its rows. */
