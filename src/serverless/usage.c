@@ -261,6 +261,16 @@ static Status fetch_record(Ctx *ctx, void *arg, uint32_t index)
 }
 
 /* In the order of their days and runs. */
+/* A branch that is reset or created again gets a new group, where a tenant's oid may be another's.
+ */
+static bool has_same_group(const char *key, const char *own_key)
+{
+    size_t start = (size_t)(strchr(strrchr(own_key, '/'), '-') - own_key);
+    size_t end = (size_t)(strrchr(own_key, '-') - own_key);
+
+    return strlen(key) == strlen(own_key) && memcmp(key + start, own_key + start, end - start) == 0;
+}
+
 static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
 {
     Status st = OK;
@@ -276,8 +286,7 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     for (uint32_t i = 0; i < objects.count; i++) {
         const char *key = objects.data[i].key;
 
-        if (strcmp(key, first_key) > 0 && strcmp(key, own_key) != 0 &&
-            strlen(key) == strlen(own_key))
+        if (strcmp(key, first_key) > 0 && strcmp(key, own_key) != 0 && has_same_group(key, own_key))
             array_push(scope, &reading.keys, key);
     }
     reading.records = scope_new_array(scope, StrBuf, reading.keys.count + 1);

@@ -224,6 +224,21 @@ def test_usage(site):
 
 
 @case
+def test_usage_begins_anew_with_a_branch(site):
+    """All three tenants get the same oid."""
+    site.open("a").stop()
+    for tenant, commands in (("acme", ["create"]), ("beta", ["reset"]), ("gamma", ["drop", "create"])):
+        for command in commands:
+            site.branch(command, "dev")
+        server = site.open(tenant, "--branch", "dev")
+        sql(server, f"select dbaspot.create_tenant('{tenant}')", f"alter role {tenant} login", f"create database {tenant} owner {tenant}")
+        with Client(server, user=tenant, database=tenant) as client:
+            equal(client.rows("select tenant, sum(sent_bytes) < 500000 from dbaspot.metering group by 1"), [[tenant, "t"]])
+            client.rows("select repeat('x', 1000000)")
+        server.stop()
+
+
+@case
 def test_waiting_is_not_metered_as_cpu_time(site):
     """Expiry runs outside the pool of query threads. Its trigger sleeps for longer than the server computes for the tenant."""
     server = site.open("a", "--retention-interval", "100ms")
