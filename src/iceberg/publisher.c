@@ -223,6 +223,7 @@ static Status begin_round(Ctx *ctx, Node *node, Round *round)
     round->group = iceberg_node_target(node).group;
     TRY(turn_begin(ctx, all, &round->turn));
     TRY(bucket_check_lost(ctx, node->bucket));
+    TRY(bucket_check_ownership(ctx, node->bucket)); /* a server that was paused cannot know yet */
     TRY(take_snapshot(round));
     if (all->catalog_version != catalog_version(round->catalog)) {
         all->catalog_version = catalog_version(round->catalog);
