@@ -252,7 +252,7 @@ static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
         if (branch->group != bucket_group(bucket) &&
             (branch->parent_group != bucket_group(bucket) || branch->erased_ts < ts))
             add(scope, report, "branch", branch->name,
-                "it has its own copy; erase there too, or drop it");
+                "it has its own copy; drop it, or erase there too and see dbaspot.erasure there");
     }
 done:
     if (st != E_IO)
