@@ -14,6 +14,8 @@
  */
 #define SAMPLE_STEP     16u
 #define BREADTH_MAX     8192
+/* So much more breadth adds one row to those that are ranked exactly. */
+#define BREADTH_PER_ROW 32
 /* In units of about ten nanoseconds. */
 #define COST_OF_BREADTH 300
 #define COST_OF_FILTER  2
@@ -276,6 +278,15 @@ static float *prepare_target(Scope *scope, const AnnQuery *query)
     return quantizer_prepare(&quantizer, target) ? target : NULL;
 }
 
+/* Fetching a candidate's row costs as much as several steps in the graph, and codes misplace a row
+   by only a few ranks. Under a filter, the number also decides how far the graph is searched. */
+static uint32_t count_wanted(const AnnQuery *query)
+{
+    uint32_t least = 2 * MIN(query->count, BREADTH_MAX), half = (query->breadth + 1) / 2;
+
+    return MAX(least, query->filter ? half : MIN(half, least + query->breadth / BREADTH_PER_ROW));
+}
+
 Status ann_search(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const AnnQuery *query,
                   KeyRange range, AnnResult *out)
 {
@@ -288,7 +299,7 @@ Status ann_search(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const AnnQue
                 .snapshot = snapshot_overlaid(scope, snapshot, query->relation),
                 .query = query,
                 .result = out,
-                .wanted = MAX(2 * MIN(query->count, BREADTH_MAX), (query->breadth + 1) / 2)};
+                .wanted = count_wanted(query)};
 
     ASSERT(embedding_dimensions(query->vector) == query->spec.dimensions);
     s.target = prepare_target(scope, query);
