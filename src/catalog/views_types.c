@@ -35,11 +35,11 @@ bool view_type_by_value(const TypeInfo *type)
 
 const char *view_type_alignment(const TypeInfo *type)
 {
-    const TypeInfo *element = type->category == 'A' ? type_info(type->element) : NULL;
+    Oid part = type->element && type->length == -1 ? type->element : type->subtype;
+    const TypeInfo *inner = part ? type_info(part) : NULL;
 
-    if (element && element->length > 0)
-        return element->length >= 8 && element->oid != OID_NAME && element->oid != OID_UUID ? "d"
-                                                                                            : "i";
+    if (inner) /* of an array or a range */
+        return view_type_alignment(inner)[0] == 'd' ? "d" : "i";
     if (type->oid == OID_NAME || type->oid == OID_UUID || type->length == 1 || type->length == -2)
         return "c";
     if (type->oid == OID_TID || type->length == 2)

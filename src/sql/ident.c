@@ -37,7 +37,7 @@ static bool read_part(Scope *scope, Str text, size_t *at, Str *out)
             return false;
         i++;
     } else {
-        for (; i < text.len && is_part(text.ptr[i]); i++) {
+        for (; i < text.len && (is_part(text.ptr[i]) || text.ptr[i] == '"'); i++) {
             char c = text.ptr[i];
             name[length++] = c >= 'A' && c <= 'Z' ? (char)(c + 32) : c;
         }

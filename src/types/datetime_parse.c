@@ -17,6 +17,9 @@ enum {
     SEEN_MERIDIEM = 128,
     SEEN_ERA = 256,
     SEEN_WEEKDAY = 512,
+    SEEN_HOUR_LABEL = 1024,
+    SEEN_MINUTE_LABEL = 2048,
+    SEEN_SECOND_LABEL = 4096,
 };
 
 typedef enum Meridiem { MERIDIEM_NONE, MERIDIEM_AM, MERIDIEM_PM } Meridiem;
@@ -369,6 +372,43 @@ static DateTimeError decode_time_field(Decoder *d, const char *field, int *mask)
     return time_too_large(d->hour, &d->at) ? DATETIME_FIELD_OVERFLOW : DATETIME_OK;
 }
 
+/* A part of Y2001M12D27H04M05S06.789. After the month and the hour, M is the minute. */
+static DateTimeError decode_unit(Decoder *d, int32_t value, const char *rest, int *mask)
+{
+    bool has_hour = d->seen & SEEN_HOUR_LABEL;
+    int unit = d->prefix;
+    double fraction = 0;
+
+    d->prefix = UNIT_NONE;
+    if (unit == UNIT_MONTH && has_hour && (d->seen & SEEN_MONTH))
+        unit = UNIT_MINUTE;
+    if (*rest && (unit != UNIT_SECOND || !datetime_fraction(rest, &fraction)))
+        return DATETIME_BAD_FORMAT;
+    if (unit == UNIT_YEAR) {
+        *mask = SEEN_YEAR;
+        d->at.year = value;
+    } else if (unit == UNIT_MONTH) {
+        *mask = SEEN_MONTH;
+        d->at.month = value;
+    } else if (unit == UNIT_DAY) {
+        *mask = SEEN_DAY;
+        d->at.day = value;
+    } else if (unit == UNIT_HOUR) {
+        *mask = SEEN_TIME | SEEN_HOUR_LABEL;
+        d->hour = value;
+    } else if (unit == UNIT_MINUTE && has_hour) {
+        *mask = SEEN_MINUTE_LABEL;
+        d->at.minute = value;
+    } else if (unit == UNIT_SECOND && has_hour) {
+        *mask = SEEN_SECOND_LABEL;
+        d->at.second = value;
+        d->at.us = (int32_t)__builtin_rint(fraction * 1000000.0);
+    } else {
+        return DATETIME_BAD_FORMAT;
+    }
+    return time_too_large(d->hour, &d->at) ? DATETIME_FIELD_OVERFLOW : DATETIME_OK;
+}
+
 /* A number that the field before it named: J2451187, T040506. */
 static DateTimeError decode_labelled(Decoder *d, char *field, int *mask)
 {
@@ -385,10 +425,12 @@ static DateTimeError decode_labelled(Decoder *d, char *field, int *mask)
         DateTimeError error = decode_run(d, d->seen | SEEN_DATE, field, mask);
         return !error && *mask != SEEN_TIME ? DATETIME_BAD_FORMAT : error;
     }
-    if (d->prefix != UNIT_JULIAN || d->time_only)
+    if (d->time_only)
         return DATETIME_BAD_FORMAT;
     if (value < 0)
         return DATETIME_FIELD_OVERFLOW;
+    if (d->prefix != UNIT_JULIAN)
+        return decode_unit(d, (int32_t)value, p, mask);
     d->prefix = UNIT_NONE;
     d->julian = true;
     *mask = SEEN_DATE;

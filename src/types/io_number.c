@@ -8,6 +8,8 @@
 #include "types/number_text.h"
 #include "types/numeric.h"
 
+#include <stdlib.h>
+
 #define IO_ARGS                                                                                   \
     Ctx *ctx, Scope *scope UNUSED, SqlType type UNUSED, Str text, const TypeIoContext *io UNUSED, \
         Datum *out
@@ -103,6 +105,24 @@ static Status oid_input(IO_ARGS)
     return oid_parse(ctx, type, text, out);
 }
 
+/* An xid or cid may also be written in hexadecimal or octal, as in C. */
+static Status xid_input(IO_ARGS)
+{
+    Str digits = str_trim(text);
+    char copy[24] = {0}, *end;
+
+    if (digits.len > 1 && digits.len < sizeof copy && digits.ptr[0] == '0') {
+        memcpy(copy, digits.ptr, digits.len);
+        unsigned long long value = strtoull(copy, &end, 0);
+
+        if (end == copy + digits.len && value <= UINT32_MAX) {
+            out->int64 = (int64_t)value;
+            return OK;
+        }
+    }
+    return oid_parse(ctx, type, text, out);
+}
+
 static void oid_output(OUTPUT_ARGS)
 {
     int64_print(out, vector_at(v, int64_t, row));
@@ -192,6 +212,18 @@ static bool tid_number(const char **at, const char *end, uint64_t high, uint64_t
     return p > start && *out <= high;
 }
 
+/* A negative block number is taken modulo 2^32. */
+static bool tid_block(const char **at, const char *end, uint64_t *out)
+{
+    if (*at == end || **at != '-')
+        return tid_number(at, end, UINT64_MAX >> 16, out);
+    ++*at;
+    bool is_valid = tid_number(at, end, UINT64_C(1) << 31, out);
+
+    *out = (uint32_t)(0 - *out);
+    return is_valid;
+}
+
 static Status tid_input(IO_ARGS)
 {
     /* As in PostgreSQL, what surrounds the parentheses is ignored. DuckDB sends quotes there. */
@@ -199,8 +231,8 @@ static Status tid_input(IO_ARGS)
     const char *end = text.ptr + text.len;
     uint64_t block, offset;
 
-    bool ok = p && *p++ == '(' && tid_number(&p, end, UINT64_MAX >> 16, &block) && p < end &&
-              *p++ == ',' && tid_number(&p, end, UINT16_MAX, &offset) && p < end && *p == ')';
+    bool ok = p && *p++ == '(' && tid_block(&p, end, &block) && p < end && *p++ == ',' &&
+              tid_number(&p, end, UINT16_MAX, &offset) && p < end && *p == ')';
     if (!ok)
         return io_bad_syntax(ctx, "tid", text);
     out->int64 = (int64_t)(block << 16 | offset);
@@ -555,6 +587,7 @@ const TypeIo *io_number_find(Oid oid)
                         float4_io = FAMILY(float4), float8_io = FAMILY(float8),
                         numeric_io = FAMILY(numeric), uuid_io = FAMILY(uuid),
                         reg_io = {reg_input, reg_output, oid_receive, oid_send},
+                        xid_io = {xid_input, oid_output, oid_receive, oid_send},
                         enum_io = {enum_input, enum_output, enum_input, enum_output};
 
     switch (oid) {
@@ -562,9 +595,9 @@ const TypeIo *io_number_find(Oid oid)
     case OID_INT2: return &int2_io;
     case OID_INT4: return &int4_io;
     case OID_INT8: return &int8_io;
-    case OID_OID:
+    case OID_OID: return &oid_io;
     case OID_XID:
-    case OID_CID: return &oid_io;
+    case OID_CID: return &xid_io;
     case OID_REGPROC:
     case OID_REGPROCEDURE:
     case OID_REGOPER:

@@ -21,7 +21,7 @@ NOT_COMPARED = {
     ),
     "VARIADIC in PostgreSQL; compared as the operator -": r"jsonb_delete\(jsonb,_text",
     "the order is arbitrary, and not PostgreSQL's": r"(ts\w+_[lg][te]|[<>]=?)\(ts(vector|query)",
-    "operands come out in another order (tests/sql/types/text_search.slt)": r"ts_rewrite",
+    "runs a query (tests/sql/types/query_rewriting.slt)": r"ts_rewrite\(tsquery,text",
     "handlers, which only have a name": r"\w+handler\(|\w+_validator\(",
     "only runs as a trigger (tests/sql/routine)": r"\w+_trigger(_column)?\(",
     "needs a partitioned table (tests/sql/partition)": r"satisfies_hash_partition",

@@ -20,6 +20,7 @@
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/constraint_text.h"
+#include "commands/introspect/describe_int.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
 #include "commands/security/security_ddl.h"
@@ -46,7 +47,8 @@ typedef struct Describe {
     uint32_t args_count;
     const Table *table; /* whose columns expressions refer to; may be NULL */
     StrBuf out;
-    bool found; /* else the answer is NULL */
+    bool found;     /* else the answer is NULL */
+    bool is_copied; /* the text must make the very same object again */
 } Describe;
 
 static int64_t arg_number(const Describe *call, uint32_t at)
@@ -131,21 +133,6 @@ static void append_expr(Describe *call, Str sql)
                       show_expr(call->scope, call->env, call->table, text, arg_pretty(call)));
 }
 
-static bool is_call(Str sql)
-{
-    Ctx ctx;
-    AstNode *ast = NULL;
-    Scope *scope = scope_open(NULL, "is_call");
-
-    ctx_init(&ctx);
-    bool call = sql_parse_expr(&ctx, scope, sql, &ast) == OK &&
-                (ast->kind == AST_FUNC_CALL || ast->kind == AST_COALESCE ||
-                 ast->kind == AST_NULLIF || ast->kind == AST_MIN_MAX);
-    ctx_free(&ctx);
-    scope_close(scope);
-    return call;
-}
-
 static void append_opclass(Describe *call, const Index *index, const IndexColumn *column)
 {
     const OpClass *opclass =
@@ -182,17 +169,15 @@ static void append_index_column(Describe *call, const Table *table, const IndexC
                                 const Index *index)
 {
     const KeyColumn *key = &column->key;
+    AstName written = {0};
 
-    if (column->column != UINT32_MAX) {
+    if (column->column != UINT32_MAX)
         sql_quote_identifier(&call->out,
                              table->columns[ddl_column_by_id(table, column->column)].name);
-    } else if (is_call(column->expr_sql)) {
-        append_expr(call, column->expr_sql);
-    } else {
-        strbuf_append_char(&call->out, '(');
-        append_expr(call, column->expr_sql);
-        strbuf_append_char(&call->out, ')');
-    }
+    else
+        strbuf_append_str(&call->out,
+                          describe_index_key(call->scope, call->env, table, column->expr_sql,
+                                             arg_pretty(call), call->is_copied ? NULL : &written));
     if (index == NULL)
         return;
     const Collation *collation = catalog_collation(call->catalog, column->collation);
@@ -202,6 +187,9 @@ static void append_index_column(Describe *call, const Table *table, const IndexC
             sql_quote_identifier(&call->out, collation->head.object.name);
         else
             ddl_append_name(&call->out, call->env, &collation->head.object);
+    } else if (written.name.ptr) {
+        strbuf_append_c(&call->out, " COLLATE ");
+        sql_quote_name(&call->out, &written);
     }
     append_opclass(call, index, column);
     if (key->descending)
@@ -961,7 +949,8 @@ Status describe_definition(Ctx *ctx, Scope *scope, const BindEnv *env, Definitio
                      .env = env,
                      .catalog = env->catalog,
                      .args = &(Datum){.type = sql_type(OID_OID), .int64 = object},
-                     .args_count = 1};
+                     .args_count = 1,
+                     .is_copied = true};
     Status st = describers[kind](&call);
 
     *out = str_copy(scope, strbuf_str(&call.out));

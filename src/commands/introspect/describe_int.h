@@ -17,6 +17,11 @@ Status describe_find_tablespace(Ctx *ctx, const Datum *arg, Oid *out);
 
 enum { TABLESPACE_DEFAULT = 1663, TABLESPACE_GLOBAL = 1664 };
 
+/* The expression of an index key, in parentheses unless it is a call. With `collation`, a COLLATE
+   around all of it goes there instead, as PostgreSQL shows it. */
+Str describe_index_key(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty,
+                       AstName *collation);
+
 /* A scalar, aggregate or window function has this oid. */
 bool describe_is_function(Oid oid);
 

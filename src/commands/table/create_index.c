@@ -33,13 +33,24 @@ static Status mutable_error(Ddl *d, const char *what)
                        "functions in index %s must be marked IMMUTABLE", what);
 }
 
+static Status bind_indexed(Ddl *d, const Table *table, const AstNode *ast, Oid type, Expr **out)
+{
+    Status st = sql_bind_expr(d->ctx, d->scope, d->bind, ast, table, sql_type(type), out);
+
+    if (st != E_INVALID_COLUMN_REFERENCE)
+        return st;
+    error_clear(d->ctx);
+    return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                       "index creation on system columns is not supported");
+}
+
 static Status add_expression(Ddl *d, const Table *table, const AstIndexKey *key, IndexColumn *out,
                              Str *name_part)
 {
     Status st = OK;
     Expr *bound;
 
-    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, key->expr, table, sql_type(OID_INVALID), &bound));
+    TRY(bind_indexed(d, table, key->expr, OID_INVALID, &bound));
     if (!ddl_is_immutable(d, bound))
         TRY(mutable_error(d, "expression"));
     TRY(ddl_store_expr(d, key->expr, table, sql_type(OID_INVALID), &out->expr_sql));
@@ -102,7 +113,7 @@ static Status add_predicate(Ddl *d, const Table *table, const AstNode *where, In
     Status st = OK;
     Expr *bound;
 
-    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, where, table, sql_type(OID_BOOL), &bound));
+    TRY(bind_indexed(d, table, where, OID_BOOL, &bound));
     if (!ddl_is_immutable(d, bound))
         TRY(mutable_error(d, "predicate"));
     TRY(ddl_store_expr(d, where, table, sql_type(OID_BOOL), &spec->predicate_sql));

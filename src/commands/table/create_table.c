@@ -2,6 +2,7 @@
 //
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
+#include "base/map.h"
 #include "commands/acl/privilege.h"
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/constraint/not_null_ddl.h"
@@ -14,6 +15,7 @@
 #include "commands/table/temporary.h"
 #include "commands/type_ddl.h"
 #include "commands/types/typed_table.h"
+#include "func/index/opclass.h"
 #include "sql/parse/parse.h"
 
 typedef struct KeyItem {
@@ -57,8 +59,14 @@ typedef struct CreateTable {
 static Status check_supported(Ddl *d, const AstCreateTable *ast)
 {
     Status st = OK;
+    bool is_other = ast->access_method.ptr != NULL && !str_is(ast->access_method, "heap");
 
-    if (ast->access_method.ptr != NULL && !str_is(ast->access_method, "heap"))
+    for (uint32_t i = 0; is_other && i < METHODS_COUNT; i++) {
+        if (!index_methods[i].extension && str_is(ast->access_method, index_methods[i].name))
+            FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "access method \"%s\" is not of type TABLE",
+                 index_methods[i].name);
+    }
+    if (is_other)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "access method \"%.*s\" does not exist",
              STR_ARGS(ast->access_method));
     if (ast->tablespace.ptr != NULL && !str_is(ast->tablespace, "pg_default"))
@@ -297,6 +305,24 @@ static Status add_attributes(CreateTable *t, const AstTypeName *name)
     for (uint32_t i = 0; st == OK && i < type->columns_count; i++)
         st = like_column(t, &type->columns[i], 0);
     return st;
+}
+
+/* The options of a typed table's column stand in one place. */
+static Status check_options_once(Ddl *d, const AstList *elements)
+{
+    StrMap *seen = strmap_new(d->scope);
+
+    for (uint32_t i = 0; i < elements->count; i++) {
+        AstColumnDef *column = (AstColumnDef *)elements->items[i];
+
+        if (elements->items[i]->kind != AST_COLUMN_DEF)
+            continue;
+        if (strmap_get(seen, column->name))
+            return error_raise(d->ctx, E_DUPLICATE_COLUMN,
+                               "column \"%.*s\" specified more than once", STR_ARGS(column->name));
+        strmap_put(seen, column->name, column);
+    }
+    return OK;
 }
 
 static Status add_elements(CreateTable *t, const AstList *elements)
@@ -562,6 +588,8 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         TRY(ddl_inherit_definition(d, ast, &t.draft, &t.heritage));
     uint32_t inherited_checks = t.draft.checks.count;
 
+    if (ast->of_type)
+        TRY(check_options_once(d, &ast->elements));
     TRY(add_elements(&t, &ast->elements));
     for (uint32_t i = 0; i < t.computed.count; i++)
         TRY(ddl_store_generated(d, &t.draft, t.computed.data[i].at, t.computed.data[i].constraint));

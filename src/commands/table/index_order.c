@@ -75,13 +75,20 @@ bool ddl_key_can_cluster(Ddl *d, const TableDraft *draft, const IndexSpec *key)
     return key->unique;
 }
 
+static bool is_plain_text(const Column *column)
+{
+    return column->type.oid == OID_TEXT || column->type.oid == OID_VARCHAR;
+}
+
+/* Texts are compared under the referenced column's collation. Other types need the same one. */
 static Status check_foreign_key(Ddl *d, const Table *table, const ForeignKey *key,
                                 const Table *other)
 {
     for (uint32_t i = 0; other && i < key->columns_count; i++) {
         uint32_t at = ddl_column_by_id(table, key->columns[i]);
         uint32_t other_at = ddl_column_by_id(other, key->referenced_columns[i]);
-        if (at == UINT32_MAX || other_at == UINT32_MAX)
+        if (at == UINT32_MAX || other_at == UINT32_MAX ||
+            (is_plain_text(&table->columns[at]) && is_plain_text(&other->columns[other_at])))
             continue;
         Oid own = table->columns[at].collation, theirs = other->columns[other_at].collation;
         if (own != theirs && (catalog_is_nondeterministic(d->catalog, own) ||

@@ -5,6 +5,7 @@
 #include "catalog/acl.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_writer.h"
+#include "sql/plan/routine_call.h"
 #include "storage/overflow/overflow.h"
 #include "types/compare.h"
 
@@ -148,6 +149,23 @@ static Status check_not_null(RowWriter *writer, const Batch *rows)
     return raise_null(writer, text_of(writer, table->columns[bad_column].name), rows, bad_row);
 }
 
+/* Whether a row that was routed here has since passed a trigger of the partitioned table. */
+static bool is_moved_by_trigger(const RowWriter *writer)
+{
+    const TriggerSet *set = writer->plan->triggers;
+    uint32_t wanted = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_INSERT;
+
+    if (set == NULL || writer->routed_by == NULL || writer->plan->kind != MODIFY_INSERT)
+        return false;
+    for (uint32_t i = 0; i < set->triggers.count; i++) {
+        const Trigger *trigger = set->triggers.data[i].trigger;
+
+        if (trigger->inherited_from && (trigger->type & wanted) == wanted)
+            return true;
+    }
+    return false;
+}
+
 static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch *rows,
                           uint32_t row)
 {
@@ -171,6 +189,10 @@ static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch
         add_row_detail(writer, rows, row);
         return st;
     }
+    if (check->of_partition && is_moved_by_trigger(writer))
+        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                           "moving row to another partition during a BEFORE FOR EACH ROW trigger "
+                           "is not supported");
     if (check->of_partition)
         st = error_raise(ctx, E_CHECK_VIOLATION,
                          "new row for relation \"%s\" violates partition constraint", relation);

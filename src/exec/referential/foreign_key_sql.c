@@ -4,6 +4,7 @@
 // question `k`, whose columns are k1 … kn (and n1 … nn, the new keys).
 #include "exec/referential/foreign_key_sql.h"
 #include "catalog/partition/inheritance.h"
+#include "catalog/types/collation.h"
 
 #include "sql/deparse.h"
 #include "types/cast.h"
@@ -97,14 +98,28 @@ static void add_own(Writer *w, uint32_t at)
     add_column(w, "fk", w->tables->table, w->key->columns[at]);
 }
 
+/* Where the two collations disagree about equality, the referenced column's decides. */
+static void add_collation(Writer *w, Oid own, Oid referenced)
+{
+    const Catalog *catalog = w->tables->catalog;
+
+    if (own == referenced)
+        return;
+    if (catalog_is_nondeterministic(catalog, referenced))
+        strbuf_printf(&w->out, " COLLATE \"#%u\"", referenced);
+    else if (catalog_is_nondeterministic(catalog, own))
+        strbuf_append_c(&w->out, " COLLATE pg_catalog.\"C\"");
+}
+
 /* Left to itself, `=` would compare a real with a numeric as double precision, for example. */
 static void add_conversion(Writer *w, uint32_t at)
 {
-    Oid own = foreign_key_column(w->tables->table, w->key->columns[at])->type.oid;
-    Oid other = foreign_key_column(w->tables->referenced, w->key->referenced_columns[at])->type.oid;
+    const Column *own = foreign_key_column(w->tables->table, w->key->columns[at]);
+    const Column *other = foreign_key_column(w->tables->referenced, w->key->referenced_columns[at]);
 
-    if (foreign_key_converts(own, other))
-        strbuf_printf(&w->out, "::pg_catalog.\"%s\"", type_info(other)->name);
+    if (foreign_key_converts(own->type.oid, other->type.oid))
+        strbuf_printf(&w->out, "::pg_catalog.\"%s\"", type_info(other->type.oid)->name);
+    add_collation(w, own->collation, other->collation);
 }
 
 static void add_converted(Writer *w, uint32_t at)

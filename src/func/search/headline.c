@@ -263,7 +263,7 @@ static Status headline(Headline *h, Str text, StrBuf *out)
             continue;
         if (word->opens && shown > 0)
             strbuf_append_str(out, o->delimiter);
-        if (!word->opens || (whole && i == 0))
+        if (!word->opens || (i == 0 && (whole || h->covers.count == 0)))
             print_gap(h, end, word->text.ptr, out);
         if (word->hit || word->opens)
             TRY(scope_charge(h->call->ctx, h->call->scope,

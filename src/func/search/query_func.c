@@ -4,6 +4,8 @@
 // See search.h.
 #include "func/search/search.h"
 
+#include "base/sort.h"
+
 #include <ctype.h>
 #include <strings.h>
 
@@ -189,104 +191,214 @@ done:
 
 // --- ts_rewrite ---
 
-typedef ARRAY(TsNode *) Operands;
+/* A node of a query in which a chain of AND or OR is one node. The result depends on the order of
+   the operands, which is PostgreSQL's: the last one written comes first, until they are sorted. */
+typedef struct Term {
+    const TsNode *node;
+    int32_t checksum; /* of a lexeme */
+    bool is_new;      /* a substitute, which is not searched again */
+    ARRAY(struct Term *) operands;
+} Term;
 
 typedef struct Rewrite {
     FuncCall *call;
-    const TsNode *target;
-    Operands parts; /* of a target that is AND or OR */
-    Str substitute;
+    Term *target;
+    const TsNode *substitute;
 } Rewrite;
 
-static void flatten(Scope *scope, TsNode *node, TsKind kind, Operands *out)
+/* PostgreSQL's legacy CRC, which shifts to the left but uses the table of the reflected CRC-32. */
+static int32_t lexeme_checksum(Str lexeme)
 {
-    if (node->kind != kind) {
-        array_push(scope, out, node);
-        return;
+    uint32_t crc = UINT32_MAX;
+
+    for (size_t i = 0; i < lexeme.len; i++) {
+        uint32_t entry = (crc >> 24) ^ (uint8_t)lexeme.ptr[i];
+
+        for (int bit = 0; bit < 8; bit++)
+            entry = (entry >> 1) ^ (entry & 1 ? 0xedb88320U : 0);
+        crc = entry ^ (crc << 8);
     }
-    flatten(scope, node->left, kind, out);
-    flatten(scope, node->right, kind, out);
+    return (int32_t)~crc;
 }
 
-static bool is_same(const TsNode *a, const TsNode *b)
-{
-    if (a == NULL || b == NULL)
-        return a == b;
-    return a->kind == b->kind && a->distance == b->distance && a->height == b->height &&
-           str_equal(a->lexeme, b->lexeme) &&
-           ((is_same(a->left, b->left) && is_same(a->right, b->right)) ||
-            (a->kind <= TS_AND && is_same(a->left, b->right) && is_same(a->right, b->left)));
-}
-
-static Status rewrite(Rewrite *r, TsNode *node, TsNode **out);
-
-/* The target may be any subset of a chain's operands. */
-static Status rewrite_chain(Rewrite *r, TsNode *node, TsNode **out)
+/* Adds `node` to the operands of `parent`; with `joins`, its own if it continues the chain. */
+static Status add_operand(FuncCall *call, Term *parent, const TsNode *node, bool joins)
 {
     Status st = OK;
-    Scope *scope = r->call->scope;
-    Operands all = {0};
-    uint32_t matched = 0;
+    Term *term = parent;
 
-    flatten(scope, node, node->kind, &all);
-    bool *used = scope_new_array(scope, bool, all.count);
-    for (uint32_t i = 0; i < r->parts.count; i++) {
-        TRY(ctx_charge(r->call->ctx, all.count));
-        for (uint32_t k = 0; k < all.count && matched == i; k++) {
-            if (!used[k] && is_same(all.data[k], r->parts.data[i])) {
-                used[k] = true;
-                matched++;
-            }
-        }
-    }
-    bool found = matched == r->parts.count;
-    if (found)
-        TRY(tsquery_parse(r->call->ctx, scope, r->substitute, NULL, NULL, out));
-    for (uint32_t k = 0; k < all.count; k++) {
-        TsNode *operand = NULL;
-        if (!found || !used[k])
-            TRY(rewrite(r, all.data[k], &operand));
-        *out = ts_combine(scope, node->kind, 0, *out, operand);
-    }
-done:
-    return st;
-}
-
-static Status rewrite(Rewrite *r, TsNode *node, TsNode **out)
-{
-    Status st = OK;
-    TsNode *left, *right;
-
-    *out = NULL;
     if (node == NULL)
         return OK;
-    TRY(ctx_charge(r->call->ctx, r->target->height + 1));
-    if (node->kind <= TS_AND && node->kind == r->target->kind)
-        return rewrite_chain(r, node, out);
-    if (is_same(node, r->target))
-        return tsquery_parse(r->call->ctx, r->call->scope, r->substitute, NULL, NULL, out);
-    TRY(rewrite(r, node->left, &left));
-    TRY(rewrite(r, node->right, &right));
-    *out = node->kind == TS_LEXEME
-               ? node
-               : ts_combine(r->call->scope, node->kind, node->distance, left, right);
+    if (!joins || !parent->node || node->kind > TS_AND || node->kind != parent->node->kind) {
+        TRY(ctx_charge(call->ctx, 1 + node->lexeme.len));
+        TRY(scope_charge(call->ctx, call->scope, 2 * (sizeof *term + sizeof *node)));
+        term = scope_new(call->scope, Term);
+        *term = (Term){.node = node, .checksum = lexeme_checksum(node->lexeme)};
+        array_push(call->scope, &parent->operands, term);
+    }
+    TRY(add_operand(call, term, node->right, joins));
+    TRY(add_operand(call, term, node->left, joins));
 done:
     return st;
+}
+
+/* NULL for the empty query. */
+static Status make_term(FuncCall *call, const TsNode *node, bool joins, Term **out)
+{
+    Term holder = {0};
+    Status st = add_operand(call, &holder, node, joins);
+
+    *out = holder.operands.count ? holder.operands.data[0] : NULL;
+    return st;
+}
+
+static int compare_terms(const Term *a, const Term *b)
+{
+    static const int ranks[] = {
+        [TS_PHRASE] = 0, [TS_OR] = 1, [TS_AND] = 2, [TS_NOT] = 3, [TS_LEXEME] = 4};
+
+    if (a->node->kind != b->node->kind)
+        return ranks[a->node->kind] - ranks[b->node->kind];
+    if (a->checksum != b->checksum)
+        return a->checksum > b->checksum ? -1 : 1;
+    if (a->node->kind == TS_LEXEME)
+        return str_compare(a->node->lexeme, b->node->lexeme);
+    if (a->operands.count != b->operands.count)
+        return a->operands.count > b->operands.count ? -1 : 1;
+    for (uint32_t i = 0; i < a->operands.count; i++) {
+        int order = compare_terms(a->operands.data[i], b->operands.data[i]);
+
+        if (order)
+            return order;
+    }
+    return b->node->distance - a->node->distance;
+}
+
+static int compare_operands(const void *a, const void *b)
+{
+    return compare_terms(*(Term *const *)a, *(Term *const *)b);
+}
+
+static Status sort_term(Ctx *ctx, Term *term)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < term->operands.count; i++)
+        TRY(sort_term(ctx, term->operands.data[i]));
+    if (term->node->kind <= TS_AND && term->operands.count > 1)
+        TRY(sort_array(ctx, (void *)term->operands.data, term->operands.count, sizeof(Term *),
+                       compare_operands));
+done:
+    return st;
+}
+
+static Status new_substitute(const Rewrite *r, Term **out)
+{
+    Status st = make_term(r->call, r->substitute, false, out);
+
+    if (*out)
+        (*out)->is_new = true;
+    return st;
+}
+
+/* The target may be any subset of a chain's operands. Both are sorted. */
+static Status replace_subset(const Rewrite *r, Term *chain)
+{
+    Status st = OK;
+    const Term *target = r->target;
+    Term **others = scope_new_array(r->call->scope, Term *, chain->operands.count), *substitute;
+    uint32_t matched = 0, kept = 0;
+
+    for (uint32_t i = 0; i < chain->operands.count; i++) {
+        if (matched < target->operands.count &&
+            compare_terms(chain->operands.data[i], target->operands.data[matched]) == 0)
+            matched++;
+        else
+            others[kept++] = chain->operands.data[i];
+    }
+    if (matched < target->operands.count)
+        return OK;
+    TRY(new_substitute(r, &substitute));
+    memcpy((void *)chain->operands.data, (const void *)others, kept * sizeof(Term *));
+    chain->operands.count = kept;
+    if (substitute)
+        array_push(r->call->scope, &chain->operands, substitute);
+    TRY(sort_term(r->call->ctx, chain));
+done:
+    return st;
+}
+
+/* *slot becomes NULL if nothing is left of it. */
+static Status rewrite(const Rewrite *r, Term **slot)
+{
+    Status st = OK;
+    Term *term = *slot;
+    uint32_t kept = 0;
+
+    if (term->is_new)
+        return OK;
+    TRY(ctx_charge(r->call->ctx, r->target->node->height + 1));
+    if (compare_terms(term, r->target) == 0)
+        return new_substitute(r, slot);
+    if (term->node->kind == TS_LEXEME)
+        return OK;
+    if (term->node->kind == r->target->node->kind &&
+        term->operands.count > r->target->operands.count)
+        TRY(replace_subset(r, term));
+    for (uint32_t i = 0; i < term->operands.count; i++) {
+        TRY(rewrite(r, &term->operands.data[i]));
+        if (term->operands.data[i])
+            term->operands.data[kept++] = term->operands.data[i];
+    }
+    term->operands.count = kept;
+    if (kept == 0)
+        *slot = NULL;
+    else if (kept == 1 && term->node->kind != TS_NOT)
+        *slot = term->operands.data[0];
+done:
+    return st;
+}
+
+/* The operands of a chain are written from the third on, and then the second and the first. */
+static TsNode *term_tree(Scope *scope, const Term *term)
+{
+    const TsNode *node = term->node;
+    uint32_t count = term->operands.count;
+    TsNode *tree = NULL;
+
+    if (node->kind == TS_LEXEME) {
+        tree = scope_new(scope, TsNode);
+        *tree = *node;
+        return tree;
+    }
+    if (node->kind == TS_NOT)
+        return ts_combine(scope, TS_NOT, 0, term_tree(scope, term->operands.data[0]), NULL);
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t at = i + 2 < count ? i + 2 : count - 1 - i;
+
+        tree = ts_combine(scope, node->kind, node->distance, tree,
+                          term_tree(scope, term->operands.data[at]));
+    }
+    return tree;
 }
 
 DATUM_KERNEL(func_ts_rewrite)
 {
     Status st = OK;
-    TsNode *trees[3] = {0}, *result;
+    TsNode *trees[3] = {0};
+    Term *query;
 
     TRY(parse_arguments(call, arg, trees));
-    if (trees[1] == NULL)
+    Rewrite r = {.call = call, .substitute = trees[2]};
+
+    TRY(make_term(call, trees[0], true, &query));
+    TRY(make_term(call, trees[1], true, &r.target));
+    if (query == NULL || r.target == NULL)
         return kernel_return(datum_str(arg), out);
-    Rewrite r = {.call = call, .target = trees[1], .substitute = datum_str(&arg[2])};
-    if (r.target->kind <= TS_AND)
-        flatten(call->scope, trees[1], r.target->kind, &r.parts);
-    TRY(rewrite(&r, trees[0], &result));
-    TRY(tsquery_make(call->ctx, call->scope, result, out));
+    TRY(sort_term(call->ctx, query));
+    TRY(sort_term(call->ctx, r.target));
+    TRY(rewrite(&r, &query));
+    TRY(tsquery_make(call->ctx, call->scope, query ? term_tree(call->scope, query) : NULL, out));
 done:
     return st;
 }

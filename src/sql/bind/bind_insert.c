@@ -269,6 +269,31 @@ static Plan *reorder_values(Binder *b, const Insert *insert, Plan *values, const
     return project;
 }
 
+static bool is_number_out_of_range(Binder *b, Expr *value)
+{
+    return value->kind == EXPR_CAST && value->args[0]->kind == EXPR_CONST &&
+           type_info(value->type.oid)->category == 'N' &&
+           type_info(value->args[0]->type.oid)->category == 'N' &&
+           sql_fold(b->scope, b->env, value) == value;
+}
+
+/* A constant that does not fit its column fails before the row draws from a sequence. */
+static Plan *fail_before_defaults(Binder *b, const Insert *insert, Plan *values)
+{
+    uint32_t count = values->columns_count, at = 0;
+
+    while (at < count && !is_number_out_of_range(b, values->values.rows[0].data[at]))
+        at++;
+    if (at == count)
+        return values;
+    uint32_t *order = scope_new_array(b->scope, uint32_t, count);
+
+    order[0] = at;
+    for (uint32_t i = 1; i < count; i++)
+        order[i] = i <= at ? i - 1 : i;
+    return reorder_values(b, insert, values, order);
+}
+
 static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *source, Plan **out)
 {
     Status st = OK;
@@ -287,6 +312,8 @@ static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *sourc
     *out = rows_plan(b, insert, rows, count);
     if (insert->level->sets.count)
         project_over_sets(b, insert->level, *out);
+    else if (count == 1)
+        *out = fail_before_defaults(b, insert, *out);
     if (count > 1) {
         const uint32_t *order = order_of_values(b, insert, width);
         if (order_matters(*out, order))

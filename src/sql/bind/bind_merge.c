@@ -71,6 +71,9 @@ static Status bind_target(Binder *b, Merge *m)
     for (uint32_t i = 0; i < m->ast->when.count || system; i++) {
         AstMergeAction action = system ? AST_MERGE_UPDATE : when_at(m, i)->action;
         modifies = modifies || action != AST_MERGE_NOTHING;
+        if (modifies && !system && object->kind == OBJECT_TABLE &&
+            ((const Table *)object)->definition)
+            return bind_unsupported(b, -1, "MERGE into a materialized view is");
         if (action != AST_MERGE_NOTHING)
             TRY(bind_target_table(b, ref, verbs[action], system ? NULL : &when_at(m, i)->targets,
                                   &m->table, &m->views[i]));

@@ -204,6 +204,16 @@ static bool has_updatable_column(const ViewTarget *t)
     return false;
 }
 
+/* Such a column is refused by itself if the inner view computes it. */
+static bool shows_inner_column(const ViewTarget *t)
+{
+    for (uint32_t i = 0; t->inner && i < t->query->targets.count; i++) {
+        if (ast_is(((const AstTarget *)t->query->targets.items[i])->value, AST_COLUMN_REF))
+            return true;
+    }
+    return false;
+}
+
 static uint32_t privilege_of(const char *verb)
 {
     return verb[0] == 'i' ? ACL_INSERT : verb[0] == 'u' ? ACL_UPDATE : ACL_DELETE;
@@ -277,7 +287,7 @@ Status bind_view_target(Binder *b, const View *view, const char *verb, const Ast
     bind_leave_view(b, &place);
     TRY(st);
     TRY(find_positions(b, t));
-    if (privilege_of(verb) != ACL_DELETE && !has_updatable_column(t))
+    if (privilege_of(verb) != ACL_DELETE && !has_updatable_column(t) && !shows_inner_column(t))
         return refuse(b, view, verb,
                       "Views that have no updatable columns are not automatically updatable.");
     *out = t;
@@ -403,19 +413,19 @@ static bool needs_select(const Binder *b, Oid relation)
     return false;
 }
 
-/* Reading the view takes the table columns that its query uses, or all of a view below it. */
+/* Reading the view takes the columns that its query uses, and all that a view below it computes. */
 static void need_source_columns(Binder *b, const ViewTarget *t)
 {
-    if (t->inner) {
-        bind_need(b, t->relation->oid, ACL_SELECT);
-        return;
-    }
+    const Column *columns = t->inner ? t->inner->view->columns : t->table->columns;
+    uint32_t count = t->inner ? t->inner->view->columns_count : t->table->columns_count;
+
     bind_need_any_column(b, t->relation->oid, ACL_SELECT);
-    for (uint32_t i = 0; i < t->table->columns_count; i++) {
-        if (t->is_read[i])
-            array_push(
-                b->scope, &b->accesses,
-                (Access){t->relation->oid, b->role, ACL_SELECT, (int)t->table->columns[i].id + 1});
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t at = t->inner ? t->inner->positions[i] : i;
+
+        if (at == UINT32_MAX || t->is_read[at])
+            array_push(b->scope, &b->accesses,
+                       (Access){t->relation->oid, b->role, ACL_SELECT, (int)columns[i].id + 1});
     }
 }
 

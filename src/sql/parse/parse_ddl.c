@@ -59,6 +59,15 @@ static AstNode *convert_alter_database(Parse *p, const AlterDatabaseStmt *alter)
     return &out->node;
 }
 
+/* Each index records the version of its collations, so a database has none to refresh. */
+static AstNode *convert_refresh_collation(Parse *p, const AlterDatabaseRefreshCollStmt *refresh)
+{
+    AstAlterDatabase *out = PARSE_NEW(p, AST_ALTER_DATABASE, AstAlterDatabase, -1);
+
+    out->name = parse_str(p, refresh->dbname);
+    return &out->node;
+}
+
 static AstNode *convert_alter_database_set(Parse *p, const AlterDatabaseSetStmt *alter)
 {
     AstAlterDatabaseSet *out = PARSE_NEW(p, AST_ALTER_DATABASE_SET, AstAlterDatabaseSet, -1);
@@ -135,6 +144,8 @@ AstNode *parse_ddl_statement(Parse *p, const Node *node)
     case T_CreateSchemaStmt: return convert_create_schema(p, (const CreateSchemaStmt *)node);
     case T_CreatedbStmt: return convert_create_database(p, (const CreatedbStmt *)node);
     case T_AlterDatabaseStmt: return convert_alter_database(p, (const AlterDatabaseStmt *)node);
+    case T_AlterDatabaseRefreshCollStmt:
+        return convert_refresh_collation(p, (const AlterDatabaseRefreshCollStmt *)node);
     case T_AlterDatabaseSetStmt:
         return convert_alter_database_set(p, (const AlterDatabaseSetStmt *)node);
     case T_DropdbStmt: return convert_drop_database(p, (const DropdbStmt *)node);

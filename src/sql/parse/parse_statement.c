@@ -83,7 +83,6 @@ static const struct {
     {T_MergeStmt, "MERGE"},
     {T_AlterCollationStmt, "ALTER COLLATION"},
     {T_AlterDefaultPrivilegesStmt, "ALTER DEFAULT PRIVILEGES"},
-    {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE REFRESH COLLATION VERSION"},
     {T_CreateTableSpaceStmt, "CREATE TABLESPACE"},
     {T_DropTableSpaceStmt, "DROP TABLESPACE"},
     {T_AlterTableSpaceOptionsStmt, "ALTER TABLESPACE"},

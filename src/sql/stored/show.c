@@ -158,6 +158,17 @@ static void name_arms(const AstList *arms)
     }
 }
 
+/* An operator of the pattern classes is shown with the place of NULLs that it implies. */
+static void place_nulls(AstSortKey *key)
+{
+    if (key->order != AST_SORT_USING || key->nulls != AST_NULLS_DEFAULT)
+        return;
+    if (str_is(key->using_op.name, "~<~"))
+        key->nulls = AST_NULLS_LAST;
+    else if (str_is(key->using_op.name, "~>~"))
+        key->nulls = AST_NULLS_FIRST;
+}
+
 static bool expand_syntax(void *arg, AstNode **node)
 {
     Show *s = arg;
@@ -174,6 +185,8 @@ static bool expand_syntax(void *arg, AstNode **node)
         ((AstTarget *)*node)->name = ast_target_name((AstTarget *)*node); /* a cast may change it */
     } else if (ast_is(*node, AST_SELECT)) {
         name_arms(&((AstSelect *)*node)->args);
+    } else if (ast_is(*node, AST_SORT_KEY)) {
+        place_nulls((AstSortKey *)*node);
     }
     return true;
 }
@@ -415,12 +428,27 @@ static void qualify(const Show *s, AstColumnRef *ref)
         ref->path = full->path;
 }
 
-/* A whole row is shown as t.* where that cannot be taken for a list of columns. */
-static void mark_whole_row(const Show *s, AstColumnRef *ref, const AstNode *parent, Oid type)
+/* A whole row is shown as t.*, with a cast where that could be taken for a list of columns. */
+static AstNode *mark_whole_row(Show *s, AstColumnRef *ref, const AstNode *parent, Oid type)
 {
-    if (ref->path.count == 1 && type_is_row(type) &&
-        !u64map_get(s->trace.columns, trace_key(ref->node.location)))
-        ref->star |= ast_is(parent, AST_FUNC_CALL) || ast_is(parent, AST_CAST);
+    if (ref->path.count != 1 || !type_is_row(type) ||
+        u64map_get(s->trace.columns, trace_key(ref->node.location)))
+        return &ref->node;
+    if (ast_is(parent, AST_FUNC_CALL) || ast_is(parent, AST_CAST) || ast_is(parent, AST_SUBLINK))
+        ref->star = true;
+    if (ref->star || type == OID_RECORD ||
+        !(ast_is(parent, AST_ROW) || ast_is(parent, AST_VALUES_ROW)))
+        return &ref->node;
+    AstCast *cast = ast_new(s->scope, AST_CAST, AstCast, -1);
+    const char *name = sql_type_format(&s->env, s->scope, sql_type(type));
+
+    if (sql_parse_type(s->ctx, s->scope, str_from(name), &cast->type) != OK) {
+        error_clear(s->ctx);
+        return &ref->node;
+    }
+    ref->star = true;
+    cast->arg = &ref->node;
+    return &cast->node;
 }
 
 /* Shows a row constructor with its keyword, and the conversions of its fields to a named type. */
@@ -480,7 +508,7 @@ static bool annotate(void *arg, AstNode **slot)
     if (node->kind == AST_COLUMN_REF && value.expr->kind == EXPR_PARAM) {
         qualify_parameter(s, (AstColumnRef *)node);
     } else if (node->kind == AST_COLUMN_REF && (s->is_query || s->sees_tables)) {
-        mark_whole_row(s, (AstColumnRef *)node, parent, value.type);
+        *slot = mark_whole_row(s, (AstColumnRef *)node, parent, value.type);
         qualify(s, (AstColumnRef *)node);
     } else if (ast_is_string(node)) {
         respell_literal(s, (AstConst *)node);

@@ -150,6 +150,13 @@ static bool only_names_row_type(const AstCast *cast)
     return cast->arg->kind == AST_ROW && (type == NULL || type->category != 'S');
 }
 
+/* t.*::t only keeps the star from being expanded. */
+static bool names_whole_row(const AstCast *cast)
+{
+    return ast_is(cast->arg, AST_COLUMN_REF) && ((const AstColumnRef *)cast->arg)->star &&
+           type_by_name(cast->type->name.name) == NULL;
+}
+
 static void print_cast(ShowStyle style, AstCast *cast, StrBuf *out)
 {
     const AstConst *constant = ast_is(cast->arg, AST_CONST) ? (AstConst *)cast->arg : NULL;
@@ -165,7 +172,7 @@ static void print_cast(ShowStyle style, AstCast *cast, StrBuf *out)
     } else {
         Str text = print_operand(style, cast->arg, &cast->node);
         bool bare = (style.pretty && text.ptr[0] != '-') || only_names_row_type(cast) ||
-                    str_is(text, "NULL") || str_is(text, "ARRAY[]");
+                    names_whole_row(cast) || str_is(text, "NULL") || str_is(text, "ARRAY[]");
 
         strbuf_append_str(out, bare ? text : parenthesize(style, text));
     }

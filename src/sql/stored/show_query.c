@@ -43,6 +43,56 @@ static void print_name(const Printer *p, Str name, const AstNames *columns)
     put(p, columns->count ? ")" : "");
 }
 
+/* The arguments of a call of unnest without a column list; else NULL. */
+static const AstList *unnested_arrays(const AstNode *node)
+{
+    const AstRowsFromItem *item = (const AstRowsFromItem *)node;
+    const AstFuncCall *call = (const AstFuncCall *)item->function;
+
+    if (!ast_is(item->function, AST_FUNC_CALL) || item->column_defs.count ||
+        !str_is(call->name.name, "unnest") || call->name.schema.ptr || call->args.count == 0)
+        return NULL;
+    return &call->args;
+}
+
+/* unnest(a, b) is shown as two calls beside other functions, and several alone as UNNEST(a, b). */
+static void print_functions(const Printer *p, AstRangeFunction *range)
+{
+    uint32_t arrays_count = 0, printed = 0;
+    bool has_others = false;
+
+    for (uint32_t i = 0; i < range->functions.count; i++) {
+        const AstList *arrays = unnested_arrays(range->functions.items[i]);
+
+        arrays_count += arrays ? arrays->count : 0;
+        has_others |= arrays == NULL;
+    }
+    if (arrays_count < 2) {
+        print_item(p, &range->node);
+        return;
+    }
+    put(p, range->lateral ? "LATERAL " : "");
+    put(p, has_others ? "ROWS FROM(" : "UNNEST(");
+    for (uint32_t i = 0; i < range->functions.count; i++) {
+        const AstList *arrays = unnested_arrays(range->functions.items[i]);
+
+        if (arrays == NULL) {
+            AstRangeFunction one = {.node = range->node,
+                                    .functions = {&range->functions.items[i], 1}};
+
+            put(p, printed++ ? ", " : "");
+            print_item(p, &one.node);
+        }
+        for (uint32_t k = 0; arrays && k < arrays->count; k++) {
+            put(p, printed++ ? ", " : "");
+            put(p, has_others ? "unnest(" : "");
+            show_append(p->out, show_print_expr(p->style, arrays->items[k]));
+            put(p, has_others ? ")" : "");
+        }
+    }
+    put(p, range->ordinality ? ") WITH ORDINALITY" : ")");
+}
+
 static void print_from(const Printer *p, AstNode *node, bool is_right);
 
 static void print_join(const Printer *p, AstJoin *join, bool wraps)
@@ -95,7 +145,7 @@ static void print_from(const Printer *p, AstNode *node, bool is_right)
     } else if (node->kind == AST_RANGE_FUNCTION && !((AstRangeFunction *)node)->column_defs.count) {
         alias = ((AstRangeFunction *)node)->alias;
         ((AstRangeFunction *)node)->alias = NULL;
-        print_item(p, node);
+        print_functions(p, (AstRangeFunction *)node);
     } else {
         print_item(p, node);
     }

@@ -78,7 +78,7 @@ typedef struct PathNode {
     struct PathNode *left, *right;
     struct PathNode *next; /* the accessor that is applied to this node's results */
     Str text;              /* key, variable, pattern or template; of a literal, its jsonb */
-    char flags[5];         /* of like_regex, in the order "ismq" */
+    char flags[6];         /* of like_regex, in the order "ismxq" */
     uint32_t first, last;  /* the levels of .** */
     int32_t args[2];       /* a method's precision and scale */
     uint32_t args_count;

@@ -381,7 +381,7 @@ static PathNode *parse_regex(Parser *p, PathNode *subject)
     if (strchr(flags, 'x') && !strchr(flags, 'q'))
         fail(p, E_FEATURE_NOT_SUPPORTED,
              "XQuery \"x\" flag (expanded regular expressions) is not implemented");
-    for (const char *flag = "ismq"; *flag; flag++) {
+    for (const char *flag = "ismxq"; *flag; flag++) {
         if (strchr(flags, *flag))
             node->flags[count++] = *flag;
     }

@@ -186,7 +186,7 @@ static Status open_context(Ctx *ctx, Scope *scope, Str document, const XmlQuery 
     xmlDoc *tree = NULL;
 
     TRY(parse(ctx, scope, document, &tree));
-    if (tree == NULL)
+    if (tree == NULL || !(tree->properties & XML_DOC_NSVALID))
         return error_raise(ctx, E_INVALID_XML_DOCUMENT, "could not parse XML document");
     xmlXPathContext *context = *out = xml.XPathNewContext(tree);
     if (context == NULL)
@@ -229,6 +229,8 @@ Status xml_find(Ctx *ctx, Scope *scope, Str document, const XmlQuery *query, Xml
     xmlXPathContext *context = NULL;
     xmlXPathObject *found = NULL;
 
+    if (query->path.len == 0)
+        FAIL(ctx, E_DATA_EXCEPTION, "empty XPath expression");
     TRY(open_context(ctx, scope, document, query, &context));
     TRY(evaluate(ctx, context, str_to_c(scope, query->path), &found));
     TRY(add_results(ctx, scope, context->doc, found, out));

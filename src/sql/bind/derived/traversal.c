@@ -108,6 +108,10 @@ Status bind_traversal_term(Binder *b, const Traversal *t, const BoundQuery *base
     ARRAY(AstNode *) targets = {0};
 
     *select = *(const AstSelect *)*term;
+    if (select->setop != AST_SETOP_NONE)
+        return error_raise(b->ctx, E_SYNTAX,
+                           "with a SEARCH or CYCLE clause, the right side of the UNION must be a "
+                           "SELECT");
     for (uint32_t i = 0; i < select->from.count && self == NULL; i++)
         self = find_reference(select->from.items[i], t->ast->name);
     if (self == NULL)
