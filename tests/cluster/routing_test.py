@@ -260,15 +260,14 @@ def test_sessions_survive_leader_changes(program):
 
 
 def test_a_lone_statement_outlasts_a_transfer(program):
-    """A lock keeps each statement running until the leader has changed, which rolls its holder back."""
+    """A lock keeps each statement running until the leader has changed. Its holder is prepared, so it outlasts the change too."""
     with Cluster(program, flags=STEADY) as cluster:
         cluster.leader().rows("""CREATE TABLE plain (k int PRIMARY KEY, v int);
                                  CREATE TABLE spread (k int PRIMARY KEY, v int) WITH (shard_key = 'k', shards = 3);
                                  INSERT INTO plain VALUES (1, 0); INSERT INTO spread VALUES (1, 0)""")
         leader, successor, _ = cluster.roles()
         tables = ("plain", "spread")
-        holder = leader.connect()
-        holder.rows("BEGIN; LOCK plain, spread")
+        leader.rows("BEGIN; LOCK plain, spread; PREPARE TRANSACTION 'holder'")
         texts = [text.format(table) for table in tables for text in ("SELECT count(*) FROM {}", "UPDATE {} SET v = v + 1")]
         requests = [(node, wire.query(text)) for node in cluster.nodes for text in texts]
         requests += [(leader, extended(text)) for text in texts]
@@ -278,11 +277,13 @@ def test_a_lone_statement_outlasts_a_transfer(program):
         waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted"
         wait_for(lambda: leader.rows(waiting) == [[str(len(clients))]], "the waits")
         leader.admin("transfer-leader", successor.id())
+        wait_for(lambda: successor.local(WHERE) == [["leader"]], "the new leader")
+        successor.rows("ROLLBACK PREPARED 'holder'")
         for client, (_, request) in zip(clients, requests, strict=True):
             answer = client.until_ready()
+            same((request, wire.error_of(answer)), (request, None))
             wanted = ("DCZ" if b"count" in request else "CZ")
             same(wire.kinds(answer).replace("S", ""), ("12" if request[:1] == b"P" else "T" if b"count" in request else "") + wanted)
-        same(error(holder, "COMMIT"), "40001")
         for table in tables:
             same(successor.rows(f"SELECT v FROM {table}"), [["4"]])
 

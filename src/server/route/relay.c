@@ -10,6 +10,7 @@
 #define RETRY_NS          (20 * ROUTE_MS_NS)
 /* For the answers and the goodbye of a leader that has a successor. */
 #define GRACE_NS          (500 * ROUTE_MS_NS)
+#define GRACES_MAX        (RELEASE_NS / GRACE_NS)
 #define BUFFER_BYTES_KEPT ((size_t)32 << 10)
 #define STAYS_MAX         64u
 
@@ -163,8 +164,10 @@ void relay_timeout(Conn *conn)
 {
     Relay *relay = &conn->route->relay;
 
-    if (relay->is_visit && cluster_is_reachable(route_host(conn)->cluster, relay->stream->node)) {
-        route_set_deadline(conn, clock_mono_ns() + VISIT_POLL_NS);
+    /* A former leader that is still heard may only be slow to say goodbye. */
+    if ((relay->is_visit || relay->graces_count++ < GRACES_MAX) &&
+        cluster_is_reachable(route_host(conn)->cluster, relay->stream->node)) {
+        route_set_deadline(conn, clock_mono_ns() + (relay->is_visit ? VISIT_POLL_NS : GRACE_NS));
         return;
     }
     stream_retire_trunk(relay->stream);
@@ -429,6 +432,7 @@ static bool depart(Conn *conn, NodeId node, uint8_t flags)
     route_repeat_bind(conn);
     relay->repeats_bind = conn->route->mutes_bind;
     relay->stream = *stream;
+    relay->graces_count = 0;
     relay->is_visit = flags & RELAY_IS_VISIT;
     conn->route->covered = 0;
     conn->phase = CONN_RELAYED;

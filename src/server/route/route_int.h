@@ -53,6 +53,7 @@ typedef struct Relay {
     bool is_parked;        /* the node is being rebased, and what the twin sends waits */
     bool repeats_bind;     /* `unanswered` begins with a Bind that is muted */
     uint32_t copies_ended; /* ahead of their CopyInResponse */
+    uint32_t graces_count; /* that a former leader has been given */
 } Relay;
 
 /* The twin's end. */
