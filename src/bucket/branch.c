@@ -89,7 +89,8 @@ static Status check_time(Ctx *ctx, const Branch *parent, const Head *head, Times
     return E_SNAPSHOT_TOO_OLD;
 }
 
-/* Turns the parent's head into the first one of a branch. */
+/* Turns the parent's head into the first one of a branch. It has the parent's rows, so it keeps the
+   time at which it must be woken. */
 static void derive(Head *head, uint32_t group, Timestamp at_ts)
 {
     uint32_t base = head->checkpoints_count - 1;
@@ -107,7 +108,6 @@ static void derive(Head *head, uint32_t group, Timestamp at_ts)
     head->origin = ORIGIN_BRANCH;
     head->commits_to_store = head->is_behind = false;
     head->address[0] = '\0';
-    head->wake_us = 0;
     head->settled = (ObjectId){0};
     memset(head->pins, 0, sizeof head->pins);
 }
@@ -308,6 +308,10 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
     self->origins.count = 0;
     TRY(add_parts(ctx, scope, self, root, &cut));
     derive(head, self->group, cut.ts);
+    if (request->is_export)
+        head->wake_us = 0;
+    else if (request->wake_us && parent->group == request->current_group)
+        head->wake_us = request->wake_us;
     self->at_ts = head->through_ts;
     Branch branch = {.name = request->name,
                      .parent = parent == old ? old->parent : parent->name,

@@ -15,10 +15,12 @@ typedef struct BranchRequest {
     const char *parent; /* NULL: main, or for a reset the branch's parent */
     Timestamp at_ts;    /* 0: the parent's last commit */
     bool resets;
+    bool is_export; /* no gateway may wake it */
     /* The caller owns this group, and has uploaded its commits. Otherwise a running parent is given
        the time to do that. */
     uint32_t current_group;
     Timestamp needed_ts; /* of that group: it is an error if its sets do not get this far */
+    int64_t wake_us;     /* of that group, whose head may not have it yet; 0: see the head */
     Str omitted_sets;    /* their ids, a byte each; only for an export, whose tables then lack their
                             rows */
 } BranchRequest;

@@ -260,6 +260,20 @@ void bucket_note_erased(Bucket *bucket, Timestamp ts)
     mutex_unlock(&bucket->mutex);
 }
 
+void bucket_set_wake(Bucket *bucket, int64_t wake_us)
+{
+    if (!bucket->is_started)
+        return;
+    mutex_lock(&bucket->mutex);
+    if ((bucket->head->wake_us != 0) != (wake_us != 0)) {
+        bucket->head->wake_us = wake_us;
+        bucket->version++;
+        bucket->keeper.asked++;
+        condition_signal(&bucket->keeper.wakes);
+    }
+    mutex_unlock(&bucket->mutex);
+}
+
 void bucket_set_address(Bucket *bucket, const char *address)
 {
     mutex_lock(&bucket->mutex);

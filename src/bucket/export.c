@@ -117,6 +117,7 @@ Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *re
 
     TRY(settings_set(ctx, own, SETTING_OBJECT_STORE_CACHE_SIZE, STR("256MB")));
     TRY(random_entropy(ctx, &number, sizeof number));
+    pin.is_export = true;
     pin.name = scope_printf(scope, "restore-%016" PRIx64, number);
     TRY(bucket_new(ctx, &options, settings_string(settings, SETTING_OBJECT_STORE).ptr, &bucket));
     TRY(branch_create(ctx, bucket->stores, &pin, at_ts));

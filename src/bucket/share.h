@@ -14,6 +14,9 @@ typedef struct Bucket Bucket;
 const char *bucket_url(const Bucket *bucket);
 /* Of this branch. It changes when the branch is reset. */
 uint32_t bucket_group(const Bucket *bucket);
+/* For the branches that begin while this server runs: when they have work to do; 0: never.
+   The head is written only if that changes from or to 0. */
+void bucket_set_wake(Bucket *bucket, int64_t wake_us);
 /* It outlives the bucket of a cluster's node. Only the home group's metering job may use it. */
 struct UsageCarry *bucket_usage_carry(const Bucket *bucket);
 /* A client for this thread, until `scope` closes. */

@@ -70,6 +70,7 @@ Status branches_create(Session *session, FuncCall *call, const Datum *arg, Datum
     else if (!request.parent)
         request.parent = bucket_branch(node->bucket);
     request.current_group = bucket_group(node->bucket);
+    request.wake_us = serverless_branch_wake_us(node);
     request.needed_ts = txn_manager_cluster_ts(node->txns);
     exec_pool_wait_begin(node->pool);
     st = await_tick(ctx, node, request.needed_ts);

@@ -14,6 +14,8 @@
 typedef struct NodeServerless {
     /* Of this branch, as of the last collection; -1: there has been none. */
     _Atomic int64_t live_bytes, history_bytes, own_bytes;
+    uint64_t watched_version; /* of the catalog, when the watching job found `wake_us` */
+    int64_t wake_us;
     Mutex mutex; /* guards the meter */
     struct UsageMeter *meter;
 } NodeServerless;
@@ -27,6 +29,8 @@ static inline NodeServerless *node_serverless(const Node *node)
 bool serverless_has_store(const Node *node);
 bool serverless_collects(const Node *node);
 Status serverless_require_store(Ctx *ctx, const Node *node);
+/* When a gateway should wake a branch that begins here now; 0: never. */
+int64_t serverless_branch_wake_us(Node *node);
 /* As a timestamptz; 0 is NULL. */
 void serverless_write_time(RowWriter *writer, Timestamp ts);
 

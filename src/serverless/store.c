@@ -8,6 +8,9 @@
 #include "bucket/member/parts.h"
 #include "bucket/share.h"
 #include "exec/pool.h"
+#include "os/clock.h"
+#include "retention/retention.h"
+#include "txn/delegated.h"
 
 bool serverless_has_store(const Node *node)
 {
@@ -69,11 +72,34 @@ Status store_write_view(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
     return OK;
 }
 
+/* A gateway would merge the shards of a branch that may be meant for a cluster. */
+int64_t serverless_branch_wake_us(Node *node)
+{
+    int64_t us =
+        txn_manager_has_shards(node->txns) ? INT64_MAX : retention_feature.sleep_us_max(node);
+
+    return us == INT64_MAX ? 0 : clock_wall_us() + us;
+}
+
+static void offer_wake(Job *job)
+{
+    Node *node = job->node;
+    NodeServerless *state = node_serverless(node);
+    uint64_t version = catalog_version(catalog_open(node->catalogs, job->scope, 0, NULL));
+
+    if (version != state->watched_version)
+        state->wake_us = serverless_branch_wake_us(node);
+    state->watched_version = version;
+    bucket_set_wake(node->bucket, state->wake_us);
+}
+
 Status store_watch_step(Job *job)
 {
     Node *node = job->node;
     Status st = bucket_check_lost(job->ctx, node->bucket);
 
+    if (st == OK && node->has_writers && !node_is_replica(node))
+        offer_wake(job);
     if (st == OK)
         return bucket_check_uploads(job->ctx, node->bucket);
     if (st == E_LEADER_CHANGED) { /* the node is about to be reopened */

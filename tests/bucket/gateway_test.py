@@ -252,6 +252,17 @@ def test_waiting_is_not_metered_as_cpu_time(site):
     equal(value(server, "select sum(cpu_seconds) < 1.5 from dbaspot.metering where tenant = 'acme'"), "t")
 
 
+@case
+def test_expiry_wakes_a_branch_that_nobody_has_opened(site):
+    server = site.open("a", "--retention-interval", "10ms")
+    sql(server, "create table t (at timestamptz) with (expire_column = at, expire_after = '1 day')", "select dbaspot_create_branch('by_sql')")
+    server.stop()
+    site.branch("create", "by_command")
+    gateway = Gateway(site, "g", "--suspend-after", "2s", "--look-interval", "200ms")
+    wait_for(lambda: all(branch["state"] != "new" for branch in site.branches().values()), "the wakes")
+    gateway.stop()
+
+
 READING = "-c default_transaction_read_only=on"
 
 
