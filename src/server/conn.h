@@ -57,6 +57,7 @@ struct Conn {
         uv_pipe_t pipe;
     };
     uv_timer_t timer;
+    int64_t timer_ns; /* when it fires; INT64_MAX: it is not running */
     Config *config;
     InnerClient *inner; /* instead of a socket; NULL once it has left */
     int64_t query_ns;   /* when the query or pipeline began, for the metrics; 0: none runs */
@@ -173,7 +174,7 @@ const char *conn_auth_method(const Conn *conn);
 /* False for a client that was trusted, and for the connections behind HTTP. */
 bool conn_is_authenticated(const Conn *conn);
 
-/* conn_timer.c: starts or stops the timer, after the phase or a deadline changed. */
+/* conn_timer.c: brings the timer forward, after the phase or a deadline changed. */
 void conn_timer_open(Conn *conn);
 void conn_timer_set(Conn *conn);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A connection's one timer: start-up that takes too long, the timeouts of statements, lock waits
-// and idle transactions, and the end of patience when the server stops. It is set whenever the
-// phase changes and looks again when it fires: a deadline may have moved. Loop's thread.
+// and idle transactions, and the end of patience when the server stops. Most requests only move a
+// deadline further away, so the timer is left running and looks again when it fires. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
 #include "server/replication/protocol.h"
@@ -53,6 +53,7 @@ static void on_timer(uv_timer_t *timer)
     Conn *conn = timer->data;
     int64_t now_ns = clock_mono_ns();
 
+    conn->timer_ns = INT64_MAX;
     if (conn->is_closing)
         return;
     if (deadline(conn) > now_ns) {
@@ -86,17 +87,16 @@ void conn_timer_open(Conn *conn)
 {
     uv_timer_init(&conn->loop->uv, &conn->timer);
     conn->timer.data = conn;
+    conn->timer_ns = INT64_MAX;
 }
 
 void conn_timer_set(Conn *conn)
 {
     int64_t at_ns = deadline(conn);
 
-    if (at_ns == INT64_MAX) {
-        if (uv_is_active((const uv_handle_t *)&conn->timer))
-            uv_timer_stop(&conn->timer);
+    if (at_ns >= conn->timer_ns)
         return;
-    }
+    conn->timer_ns = at_ns;
     int64_t left_ms = (at_ns - clock_mono_ns()) / 1000000 + 1;
     uv_timer_start(&conn->timer, on_timer, (uint64_t)MAX(left_ms, 1), 0);
 }

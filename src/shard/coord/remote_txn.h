@@ -35,7 +35,7 @@ typedef struct MapEntry {
 /* Of a transaction that a follower coordinates. */
 typedef struct Delegated {
     /* Under the Holder's mutex. */
-    RemoteTxn *next;
+    RemoteTxn *next, **link; /* `link` points to this one */
     Claim claim;
     StrBuf locks;
     bool has_proxy;    /* or may have */

@@ -213,18 +213,20 @@ void holder_add(Holder *self, RemoteTxn *txn)
                                    .number = ++self->numbers_count,
                                    .pid = txn_profile(txn->txn).pid};
     txn->delegated.next = self->txns;
+    txn->delegated.link = &self->txns;
+    if (self->txns)
+        self->txns->delegated.link = &txn->delegated.next;
     self->txns = txn;
     mutex_unlock(&self->mutex);
 }
 
 void holder_remove(Holder *self, RemoteTxn *txn)
 {
-    RemoteTxn **at = &self->txns;
-
     mutex_lock(&self->mutex);
-    while (*at != txn)
-        at = &(*at)->delegated.next;
-    *at = txn->delegated.next;
+    ASSERT(*txn->delegated.link == txn);
+    *txn->delegated.link = txn->delegated.next;
+    if (txn->delegated.next)
+        txn->delegated.next->delegated.link = txn->delegated.link;
     if (txn->delegated.has_proxy) {
         self->has_news = true;
         self->used_ns = clock_mono_ns();
