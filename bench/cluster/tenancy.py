@@ -3,6 +3,7 @@
 
 import argparse
 import collections
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -10,7 +11,7 @@ import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 import peers
 import systems
@@ -18,9 +19,16 @@ from growing import CPU_GROUPS, Cluster, Endpoint, run_pgbench
 
 NODES = 4
 DATABASES = 16
+TENANTS = 1000
+CHARGE = 5  # what each transaction adds to a balance
+# For capped nodes: enough clients to keep all of them busy, and enough tenants that few conflict.
+CAPPED_CLIENTS = 256
+CAPPED_TENANTS = 32000
+WARM_UP_SECONDS = 5
+BUSY_SHARE_MIN = 0.9  # of its cap
 TENANT_SCHEMA = """
     CREATE TABLE tenants (tenant int PRIMARY KEY, balance bigint) {options};
-    INSERT INTO tenants SELECT generate_series(1, 1000), 0;
+    INSERT INTO tenants SELECT generate_series(1, {tenants}), 0;
     CREATE TABLE orders (tenant int REFERENCES tenants, id bigserial, total int,
                          at timestamptz, PRIMARY KEY (tenant, id)) {options};
     CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql
@@ -34,15 +42,26 @@ TENANT_SCHEMA = """
           RETURNING balance INTO owed;
         RETURN owed;
       END $$"""
-TENANT_SCRIPT = """\\set t random(1, 1000)
+TENANT_SCRIPT = """\\set t random(1, {tenants})
     BEGIN ISOLATION LEVEL REPEATABLE READ;
     SELECT balance FROM tenants WHERE tenant = :t;
     SAVEPOINT s;
     INSERT INTO orders (tenant, total) VALUES (:t, 0);
-    SELECT charge(:t, 5);
+    SELECT charge(:t, {charge});
     RELEASE s;
     COMMIT;
 """
+
+
+def schema(options: str = "", tenants: int = TENANTS) -> str:
+    return TENANT_SCHEMA.format(options=options, tenants=tenants)
+
+
+@contextlib.contextmanager
+def script_flags(tenants: int = TENANTS) -> Iterator[tuple[str, ...]]:
+    with tempfile.NamedTemporaryFile("w", suffix=".sql") as script:
+        print(TENANT_SCRIPT.format(tenants=tenants, charge=CHARGE), file=script, flush=True)
+        yield "-f", script.name, "--max-tries=100"
 
 
 def measure(
@@ -50,26 +69,17 @@ def measure(
     title: str,
     doors: Sequence[Endpoint],
     seconds: Callable[[], list[float]],
-    capped: Callable[[float], contextlib.AbstractContextManager[None]] | None = None,
 ) -> None:
     """Spreads the clients over the `doors`. `seconds` gives each node's processor time so far."""
-    paces: list[tuple[str, tuple[str, ...], contextlib.AbstractContextManager[None]]] = [
-        ("full speed", (), contextlib.nullcontext()),
-        ("fixed rate", ("-R", str(args.rate / len(doors))), contextlib.nullcontext()),
-    ]
-    if capped and os.access(CPU_GROUPS, os.W_OK):
-        paces.append((f"{args.cap} cores each", (), capped(args.cap)))
-    with tempfile.NamedTemporaryFile("w", suffix=".sql") as script:
-        print(TENANT_SCRIPT, file=script, flush=True)
-        flags = ("-f", script.name, "--max-tries=100")
+    paces = {"full speed": (), "fixed rate": ("-R", str(args.rate / len(doors)))}
+    with script_flags() as flags:
         clients = max(args.clients, len(doors))
         run_pgbench(doors, clients, 1, *flags)
         for door in doors:
             door.rows("ANALYZE")
-        for pace, limit, cap in paces:
+        for pace, limit in paces.items():
             before = seconds()
-            with cap:
-                rate = run_pgbench(doors, clients, args.seconds, *flags, *limit)
+            rate = run_pgbench(doors, clients, args.seconds, *flags, *limit)
             used = [now - then for now, then in zip(seconds(), before, strict=True)]
             print(
                 f"{title}, {pace}: {rate:.0f} a second, "
@@ -79,20 +89,81 @@ def measure(
             )
 
 
+def start_sharded(cluster: Cluster, replicas: int, tenants: int = TENANTS) -> str:
+    """Without `replicas` it is one unsharded server. Returns a title."""
+    options = f"WITH (shard_key = 'tenant', replicas = {replicas})" if replicas else ""
+    cluster.add(NODES if replicas else 1).rows(schema(options, tenants))
+    if replicas:
+        cluster.await_shards(f"count(DISTINCT leader) = {NODES}")
+    return f"tenants on {len(cluster.nodes)}, {replicas or 'no'} replicas of shards"
+
+
 def tenants(args: argparse.Namespace) -> None:
-    for size, replicas in ((1, 0), (NODES, 1), (NODES, 3)):
+    for replicas in (0, 1, 3):
         with Cluster(args.dbaspot) as cluster:
-            options = f"WITH (shard_key = 'tenant', replicas = {replicas})" if replicas else ""
-            cluster.add(size).rows(TENANT_SCHEMA.format(options=options))
+            title = start_sharded(cluster, replicas)
+            measure(args, title, cluster.nodes, cluster.processor_seconds)
+
+
+def measure_capped(
+    args: argparse.Namespace,
+    title: str,
+    cluster: Cluster,
+    doors: Sequence[Endpoint],
+    databases: Sequence[Endpoint],
+) -> None:
+    """Counts the commits in the middle of a run, when all clients are connected."""
+
+    def committed() -> float:
+        text = "SELECT sum(balance) FROM tenants"
+        return sum(float(each.execute(text).fetchall()[0][0]) for each in counters) / CHARGE
+
+    with contextlib.ExitStack() as stack:
+        flags = stack.enter_context(script_flags(CAPPED_TENANTS // len(databases)))
+        counters = [stack.enter_context(database.connect()) for database in databases]
+        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor())
+        running = pool.submit(
+            run_pgbench, doors, CAPPED_CLIENTS, WARM_UP_SECONDS + args.seconds + 3, *flags
+        )
+        time.sleep(WARM_UP_SECONDS)
+        with cluster.capped(args.cap):
+            time.sleep(1)
+            count, before, began = committed(), cluster.processor_seconds(), time.monotonic()
+            time.sleep(args.seconds)
+            count = committed() - count
+            busiest, seconds = cluster.busiest_since(before), time.monotonic() - began
+        has_outlasted = not running.done()
+        running.result()
+    is_valid = has_outlasted and busiest / seconds >= BUSY_SHARE_MIN * args.cap
+    print(
+        f"{title}, {args.cap} cores each: {count / seconds:.0f} a second, "
+        f"busiest node {1e6 * busiest / count:.0f} us each"
+        f"{'' if is_valid else '; this does not count, since the cap was not the limit'}",
+        flush=True,
+    )
+
+
+def capacity(args: argparse.Namespace) -> None:
+    """A node has less than a core, so it gets one thread, as in a container of that size."""
+    if not os.access(CPU_GROUPS, os.W_OK):
+        print(f"capacity is left out: it needs to write to {CPU_GROUPS}")
+        return
+    flags = ("--threads=1", f"--max-connections={2 * CAPPED_CLIENTS}")
+    for replicas in (0, 1, 3):
+        with Cluster(args.dbaspot, flags=flags) as cluster:
+            title = start_sharded(cluster, replicas, CAPPED_TENANTS)
+            measure_capped(args, title, cluster, cluster.nodes, cluster.nodes[:1])
+    for replicas in (0, 1, 3):
+        with Cluster(args.dbaspot, flags=flags) as cluster:
+            first = cluster.add(NODES if replicas else 1)
+            doors = [
+                create_database(first, number, replicas, CAPPED_TENANTS // DATABASES)
+                for number in range(DATABASES)
+            ]
             if replicas:
-                cluster.await_shards(f"count(DISTINCT leader) = {size}")
-            measure(
-                args,
-                f"tenants on {size}, {replicas or 'no'} replicas of shards",
-                cluster.nodes,
-                cluster.processor_seconds,
-                cluster.capped,
-            )
+                doors = database_doors(cluster, database_leaders(cluster), 0)
+            title = f"databases on {len(cluster.nodes)}, {replicas or 'no'} replicas"
+            measure_capped(args, title, cluster, doors, doors)
 
 
 def tree_seconds(pid: int) -> float:
@@ -117,7 +188,7 @@ def ideal(args: argparse.Namespace) -> None:
         doors: list[Endpoint] = []
         relays = []
         for server in servers:
-            server.rows(TENANT_SCHEMA.format(options=""))
+            server.rows(schema())
             address, port = server.url.split("@")[1].split("/")[0], peers.free_port()
             listen = f"TCP-LISTEN:{port},bind=127.0.0.1,fork,nodelay,backlog=256"
             relays.append(subprocess.Popen(["socat", listen, f"TCP:{address},nodelay"]))
@@ -142,13 +213,15 @@ def in_database(node: Endpoint, number: int) -> Endpoint:
     return Endpoint(node.name, f"{node.url.rsplit('/', 1)[0]}/tenant{number}")
 
 
-def create_database(node: Endpoint, number: int, replicas: int = 0) -> Endpoint:
+def create_database(
+    node: Endpoint, number: int, replicas: int = 0, tenants: int = TENANTS
+) -> Endpoint:
     """It is placed if it has `replicas`."""
     node.rows(f"CREATE DATABASE tenant{number}")
     if replicas:
         node.rows(f"ALTER DATABASE tenant{number} SET dbaspot.placement = auto")
     door = in_database(node, number)
-    door.rows(TENANT_SCHEMA.format(options=f"WITH (replicas = {replicas})" if replicas else ""))
+    door.rows(schema(f"WITH (replicas = {replicas})" if replicas else "", tenants))
     door.rows("ALTER SEQUENCE orders_id_seq CACHE 1000")
     return door
 
@@ -166,6 +239,14 @@ def database_leaders(cluster: Cluster) -> list[int]:
             return leaders
         time.sleep(1)
     raise RuntimeError(f"the databases stay uneven: {leaders}")
+
+
+def database_doors(cluster: Cluster, leaders: Sequence[int], shift: int) -> list[Endpoint]:
+    """Each database at the node that is `shift` places after its leader."""
+    return [
+        in_database(cluster.nodes[(leader - 1 + shift) % NODES], number)
+        for number, leader in enumerate(leaders)
+    ]
 
 
 def placed(args: argparse.Namespace) -> None:
@@ -187,14 +268,10 @@ def placed(args: argparse.Namespace) -> None:
                 create_database(cluster.nodes[0], number, replicas)
             leaders = database_leaders(cluster)
             for way, shift in (("their database's node", 0), ("another node", 1)):
-                doors = [
-                    in_database(cluster.nodes[(leader - 1 + shift) % NODES], number)
-                    for number, leader in enumerate(leaders)
-                ]
                 measure(
                     args,
                     f"placed on {NODES}, {replicas} replicas, clients at {way}",
-                    doors,
+                    database_doors(cluster, leaders, shift),
                     cluster.processor_seconds,
                 )
 
@@ -202,7 +279,7 @@ def placed(args: argparse.Namespace) -> None:
 def partition(servers: Sequence[peers.Postgres]) -> None:
     """Each server stores a range of tenants, and reaches the others through foreign partitions.
     The keys and the trigger are those of the stored partitions."""
-    width = 1000 // NODES
+    width = TENANTS // NODES
     for own, server in enumerate(servers):
         server.execute(
             "CREATE EXTENSION postgres_fdw;"
@@ -241,7 +318,7 @@ def foreign(args: argparse.Namespace) -> None:
                 )
                 servers.append(peers.Postgres(directory, 1, None))
                 stack.callback(servers[-1].stop)
-                servers[-1].execute(TENANT_SCHEMA.format(options=""))
+                servers[-1].execute(schema())
             if size > 1:
                 partition(servers)
 
