@@ -4,7 +4,7 @@
 // functions, which are for superusers.
 #include "admin/admin_int.h"
 #include "catalog/acl.h"
-#include "session/monitor/events.h"
+#include "monitor/events.h"
 #include "storage/table/table.h"
 
 /* Empty outside a cluster. */

@@ -4,9 +4,9 @@
 // Locations and error texts, which name paths and hosts, are NULL for roles without REPLICATION.
 #include "admin/admin_int.h"
 
+#include "monitor/replication.h"
 #include "os/clock.h"
 #include "os/host.h"
-#include "session/monitor/replication.h"
 #include "storage/export/retention.h"
 
 #define PROMOTION_WAIT_NS INT64_C(60000000000)

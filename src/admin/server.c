@@ -4,9 +4,9 @@
 // standby shares with its primary.
 #include "admin/admin_int.h"
 
+#include "monitor/cluster_activity.h"
+#include "monitor/replication.h"
 #include "os/file.h"
-#include "session/monitor/cluster_activity.h"
-#include "session/monitor/replication.h"
 #include "storage/export/retention.h"
 #include "txn/remote.h"
 #include "types/scalar/lsn.h"
@@ -43,10 +43,11 @@ Status admin_load_time(Session *session, FuncCall *call UNUSED, const Datum *arg
 
 Status admin_metrics(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
+    MonitoredNode node = node_monitored(session_node(session));
+
     if (session_is_on_loop(session))
         return STATUS_TO_POOL;
-    return kernel_return(cluster_activity_metrics(call->scope, session_node(session), arg[0].int32),
-                         out);
+    return kernel_return(cluster_activity_metrics(call->scope, &node, arg[0].int32), out);
 }
 
 bool admin_metrics_are_kept(const Node *node)
@@ -70,10 +71,11 @@ Status admin_metrics_step(Job *job)
     const uint64_t steps_per_save = 12;
     uint64_t step = (*(uint64_t *)job->state)++;
     Scope *scope = scope_open(NULL, "metrics");
+    MonitoredNode node = node_monitored(job->node);
 
     for (size_t i = 0; i < ARRAY_COUNT(ranges); i++) {
         if (step % ranges[i].steps == 0)
-            cluster_activity_share_metrics(scope, job->node, ranges[i].seconds);
+            cluster_activity_share_metrics(scope, &node, ranges[i].seconds);
     }
     scope_close(scope);
     return (step + 1) % steps_per_save ? OK : admin_metrics_finish(job, true);

@@ -10,7 +10,7 @@
 #include "backup/parts.h"
 #include "backup/repository.h"
 #include "os/clock.h"
-#include "session/monitor/replication.h"
+#include "session/monitor/observed.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"

@@ -4,8 +4,8 @@
 // counts from 2000. See commit_time.h.
 #include "backup/commit_time.h"
 
+#include "monitor/activity.h"
 #include "os/clock.h"
-#include "session/monitor/activity.h"
 #include "types/datetime.h"
 
 #include <stdio.h>

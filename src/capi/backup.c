@@ -5,7 +5,7 @@
 #include "capi/capi_int.h"
 
 #include "backup/backup.h"
-#include "session/monitor/replication.h"
+#include "session/monitor/observed.h"
 
 typedef struct BackupCallback {
     dbaspot_backup_fn progress;

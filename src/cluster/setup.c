@@ -3,10 +3,10 @@
 // From settings to a node that can take part: credentials, addresses, the listener, and the state
 // of the data directory. Runs before the cluster's threads start.
 #include "cluster/cluster_int.h"
+#include "monitor/replication.h"
 #include "os/kms/kms.h"
 #include "os/random.h"
 #include "os/resources.h"
-#include "session/monitor/replication.h"
 #include "storage/export/retention.h"
 
 #include <stdio.h>

@@ -6,8 +6,8 @@
 // Both ends run on a thread and an event loop of their own, so their disk I/O delays no heartbeat.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
+#include "monitor/replication.h"
 #include "os/clock.h"
-#include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "storage/export/checkpoint.h"
 #include "storage/keys/keyring.h"

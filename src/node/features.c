@@ -3,6 +3,7 @@
 // The features that every node has. Their jobs stop in the reverse of this order, so the audit job
 // takes the entries that the others have left.
 #include "admin/admin.h"
+#include "dynamic/dynamic.h"
 #include "edge/edge.h"
 #include "graph/graph.h"
 #include "iceberg/iceberg.h"
@@ -30,9 +31,9 @@ Feature upkeep_feature = {.declarations = declarations, .open_node = open_node};
 
 static void register_all(void)
 {
-    Feature *const features[] = {&upkeep_feature,  &admin_feature,     &large_feature,
-                                 &graph_feature,   &stream_feature,    &edge_feature,
-                                 &iceberg_feature, &retention_feature, &serverless_feature};
+    Feature *const features[] = {
+        &upkeep_feature, &admin_feature, &large_feature,   &dynamic_feature,   &graph_feature,
+        &stream_feature, &edge_feature,  &iceberg_feature, &retention_feature, &serverless_feature};
 
     session_register_declarations();
     routine_register_plpgsql(&plpgsql_language);

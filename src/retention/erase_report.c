@@ -12,12 +12,12 @@
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
 #include "iceberg/iceberg.h"
+#include "monitor/cluster_activity.h"
+#include "monitor/replication.h"
 #include "os/clock.h"
 #include "retention/erase_copies.h"
 #include "retention/retention_int.h"
 #include "session/audit/node_audit.h"
-#include "session/monitor/cluster_activity.h"
-#include "session/monitor/replication.h"
 #include "storage/export/retention.h"
 #include "storage/remote_files.h"
 #include "stream/slots.h"
@@ -293,11 +293,12 @@ void erase_report_nodes(Scope *scope, Node *node, Timestamp ts, EraseReport *out
 {
     ClusterNodeRow *members;
     uint32_t count = list_members(scope, node, &members);
+    MonitoredNode monitored = node_monitored(node);
     StrBuf answers = {0};
 
     *out = (EraseReport){.is_finished = true};
     erase_describe_node(node, &answers);
-    strbuf_append_str(&answers, cluster_activity_erasures(scope, node));
+    strbuf_append_str(&answers, cluster_activity_erasures(scope, &monitored));
     for (uint32_t i = 0; i < count; i++)
         add_node(scope, members[i].id, strbuf_str(&answers), ts, out);
     strbuf_free(&answers);

@@ -9,9 +9,9 @@
 #include "catalog/partition/partition.h"
 #include "catalog/retention/policy.h"
 #include "catalog/security/tenant.h"
+#include "monitor/activity.h"
 #include "os/clock.h"
 #include "os/host.h"
-#include "session/monitor/activity.h"
 #include "session/own_session.h"
 #include "session/session_handle.h"
 
@@ -101,7 +101,7 @@ static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *databa
     TRY(own_session_open(ctx, self->node, superuser, database->name, STR("retention"),
                          &(SessionSink){.arg = self, .complete = count_rows}, &own));
     Session *session = own.session;
-    TRY(activity_begin_upkeep(ctx, session));
+    TRY(activity_begin_upkeep(ctx, session_activity(session)));
     TRY(session_parameter(ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
     const char *timeout =
         property_get(database, scope_printf(scope, PROPERTY_SETTING "statement_timeout", 0));

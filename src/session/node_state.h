@@ -5,8 +5,8 @@
 #ifndef DBASPOT_API_NODE_INT_H
 #define DBASPOT_API_NODE_INT_H
 
-#include "session/monitor/activity.h"
-#include "session/monitor/statement_stats.h"
+#include "monitor/statement_stats.h"
+#include "session/monitor/observed.h"
 #include "session/session.h"
 
 #define FEATURES_MAX 12

@@ -7,7 +7,7 @@
 #ifndef DBASPOT_SESSION_OPEN_QUERY_H
 #define DBASPOT_SESSION_OPEN_QUERY_H
 
-#include "session/result_store.h"
+#include "exec/result_store.h"
 #include "session/session.h"
 #include "storage/table/table.h"
 

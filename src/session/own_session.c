@@ -6,8 +6,8 @@
 #include "session/own_session.h"
 
 #include "catalog/security/tenant.h"
+#include "monitor/activity.h"
 #include "os/clock.h"
-#include "session/monitor/activity.h"
 #include "session/session_int.h"
 #include "sql/deparse.h"
 
@@ -71,7 +71,7 @@ Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const 
         TRY(own_session_open(ctx, node, own_session_role(catalog), database->name, name, &nobody,
                              own));
     }
-    TRY(activity_begin_upkeep(ctx, own->session));
+    TRY(activity_begin_upkeep(ctx, own->session->activity));
     if (suits)
         return OK;
     if (!catalog_by_oid(own->session->catalog, owner))

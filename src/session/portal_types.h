@@ -5,8 +5,8 @@
 #ifndef DBASPOT_SESSION_PORTAL_TYPES_H
 #define DBASPOT_SESSION_PORTAL_TYPES_H
 
+#include "exec/result_store.h"
 #include "session/nested/state.h"
-#include "session/result_store.h"
 #include "session/route/route_int.h"
 #include "session/session_txn.h"
 #include "sql/sql.h"

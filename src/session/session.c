@@ -133,7 +133,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     };
     session->advisory = advisory_new(atomic_load(&node->txns), session->info.backend_pid);
     TRY(session_audit_open(ctx, session));
-    activity_enter(session);
+    session_enter_activity(session);
     session->usage.counters = usage_open(node->usage, session->scope, session->database);
     usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
     replay_begin(session);
@@ -186,9 +186,10 @@ void session_close(Session *session)
     end_request(session);
     session_audit_end(session, false);
     features_notify(session, FEATURE_SESSION_ENDS);
-    statement_stats_tell(session);
+    statement_stats_tell(session->node->statements, &session->tally);
     session_usage_flush(&session->usage);
-    activity_leave(session);
+    activity_leave(session->activity);
+    session->activity = NULL;
     open_queries_end(session);
     if (session->txn)
         txn_abort(session->txn);
@@ -196,7 +197,8 @@ void session_close(Session *session)
     if (session->reader)
         txn_abort(session->reader);
     session->txn = NULL;
-    notify_close(session);
+    notify_leave(session->notify);
+    session->notify = NULL;
     session->nested.deferred = NULL;
     session_close_portals(session, true);
     for (; session->savepoints; session->savepoints = session->savepoints->outer)
@@ -419,7 +421,7 @@ static void start_run(Session *session, Str text, const AstNode *ast)
     }
     session->run_started_ns = session->now_ns;
     session->info.statement_start_us = session->now_us;
-    activity_run(session, text);
+    activity_run(session->activity, text);
     session_audit_statement(session);
     if (session->txn == NULL) /* it may begin one */
         session_set_deadline(&session->transaction_deadline_ns,
@@ -628,7 +630,7 @@ static void note_end(Session *session)
     int64_t end_ns = clock_mono_ns();
 
     session_audit_finish(session);
-    statement_stats_note(session, end_ns - session->run_started_ns);
+    session_count_statement(session, end_ns - session->run_started_ns);
     session->now_us = session->info.statement_start_us + (end_ns - session->run_started_ns) / 1000;
     session->now_ns = end_ns;
 }
@@ -884,7 +886,7 @@ static SessionStep step_request(Session *session, bool on_pool)
     if (still_waits(session))
         return STEP_WAIT;
     if (!on_pool && (session->request.lost || may_check_deferred(session) ||
-                     notify_is_pending(session) || request_blocks(session)))
+                     notify_is_pending(session->notify) || request_blocks(session)))
         return STEP_POOL;
     if (session->request.lost) {
         session->request.lost = false;
@@ -911,8 +913,8 @@ static SessionStep step_request(Session *session, bool on_pool)
     if (step == STEP_DONE)
         end_request(session);
     if (step == STEP_DONE && !part) {
-        activity_rest(session);
-        statement_stats_tell(session);
+        session_rest(session);
+        statement_stats_tell(session->node->statements, &session->tally);
         session->now_ns = 0;
     }
     return step;

@@ -12,8 +12,8 @@
 
 #include "base/settings.h"
 #include "exec/exec.h"
+#include "monitor/control.h"
 #include "os/tls.h"
-#include "session/route/cluster_control.h"
 #include "types/encoding.h"
 
 typedef struct Node Node;
@@ -51,32 +51,6 @@ bool node_is_member(Node *node, Str user, Str role);
 /* Some superuser has a password, so that there is a way in with one. */
 bool node_has_password(Node *node);
 
-struct PortSecurity;
-struct RowWriter;
-typedef void (*LogLineVisitor)(void *arg, int64_t time_us, const char *level, const char *message);
-
-/* The functions by which SQL reaches the server around the node: pg_reload_conf() and its like. Any
-   thread calls them. False: there is nothing of the kind. */
-typedef struct NodeControl {
-    void *arg;
-    bool (*reload)(void *arg);
-    bool (*rotate_log)(void *arg);
-    /* A connection by its backend_pid: its statement, or all of it. */
-    bool (*stop)(void *arg, int32_t pid, bool terminate);
-    /* Appends the recent metrics as a JSON object. */
-    void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
-    /* These three are metric_history_save, _keep and _write_absent of server/metrics/metrics.h. */
-    Status (*save_metrics)(void *arg, Ctx *ctx);
-    void (*keep_metrics)(void *arg, int32_t seconds, Str nodes);
-    void (*absent_metrics)(void *arg, int32_t seconds, Str present, StrBuf *out);
-    void (*warn)(void *arg, const char *message);
-    void (*fail)(void *arg, const Error *error); /* the server stops, and exits with the error */
-    void (*log_lines)(void *arg, LogLineVisitor visit,
-                      void *visit_arg); /* for dbaspot.server_log */
-    uint32_t (*ports)(void *arg, Scope *scope, struct PortSecurity *out); /* for dbaspot.tls */
-    void (*rules)(void *arg, struct RowWriter *writer); /* for dbaspot.authentication_rules */
-    ClusterControl cluster;
-} NodeControl;
 /* Before the first session is opened. */
 void node_set_control(Node *node, const NodeControl *control);
 /* Into the server's log, if there is one. */

@@ -414,7 +414,7 @@ void session_keep_parameters(Session *session)
 {
     settings_free(session->settings_initial);
     session->settings_initial = settings_copy(session->settings);
-    activity_rest(session);
+    session_rest(session);
 }
 
 Status session_parameter(Ctx *ctx, Session *session, Str name, Str value)

@@ -47,12 +47,13 @@ Status session_import_snapshot(Session *session, Str identifier)
     char *end;
     uint64_t exporter = strtoull(text, &end, 16);
     Timestamp read_ts = *end == '-' ? strtoull(end + 1, &end, 16) : 0;
+    Observer asks = session_observer(session);
 
     if (session->isolation == ISOLATION_READ_COMMITTED)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "a snapshot-importing transaction must have isolation level SERIALIZABLE or "
              "REPEATABLE READ");
-    if (*end || read_ts == 0 || !activity_has_transaction(session, exporter))
+    if (*end || read_ts == 0 || !activity_has_transaction(&asks, exporter))
         FAIL(&session->ctx, E_INVALID_PARAMETER_VALUE, "invalid snapshot identifier: \"%s\"", text);
     TRY(session_txn_ensure(session));
     TRY(txn_read_past(&session->ctx, session->txn, read_ts));

@@ -62,7 +62,8 @@ Status session_txn_ensure(Session *session)
     session->io.now_us = session->info.transaction_start_us;
     TRY(txn_begin(&session->ctx, atomic_load(&session->node->txns), &options, &session->txn));
     session_audit_begin(session);
-    activity_transaction(session, txn_id(session->txn), session->info.transaction_start_us);
+    activity_transaction(session->activity, txn_id(session->txn),
+                         session->info.transaction_start_us);
     scope_reset(session->txn_scope);
     session->catalog =
         catalog_open(session->node->catalogs, session->txn_scope, session->database, session->txn);
@@ -131,7 +132,7 @@ static void back_to_defaults(Session *session)
     const Settings *settings = session->settings;
 
     session_close_portals(session, false);
-    activity_transaction(session, 0, 0);
+    activity_transaction(session->activity, 0, 0);
     session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
     session->block = BLOCK_NONE;
     session->routing.has_led = session->routing.block_lost = false;
@@ -143,7 +144,7 @@ static void back_to_defaults(Session *session)
     session->deferred = NULL;
     session->overlays = NULL;
     session->nested.deferred = NULL;
-    notify_reset(session);
+    notify_reset(session->notify);
     drop_savepoints(session);
     session->isolation =
         isolation_from(settings_int(settings, SETTING_DEFAULT_TRANSACTION_ISOLATION));
@@ -267,6 +268,14 @@ static Status try_commit(Session *session, Timestamp *durable_ts, bool *waits)
     return st;
 }
 
+static Status commit_notifying(Session *session, Timestamp *durable_ts)
+{
+    NotifyCommit commit = {session->txn, session->node->txns, session->node->pool,
+                           acknowledges_early(session)};
+
+    return notify_commit(&session->ctx, session->notify, &commit, durable_ts);
+}
+
 static Status finish_txn(Session *session, PreparedInfo *prepared, Timestamp *durable_ts,
                          bool *waits)
 {
@@ -274,9 +283,8 @@ static Status finish_txn(Session *session, PreparedInfo *prepared, Timestamp *du
     bool has_written = txn_has_written(txn);
     bool saw_shards = txn_is_distributed(txn) && (!txn_is_pinned(txn) || txn_is_delegated(txn));
     Status st = prepared ? txn_prepare(&session->ctx, txn, prepared, durable_ts)
-                : notify_is_pending(session)
-                    ? notify_commit(session, acknowledges_early(session), durable_ts)
-                    : try_commit(session, durable_ts, waits);
+                : notify_is_pending(session->notify) ? commit_notifying(session, durable_ts)
+                                                     : try_commit(session, durable_ts, waits);
 
     if (st == STATUS_TO_POOL)
         return st;
@@ -312,7 +320,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
     if (open_queries_complete(session) != OK || routine_fire_deferred(session, true) != OK ||
         session_check_deferred(session) != OK || (prepared && check_detachable(session) != OK) ||
         session_temp_before_commit(session) != OK ||
-        notify_check(session, prepared != NULL) != OK ||
+        notify_check(&session->ctx, session->notify, prepared != NULL) != OK ||
         (prepared ? session_audit_prepared(session, prepared->name, AUDIT_PREPARED,
                                            &prepared->audit_entry)
                   : session_audit_store(session)) != OK) {
@@ -322,7 +330,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
         return st;
     }
     open_queries_end(session);
-    bool notifies = notify_is_pending(session);
+    bool notifies = notify_is_pending(session->notify);
     if (session->txn)
         st = finish_txn(session, prepared, &durable_ts, waits);
     if (session->txn) /* to be committed on the pool, or to be run again */
@@ -343,7 +351,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
     else if (!*waits)
         await_durable(session, durable_ts, waits);
     if (notifies)
-        notify_wake_listeners(session);
+        notify_wake_listeners(session->notify);
     return st;
 }
 

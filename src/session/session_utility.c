@@ -17,8 +17,7 @@
 #include "commands/options.h"
 #include "commands/table/vector_index.h"
 #include "exec/pool.h"
-#include "session/monitor/events.h"
-#include "session/monitor/vacate.h"
+#include "monitor/events.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/routine/event.h"
@@ -75,7 +74,7 @@ static uint32_t active_protocol(void *arg)
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
-    static const DdlHooks hooks = {session_run_as, vacate_database, routine_has_deferred,
+    static const DdlHooks hooks = {session_run_as, session_vacate_database, routine_has_deferred,
                                    active_protocol};
 
     const Settings *server = session->node->settings;

@@ -7,7 +7,7 @@
 #define DBASPOT_SHARD_SHARD_H
 
 #include "cluster/cluster.h"
-#include "session/monitor/events.h"
+#include "monitor/events.h"
 
 typedef struct ShardService ShardService;
 

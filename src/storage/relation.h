@@ -41,7 +41,7 @@ typedef uint32_t RelationId;
 #define RELATION_HINTS          29u
 #define RELATION_AUDIT          40u /* txn/journal/audit.h */
 #define RELATION_COMPLIANCE     41u /* whether the database is audited; requests to erase */
-#define RELATION_EVENTS         45u /* session/monitor/events.h */
+#define RELATION_EVENTS         45u /* monitor/events.h */
 #define RELATION_FOLLOWED       46u /* shard/follow/follow.h */
 #define RELATION_ID_USER_MIN    1000u
 /* Set in the id of a relation whose rows are in shards, not in this storage. */

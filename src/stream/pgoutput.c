@@ -9,7 +9,7 @@
 #include "catalog/external/external.h"
 #include "catalog/security/policy.h"
 #include "foreign/foreign.h"
-#include "session/monitor/activity.h"
+#include "monitor/activity.h"
 #include "sql/ident.h"
 #include "types/public_oid.h"
 

@@ -3,9 +3,9 @@
 // Runs the commands of a replication connection. A stream takes a pool thread for one step at a
 // time, and polls the journal while nothing is new. See stream.h.
 #include "base/network_bytes.h"
+#include "monitor/replication.h"
 #include "os/clock.h"
 #include "os/host.h"
-#include "session/monitor/replication.h"
 #include "session/security/residency.h"
 #include "session/session_snapshot.h"
 #include "storage/export/timeline.h"
@@ -138,7 +138,8 @@ static Status create_slot(Session *session, Scope *scope, const AstSenderCommand
         st = txn_read_past(session_ctx(session), session_txn(session), ts);
     if (exports) {
         stream_session(session)->exported = pin;
-        activity_transaction(session, txn_id(pin), session_info(session)->statement_start_us);
+        activity_transaction(session_activity(session), txn_id(pin),
+                             session_info(session)->statement_start_us);
     } else {
         txn_abort(pin);
     }

@@ -4,7 +4,7 @@
 // See stream.h.
 #include "catalog/security/tenant.h"
 #include "catalog/system_views.h"
-#include "session/monitor/replication.h"
+#include "monitor/replication.h"
 #include "storage/export/retention.h"
 #include "storage/remote_files.h"
 #include "stream/reader.h"

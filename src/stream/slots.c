@@ -5,8 +5,8 @@
 #include "stream/slots.h"
 
 #include "catalog/stream/subscription.h"
+#include "monitor/replication.h"
 #include "os/clock.h"
-#include "session/monitor/replication.h"
 #include "storage/export/timeline.h"
 #include "stream/stream_int.h"
 #include "txn/remote.h"

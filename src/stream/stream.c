@@ -4,7 +4,7 @@
 // See stream.h.
 #include "stream/stream_int.h"
 
-#include "session/monitor/replication.h"
+#include "monitor/replication.h"
 
 Status session_allow_replication(Ctx *ctx, Session *session)
 {
@@ -33,7 +33,7 @@ static void on_event(Session *session, void *state, FeatureEvent event)
     if (self->exported && event != FEATURE_STATEMENT_ENDS) {
         txn_abort(self->exported);
         self->exported = NULL;
-        activity_transaction(session, 0, 0);
+        activity_transaction(session_activity(session), 0, 0);
     }
     if (self->has_temporary_slots && event == FEATURE_SESSION_ENDS)
         slots_release(session, true);

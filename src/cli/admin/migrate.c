@@ -3,9 +3,9 @@
 // `dbaspot migrate`: chooses the migrations to run and reports on them. A session advisory lock
 // serializes concurrent runs; it ends with the connection, so a crash leaves none behind.
 #include "cli/admin/migration.h"
+#include "monitor/activity.h"
 #include "os/clock.h"
 #include "os/file.h"
-#include "session/monitor/activity.h"
 #include "types/datetime.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SQL names and values as XML, with the escapes that XMLELEMENT uses. The mapping of tables to XML
-// (session/functions/xml_rows.c) shares them. Any thread.
+// (dynamic/xml_rows.c) shares them. Any thread.
 #ifndef DBASPOT_FUNC_XML_XML_BUILD_H
 #define DBASPOT_FUNC_XML_XML_BUILD_H
 

@@ -3,11 +3,11 @@
 // Counting, sampling and Prometheus's exposition format. While a cluster node reopens its database,
 // the values that come from the database are zero. See metrics.h.
 #include "edge/edge.h"
+#include "monitor/replication.h"
 #include "os/clock.h"
 #include "os/resources.h"
 #include "os/sysinfo.h"
 #include "server/route/route_int.h"
-#include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "stream/stream.h"
 

@@ -12,7 +12,7 @@
 #include "os/clock.h"
 #include "os/host.h"
 #include "server/route/route.h"
-#include "session/monitor/replication.h"
+#include "session/monitor/observed.h"
 #include "session/security/residency.h"
 #include "shard/backup/cluster_backup.h"
 #include "shard/follow/follow.h"

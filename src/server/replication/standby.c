@@ -13,7 +13,7 @@
 #include "server/config.h"
 #include "server/replication/client.h"
 #include "server/replication/services.h"
-#include "session/monitor/replication.h"
+#include "session/monitor/observed.h"
 #include "shard/follow/follow.h"
 
 #include <inttypes.h>

@@ -10,7 +10,7 @@
 #include "os/clock.h"
 #include "os/path.h"
 #include "session/audit/node_audit.h"
-#include "session/audit/redact.h"
+#include "sql/redact/redact.h"
 #include "txn/journal/audit.h"
 #include "txn/prepared.h"
 

@@ -65,6 +65,13 @@ bool session_awaits_repeatable_snapshot(const Session *session)
            !(session->txn && txn_snapshot_ts(session->txn));
 }
 
+const PlannedStatement *session_cursor_plan(const Session *session, Str name)
+{
+    const Portal *portal = strmap_get(session->portals, name);
+
+    return portal && portal->prepared ? &portal->prepared->plan : NULL;
+}
+
 Status session_pass_error(Session *session, FuncCall *call, Status status)
 {
     if (status != OK && call->ctx != &session->ctx)

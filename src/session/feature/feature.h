@@ -91,6 +91,8 @@ bool session_awaits_repeatable_snapshot(const Session *session);
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count);
 void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
                       uint32_t params_count, ExecEnv *out);
+/* NULL if there is no such cursor or portal. */
+const PlannedStatement *session_cursor_plan(const Session *session, Str name);
 Status session_txn_ensure(Session *session);
 Status session_set(Session *session, Str name, Str value, bool local);
 /* 25001 inside a transaction block. */

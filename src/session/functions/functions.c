@@ -5,8 +5,8 @@
 #include "catalog/class/class.h"
 #include "commands/introspect/describe.h"
 #include "func/datum_kernel.h"
-#include "session/monitor/cluster_activity.h"
-#include "session/monitor/replication.h"
+#include "monitor/cluster_activity.h"
+#include "monitor/replication.h"
 #include "session/route/cursors.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
@@ -153,7 +153,9 @@ Status session_cluster_node(Session *session, FuncCall *call UNUSED, const Datum
 
 Status session_activity_rows(Session *session, FuncCall *call, const Datum *arg, FuncRows *out)
 {
-    return cluster_activity_rows(call->ctx, call->state_scope, session, &arg[0], &out->values,
+    Observer asks = session_observer(session);
+
+    return cluster_activity_rows(call->ctx, call->state_scope, &asks, &arg[0], &out->values,
                                  &out->count);
 }
 
@@ -161,9 +163,10 @@ Status session_activity_rows(Session *session, FuncCall *call, const Datum *arg,
 Status session_stop_backend(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
     Status st = OK;
+    Observer asks = session_observer(session);
     bool found;
 
-    TRY(cluster_activity_stop(call->ctx, session, arg[0].int32, call->func->variant, &found));
+    TRY(cluster_activity_stop(call->ctx, &asks, arg[0].int32, call->func->variant, &found));
     out->boolean = found;
     if (!found)
         session_notice(session, NOTICE_WARNING, "01000",

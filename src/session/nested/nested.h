@@ -6,7 +6,7 @@
 #ifndef DBASPOT_SESSION_NESTED_NESTED_H
 #define DBASPOT_SESSION_NESTED_NESTED_H
 
-#include "session/result_store.h"
+#include "exec/result_store.h"
 #include "session/session.h"
 #include "session/session_txn.h"
 #include "sql/bind/routine/routine.h"

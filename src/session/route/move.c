@@ -74,7 +74,7 @@ static void rewind_request(Session *session, Route verdict, bool starts_over)
         txn_start_over(session->txn);
         routing->has_led = false;
     }
-    activity_rest(session);
+    session_rest(session);
 }
 
 static bool can_rewind(Session *session)

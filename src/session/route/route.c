@@ -198,7 +198,7 @@ bool session_is_bound(const Session *session)
 
 bool session_is_on_duty(const Session *session)
 {
-    return advisory_holds_any(session->advisory) || notify_is_listening(session);
+    return advisory_holds_any(session->advisory) || notify_is_listening(session->notify);
 }
 
 bool route_has_named_portals(const Session *session)

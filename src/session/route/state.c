@@ -379,7 +379,7 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     session_audit_export(session, out);
     routing->resume_at = 0;
     session_txn_abort(session);
-    activity_rest(session);
+    session_rest(session);
     routing->departed = departed;
 }
 

@@ -6,7 +6,7 @@
 
 #include "catalog/partition/partition.h"
 #include "catalog/security/tenant.h"
-#include "session/monitor/replication.h"
+#include "monitor/replication.h"
 #include "session/session_int.h"
 #include "txn/remote.h"
 

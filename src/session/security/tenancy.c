@@ -6,9 +6,9 @@
 
 #include "catalog/acl.h"
 #include "catalog/security/tenant.h"
+#include "monitor/activity_row.h"
+#include "monitor/storage_use.h"
 #include "session/feature/feature.h"
-#include "session/monitor/activity_row.h"
-#include "session/security/storage_use.h"
 #include "session/session_int.h"
 
 typedef struct TenantUse {
@@ -72,9 +72,11 @@ TenantMeter tenants_counts(Node *node, Oid tenant)
 Status tenants_meter(Ctx *ctx, Node *node, Oid tenant, TenantMeter *out)
 {
     TenantUse *use = find_use(node->tenants, tenant);
+    MonitoredNode monitored = node_monitored(node);
 
     *out = tenants_counts(node, tenant);
-    return storage_use_measure(ctx, node, &use->storage, (StorageQuestion){0}, &out->stored_bytes);
+    return storage_use_measure(ctx, &monitored, &use->storage, (StorageQuestion){0},
+                               &out->stored_bytes);
 }
 
 void tenancy_count_sent(const Session *session, size_t bytes)
@@ -91,8 +93,9 @@ static Status measure_storage(void *arg, Ctx *ctx, bool is_thorough, int64_t *by
     Session *session = arg;
     StorageQuestion question = {.asks_shards = !session_is_on_loop(session),
                                 .counts_rows = is_thorough};
+    MonitoredNode node = node_monitored(session->node);
 
-    return storage_use_measure(ctx, session->node, &session->tenancy.use->storage, question, bytes);
+    return storage_use_measure(ctx, &node, &session->tenancy.use->storage, question, bytes);
 }
 
 static void take_limits(Session *session, const Catalog *catalog)
@@ -195,8 +198,8 @@ bool tenancy_shows_backend(const Session *asks, int32_t pid)
     if (asks->info.tenant == 0)
         return true;
     Scope *scope = scope_open(NULL, "backend");
-    const Datum *row =
-        activity_list_rows(scope, asks->node->activity, &(Datum){.int32 = pid}, &count);
+    MonitoredNode node = node_monitored(asks->node);
+    const Datum *row = activity_list_rows(scope, &node, &(Datum){.int32 = pid}, &count);
     bool shows = count && catalog_shows_database(asks->catalog, (Oid)row[COLUMN_DATABASE].int64);
     scope_close(scope);
     return shows;
@@ -206,6 +209,7 @@ bool tenancy_shows_backend(const Session *asks, int32_t pid)
 
 typedef struct Listing {
     Session *session;
+    MonitoredNode node;
     Ctx *ctx;
     RowWriter *writer;
     const Datum *sessions;
@@ -223,10 +227,9 @@ static bool write_tenant(void *arg, const Object *role)
         return true;
     TenantUse *use = find_use(l->session->node->tenants, role->oid);
     int64_t limit = tenant_limit(role, TENANT_STORAGE);
-    Status st =
-        storage_use_measure(l->ctx, l->session->node, &use->storage, (StorageQuestion){0}, &stored);
+    Status st = storage_use_measure(l->ctx, &l->node, &use->storage, (StorageQuestion){0}, &stored);
     if (st == OK && limit && stored > limit / 2)
-        st = storage_use_measure(l->ctx, l->session->node, &use->storage,
+        st = storage_use_measure(l->ctx, &l->node, &use->storage,
                                  (StorageQuestion){.counts_rows = true}, &stored);
     if (st != OK)
         return false;
@@ -253,12 +256,13 @@ static bool write_tenant(void *arg, const Object *role)
 
 Status tenancy_write_view(Session *session, Ctx *ctx, RowWriter *writer)
 {
-    Listing listing = {.session = session, .ctx = ctx, .writer = writer};
+    Listing listing = {
+        .session = session, .node = node_monitored(session->node), .ctx = ctx, .writer = writer};
 
     if (session_is_on_loop(session))
         return STATUS_TO_POOL;
 
-    listing.sessions = activity_list_rows(writer_scope(writer), session->node->activity,
+    listing.sessions = activity_list_rows(writer_scope(writer), &listing.node,
                                           &(Datum){.is_null = true}, &listing.sessions_count);
     catalog_each(session->catalog, OBJECT_ROLE, write_tenant, &listing);
     return ctx->error.status;

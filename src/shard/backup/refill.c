@@ -6,8 +6,8 @@
 #include "shard/backup/refill.h"
 
 #include "backup/parts.h"
+#include "monitor/replication.h"
 #include "node/piece.h"
-#include "session/monitor/replication.h"
 #include "shard/balance/contents.h"
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"

@@ -2,7 +2,7 @@
 //
 // What the coordinator knows about the shards: their sizes for the optimiser, and the rows of
 // dbaspot.shards.
-#include "session/monitor/cluster_activity.h"
+#include "session/monitor/observed.h"
 #include "shard/balance/blocks.h"
 #include "shard/balance/life_cycle.h"
 #include "shard/balance/placed.h"
@@ -180,7 +180,7 @@ Status status_serve_sessions(Ctx *ctx, Served *call)
 {
     if (shard_home_view(call->service).role != CLUSTER_FOLLOWING)
         return storage_leader_changed(ctx);
-    cluster_activity_serve(call->scope, call->coordinator->node, &call->body, call->reply);
+    node_answer_leader(call->scope, call->coordinator->node, &call->body, call->reply);
     return call_check(ctx, &call->body);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes the cluster's event log (session/monitor/events.h). Events wait in memory until a thread
+// Writes the cluster's event log (monitor/events.h). Events wait in memory until a thread
 // has handed them to the leader, so a crash can lose the last ones. Thread-safe.
 #ifndef DBASPOT_SHARD_HEALTH_EVENTS_H
 #define DBASPOT_SHARD_HEALTH_EVENTS_H

@@ -6,7 +6,7 @@
 #include "shard/health/monitor.h"
 
 #include "base/hash.h"
-#include "session/monitor/replication.h"
+#include "monitor/replication.h"
 #include "shard/coord/coordinator.h"
 #include "shard/set/replicas.h"
 #include "storage/export/retention.h"

@@ -2,7 +2,7 @@
 //
 // The decoders of calls, directives, shard maps, set tables, reports and events on arbitrary bytes;
 // the first byte chooses one. Whatever is accepted must be safe to use.
-#include "session/monitor/events.h"
+#include "monitor/events.h"
 #include "shard/balance/directive.h"
 #include "shard/coord/shard_map.h"
 #include "shard/health/node_report.h"

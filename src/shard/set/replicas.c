@@ -4,7 +4,7 @@
 // See replicas.h.
 #include "shard/set/replicas.h"
 #include "bucket/bucket.h"
-#include "session/monitor/replication.h"
+#include "monitor/replication.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replica.h"
 

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See statement_stats.h. Statements lie in chains by their hash, a group of chains under one mutex,
+// so that sessions seldom meet. The text is made presentable once, when a statement is new.
+#include "monitor/statement_stats.h"
+
+#include "base/hash.h"
+#include "base/memory.h"
+#include "catalog/acl.h"
+#include "catalog/security/tenant.h"
+#include "monitor/activity_row.h"
+#include "sql/parse/parse.h"
+
+#include <math.h>
+
+#define GROUPS        16u
+#define CHAINS        64u /* of a group */
+/* Longer texts are shown by their beginning. */
+#define NORMALISE_MAX ((size_t)16 << 10)
+#define SHOWN_MAX     256u
+
+typedef struct Counted {
+    struct Counted *next;
+    StatementTally tally;
+    size_t text_bytes;
+    char text[];
+} Counted;
+
+typedef struct Group {
+    Mutex mutex;
+    uint32_t count;
+    Counted *chains[CHAINS];
+} Group;
+
+struct StatementStats {
+    uint32_t group_max;
+    Group groups[GROUPS];
+};
+
+StatementStats *statement_stats_new(uint32_t statements_max)
+{
+    StatementStats *stats = mem_alloc_zero(sizeof *stats);
+
+    stats->group_max = MAX(statements_max / GROUPS, 1u);
+    for (uint32_t i = 0; i < GROUPS; i++)
+        mutex_init(&stats->groups[i].mutex);
+    return stats;
+}
+
+static void clear_locked(Group *group)
+{
+    for (uint32_t i = 0; i < CHAINS; i++) {
+        while (group->chains[i]) {
+            Counted *gone = group->chains[i];
+            group->chains[i] = gone->next;
+            mem_free(gone);
+        }
+    }
+    group->count = 0;
+}
+
+void statement_stats_free(StatementStats *stats)
+{
+    if (stats == NULL)
+        return;
+    for (uint32_t i = 0; i < GROUPS; i++) {
+        clear_locked(&stats->groups[i]);
+        mutex_free(&stats->groups[i].mutex);
+    }
+    mem_free(stats);
+}
+
+// --- counting ----------------------------------------------------------------------------------
+
+static void drop_least_used_locked(Group *group)
+{
+    Counted **least = NULL;
+
+    for (uint32_t i = 0; i < CHAINS; i++) {
+        for (Counted **at = &group->chains[i]; *at; at = &(*at)->next) {
+            if (least == NULL || (*at)->tally.calls < (*least)->tally.calls)
+                least = at;
+        }
+    }
+    Counted *gone = *least;
+    *least = gone->next;
+    mem_free(gone);
+    group->count--;
+}
+
+/* The statement's text with its constants replaced. */
+static Counted *counted_new(Str text)
+{
+    Scope *scope = scope_open(NULL, "statement text");
+    Str shown = {text.ptr, MIN(text.len, SHOWN_MAX)};
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (text.len <= NORMALISE_MAX && sql_normalize(&ctx, scope, text, &shown) != OK)
+        error_clear(&ctx);
+    while (shown.len < text.len && shown.len && (shown.ptr[shown.len] & 0xC0) == 0x80)
+        shown.len--; /* not in the middle of a character */
+    Counted *counted = mem_alloc_zero(sizeof *counted + shown.len);
+    memcpy(counted->text, shown.ptr, shown.len);
+    counted->text_bytes = shown.len;
+    ctx_free(&ctx);
+    scope_close(scope);
+    return counted;
+}
+
+static bool is_same(const StatementTally *a, const StatementTally *b)
+{
+    return a->hash == b->hash && a->role == b->role && a->database == b->database;
+}
+
+static Counted *find_locked(const Group *group, uint32_t chain, const StatementTally *like)
+{
+    Counted *at = group->chains[chain];
+
+    while (at && !is_same(&at->tally, like))
+        at = at->next;
+    return at;
+}
+
+/* Two sets of runs as one: Chan, Golub and LeVeque's way to add up squares. */
+static void add(StatementTally *to, const StatementTally *more)
+{
+    double calls = (double)(to->calls + more->calls), apart = more->mean_ms - to->mean_ms;
+
+    to->least_ms = to->calls ? MIN(to->least_ms, more->least_ms) : more->least_ms;
+    to->most_ms = MAX(to->most_ms, more->most_ms);
+    to->squares +=
+        more->squares + apart * apart * (double)to->calls * ((double)more->calls / calls);
+    to->mean_ms += apart * ((double)more->calls / calls);
+    to->total_ms += more->total_ms;
+    to->calls += more->calls;
+    to->rows += more->rows;
+}
+
+static Group *group_of(StatementStats *stats, const StatementTally *tally, uint32_t *chain)
+{
+    uint64_t place =
+        hash_u64(hash_combine(tally->hash, ((uint64_t)tally->role << 32) + tally->database));
+
+    *chain = (uint32_t)(place / GROUPS % CHAINS);
+    return &stats->groups[place % GROUPS];
+}
+
+/* Adds a run to a statement that may be new. */
+static void count(StatementStats *stats, const StatementTally *run, Str text)
+{
+    uint32_t chain;
+    Group *group = group_of(stats, run, &chain);
+
+    mutex_lock(&group->mutex);
+    Counted *counted = find_locked(group, chain, run);
+    if (counted == NULL) {
+        mutex_unlock(&group->mutex);
+        Counted *made = counted_new(text);
+        mutex_lock(&group->mutex);
+        counted = find_locked(group, chain, run); /* another session may have been faster */
+        if (counted == NULL) {
+            if (group->count >= stats->group_max)
+                drop_least_used_locked(group);
+            made->tally =
+                (StatementTally){.hash = run->hash, .role = run->role, .database = run->database};
+            made->next = group->chains[chain];
+            group->chains[chain] = counted = made;
+            group->count++;
+        } else {
+            mem_free(made);
+        }
+    }
+    add(&counted->tally, run);
+    mutex_unlock(&group->mutex);
+}
+
+void statement_stats_note(StatementStats *stats, StatementTally *tally, const StatementTally *run,
+                          Str text)
+{
+    if (is_same(tally, run)) {
+        add(tally, run);
+        return;
+    }
+    statement_stats_tell(stats, tally);
+    count(stats, run, text);
+    *tally = (StatementTally){.hash = run->hash, .role = run->role, .database = run->database};
+}
+
+void statement_stats_tell(StatementStats *stats, StatementTally *tally)
+{
+    if (tally->calls) {
+        uint32_t chain;
+        Group *group = group_of(stats, tally, &chain);
+
+        mutex_lock(&group->mutex);
+        Counted *counted = find_locked(group, chain, tally);
+        if (counted) /* else all were forgotten meanwhile */
+            add(&counted->tally, tally);
+        mutex_unlock(&group->mutex);
+    }
+    tally->role = 0; /* nobody has it */
+    tally->calls = 0;
+}
+
+// --- asking ------------------------------------------------------------------------------------
+
+static void write_row(RowWriter *writer, const Counted *counted, bool allowed)
+{
+    const StatementTally *tally = &counted->tally;
+    double deviation = tally->calls > 1 ? sqrt(tally->squares / (double)tally->calls) : 0;
+
+    writer_int(writer, tally->role);
+    writer_int(writer, tally->database);
+    if (allowed) {
+        writer_int(writer, (int64_t)tally->hash);
+        writer_text(writer,
+                    str_copy(writer_scope(writer), str_make(counted->text, counted->text_bytes)));
+    } else {
+        writer_null(writer);
+        writer_c(writer, "<insufficient privilege>");
+    }
+    writer_int(writer, (int64_t)tally->calls);
+    writer_real(writer, tally->total_ms);
+    writer_real(writer, tally->least_ms);
+    writer_real(writer, tally->most_ms);
+    writer_real(writer, tally->mean_ms);
+    writer_real(writer, deviation);
+    writer_int(writer, (int64_t)tally->rows);
+    writer_end(writer);
+}
+
+Status statement_stats_write(Ctx *ctx, StatementStats *stats, const Observer *asks,
+                             RowWriter *writer)
+{
+    Status st = OK;
+
+    TRY(activity_check_origin(ctx, asks));
+    for (uint32_t i = 0; i < GROUPS; i++) {
+        Group *group = &stats->groups[i];
+        mutex_lock(&group->mutex);
+        for (uint32_t k = 0; k < CHAINS; k++) {
+            for (const Counted *at = group->chains[k]; at; at = at->next) {
+                if (catalog_shows_database(asks->catalog, at->tally.database))
+                    write_row(writer, at, activity_is_visible(asks, at->tally.role));
+            }
+        }
+        mutex_unlock(&group->mutex);
+    }
+done:
+    return st;
+}
+
+void statement_stats_reset(StatementStats *stats)
+{
+    for (uint32_t i = 0; i < GROUPS; i++) {
+        mutex_lock(&stats->groups[i].mutex);
+        clear_locked(&stats->groups[i]);
+        mutex_unlock(&stats->groups[i].mutex);
+    }
+}
