@@ -59,6 +59,11 @@ def exercise(lake, endpoint=None):
     lake.rows("""CREATE TABLE odd (id int, "a.b" time, "\u00e9 ""x" text) WITH (iceberg, compression = lz4)""",
               "INSERT INTO odd SELECT g, '10:00', 'x' FROM generate_series(1, 50) g", "VACUUM odd", "INSERT INTO odd VALUES (0)")
     lake.check("odd", *readers.all)
+    lake.rows("CREATE TABLE floats (id int, f float8) WITH (iceberg)",
+              "INSERT INTO floats SELECT g, CASE g % 100 WHEN 7 THEN 'NaN' ELSE g::float8 END FROM generate_series(1, 600) g", "VACUUM floats")
+    lake.publish("floats")
+    for readers.where in ("f > 1000", "f = 'NaN'", "f < 9"):
+        lake.compare("floats", readers.duckdb_files, readers.where)
     equal(readers.catalog.list_namespaces(), [("elsewhere",), ("public",)])
     equal(readers.catalog.list_tables("elsewhere"), [("elsewhere", "renamed")])
     equal([readers.catalog.table_exists(f"public.{name}") for name in ("kinds", "none")], [True, False])

@@ -362,6 +362,17 @@ def test_predicates(shell):
                     [row for row in rows if holds(row)])
 
 
+def test_duckdb_finds_nan(shell):
+    """DuckDB 1.5 trusts bounds, which leave NaN out. So a column chunk with NaN must have none."""
+    path = shell.path("nan.parquet")
+    shell.run(f"COPY (SELECT k, f::float4 AS f4, f::float8 AS f8 FROM (VALUES (1, '1'), (2, 'NaN'), (3, '3')) v (k, f)) TO '{path}' (FORMAT parquet);")
+    group = pq.read_metadata(path).row_group(0)
+    expect([group.column(i).statistics.has_min_max for i in range(3)] == [True, False, False], "a chunk with NaN has bounds")
+    for condition in ("f4 > 1000", "f8 > 1000", "f8 = 'NaN'"):
+        found = duckdb.connect().execute(f"SELECT k FROM '{path}' WHERE {condition}").fetchall()
+        expect(found == [(2,)], f"{condition} gives {found}")
+
+
 def test_extremes(shell):
     """Least and greatest values that footers tell are those that reading finds."""
     rows = make_rows(ROWS, True, 11)

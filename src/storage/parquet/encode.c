@@ -414,7 +414,9 @@ static Status write_pages(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
         codes = codes ? codes + page->count : NULL;
     }
     chunk->nans_count = all.nans_count;
-    chunk->has_bounds = extent_bounds(writer->scope, leaf, &all, &chunk->min, &chunk->max);
+    /* Bounds would leave out NaN, and DuckDB 1.5 would skip the group although NaN matches. */
+    chunk->has_bounds =
+        all.nans_count == 0 && extent_bounds(writer->scope, leaf, &all, &chunk->min, &chunk->max);
 done:
     end_index(&index, writer->scope, chunk);
     return st;
