@@ -55,7 +55,7 @@ Status backup_source_open(Ctx *ctx, Scope *scope, Storage *storage, BackupSource
     LocalSource *local = scope_new(scope, LocalSource);
     BackupManifest *manifest = &local->source.manifest;
 
-    erase_note_copy(storage);
+    erase_note_copy(ctx, storage);
     TRY(checkpoint_open(ctx, storage, &local->checkpoint));
     scope_defer(scope, release, local->checkpoint);
     /* Read afterwards: a timeline that began meanwhile includes the checkpoint too. */

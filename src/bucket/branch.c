@@ -89,8 +89,7 @@ static Status check_time(Ctx *ctx, const Branch *parent, const Head *head, Times
     return E_SNAPSHOT_TOO_OLD;
 }
 
-/* Turns the parent's head into the first one of a branch. It has the parent's rows, so it keeps the
-   time at which it must be woken. */
+/* Turns the parent's head into the first one of a branch. */
 static void derive(Head *head, uint32_t group, Timestamp at_ts)
 {
     uint32_t base = head->checkpoints_count - 1;
@@ -284,6 +283,23 @@ static Timestamp erased_ts_of(const Cut *cut, const Head *home)
     return ts;
 }
 
+/* A branch has the work that its parent had at that time. A gateway would merge its parts, though
+   they may be meant for a cluster. REQUIRES: the parts have been added. */
+static int64_t choose_wake(const Creation *self, const Branch *parent, const Head *head)
+{
+    const BranchRequest *request = self->request;
+    int64_t at_us = (int64_t)(request->at_ts >> TIMESTAMP_COUNTER_BITS);
+    bool has_parts = self->origins.count > 0;
+
+    if (request->is_export)
+        return 0;
+    if (request->wake_us && parent->group == request->current_group)
+        return request->wake_us;
+    if (head->wake_us || !request->at_ts || has_parts)
+        return head->wake_us;
+    return at_us < head->wake_ended_us ? head->wake_ended_us : 0;
+}
+
 static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed)
 {
     Status st = OK;
@@ -308,10 +324,8 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
     self->origins.count = 0;
     TRY(add_parts(ctx, scope, self, root, &cut));
     derive(head, self->group, cut.ts);
-    if (request->is_export)
-        head->wake_us = 0;
-    else if (request->wake_us && parent->group == request->current_group)
-        head->wake_us = request->wake_us;
+    head->wake_us = choose_wake(self, parent, head);
+    head->wake_ended_us = 0;
     self->at_ts = head->through_ts;
     Branch branch = {.name = request->name,
                      .parent = parent == old ? old->parent : parent->name,
@@ -370,18 +384,29 @@ static Status move_origins_to_heads(Ctx *ctx, Creation *self)
     return st == OK ? root_update(ctx, self->stores, drop_origins, self) : st;
 }
 
+static Status check_name(Ctx *ctx, const BranchRequest *request)
+{
+    Str name = str_from(request->name);
+    bool is_valid = branch_name_is_valid(name);
+
+    if (is_valid && (request->resets || !branch_name_has_readers_suffix(name)))
+        return OK;
+    error_raise(ctx, E_INVALID_NAME, "invalid branch name \"%.80s\"", request->name);
+    if (is_valid)
+        error_hint(ctx, "In a host name, \"" READERS_SUFFIX "\" asks for a branch's readers.");
+    else
+        error_hint(ctx, "Use up to 63 lower-case letters, digits, hyphens and underscores, and "
+                        "begin with a letter or digit.");
+    return E_INVALID_NAME;
+}
+
 Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Timestamp *at_ts)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "branch");
     Creation self = {.stores = stores, .request = request, .scope = scope};
 
-    if (!branch_name_is_valid(str_from(request->name))) {
-        st = error_raise(ctx, E_INVALID_NAME, "invalid branch name \"%.80s\"", request->name);
-        error_hint(ctx, "Use up to 63 lower-case letters, digits, hyphens and underscores, and "
-                        "begin with a letter or digit.");
-        goto done;
-    }
+    TRY(check_name(ctx, request));
     TRY(random_entropy(ctx, &self.nonce, sizeof self.nonce));
     self.nonce |= 1;
     TRY(root_update(ctx, stores, add_branch, &self));

@@ -140,7 +140,8 @@ static Status release_head(Ctx *ctx, Bucket *bucket, int64_t wake_us)
     bucket->head->state = HEAD_RELEASED;
     bucket->head->address[0] = '\0';
     bucket->head->is_behind = false;
-    bucket->head->wake_us = wake_us;
+    if (bucket->is_started) /* a start that has failed has done none of the work */
+        head_set_wake(bucket->head, wake_us, clock_wall_us());
     mutex_unlock(&bucket->mutex);
     /* If the reply is lost, the next owner may have taken it before this one has looked. */
     if (owner_sync(&writing, bucket, true) != OK && !bucket->lost) {
@@ -266,7 +267,7 @@ void bucket_set_wake(Bucket *bucket, int64_t wake_us)
         return;
     mutex_lock(&bucket->mutex);
     if ((bucket->head->wake_us != 0) != (wake_us != 0)) {
-        bucket->head->wake_us = wake_us;
+        head_set_wake(bucket->head, wake_us, clock_wall_us());
         bucket->version++;
         bucket->keeper.asked++;
         condition_signal(&bucket->keeper.wakes);
@@ -347,6 +348,14 @@ const char *bucket_url(const Bucket *bucket)
 uint32_t bucket_group(const Bucket *bucket)
 {
     return bucket->membership ? bucket->commons->branch_group : bucket->local.group;
+}
+
+uint32_t bucket_source_group(Bucket *bucket)
+{
+    mutex_lock(&bucket->mutex);
+    uint32_t group = head_newest(bucket->head)->id.group;
+    mutex_unlock(&bucket->mutex);
+    return group;
 }
 
 Status bucket_client(Ctx *ctx, Scope *scope, Bucket *bucket, Store **out)

@@ -19,7 +19,8 @@ Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char 
 
     self->scope = scope;
     self->cache_bytes = (uint64_t)settings_int(settings, SETTING_OBJECT_STORE_CACHE_SIZE);
-    self->room = cache_room_new(scope, self->cache_bytes);
+    /* The size is counted in whole blocks. */
+    self->room = cache_room_new(scope, self->cache_bytes / OBJECT_BLOCK_BYTES * OBJECT_BLOCK_BYTES);
     scope_defer(scope, free_usage, &self->usage);
     return stores_open(ctx, scope, scope_strdup(scope, url), &self->stores);
 }

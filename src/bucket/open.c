@@ -84,7 +84,8 @@ Status bucket_open_files(Ctx *ctx, Bucket *bucket)
         bucket->commons->room, bucket->options.on_miss});
     return bucket_files_open(ctx,
                              &(BucketFilesOptions){dir, bucket->stores, bucket->cache,
-                                                   MAX(cache_bytes / 2, WAITING_BYTES_MIN)},
+                                                   MAX(cache_bytes / 2, WAITING_BYTES_MIN),
+                                                   .notes_copies = !bucket_is_part(bucket)},
                              &bucket->files);
 }
 

@@ -128,7 +128,6 @@ void owner_claim(const Bucket *bucket, Head *head, uint64_t token)
     head->lag_ms = (uint32_t)settings_int(settings, SETTING_ARCHIVE_TIMEOUT);
     head->retention_us = settings_int(settings, SETTING_HISTORY_RETENTION) * 1000;
     head->address[0] = '\0';
-    head->wake_us = 0;
 }
 
 /* Sets *tag if the head is still this owner's. */

@@ -14,6 +14,8 @@ typedef struct Bucket Bucket;
 const char *bucket_url(const Bucket *bucket);
 /* Of this branch. It changes when the branch is reset. */
 uint32_t bucket_group(const Bucket *bucket);
+/* The nearest ancestor of a new branch that a server has opened. REQUIRES: it has not started. */
+uint32_t bucket_source_group(Bucket *bucket);
 /* For the branches that begin while this server runs: when they have work to do; 0: never.
    The head is written only if that changes from or to 0. */
 void bucket_set_wake(Bucket *bucket, int64_t wake_us);

@@ -7,6 +7,7 @@
 #include "cli/workload/flags.h"
 #include "gateway/gateway.h"
 #include "os/host.h"
+#include "os/tls.h"
 #include "server/log.h"
 
 #include <signal.h>
@@ -26,7 +27,9 @@ static const char usage[] =
     "  --listen ADDR:PORT      [127.0.0.1:5432]\n"
     "  --branch NAME           The branch of clients that name none. [main]\n"
     "  --domain DOMAIN         [localhost]\n"
-    "  --tls                   Offer TLS; implied by a server setting ssl_cert_file.\n"
+    "  --tls                   Require TLS; implied by a certificate, also the servers'.\n"
+    "  --tls-cert FILE         With --tls-key FILE, for its errors to TLS clients. [the servers']\n"
+    "  --allow-plaintext       With TLS, also accept other clients if they name their branch.\n"
     "  --suspend-after TIME    How long a server that it starts stays idle. [5min]\n"
     "  --wake-timeout TIME     How long a client waits for its server. [60s]\n"
     "  --look-interval TIME    How often it looks for sleeping branches with work to do. [1min]\n"
@@ -75,6 +78,9 @@ static Status parse(Ctx *ctx, Scope *scope, char **arguments, GatewayOptions *ou
         {"--branch", .text = &out->default_branch},
         {"--domain", .text = &out->domain},
         {"--tls", .is_given = &out->offers_tls},
+        {"--tls-cert", .text = &out->cert_file},
+        {"--tls-key", .text = &out->key_file},
+        {"--allow-plaintext", .is_given = &out->allows_plaintext},
         {"--suspend-after", .text = &out->suspend_after},
         {"--wake-timeout", .text = &wake_timeout},
         {"--look-interval", .text = &look_interval},
@@ -94,11 +100,35 @@ static Status parse(Ctx *ctx, Scope *scope, char **arguments, GatewayOptions *ou
     if (out->launcher && *out->server_arguments)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "with --launcher, that command chooses the servers' settings");
+    if (!out->cert_file != !out->key_file)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "give both --tls-cert and --tls-key");
     if (out->readers_min > out->readers_max)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "--min-readers must not exceed --max-readers");
     TRY(parse_time(ctx, "--quiet-after", quiet_after, &out->quiet_ms));
     TRY(parse_time(ctx, "--wake-timeout", wake_timeout, &out->wake_timeout_ms));
     TRY(parse_time(ctx, "--look-interval", look_interval, &out->look_ms));
+done:
+    return st;
+}
+
+static Status choose_certificate(Ctx *ctx, Scope *scope, const Settings *settings,
+                                 GatewayOptions *out)
+{
+    Status st = OK;
+    Str cert_file = settings_string(settings, SETTING_SSL_CERT_FILE);
+    TlsContext *context;
+
+    if (!out->cert_file && cert_file.len) {
+        out->cert_file = str_to_c(scope, cert_file);
+        out->key_file = str_to_c(scope, settings_string(settings, SETTING_SSL_KEY_FILE));
+    }
+    if (!out->cert_file)
+        return OK;
+    out->offers_tls = true;
+    out->allows_tls_1_2 = settings_int(settings, SETTING_SSL_MIN_PROTOCOL_VERSION) == 0;
+    TRY(tls_context_new(ctx, &(TlsOptions){.cert_file = out->cert_file, .key_file = out->key_file},
+                        &context));
+    tls_context_unref(context);
 done:
     return st;
 }
@@ -130,7 +160,7 @@ static Status read_server_settings(Ctx *ctx, Scope *scope, int count, char **arg
     out->archive = archive.len ? str_to_c(scope, archive) : NULL;
     TRY(settings_set(ctx, settings, SETTING_SUSPEND_AFTER, str_from(out->suspend_after)));
     TRY(log_configure(ctx, gateway_log, settings));
-    out->offers_tls |= settings_string(settings, SETTING_SSL_CERT_FILE).len > 0;
+    TRY(choose_certificate(ctx, scope, settings, out));
     out->collect_ms = settings_int(settings, SETTING_OBJECT_STORE_COLLECT_INTERVAL);
 done:
     settings_free(settings);

@@ -2,21 +2,21 @@
 //
 // One client, on a thread of its own. The gateway answers only the requests for encryption, which
 // come before anything names a branch. It keeps the bytes that do name it, and hands them to the
-// server once that is awake. See gateway_int.h.
+// server once that is awake. It ends TLS itself only to say that there is no server. See
+// gateway_int.h.
 #include "gateway/gateway_int.h"
 
 #include "gateway/hello.h"
 #include "os/clock.h"
 #include "os/socket.h"
+#include "os/tls.h"
 #include "server/wire.h"
 
-#define HELLO_BYTES_MAX  ((size_t)64 << 10)
-#define HELLO_NS         (10000 * MS_NS)
-#define LOOK_MS          200
-#define ANSWER_MS        10000
-#define REQUESTS_MAX     2
-/* Of the branch in a TLS server name. */
-#define READ_ONLY_SUFFIX "--ro"
+#define HELLO_BYTES_MAX ((size_t)64 << 10)
+#define HELLO_NS        (10000 * MS_NS)
+#define LOOK_MS         200
+#define ANSWER_MS       10000
+#define REQUESTS_MAX    2
 
 /* RFC 8446, section 6. */
 enum { ALERT_INTERNAL_ERROR = 80, ALERT_UNRECOGNIZED_NAME = 112 };
@@ -58,12 +58,9 @@ static bool receive_at_least(Client *self, size_t bytes)
 
 static void choose_by_label(Client *self, Str label)
 {
-    size_t length = strlen(READ_ONLY_SUFFIX);
-
-    self->wishes.is_read_only =
-        self->gateway->options.readers_max && label.len > length &&
-        str_is(str_make(label.ptr + label.len - length, length), READ_ONLY_SUFFIX);
-    label.len -= self->wishes.is_read_only ? length : 0;
+    self->wishes.is_read_only = branch_name_has_readers_suffix(label);
+    if (self->wishes.is_read_only)
+        label.len -= strlen(READERS_SUFFIX);
     self->wishes.branch = str_to_c(self->scope, label);
 }
 
@@ -120,9 +117,62 @@ static bool read_hello(Client *self)
     return false;
 }
 
-/* Before TLS is established, only an alert can be sent. */
-static void refuse(const Client *self, const Error *error)
+/* Makes the handshake, and answers the first bytes after it. Nothing of those is used. */
+static void refuse_within_tls(Client *self, TlsContext *context, const Error *error)
 {
+    Tls *tls = tls_new(context);
+    StrBuf plain = {0}, sealed = {0}, message = {0};
+    Ctx ctx = {0};
+    bool goes_on;
+
+    tls_offer_postgresql(tls);
+    self->deadline_ns = clock_mono_ns() + HELLO_NS;
+    wire_error(&message, "FATAL", error);
+    do {
+        goes_on = tls_receive(&ctx, tls, strbuf_str(&self->in), &plain, &sealed) == OK;
+        if (goes_on && plain.len) {
+            tls_send(tls, strbuf_str(&message), &sealed);
+            tls_end(tls, &sealed);
+        }
+        goes_on &= gateway_send(self->fd, strbuf_str(&sealed)) && plain.len == 0;
+        strbuf_clear(&sealed);
+        strbuf_clear(&self->in);
+    } while (goes_on && receive(self));
+    ctx_free(&ctx);
+    strbuf_free(&message);
+    strbuf_free(&sealed);
+    strbuf_free(&plain);
+    tls_free(tls);
+}
+
+/* It is read for each use, as by each server that starts, so a renewal needs no reload. */
+static TlsContext *load_certificate(const Gateway *gateway)
+{
+    const GatewayOptions *options = &gateway->options;
+    TlsOptions files = {.cert_file = options->cert_file,
+                        .key_file = options->key_file,
+                        .allow_1_2 = options->allows_tls_1_2};
+    TlsContext *context = NULL;
+    Ctx ctx = {0};
+
+    if (files.cert_file && tls_context_new(&ctx, &files, &context) != OK) {
+        gateway_say(gateway, "%s", ctx.error.message);
+        context = NULL;
+    }
+    ctx_free(&ctx);
+    return context;
+}
+
+/* Without a certificate, a TLS client can only be sent an alert. */
+static void refuse(Client *self, const Error *error)
+{
+    TlsContext *context = self->speaks_tls ? load_certificate(self->gateway) : NULL;
+
+    if (context) {
+        refuse_within_tls(self, context, error);
+        tls_context_unref(context);
+        return;
+    }
     StrBuf out = {0};
     char reason =
         error->status == E_UNDEFINED_OBJECT ? ALERT_UNRECOGNIZED_NAME : ALERT_INTERNAL_ERROR;
@@ -167,11 +217,18 @@ static Status hand_over(Ctx *ctx, const Client *self, int server)
                        self->wishes.branch);
 }
 
-/* libpq tries again without TLS, and so without its host name, when a branch has refused it. */
+/* With sslmode=prefer, libpq tries again without TLS, and so without its host name, after any
+   refusal. That must neither send its password in the clear nor reach the default branch. */
 static Status choose_branch(Ctx *ctx, Client *self)
 {
     const GatewayOptions *options = &self->gateway->options;
 
+    if (options->offers_tls && !self->speaks_tls && !options->allows_plaintext) {
+        error_raise(ctx, E_INVALID_AUTHORIZATION, "this gateway accepts only TLS connections");
+        error_hint(ctx, "If an attempt with TLS has just failed, its error or the gateway's log "
+                        "has the reason.");
+        return E_INVALID_AUTHORIZATION;
+    }
     if (!self->wishes.branch && options->offers_tls && !self->speaks_tls) {
         error_raise(ctx, E_INVALID_AUTHORIZATION, "a connection without TLS must name its branch");
         error_hint(ctx, "Use sslmode=require, or the option \"-c branch=NAME\".");

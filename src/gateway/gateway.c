@@ -107,6 +107,8 @@ static void run_root_reader(void *arg)
 
 /* --- upkeep --------------------------------------------------------------------------------- */
 
+/* A server that has crashed may have work, and commits that the store lacks. The greeting names no
+   client, so it keeps no server awake. */
 static Status wake_due_branches(Ctx *ctx, Scope *scope, Gateway *self)
 {
     Status st = OK;
@@ -115,11 +117,14 @@ static Status wake_due_branches(Ctx *ctx, Scope *scope, Gateway *self)
     TRY(branch_list(ctx, scope, self->stores, &branches));
     for (uint32_t i = 0; i < branches.count; i++) {
         const BranchInfo *info = &branches.data[i];
+        bool is_due =
+            info->state == HEAD_RELEASED && info->wake_us && info->wake_us <= clock_wall_us();
+        HelloWishes wishes = {.branch = info->branch.name,
+                              .revives = info->state == HEAD_OWNED && *info->address};
         Route route = {.fd = -1};
 
-        if (info->state == HEAD_RELEASED && info->wake_us && info->wake_us <= clock_wall_us() &&
-            targets_connect(ctx, self, &(HelloWishes){.branch = info->branch.name},
-                            &(DialPeer){"127.0.0.1", 0}, &route) != OK)
+        if ((is_due || wishes.revives) &&
+            targets_connect(ctx, self, &wishes, &(DialPeer){0}, &route) != OK)
             error_clear(ctx); /* it is logged, and tried again */
         targets_disconnect(self, &route);
     }

@@ -19,7 +19,10 @@ typedef struct GatewayOptions {
     const char *default_branch;
     const char *domain;        /* the TLS server name BRANCH.DOMAIN chooses a branch */
     const char *suspend_after; /* as the setting takes it */
-    bool offers_tls;
+    bool offers_tls, allows_plaintext;
+    /* With these it tells a TLS client why it has no server; NULL: it sends only an alert. */
+    const char *cert_file, *key_file;
+    bool allows_tls_1_2;
     int64_t connections_max, servers_max, wakes_per_second;
     int64_t wake_timeout_ms, look_ms, collect_ms;
     /* Read-only nodes of each branch. One goes after the load has been low for quiet_ms. */

@@ -16,6 +16,7 @@ HelloResult hello_server_name(Scope *scope, Str records, Str *name);
 typedef struct HelloWishes {
     const char *branch; /* NULL: it names none */
     bool is_read_only;  /* by default_transaction_read_only */
+    bool revives;       /* not a client's: start a server only in place of one that has crashed */
 } HelloWishes;
 
 /* From the name=value pairs that follow the protocol version, also within "options". */

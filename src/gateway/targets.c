@@ -30,7 +30,8 @@ typedef struct Wake {
     Branch branch;
     Greeting greeting;
     Target *target;
-    int fd; /* -1 until a server has accepted */
+    bool revives; /* STATUS_ENOUGH if the branch is asleep */
+    int fd;       /* -1 until a server has accepted */
     char address[HEAD_ADDRESS_SIZE];
     int launches_count;
     StoreTag launched_at;
@@ -133,6 +134,8 @@ static Status look_at_head(Ctx *ctx, Wake *self, Head *head, int64_t *rest_ns)
         FAIL(ctx, E_UNDEFINED_OBJECT, "branch \"%s\" is being dropped or reset", self->branch.name);
     if (head->state == HEAD_OWNED && greet(self, head->address))
         return OK;
+    if (self->revives && head->state == HEAD_RELEASED)
+        return STATUS_ENOUGH;
     bool is_free_again =
         head->state == HEAD_RELEASED && strcmp(tag.text, self->launched_at.text) != 0;
     if (self->launches_count == 0 || (is_free_again && self->launches_count < LAUNCHES_MAX)) {
@@ -174,7 +177,7 @@ static Status wake(Ctx *ctx, Wake *self, int64_t deadline_ns)
         gateway_say(self->gateway, "woke branch \"%s\" in %lld ms", self->branch.name,
                     (long long)((clock_mono_ns() - start_ns) / MS_NS));
 done:
-    if (st != OK)
+    if (st != OK && st != STATUS_ENOUGH)
         gateway_say(self->gateway, "could not wake branch \"%s\": %s", self->branch.name,
                     ctx->error.message);
     return st;
@@ -237,11 +240,12 @@ static Status connect_locked(Ctx *ctx, Wake *self)
     mutex_lock(&gateway->mutex);
     if (st == OK)
         memcpy(target->address, self->address, sizeof target->address);
-    target->failed_ns = st == OK || st == E_TOO_MANY_CONNECTIONS ? 0 : clock_mono_ns();
+    bool has_failed = st != OK && st != STATUS_ENOUGH;
+    target->failed_ns = !has_failed || st == E_TOO_MANY_CONNECTIONS ? 0 : clock_mono_ns();
     target->wakes_count++;
     target->is_waking = false;
     condition_broadcast(&gateway->changed);
-    return st == OK ? OK : fail_wake(ctx, self);
+    return has_failed ? fail_wake(ctx, self) : OK;
 }
 
 static void introduce(Greeting *greeting, const DialPeer *peer)
@@ -274,7 +278,10 @@ Status targets_connect(Ctx *ctx, Gateway *gateway, const HelloWishes *wishes, co
                        Route *out)
 {
     Status st = OK;
-    Wake self = {.gateway = gateway, .scope = scope_open(NULL, "wake"), .fd = -1};
+    Wake self = {.gateway = gateway,
+                 .scope = scope_open(NULL, "wake"),
+                 .revives = wishes->revives,
+                 .fd = -1};
 
     introduce(&self.greeting, peer);
     TRY(gateway_find_branch(ctx, self.scope, gateway, wishes->branch, &self.greeting,

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The server does not know where backups go, so each node lists the times at which it was copied,
-// in the file "copies" of its directory: a format byte, then timestamps. See erase_report.h.
+// in the file "copies" of its directory: a format byte, then timestamps. A directory that lies in
+// an object store can be discarded, so the store gets these times too. See erase_report.h.
 #include "retention/erase_report.h"
 
 #include "audit/keys.h"
@@ -24,6 +25,8 @@
 #include "txn/journal/sync.h"
 #include "types/datetime.h"
 
+#include <stdlib.h>
+
 #define COPIES_PATH   "%s/copies"
 #define COPIES_FORMAT 1u
 #define RETURNS_KEY   STR("erase returns")
@@ -43,17 +46,18 @@ static Str read_copies(Scope *scope, const char *dir)
 }
 
 /* The first copy stays in the list for ever. */
-void erase_note_copy(Storage *storage)
+void erase_note_copy(const Ctx *caller, Storage *storage)
 {
     static Mutex mutex = MUTEX_INIT;
     const char *dir = storage_writable_dir(storage);
+    const RemoteFiles *remote = storage_remote_files(storage);
+    Timestamp ts = storage_installed_ts(storage);
     StrBuf file = {0};
-    Ctx ctx;
+    Ctx ctx = {.cancel = caller->cancel};
 
     if (!dir)
         return;
     Scope *scope = scope_open(NULL, "copies");
-    ctx_init(&ctx);
     mutex_lock(&mutex);
     ByteReader known = {.rest = read_copies(scope, dir)};
     bytes_put_u8(&file, COPIES_FORMAT);
@@ -62,11 +66,13 @@ void erase_note_copy(Storage *storage)
         bytes_take_u64(&known);
     }
     strbuf_append_str(&file, known.rest);
-    bytes_put_u64(&file, storage_installed_ts(storage));
+    bytes_put_u64(&file, ts);
     if (files_replace(&ctx, files_os(), scope_printf(scope, COPIES_PATH, dir), strbuf_str(&file)) !=
         OK)
         error_clear(&ctx); /* a full disk must not prevent a backup */
     mutex_unlock(&mutex);
+    if (remote && remote->note_copy && remote->note_copy(&ctx, remote->files, ts) != OK)
+        error_clear(&ctx); /* nor must a store that fails */
     strbuf_free(&file);
     scope_close(scope);
 }
@@ -153,6 +159,17 @@ static void add(Scope *scope, EraseReport *report, const char *kind, const char 
                (ErasePlace){kind, scope_strdup(scope, name), detail, detail == NULL});
 }
 
+static bool has_place(const EraseReport *report, const char *kind, const char *name)
+{
+    for (uint32_t i = 0; i < report->places.count; i++) {
+        const ErasePlace *place = &report->places.data[i];
+
+        if (strcmp(place->kind, kind) == 0 && strcmp(place->name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void add_copies(Scope *scope, ByteReader copies, Timestamp ts, EraseReport *report)
 {
     const char *detail = copies.rest.len >= COPIES_MAX * sizeof ts
@@ -164,8 +181,9 @@ static void add_copies(Scope *scope, ByteReader copies, Timestamp ts, EraseRepor
         Timestamp copied_ts = bytes_take_u64(&copies);
         strbuf_clear(&time);
         timestamptz_print(&time, time_of(copied_ts), NULL);
-        if (copied_ts <= ts)
-            add(scope, report, "backup", scope_printf(scope, "as of %s", strbuf_c(&time)), detail);
+        const char *name = scope_printf(scope, "as of %s", strbuf_c(&time));
+        if (copied_ts <= ts && !has_place(report, "backup", name))
+            add(scope, report, "backup", name, detail);
     }
     strbuf_free(&time);
 }
@@ -222,6 +240,24 @@ done:
     return st;
 }
 
+/* Those of all branches, which may share the rows: as on a node, the first and the latest. */
+static Status add_stored_copies(Ctx *ctx, Scope *scope, const Bucket *bucket, Timestamp ts,
+                                EraseReport *report)
+{
+    StoreObjects objects = {0};
+    StrBuf copies = {0};
+    Status st = stores_list(ctx, scope, bucket_stores(bucket), COPIES_FOLDER, &objects);
+
+    for (uint32_t i = 0; st == OK && i < objects.count; i++) {
+        if (i == 0 || objects.count - i < COPIES_MAX)
+            bytes_put_u64(&copies,
+                          strtoull(objects.data[i].key + strlen(COPIES_FOLDER "/"), NULL, 16));
+    }
+    add_copies(scope, (ByteReader){.rest = strbuf_str(&copies)}, ts, report);
+    strbuf_free(&copies);
+    return st;
+}
+
 /* Dropped history and dropped branches are gone only once they have been collected. */
 static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
                                EraseReport *report)
@@ -233,6 +269,7 @@ static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
     Unerased unerased = {.is_in_history = true};
     Root root;
 
+    TRY(add_stored_copies(ctx, scope, bucket, ts, report));
     TRY(erase_read_request(ctx, scope, node, &request));
     if (report->is_finished)
         TRY(parts_find_unerased(ctx, bucket, ts, request.sets, &unerased));

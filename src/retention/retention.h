@@ -50,6 +50,6 @@ Status erase_put_request(Ctx *ctx, Storage *storage, EraseRequest request, Write
    may be later, it no longer counts as complete. On the home group's primary. */
 Status erase_note_return(Ctx *ctx, Node *node, uint32_t set, Timestamp source_ts);
 /* A backup or a standby has begun to copy this storage. */
-void erase_note_copy(Storage *storage);
+void erase_note_copy(const Ctx *caller, Storage *storage);
 
 #endif

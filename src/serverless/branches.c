@@ -62,7 +62,7 @@ Status branches_create(Session *session, FuncCall *call, const Datum *arg, Datum
                              .resets = call->func->variant};
     Timestamp ts = 0;
 
-    TRY(serverless_require_store(ctx, node));
+    TRY(serverless_allow_change(session, call));
     if (!request.name)
         FAIL(ctx, E_NULL_VALUE_NOT_ALLOWED, "the name of a branch must not be null");
     if (request.resets)
@@ -90,7 +90,7 @@ Status branches_drop(Session *session, FuncCall *call, const Datum *arg, Datum *
     Node *node = session_node(session);
     const char *name = str_to_c(call->scope, datum_str(&arg[0]));
 
-    TRY(serverless_require_store(call->ctx, node));
+    TRY(serverless_allow_change(session, call));
     TRY(check_other(call->ctx, node, name, "drop"));
     exec_pool_wait_begin(node->pool);
     st = branch_drop(call->ctx, bucket_stores(node->bucket), name);

@@ -26,4 +26,5 @@ static const Declaration declarations[] = {
 #include "catalog/declare/rows.def"
 };
 
-Feature serverless_feature = {.declarations = declarations, .open_node = open_node};
+Feature serverless_feature = {
+    .declarations = declarations, .open_node = open_node, .start_branch = usage_start_branch};

@@ -28,7 +28,8 @@ static inline NodeServerless *node_serverless(const Node *node)
 /* store.c */
 bool serverless_has_store(const Node *node);
 bool serverless_collects(const Node *node);
-Status serverless_require_store(Ctx *ctx, const Node *node);
+/* For a function that changes the store: there is one, and the transaction may write. */
+Status serverless_allow_change(Session *session, const FuncCall *call);
 /* When a gateway should wake a branch that begins here now; 0: never. */
 int64_t serverless_branch_wake_us(Node *node);
 /* As a timestamptz; 0 is NULL. */
@@ -36,6 +37,7 @@ void serverless_write_time(RowWriter *writer, Timestamp ts);
 
 /* usage.c */
 struct UsageMeter *meter_new(Scope *scope);
+Status usage_start_branch(Ctx *ctx, Node *node);
 Status usage_start(Job *job);
 Status usage_finish(Job *job, bool saves);
 

@@ -23,9 +23,14 @@ bool serverless_collects(const Node *node)
            settings_int(node->settings, SETTING_OBJECT_STORE_COLLECT_INTERVAL) > 0;
 }
 
-Status serverless_require_store(Ctx *ctx, const Node *node)
+Status serverless_allow_change(Session *session, const FuncCall *call)
 {
-    if (bucket_is_in_use(node->bucket))
+    Ctx *ctx = call->ctx;
+
+    if (txn_read_only(session_txn(session)))
+        return error_raise(ctx, E_READ_ONLY_TRANSACTION,
+                           "cannot execute %s() in a read-only transaction", call->func->name);
+    if (bucket_is_in_use(session_node(session)->bucket))
         return OK;
     error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "this server has no object store");
     error_hint(ctx, "Start it with --object-store.");
@@ -145,7 +150,7 @@ Status store_collect_step(Job *job)
 Status store_collect(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
     Node *node = session_node(session);
-    Status st = serverless_require_store(call->ctx, node);
+    Status st = serverless_allow_change(session, call);
 
     exec_pool_wait_begin(node->pool);
     if (call->func->variant && st == OK)

@@ -3,7 +3,7 @@
 // Metering. Each minute, and when it stops, a server writes what it has used today to
 // usage/BRANCH/DAY-GROUP-RUN. The run is the epoch, or in a cluster a process's random number. The
 // view adds up the records of the last days, with this run's as it is now. A crash loses at most
-// the last minute.
+// the last minute. A branch's first server writes the tenants that it inherits to tenants/GROUP.
 #include "serverless/serverless_int.h"
 
 #include "bucket/format/usage.h"
@@ -16,6 +16,9 @@
 #include "os/random.h"
 #include "session/security/tenancy.h"
 
+#include <stdlib.h>
+
+#define ORIGINS_KEY     TENANTS_FOLDER "/%08x"
 #define DAY_US          INT64_C(86400000000)
 #define DAYS_SHOWN      93
 #define EPOCH_2000_DAYS 10957
@@ -39,6 +42,13 @@ typedef struct Tenancies {
     Scope *scope;
     ARRAY(Oid) oids;
 } Tenancies;
+
+typedef struct Origins {
+    Scope *scope;
+    Stores *stores;
+    U64Map *groups;    /* whose objects have been read */
+    U64Map *inherited; /* a TenantOrigin, by group and tenant */
+} Origins;
 
 typedef struct Reading {
     Stores *stores;
@@ -251,6 +261,70 @@ Status usage_finish(Job *job, bool saves)
     return job->node->is_clustered ? carry_over(job) : OK;
 }
 
+/* --- the origins of tenants ----------------------------------------------------------------- */
+
+/* The object is missing if the group has inherited no tenant. */
+static Status read_origins(Ctx *ctx, Origins *self, uint32_t group)
+{
+    Status st = OK;
+    const char *key = scope_printf(self->scope, ORIGINS_KEY, group);
+    TenantOrigins *found = scope_new(self->scope, TenantOrigins);
+    StrBuf bytes = {0};
+    StoreTag tag;
+
+    TRY(stores_get_tagged(ctx, self->stores, key, &bytes, &tag));
+    if (*tag.text)
+        TRY(tenant_origins_decode(ctx, self->scope, key, strbuf_str(&bytes), found));
+    u64map_put(self->groups, group, found);
+    for (uint32_t i = 0; i < found->count; i++)
+        u64map_put(self->inherited, (uint64_t)group << 32 | found->data[i].tenant, &found->data[i]);
+done:
+    strbuf_free(&bytes);
+    return st;
+}
+
+static Origins origins_new(Scope *scope, const Node *node)
+{
+    return (Origins){scope, bucket_stores(node->bucket), u64map_new(scope), u64map_new(scope)};
+}
+
+static Status find_origin(Ctx *ctx, Origins *self, uint32_t group, Oid tenant, uint32_t *out)
+{
+    Status st = u64map_get(self->groups, group) ? OK : read_origins(ctx, self, group);
+    const TenantOrigin *found = u64map_get(self->inherited, (uint64_t)group << 32 | tenant);
+
+    *out = found ? found->origin : group;
+    return st;
+}
+
+Status usage_start_branch(Ctx *ctx, Node *node)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "tenants");
+    Origins known = origins_new(scope, node);
+    Tenancies tenants = {.scope = scope};
+    TenantOrigins inherited = {0};
+    StrBuf bytes = {0};
+
+    catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_ROLE, add_tenant, &tenants);
+    for (uint32_t i = 0; i < tenants.oids.count; i++) {
+        TenantOrigin entry = {.tenant = tenants.oids.data[i]};
+
+        TRY(find_origin(ctx, &known, bucket_source_group(node->bucket), entry.tenant,
+                        &entry.origin));
+        array_push(scope, &inherited, entry);
+    }
+    tenant_origins_encode(&bytes, &inherited);
+    if (inherited.count)
+        TRY(stores_put(ctx, known.stores,
+                       scope_printf(scope, ORIGINS_KEY, bucket_group(node->bucket)),
+                       strbuf_str(&bytes)));
+done:
+    strbuf_free(&bytes);
+    scope_close(scope);
+    return st;
+}
+
 /* --- the view ------------------------------------------------------------------------------- */
 
 static Status fetch_record(Ctx *ctx, void *arg, uint32_t index)
@@ -260,21 +334,35 @@ static Status fetch_record(Ctx *ctx, void *arg, uint32_t index)
     return stores_get(ctx, self->stores, self->keys.data[index], &self->records[index]);
 }
 
-/* In the order of their days and runs. */
 /* A branch that is reset or created again gets a new group, where a tenant's oid may be another's.
- */
-static bool has_same_group(const char *key, const char *own_key)
+   The origin stays 0 in the rows of the server, and of the tenants that own their oids here. */
+static Status append_record(Ctx *ctx, Origins *origins, uint32_t own_group, const char *key,
+                            Str bytes, UsageRows *out)
 {
-    size_t start = (size_t)(strchr(strrchr(own_key, '/'), '-') - own_key);
-    size_t end = (size_t)(strrchr(own_key, '-') - own_key);
+    Status st = OK;
+    const char *dash = strchr(strrchr(key, '/'), '-');
+    uint32_t group = dash ? (uint32_t)strtoul(dash + 1, NULL, 16) : 0, first = out->count;
 
-    return strlen(key) == strlen(own_key) && memcmp(key + start, own_key + start, end - start) == 0;
+    TRY(usage_decode(ctx, origins->scope, key, bytes, out));
+    for (uint32_t i = first; group != own_group && i < out->count; i++) {
+        UsageRow *row = &out->data[i];
+        uint32_t origin, own_origin;
+
+        if (row->tenant == 0)
+            continue;
+        TRY(find_origin(ctx, origins, group, row->tenant, &origin));
+        TRY(find_origin(ctx, origins, own_group, row->tenant, &own_origin));
+        row->origin = origin == own_origin ? 0 : origin;
+    }
+done:
+    return st;
 }
 
 static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
 {
     Status st = OK;
     Reading reading = {.stores = bucket_stores(node->bucket)};
+    Origins origins = origins_new(scope, node);
     const char *folder = scope_printf(scope, USAGE_FOLDER "/%s", bucket_branch(node->bucket));
     const char *first_key = scope_printf(scope, "%s/%07d", folder, MAX(today() - DAYS_SHOWN, 0)),
                *own_key;
@@ -286,7 +374,7 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
     for (uint32_t i = 0; i < objects.count; i++) {
         const char *key = objects.data[i].key;
 
-        if (strcmp(key, first_key) > 0 && strcmp(key, own_key) != 0 && has_same_group(key, own_key))
+        if (strcmp(key, first_key) > 0 && strcmp(key, own_key) != 0)
             array_push(scope, &reading.keys, key);
     }
     reading.records = scope_new_array(scope, StrBuf, reading.keys.count + 1);
@@ -294,7 +382,8 @@ static Status read_rows(Ctx *ctx, Scope *scope, Node *node, UsageRows *out)
         strbuf_init_in(&reading.records[i], scope);
     TRY(stores_each(ctx, reading.keys.count, fetch_record, &reading));
     for (uint32_t i = 0; i < reading.keys.count; i++)
-        TRY(usage_decode(ctx, scope, reading.keys.data[i], strbuf_str(&reading.records[i]), out));
+        TRY(append_record(ctx, &origins, bucket_group(node->bucket), reading.keys.data[i],
+                          strbuf_str(&reading.records[i]), out));
     for (uint32_t i = 0; i < own.count; i++) {
         own.data[i].measured_us = INT64_MAX; /* whatever the clocks of the others have said */
         array_push(scope, out, own.data[i]);
@@ -323,19 +412,20 @@ static void add_row(Total *total, const UsageRow *row)
    decide that, since the runs of a cluster's nodes overlap and are numbered at random. */
 static void add_up(Scope *scope, UsageRows *rows)
 {
-    U64Map *totals = u64map_new(scope);
+    StrMap *totals = strmap_new(scope);
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < rows->count; i++) {
         UsageRow row = rows->data[i];
-        uint64_t key = (uint64_t)row.day << 32 | row.tenant;
-        Total *total = u64map_get(totals, key);
+        const uint32_t fields[] = {(uint32_t)row.day, row.tenant, row.origin};
+        Str key = str_make((const char *)fields, sizeof fields);
+        Total *total = strmap_get(totals, key);
 
         if (total) {
             add_row(total, &row);
             continue;
         }
-        u64map_put(totals, key, total = scope_new(scope, Total));
+        strmap_put(totals, str_copy(scope, key), total = scope_new(scope, Total));
         total->row = &rows->data[kept++];
         *total->row = row;
         for (UsageField field = USED_STORED_BYTES; field < USED_FIELDS_COUNT; field++)
@@ -351,6 +441,9 @@ static void write_row(RowWriter *writer, const UsageRow *row)
     writer_int(writer, row->day - EPOCH_2000_DAYS);
     if (row->tenant == 0)
         writer_null(writer);
+    else if (row->origin)
+        writer_c(writer, scope_printf(writer_scope(writer), "unknown (OID=%u, origin=%u)",
+                                      row->tenant, row->origin));
     else if (tenant && tenant->kind == OBJECT_ROLE)
         writer_text(writer, tenant->name);
     else
@@ -382,7 +475,7 @@ Status usage_write_view(Session *session, Ctx *ctx, RowWriter *writer)
     exec_pool_wait_end(node->pool);
     add_up(writer_scope(writer), &rows);
     for (uint32_t i = 0; st == OK && i < rows.count; i++) {
-        if (!tenant || rows.data[i].tenant == tenant)
+        if (!tenant || (rows.data[i].tenant == tenant && rows.data[i].origin == 0))
             write_row(writer, &rows.data[i]);
     }
     return st;

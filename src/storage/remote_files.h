@@ -14,7 +14,13 @@ typedef struct RemoteFiles {
     Files *files;
     /* Makes `path` a name of the object that a STREAM_OBJECT describes. */
     Status (*adopt)(Ctx *ctx, Files *files, const char *path, Str description, uint64_t *bytes);
+    /* Records beyond this disk that a backup began with the commits up to `ts`. May be NULL. */
+    Status (*note_copy)(Ctx *ctx, Files *files, uint64_t ts);
     bool is_cold; /* most of tier 3 would have to be downloaded */
 } RemoteFiles;
+
+struct Storage;
+/* NULL without an object store. */
+const RemoteFiles *storage_remote_files(const struct Storage *storage);
 
 #endif

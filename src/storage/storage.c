@@ -617,3 +617,8 @@ void storage_set_sharded_size(Storage *storage, ShardedSize size, void *arg)
     storage->sharded_size = size;
     storage->sharded_size_arg = arg;
 }
+
+const RemoteFiles *storage_remote_files(const Storage *storage)
+{
+    return storage->options.remote;
+}

@@ -87,12 +87,15 @@ def test_bad_requests(site):
     server = site.open("a")
     sql(server, "select dbaspot_create_branch('dev')")
     for call, state in (("create_branch('dev')", "42710"), ("create_branch('A b')", "42602"), ("create_branch('../x')", "42602"),
+                        ("create_branch('dev--ro')", "42602"),
                         ("create_branch('')", "42602"), ("create_branch(repeat('x', 64))", "42602"), ("create_branch(null)", "22004"),
                         ("create_branch('x', 'absent')", "42704"), ("create_branch('x', null, '2001-01-01')", "72000"),
                         ("create_branch('x', null, '-infinity')", "72000"), ("create_branch('x', null, 'infinity')", "22023"),
                         ("create_branch('x', null, now() + interval '1 day')", "22023"), ("reset_branch('absent')", "42704"),
                         ("drop_branch('absent')", "42704"), ("drop_branch('main')", "55006")):
         equal((call, error(server, f"select dbaspot_{call}")), (call, state))
+    for call in ("create_branch('x')", "reset_branch('dev')", "drop_branch('dev')", "collect_objects()", "forget_history()"):
+        equal((call, error(server, f"begin read only; select dbaspot_{call}")), (call, "25006"))
     equal(sorted(site.branches()), ["dev", "main"])
     plain = site.start("plain")
     equal(error(plain, "select dbaspot_create_branch('x')"), "55000")

@@ -6,6 +6,7 @@
 
 import concurrent.futures
 import contextlib
+import datetime
 import os
 import random
 import re
@@ -101,19 +102,34 @@ def test_no_commit_is_lost_at_a_suspension(site):
     equal(set(acknowledged) - {int(row[0]) for row in sql(site.open("last"), "table t")}, set())
 
 
+def make_certificate(site):
+    folder = site.root / "certificates"
+    site.run("cert", "ca", folder)
+    site.run("cert", "server", folder, "db.test", "dev.db.test", "main.db.test", "dev--ro.db.test")
+    return folder / "server.db.test.crt", folder / "server.db.test.key"
+
+
+def psql(gateway, host, options="", statement="show branch"):
+    """Its output and its errors."""
+    result = subprocess.run(["psql", "-XAtc", statement, f"hostaddr=127.0.0.1 host={host} port={gateway.port} user=postgres {options}"],
+                            capture_output=True, text=True, check=False)
+    return result.stdout.strip(), result.stderr
+
+
+def expect_refusal(result, reason):
+    expect(result[0] == "" and reason in result[1] and "alert" not in result[1], result)
+
+
 @case
 def test_tls_names_the_branch(site):
-    certificates = site.root / "certificates"
-    site.run("cert", "ca", certificates)
-    site.run("cert", "server", certificates, "db.test", "dev.db.test", "main.db.test")
-    gateway = Gateway(site, "g", "--domain", "db.test", "--", "--ssl-cert-file", certificates / "server.db.test.crt",
-                      "--ssl-key-file", certificates / "server.db.test.key")
-    on(gateway, "main", "select dbaspot_create_branch('dev')")
-    for host in ("absent.db.test", "x.dev.db.test"):
-        result = subprocess.run(["psql", "-XAtc", "show branch", f"hostaddr=127.0.0.1 host={host} port={gateway.port} user=postgres"],
-                                capture_output=True, text=True, check=False)
-        expect(result.returncode == 2 and "must name its branch" in result.stderr, result)
-    context = ssl.create_default_context(cafile=certificates / "ca.crt")
+    certificate, key = make_certificate(site)
+    gateway = Gateway(site, "g", "--domain", "db.test", "--", "--ssl-cert-file", certificate, "--ssl-key-file", key)
+    equal(psql(gateway, "db.test", statement="select dbaspot_create_branch('dev')")[1], "")
+    expect_refusal(psql(gateway, "absent.db.test", "sslmode=prefer"), 'branch "absent" does not exist')
+    expect_refusal(psql(gateway, "x.dev.db.test", "sslmode=require"), "invalid branch name")
+    expect_refusal(psql(gateway, "db.test", "sslmode=prefer options='-c branch=dev'"), "Put the branch in the host name")
+    equal(refusal(gateway, options="-c branch=dev"), "28000")
+    context = ssl.create_default_context(cafile=certificate.with_name("ca.crt"))
 
     def connect(host, **parameters):
         client = Client(gateway, start=False)
@@ -122,13 +138,22 @@ def test_tls_names_the_branch(site):
         client.socket = context.wrap_socket(client.socket, server_hostname=host)
         client.send(client.startup(**parameters))
         return client, wire.error_of(client.until_ready())
-    for host, branch in (("dev.db.test", "dev"), ("main.db.test", "main"), ("db.test", "main")):
+    for host, branch in (("dev.db.test", "dev"), ("dev--ro.db.test", "dev"), ("main.db.test", "main"), ("db.test", "main")):
         with connect(host)[0] as client:
             equal(client.rows("select branch, ssl, host(inet_client_addr()) from dbaspot.object_store, pg_stat_ssl where pid = pg_backend_pid()"),
                   [[branch, "t", "127.0.0.1"]])
     client, state = connect("main.db.test", options="-c branch=dev")
     client.close()
     expect(state, "the client has reached another branch than it asked for")
+
+
+@case
+def test_a_failed_wake_is_explained_under_tls(site):
+    certificate, key = make_certificate(site)
+    gateway = Gateway(site, "g", "--domain", "db.test", "--launcher", "false", "--tls-cert", certificate, "--tls-key", key, "--allow-plaintext")
+    for options in ("sslmode=prefer", f"sslmode=verify-full sslrootcert={certificate.with_name('ca.crt')}", "sslmode=disable options='-c branch=main'"):
+        expect_refusal(psql(gateway, "main.db.test", options), 'could not wake branch "main"')
+    expect_refusal(psql(gateway, "main.db.test", "sslmode=disable"), "must name its branch")
 
 
 @case
@@ -172,16 +197,34 @@ def test_limits_and_garbage(site):
     equal(value(gateway, "select 1"), "1")
 
 
-@case
-def test_a_crashed_server_is_started_again(site):
-    gateway = Gateway(site, "g")
-    sql(gateway, "create table t as select 1 as v")
+def crash_server(gateway):
     children = subprocess.run(["pgrep", "-P", str(gateway.process.pid)], capture_output=True, text=True, check=True).stdout.split()
     equal(len(children), 1)
     os.kill(int(children[0]), signal.SIGKILL)
     wait_for(lambda: "has failed" in gateway.text(), "the gateway to notice")
+
+
+@case
+def test_a_crashed_server_is_started_again(site):
+    gateway = Gateway(site, "g")
+    sql(gateway, "create table t as select 1 as v")
+    crash_server(gateway)
     equal(value(gateway, "table t"), "1")
     gateway.log.write_text("")
+
+
+@case
+def test_a_crashed_server_needs_no_client_to_upload_and_sleep(site):
+    gateway = Gateway(site, "g", "--suspend-after", "1s", "--look-interval", "50ms", has_rivals=True)
+    with Client(gateway) as client:
+        client.rows("listen keeps_it_awake")
+        site.branch("create", "witness")  # by now the head has the server's address
+        client.rows("create table t as select 1 as v")
+        crash_server(gateway)
+    wait_for(lambda: 'branch "main" is asleep' in gateway.text(), "its sleep")
+    gateway.stop()
+    equal(gateway.text().count('woke branch "main"'), 2)
+    equal(value(site.open("a"), "table t"), "1")
 
 
 @case
@@ -238,6 +281,39 @@ def test_usage_begins_anew_with_a_branch(site):
         server.stop()
 
 
+def add_tenant(server, name):
+    sql(server, f"select dbaspot.create_tenant('{name}')", f"alter role {name} login", f"create database {name} owner {name}")
+    return value(server, f"select '{name}'::regrole::oid")
+
+
+def use_a_megabyte(server, tenant):
+    """Returns what the tenant was shown before."""
+    with Client(server, user=tenant, database=tenant) as client:
+        shown = client.rows("select tenant, round(sum(sent_bytes) / 1e6) from dbaspot.metering group by 1")
+        client.rows("select repeat('x', 1000000)")
+    return shown
+
+
+@case
+def test_usage_outlasts_a_rewind(site):
+    """One tenant stays. The other is lost, and its successor gets its name and its oid."""
+    server = site.open("a")
+    add_tenant(server, "acme")
+    server.stop()
+    server, oids = site.open("a"), set()
+    for turn in range(3):
+        moment = value(server, "select clock_timestamp()")
+        oids.add(add_tenant(server, "beta"))
+        equal([use_a_megabyte(server, tenant) for tenant in ("acme", "beta")], [[["acme", str(turn)]], [["beta", "0"]]])
+        server.stop()
+        for _ in range(1 + turn):  # no server opens the states in between
+            site.branch("reset", "main", "--from", "main", "--at", moment)
+        server = site.open("a")
+    equal(len(oids), 1)
+    equal(sql(server, "select left(tenant, 7), round(sum(sent_bytes) / 1e6) from dbaspot.metering group by tenant order by 1"),
+          [["acme", "3"], *[["unknown", "1"]] * 3, [None, "6"]])
+
+
 @case
 def test_waiting_is_not_metered_as_cpu_time(site):
     """Expiry runs outside the pool of query threads. Its trigger sleeps for longer than the server computes for the tenant."""
@@ -261,6 +337,23 @@ def test_expiry_wakes_a_branch_that_nobody_has_opened(site):
     gateway = Gateway(site, "g", "--suspend-after", "2s", "--look-interval", "200ms")
     wait_for(lambda: all(branch["state"] != "new" for branch in site.branches().values()), "the wakes")
     gateway.stop()
+
+
+@case
+def test_a_branch_is_woken_for_the_expiry_of_its_own_time(site):
+    server = site.open("a", "--retention-interval", "10ms")
+    sql(server, "create table t (at timestamptz) with (expire_column = at, expire_after = '1 day')")
+    moment = value(server, "select clock_timestamp()")
+    server.stop()
+    server = site.open("a")
+    sql(server, "alter table t reset (expire_column, expire_after)")
+    server.stop()
+    site.branch("create", "now", "--at", f"{datetime.datetime.now(datetime.UTC):%F %T.%f}")
+    site.branch("create", "then", "--at", moment)
+    gateway = Gateway(site, "g", "--look-interval", "100ms")
+    wait_for(lambda: 'woke branch "then"' in gateway.text(), "the wake")
+    gateway.stop()
+    equal([site.branches()["now"]["state"], gateway.text().count("woke branch")], ["new", 1])
 
 
 READING = "-c default_transaction_read_only=on"

@@ -285,6 +285,20 @@ def test_erasure(site):
 
 
 @case
+def test_an_erasure_reports_backups_without_the_disk(site):
+    backups = "select name from dbaspot.erasure where kind = 'backup'"
+    server = site.open("a")
+    sql(server, "create table t as select 1 as v")
+    site.backup(server)
+    sql(server, "delete from t", "vacuum (erase)", "insert into t values (2)")
+    site.backup(server)
+    before = sql(server, backups)
+    equal(len(before), 1)
+    server.stop()
+    equal(sql(site.open("b"), backups), before)
+
+
+@case
 def test_state_beside_the_tables(site):
     """Sequences, prepared transactions and slots are in the store too."""
     flags = ("--commit-to", "store", "--force")

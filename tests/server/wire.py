@@ -24,7 +24,8 @@ from discovery import find_tests  # noqa: E402
 
 START_SECONDS_MAX = 60
 ANSWER_SECONDS_MAX = 60
-# With IN_STORE=1, a server keeps its database in an object store beside its directory, with next to no cache and no history.
+# With IN_STORE=1, a server keeps its database in an object store beside its directory, with no history. Its cache is smaller
+# than a block, so it keeps nothing, and is less than a tenth of any data.
 STORE_FLAGS = ("--object-store-cache-size=64KiB", "--object-store-checkpoint-interval=100ms", "--history-retention=0",
                "--object-store-collect-interval=300ms", "--archive-timeout=20ms")
 

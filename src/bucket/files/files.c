@@ -425,6 +425,15 @@ static Status adopt_described(Ctx *ctx, Files *files, const char *path, Str desc
     return st == OK ? bucket_files_adopt(ctx, self, name, &object) : st;
 }
 
+static Status note_copy(Ctx *ctx, Files *files, uint64_t ts)
+{
+    char *key = mem_printf(COPIES_FOLDER "/%016llx", (unsigned long long)ts);
+    Status st = stores_put(ctx, ((BucketFiles *)files)->options.stores, key, STR(""));
+
+    mem_free(key);
+    return st;
+}
+
 static Status find_local_files(Ctx *ctx, BucketFiles *self, const char *folder)
 {
     Status st = OK;
@@ -474,7 +483,9 @@ Status bucket_files_open(Ctx *ctx, const BucketFilesOptions *options, BucketFile
     BucketFiles *self = *out = scope_new(scope, BucketFiles);
 
     self->files.ops = &ops;
-    self->remote = (RemoteFiles){.files = &self->files, .adopt = adopt_described};
+    self->remote = (RemoteFiles){.files = &self->files,
+                                 .adopt = adopt_described,
+                                 .note_copy = options->notes_copies ? note_copy : NULL};
     self->options = *options;
     self->scope = scope;
     self->names = strmap_new(scope);

@@ -21,6 +21,7 @@ typedef struct BucketFilesOptions {
     Stores *stores;
     BlockCache *cache;
     uint64_t waiting_bytes_max; /* new files wait while more than this is to be uploaded */
+    bool notes_copies;          /* not for a set, whose backups are part of its home group's */
 } BucketFilesOptions;
 
 /* Reads the table of remote files, if there is one. Close it after an error too. */

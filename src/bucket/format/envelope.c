@@ -12,7 +12,7 @@
 static const char magics[ENVELOPE_KINDS_COUNT][MAGIC_BYTES + 1] = {
     [ENVELOPE_ROOT] = "dbspotRT",  [ENVELOPE_HEAD] = "dbspotHD",  [ENVELOPE_IMAGE] = "dbspotCP",
     [ENVELOPE_NAMES] = "dbspotNM", [ENVELOPE_BLOCK] = "dbspotLG", [ENVELOPE_USAGE] = "dbspotUS",
-    [ENVELOPE_STATE] = "dbspotST", [ENVELOPE_TABLE] = "dbspotFT",
+    [ENVELOPE_STATE] = "dbspotST", [ENVELOPE_TABLE] = "dbspotFT", [ENVELOPE_TENANTS] = "dbspotTN",
 };
 
 size_t envelope_begin(StrBuf *out, EnvelopeKind kind)

@@ -20,6 +20,7 @@ typedef enum EnvelopeKind {
     ENVELOPE_USAGE,
     ENVELOPE_STATE,
     ENVELOPE_TABLE,
+    ENVELOPE_TENANTS,
     ENVELOPE_KINDS_COUNT
 } EnvelopeKind;
 

@@ -48,6 +48,7 @@ void head_encode(StrBuf *out, const Head *head)
     bytes_put_str(out, str_make(head->tail, head->tail_bytes));
     bytes_put_u64(out, head->cluster_id);
     bytes_put_u64(out, head->term);
+    bytes_put_u64(out, (uint64_t)head->wake_ended_us);
     envelope_end(out, start);
 }
 
@@ -134,14 +135,24 @@ Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out)
         out->cluster_id = bytes_take_u64(&reader);
         out->term = bytes_take_u64(&reader);
     }
+    if (reader.rest.len)
+        out->wake_ended_us = (int64_t)bytes_take_u64(&reader);
     reader.bad |= out->group != group || out->state >= HEAD_STATES_COUNT ||
-                  out->origin >= ORIGINS_COUNT || out->retention_us < 0 || out->wake_us < 0;
+                  out->origin >= ORIGINS_COUNT || out->retention_us < 0 || out->wake_us < 0 ||
+                  out->wake_ended_us < 0;
     TRY(envelope_close(ctx, key.text, &reader));
 done:
     return st;
 }
 
 /* --- history -------------------------------------------------------------------------------- */
+
+void head_set_wake(Head *head, int64_t wake_us, int64_t now_us)
+{
+    if (head->wake_us && !wake_us)
+        head->wake_ended_us = now_us;
+    head->wake_us = wake_us;
+}
 
 ObjectId head_segment(const Head *head, uint64_t number)
 {

@@ -51,6 +51,7 @@ typedef struct Head {
     uint32_t lag_ms;      /* how long it may wait before it uploads a commit */
     char address[HEAD_ADDRESS_SIZE]; /* where gateways reach it; may be empty */
     int64_t wake_us;                 /* when a released branch has work to do; 0: never */
+    int64_t wake_ended_us;           /* when it last ceased to have such work; 0: never */
     int64_t retention_us;
     uint64_t sequence; /* of its newest checkpoint */
     /* This group's objects before it are never named again, unless this head names them. */
@@ -74,6 +75,7 @@ static inline const HeadCheckpoint *head_newest(const Head *head)
     return &head->checkpoints[head->checkpoints_count - 1];
 }
 
+void head_set_wake(Head *head, int64_t wake_us, int64_t now_us);
 /* Its epoch is 0 if the head does not have that segment. */
 ObjectId head_segment(const Head *head, uint64_t number);
 /* The owner has written the next segment, which begins with the tail. REQUIRES: room for a span. */

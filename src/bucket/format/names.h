@@ -10,6 +10,8 @@
 #define ROOT_NAME      "root"
 #define PROBE_NAME     "probe"
 #define USAGE_FOLDER   "usage"
+#define TENANTS_FOLDER "tenants"
+#define COPIES_FOLDER  "copies"
 /* Of an object that lists the objects which its namesake needs. */
 #define NAMES_SUFFIX   ".names"
 #define OBJECT_ID_SIZE 16u

@@ -79,6 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                      &required_count) == OK)
         ASSERT(required_count <= ids.count);
     (void)usage_decode(&ctx, scope, "usage", enveloped(&buffer, ENVELOPE_USAGE, input), &usage);
+    (void)tenant_origins_decode(&ctx, scope, "tenants", enveloped(&buffer, ENVELOPE_TENANTS, input),
+                                &(TenantOrigins){0});
     (void)root_decode(&ctx, scope, input, &root);
     strbuf_free(&buffer);
     ctx_free(&ctx);

@@ -246,3 +246,11 @@ bool branch_name_is_valid(Str name)
     }
     return name.len > 0 && name.len < BRANCH_NAME_SIZE;
 }
+
+bool branch_name_has_readers_suffix(Str name)
+{
+    size_t length = strlen(READERS_SUFFIX);
+
+    return name.len > length &&
+           str_is(str_make(name.ptr + name.len - length, length), READERS_SUFFIX);
+}

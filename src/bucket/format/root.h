@@ -11,6 +11,8 @@
 #define BRANCH_MAIN       "main"
 #define BRANCH_NAME_SIZE  64u
 #define ROOT_SECRET_BYTES 32u
+/* After a branch's name in a host name, it asks for its readers. No new branch's name ends so. */
+#define READERS_SUFFIX    "--ro"
 
 typedef struct Branch {
     const char *name;
@@ -79,5 +81,6 @@ bool root_end_loans(Root *root, ObjectId newest);
 void root_prune(Root *root);
 /* Valid names can be labels of host names, apart from underscores, and names of directories. */
 bool branch_name_is_valid(Str name);
+bool branch_name_has_readers_suffix(Str name);
 
 #endif

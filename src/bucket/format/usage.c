@@ -45,3 +45,33 @@ Status usage_decode(Ctx *ctx, Scope *scope, const char *name, Str bytes, UsageRo
 done:
     return st;
 }
+
+void tenant_origins_encode(StrBuf *out, const TenantOrigins *origins)
+{
+    size_t start = envelope_begin(out, ENVELOPE_TENANTS);
+
+    bytes_put_u32(out, origins->count);
+    for (uint32_t i = 0; i < origins->count; i++) {
+        bytes_put_u32(out, origins->data[i].tenant);
+        bytes_put_u32(out, origins->data[i].origin);
+    }
+    envelope_end(out, start);
+}
+
+Status tenant_origins_decode(Ctx *ctx, Scope *scope, const char *name, Str bytes,
+                             TenantOrigins *out)
+{
+    Status st = OK;
+    ByteReader reader;
+
+    TRY(envelope_open(ctx, ENVELOPE_TENANTS, name, &bytes, &reader));
+    for (uint32_t left = bytes_take_count(&reader, 2 * sizeof(uint32_t)); left > 0; left--) {
+        TenantOrigin entry = {.tenant = bytes_take_u32(&reader)};
+
+        entry.origin = bytes_take_u32(&reader);
+        array_push(scope, out, entry);
+    }
+    TRY(envelope_close(ctx, name, &reader));
+done:
+    return st;
+}

@@ -23,6 +23,7 @@ typedef struct UsageRow {
     uint32_t tenant; /* its oid; 0: the whole server */
     int32_t day;     /* since 1970, in UTC */
     int64_t values[USED_FIELDS_COUNT];
+    uint32_t origin;     /* not stored; see TenantOrigin */
     int64_t measured_us; /* the same in all rows of a record; 0: not known */
 } UsageRow;
 typedef ARRAY(UsageRow) UsageRows;
@@ -34,6 +35,16 @@ typedef struct UsageCarry {
     int64_t cpu_ns, requests; /* the process's counts when that run or that day began */
     StrBuf record;            /* the last of that day; may be empty */
 } UsageCarry;
+
+/* A tenant that a group has inherited, and the group in which it was created. */
+typedef struct TenantOrigin {
+    uint32_t tenant, origin;
+} TenantOrigin;
+typedef ARRAY(TenantOrigin) TenantOrigins;
+
+void tenant_origins_encode(StrBuf *out, const TenantOrigins *origins);
+Status tenant_origins_decode(Ctx *ctx, Scope *scope, const char *name, Str bytes,
+                             TenantOrigins *out);
 
 void usage_encode(StrBuf *out, const UsageRows *rows);
 /* Appends its rows. */
