@@ -11,6 +11,7 @@ import http.server
 import itertools
 import os
 import random
+import signal
 import subprocess
 import sys
 import threading
@@ -24,7 +25,7 @@ import cloud  # isort: skip
 import s3_test  # isort: skip
 import sharded  # isort: skip
 
-PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION = range(5)
+PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION, FORBID = range(6)  # only the last is not retried
 DELAY = 0.03 if os.environ.get("SEAWEEDFS") else 0
 
 
@@ -37,7 +38,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         fault = self.server.choose(self)
         self.server.flows.wait()
         time.sleep(DELAY)
-        status_code, etag, answer = (503, None, b"") if fault in (REFUSE, DROP_REQUEST) else s3_test.request(
+        status_code, etag, answer = (403 if fault == FORBID else 503, None, b"") if fault in (REFUSE, DROP_REQUEST, FORBID) else s3_test.request(
             self.server.target, self.command, self.path, body, dict(self.headers))
         if fault in (DROP_REQUEST, DROP_ANSWER):
             self.close_connection = True
@@ -206,6 +207,28 @@ def test_an_owner_that_is_cut_off_gives_way(site, proxy):
     equal(value(site.open("c"), "table t"), "11")
 
 
+@behind_proxy
+def test_an_overtaken_server_begins_no_iceberg_round(site, proxy):
+    """It cannot read its head, so it does not learn of its successor. It has a row to publish, and a last round when it stops."""
+    old, writes = site.open("a", "--commit-to", "store"), []
+    sql(old, "create table t with (iceberg) as select 1 as v", "select dbaspot_iceberg_publish('t')")
+    proxy.choose = lambda request: FORBID if "/iceberg/" in request.path else PASS
+    sql(old, "insert into t values (2)")
+    proxy.choose = lambda request: FORBID
+    open_past(site, proxy, "b", "--force")
+    wait_for(lambda: any("iceberg" in line and "has not confirmed" in line for line in old.text().splitlines()), "a refused round")
+
+    def choose(request):
+        if request.command != "GET" and "/iceberg/" in request.path:
+            writes.append(request.path)
+        if "/usage/" in request.path:  # that record follows the last round
+            proxy.choose = lambda request: PASS
+        return FORBID if "/heads/" in request.path else PASS
+    proxy.choose = choose
+    old.process.terminate()
+    equal((old.process.wait(timeout=60), writes), (1, []))
+
+
 def insert_some(server, keys, acknowledged):
     with contextlib.suppress(OSError, EOFError, wire.Refused), Client(server) as client:
         for statement in ("", "checkpoint", "select dbaspot_forget_history()"):
@@ -251,21 +274,59 @@ def overtake(site, proxy, step, keys, acknowledged):
     return had_step
 
 
+def kill_at(site, proxy, step, keys, acknowledged):
+    """Kills a server during one request, which still arrives. It starts again with its disk, at every other step after a rival has
+    taken the branch by force and committed. False: it makes no such request."""
+    flags, pid_file, counter, is_killed = ("--commit-to", "store"), site.root / "pid", itertools.count(), threading.Event()
+
+    def choose(_):
+        if next(counter) == step:
+            is_killed.set()
+            os.kill(int(pid_file.read_text()), signal.SIGKILL)
+        return PASS
+    proxy.choose = choose
+    with contextlib.suppress(wire.Failed):
+        site.servers.append(wire.Server(site.program, "--object-store", site.store, *flags, "--force", directory=str(site.data(f"s{step}").parent),
+                                        before=("sh", "-c", 'echo $$ >"$0"; exec "$@"', str(pid_file))))
+        insert_some(site.servers[-1], keys, acknowledged)
+    proxy.choose = lambda request: PASS
+    kill(site.servers[-1])
+    for name in (f"rival{step}", f"s{step}")[step % 2:]:
+        server, count = open_past(site, proxy, name, *flags, "--force"), len(acknowledged)
+        insert_some(server, keys, acknowledged)
+        kill(server)
+        expect(len(acknowledged) > count, f"{name} could not commit at step {step}")
+    return is_killed.is_set()
+
+
+def at_each_step(site, proxy, disturb, stride):
+    """With SOAK=1 the stride is 1. Each step has a store of its own, since the requests of a start grow with the files."""
+    keys, location, stride = itertools.count(), site.store, 1 if ROUNDS > 1 else stride
+    for step in itertools.count(SEED % stride, stride):
+        site.store, acknowledged = f"{location}/{step}", set()
+        server = open_past(site, proxy, f"first{step}", "--commit-to", "store")
+        sql(server, "create table t (k int primary key)")
+        kill(server)
+        had_step = disturb(site, proxy, step, keys, acknowledged)
+        server = open_past(site, proxy, f"last{step}", "--force")
+        equal((step, acknowledged - {int(row[0]) for row in sql(server, "table t")}), (step, set()))
+        if not had_step:
+            break
+        kill(server)
+    print(f"there is no request {step}")
+    proxy.choose = lambda request: PASS
+    server.stop()
+    site.checksum(f"last{step}")
+
+
 @behind_proxy
 def test_owners_overtake_each_other_at_every_request(site, proxy):
-    """Without SOAK=1, at every seventh."""
-    keys, acknowledged, stride = itertools.count(), set(), 1 if ROUNDS > 1 else 7
-    server = site.open("first")
-    sql(server, "create table t (k int primary key)")
-    server.stop()
-    for step in range(SEED % stride, 100, stride):
-        if not overtake(site, proxy, step, keys, acknowledged):
-            break
-    proxy.choose = lambda request: PASS
-    server = site.open("last", "--force")
-    equal(acknowledged - {int(row[0]) for row in sql(server, "table t")}, set())
-    server.stop()
-    site.checksum("last")
+    at_each_step(site, proxy, overtake, 11)
+
+
+@behind_proxy
+def test_an_owner_is_killed_at_every_request(site, proxy):
+    at_each_step(site, proxy, kill_at, 23)
 
 
 @behind_proxy
