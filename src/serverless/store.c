@@ -27,7 +27,7 @@ Status serverless_allow_change(Session *session, const FuncCall *call)
 {
     Ctx *ctx = call->ctx;
 
-    if (txn_read_only(session_txn(session)))
+    if (session_is_read_only(session))
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
                            "cannot execute %s() in a read-only transaction", call->func->name);
     if (bucket_is_in_use(session_node(session)->bucket))
