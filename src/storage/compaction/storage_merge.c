@@ -482,10 +482,23 @@ static void rest_locked(Storage *storage)
         condition_wait(&storage->changed, &storage->structure_mutex);
 }
 
+/* At the start and after each flush. *seen_count is the number of flushes when it last looked. */
+static bool join_files_locked(Storage *storage, uint64_t *seen_count)
+{
+    if (!storage->wos || *seen_count == storage->flushes_count)
+        return false;
+    *seen_count = storage->flushes_count;
+    mutex_unlock(&storage->structure_mutex);
+    wos_join_small_files(storage->wos);
+    mutex_lock(&storage->structure_mutex);
+    return true;
+}
+
 /* It keeps the priority of the writers, since the layers that it joins cannot be evicted. */
 void storage_merger_main(void *arg)
 {
     Storage *storage = arg;
+    uint64_t flushes_count = UINT64_MAX;
     Ctx ctx;
 
     if (storage->loading) {
@@ -502,7 +515,7 @@ void storage_merger_main(void *arg)
             wos_compact(storage->wos);
             mutex_lock(&storage->structure_mutex);
         } else if (!join_some_locked(storage) && !purge_some_locked(storage) &&
-                   !storage->stopping) {
+                   !join_files_locked(storage, &flushes_count) && !storage->stopping) {
             rest_locked(storage);
         }
     }

@@ -14,6 +14,7 @@
 enum { ROCKS_FILE_BYTES = 64 << 20 };
 
 enum { FAMILY_DEFAULT, FAMILY_ROWS, FAMILY_META, FAMILIES };
+#define ROCKS_ROWS_FAMILY "rows"
 
 struct Wos {
     char *dir;

@@ -289,7 +289,7 @@ static void open_families(void *arg)
 {
     Opening *opening = arg;
     Wos *wos = opening->wos;
-    static const char *const names[FAMILIES] = {"default", "rows", "meta"};
+    static const char *const names[FAMILIES] = {"default", ROCKS_ROWS_FAMILY, "meta"};
     const rocksdb_options_t *options[FAMILIES] = {wos->meta_options, wos->rows_options,
                                                   wos->meta_options};
 

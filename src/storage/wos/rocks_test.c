@@ -221,6 +221,37 @@ static void ingesting_twice_changes_nothing(void **state)
     wos_close(wos);
 }
 
+static uint32_t table_files_count(void)
+{
+    Scope *scope = scope_open(NULL, "test");
+    uint32_t count, found = 0;
+    char **names;
+
+    assert_int_equal(files_list(&ctx, scope, files, dir, &names, &count), OK);
+    for (uint32_t i = 0; i < count; i++)
+        found += strstr(names[i], ".sst") != NULL;
+    scope_close(scope);
+    return found;
+}
+
+static void appended_files_are_joined(void **state)
+{
+    Wos *wos = open_wos();
+
+    (void)state;
+    horizon = 0;
+    gone = 0;
+    for (char key = 'a'; key <= 'z'; key++) {
+        load(wos, &(Version){RELATION, &key, 1, 10, "row"}, 1);
+        wos_join_small_files(wos);
+    }
+    assert_int_equal(versions_count(wos), 26);
+    for (char key = 'a'; key <= 'z'; key++)
+        expect(wos, &key, 1, 10, "row");
+    wos_close(wos);
+    assert_in_range(table_files_count(), 1, 8);
+}
+
 static void meta_is_durable_and_atomic(void **state)
 {
     Scope *scope = scope_open(NULL, "test");
@@ -396,10 +427,10 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(versions_are_found_at_every_time),    TEST(compactions_drop_what_may_go),
-        TEST(ingesting_twice_changes_nothing),     TEST(meta_is_durable_and_atomic),
-        TEST(sizes_and_splits_are_in_proportion),  TEST(interrupted_loads_are_swept),
-        TEST(it_goes_on_after_errors_of_the_disk),
+        TEST(versions_are_found_at_every_time), TEST(compactions_drop_what_may_go),
+        TEST(ingesting_twice_changes_nothing),  TEST(meta_is_durable_and_atomic),
+        TEST(appended_files_are_joined),        TEST(sizes_and_splits_are_in_proportion),
+        TEST(interrupted_loads_are_swept),      TEST(it_goes_on_after_errors_of_the_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -114,6 +114,8 @@ Status wos_delete_relation(Ctx *ctx, Wos *wos, RelationId relation);
 void wos_compact(Wos *wos);
 /* The same for one relation. */
 void wos_compact_relation(Wos *wos, RelationId relation);
+/* Makes one file of several small ones that lie next to each other. */
+void wos_join_small_files(Wos *wos);
 
 /* Compacts. *is_done: no version that was replaced at or below `ts` is left, nor a tombstone.
    REQUIRES: the horizon and the flushes have passed `ts`. */
