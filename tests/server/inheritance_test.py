@@ -4,6 +4,7 @@
 databases, COPY, concurrent writers, publications and privileges."""
 
 import pathlib
+import struct
 import subprocess
 import sys
 
@@ -97,6 +98,21 @@ def test_binary_copy_refuses_a_ctid_that_is_no_tid(server):
     with database(server, "scanned", script) as c:
         for table, error in (("small", None), ("large", "0A000"), ("named", "0A000")):
             expect(error_of(c.run(f"COPY (SELECT ctid FROM {table}) TO STDOUT (FORMAT binary)")) == error, table)
+
+
+def test_binary_copy_sends_a_ctid_only_if_signed_readers_get_it_right(server):
+    """DuckDB reads block and offset as signed numbers, adds them up, and splits the sum again for its UPDATE."""
+    readable = (0, 2**15 - 1, 2**15, 2**16 - 1, 2**16, 2**16 + 2**15, 2**31, 2**46 - 1, -1, -2**15 - 1, -2**45)
+    others = (2**46, 2**47 - 1, 2**47, 2**48 - 1, -2**45 - 1)
+    script = f"CREATE TABLE t (id bigint PRIMARY KEY); INSERT INTO t SELECT unnest('{set(readable + others)}'::bigint[])"
+    with database(server, "signed", script) as c:
+        for key in readable + others:
+            answer = c.run(f"COPY (SELECT ctid FROM t WHERE id = {key}) TO STDOUT (FORMAT binary)")
+            if key in others and error_of(answer) == "0A000":
+                continue
+            block, offset = struct.unpack(">ih", b"".join(m.body for m in answer if m.kind == "d")[-8:-2])
+            found = c.rows("SELECT id FROM t WHERE ctid = '({},{})'".format(*divmod((block << 16) + offset, 2**16)))
+            expect(found == [[str(key)]], f"{key}: ({block},{offset}) finds {found}")
 
 
 def test_a_waiting_update_keeps_the_newest_columns_of_a_child(server):

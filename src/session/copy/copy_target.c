@@ -107,6 +107,12 @@ const char *copy_from_words(Session *session, Scope *scope, const Table *table)
                                                                              : " FROM ONLY ";
 }
 
+/* DuckDB would take an offset with its top bit set for a negative one, and change another row. */
+static bool is_plain_tid(int64_t tid)
+{
+    return (uint64_t)tid >> 48 == 0 && (tid & UINT16_MAX) <= INT16_MAX;
+}
+
 Status copy_check_row_ids(Ctx *ctx, const PlannedStatement *plan, const Batch *rows)
 {
     for (uint32_t i = 0; i < plan->result_columns_count; i++) {
@@ -117,7 +123,7 @@ Status copy_check_row_ids(Ctx *ctx, const PlannedStatement *plan, const Batch *r
             continue;
         for (uint32_t row = 0; fits && row < rows->rows_count; row++)
             fits = vector_is_null(ids, row) ||
-                   (ids->type.oid == OID_TID ? (uint64_t)vector_at(ids, int64_t, row) >> 48 == 0
+                   (ids->type.oid == OID_TID ? is_plain_tid(vector_at(ids, int64_t, row))
                                              : ids->type.oid != OID_TEXT);
         if (fits)
             continue;

@@ -1,16 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See ctid.h. A tid is the integer of the key, split into a block and an offset. Negative keys
-// trade places with keys from 2^47 on, so that they too have a tid that PostgreSQL's clients can
-// read.
+// See ctid.h. A tid is the integer of the key, split into a block and an offset. Clients such as
+// DuckDB read the offset as a signed number, so it takes only 15 bits of the key, and its top bit
+// comes from bit 47. Negative keys trade places with keys from 2^46 on, so that they too have a tid
+// that these clients can read.
 #include "sql/plan/ctid.h"
 
 #include "func/datum_kernel.h"
 #include "types/array.h"
 #include "types/equal_bytes.h"
 
-#define SWAPPED_AT    (INT64_C(1) << 47)
-#define SWAPPED_COUNT (INT64_C(1) << 46)
+#define SWAPPED_AT    (INT64_C(1) << 46)
+#define SWAPPED_COUNT (INT64_C(1) << 45)
+
+#define OFFSET_BITS 15
+#define BLOCK_BITS  32
+#define OFFSET_SIGN (INT64_C(1) << OFFSET_BITS)
+#define BLOCK_MASK  (((INT64_C(1) << BLOCK_BITS) - 1) << OFFSET_BITS) /* in a key */
+#define KEY_BIT_47  (OFFSET_SIGN << BLOCK_BITS)
+#define MOVED_BITS  (BLOCK_MASK | KEY_BIT_47)
 
 static const char hex_digits[] = "0123456789abcdef";
 
@@ -22,6 +30,19 @@ static int64_t swap_negative(int64_t value)
     if (value >= SWAPPED_AT && value < SWAPPED_AT + SWAPPED_COUNT)
         return value - SWAPPED_AT - SWAPPED_COUNT;
     return value;
+}
+
+static int64_t tid_from_integer(int64_t integer)
+{
+    int64_t key = swap_negative(integer);
+
+    return (key & ~MOVED_BITS) | (key & BLOCK_MASK) << 1 | (key & KEY_BIT_47) >> BLOCK_BITS;
+}
+
+static int64_t tid_to_integer(int64_t tid)
+{
+    return swap_negative((tid & ~MOVED_BITS) | (tid >> 1 & BLOCK_MASK) |
+                         (tid & OFFSET_SIGN) << BLOCK_BITS);
 }
 
 // --- from the key -------------------------------------------------------------------------------
@@ -36,7 +57,7 @@ static Status tid_of(FuncCall *call, const Datum *arg, Datum *out)
 
     TRY(key_decode(call->ctx, call->scope, &column, &key, &id));
     int64_t value = column.type.oid == OID_INT8 ? id.int64 : id.int32;
-    out->int64 = swap_negative(column.type.oid == OID_INT2 ? id.int16 : value);
+    out->int64 = tid_from_integer(column.type.oid == OID_INT2 ? id.int16 : value);
 done:
     return st;
 }
@@ -134,7 +155,7 @@ static Datum part_of(FuncCall *call, const Datum *ctid, SqlType type)
     if (ctid->is_null)
         return value;
     if (ctid->type.oid == OID_TID)
-        return (Datum){.type = type, .int64 = swap_negative(ctid->int64)};
+        return (Datum){.type = type, .int64 = tid_to_integer(ctid->int64)};
     Str key = bytes_of_hex(call->scope, datum_str(ctid));
     for (int i = 0; i <= call->func->variant; i++) {
         if (key_decode(call->ctx, call->scope, &table->key_columns[i], &key, &value) != OK) {
