@@ -7,6 +7,7 @@
 #include "session/session_past.h"
 
 #include "catalog/acl.h"
+#include "catalog/types/collation.h"
 #include "sql/cypher/graph.h"
 #include "txn/read_only.h"
 #include "types/datetime.h"
@@ -342,6 +343,12 @@ static const char *listen_host(const Session *session, Scope *scope)
     return colon ? scope_strndup(scope, address, (size_t)(colon - address)) : address;
 }
 
+static DatabaseLocale own_locale(const Session *session)
+{
+    return database_locale(
+        catalog_by_oid(session->catalog, catalog_database_oid(session->catalog)));
+}
+
 const char *session_setting_value(Session *session, Scope *scope, SettingId id)
 {
     if (session->info.is_postgres_18 && id == SETTING_SERVER_VERSION)
@@ -368,6 +375,8 @@ const char *session_setting_value(Session *session, Scope *scope, SettingId id)
         return settings_string(session->settings, SETTING_SSL_CERT_FILE).len ? "on" : "off";
     case SETTING_ARCHIVE_MODE:
         return settings_string(session->settings, SETTING_ARCHIVE).len ? "on" : "off";
+    case SETTING_LC_COLLATE: return str_to_c(scope, own_locale(session).collate);
+    case SETTING_LC_CTYPE: return str_to_c(scope, own_locale(session).ctype);
     case SETTING_IS_SUPERUSER:
         return acl_is_superuser(session->catalog, session->role) ? "on" : "off";
     default: return str_to_c(scope, settings_show(session->settings, scope, id));

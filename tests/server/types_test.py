@@ -186,6 +186,8 @@ def test_a_database_has_a_default_collation(server):
                               "WHERE datname IN ('bytewise', 'copied') ORDER BY datname")
         expect(locales == [["c", "C", "C", None], ["i", "sv_SE.UTF-8", "sv_SE.UTF-8", "sv"]], f"{locales}")
     with Client(server, database="copied") as copied:
+        shown = copied.rows("SELECT current_setting('lc_collate'), setting FROM pg_settings WHERE name = 'lc_ctype'")
+        expect(shown == [["sv_SE.UTF-8", "sv_SE.UTF-8"]], f"{shown}")
         expect(copied.value(words) == "a Z ä", copied.value(words))
         expect(copied.value(words.replace("BY w", 'BY w COLLATE "C"')) == "Z a ä", "COLLATE overrides the default")
         expect(copied.value("SELECT 'Z'::name < 'a'::name") == "t", "a name is ordered by code point")
