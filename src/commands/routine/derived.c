@@ -242,15 +242,22 @@ static Status check_cast(Ddl *d, const UserCast *cast)
     if (!owns_type(d, cast->source) && !owns_type(d, cast->target))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of type %s or type %s", source,
              target);
-    if (catalog_declared_type(d->catalog, cast->source).domain ||
-        catalog_declared_type(d->catalog, cast->target).domain)
-        return ddl_unsupported(d, -1, "casts from or to a domain are", NULL);
-    if (type_info(cast->source)->category == 'P' || type_info(cast->target)->category == 'P')
+    DeclaredType from = catalog_declared_type(d->catalog, cast->source),
+                 to = catalog_declared_type(d->catalog, cast->target);
+    bool has_domain = from.domain || to.domain;
+
+    if (type_info(from.base.oid)->category == 'P' || type_info(to.base.oid)->category == 'P')
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot create a cast from or to a pseudo-type");
+    /* Conversions look at base types. PostgREST finds such a cast in pg_cast and calls its
+     * function. */
+    if (has_domain)
+        ddl_notice(d, "01000", "cast will be ignored because the %s data type is a domain",
+                   from.domain ? "source" : "target");
     if (cast->source == cast->target)
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
              "source data type and target data type are the same");
-    CastMethod built_in = cast_find(cast->source, cast->target, CAST_EXPLICIT);
+    CastMethod built_in =
+        has_domain ? CAST_NONE : cast_find(cast->source, cast->target, CAST_EXPLICIT);
     if (built_in == CAST_FUNCTION || built_in == CAST_BINARY ||
         catalog_cast(d->catalog, d->scope, cast->source, cast->target))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "cast from type %s to type %s already exists", source,
@@ -276,7 +283,8 @@ Status ddl_create_cast(Ddl *d, const AstCreateCast *ast)
     if (ast->function) {
         TRY(ddl_find_support(d, &ast->function->name, &(OidList){&cast.source, 1, 1}, &cast.head,
                              &found));
-        if (found.result != cast.target)
+        if (found.result != cast.target &&
+            catalog_declared_type(d->catalog, found.result).base.oid != cast.target)
             FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
                  "return data type of cast function must match target data type");
         cast.function = found.oid;
