@@ -8,6 +8,7 @@
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/shape.h"
 #include "catalog/view_keys.h"
+#include "types/range/range.h"
 
 static Status walk(ViewWalk state, ObjectKind kind, bool (*visit)(void *, const Object *))
 {
@@ -55,6 +56,40 @@ void view_write_params(RowWriter *w, const RoutineParam *params, uint32_t count)
     write_optional(writer_override(w, "proargdefaults"), str_from(defaults));
 }
 
+/* The constructors of a range type are written in SQL, but shown as PostgreSQL's internal
+   functions, so that tools do not try to create them. NULL for any other routine. */
+static const char *constructor_name(Scope *scope, const Routine *routine)
+{
+    bool belongs_to_range = false;
+
+    for (uint32_t i = 0; i < routine->head.depends_count; i++) {
+        Dependency edge = routine->head.depends[i];
+        belongs_to_range |= edge.automatic && user_range_bound_type(edge.oid);
+    }
+    if (!belongs_to_range)
+        return NULL;
+    if (!type_is_multirange(routine->result))
+        return scope_printf(scope, "range_constructor%u", routine->params_count);
+    if (routine->params_count && routine->params[0].mode == PARAM_VARIADIC)
+        return "multirange_constructor2";
+    return scope_printf(scope, "multirange_constructor%u", routine->params_count);
+}
+
+static void write_body(RowWriter *w, const Routine *routine)
+{
+    const char *internal = constructor_name(writer_scope(w), routine);
+
+    if (internal) {
+        writer_c(w, internal);
+    } else if (routine->body_path_count) {
+        writer_c(w, "");
+        writer_text(writer_override(w, "prosqlbody"), routine->body);
+    } else {
+        writer_text(w, routine->body);
+    }
+    writer_int(writer_override(w, "prolang"), internal ? LANGUAGE_INTERNAL : routine->language);
+}
+
 static void write_attributes(RowWriter *w, const Routine *routine)
 {
     const Object *object = &routine->head.object;
@@ -62,13 +97,10 @@ static void write_attributes(RowWriter *w, const Routine *routine)
 
     writer_int(writer_override(w, "pronamespace"), object->schema);
     writer_int(writer_override(w, "proowner"), object->owner);
-    writer_int(writer_override(w, "prolang"), routine->language);
     writer_bool(writer_override(w, "prosecdef"), routine->security_definer);
     writer_bool(writer_override(w, "proleakproof"), routine->leakproof);
     write_char(writer_override(w, "proparallel"), routine->parallel);
     writer_acl(writer_override(w, "proacl"), object);
-    if (routine->body_path_count)
-        writer_text(writer_override(w, "prosqlbody"), routine->body);
     for (uint32_t i = 0; i < routine->settings_count; i++) {
         const RoutineSetting *s = &routine->settings[i];
         settings[i] =
@@ -108,7 +140,7 @@ static bool write_routine(void *arg, const Object *object)
     writer_int(w, defaults);
     writer_int(w, routine->result);
     writer_oids(w, OID_OID, inputs, count);
-    writer_text(w, routine->body_path_count ? STR("") : routine->body);
+    write_body(w, routine);
     view_write_params(w, routine->params, routine->params_count);
     write_attributes(w, routine);
     writer_end(w);
