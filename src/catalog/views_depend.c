@@ -10,6 +10,7 @@
 #include "catalog/partition/inheritance.h"
 #include "catalog/partition/key_class.h"
 #include "catalog/partition/views.h"
+#include "catalog/property/origins.h"
 #include "catalog/routine/routine.h"
 #include "catalog/stream/publication.h"
 #include "catalog/types/operator_family.h"
@@ -526,8 +527,15 @@ static bool write_rule(void *arg, const Object *object)
 
     if (query_of(object) == NULL)
         return true;
+    const char *action =
+        writer_wants(w, "ev_action")
+            ? origins_node_tree(writer_scope(w), writer_catalog(w), query_of(object), object)
+            : NULL;
+
     writer_int(w, object->oid);
     writer_int(w, object->oid);
+    if (action)
+        writer_c(writer_override(w, "ev_action"), action);
     writer_end(w);
     return true;
 }

@@ -12,6 +12,9 @@
 Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query);
 /* The same without the restrictions of materialized views. */
 Status ddl_define_query(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query);
+/* Records where the query's columns come from. `holder` is the view, or the table that it defines.
+ */
+void ddl_note_origins(Ddl *d, const View *view, const PlannedStatement *query, Object *holder);
 /* Gives the table and its indexes new, empty relations (drop.c). */
 Status ddl_empty_table(Ddl *d, const Table *table);
 /* A sink that casts what it gets, as assignments do, and inserts it into the table, which is new:

@@ -5,6 +5,7 @@
 // search path change nothing. One thread.
 #include "catalog/external/external.h"
 #include "catalog/postgres18/shapes.h"
+#include "catalog/property/origins.h"
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/property/properties.h"
@@ -245,6 +246,14 @@ void ddl_note_postgres_version(Ddl *d, Object *view)
         property_set(d->scope, view, "", (Property){PROPERTY_POSTGRES_18, "true"});
 }
 
+void ddl_note_origins(Ddl *d, const View *view, const PlannedStatement *query, Object *holder)
+{
+    ColumnOrigins origins = {query->result_tables, query->result_attnums,
+                             query->result_columns_count};
+
+    origins_record(d->scope, d->catalog, view, origins, holder);
+}
+
 static Status keep_query(Ddl *d, const AstNode *ast, const SourceList *sources, View *out)
 {
     *out = (View){.query_sql = stored_text(d->scope, ast),
@@ -322,6 +331,7 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     view.depends_count = sources.depends.count;
     view.sources = sources.sources.data;
     view.sources_count = sources.sources.count;
+    ddl_note_origins(d, &view, &query, &view.object);
     if (old) {
         TRY(check_replacement(d, old, &view));
         TRY(check_recursion(d, &view, view.object.oid, 0));

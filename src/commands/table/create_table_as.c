@@ -88,8 +88,10 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     ddl_draft_new(d, schema, name, &draft);
     view.populated = !ast->with_no_data;
     draft.table.definition = ast->materialized_view ? &view : NULL;
-    if (ast->materialized_view)
+    if (ast->materialized_view) {
         ddl_note_postgres_version(d, &draft.table.object);
+        ddl_note_origins(d, &view, &query, &draft.table.object);
+    }
     TRY(add_columns(d, ast, &query, &draft));
     ddl_set_persistence(d, ast->persistence, &draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &draft, &draft.table.options));
