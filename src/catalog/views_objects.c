@@ -22,6 +22,7 @@
 #include "catalog/types/index_method.h"
 #include "catalog/types/system_column.h"
 #include "catalog/types/typed_table.h"
+#include "catalog/types/views_index.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 
@@ -397,13 +398,14 @@ typedef struct AttributeRow {
 
 static void write_tuning(RowWriter *w, const AttributeRow *row)
 {
-    static const char *const names[] = {"attstattarget", "attstorage", "attcompression"};
+    static const char *const names[] = {"attstattarget", "attndims", "attstorage",
+                                        "attcompression"};
     const Object *table = catalog_by_oid(writer_catalog(w), row->relation);
 
     for (size_t i = 0; table && table->properties.len && i < ARRAY_COUNT(names); i++) {
         const char *value = property_get(table, scope_printf(writer_scope(w), PROPERTY_COLUMN,
                                                              (uint32_t)row->number - 1, names[i]));
-        if (value && i == 0)
+        if (value && i < 2)
             writer_int(writer_override(w, names[i]), strtol(value, NULL, 10));
         else if (value)
             writer_c(writer_override(w, names[i]), value);
@@ -836,16 +838,9 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
         writer_bool(writer_override(w, "conenforced"), !row->not_enforced);
         writer_bool(writer_override(w, "conperiod"), row->has_period);
     }
+    if (row->index)
+        index_write_exclusion_operators(w, row->index);
     writer_end(w);
-}
-
-/* pg_dump 15 takes the definition of an exclusion constraint from the server, while it would put a
-   key together without WITHOUT OVERLAPS. */
-static char index_constraint_type(RowWriter *w, const Index *index)
-{
-    if (index->exclusion && !(index->is_temporal && writer_is_18(w)))
-        return 'x';
-    return index->primary ? 'p' : 'u';
 }
 
 static void write_not_nulls(RowWriter *w, const Table *table)

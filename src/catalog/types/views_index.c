@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // pg_am, pg_opclass and pg_opfamily, from the tables of func/index/opclass.h and the catalog.
-// Columns in the order of system_views.def.
+// Columns in the order of system_views.def. Also what pg_constraint shows of an index.
+#include "catalog/types/views_index.h"
+
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/postgres18/shapes.h"
+#include "catalog/types/index_method.h"
 #include "catalog/types/operator_family.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
+#include "func/func.h"
 
 static void write_method(RowWriter *writer, const IndexMethodInfo *method, const char *type)
 {
@@ -83,4 +88,37 @@ Status view_pg_opclass(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalo
 Status view_pg_opfamily(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
 {
     return write_classes(writer, catalog, true);
+}
+
+/* pg_dump 15 takes the definition of an exclusion constraint from the server, while it would put a
+   key together without WITHOUT OVERLAPS. */
+char index_constraint_type(RowWriter *writer, const Index *index)
+{
+    if (index->exclusion && !(index->is_temporal && writer_is_18(writer)))
+        return 'x';
+    return index->primary ? 'p' : 'u';
+}
+
+/* The operator is that of the class's type, which may be polymorphic, as for ranges. */
+static Oid exclusion_operator(const Index *index, uint32_t column)
+{
+    const char *name = index->columns[column].excludes.ptr;
+    const OpClass *opclass = index_opclass(index, column);
+    Oid type = index->columns[column].key.type.oid;
+    const OperatorInfo *found = opclass ? operator_exact(name, opclass->type, opclass->type) : NULL;
+
+    if (found == NULL)
+        found = operator_exact(name, type, type);
+    return found ? found->oid : OID_INVALID;
+}
+
+void index_write_exclusion_operators(RowWriter *writer, const Index *index)
+{
+    if (!index->exclusion)
+        return;
+    int64_t *operators = scope_new_array(writer_scope(writer), int64_t, index->columns_count);
+
+    for (uint32_t i = 0; i < index->columns_count; i++)
+        operators[i] = exclusion_operator(index, i);
+    writer_oids(writer_override(writer, "conexclop"), OID_OID, operators, index->columns_count);
 }

@@ -4,6 +4,7 @@
 // worked out once and stands in the schema for the rows that are there; only a volatile one (serial
 // too) or a generation expression has the table rewritten. One thread.
 #include "commands/table/alter_int.h"
+#include "commands/table/column_tuning.h"
 #include "commands/table/foreign_key.h"
 
 #include "catalog/statistics.h"
@@ -140,6 +141,7 @@ Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command)
     TRY(attribute_update_users(d, &change));
     ddl_draft_from(d, alter_table_now(d, table), &draft);
     TRY(ddl_draft_add_column(d, &draft, &column, -1));
+    column_note_dimensions(d, array_last(&draft.columns).id, ast->type, &draft.table.object);
     TRY(ddl_column_finish(d, &from->object, &parts, &array_last(&draft.columns)));
     if (parts.named_not_null)
         TRY(ddl_add_not_null(d, &draft, draft.columns.count - 1, parts.named_not_null));

@@ -107,6 +107,17 @@ done:
     return st;
 }
 
+void column_note_dimensions(Ddl *d, uint32_t column_id, const AstTypeName *type, Object *relation)
+{
+    const char *name = scope_printf(d->scope, PROPERTY_COLUMN, column_id, "attndims");
+
+    if (type->bounds.count > 1)
+        property_set(d->scope, relation, "",
+                     (Property){name, scope_printf(d->scope, "%u", type->bounds.count)});
+    else if (property_get(relation, name))
+        property_set(d->scope, relation, "", (Property){name, NULL});
+}
+
 /* An index's column is named by its number, and must be an expression. */
 static Status find_index_column(Ddl *d, const Index *index, const AstAlterCommand *command,
                                 Column *out)

@@ -323,6 +323,7 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     column->type = conversion->typed.type;
     column->domain = conversion->typed.domain;
     column->collation = conversion->typed.collation;
+    column_note_dimensions(d, column->id, command->column->type, &draft.table.object);
     if (conversion->keeps_bytes)
         column->missing.type = column->type;
     else

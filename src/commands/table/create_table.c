@@ -9,6 +9,7 @@
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
+#include "commands/table/column_tuning.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_order.h"
 #include "commands/table/sharding.h"
@@ -135,6 +136,7 @@ static Status add_column(CreateTable *t, const AstColumnDef *ast)
     TRY(ddl_column_parts(d, draft->table.object.name, ast, &parts));
     if (ast->type) {
         TRY(place_column(t, &column, ast->node.location, &at));
+        column_note_dimensions(d, column.id, ast->type, &draft->table.object);
         TRY(ddl_column_finish(d, &draft->table.object, &parts, &column));
         if (parts.computed)
             column.generated = GENERATED_STORED;
