@@ -23,7 +23,8 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     mutex_init(&manager->escalations.mutex);
     /* Ids stamp rows, so the nodes of a cluster must not count from the same commit. */
     Timestamp now = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
-    atomic_store(&manager->next_id, MAX(storage_installed_ts(storage), now) + 1);
+    Timestamp installed_ts = storage_installed_ts(storage);
+    snapshot_start_ids(manager->snapshots, MAX(installed_ts, now) + 1, installed_ts);
     mutex_init(&manager->prepared_mutex);
     mutex_init(&manager->watch.mutex);
     manager->is_replica = storage_is_replica(storage);

@@ -472,6 +472,8 @@ static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
         return malformed(ctx, name);
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, &txn));
     TRY(take_state(ctx, txn, name, &header, row));
+    snapshot_list_as(txn->slot, header.transaction);
+    txn->shows_id = true;
     txn->key_changes = key_changes_unknown();
     appenders_join(manager->storage, txn->writes, true);
     txn->writes_rows = true;

@@ -12,11 +12,9 @@ bool txn_manager_is_replica(const TxnManager *manager)
 Status txn_manager_promote(Ctx *ctx, TxnManager *manager)
 {
     Status st = OK;
-    uint64_t first_id = storage_installed_ts(manager->storage) + 1;
-    uint64_t id = atomic_load(&manager->next_id);
+    Timestamp installed_ts = storage_installed_ts(manager->storage);
 
-    while (id < first_id && !atomic_compare_exchange_weak(&manager->next_id, &id, first_id)) {
-    }
+    snapshot_start_ids(manager->snapshots, installed_ts + 1, installed_ts);
     TRY(prepared_restore(ctx, manager));
     atomic_store(&manager->is_replica, false);
 done:

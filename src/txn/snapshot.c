@@ -9,11 +9,22 @@
 
 #define CHUNK_SLOTS 64
 #define CACHE_LINE  64
+#define RECENT_ENDS 32768
 
 struct SnapshotSlot {
     alignas(CACHE_LINE) _Atomic Timestamp read_ts; /* TIMESTAMP_MAX: reads nothing */
     SnapshotSlot *next_free;                       /* guarded by the registry's mutex */
+    _Atomic uint64_t listed_id;                    /* 0: free, or not listed */
+    _Atomic Timestamp commit_ts;                   /* TIMESTAMP_MAX until it commits */
 };
+
+/* Transactions end in another order than they commit. */
+typedef struct RecentEnd {
+    uint64_t id;
+    Timestamp commit_ts; /* 0: it has left no writes */
+    Timestamp newest_ts; /* of this one and all that ended before it */
+    WriterStatus status;
+} RecentEnd;
 
 typedef struct SlotChunk {
     struct SlotChunk *next;
@@ -26,6 +37,11 @@ struct SnapshotRegistry {
     uint32_t taken_count;
     _Atomic(SlotChunk *) chunks;
     _Atomic Timestamp gc_ts;
+    /* The mutex guards the rest. */
+    uint64_t next_id;
+    RecentEnd *recent; /* a ring; NULL until the first entry */
+    uint64_t ended_count;
+    Timestamp newest_ts, forgotten_ts; /* of the commits that have entered and left the ring */
 };
 
 SnapshotRegistry *snapshot_registry_new(void)
@@ -45,6 +61,7 @@ void snapshot_registry_free(SnapshotRegistry *registry)
         mem_free(chunk);
     }
     mutex_free(&registry->mutex);
+    mem_free(registry->recent);
     mem_free(registry);
 }
 
@@ -55,6 +72,8 @@ static void add_chunk_locked(SnapshotRegistry *registry)
     ASSERT(chunk != NULL && "out of memory");
     for (uint32_t i = 0; i < CHUNK_SLOTS; i++) {
         atomic_init(&chunk->slots[i].read_ts, TIMESTAMP_MAX);
+        atomic_init(&chunk->slots[i].listed_id, 0);
+        atomic_init(&chunk->slots[i].commit_ts, TIMESTAMP_MAX);
         chunk->slots[i].next_free = registry->free_slots;
         registry->free_slots = &chunk->slots[i];
     }
@@ -62,7 +81,7 @@ static void add_chunk_locked(SnapshotRegistry *registry)
     atomic_store(&registry->chunks, chunk);
 }
 
-SnapshotSlot *snapshot_slot_take(SnapshotRegistry *registry)
+SnapshotSlot *snapshot_slot_take(SnapshotRegistry *registry, bool is_listed, uint64_t *id)
 {
     mutex_lock(&registry->mutex);
     if (registry->free_slots == NULL)
@@ -70,18 +89,112 @@ SnapshotSlot *snapshot_slot_take(SnapshotRegistry *registry)
     SnapshotSlot *slot = registry->free_slots;
     registry->free_slots = slot->next_free;
     registry->taken_count++;
+    *id = registry->next_id++;
+    snapshot_list_as(slot, is_listed ? *id : 0); /* TXN-11 */
     mutex_unlock(&registry->mutex);
     return slot;
 }
 
-void snapshot_slot_give(SnapshotRegistry *registry, SnapshotSlot *slot)
+static void remember_end_locked(SnapshotRegistry *registry, uint64_t id, Timestamp commit_ts,
+                                WriterStatus end)
 {
+    if (registry->recent == NULL)
+        registry->recent = mem_alloc(RECENT_ENDS * sizeof *registry->recent);
+    RecentEnd *entry = &registry->recent[registry->ended_count % RECENT_ENDS];
+
+    if (registry->ended_count++ >= RECENT_ENDS)
+        registry->forgotten_ts = MAX(registry->forgotten_ts, entry->newest_ts);
+    registry->newest_ts = MAX(registry->newest_ts, commit_ts);
+    *entry = (RecentEnd){id, commit_ts, registry->newest_ts, end};
+}
+
+void snapshot_slot_give(SnapshotRegistry *registry, SnapshotSlot *slot, WriterStatus end)
+{
+    uint64_t id = atomic_load(&slot->listed_id);
+    Timestamp commit_ts = atomic_load(&slot->commit_ts);
+
     snapshot_withdraw(slot);
     mutex_lock(&registry->mutex);
+    if (id && (commit_ts != TIMESTAMP_MAX || end != WRITER_UNKNOWN))
+        remember_end_locked(registry, id, commit_ts == TIMESTAMP_MAX ? 0 : commit_ts, end);
+    snapshot_list_as(slot, 0);
+    snapshot_note_commit(slot, TIMESTAMP_MAX);
     slot->next_free = registry->free_slots;
     registry->free_slots = slot;
     registry->taken_count--;
     mutex_unlock(&registry->mutex);
+}
+
+void snapshot_start_ids(SnapshotRegistry *registry, uint64_t first_id, Timestamp installed_ts)
+{
+    mutex_lock(&registry->mutex);
+    registry->next_id = MAX(registry->next_id, first_id);
+    registry->forgotten_ts = MAX(registry->forgotten_ts, installed_ts);
+    mutex_unlock(&registry->mutex);
+}
+
+void snapshot_list_as(SnapshotSlot *slot, uint64_t id)
+{
+    atomic_store_explicit(&slot->listed_id, id, memory_order_release);
+}
+
+void snapshot_note_commit(SnapshotSlot *slot, Timestamp commit_ts)
+{
+    atomic_store_explicit(&slot->commit_ts, commit_ts, memory_order_release);
+}
+
+bool snapshot_list_unseen(SnapshotRegistry *registry, Scope *scope, Timestamp read_ts,
+                          UnseenWriters *out)
+{
+    mutex_lock(&registry->mutex);
+    bool is_known = registry->forgotten_ts <= read_ts;
+    uint64_t kept = is_known ? MIN(registry->ended_count, RECENT_ENDS) : 0;
+
+    *out = (UnseenWriters){.next_id = registry->next_id};
+    for (SlotChunk *chunk = atomic_load(&registry->chunks); chunk; chunk = chunk->next) {
+        for (uint32_t i = 0; i < CHUNK_SLOTS; i++) {
+            uint64_t id = atomic_load(&chunk->slots[i].listed_id);
+            if (id && atomic_load(&chunk->slots[i].commit_ts) > read_ts)
+                array_push(scope, &out->ids, id);
+        }
+    }
+    for (uint64_t back = 1; back <= kept; back++) {
+        const RecentEnd *entry = &registry->recent[(registry->ended_count - back) % RECENT_ENDS];
+        if (entry->newest_ts <= read_ts)
+            break;
+        if (entry->commit_ts > read_ts)
+            array_push(scope, &out->ids, entry->id);
+    }
+    mutex_unlock(&registry->mutex);
+    return is_known;
+}
+
+static WriterStatus find_status_locked(SnapshotRegistry *registry, uint64_t id,
+                                       Timestamp durable_ts)
+{
+    if (id >= registry->next_id)
+        return WRITER_IN_FUTURE;
+    for (SlotChunk *chunk = atomic_load(&registry->chunks); chunk; chunk = chunk->next) {
+        for (uint32_t i = 0; i < CHUNK_SLOTS; i++) {
+            if (atomic_load(&chunk->slots[i].listed_id) == id)
+                return WRITER_IN_PROGRESS;
+        }
+    }
+    for (uint64_t back = 1; back <= MIN(registry->ended_count, RECENT_ENDS); back++) {
+        const RecentEnd *entry = &registry->recent[(registry->ended_count - back) % RECENT_ENDS];
+        if (entry->id == id)
+            return entry->commit_ts > durable_ts ? WRITER_IN_PROGRESS : entry->status;
+    }
+    return WRITER_UNKNOWN;
+}
+
+WriterStatus snapshot_writer_status(SnapshotRegistry *registry, uint64_t id, Timestamp durable_ts)
+{
+    ASSERT(id != 0);
+    mutex_lock(&registry->mutex);
+    WriterStatus status = find_status_locked(registry, id, durable_ts);
+    mutex_unlock(&registry->mutex);
+    return status;
 }
 
 Timestamp snapshot_publish(SnapshotRegistry *registry, SnapshotSlot *slot, const Storage *storage,

@@ -13,6 +13,8 @@
 #include "txn/undo.h"
 #include "txn/writer_id.h"
 
+#include <stdlib.h>
+
 /* The lock table's call: whoever blocks on this transaction's wait, and the session, hear of it.
    The transaction may end as soon as the mutex is free. */
 static void wake_owner(void *arg)
@@ -36,8 +38,7 @@ Status txn_begin(Ctx *ctx, TxnManager *manager, const TxnOptions *options, Txn *
     (void)ctx;
     txn->manager = manager;
     txn->options = *options;
-    txn->id = atomic_fetch_add_explicit(&manager->next_id, 1, memory_order_relaxed);
-    txn->slot = snapshot_slot_take(manager->snapshots);
+    txn->slot = snapshot_slot_take(manager->snapshots, options->pid != 0, &txn->id);
     txn->blocks = options->wake == NULL;
     mutex_init(&txn->blocking.mutex);
     condition_init(&txn->blocking.cond);
@@ -73,6 +74,58 @@ uint64_t txn_export_writer_id(const Txn *txn)
 void txn_import_writer_id(Txn *txn, uint64_t id)
 {
     txn->earlier_id = id;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+/* Elsewhere, transactions begin on other nodes too. */
+static Status check_knows_writers(Ctx *ctx, const TxnManager *manager)
+{
+    if (!manager->is_replica && !manager->remote.has_shards)
+        return OK;
+    return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                       "the state of other transactions is not known %s",
+                       manager->remote.has_shards ? "in a cluster with shards" : "on a replica");
+}
+
+void txn_show_writer_id(Txn *txn)
+{
+    txn->shows_id = true;
+}
+
+Status txn_writer_status(Ctx *ctx, const Txn *txn, uint64_t id, WriterStatus *out)
+{
+    Status st = OK;
+    TxnManager *manager = txn->manager;
+
+    TRY(check_knows_writers(ctx, manager));
+    *out = id == txn->id ? WRITER_IN_PROGRESS
+                         : snapshot_writer_status(manager->snapshots, id,
+                                                  storage_durable_ts(manager->storage));
+done:
+    return st;
+}
+
+Status txn_unseen_writers(Ctx *ctx, Scope *scope, const Txn *txn, UnseenWriters *out)
+{
+    TxnManager *manager = txn->manager;
+    Timestamp read_ts =
+        txn->has_snapshot ? txn->snapshot.read_ts : storage_durable_ts(manager->storage);
+    Status st = check_knows_writers(ctx, manager);
+
+    if (st != OK)
+        return st;
+    if (!snapshot_list_unseen(manager->snapshots, scope, read_ts, out))
+        return error_raise(ctx, E_SNAPSHOT_TOO_OLD,
+                           "the transactions that followed this snapshot are no longer known");
+    if (out->ids.count)
+        qsort(out->ids.data, out->ids.count, sizeof *out->ids.data, compare_ids);
+    return OK;
 }
 
 Isolation txn_isolation(const Txn *txn)
@@ -131,6 +184,7 @@ Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts)
     }
     txn->has_snapshot = true;
     txn->past_ts = ts;
+    snapshot_list_as(txn->slot, 0);
     return OK;
 }
 
@@ -251,6 +305,8 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     txn->statement_mark = txn->writes ? writeset_mark(txn->writes) : 0;
     mark_statement(txn);
     txn->has_read = true;
+    if (txn->options.read_only) /* from now on it cannot become a writer */
+        snapshot_list_as(txn->slot, 0);
     if (txn_has_one_snapshot(txn))
         txn->statement_ts = storage_installed_ts(manager->storage);
     if (!txn->frames && !txn->drawn.is_undone)

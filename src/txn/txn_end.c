@@ -24,6 +24,7 @@ static Status run_commit_hooks(Ctx *ctx, void *arg, Timestamp commit_ts)
         TRY(serial_commit(ctx, txn->serial, commit_ts));
     else if (txn->writes_rows)
         serial_note_other(txn->manager->serial, commit_ts);
+    snapshot_note_commit(txn->slot, commit_ts);
     if (txn->key_changes)
         key_changes_publish(txn->manager->key_changes, &txn->key_changes, commit_ts);
     if (UNLIKELY(txn->manager->watch.count))
@@ -36,7 +37,7 @@ done:
 }
 
 /* Gives everything back; hooks still there hear of an abort. */
-static void finish(Txn *txn)
+static void finish(Txn *txn, WriterStatus end)
 {
     TxnManager *manager = txn->manager;
 
@@ -48,7 +49,7 @@ static void finish(Txn *txn)
     bulk_free(txn);
     lock_release(manager->locks, &txn->owner, 0);
     lock_owner_free(&txn->owner);
-    snapshot_slot_give(manager->snapshots, txn->slot);
+    snapshot_slot_give(manager->snapshots, txn->slot, txn->shows_id ? end : WRITER_UNKNOWN);
     if (txn->writes)
         writeset_free(txn->writes);
     condition_free(&txn->blocking.cond);
@@ -76,6 +77,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
 {
     Status st = OK;
     Timestamp commit_ts = 0;
+    WriterStatus end = WRITER_ABORTED;
 
     *durable_ts = txn->read_from_ts;
     txn_finish_undo(txn);
@@ -93,6 +95,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
         if (txn->serial)
             TRY(serial_prepare(ctx, txn->serial, txn->writes));
         Timestamp published_ts = txn_manager_published_ts(txn->manager);
+        end = WRITER_UNKNOWN; /* a failure from here on may leave the commit in the log */
         TRY(storage_commit(ctx, txn->manager->storage, txn->writes, txn->id, run_commit_hooks, txn,
                            &commit_ts));
         ASSERT(storage_installed_ts(txn->manager->storage) >= commit_ts); /* TXN-3 */
@@ -101,9 +104,10 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
         if (txn->remote.txn)
             TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
     }
+    end = WRITER_COMMITTED;
 done:
     if (st != E_SERIALIZATION_FAILURE && st != STATUS_TO_POOL)
-        finish(txn); /* TXN-3: after the commit is installed */
+        finish(txn, end); /* TXN-3: after the commit is installed */
     return st;
 }
 
@@ -112,7 +116,7 @@ Status txn_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
     Status st = txn_try_commit(ctx, txn, durable_ts);
 
     if (st == E_SERIALIZATION_FAILURE || st == STATUS_TO_POOL)
-        finish(txn);
+        finish(txn, WRITER_ABORTED);
     return st;
 }
 
@@ -148,5 +152,5 @@ void txn_restart(Txn *txn)
 
 void txn_abort(Txn *txn)
 {
-    finish(txn);
+    finish(txn, WRITER_ABORTED);
 }

@@ -78,7 +78,6 @@ struct TxnManager {
 
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
-    _Atomic uint64_t next_id;
     _Atomic uint32_t open_count;
     _Atomic bool is_replica;
     /* A relation, and below it how many of its rows are to be locked as they are written, because a
@@ -105,6 +104,7 @@ struct Txn {
     TxnOptions options;
     uint64_t id;
     uint64_t earlier_id; /* see writer_id.h; 0: none */
+    bool shows_id;       /* see txn_show_writer_id */
     WriteSet *writes;    /* NULL until the first write */
     Str synced_key;
     SnapshotSlot *slot;

@@ -23,8 +23,8 @@ OUT_OF_SCOPE = {
 
 # These are missing, and applications may need them.
 NOT_BUILT = {
-    "current snapshots, and the status and commit times of transactions": (
-        r"function ((pg|txid)_current_snapshot|txid_status|pg_xact_|pg_last_committed|pg_safe_snapshot)"),
+    "the commit times of transactions": (
+        r"function (pg_xact_commit_|pg_last_committed|pg_safe_snapshot)"),
     "extended statistics on expressions, and their lists of common values": r"function pg_(mcv_list_items|get_statisticsobjdef_expr)|column pg_statistic_ext_data.stxdexpr",
     "replication origins, messages, text decoding, and moving or copying slots": (
         r"function pg_(replication_(origin|slot_advance)|show_replication_origin|logical_(emit|slot_(get|peek)_changes)|copy_logical)"),

@@ -13,6 +13,9 @@
 #include "sql/plan/cursor_key.h"
 #include "sql/plan/partition.h"
 #include "txn/writer_id.h"
+#include "types/scalar/snapshot.h"
+
+#include <inttypes.h>
 
 Status session_server_address(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
@@ -126,8 +129,57 @@ Status session_transaction_id(Session *session, FuncCall *call, const Datum *arg
     if (call->func->variant && !txn_has_written(session->txn) && session->usage.shown_id != id)
         return kernel_return_null(out);
     session->usage.shown_id = id;
+    txn_show_writer_id(session->txn);
     out->int64 = (int64_t)id;
     return OK;
+}
+
+/* The ids up to 2, which old rows have as their xmin, are permanent ones in PostgreSQL too. */
+Status session_writer_status(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    static const char *const words[] = {[WRITER_IN_PROGRESS] = "in progress",
+                                        [WRITER_COMMITTED] = "committed",
+                                        [WRITER_ABORTED] = "aborted"};
+    Status st = OK;
+    uint64_t id = (uint64_t)arg[0].int64;
+    WriterStatus status = WRITER_COMMITTED;
+
+    if (session->txn == NULL || id == 0)
+        return kernel_return_null(out);
+    if (id > 2)
+        TRY(txn_writer_status(call->ctx, session->txn, id, &status));
+    if (status == WRITER_IN_FUTURE)
+        FAIL(call->ctx, E_INVALID_PARAMETER_VALUE, "transaction ID %" PRIu64 " is in the future",
+             id);
+    return status == WRITER_UNKNOWN ? kernel_return_null(out)
+                                    : kernel_return(str_from(words[status]), out);
+done:
+    return st;
+}
+
+/* As in PostgreSQL, xmax follows the last transaction that has ended. */
+Status session_current_snapshot(Session *session, FuncCall *call, const Datum *arg UNUSED,
+                                Datum *out)
+{
+    Status st = OK;
+    UnseenWriters unseen;
+    StrBuf *text = kernel_buffer(call);
+
+    if (session->txn == NULL)
+        return kernel_return_null(out);
+    TRY(txn_unseen_writers(call->ctx, call->scope, session->txn, &unseen));
+    const uint64_t *ids = unseen.ids.data;
+    uint32_t count = unseen.ids.count;
+    uint64_t xmax = unseen.next_id;
+
+    while (count > 0 && ids[count - 1] == xmax - 1)
+        xmax = ids[--count];
+    strbuf_printf(text, "%" PRIu64 ":%" PRIu64 ":", count ? ids[0] : xmax, xmax);
+    for (uint32_t i = 0; i < count; i++)
+        strbuf_printf(text, "%s%" PRIu64, i ? "," : "", ids[i]);
+    TRY(kernel_return(strbuf_str(text), out));
+done:
+    return st;
 }
 
 Status session_is_in_recovery(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
