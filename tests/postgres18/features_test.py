@@ -6,7 +6,7 @@
 
 import subprocess
 
-from peer import OBJECTS, PROBES, wire
+from peer import OBJECTS, PROBES, postgres, wire
 from wire import Client, Server, bind, error_of, execute, expect, parse, query, wait_for
 
 
@@ -80,6 +80,33 @@ def test_a_period_stays_covered_under_concurrent_changes(server):
                     sqlstate = error_of(second.until_ready())
                     expect(sqlstate in ("23503", "40001"), f"{level}: {late} after {early}: {sqlstate}")
                     second.rows("ROLLBACK")
+
+
+def test_foreign_keys_that_only_version_15_accepts_stay_in_force(server):
+    keys = {"n numeric REFERENCES lax (n)": "42804", "f real REFERENCES lax (n)": "42804", "i interval REFERENCES lax (t)": "42804",
+            "z timetz REFERENCES lax (t)": "42804", "c text REFERENCES lax (c)": "42804", "s text REFERENCES lax (s)": "42P21"}
+    where = ["-h", "127.0.0.1", "-p", str(server.port), "-U", "postgres"]
+    with Client(server) as admin:
+        admin.rows("CREATE DATABASE lax")
+        admin.rows("CREATE DATABASE lax_restored")
+        admin.rows("ALTER DATABASE lax_restored SET postgres_version = 18")
+    with Client(server, database="lax") as old, Client(server, database="lax", options="-c postgres_version=18") as new:
+        old.rows("""CREATE COLLATION nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+            CREATE EXTENSION citext; CREATE TABLE lax (n int UNIQUE, t time UNIQUE, c citext UNIQUE, s text COLLATE nocase UNIQUE);
+            INSERT INTO lax VALUES (1, '01:00', 'a', 'a')""")
+        for column, sqlstate in keys.items():
+            expect(error_of(new.run(f"CREATE TABLE referrer ({column})")) == sqlstate, column)
+        old.rows(f"CREATE TABLE referrer ({', '.join(keys)}) PARTITION BY LIST (n)")
+        new.rows("CREATE TABLE part PARTITION OF referrer DEFAULT; INSERT INTO referrer VALUES (1.0, 1, '1 hour', '01:00+02', 'A', 'A')")
+    with Client(server, options="-c postgres_version=18") as admin:
+        wait_for(lambda: not error_of(admin.run("CREATE DATABASE lax_copy TEMPLATE lax")), "the copy", 10)
+    dump = subprocess.run([f"{postgres.BIN}/pg_dump", *where, "lax_copy"], check=True, stdout=subprocess.PIPE).stdout
+    subprocess.run(["psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", *where, "dbname=lax_restored options=-cpostgres_version=15"],
+                   input=dump, check=True, stdout=subprocess.DEVNULL)
+    with Client(server, database="lax_restored") as client:
+        for change in ("referrer SET n = 1.2", "referrer SET f = 1.2", "referrer SET i = '25 hours'", "referrer SET s = 'b'",
+                       "referrer SET z = '02:00+01'", "referrer SET c = 'b'", "lax SET c = 'b'", "lax SET n = 2", "lax SET t = '02:00'", "lax SET s = 'b'"):
+            expect(error_of(client.run(f"UPDATE {change}")) == "23503", change)
 
 
 if __name__ == "__main__":

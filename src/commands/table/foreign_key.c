@@ -7,6 +7,7 @@
 #include "commands/table/foreign_key.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/partition/partition.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/system_column.h"
 #include "commands/acl/privilege.h"
@@ -403,33 +404,57 @@ static Status raise_orphan(void *arg, Ctx *ctx, const Batch *batch)
     return st;
 }
 
-/* A referencing value is compared by the equality of the referenced column's index. Unlike in
-   PostgreSQL, any number may also refer to a narrower one. */
-static bool can_reference(Oid own, Oid referenced)
+/* A referencing value is compared by the equality of the referenced column's index. The releases
+   also accepted other types that have an `=`, which only postgres_version = 18 refuses. */
+static bool can_reference(Oid own, Oid referenced, bool is_strict)
 {
-    if (foreign_key_compares_directly(own, referenced) || foreign_key_converts(own, referenced))
+    /* Text has an implicit cast to regclass, but that index compares oids. */
+    if (type_info(own)->category == 'S' && type_info(referenced)->category == 'N')
+        return false;
+    /* The index of a varchar column compares text. */
+    if (own == OID_CHAR && referenced == OID_VARCHAR)
         return true;
-    return type_info(own)->category == 'N' &&
-           cast_find(referenced, own, CAST_IMPLICIT) != CAST_NONE;
+    if (foreign_key_is_lax(own, referenced))
+        return !is_strict;
+    return foreign_key_compares_directly(own, referenced) || foreign_key_converts(own, referenced);
+}
+
+/* Since version 18, both sides must have the same notion of equality. */
+static bool can_mix_collations(const Ddl *d, Oid own, Oid referenced)
+{
+    return own == referenced || !(catalog_is_nondeterministic(d->catalog, own) ||
+                                  catalog_is_nondeterministic(d->catalog, referenced));
 }
 
 Status ddl_check_foreign_key_types(Ddl *d, const Table *table, const ForeignKey *key)
 {
     const Table *referenced = alter_table_now(d, key->references);
+    /* A new partition takes over whatever key its parent has. */
+    bool is_strict = catalog_is_postgres_18(d->catalog) &&
+                     !partition_inherited_constraint(d->catalog, d->scope, table, key->name);
 
     for (uint32_t i = 0; i < key->columns_count; i++) {
         const Column *own = foreign_key_column(table, key->columns[i]);
         const Column *other = foreign_key_column(referenced, key->referenced_columns[i]);
+        bool types_fit = can_reference(own->type.oid, other->type.oid, is_strict);
 
-        if (can_reference(own->type.oid, other->type.oid))
+        if (types_fit && (!is_strict || can_mix_collations(d, own->collation, other->collation)))
             continue;
-        Status st = error_raise(d->ctx, E_DATATYPE_MISMATCH,
+        Status st = error_raise(d->ctx, types_fit ? E_COLLATION_MISMATCH : E_DATATYPE_MISMATCH,
                                 "foreign key constraint \"%.*s\" cannot be implemented",
                                 STR_ARGS(key->name));
-        error_detail(
-            d->ctx, "Key columns \"%.*s\" and \"%.*s\" are of incompatible types: %s and %s.",
-            STR_ARGS(own->name), STR_ARGS(other->name), ddl_type_name(d, sql_type(own->type.oid)),
-            ddl_type_name(d, sql_type(other->type.oid)));
+        if (types_fit)
+            error_detail(
+                d->ctx,
+                "Key columns \"%.*s\" and \"%.*s\" have incompatible collations. If either "
+                "collation is nondeterministic, then both have to be the same.",
+                STR_ARGS(own->name), STR_ARGS(other->name));
+        else
+            error_detail(d->ctx,
+                         "Key columns \"%.*s\" and \"%.*s\" are of incompatible types: %s and %s.",
+                         STR_ARGS(own->name), STR_ARGS(other->name),
+                         ddl_type_name(d, sql_type(own->type.oid)),
+                         ddl_type_name(d, sql_type(other->type.oid)));
         return st;
     }
     return OK;

@@ -3,6 +3,7 @@
 // See foreign_key_sql.h. The referencing table is `fk`, the referenced one `pk`, the keys in
 // question `k`, whose columns are k1 … kn (and n1 … nn, the new keys).
 #include "exec/referential/foreign_key_sql.h"
+#include "catalog/external/external.h"
 #include "catalog/partition/inheritance.h"
 #include "catalog/types/collation.h"
 
@@ -62,10 +63,39 @@ bool foreign_key_compares_directly(Oid own, Oid referenced)
            (operator_family(own) >= 0 && operator_family(own) == operator_family(referenced));
 }
 
+/* `=` would ignore the equality of citext, or give a time the session's zone. */
+static bool converts_by_assignment(Oid own, Oid referenced)
+{
+    return (referenced == OID_CITEXT && own != referenced && type_info(own)->category == 'S') ||
+           (referenced == OID_TIME && own == OID_TIMETZ);
+}
+
 bool foreign_key_converts(Oid own, Oid referenced)
 {
     return !foreign_key_compares_directly(own, referenced) && !type_info(own)->element &&
-           cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE;
+           (cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE ||
+            converts_by_assignment(own, referenced));
+}
+
+static bool is_string(Oid type)
+{
+    return type_info(type)->category == 'S' || type == OID_CHAR;
+}
+
+/* `=` casts the referenced value to a wider type. */
+static bool widens_referenced(Oid own, Oid referenced)
+{
+    if (foreign_key_compares_directly(own, referenced) || foreign_key_converts(own, referenced))
+        return false;
+    if (type_info(own)->category == 'N' && type_info(referenced)->category == 'N')
+        return cast_find(referenced, own, CAST_IMPLICIT) != CAST_NONE;
+    return (own == OID_INTERVAL && referenced == OID_TIME) ||
+           (is_string(own) && is_string(referenced));
+}
+
+bool foreign_key_is_lax(Oid own, Oid referenced)
+{
+    return converts_by_assignment(own, referenced) || widens_referenced(own, referenced);
 }
 
 static void add_name(Writer *w, const Table *table, const char *alias)
@@ -111,6 +141,17 @@ static void add_collation(Writer *w, Oid own, Oid referenced)
         strbuf_append_c(&w->out, " COLLATE pg_catalog.\"C\"");
 }
 
+static void add_cast(Writer *w, const TypeInfo *type)
+{
+    const Object *extension =
+        type->extension ? catalog_extension(w->tables->catalog, type->extension) : NULL;
+
+    if (extension)
+        strbuf_printf(&w->out, "::\"#%u\".\"%s\"", extension->oid, type->name);
+    else
+        strbuf_printf(&w->out, "::pg_catalog.\"%s\"", type->name);
+}
+
 /* Left to itself, `=` would compare a real with a numeric as double precision, for example. */
 static void add_conversion(Writer *w, uint32_t at)
 {
@@ -118,7 +159,7 @@ static void add_conversion(Writer *w, uint32_t at)
     const Column *other = foreign_key_column(w->tables->referenced, w->key->referenced_columns[at]);
 
     if (foreign_key_converts(own->type.oid, other->type.oid))
-        strbuf_printf(&w->out, "::pg_catalog.\"%s\"", type_info(other->type.oid)->name);
+        add_cast(w, type_info(other->type.oid));
     add_collation(w, own->collation, other->collation);
 }
 
@@ -268,6 +309,21 @@ static void add_validate(Writer *w)
     strbuf_append_c(&w->out, " LIMIT 1");
 }
 
+/* A rounded value can equal a row that the look-up in the index has not found, and so not locked.
+ */
+static bool may_round(const Writer *w)
+{
+    for (uint32_t i = 0; i < w->key->columns_count; i++) {
+        Oid own = foreign_key_column(w->tables->table, w->key->columns[i])->type.oid;
+        const Column *other =
+            foreign_key_column(w->tables->referenced, w->key->referenced_columns[i]);
+
+        if (widens_referenced(own, other->type.oid) && own != OID_NUMERIC)
+            return true;
+    }
+    return false;
+}
+
 /* The lock waits for who is about to take a reference away, as PostgreSQL does. */
 static void add_search(Writer *w, bool orphans)
 {
@@ -283,7 +339,7 @@ static void add_search(Writer *w, bool orphans)
         add_table(w, w->tables->referenced, "pk");
         strbuf_append_c(&w->out, " WHERE ");
         add_match(w, add_referenced);
-        strbuf_append_char(&w->out, ')');
+        strbuf_append_c(&w->out, may_round(w) ? " FOR KEY SHARE OF pk)" : ")");
     }
     strbuf_append_c(&w->out, " LIMIT 1 FOR KEY SHARE OF fk");
 }

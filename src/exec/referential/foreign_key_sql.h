@@ -38,6 +38,9 @@ void foreign_key_names(StrBuf *out, const Table *table, const uint32_t *columns,
 bool foreign_key_compares_directly(Oid own, Oid referenced);
 /* A referencing value is cast to the referenced type before it is compared. */
 bool foreign_key_converts(Oid own, Oid referenced);
+/* The types can be compared, but not by the referenced index's own operators, as PostgreSQL
+ * demands. */
+bool foreign_key_is_lax(Oid own, Oid referenced);
 /* There are no arrays of arrays, so the statements of such a key take a single key, not arrays. */
 bool foreign_key_has_array(const Table *table, const ForeignKey *key);
 
