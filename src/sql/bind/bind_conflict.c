@@ -7,7 +7,12 @@
 #include "catalog/acl.h"
 #include "catalog/types/index_method.h"
 #include "sql/bind/access.h"
+#include "sql/bind/expr/expr_int.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/view_target.h"
+#include "sql/optimise/implication.h"
+
+#define BOOLEQ_FUNC_OID 60
 
 /* The inference clause: what the index must have, in any order. */
 typedef struct Inference {
@@ -110,21 +115,37 @@ done:
     return st;
 }
 
-/* A partial index serves if its predicate is the clause's, or one of its conjuncts. */
+/* `x = true` becomes `x`, and `x = false` becomes `NOT x`. */
+static ExprList plain_conjuncts(Binder *b, Expr *condition)
+{
+    ExprList all = {0};
+
+    expr_conjuncts(b->scope, condition, &all);
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Expr *test = all.data[i];
+
+        if (test->kind != EXPR_FUNC || test->func.info->oid != BOOLEQ_FUNC_OID ||
+            test->args[1]->kind != EXPR_CONST || test->args[1]->constant.is_null)
+            continue;
+        all.data[i] =
+            test->args[1]->constant.boolean ? test->args[0] : bind_not(b, test->args[0], -1);
+    }
+    return all;
+}
+
+/* A partial index serves if the clause's condition implies its predicate. */
 static Status predicate_matches(Binder *b, const Inference *in, const Index *index, bool *out)
 {
     Status st = OK;
-    ExprList given = {0};
     Expr *predicate;
 
     *out = index->predicate_sql.len == 0;
     if (*out || in->predicate == NULL)
         goto done;
     TRY(bind_stored_expr(b, in->level, CLAUSE_INDEX_PREDICATE, index->predicate_sql, &predicate));
-    expr_conjuncts(b->scope, in->predicate, &given);
-    *out = expr_equal(in->predicate, predicate);
-    for (uint32_t i = 0; i < given.count; i++)
-        *out = *out || expr_equal(given.data[i], predicate);
+    ExprList given = plain_conjuncts(b, in->predicate), wanted = plain_conjuncts(b, predicate);
+
+    *out = conjuncts_imply(&given, &wanted);
 done:
     return st;
 }
@@ -136,10 +157,13 @@ static Status infer_index(Binder *b, const AstOnConflict *ast, Inference *in, co
 
     TRY(read_inference(b, ast, in));
     *out = NULL;
-    for (uint32_t i = 0; i < table->indexes_count && *out == NULL; i++) {
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
+        /* An index of all rows also finds the conflicts of a partial one. */
+        bool is_better = *out == NULL || ((*out)->predicate_sql.len && !index->predicate_sql.len &&
+                                          !index->deferrable);
         bool keys, predicate;
-        if (!index_is_unique(index))
+        if (!index_is_unique(index) || !is_better)
             continue;
         TRY(keys_match(b, in, index, &keys));
         TRY(predicate_matches(b, in, index, &predicate));
@@ -235,6 +259,8 @@ static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inferenc
     RangeItem *excluded = add_row(b, in, STR("excluded"), plan->excluded);
     ViewTarget *updated = NULL;
 
+    for (uint32_t i = 0; level->items.data[i] != excluded; i++)
+        TRY(bind_update_identity(b, level->items.data[i], level->items.data[i]));
     if (in->view) {
         excluded->rel_visible = excluded->cols_visible = false;
         TRY(bind_view_columns(b, in->view, level, excluded, STR("excluded"), NULL, &excluded));

@@ -149,6 +149,8 @@ static bool implies(const Expr *known, const Expr *wanted)
         if (index_exprs_match(known->args[i], wanted->args[0]))
             return true;
     }
+    if (index_exprs_match(known, wanted))
+        return true;
     for (uint32_t i = 0; wanted->kind == EXPR_OR && i < wanted->args_count; i++) {
         if (implies(known, wanted->args[i]))
             return true;
@@ -157,7 +159,7 @@ static bool implies(const Expr *known, const Expr *wanted)
         (known->kind == EXPR_IN ||
          (known->kind == EXPR_ANY && !known->func.all && known->func.info->strict)))
         return expr_equal(known->args[0], wanted->args[0]);
-    return index_exprs_match(known, wanted) || implies_by_values(known, wanted);
+    return implies_by_values(known, wanted);
 }
 
 bool index_is_readable(Optimiser *o, const Index *index)

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SQL_OPTIMISE_INDEX_MATCH_H
 #define DBASPOT_SQL_OPTIMISE_INDEX_MATCH_H
 
+#include "sql/optimise/implication.h"
 #include "sql/optimise/optimise_int.h"
 #include "sql/plan/term_plan.h"
 
@@ -16,7 +17,6 @@ bool index_exprs_match(const Expr *a, const Expr *b);
 bool index_is_readable(Optimiser *o, const Index *index);
 /* The conjuncts of a partial index's predicate; one false one if the scan lacks its columns. */
 ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index);
-bool conjuncts_imply(const ExprList *known, const ExprList *wanted);
 /* NULL if no inverted index answers a conjunct. *share: the estimated share of rows found. */
 const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList *conjuncts,
                                  double *share);
