@@ -125,33 +125,30 @@ done:
     return st;
 }
 
-static Status order_by_code_point(Binder *b, Str op, Expr **key)
+static Status check_pattern_operator(Binder *b, Str op, Oid type)
 {
-    Oid type = (*key)->type.oid;
+    const char *name = type_info(type)->sql_name;
 
-    if (type != OID_TEXT && type != OID_VARCHAR && type != OID_BPCHAR && type != OID_NAME) {
-        const char *name = type_info(type)->sql_name;
-
-        return error_raise(b->ctx, E_UNDEFINED_FUNCTION, "operator does not exist: %s %.*s %s",
-                           name, STR_ARGS(op), name);
-    }
-    if (b->collated)
-        bind_force_collation(b, key, (DerivedCollation){OID_COLLATION_C, true});
-    return OK;
+    if (type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR || type == OID_NAME)
+        return OK;
+    return error_raise(b->ctx, E_UNDEFINED_FUNCTION, "operator does not exist: %s %.*s %s", name,
+                       STR_ARGS(op), name);
 }
 
-Status bind_sort_options(Binder *b, const AstSortKey *ast, Expr **key, OrderKey *out)
+Status bind_sort_options(Binder *b, const AstSortKey *ast, const Expr *key, OrderKey *out)
 {
     Status st = OK;
 
     out->descending = ast->order == AST_SORT_DESC;
+    out->by_code_point = false;
     if (ast->order == AST_SORT_USING) {
         Str op;
         TRY(bind_op_name(b, &ast->using_op, ast->node.location, &op));
         out->descending = str_is(op, ">") || str_is(op, "~>~");
-        if (key && (str_is(op, "~<~") || str_is(op, "~>~"))) {
-            TRY(bind_at(b, ast->node.location, order_by_code_point(b, op, key)));
-        } else if (!str_is(op, ">") && !str_is(op, "<")) {
+        out->by_code_point = str_is(op, "~<~") || str_is(op, "~>~");
+        if (out->by_code_point && key) {
+            TRY(bind_at(b, ast->node.location, check_pattern_operator(b, op, key->type.oid)));
+        } else if (!out->by_code_point && !str_is(op, ">") && !str_is(op, "<")) {
             st = error_raise(b->ctx, E_WRONG_OBJECT_TYPE,
                              "operator %.*s is not a valid ordering operator", STR_ARGS(op));
             error_hint(b->ctx, "Ordering operators must be \"<\" or \">\" members of btree "
@@ -176,18 +173,12 @@ Status bind_order(Binder *b, Level *level, const AstList *ast, bool names_only, 
         OrderKey key;
         bool repeated = false;
         TRY(find_target(b, &in, item->expr, &key.target));
-        Expr *sorted = targets->data[key.target].expr;
-        TRY(bind_sort_options(b, item, &sorted, &key));
-        if (sorted != targets->data[key.target].expr) {
-            if (names_only)
-                TRY(names_only_error(b, ast_start(item->expr)));
-            key.target = targets->count;
-            array_push(b->scope, targets,
-                       (Target){.expr = sorted, .name = STR("?column?"), .junk = true});
-        }
-        TRY(bind_check_collation(b, targets->data[key.target].expr));
+        TRY(bind_sort_options(b, item, targets->data[key.target].expr, &key));
+        if (!key.by_code_point)
+            TRY(bind_check_collation(b, targets->data[key.target].expr));
         for (uint32_t j = 0; j < out->count; j++)
-            repeated |= out->data[j].target == key.target;
+            repeated |= out->data[j].target == key.target &&
+                        out->data[j].by_code_point == key.by_code_point;
         if (!repeated)
             array_push(b->scope, out, key);
     }

@@ -64,7 +64,9 @@ static SortKey *sort_keys(Binder *b, const Tail *tail, const ColumnId *ids)
 
     for (uint32_t i = 0; i < tail->order.count; i++) {
         const OrderKey *key = &tail->order.data[i];
-        keys[i] = (SortKey){bind_collation_key(b, column_of(b, tail, ids, key->target)),
+        Expr *column = column_of(b, tail, ids, key->target);
+
+        keys[i] = (SortKey){key->by_code_point ? column : bind_collation_key(b, column),
                             key->descending, key->nulls_first};
     }
     return keys;

@@ -59,11 +59,14 @@ static Status bind_own_keys(Binder *b, Level *level, Window *window)
         uint32_t before = window->order_count;
         OrderKey options;
         TRY(add_key(b, level, key->expr, window->order, &window->order_count));
-        TRY(bind_sort_options(b, key, NULL, &options));
-        if (window->order_count == before)
+        bool is_new = window->order_count > before;
+        TRY(bind_sort_options(b, key, is_new ? window->order[before].expr : NULL, &options));
+        if (!is_new)
             continue;
-        TRY(bind_check_collation(b, window->order[before].expr));
-        window->order[before].expr = bind_collation_key(b, window->order[before].expr);
+        if (!options.by_code_point) {
+            TRY(bind_check_collation(b, window->order[before].expr));
+            window->order[before].expr = bind_collation_key(b, window->order[before].expr);
+        }
         window->order[before].descending = options.descending;
         window->order[before].nulls_first = options.nulls_first;
     }

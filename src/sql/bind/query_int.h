@@ -99,6 +99,7 @@ typedef struct OrderKey {
     uint32_t target;
     bool descending;
     bool nulls_first;
+    bool by_code_point; /* USING ~<~ or ~>~, which ignore the collation */
 } OrderKey;
 typedef ARRAY(OrderKey) OrderList;
 typedef ARRAY(uint32_t) IndexList;
@@ -106,9 +107,8 @@ typedef ARRAY(uint32_t) IndexList;
 /* `names_only`: of a set operation, whose ORDER BY may only name its columns. */
 Status bind_order(Binder *b, Level *level, const AstList *ast, bool names_only, TargetList *targets,
                   OrderList *out);
-/* With USING ~<~ or ~>~, `*key` may be replaced by what sorts by code point. If `key` is NULL,
-   those operators are refused. */
-Status bind_sort_options(Binder *b, const AstSortKey *ast, Expr **key, OrderKey *out);
+/* `key` is what is sorted; NULL: the caller checks that its type has the operator. */
+Status bind_sort_options(Binder *b, const AstSortKey *ast, const Expr *key, OrderKey *out);
 /* What one item of GROUP BY, no grouping set, stands for. */
 Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList *targets,
                        Expr **out);

@@ -24,6 +24,11 @@ static const Ranking rankings[] = {
     {"cume_dist", "(1 + ", ")::float / (1 + " ALL_ROWS ")", false, true},
 };
 
+static const char *collate_words(const OrderKey *order)
+{
+    return order->by_code_point ? " COLLATE pg_catalog.\"C\"" : "";
+}
+
 /* The condition that a row sorts before the hypothetical one; `on_tie` decides among peers. */
 static Status precedes(Binder *b, const AstFuncCall *ast, const char *on_tie, const char **out)
 {
@@ -34,11 +39,12 @@ static Status precedes(Binder *b, const AstFuncCall *ast, const char *on_tie, co
         uint32_t value = 2 * i, key = value + 1;
         OrderKey order = {0};
         TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i - 1], NULL, &order));
-        *out = scope_printf(b->scope,
-                            "CASE WHEN $%u IS DISTINCT FROM $%u "
-                            "THEN coalesce($%u %c $%u, pg_catalog.num_nulls($%u) = %d) ELSE %s END",
-                            key, value, key, order.descending ? '>' : '<', value, key,
-                            order.nulls_first, *out);
+        *out =
+            scope_printf(b->scope,
+                         "CASE WHEN $%u%s IS DISTINCT FROM $%u "
+                         "THEN coalesce($%u%s %c $%u, pg_catalog.num_nulls($%u) = %d) ELSE %s END",
+                         key, collate_words(&order), value, key, collate_words(&order),
+                         order.descending ? '>' : '<', value, key, order.nulls_first, *out);
     }
 done:
     return st;
@@ -74,16 +80,17 @@ static Status count_late(Binder *b, const AstFuncCall *ast, const Ranking *ranki
     Status st = OK;
     const char *keys = "", *values = "", *directions = "";
 
-    for (uint32_t i = 0; i < ast->order.count; i++)
-        keys = scope_printf(b->scope, "%s%sCASE WHEN true THEN $%u ELSE $%u END", keys,
-                            i ? ", " : "", 2 * i + 3, 2 * i + 2);
-    const char *rows = scope_printf(b->scope, "pg_catalog.array_agg(%sROW(%s)) FILTER (WHERE $1)",
-                                    ranking->is_distinct ? "DISTINCT " : "", keys);
     for (uint32_t i = 0; i < ast->order.count; i++) {
         OrderKey order = {0};
         TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i], NULL, &order));
+        keys = scope_printf(b->scope, "%s%sCASE WHEN true THEN $%u%s ELSE $%u END", keys,
+                            i ? ", " : "", 2 * i + 3, collate_words(&order), 2 * i + 2);
         directions =
             scope_printf(b->scope, "%s%d", directions, order.descending | order.nulls_first << 1);
+    }
+    const char *rows = scope_printf(b->scope, "pg_catalog.array_agg(%sROW(%s)) FILTER (WHERE $1)",
+                                    ranking->is_distinct ? "DISTINCT " : "", keys);
+    for (uint32_t i = 0; i < ast->order.count; i++) {
         values = scope_printf(b->scope, "%s%scoalesce((%s)[0].f%u, $%u)", values, i ? ", " : "",
                               rows, i + 1, 2 * i + 2);
     }

@@ -162,7 +162,9 @@ static Status bind_agg_order(Binder *b, Level *level, const AstFuncCall *ast, Ex
         Expr *expr;
         TRY(bind_expr(b, level, key->expr, &expr));
         TRY(bind_resolve_unknown(b, &expr));
-        TRY(bind_sort_options(b, key, &expr, &options));
+        TRY(bind_sort_options(b, key, expr, &options));
+        if (options.by_code_point && b->collated)
+            bind_force_collation(b, &expr, (DerivedCollation){OID_COLLATION_C, true});
         agg->agg.order[i] = (SortKey){expr, options.descending, options.nulls_first};
     }
 done:
