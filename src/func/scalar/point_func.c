@@ -7,11 +7,6 @@
 
 #include <math.h>
 
-static bool is_finite(Point p)
-{
-    return isfinite(p.x) && isfinite(p.y);
-}
-
 DATUM_KERNEL(func_point_construct)
 {
     return point_pack(call->ctx, call->scope, (Point){arg[0].float64, arg[1].float64}, out);
@@ -52,23 +47,50 @@ DATUM_KERNEL(func_point_position)
     return OK;
 }
 
+/* One step of a calculation, with the checks of double precision. `*st` keeps the first error. */
+static double step(Ctx *ctx, double a, char op, double b, Status *st)
+{
+    double result = op == '+' ? a + b : op == '-' ? a - b : op == '*' ? a * b : a / b;
+    bool is_product = op == '*' || op == '/';
+
+    if (*st != OK)
+        return result;
+    if (op == '/' && b == 0 && !isnan(a))
+        *st = error_raise(ctx, E_DIVISION_BY_ZERO, "division by zero");
+    else if (isinf(result) && !isinf(a) && !isinf(b))
+        *st = error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
+    else if (is_product && result == 0 && a != 0 && b != 0 && !isinf(b))
+        *st = error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: underflow");
+    return result;
+}
+
+static Point product(Ctx *ctx, Point a, Point b, Status *st)
+{
+    double xx = step(ctx, a.x, '*', b.x, st), yy = step(ctx, a.y, '*', b.y, st);
+    double xy = step(ctx, a.x, '*', b.y, st), yx = step(ctx, a.y, '*', b.x, st);
+
+    return (Point){step(ctx, xx, '-', yy, st), step(ctx, xy, '+', yx, st)};
+}
+
 DATUM_KERNEL(func_point_arithmetic)
 {
+    Status st = OK;
+    Ctx *ctx = call->ctx;
     Point a = point_unpack(datum_str(&arg[0])), b = point_unpack(datum_str(&arg[1])), result;
-    double norm = b.x * b.x + b.y * b.y;
+    char op = (char)call->func->variant;
 
-    switch (call->func->variant) {
-    case '+': result = (Point){a.x + b.x, a.y + b.y}; break;
-    case '-': result = (Point){a.x - b.x, a.y - b.y}; break;
-    case '*': result = (Point){a.x * b.x - a.y * b.y, a.x * b.y + a.y * b.x}; break;
-    default:
-        if (norm == 0)
-            return error_raise(call->ctx, E_DIVISION_BY_ZERO, "division by zero");
-        result = (Point){(a.x * b.x + a.y * b.y) / norm, (a.y * b.x - a.x * b.y) / norm};
+    if (op == '+' || op == '-') {
+        result = (Point){step(ctx, a.x, op, b.x, &st), step(ctx, a.y, op, b.y, &st)};
+    } else if (op == '*') {
+        result = product(ctx, a, b, &st);
+    } else {
+        double xx = step(ctx, b.x, '*', b.x, &st), yy = step(ctx, b.y, '*', b.y, &st);
+        double norm = step(ctx, xx, '+', yy, &st);
+
+        result = product(ctx, a, (Point){b.x, -b.y}, &st);
+        result = (Point){step(ctx, result.x, '/', norm, &st), step(ctx, result.y, '/', norm, &st)};
     }
-    if (is_finite(a) && is_finite(b) && !is_finite(result))
-        return error_raise(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
-    return point_pack(call->ctx, call->scope, result, out);
+    return st == OK ? point_pack(ctx, call->scope, result, out) : st;
 }
 
 /* (point, value, subscript). As in PostgreSQL, assigning NULL changes nothing. */

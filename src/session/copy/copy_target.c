@@ -197,3 +197,29 @@ Status copy_check_no_policies(Session *session, const PlannedStatement *insert)
     error_hint(&session->ctx, "Use INSERT statements instead.");
     return E_FEATURE_NOT_SUPPORTED;
 }
+
+typedef struct GeneratedSearch {
+    const Table *table;
+    bool found;
+} GeneratedSearch;
+
+/* sql_bind_expr numbers the table's columns from 1. */
+static bool find_generated(void *arg, Expr *expr)
+{
+    GeneratedSearch *search = arg;
+
+    if (expr->kind == EXPR_COLUMN && expr->column.id - 1 < search->table->columns_count)
+        search->found |= search->table->columns[expr->column.id - 1].generated == GENERATED_STORED;
+    return true;
+}
+
+Status copy_check_filter(Ctx *ctx, const Table *table, Expr *filter)
+{
+    GeneratedSearch search = {.table = table};
+
+    expr_walk(filter, find_generated, &search);
+    if (!search.found)
+        return OK;
+    return error_raise(ctx, E_INVALID_COLUMN_REFERENCE,
+                       "generated columns are not supported in COPY FROM WHERE conditions");
+}

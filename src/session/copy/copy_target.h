@@ -20,6 +20,8 @@ Str copy_insert_text(Session *session, Scope *scope, const Table *table, const u
 Status copy_plan_text(Session *session, Scope *scope, Str text, PlannedStatement *out);
 /* 0A000 if row-level security applies to that INSERT. */
 Status copy_check_no_policies(Session *session, const PlannedStatement *insert);
+/* 42P10 if the WHERE of COPY FROM reads a generated column, which has no value yet. */
+Status copy_check_filter(Ctx *ctx, const Table *table, Expr *filter);
 /* COPY TO reads a table's partitions, but not its children. */
 const char *copy_from_words(Session *session, Scope *scope, const Table *table);
 /* Readers of binary COPY take a column named ctid for PostgreSQL's six bytes, as DuckDB's scanner

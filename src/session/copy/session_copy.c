@@ -524,6 +524,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
         env.text = run->text;
         TRY(sql_bind_expr(&session->ctx, scope, &env, ast->where, copy->table, sql_type(OID_BOOL),
                           &copy->where));
+        TRY(copy_check_filter(&session->ctx, copy->table, copy->where));
     }
     copy->row_by_row = must_go_row_by_row(copy);
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
