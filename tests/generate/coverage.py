@@ -20,7 +20,7 @@ TARGET = 0.8
 # Each run has a share of the time.
 RUNS = [(3, "queries/run.py"), (1, "queries/run.py", "--mode", "plans"), (1, "queries/run.py", "--mode", "tiers"),
         (1, "queries/run.py", "--mode", "sharded"), (4, "schemas/schemas.py"), (1, "schemas/schemas.py", "--sharded"),
-        (1, "interleavings/run.py"), (2, "objects/run.py")]
+        (1, "interleavings/run.py"), (2, "objects/run.py"), (1, "objects/run.py", "--forms")]
 
 
 def generate(build, seconds):

@@ -14,10 +14,12 @@ sys.dont_write_bytecode = True
 import harness
 
 # isort: split
+import forms
+import grammar
 import wire
 from differences import intended
-from grammar import RULES, SETUP, TOPICS
-from postgres import Postgres
+from postgres import Postgres, version_18
+from sharded import ShardedServer
 
 STEPS = 60
 SKIPPED = "skipped"
@@ -35,11 +37,11 @@ ONLY_THEY_REFUSE = {
 Outcome = collections.namedtuple("Outcome", "error message tag rows")
 
 
-def expand(text, choices):
+def expand(text, rules, choices):
     """Replaces each `{a|b}` with one of its alternatives, and each `@rule` with one of the rule's."""
     while found := re.search(r"\{([^{}]*)\}", text):
         text = text[:found.start()] + choices.pick(found[1].split("|")) + text[found.end():]
-    return re.sub(r"@([a-z_]+)", lambda rule: expand(choices.pick(RULES[rule[1]]), choices), text)
+    return re.sub(r"@([a-z_]+)", lambda rule: expand(choices.pick(rules[rule[1]]), rules, choices), text)
 
 
 def unescape(text):
@@ -118,25 +120,39 @@ class Objects:
 
     @staticmethod
     def add_arguments(parser):
-        parser.add_argument("--topics", help="only these topics of grammar.py, separated by commas")
+        parser.add_argument("--topics", help="only these topics of the grammar, separated by commas")
+        parser.add_argument("--forms", action="store_true", help="use forms.py in place of grammar.py")
+        parser.add_argument("--version-18", action="store_true", help="with --forms: run both sides as version 18")
+        parser.add_argument("--sharded", action="store_true", help="with --forms: compare with a sharded cluster")
 
     def __init__(self, options):
-        self.topics = options.topics.split(",") if options.topics else list(TOPICS)
+        self.grammar = forms if options.forms else grammar
+        topics = dict(self.grammar.TOPICS)
+        if options.forms and not options.sharded:
+            topics |= forms.TOPICS_UNSHARDED
+        if options.forms and options.version_18:
+            topics |= forms.TOPICS_18
+        self.topics = [topics[name] for name in (options.topics.split(",") if options.topics else topics)]
+        flags = ["--postgres-version=18"] if options.version_18 else []
         with contextlib.ExitStack() as stack:
-            servers = stack.enter_context(wire.Server(options.program)), stack.enter_context(Postgres("-c jit=off"))
+            servers = [stack.enter_context(wire.Server(options.program, *flags))]
+            if options.sharded:
+                servers.append(stack.enter_context(ShardedServer(options.program, *flags)))
+            else:
+                servers.append(stack.enter_context((version_18 if options.version_18 else Postgres)("-c jit=off")))
             self.clients = [stack.enter_context(wire.Client(server, TimeZone="UTC")) for server in servers]
             self.stack = stack.pop_all()
 
     def make(self, choices):
         """A case has few topics, so that its statements meet."""
-        rules = [rule for _ in range(2) for rule in TOPICS[choices.pick(self.topics)]]
-        return [unescape(expand(f"@{choices.pick(rules)}", choices)) for _ in range(STEPS)]
+        rules = [rule for _ in range(2) for rule in choices.pick(self.topics)]
+        return [unescape(expand(f"@{choices.pick(rules)}", self.grammar.RULES, choices)) for _ in range(STEPS)]
 
     def check(self, steps):
         """A case is one transaction, which is rolled back."""
         try:
             for client in self.clients:
-                client.rows(f"BEGIN; {SETUP}")
+                client.rows(f"BEGIN; {self.grammar.SETUP}")
             for at, statement in enumerate(steps, 1):
                 ours, theirs = (run_step(client, statement) for client in self.clients)
                 if is_excused(steps[:at], ours, theirs):
