@@ -1,13 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""pg_current_snapshot() and pg_xact_status() beside other sessions, and after a crash.
+"""pg_current_snapshot() and pg_xact_status() beside other sessions, after a crash, and on a cluster.
 
     tests/server/transaction_ids_test.py PROGRAM [TEST...]"""
 
 import concurrent.futures
+import pathlib
 import signal
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 
 import wire
+from nodes import Cluster
 from wire import Client, Server, error_of, expect
 
 OUTBOX = "CREATE TABLE outbox (writer xid8 DEFAULT pg_current_xact_id(), n int)"
@@ -86,6 +91,20 @@ def test_a_prepared_transaction_stays_in_progress(program):
             expect(status(client, prepared) == "committed" and sees(client, prepared), "after the commit")
     finally:
         first.clean()
+
+
+def test_ids_keep_their_order_on_a_cluster(program):
+    with Cluster(program, flags=("--cluster-election-timeout", "4s", "--cluster-timeout", "40s")) as cluster:
+        _, second, third = cluster.roles()
+        with second.connect() as writer, third.connect() as reader:
+            writer.rows(OUTBOX)
+            early = writer.value(f"BEGIN; {WRITE}")
+            expect(not sees(reader, early) and status(reader, early) == "in progress", "an open transaction")
+            writer.rows("COMMIT")
+            expect(sees(reader, early) and status(reader, early) == "committed", "a committed one")
+            third.admin("transfer-leader", second.id())
+            late = writer.value(WRITE)
+            expect(int(late) > int(early) and sees(reader, early) and sees(reader, late), "under the next leader")
 
 
 if __name__ == "__main__":
