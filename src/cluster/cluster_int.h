@@ -84,6 +84,7 @@ typedef struct ClusterShared {
 typedef struct Rounds {
     _Atomic uint64_t requested; /* the newest ticket */
     uint64_t started;           /* the ticket of the last round */
+    int64_t began_ns;           /* when that began */
     uint64_t count;
 } Rounds;
 

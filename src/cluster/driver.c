@@ -18,6 +18,9 @@
 #define PING_DELAY_NS            (3 * MS_NS)
 #define SET_PING_DELAY_NS        (20 * MS_NS)
 
+/* Each tick renews the lease. With a long election timeout, ticks alone would leave gaps. */
+#define LEASE_RENEWAL_NS (LEASE_NS / 3)
+
 /* The context of a read-index round, which comes back with its answer. */
 typedef struct Round {
     uint64_t run;
@@ -288,7 +291,17 @@ static void start_round(Cluster *cluster)
                    .began_ns = clock_boot_ns()};
 
     cluster->rounds.started = round.ticket;
+    cluster->rounds.began_ns = round.began_ns;
     consensus_read_index(cluster->consensus, str_make((const char *)&round, sizeof round));
+}
+
+static void keep_lease(Cluster *cluster)
+{
+    if (!cluster->status.is_leader || cluster->tick_ns <= LEASE_RENEWAL_NS)
+        return;
+    if (clock_boot_ns() >= cluster->rounds.began_ns + LEASE_RENEWAL_NS)
+        start_round(cluster);
+    cluster_wake_at(cluster, cluster->rounds.began_ns + LEASE_RENEWAL_NS);
 }
 
 static bool pipeline_has_room(const Cluster *cluster, uint64_t bytes)
@@ -339,6 +352,7 @@ void driver_advance(Cluster *cluster)
     uint64_t commit = cluster->status.commit, version = cluster->shared.members.version;
     if (atomic_load(&cluster->rounds.requested) > passed && cluster->rounds.started <= passed)
         start_round(cluster);
+    keep_lease(cluster);
     peers_spare(cluster);
     propose_commits(cluster);
     driver_process(cluster);

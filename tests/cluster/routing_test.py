@@ -349,6 +349,25 @@ def test_without_a_quorum(program):
         same(leader.rows("SELECT count(*) FROM t WHERE a = 4"), [["0"]])
 
 
+def test_the_lease_has_no_gaps_between_slow_ticks(program):
+    """Ticks are a second apart, so leases from them alone would cover a quarter of the time."""
+    with Cluster(program, flags=("--cluster-election-timeout", "10s")) as cluster:
+        leader, *followers = cluster.roles()
+        with leader.connect() as client:
+            client.rows("CREATE TABLE t (a int); SET statement_timeout = 300")
+
+            def reads_without_a_quorum():
+                time.sleep(0.43)  # the lease of the last read's own round is over
+                for node in followers:
+                    node.process.send_signal(signal.SIGSTOP)
+                outcome = error(client, "TABLE t")
+                for node in followers:
+                    node.process.send_signal(signal.SIGCONT)
+                return outcome is None
+
+            wait_for(lambda: all(reads_without_a_quorum() for _ in range(5)), "five reads in a row")
+
+
 def test_reconnecting_clients_do_not_delay_a_stop(program):
     with Cluster(program, size=1, flags=STEADY) as cluster:
         node = cluster.leader()
