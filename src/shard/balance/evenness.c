@@ -17,25 +17,27 @@
 
 typedef struct Totals {
     double work, bytes, count;
+    bool counts_work;
 } Totals;
 
 static double load_of(const DatabaseLoad *one, const Totals *all)
 {
-    return one->work / MAX(all->work, WORK_MIN) + one->bytes / MAX(all->bytes, BYTES_MIN) +
-           PRESENCE_WEIGHT / all->count;
+    return (all->counts_work ? one->work / MAX(all->work, WORK_MIN) : 0) +
+           one->bytes / MAX(all->bytes, BYTES_MIN) + PRESENCE_WEIGHT / all->count;
 }
 
-const DatabaseLoad *evenness_choose(const DatabaseLoad *loads, uint32_t count,
-                                    const bool are_open[SETS_MAX], SetId *to)
+static const DatabaseLoad *choose(const DatabaseLoad *loads, uint32_t count,
+                                  const bool are_open[SETS_MAX], bool counts_work, SetId *to)
 {
     const DatabaseLoad *best = NULL, *end = loads + count;
     double by_set[SETS_MAX] = {0}, sum = 0, sets = 0;
-    Totals all = {0};
+    Totals all = {.counts_work = counts_work};
     SetId from = 0;
 
     for (const DatabaseLoad *one = loads; one < end; one++) {
         if (are_open[one->set])
-            all = (Totals){all.work + one->work, all.bytes + one->bytes, all.count + 1};
+            all =
+                (Totals){all.work + one->work, all.bytes + one->bytes, all.count + 1, counts_work};
     }
     for (const DatabaseLoad *one = loads; one < end; one++)
         by_set[one->set] += are_open[one->set] ? load_of(one, &all) : 0;
@@ -55,4 +57,18 @@ const DatabaseLoad *evenness_choose(const DatabaseLoad *loads, uint32_t count,
             best = one;
     }
     return best;
+}
+
+/* A node at its limit gets less work done than a faster one, and must not be given more for that.
+   So a move that only the work calls for must also lead to a node that is less busy. */
+const DatabaseLoad *evenness_choose(const DatabaseLoad *loads, uint32_t count, const EvenSets *sets,
+                                    SetId *to)
+{
+    SetId idle_to;
+    const DatabaseLoad *moved = choose(loads, count, sets->are_open, true, to);
+    const DatabaseLoad *idle_moved = choose(loads, count, sets->are_open, false, &idle_to);
+
+    if (!moved || (idle_moved && idle_moved->set == moved->set))
+        return moved;
+    return sets->busy[moved->set] > (1 + GAP_MIN) * sets->busy[*to] ? moved : NULL;
 }

@@ -15,9 +15,13 @@ typedef struct DatabaseLoad {
     double bytes;
 } DatabaseLoad;
 
-/* Considers the databases in the sets that `are_open`. NULL: none should move; else *to is its new
- * set. */
-const DatabaseLoad *evenness_choose(const DatabaseLoad *loads, uint32_t count,
-                                    const bool are_open[SETS_MAX], SetId *to);
+typedef struct EvenSets {
+    bool are_open[SETS_MAX]; /* only their databases are considered */
+    uint32_t busy[SETS_MAX]; /* the NodeLoad.load of each one's leader */
+} EvenSets;
+
+/* NULL: none should move; else *to is its new set. */
+const DatabaseLoad *evenness_choose(const DatabaseLoad *loads, uint32_t count, const EvenSets *sets,
+                                    SetId *to);
 
 #endif

@@ -8,19 +8,29 @@
 
 #include <cmocka.h>
 
-static const bool four_sets[SETS_MAX] = {false, true, true, true, true};
+/* Their leaders are as busy as their work makes them, up to `limit`. */
+static EvenSets four_sets(const DatabaseLoad *loads, uint32_t count, uint32_t limit)
+{
+    EvenSets sets = {.are_open = {false, true, true, true, true}};
+
+    for (uint32_t i = 0; i < count; i++)
+        sets.busy[loads[i].set] = MIN(sets.busy[loads[i].set] + (uint32_t)loads[i].work, limit);
+    return sets;
+}
 
 /* Returns the number of moves. */
 static uint32_t settle(DatabaseLoad *loads, uint32_t count)
 {
-    const DatabaseLoad *moved;
-    uint32_t moves = 0;
+    for (uint32_t moves = 0;; moves++) {
+        EvenSets sets = four_sets(loads, count, UINT32_MAX);
+        SetId to;
+        const DatabaseLoad *moved = evenness_choose(loads, count, &sets, &to);
 
-    for (SetId to; (moved = evenness_choose(loads, count, four_sets, &to)) != NULL; moves++) {
-        assert_true(four_sets[to] && moves < 2 * count);
+        if (!moved)
+            return moves;
+        assert_true(sets.are_open[to] && moves < 2 * count);
         loads[moved - loads].set = to;
     }
-    return moves;
 }
 
 static void a_new_set_gets_its_share(void **state UNUSED)
@@ -63,11 +73,25 @@ static void nothing_moves_in_vain(void **state UNUSED)
     assert_int_equal(settle(alone, 1) + settle(closed, 2) + settle(uneven, 5), 0);
 }
 
+static void a_slow_node_at_its_limit_gets_no_more(void **state UNUSED)
+{
+    DatabaseLoad loads[16];
+    SetId to;
+
+    for (uint32_t i = 0; i < 16; i++)
+        loads[i] = (DatabaseLoad){i, 1 + i / 4, i < 4 ? 50 : 100, 0};
+    EvenSets saturated = four_sets(loads, 16, 100), with_room = four_sets(loads, 16, 1000);
+    assert_null(evenness_choose(loads, 16, &saturated, &to));
+    assert_non_null(evenness_choose(loads, 16, &with_room, &to));
+    assert_int_equal(to, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_set_gets_its_share),
         cmocka_unit_test(busy_and_large_databases_part),
+        cmocka_unit_test(a_slow_node_at_its_limit_gets_no_more),
         cmocka_unit_test(nothing_moves_in_vain),
     };
 

@@ -277,6 +277,19 @@ static void find_open_sets(Coordinator *self, const SetTable *table, SetId first
     }
 }
 
+static void find_busy_sets(Coordinator *self, const SetTable *table, uint32_t *busy)
+{
+    mutex_lock(&self->service->mutex);
+    const NodeLoads *loads = &self->service->loads;
+    for (SetId id = 1; id <= table->last; id++) {
+        for (uint32_t i = 0; i < loads->count; i++) {
+            if (loads->nodes[i].id == self->leaders[id])
+                busy[id] = loads->nodes[i].load;
+        }
+    }
+    mutex_unlock(&self->service->mutex);
+}
+
 Status placed_balance(Ctx *ctx, Scope *scope, Coordinator *self, PlacedMeter *meter)
 {
     Status st = OK;
@@ -300,12 +313,13 @@ Status placed_balance(Ctx *ctx, Scope *scope, Coordinator *self, PlacedMeter *me
         measure(self, &list, meter);
     TRY(find_loads(ctx, self, &list, meter, &loads));
     for (SetId id = 1; id <= table->last; id++) {
-        bool are_open[SETS_MAX] = {0};
+        EvenSets sets = {0};
 
         if (is_seen[id])
             continue;
-        find_open_sets(self, table, id, is_seen, are_open);
-        const DatabaseLoad *moved = evenness_choose(loads, list.all.count, are_open, &to);
+        find_open_sets(self, table, id, is_seen, sets.are_open);
+        find_busy_sets(self, table, sets.busy);
+        const DatabaseLoad *moved = evenness_choose(loads, list.all.count, &sets, &to);
 
         if (!moved)
             continue;
