@@ -20,11 +20,10 @@ from growing import CPU_GROUPS, Cluster, Endpoint, run_pgbench
 NODES = 4
 DATABASES = 16
 TENANTS = 1000
-CHARGE = 5  # what each transaction adds to a balance
 # For capped nodes: enough clients to keep all of them busy, and enough tenants that few conflict.
 CAPPED_CLIENTS = 256
 CAPPED_TENANTS = 32000
-WARM_UP_SECONDS = 5
+WARM_UP_SECONDS = 6
 BUSY_SHARE_MIN = 0.9  # of its cap
 TENANT_SCHEMA = """
     CREATE TABLE tenants (tenant int PRIMARY KEY, balance bigint) {options};
@@ -47,7 +46,7 @@ TENANT_SCRIPT = """\\set t random(1, {tenants})
     SELECT balance FROM tenants WHERE tenant = :t;
     SAVEPOINT s;
     INSERT INTO orders (tenant, total) VALUES (:t, 0);
-    SELECT charge(:t, {charge});
+    SELECT charge(:t, 5);
     RELEASE s;
     COMMIT;
 """
@@ -60,7 +59,7 @@ def schema(options: str = "", tenants: int = TENANTS) -> str:
 @contextlib.contextmanager
 def script_flags(tenants: int = TENANTS) -> Iterator[tuple[str, ...]]:
     with tempfile.NamedTemporaryFile("w", suffix=".sql") as script:
-        print(TENANT_SCRIPT.format(tenants=tenants, charge=CHARGE), file=script, flush=True)
+        print(TENANT_SCRIPT.format(tenants=tenants), file=script, flush=True)
         yield "-f", script.name, "--max-tries=100"
 
 
@@ -105,38 +104,49 @@ def tenants(args: argparse.Namespace) -> None:
             measure(args, title, cluster.nodes, cluster.processor_seconds)
 
 
+def logged_commits(directory: str, seconds: range) -> int:
+    """pgbench logs a line for each second, which begins with the time and the commits."""
+    lines = (
+        line.split()
+        for path in pathlib.Path(directory).iterdir()
+        for line in path.read_text().splitlines()
+    )
+    return sum(int(fields[1]) for fields in lines if int(fields[0]) in seconds)
+
+
+def sleep_until(second: int) -> None:
+    time.sleep(max(second - time.time(), 0))
+
+
 def measure_capped(
     args: argparse.Namespace,
     title: str,
     cluster: Cluster,
     doors: Sequence[Endpoint],
-    databases: Sequence[Endpoint],
+    tenants: int,
 ) -> None:
     """Counts the commits in the middle of a run, when all clients are connected."""
-
-    def committed() -> float:
-        text = "SELECT sum(balance) FROM tenants"
-        return sum(float(each.execute(text).fetchall()[0][0]) for each in counters) / CHARGE
-
+    first = int(time.time()) + WARM_UP_SECONDS
+    measured = range(first, first + args.seconds)
     with contextlib.ExitStack() as stack:
-        flags = stack.enter_context(script_flags(CAPPED_TENANTS // len(databases)))
-        counters = [stack.enter_context(database.connect()) for database in databases]
+        flags = stack.enter_context(script_flags(tenants))
+        logs = stack.enter_context(tempfile.TemporaryDirectory())
+        flags += ("--log", f"--log-prefix={logs}/commits", "--aggregate-interval=1")
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor())
         running = pool.submit(
-            run_pgbench, doors, CAPPED_CLIENTS, WARM_UP_SECONDS + args.seconds + 3, *flags
+            run_pgbench, doors, CAPPED_CLIENTS, WARM_UP_SECONDS + args.seconds + 1, *flags
         )
-        time.sleep(WARM_UP_SECONDS)
+        sleep_until(measured.start - 1)
         with cluster.capped(args.cap):
-            time.sleep(1)
-            count, before, began = committed(), cluster.processor_seconds(), time.monotonic()
-            time.sleep(args.seconds)
-            count = committed() - count
-            busiest, seconds = cluster.busiest_since(before), time.monotonic() - began
-        has_outlasted = not running.done()
+            sleep_until(measured.start)
+            before = cluster.processor_seconds()
+            sleep_until(measured.stop)
+            busiest = cluster.busiest_since(before)
         running.result()
-    is_valid = has_outlasted and busiest / seconds >= BUSY_SHARE_MIN * args.cap
+        count = logged_commits(logs, measured)
+    is_valid = busiest / args.seconds >= BUSY_SHARE_MIN * args.cap
     print(
-        f"{title}, {args.cap} cores each: {count / seconds:.0f} a second, "
+        f"{title}, {args.cap} cores each: {count / args.seconds:.0f} a second, "
         f"busiest node {1e6 * busiest / count:.0f} us each"
         f"{'' if is_valid else '; this does not count, since the cap was not the limit'}",
         flush=True,
@@ -152,7 +162,7 @@ def capacity(args: argparse.Namespace) -> None:
     for replicas in (0, 1, 3):
         with Cluster(args.dbaspot, flags=flags) as cluster:
             title = start_sharded(cluster, replicas, CAPPED_TENANTS)
-            measure_capped(args, title, cluster, cluster.nodes, cluster.nodes[:1])
+            measure_capped(args, title, cluster, cluster.nodes, CAPPED_TENANTS)
     for replicas in (0, 1, 3):
         with Cluster(args.dbaspot, flags=flags) as cluster:
             first = cluster.add(NODES if replicas else 1)
@@ -163,7 +173,7 @@ def capacity(args: argparse.Namespace) -> None:
             if replicas:
                 doors = database_doors(cluster, database_leaders(cluster), 0)
             title = f"databases on {len(cluster.nodes)}, {replicas or 'no'} replicas"
-            measure_capped(args, title, cluster, doors, doors)
+            measure_capped(args, title, cluster, doors, CAPPED_TENANTS // DATABASES)
 
 
 def tree_seconds(pid: int) -> float:
