@@ -42,6 +42,7 @@ typedef struct CopyOptions {
 
 /* Reads and checks the WITH list; strings lie in `scope`. */
 Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from, CopyOptions *out);
+bool copy_names_include(const AstNames *names, Str name);
 
 /* One record: fields[i].ptr NULL is SQL NULL. The bytes live until the parser is fed again; in
    binary format they are the values' binary forms. */

@@ -325,3 +325,12 @@ Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from
 done:
     return st;
 }
+
+bool copy_names_include(const AstNames *names, Str name)
+{
+    for (uint32_t i = 0; i < names->count; i++) {
+        if (str_equal(names->items[i], name))
+            return true;
+    }
+    return false;
+}

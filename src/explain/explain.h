@@ -5,6 +5,7 @@
 #ifndef DBASPOT_EXPLAIN_EXPLAIN_H
 #define DBASPOT_EXPLAIN_EXPLAIN_H
 
+#include "sql/ast.h"
 #include "sql/plan/explain_tree.h"
 
 typedef struct ExplainTime {
@@ -16,6 +17,20 @@ typedef struct ExplainTree {
     const ExplainNode *root;
     ARRAY(ExplainTime) times;
 } ExplainTree;
+
+typedef struct ExplainFormat {
+    const char *name;
+    void (*write)(StrBuf *out, const ExplainTree *tree);
+} ExplainFormat;
+
+typedef struct ExplainOptions {
+    bool analyze;
+    bool costs;
+    bool summary; /* times below the plan */
+    const ExplainFormat *format;
+} ExplainOptions;
+
+Status explain_read_options(Ctx *ctx, Scope *scope, const AstExplain *ast, ExplainOptions *out);
 
 /* What this node alone took in all its loops; 0 if it did not run. */
 static inline double explain_own_ms(const ExplainNode *node)

@@ -3,6 +3,7 @@
 // What SQL functions and value formats ask of the session: sequences, settings, names of catalog
 // objects. Called on the session's thread, or on a worker's while the session waits for the query:
 // the catalog handle is only read then, and what is changed (currval) is under the sequence mutex.
+#include "commands/introspect/function_names.h"
 #include "session/session_int.h"
 #include "session/session_types.h"
 
@@ -427,7 +428,7 @@ static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t
     const char *what = NULL;
 
     if (type == OID_REGPROCEDURE || type == OID_REGOPER || type == OID_REGOPERATOR) {
-        st = session_function_input(ctx, type, text, out);
+        st = function_name_input(ctx, type, text, out);
         goto done;
     }
     TRY(ident_parse_name(ctx, scope, text, &name));
@@ -559,7 +560,7 @@ static bool append_member(Session *session, Oid type, Oid oid, StrBuf *out)
         return false;
     session_bind_env(session, &env, NULL, 0);
     sql_append_extension_schema(out, &env, member.extension);
-    if (type == OID_REGTYPE || !session_function_output(type, oid, out))
+    if (type == OID_REGTYPE || !function_name_output(type, oid, out))
         strbuf_append_c(out, member.name);
     return true;
 }
@@ -604,7 +605,7 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
         return true;
     }
     if (names_code(type))
-        return session_function_output(type, (Oid)value, out);
+        return function_name_output(type, (Oid)value, out);
     if (object == NULL && type == OID_REGCLASS && session->catalog) /* of a composite type */
         object = catalog_by_oid(session->catalog, type_of_relation((Oid)value));
     if (object == NULL)

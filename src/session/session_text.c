@@ -208,82 +208,6 @@ Status session_send_text(Session *session, const char *column, const Str *lines,
     return send_values(session, column, OID_TEXT, lines, count);
 }
 
-typedef struct ExplainFormat {
-    const char *name;
-    void (*write)(StrBuf *out, const ExplainTree *tree);
-} ExplainFormat;
-
-static const ExplainFormat explain_formats[] = {
-    {"text", explain_text}, {"json", explain_json}, {"yaml", explain_yaml},
-    {"xml", explain_xml},   {"dot", explain_dot},   {"html", explain_html},
-};
-
-typedef struct ExplainOptions {
-    bool analyze;
-    bool costs;
-    bool summary; /* times below the plan */
-    const ExplainFormat *format;
-} ExplainOptions;
-
-static Status read_format(Session *session, const AstOption *option, const ExplainFormat **out)
-{
-    Str name;
-    Status st = ast_option_string(&session->ctx, session->request.scope, option, &name);
-
-    if (st != OK)
-        return st;
-    for (uint32_t i = 0; i < ARRAY_COUNT(explain_formats); i++) {
-        *out = &explain_formats[i];
-        if (str_equal_nocase(name, str_from((*out)->name)))
-            return OK;
-    }
-    st = error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                     "EXPLAIN format \"%.*s\" is not supported", (int)name.len, name.ptr);
-    error_hint(&session->ctx, "The formats are text, json, yaml, xml, dot and html.");
-    return st;
-}
-
-static Status read_options(Session *session, const AstExplain *ast, ExplainOptions *out)
-{
-    static const char *const accepted[] = {"verbose", "buffers", "timing", "settings", "wal"};
-    Status st = OK;
-    bool summary_given = false;
-
-    *out = (ExplainOptions){.costs = true, .format = explain_formats};
-    for (uint32_t i = 0; i < ast->options.count; i++) {
-        const AstOption *option = (const AstOption *)ast->options.items[i];
-        bool ignored;
-        bool known = false;
-        if (str_is(option->name, "analyze")) {
-            TRY(ast_option_bool(&session->ctx, option, &out->analyze));
-            continue;
-        }
-        if (str_is(option->name, "costs")) {
-            TRY(ast_option_bool(&session->ctx, option, &out->costs));
-            continue;
-        }
-        if (str_is(option->name, "summary")) {
-            TRY(ast_option_bool(&session->ctx, option, &out->summary));
-            summary_given = true;
-            continue;
-        }
-        if (str_is(option->name, "format")) {
-            TRY(read_format(session, option, &out->format));
-            continue;
-        }
-        for (uint32_t k = 0; k < ARRAY_COUNT(accepted); k++)
-            known = known || str_is(option->name, accepted[k]);
-        if (!known)
-            FAIL(&session->ctx, E_SYNTAX, "unrecognized EXPLAIN option \"%.*s\"",
-                 (int)option->name.len, option->name.ptr);
-        TRY(ast_option_bool(&session->ctx, option, &ignored));
-    }
-    if (!summary_given)
-        out->summary = out->analyze;
-done:
-    return st;
-}
-
 static Oid format_type(const ExplainFormat *format)
 {
     return format->write == explain_json ? OID_JSON : OID_TEXT;
@@ -293,7 +217,7 @@ static Oid explain_type(Session *session, const AstExplain *ast)
 {
     ExplainOptions options;
 
-    if (read_options(session, ast, &options) == OK)
+    if (explain_read_options(&session->ctx, session->request.scope, ast, &options) == OK)
         return format_type(options.format);
     error_clear(&session->ctx); /* running it reports that */
     return OID_TEXT;
@@ -486,7 +410,7 @@ Status session_explain(Session *session, Run *run)
     const AstExplain *ast = (const AstExplain *)run->ast;
     ExplainOptions options;
 
-    TRY(read_options(session, ast, &options));
+    TRY(explain_read_options(&session->ctx, session->request.scope, ast, &options));
     if (options.analyze && ast_is(ast->statement, AST_CREATE_TABLE_AS))
         TRY(explain_creation(session, run, options));
     else

@@ -13,10 +13,6 @@ bool session_enum_output(Session *session, Oid type, int64_t value, StrBuf *out)
 Status session_reg_input(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out);
 bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out);
 
-/* session_functions.c: regprocedure, regoper, regoperator; output: regproc too. */
-Status session_function_input(Ctx *ctx, Oid type, Str text, int64_t *out);
-/* False: there is none. */
-bool session_function_output(Oid type, Oid oid, StrBuf *out);
 /* 'numeric(3)[]'::regtype; 42704. */
 Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out);
 

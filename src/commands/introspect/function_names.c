@@ -2,11 +2,11 @@
 //
 // Functions and operators by name, with their types and without: the texts of regproc,
 // regprocedure, regoper and regoperator. What they name is built in. Any thread.
-#include "session/session_int.h"
-#include "session/session_types.h"
+#include "commands/introspect/function_names.h"
 
 #include "func/param_names.h"
 #include "sql/ident.h"
+#include "sql/sql.h"
 
 /* "int4, text" -> oids; false if a type does not exist or there are too many. */
 static bool parse_types(Str list, Oid *out, uint32_t *count)
@@ -105,7 +105,7 @@ done:
     return st;
 }
 
-Status session_function_input(Ctx *ctx, Oid type, Str text, int64_t *out)
+Status function_name_input(Ctx *ctx, Oid type, Str text, int64_t *out)
 {
     Scope *scope = scope_open(NULL, "reg input");
     Status st = type == OID_REGPROCEDURE ? input_procedure(ctx, scope, text, out)
@@ -152,7 +152,7 @@ static bool append_operator(StrBuf *out, Oid oid, bool with_types)
     return true;
 }
 
-bool session_function_output(Oid type, Oid oid, StrBuf *out)
+bool function_name_output(Oid type, Oid oid, StrBuf *out)
 {
     if (type == OID_REGPROC || type == OID_REGPROCEDURE)
         return append_procedure(out, oid, type == OID_REGPROCEDURE);

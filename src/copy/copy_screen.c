@@ -2,7 +2,7 @@
 //
 // Tries each value of a row on its own. The rows that remain are converted by columns, as without
 // these options. See copy_screen.h.
-#include "session/copy/copy_screen.h"
+#include "copy/copy_screen.h"
 
 #include "catalog/types/domain.h"
 #include "func/elements.h"
@@ -12,7 +12,6 @@
 #define SHOWN_BYTES_MAX 100
 
 struct CopyScreen {
-    Session *session;
     Ctx *ctx;
     Scope *scratch; /* of one row */
     CopyRows in;
@@ -28,15 +27,13 @@ static const Column *column_of(const CopyScreen *screen, uint32_t at)
     return &screen->in.table->columns[screen->in.column_at[at]];
 }
 
-static Status bind_column(CopyScreen *screen, Scope *scope, uint32_t at)
+static Status bind_column(CopyScreen *screen, Scope *scope, BindEnv env, uint32_t at)
 {
     Status st = OK;
     const Column *column = column_of(screen, at);
     StrBuf *text = scope_new(scope, StrBuf);
     AstNode *cast;
-    BindEnv env;
 
-    session_bind_env(screen->session, &env, NULL, 0);
     if (screen->in.options->default_marker.ptr &&
         (column_is_identity(column) || catalog_column_default(env.catalog, column).len))
         TRY(sql_bind_default(screen->ctx, scope, &env, column, &screen->defaults[at]));
@@ -54,7 +51,8 @@ done:
     return st;
 }
 
-Status copy_screen_new(Session *session, Scope *scope, const CopyRows *rows, CopyScreen **out)
+Status copy_screen_new(Ctx *ctx, Scope *scope, const BindEnv *names, const CopyRows *rows,
+                       CopyScreen **out)
 {
     Status st = OK;
 
@@ -63,8 +61,7 @@ Status copy_screen_new(Session *session, Scope *scope, const CopyRows *rows, Cop
         return OK;
     *out = scope_new(scope, CopyScreen);
     **out = (CopyScreen){
-        .session = session,
-        .ctx = session_ctx(session),
+        .ctx = ctx,
         .scratch = scope_open(scope, "copy row"),
         .in = *rows,
         .defaults = scope_new_array(scope, Expr *, rows->columns_count + 1),
@@ -72,7 +69,7 @@ Status copy_screen_new(Session *session, Scope *scope, const CopyRows *rows, Cop
         .is_default = scope_new_array(scope, bool, (size_t)rows->columns_count * rows->stride + 1),
         .sources = scope_new_array(scope, uint32_t, rows->stride)};
     for (uint32_t i = 0; i < rows->columns_count && st == OK; i++)
-        st = bind_column(*out, scope, i);
+        st = bind_column(*out, scope, *names, i);
     return st;
 }
 
@@ -107,14 +104,16 @@ static Status skip_row(CopyScreen *screen, uint32_t row, uint32_t at, Str text)
     while (shown < text.len && shown > 0 && (text.ptr[shown] & 0xC0) == 0x80)
         shown--;
     if (options->log == COPY_LOG_ROWS)
-        session_notice(
-            screen->session, NOTICE_NOTICE, "00000",
-            "skipping row due to data type incompatibility at line %llu for column \"%s\": %s",
-            (unsigned long long)copy_parser_line(screen->in.parser, row),
-            str_to_c(screen->scratch, column_of(screen, at)->name),
-            text.ptr ? scope_printf(screen->scratch, "\"%.*s%s\"", (int)shown, text.ptr,
-                                    shown < text.len ? "..." : "")
-                     : "null input");
+        screen->in.notices.send(
+            screen->in.notices.arg,
+            scope_printf(
+                screen->scratch,
+                "skipping row due to data type incompatibility at line %llu for column \"%s\": %s",
+                (unsigned long long)copy_parser_line(screen->in.parser, row),
+                str_to_c(screen->scratch, column_of(screen, at)->name),
+                text.ptr ? scope_printf(screen->scratch, "\"%.*s%s\"", (int)shown, text.ptr,
+                                        shown < text.len ? "..." : "")
+                         : "null input"));
     if (++screen->skipped <= (uint64_t)options->reject_limit || options->reject_limit == 0)
         return OK;
     return error_raise(
@@ -209,8 +208,9 @@ done:
 void copy_screen_report(const CopyScreen *screen)
 {
     if (screen->skipped > 0 && screen->in.options->log != COPY_LOG_SILENT)
-        session_notice(screen->session, NOTICE_NOTICE, "00000",
-                       "%llu %s skipped due to data type incompatibility",
-                       (unsigned long long)screen->skipped,
-                       screen->skipped == 1 ? "row was" : "rows were");
+        screen->in.notices.send(screen->in.notices.arg,
+                                scope_printf(screen->scratch,
+                                             "%llu %s skipped due to data type incompatibility",
+                                             (unsigned long long)screen->skipped,
+                                             screen->skipped == 1 ? "row was" : "rows were"));
 }

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks names up in the session's catalog. Privileges are checked later, when the statement that
+// Looks names up in the catalog. Privileges are checked later, when the statement that
 // COPY makes from them is planned. See copy_target.h.
-#include "session/copy/copy_target.h"
+#include "copy/copy_target.h"
 #include "catalog/partition/partition.h"
 #include "catalog/routine/routine.h"
 #include "func/quote.h"
 
 /* The columns of a view whose trigger takes inserted rows, as a table; NULL for other relations. */
-static const Table *trigger_target(Session *session, const Object *object)
+static const Table *trigger_target(Scope *scope, const Catalog *catalog, const Object *object)
 {
     const uint32_t wanted = TRIGGER_INSTEAD | TRIGGER_INSERT;
-    Scope *scope = session->request.scope;
-    ClassObjects triggers = catalog_parts(session->catalog, scope, OBJECT_TRIGGER, object->oid);
+    ClassObjects triggers = catalog_parts(catalog, scope, OBJECT_TRIGGER, object->oid);
 
     for (uint32_t i = 0; i < triggers.count; i++) {
         if ((((const Trigger *)triggers.data[i])->type & wanted) != wanted)
@@ -20,7 +19,7 @@ static const Table *trigger_target(Session *session, const Object *object)
         const View *view = (const View *)object;
         Table *table = scope_new(scope, Table);
 
-        catalog_pin(session->catalog, scope);
+        catalog_pin(catalog, scope);
         *table = (Table){
             .object = *object, .columns = view->columns, .columns_count = view->columns_count};
         return table;
@@ -28,49 +27,47 @@ static const Table *trigger_target(Session *session, const Object *object)
     return NULL;
 }
 
-Status copy_find_table(Session *session, const AstCopy *ast, const Table **out)
+Status copy_find_table(Ctx *ctx, Scope *scope, const Catalog *catalog, const Object *object,
+                       const AstCopy *ast, const Table **out)
 {
-    const Object *object = session_find_relation(session, &ast->table->name);
     int length = (int)ast->table->name.name.len;
     const char *name = ast->table->name.name.ptr;
 
     if (object == NULL) {
-        bool no_schema = ast->table->name.schema.ptr &&
-                         catalog_schema(session->catalog, ast->table->name.schema) == NULL;
+        bool no_schema =
+            ast->table->name.schema.ptr && catalog_schema(catalog, ast->table->name.schema) == NULL;
         if (no_schema)
-            return error_raise(&session->ctx, E_INVALID_SCHEMA_NAME,
-                               "schema \"%.*s\" does not exist", (int)ast->table->name.schema.len,
-                               ast->table->name.schema.ptr);
-        return error_raise(&session->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",
-                           length, name);
+            return error_raise(ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
+                               (int)ast->table->name.schema.len, ast->table->name.schema.ptr);
+        return error_raise(ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist", length,
+                           name);
     }
     *out = object->kind == OBJECT_TABLE ? (const Table *)object
-           : ast->is_from               ? trigger_target(session, object)
+           : ast->is_from               ? trigger_target(scope, catalog, object)
                                         : NULL;
     if (*out == NULL) {
-        error_raise(&session->ctx, E_WRONG_OBJECT_TYPE, "cannot copy %s %s \"%.*s\"",
+        error_raise(ctx, E_WRONG_OBJECT_TYPE, "cannot copy %s %s \"%.*s\"",
                     ast->is_from ? "to" : "from",
                     object->kind == OBJECT_VIEW ? "view" : "non-table relation", length, name);
         if (!ast->is_from)
-            error_hint(&session->ctx, "Try the COPY (SELECT ...) TO variant.");
+            error_hint(ctx, "Try the COPY (SELECT ...) TO variant.");
         else if (object->kind == OBJECT_VIEW)
-            error_hint(&session->ctx,
-                       "To enable copying to a view, provide an INSTEAD OF INSERT trigger.");
+            error_hint(ctx, "To enable copying to a view, provide an INSTEAD OF INSERT trigger.");
         return E_WRONG_OBJECT_TYPE;
     }
     return OK;
 }
 
-static Status generated_column(Session *session, Str name)
+static Status generated_column(Ctx *ctx, Str name)
 {
-    Status st = error_raise(&session->ctx, E_INVALID_COLUMN_REFERENCE,
+    Status st = error_raise(ctx, E_INVALID_COLUMN_REFERENCE,
                             "column \"%.*s\" is a generated column", (int)name.len, name.ptr);
 
-    error_detail(&session->ctx, "Generated columns cannot be used in COPY.");
+    error_detail(ctx, "Generated columns cannot be used in COPY.");
     return st;
 }
 
-Status copy_find_columns(Session *session, Scope *scope, const Table *table, const AstNames *names,
+Status copy_find_columns(Ctx *ctx, Scope *scope, const Table *table, const AstNames *names,
                          uint32_t **out, uint32_t *count)
 {
     *count = 0;
@@ -84,15 +81,15 @@ Status copy_find_columns(Session *session, Scope *scope, const Table *table, con
         while (at < table->columns_count && !str_equal(table->columns[at].name, names->items[i]))
             at++;
         if (at == table->columns_count)
-            return error_raise(&session->ctx, E_UNDEFINED_COLUMN,
+            return error_raise(ctx, E_UNDEFINED_COLUMN,
                                "column \"%.*s\" of relation \"%.*s\" does not exist",
                                (int)names->items[i].len, names->items[i].ptr,
                                (int)table->object.name.len, table->object.name.ptr);
         if (table->columns[at].generated == GENERATED_STORED)
-            return generated_column(session, names->items[i]);
+            return generated_column(ctx, names->items[i]);
         for (uint32_t k = 0; k < i; k++) {
             if ((*out)[k] == at)
-                return error_raise(&session->ctx, E_DUPLICATE_COLUMN,
+                return error_raise(ctx, E_DUPLICATE_COLUMN,
                                    "column \"%.*s\" specified more than once",
                                    (int)names->items[i].len, names->items[i].ptr);
         }
@@ -101,10 +98,9 @@ Status copy_find_columns(Session *session, Scope *scope, const Table *table, con
     return OK;
 }
 
-const char *copy_from_words(Session *session, Scope *scope, const Table *table)
+const char *copy_from_words(const Catalog *catalog, Scope *scope, const Table *table)
 {
-    return catalog_partition_key(session->catalog, scope, table->object.oid) ? " FROM "
-                                                                             : " FROM ONLY ";
+    return catalog_partition_key(catalog, scope, table->object.oid) ? " FROM " : " FROM ONLY ";
 }
 
 /* DuckDB would take an offset with its top bit set for a negative one, and change another row. */
@@ -136,9 +132,9 @@ Status copy_check_row_ids(Ctx *ctx, const PlannedStatement *plan, const Batch *r
     return OK;
 }
 
-void copy_append_table(Session *session, StrBuf *out, const Table *table)
+void copy_append_table(const Catalog *catalog, StrBuf *out, const Table *table)
 {
-    const Object *schema = catalog_by_oid(session->catalog, table->object.schema);
+    const Object *schema = catalog_by_oid(catalog, table->object.schema);
 
     sql_quote_identifier(out, schema->name);
     strbuf_append_char(out, '.');
@@ -152,14 +148,14 @@ static void append_row(StrBuf *text, const char *value, uint32_t count)
     strbuf_append_char(text, ')');
 }
 
-Str copy_insert_text(Session *session, Scope *scope, const Table *table, const uint32_t *column_at,
-                     uint32_t count, bool has_marker)
+Str copy_insert_text(const Catalog *catalog, Scope *scope, const Table *table,
+                     const uint32_t *column_at, uint32_t count, bool has_marker)
 {
     StrBuf text;
 
     strbuf_init(&text);
     strbuf_append_c(&text, "INSERT INTO ");
-    copy_append_table(session, &text, table);
+    copy_append_table(catalog, &text, table);
     for (uint32_t i = 0; i < count; i++) {
         strbuf_append_c(&text, i ? ", " : " (");
         sql_quote_identifier(&text, table->columns[column_at[i]].name);
@@ -180,27 +176,12 @@ Str copy_insert_text(Session *session, Scope *scope, const Table *table, const u
     return sql;
 }
 
-Status copy_plan_text(Session *session, Scope *scope, Str text, PlannedStatement *out)
-{
-    Status st = OK;
-    AstList statements;
-    SqlType *params = NULL;
-    uint32_t params_count = 0;
-
-    TRY(sql_parse(&session->ctx, scope, text, &statements));
-    TRY(session_plan(session, ((const AstStatement *)statements.items[0])->body, text, &params,
-                     &params_count, out));
-done:
-    return st;
-}
-
-Status copy_check_no_policies(Session *session, const PlannedStatement *insert)
+Status copy_check_no_policies(Ctx *ctx, const PlannedStatement *insert)
 {
     if (!insert->plan->modify.has_policies)
         return OK;
-    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                "COPY FROM not supported with row-level security");
-    error_hint(&session->ctx, "Use INSERT statements instead.");
+    error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security");
+    error_hint(ctx, "Use INSERT statements instead.");
     return E_FEATURE_NOT_SUPPORTED;
 }
 

@@ -2,11 +2,18 @@
 //
 // What COPY FROM does to parsed rows before it converts them, for the options ON_ERROR and DEFAULT.
 // One thread.
-#ifndef DBASPOT_SESSION_COPY_COPY_SCREEN_H
-#define DBASPOT_SESSION_COPY_COPY_SCREEN_H
+#ifndef DBASPOT_COPY_COPY_SCREEN_H
+#define DBASPOT_COPY_COPY_SCREEN_H
 
 #include "copy/copy_format.h"
-#include "session/feature/feature.h"
+#include "exec/exec.h"
+#include "sql/sql.h"
+
+/* Sends the client a NOTICE. */
+typedef struct CopyNotices {
+    void *arg;
+    void (*send)(void *arg, const char *message);
+} CopyNotices;
 
 /* The parsed rows, whose texts are changed in place. All of it must outlive the screen. */
 typedef struct CopyRows {
@@ -19,12 +26,14 @@ typedef struct CopyRows {
     uint32_t stride;
     const ExecEnv *env;
     const TypeIoContext *io;
+    CopyNotices notices;
 } CopyRows;
 
 typedef struct CopyScreen CopyScreen;
 
 /* *out is NULL if the options ask for nothing. */
-Status copy_screen_new(Session *session, Scope *scope, const CopyRows *rows, CopyScreen **out);
+Status copy_screen_new(Ctx *ctx, Scope *scope, const BindEnv *names, const CopyRows *rows,
+                       CopyScreen **out);
 /* Removes the rows with a value that is not of its column's type, if those are to be skipped, and
    makes NULLs of DEFAULT markers. */
 Status copy_screen_run(CopyScreen *screen, uint32_t *rows_count);
