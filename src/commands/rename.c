@@ -2,6 +2,7 @@
 //
 // RENAME of everything, SET SCHEMA, OWNER TO of what is no relation. Texts in the catalog follow a
 // column's new name; views do not care (ViewSource). One thread.
+#include "catalog/partition/inheritance.h"
 #include "catalog/routine/routine.h"
 #include "commands/acl/privilege.h"
 #include "commands/analyze/statistics_ddl.h"
@@ -16,6 +17,34 @@
 #include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
 #include "commands/types/typed_table.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/capture.h"
+
+/* A whole-row reference in a check or index is the table's name, which becomes `to`. */
+static Status rename_whole_rows(Ddl *d, const Table *table, Str to, bool is_hidden)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i <= table->indexes_count; i++) {
+        StoredExprs list =
+            ddl_stored_exprs(d, d->scope, i ? &table->indexes[i - 1]->object : &table->object);
+        bool is_edited = false;
+
+        for (uint32_t k = 0; k < list.count; k++) {
+            AstNode *expr;
+
+            TRY(sql_parse_expr(d->ctx, d->scope, *list.data[k].sql, &expr));
+            if (!capture_rename_whole_rows(d->scope, table, to, is_hidden, &expr))
+                continue;
+            *list.data[k].sql = stored_text(d->scope, expr);
+            is_edited = true;
+        }
+        if (is_edited)
+            TRY(catalog_put(d->ctx, d->catalog, list.copy));
+    }
+done:
+    return st;
+}
 
 // --- columns ------------------------------------------------------------------------------------
 
@@ -75,6 +104,8 @@ static Status rename_table_column(Ddl *d, const Table *table, Str from, Str to)
     if (ddl_column_at(table->columns, table->columns_count, to) != UINT32_MAX)
         return column_exists(d, to, table->object.name);
     TRY(rename_field(d, &table->object, at, to));
+    if (str_equal(to, table->object.name))
+        TRY(rename_whole_rows(d, alter_table_now(d, table->object.oid), to, true));
     ddl_draft_from(d, alter_table_now(d, table->object.oid), &draft);
     draft.columns.data[at].name = to;
     for (uint32_t i = 0; i < draft.checks.count; i++) {
@@ -240,32 +271,6 @@ static ObjectKind relation_kind(AstObjectType type)
     }
 }
 
-/* A whole-row reference in a check or index is the table's name, unless a column has that name. */
-static Status rename_whole_rows(Ddl *d, const Table *table, Str to)
-{
-    Status st = OK;
-    Str from = table->object.name;
-
-    if (ddl_column_at(table->columns, table->columns_count, from) != UINT32_MAX)
-        return OK;
-    for (uint32_t i = 0; i <= table->indexes_count; i++) {
-        StoredExprs list =
-            ddl_stored_exprs(d, d->scope, i ? &table->indexes[i - 1]->object : &table->object);
-        bool is_edited = false;
-
-        for (uint32_t k = 0; k < list.count; k++) {
-            Str before = *list.data[k].sql;
-
-            TRY(ddl_rename_in_expr(d, before, from, to, list.data[k].sql));
-            is_edited |= !str_equal(before, *list.data[k].sql);
-        }
-        if (is_edited)
-            TRY(catalog_put(d->ctx, d->catalog, list.copy));
-    }
-done:
-    return st;
-}
-
 static Status rename_relation(Ddl *d, const AstRename *ast)
 {
     Status st = OK;
@@ -283,7 +288,8 @@ static Status rename_relation(Ddl *d, const AstRename *ast)
              STR_ARGS(ast->new_name));
     TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, object->schema), ACL_CREATE));
     if (object->kind == OBJECT_TABLE)
-        TRY(rename_whole_rows(d, (const Table *)object, ast->new_name));
+        TRY(rename_whole_rows(d, (const Table *)object, ast->new_name,
+                              table_column_named((const Table *)object, ast->new_name) != NULL));
     TRY(put_name(d, catalog_by_oid(d->catalog, object->oid), ast->new_name));
 done:
     return st;

@@ -181,7 +181,7 @@ static bool visit_rename(void *arg, AstNode **node)
     const Renaming *renaming = arg;
     AstColumnRef *ref = (AstColumnRef *)*node;
 
-    if ((*node)->kind == AST_COLUMN_REF && ref->path.count > 0 &&
+    if ((*node)->kind == AST_COLUMN_REF && ref->path.count > 0 && !ref->star &&
         str_equal(ref->path.items[ref->path.count - 1], renaming->from))
         ref->path.items[ref->path.count - 1] = renaming->to;
     return true;

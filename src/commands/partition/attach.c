@@ -2,7 +2,6 @@
 //
 // Defines partition keys and attaches partitions: bounds are evaluated once, must not overlap, and
 // are checked against the rows of the new and the default partition.
-#include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
 #include "catalog/partition/key_class.h"
 #include "catalog/routine/routine.h"
@@ -454,11 +453,7 @@ static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
             FAIL(d->ctx, E_COLLATION_MISMATCH,
                  "child table \"%s\" has different collation for column \"%s\"", name,
                  wanted->name.ptr);
-        if ((wanted->not_null ||
-             (not_null_pending(parent, wanted) && !not_null_pending(table, column))) &&
-            !column->not_null)
-            FAIL(d->ctx, E_DATATYPE_MISMATCH,
-                 "column \"%s\" in child table must be marked NOT NULL", wanted->name.ptr);
+        TRY(ddl_check_child_not_null(d, parent, wanted, table));
     }
     if (table->columns_count != parent->columns_count)
         FAIL(d->ctx, E_DATATYPE_MISMATCH,
@@ -483,6 +478,8 @@ static Status attach(Ddl *d, const Table *parent, const Table *table, const AstP
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "\"%s\" is not partitioned",
              parent->object.name.ptr);
     TRY(check_attachable(d, parent, table));
+    TRY(ddl_check_child_checks(d, parent, table, true));
+    TRY(ddl_check_partition_foreign_keys(d, parent, table));
     TRY(check_row_triggers(d, table));
     TRY(make_bound(d, key, ast, &partition));
     TRY(check_overlap(d, key, &partition));

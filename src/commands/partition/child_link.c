@@ -107,6 +107,21 @@ Status ddl_check_child_column(Ddl *d, const Table *child, const Column *own, con
                        child->object.name.ptr, same_type ? "collation" : "type", own->name.ptr);
 }
 
+Status ddl_check_child_not_null(Ddl *d, const Table *parent, const Column *wanted,
+                                const Table *child)
+{
+    const Column *own = table_column_named(child, wanted->name);
+    const CheckConstraint *pending = not_null_pending(child, own);
+
+    if (own->not_null || !(wanted->not_null || not_null_pending(parent, wanted)))
+        return OK;
+    if (pending)
+        return ddl_check_child_check(d, child, pending,
+                                     &(CheckConstraint){.not_valid = !wanted->not_null});
+    return error_raise(d->ctx, E_DATATYPE_MISMATCH,
+                       "column \"%s\" in child table must be marked NOT NULL", own->name.ptr);
+}
+
 bool ddl_same_check(Ddl *d, const Table *a, Str a_sql, const Table *b, Str b_sql)
 {
     return str_equal(a_sql, b_sql) ||
@@ -142,12 +157,9 @@ static Status check_columns(Ddl *d, const Table *parent, const Table *child)
             FAIL(d->ctx, E_DATATYPE_MISMATCH, "child table is missing column \"%s\"",
                  wanted->name.ptr);
         TRY(ddl_check_child_column(d, child, own, wanted));
-        bool lacks_pending = not_null_pending(parent, wanted) && !not_null_pending(child, own);
-
-        if ((wanted->not_null || lacks_pending) && !own->not_null)
-            problem = "must be marked NOT NULL";
-        else if (wanted->generated != GENERATED_STORED && own->generated == GENERATED_STORED &&
-                 catalog_is_postgres_18(d->catalog))
+        TRY(ddl_check_child_not_null(d, parent, wanted, child));
+        if (wanted->generated != GENERATED_STORED && own->generated == GENERATED_STORED &&
+            catalog_is_postgres_18(d->catalog))
             problem = "must not be a generated column";
         else if (wanted->generated == GENERATED_STORED && own->generated != GENERATED_STORED)
             problem = "must be a generated column";
@@ -162,7 +174,7 @@ done:
     return st;
 }
 
-static Status check_checks(Ddl *d, const Table *parent, const Table *child)
+Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, bool may_lack)
 {
     Status st = OK;
 
@@ -170,7 +182,7 @@ static Status check_checks(Ddl *d, const Table *parent, const Table *child)
         const CheckConstraint *wanted = &parent->checks[i];
         const CheckConstraint *own = table_check_named(child, wanted->name);
 
-        if (wanted->no_inherit || wanted->not_null_attnum)
+        if (wanted->no_inherit || wanted->not_null_attnum || (own == NULL && may_lack))
             continue;
         if (own == NULL)
             FAIL(d->ctx, E_DATATYPE_MISMATCH, "child table is missing constraint \"%s\"",
@@ -234,7 +246,7 @@ Status ddl_add_parent(Ddl *d, Oid table, const AstTableRef *ref)
              parent->object.name.ptr);
     TRY(check_triggers(d, child));
     TRY(check_columns(d, parent, child));
-    TRY(check_checks(d, parent, child));
+    TRY(ddl_check_child_checks(d, parent, child, false));
     TRY(ddl_link_child(d, parent, &child->object));
 done:
     return st;

@@ -62,6 +62,28 @@ static Str constraint_text(Ddl *d, Oid constraint)
     return text;
 }
 
+Status ddl_check_partition_foreign_keys(Ddl *d, const Table *parent, const Table *partition)
+{
+    for (uint32_t i = 0; i < parent->foreign_keys_count; i++) {
+        for (uint32_t k = 0; k < partition->foreign_keys_count; k++) {
+            const ForeignKey *wanted = &parent->foreign_keys[i], *own = &partition->foreign_keys[k];
+
+            if (wanted->not_enforced == own->not_enforced)
+                continue;
+            Str firm = constraint_text(d, own->not_enforced ? wanted->oid : own->oid);
+            Str loose = constraint_text(d, own->not_enforced ? own->oid : wanted->oid);
+
+            if (str_is(loose, scope_printf(d->scope, "%.*s NOT ENFORCED", STR_ARGS(firm))))
+                return error_raise(d->ctx, E_INVALID_OBJECT_DEFINITION,
+                                   "constraint \"%.*s\" enforceability conflicts with constraint "
+                                   "\"%.*s\" on relation \"%.*s\"",
+                                   STR_ARGS(wanted->name), STR_ARGS(own->name),
+                                   STR_ARGS(partition->object.name));
+        }
+    }
+    return OK;
+}
+
 /* The partition's own partitions follow through ddl_propagate. */
 static Status validate_below(Ddl *d, Oid partition, Str name)
 {

@@ -39,6 +39,13 @@ Status ddl_open_children(Ddl *d, Oid table, TableLock lock, OidList *out);
 Status ddl_open_descendants(Ddl *d, Oid table, TableLock lock, OidList *out);
 /* 42804 or 42P21 unless the child's column has the type and collation of the parent's. */
 Status ddl_check_child_column(Ddl *d, const Table *child, const Column *own, const Column *wanted);
+/* 42804 or 42P17 unless the child's column of that name is as much NOT NULL as the parent's. */
+Status ddl_check_child_not_null(Ddl *d, const Table *parent, const Column *wanted,
+                                const Table *child);
+/* The same for each check of the parent. With `may_lack`, only for those that the child has. */
+Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, bool may_lack);
+/* 42P17 if the two have the same foreign key, and only one enforces it. In inherit.c. */
+Status ddl_check_partition_foreign_keys(Ddl *d, const Table *parent, const Table *partition);
 bool ddl_same_check(Ddl *d, const Table *a, Str a_sql, const Table *b, Str b_sql);
 /* 42P17 unless the child's check, which has the same condition, can stand for the parent's. */
 Status ddl_check_child_check(Ddl *d, const Table *child, const CheckConstraint *own,

@@ -8,8 +8,10 @@
 #include "commands/routine/routine_ddl.h"
 #include "commands/stored/stored.h"
 #include "sql/ast_walk.h"
+#include "sql/bind/row_shape.h"
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
+#include "sql/stored/capture.h"
 #include "sql/stored/show.h"
 #include "sql/stored/stored.h"
 #include "sql/stored/trace.h"
@@ -319,14 +321,15 @@ done:
 typedef struct Renaming {
     Ddl *d;
     Str from, to; /* `to` is SQL text */
+    Str new_name;
     bool moves, of_column;
     OidList users;
 } Renaming;
 
-static bool is_name(const Renaming *r, Token token)
+static bool is_name(const Renaming *r, Token token, Str name)
 {
     return (token.kind == TOKEN_WORD || token.kind == TOKEN_QUOTED) &&
-           str_equal(token_name(r->d->scope, token), r->from);
+           str_equal(token_name(r->d->scope, token), name);
 }
 
 static Status own_error(Ddl *d, const Routine *routine, size_t *at)
@@ -343,13 +346,13 @@ static Status own_error(Ddl *d, const Routine *routine, size_t *at)
     return error;
 }
 
-static uint32_t count_mentions(const Renaming *r, const Routine *routine)
+static uint32_t count_mentions(const Renaming *r, const Routine *routine, Str name)
 {
     Lexer lexer = {.text = routine->body};
     uint32_t count = 0;
 
     for (Token token; (token = lexer_next(&lexer)).kind > TOKEN_INVALID;)
-        count += is_name(r, token);
+        count += is_name(r, token, name);
     return count;
 }
 
@@ -358,10 +361,38 @@ static bool collect_user(void *arg, const Object *object)
     Renaming *r = arg;
     const Routine *routine = (const Routine *)object;
 
-    if (routine->body_path_count && count_mentions(r, routine) &&
+    if (routine->body_path_count &&
+        (count_mentions(r, routine, r->from) ||
+         (r->of_column && is_resolved(routine) && count_mentions(r, routine, r->new_name))) &&
         own_error(r->d, routine, &(size_t){0}) == OK)
         array_push(r->d->scope, &r->users, object->oid);
     return true;
+}
+
+static bool splice_name(const Renaming *r, Str *body, size_t start, size_t end)
+{
+    *body = str_from(scope_printf(r->d->scope, "%.*s%.*s%.*s", (int)start, body->ptr,
+                                  STR_ARGS(r->to), (int)(body->len - end), body->ptr + end));
+    return true;
+}
+
+/* The error for a column of ON CONFLICT (a, b) points at the list, which `lexer` has entered. */
+static bool replace_listed_name(const Renaming *r, Str *body, Lexer lexer)
+{
+    bool starts_item = true;
+
+    for (uint32_t depth = 1; depth > 0;) {
+        size_t start = lexer.at;
+        Token token = lexer_next(&lexer);
+
+        if (token.kind <= TOKEN_INVALID)
+            break;
+        if (starts_item && is_name(r, token, r->from))
+            return splice_name(r, body, start, lexer.at);
+        depth += token_is(token, "(") - token_is(token, ")");
+        starts_item = depth == 1 && token_is(token, ",");
+    }
+    return false;
 }
 
 /* Replaces the old name in the dotted name at `at`. A column is its last part; an attribute can be
@@ -373,21 +404,18 @@ static bool replace_name(const Renaming *r, Str *body, size_t at)
 
     for (bool more = at < body->len; more;) {
         size_t start = r->moves ? at : lexer.at;
-        bool found = is_name(r, lexer_next(&lexer));
+        bool found = is_name(r, lexer_next(&lexer), r->from);
         size_t end = lexer.at;
         Token next = lexer_next(&lexer);
 
         for (; !found && token_is(next, ")"); next = lexer_next(&lexer))
             is_field = true;
         more = token_is(next, ".");
-        if (found && (is_field || !(more && r->of_column))) {
-            *body =
-                str_from(scope_printf(r->d->scope, "%.*s%.*s%.*s", (int)start, body->ptr,
-                                      STR_ARGS(r->to), (int)(body->len - end), body->ptr + end));
-            return true;
-        }
+        if (found && (is_field || !(more && r->of_column)))
+            return splice_name(r, body, start, end);
     }
-    return false;
+    lexer.at = at;
+    return r->of_column && token_is(lexer_next(&lexer), "(") && replace_listed_name(r, body, lexer);
 }
 
 /* A column and a parameter of one name could change places without an error. */
@@ -407,20 +435,109 @@ static bool may_capture(const Renaming *r, const Routine *routine)
     return shares_name && reads_table;
 }
 
+static Status free_column_name(const Renaming *r, Routine *routine)
+{
+    Status st = OK;
+    Ddl *d = r->d;
+    BindEnv env = *d->bind;
+    VariableRefs refs = {0};
+    PlannedStatement bound;
+    bool is_edited = false;
+    BindTrace trace;
+    AstList body;
+
+    if (!is_resolved(routine) || count_mentions(r, routine, r->new_name) == 0)
+        return OK;
+    Arguments args =
+        routine_null_arguments(d->scope, routine_plain_call(d->catalog, d->scope, routine));
+    routine_use_variables(&env, &args.variables, &refs);
+    env.role = routine->head.object.owner;
+    stored_trace_init(d->scope, &trace, &env);
+    trace.nodes = u64map_new(d->scope);
+    trace.columns = u64map_new(d->scope);
+    TRY(routine_parse_body(d->ctx, d->scope, routine, &env.text, &body));
+    for (uint32_t i = 0; i < body.count; i++) {
+        TRY(sql_bind(d->ctx, d->scope, &env, body.items[i], &bound));
+        is_edited |= capture_free_column_name(d->scope, &trace, r->new_name, &body.items[i]);
+    }
+    if (is_edited)
+        routine->body = body_text(d->scope, routine, &body);
+done:
+    return st;
+}
+
+/* After a relation's rename. */
+static Status keep_relation_name(Ddl *d, Routine *routine)
+{
+    Status st = OK;
+    bool is_edited = false;
+    AstList body;
+
+    TRY(routine_parse_body(d->ctx, d->scope, routine, &(Str){0}, &body));
+    for (uint32_t i = 0; i < body.count; i++)
+        is_edited |= capture_keep_relation_name(d->scope, d->catalog, &body.items[i]);
+    if (is_edited)
+        routine->body = body_text(d->scope, routine, &body);
+done:
+    return st;
+}
+
+/* Before a column's rename, for the bodies that read a table with such a column. */
+static Status protect_body(const Renaming *r, const Routine *before)
+{
+    Routine routine = *before;
+    bool sees_column = false;
+
+    for (uint32_t i = 0; i < routine.head.depends_count; i++) {
+        const Object *used = catalog_by_oid(r->d->catalog, routine.head.depends[i].oid);
+
+        if (used == NULL || (used->kind != OBJECT_TABLE && used->kind != OBJECT_VIEW))
+            continue;
+        RowShape shape = row_shape_of_relation(used);
+
+        sees_column |= row_shape_find(&shape, r->from) < shape.count;
+    }
+    Status st = sees_column ? free_column_name(r, &routine) : OK;
+
+    if (st != OK || routine.body.ptr == before->body.ptr)
+        return st;
+    ddl_permit(r->d, before->head.object.oid);
+    return ddl_class_put(r->d, &routine.head);
+}
+
+/* Replaces the names that no longer bind. False if that does not mend the body. */
+static bool replace_names(const Renaming *r, Routine *routine)
+{
+    size_t at = 0;
+
+    for (uint32_t left = count_mentions(r, routine, r->from); own_error(r->d, routine, &at) != OK;
+         left--) {
+        if (left == 0 || !replace_name(r, &routine->body, at))
+            return false;
+    }
+    return true;
+}
+
 static Status update_body(const Renaming *r, const Routine *before)
 {
     Ddl *d = r->d;
     Routine routine = *before;
-    size_t at = 0;
+    Status st = is_resolved(before) && !r->of_column ? keep_relation_name(d, &routine) : OK;
 
-    for (uint32_t left = count_mentions(r, before);
-         may_capture(r, before) || own_error(d, &routine, &at) != OK; left--) {
-        if (left == 0 || !replace_name(r, &routine.body, at))
-            return ddl_unsupported(d, -1,
-                                   scope_printf(d->scope, "changing this name in the body of %s is",
-                                                ddl_describe(d, &before->head.object)),
-                                   "Drop the routine first, and create it again afterwards.");
+    if (st != OK)
+        return st;
+    bool is_mended = replace_names(r, &routine);
+
+    /* Two tables of one name can stand in one FROM list, but only without aliases. */
+    if (!is_mended) {
+        routine = *before;
+        is_mended = replace_names(r, &routine);
     }
+    if (!is_mended || may_capture(r, before))
+        return ddl_unsupported(d, -1,
+                               scope_printf(d->scope, "changing this name in the body of %s is",
+                                            ddl_describe(d, &before->head.object)),
+                               "Drop the routine first, and create it again afterwards.");
     ddl_permit(d, before->head.object.oid);
     return routine.body.ptr == before->body.ptr ? OK : ddl_class_put(d, &routine.head);
 }
@@ -439,7 +556,10 @@ Status ddl_rename_with_bodies(Ddl *d, const AstNode *statement)
     sql_quote_name(&to, r.moves ? &(AstName){.schema = move->new_schema, .name = r.from}
                                 : &(AstName){.name = rename->new_name});
     r.to = strbuf_str(&to);
+    r.new_name = r.moves ? r.from : rename->new_name;
     catalog_each(d->catalog, OBJECT_ROUTINE, collect_user, &r);
+    for (uint32_t i = 0; r.of_column && i < r.users.count; i++)
+        TRY(protect_body(&r, catalog_routine(d->catalog, r.users.data[i])));
     TRY(r.moves ? ddl_set_schema(d, move) : ddl_rename(d, rename));
     for (uint32_t i = 0; i < r.users.count; i++) {
         const Routine *routine = catalog_routine(d->catalog, r.users.data[i]);

@@ -43,6 +43,22 @@ static Status add_unique(Ddl *d, Oid table, const IndexSpec *spec)
                        &ddl_new_index(d, alter_table_now(d, table), spec, false)->object);
 }
 
+/* A primary key does not validate a NOT NULL that was added as NOT VALID. */
+static Status check_not_nulls_valid(Ddl *d, const Table *table, const IndexSpec *spec)
+{
+    for (uint32_t i = 0; i < table->checks_count; i++) {
+        const CheckConstraint *check = &table->checks[i];
+
+        for (uint32_t k = 0; check->not_null_attnum && k < spec->columns_count; k++) {
+            if (spec->columns[k].column == check->not_null_attnum - 1)
+                return error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                                   "cannot create primary key over NOT VALID constraint \"%.*s\"",
+                                   STR_ARGS(check->name));
+        }
+    }
+    return OK;
+}
+
 static Status add_primary_key(Ddl *d, Oid table, TableDraft *draft, const IndexSpec *spec)
 {
     Status st = OK;
@@ -59,6 +75,7 @@ static Status add_primary_key(Ddl *d, Oid table, TableDraft *draft, const IndexS
         indexes[i + 1] = from->indexes[i];
     draft->table.indexes = indexes;
     draft->table.indexes_count = from->indexes_count + 1;
+    TRY(check_not_nulls_valid(d, from, spec));
     TRY(alter_put(d, draft, false));
     TRY(catalog_put(d->ctx, d->catalog, &indexes[0]->object));
 done:

@@ -27,15 +27,15 @@ typedef struct Inference {
     Level *named;           /* the columns as the statement names them */
 } Inference;
 
-static Status infer_column(Binder *b, const Table *table, const AstIndexKey *key, uint32_t *out)
+static Status infer_column(Binder *b, const Table *table, Str name, int32_t location, uint32_t *out)
 {
     for (*out = 0; *out < table->columns_count; ++*out) {
-        if (str_equal(table->columns[*out].name, key->column))
+        if (str_equal(table->columns[*out].name, name))
             return OK;
     }
-    return bind_at(b, key->node.location,
-                   error_raise(b->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" does not exist",
-                               STR_ARGS(key->column)));
+    return bind_at(
+        b, location,
+        error_raise(b->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" does not exist", STR_ARGS(name)));
 }
 
 static bool names_expr(const Inference *in, const Expr *expr)
@@ -57,8 +57,8 @@ static Status read_inference(Binder *b, const AstOnConflict *ast, Inference *in)
         uint32_t at;
         Expr *expr;
         if (key->column.ptr) {
-            TRY(in->view ? bind_view_column(b, in->view, key->column, key->node.location, &at)
-                         : infer_column(b, in->table, key, &at));
+            TRY(in->view ? bind_view_column(b, in->view, key->column, ast->infer_location, &at)
+                         : infer_column(b, in->table, key->column, ast->infer_location, &at));
             in->columns[in->columns_count++] = in->table->columns[at].id;
             continue;
         }

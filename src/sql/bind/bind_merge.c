@@ -456,6 +456,8 @@ static Status returning_level(Binder *b, Merge *m, ModifyPlan *modify, Level *le
     if (m->view) {
         row->rel_visible = row->cols_visible = false;
         TRY(bind_view_columns(b, m->view, level, row, m->named->name, &(ViewConditions){0}, &row));
+    } else if (catalog_partition_key(b->env->catalog, b->scope, m->table->object.oid)) {
+        TRY(bind_update_identity(b, row, m->target));
     } else if (m->target->tableoid &&
                inheritance_has_children(b->env->catalog, b->scope, m->table->object.oid)) {
         Datum own = {.type = sql_type(OID_OID), .int64 = m->table->object.oid};
