@@ -240,6 +240,26 @@ done:
     return st;
 }
 
+/* As in the table itself, a primary key does not validate a descendant's NOT NULL. */
+static Status check_valid_below(Ddl *d, Oid table, Str column)
+{
+    Status st = OK;
+    OidList below = {0};
+
+    TRY(ddl_open_descendants(d, table, TABLE_ACCESS_EXCLUSIVE, &below));
+    for (uint32_t i = 0; i < below.count; i++) {
+        const Table *child = alter_table_now(d, below.data[i]);
+        const CheckConstraint *pending = not_null_pending(child, table_column_named(child, column));
+
+        if (pending)
+            FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                 "incompatible NOT VALID constraint \"%.*s\" on relation \"%.*s\"",
+                 STR_ARGS(pending->name), STR_ARGS(child->object.name));
+    }
+done:
+    return st;
+}
+
 /* Descendants get only the NOT NULL of its columns. */
 static Status add_primary_key(const Descent *s, Oid oid)
 {
@@ -254,6 +274,7 @@ static Status add_primary_key(const Descent *s, Oid oid)
     each.command = &not_null;
     for (uint32_t i = 0; i < key->columns_count; i++) {
         not_null.name = table->columns[ddl_column_by_id(table, key->columns[i].column)].name;
+        TRY(check_valid_below(s->d, oid, not_null.name));
         TRY(repeat(&each, oid));
     }
 done:
