@@ -174,7 +174,7 @@ done:
     return st;
 }
 
-Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, bool may_lack)
+Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, bool is_partition)
 {
     Status st = OK;
 
@@ -182,7 +182,7 @@ Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, b
         const CheckConstraint *wanted = &parent->checks[i];
         const CheckConstraint *own = table_check_named(child, wanted->name);
 
-        if (wanted->no_inherit || wanted->not_null_attnum || (own == NULL && may_lack))
+        if (wanted->no_inherit || wanted->not_null_attnum || (own == NULL && is_partition))
             continue;
         if (own == NULL)
             FAIL(d->ctx, E_DATATYPE_MISMATCH, "child table is missing constraint \"%s\"",
@@ -191,7 +191,10 @@ Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, b
             FAIL(d->ctx, E_DATATYPE_MISMATCH,
                  "child table \"%s\" has different definition for check constraint \"%s\"",
                  child->object.name.ptr, own->name.ptr);
-        TRY(ddl_check_child_check(d, child, own, wanted));
+        CheckConstraint judged = *own;
+        if (is_partition && !catalog_is_postgres_18(d->catalog))
+            judged.not_valid = false; /* released programs rely on ATTACH, which validates it */
+        TRY(ddl_check_child_check(d, child, &judged, wanted));
     }
 done:
     return st;

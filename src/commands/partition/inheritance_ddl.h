@@ -42,8 +42,8 @@ Status ddl_check_child_column(Ddl *d, const Table *child, const Column *own, con
 /* 42804 or 42P17 unless the child's column of that name is as much NOT NULL as the parent's. */
 Status ddl_check_child_not_null(Ddl *d, const Table *parent, const Column *wanted,
                                 const Table *child);
-/* The same for each check of the parent. With `may_lack`, only for those that the child has. */
-Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, bool may_lack);
+/* The same for each check of the parent. A partition gets those that it lacks. */
+Status ddl_check_child_checks(Ddl *d, const Table *parent, const Table *child, bool is_partition);
 /* 42P17 if the two have the same foreign key, and only one enforces it. In inherit.c. */
 Status ddl_check_partition_foreign_keys(Ddl *d, const Table *parent, const Table *partition);
 bool ddl_same_check(Ddl *d, const Table *a, Str a_sql, const Table *b, Str b_sql);
