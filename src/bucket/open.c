@@ -13,8 +13,10 @@
 #include "os/random.h"
 #include "storage/export/timeline.h"
 
-#define TAKEOVER_POLL_NS  (SECOND_NS / 2)
-#define WAITING_BYTES_MIN ((uint64_t)32 << 20)
+#define TAKEOVER_POLL_NS    (SECOND_NS / 2)
+#define WAITING_BYTES_MIN   ((uint64_t)32 << 20)
+/* The cache of a read-only open, which is in memory. */
+#define READING_CACHE_BYTES ((uint64_t)256 << 20)
 
 typedef enum Plan { PLAN_CONTINUE, PLAN_UPLOAD, PLAN_BUILD } Plan;
 
@@ -77,15 +79,21 @@ Status bucket_open_files(Ctx *ctx, Bucket *bucket)
 {
     uint64_t cache_bytes = bucket->commons->cache_bytes;
     const char *dir = bucket->options.dir;
+    BlockCacheOptions cache = {.stores = bucket->stores, .on_miss = bucket->options.on_miss};
 
+    if (bucket->options.read_only) {
+        cache.room = cache_room_new(bucket->scope, READING_CACHE_BYTES);
+    } else {
+        cache.room = bucket->commons->room;
+        cache.dir = scope_printf(bucket->scope, "%s/" BUCKET_DIR "/cache", dir);
+    }
     close_files(bucket);
-    bucket->cache = cache_new(&(BlockCacheOptions){
-        bucket->stores, scope_printf(bucket->scope, "%s/" BUCKET_DIR "/cache", dir),
-        bucket->commons->room, bucket->options.on_miss});
+    bucket->cache = cache_new(&cache);
     return bucket_files_open(ctx,
                              &(BucketFilesOptions){dir, bucket->stores, bucket->cache,
                                                    MAX(cache_bytes / 2, WAITING_BYTES_MIN),
-                                                   .notes_copies = !bucket_is_part(bucket)},
+                                                   .notes_copies = !bucket_is_part(bucket),
+                                                   .read_only = bucket->options.read_only},
                              &bucket->files);
 }
 
@@ -103,13 +111,18 @@ done:
     return st;
 }
 
-static Status take_lock(Ctx *ctx, Scope *scope, const char *dir, const char *name, File **out)
+/* A reader creates no lock file. Whoever has the directory open has done so. */
+static Status take_lock(Ctx *ctx, const Bucket *bucket, const char *name, File **out)
 {
     Status st = OK;
-    bool locked = false;
+    const char *dir = bucket->options.dir, *path = scope_printf(bucket->scope, "%s/%s", dir, name);
+    bool is_wanted = true, locked = false;
 
-    TRY(file_open(ctx, files_os(), scope_printf(scope, "%s/%s", dir, name),
-                  FILE_WRITE | FILE_CREATE, out));
+    if (bucket->options.read_only)
+        TRY(files_exists(ctx, files_os(), path, &is_wanted));
+    if (!is_wanted)
+        return OK;
+    TRY(file_open(ctx, files_os(), path, FILE_WRITE | FILE_CREATE, out));
     TRY(file_lock(ctx, *out, &locked));
     if (!locked)
         FAIL(ctx, E_LOCK_FILE_EXISTS, "data directory \"%s\" is already in use by another process",
@@ -130,9 +143,9 @@ static Status lock_directory(Ctx *ctx, Bucket *bucket, File **storage_lock)
     TRY(files_make_dir(ctx, files_os(), dir));
     if (!existed)
         TRY(files_sync_dir(ctx, files_os(), scope_printf(scope, "%s/..", dir)));
-    TRY(take_lock(ctx, scope, dir, STORAGE_LOCK_NAME, storage_lock));
+    TRY(take_lock(ctx, bucket, STORAGE_LOCK_NAME, storage_lock));
     TRY(files_make_dir(ctx, files_os(), scope_printf(scope, "%s/" BUCKET_DIR, dir)));
-    TRY(take_lock(ctx, scope, dir, BUCKET_DIR "/lock", &bucket->lock));
+    TRY(take_lock(ctx, bucket, BUCKET_DIR "/lock", &bucket->lock));
     TRY(files_sync_dir(ctx, files_os(), dir));
 done:
     return st;

@@ -105,6 +105,20 @@ static Status check_complete(Ctx *ctx, const Storage *storage)
                        "data directory \"%s\" holds an unfinished restore", storage->dir);
 }
 
+/* What a failed start leaves has a lock file, but nothing to read and no place for a key ring. */
+static Status check_has_database(Ctx *ctx, const Storage *storage)
+{
+    char *path = mem_printf("%s/wos", storage->dir);
+    bool exists = false;
+    Status st = files_exists(ctx, storage->raw_files, path, &exists);
+
+    mem_free(path);
+    if (st != OK || exists)
+        return st;
+    return error_raise(ctx, E_UNDEFINED_FILE, "data directory \"%s\" holds no database",
+                       storage->dir);
+}
+
 static Status make_dirs(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
@@ -115,6 +129,7 @@ static Status make_dirs(Ctx *ctx, Storage *storage)
     storage->ros.dir = mem_printf("%s/ros", storage->dir);
     if (storage->options.read_only) {
         TRY(lock_dir(ctx, storage));
+        TRY(check_has_database(ctx, storage));
         TRY(storage_open_key(ctx, storage));
         goto done;
     }

@@ -125,6 +125,39 @@ def test_wrong_places_are_refused(site):
     site.refuse("a", fails="holds another")
 
 
+def contents(directory):
+    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*")}
+
+
+@case
+def test_a_check_changes_nothing(site):
+    def check(name, *flags, fails=None):
+        before = contents(site.data(name))
+        site.run("check", site.data(name), *flags, fails=fails)
+        after = contents(site.data(name))
+        equal([path for path in {*before, *after} if before.get(path) != after.get(path)], [])
+
+    server = site.open("a")
+    sql(server, "create table t as select g, md5(g::text) from generate_series(1, 20000) g")
+    server.stop()
+    cache = site.data("a") / "bucket/cache"
+    (cache / "stray").write_text("x")
+    check("a")
+    shutil.rmtree(cache)
+    (site.data("a") / "bucket/lock").unlink()
+    check("a")
+
+    site.refuse("b", "--branch", "typo", fails="does not exist")
+    (site.root / "key").write_text("ab" * 32)
+    (site.root / "key").chmod(0o600)
+    check("b", fails="holds no database")
+    check("b", "--encryption-key-file", site.root / "key", fails="holds no database")
+    (site.data("b") / "wos").mkdir()
+    check("b", fails="CURRENT")
+    (site.data("b") / "wos").rmdir()
+    equal(value(site.open("b"), "select count(*) from t"), "20000")
+
+
 @case
 def test_a_restored_store_is_not_mixed_with_a_newer_directory(site):
     for run in range(2):

@@ -126,7 +126,7 @@ void block_release_locked(Block *block)
         return;
     if (block->is_detached)
         destroy(block);
-    else if (!block->is_on_disk)
+    else if (!block->is_on_disk && cache->options.dir)
         block_detach_locked(block);
     evict_locked(cache);
 }
@@ -152,6 +152,8 @@ void block_note_read_locked(Block *block)
 
 bool block_store(Block *block, Str bytes)
 {
+    if (!block->object->cache->options.dir)
+        return false;
     char *path = block_path(block);
     File *file = NULL;
     Ctx ctx = {0};
@@ -199,6 +201,7 @@ void object_fill(RemoteObject *object, uint32_t index, Str bytes)
     bool is_stored = block_store(block, bytes);
     mutex_lock(&cache->room->mutex);
     block->is_on_disk = is_stored;
+    ASSERT(cache->options.dir);
     block_move_locked(block, is_stored ? &cache->room->probation : NULL, true);
     block_release_locked(block);
     mutex_unlock(&cache->room->mutex);
@@ -241,6 +244,8 @@ static bool adopt_file_locked(BlockCache *cache, const char *name)
 
 Status cache_scan(Ctx *ctx, BlockCache *cache)
 {
+    if (!cache->options.dir)
+        return OK;
     Status st = OK;
     Scope *scope = scope_open(NULL, "cache scan");
     const char *dir = cache->options.dir;

@@ -31,7 +31,7 @@ typedef struct RemoteObject {
 
 typedef struct BlockCacheOptions {
     Stores *stores;
-    const char *dir;
+    const char *dir; /* NULL: blocks are kept in memory, and the disk is left alone */
     CacheRoom *room;
     void (*on_miss)(
         void); /* on the reader's thread, for each block that it has fetched; may be NULL */

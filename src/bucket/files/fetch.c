@@ -66,7 +66,8 @@ static void fetch_locked(BlockCache *cache, Block *block)
     mutex_lock(&cache->room->mutex);
     block->is_on_disk = is_stored;
     block->state = block->failure ? BLOCK_FAILED : BLOCK_READY;
-    block_move_locked(block, is_stored ? &cache->room->probation : NULL, true);
+    bool is_kept = is_stored || !cache->options.dir;
+    block_move_locked(block, is_kept ? &cache->room->probation : NULL, true);
     if (block->failure)
         block_detach_locked(block);
     block_release_locked(block);

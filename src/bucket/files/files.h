@@ -22,6 +22,7 @@ typedef struct BucketFilesOptions {
     BlockCache *cache;
     uint64_t waiting_bytes_max; /* new files wait while more than this is to be uploaded */
     bool notes_copies;          /* not for a set, whose backups are part of its home group's */
+    bool read_only;
 } BucketFilesOptions;
 
 /* Reads the table of remote files, if there is one. Close it after an error too. */

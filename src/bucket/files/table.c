@@ -174,7 +174,8 @@ Status table_read(Ctx *ctx, BucketFiles *self)
         TRY(st);
         TRY(apply_entries(ctx, scope, self, &reader));
     }
-    restore_folders(scope, self);
+    if (!self->options.read_only)
+        restore_folders(scope, self);
 done:
     strbuf_clear(&self->unsynced);
     scope_close(scope);

@@ -246,7 +246,8 @@ static void make_options(Wos *wos)
     wos->db_options = rocksdb_options_create();
     rocksdb_options_set_env(wos->db_options, wos->env);
     rocksdb_options_set_max_manifest_file_size(wos->db_options, 16 << 20);
-    rocksdb_options_set_create_if_missing(wos->db_options, 1);
+    /* RocksDB would create the folder even to read it. */
+    rocksdb_options_set_create_if_missing(wos->db_options, !wos->options.read_only);
     rocksdb_options_set_create_missing_column_families(wos->db_options, 1);
     rocksdb_options_set_max_open_files(wos->db_options, 512);
     rocksdb_options_set_max_background_jobs(wos->db_options, 2);
