@@ -151,6 +151,17 @@ done:
     return st;
 }
 
+Status root_update_in_turn(Ctx *ctx, Stores *stores, RootChange change, void *arg)
+{
+    Status st = stores_begin_turn(ctx, stores);
+
+    if (st != OK)
+        return st;
+    st = root_update(ctx, stores, change, arg);
+    stores_end_turn(stores);
+    return st;
+}
+
 Status root_require(Ctx *ctx, const Root *root, const char *name, Branch **out)
 {
     *out = root_find(root, name);

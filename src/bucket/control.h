@@ -24,6 +24,9 @@ Status root_write(Ctx *ctx, Stores *stores, Root *root, StoreTag *tag, bool *is_
    root is written (OBJ-3). */
 typedef Status (*RootChange)(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed);
 Status root_update(Ctx *ctx, Stores *stores, RootChange change, void *arg);
+/* The same for a node's replicas, which all change the root at once when they start. They take
+   turns, since each conflict costs a pause. `change` must not wait for another replica. */
+Status root_update_in_turn(Ctx *ctx, Stores *stores, RootChange change, void *arg);
 /* E_UNDEFINED_OBJECT if there is none. */
 Status root_require(Ctx *ctx, const Root *root, const char *name, Branch **out);
 

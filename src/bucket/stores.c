@@ -4,11 +4,13 @@
 // reused. See stores.h.
 #include "bucket/stores.h"
 
+#include "os/clock.h"
 #include "os/file.h"
 #include "os/thread.h"
 
-#define RANGE_BYTES ((size_t)32 << 20)
-#define THREADS_MAX 16u
+#define RANGE_BYTES    ((size_t)32 << 20)
+#define THREADS_MAX    16u
+#define CANCEL_POLL_NS INT64_C(20000000)
 
 typedef struct Client {
     struct Client *next;
@@ -23,6 +25,8 @@ struct Stores {
     _Atomic(const char *) landmark;
     Mutex mutex;
     Client *idle;
+    bool is_turn_taken;
+    Condition turn_ended;
 };
 
 static void close_clients(void *arg)
@@ -33,6 +37,7 @@ static void close_clients(void *arg)
         next = stores->idle->next;
         scope_close(stores->idle->scope);
     }
+    condition_free(&stores->turn_ended);
     mutex_free(&stores->mutex);
 }
 
@@ -87,6 +92,7 @@ Status stores_open(Ctx *ctx, Scope *scope, const char *url, Stores **out)
 
     stores->url = !*url || strstr(url, "://") ? url : files_absolute(scope, url);
     mutex_init(&stores->mutex);
+    condition_init(&stores->turn_ended);
     scope_defer(scope, close_clients, stores);
     Status st = take(ctx, stores, &client);
     if (st == OK)
@@ -165,6 +171,31 @@ Status stores_erase(Ctx *ctx, Stores *stores, const char *key)
 Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out)
 {
     WITH_CLIENT(store->ops->list_tree(ctx, scope, store, folder, out));
+}
+
+/* --- in turn -------------------------------------------------------------------------------- */
+
+Status stores_begin_turn(Ctx *ctx, Stores *stores)
+{
+    Status st = OK;
+
+    mutex_lock(&stores->mutex);
+    while (stores->is_turn_taken) {
+        TRY(ctx_check_cancel(ctx));
+        condition_wait_until(&stores->turn_ended, &stores->mutex, clock_mono_ns() + CANCEL_POLL_NS);
+    }
+    stores->is_turn_taken = true;
+done:
+    mutex_unlock(&stores->mutex);
+    return st;
+}
+
+void stores_end_turn(Stores *stores)
+{
+    mutex_lock(&stores->mutex);
+    stores->is_turn_taken = false;
+    condition_signal(&stores->turn_ended);
+    mutex_unlock(&stores->mutex);
 }
 
 /* --- in parallel ---------------------------------------------------------------------------- */

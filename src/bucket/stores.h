@@ -29,6 +29,10 @@ Status stores_put_if(Ctx *ctx, Stores *stores, const char *key, Str bytes, Store
 Status stores_erase(Ctx *ctx, Stores *stores, const char *key);
 Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out);
 
+/* One thread at a time has the turn. The wait can be cancelled. */
+Status stores_begin_turn(Ctx *ctx, Stores *stores);
+void stores_end_turn(Stores *stores);
+
 /* Calls `each` for 0 to count - 1 on several threads, so that round trips overlap. It stops at the
    first error. */
 typedef Status (*StoresEach)(Ctx *ctx, void *arg, uint32_t index);

@@ -309,6 +309,19 @@ def test_a_branch_cuts_all_sets_at_one_time(program):
         cluster.collect()
 
 
+def test_statements_wait_for_the_sets_of_a_branch(program):
+    """Founding a set takes longer than this cluster_timeout."""
+    with StoredCluster(program, size=1) as cluster:
+        node = cluster.leader()
+        node.rows(TABLE.format("s", "WITH (shard_key = 'k', shards = 6)"))
+        node.rows(ROWS.format("s", 1, 100))
+        node.rows("SELECT dbaspot_create_branch('spread')")
+        node.kill()
+        cluster.nodes.clear()
+        spread = cluster.add("--branch", "spread", "--cluster-timeout", "100ms")
+        expect_equal(spread.rows(SUMMARY.format("s")), [["100", "7"]])
+
+
 def test_shards_move_by_the_names_of_their_files(program):
     summary = "SELECT count(*), sum(k), count(*) FILTER (WHERE v = md5(k::text)) FROM s"
     wanted = [["59999", str(60000 * 60001 // 2 - 9), "59998"]]

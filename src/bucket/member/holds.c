@@ -100,7 +100,8 @@ done:
 
 Status holds_add_newest(Ctx *ctx, Bucket *bucket, LocalState *out)
 {
-    return root_update(ctx, bucket->stores, add_newest, &(HoldChange){bucket, .state = out});
+    return root_update_in_turn(ctx, bucket->stores, add_newest,
+                               &(HoldChange){bucket, .state = out});
 }
 
 static Status add_epoch(Ctx *ctx UNUSED, Scope *scope, void *arg, Root *root, bool *is_changed)
@@ -117,7 +118,8 @@ static Status add_epoch(Ctx *ctx UNUSED, Scope *scope, void *arg, Root *root, bo
 
 Status holds_add_epoch(Ctx *ctx, Bucket *bucket, const Head *head)
 {
-    return root_update(ctx, bucket->stores, add_epoch, &(HoldChange){bucket, .taken = head});
+    return root_update_in_turn(ctx, bucket->stores, add_epoch,
+                               &(HoldChange){bucket, .taken = head});
 }
 
 /* --- letting go ----------------------------------------------------------------------------- */
@@ -144,7 +146,7 @@ static Status tidy(Ctx *ctx UNUSED, Scope *scope UNUSED, void *arg, Root *root, 
 
 Status holds_tidy(Ctx *ctx, Bucket *bucket)
 {
-    return root_update(ctx, bucket->stores, tidy, bucket);
+    return root_update_in_turn(ctx, bucket->stores, tidy, bucket);
 }
 
 /* A Raft group uses no id twice, so a leader that knows only an old table frees too little. */
@@ -237,7 +239,7 @@ Status holds_renew(Ctx *ctx, Bucket *bucket)
         return OK;
     change.members = strbuf_str(&members);
     change.head = mem_alloc(sizeof *change.head);
-    TRY(root_update(ctx, bucket->stores, renew, &change));
+    TRY(root_update_in_turn(ctx, bucket->stores, renew, &change));
     bucket->has_holds = false;
     if (!membership)
         goto done;

@@ -74,5 +74,5 @@ Status loan_take(Ctx *ctx, Scope *scope, Bucket *bucket, Str description)
     mutex_lock(&bucket->mutex);
     self.members = str_copy(scope, strbuf_str(&bucket->membership->members));
     mutex_unlock(&bucket->mutex);
-    return root_update(ctx, bucket->stores, add_loan, &self);
+    return root_update_in_turn(ctx, bucket->stores, add_loan, &self);
 }

@@ -66,8 +66,8 @@ Status parts_add(Ctx *ctx, const Bucket *bucket)
     const BucketMember *self = &bucket->membership->self;
     SetFacts facts = {.set = self->set, .incarnation = self->incarnation};
 
-    return root_update(ctx, bucket->stores, add_own,
-                       &(PartsChange){bucket->commons->branch_group, &facts, .count = 1});
+    return root_update_in_turn(ctx, bucket->stores, add_own,
+                               &(PartsChange){bucket->commons->branch_group, &facts, .count = 1});
 }
 
 /* --- the home group's facts ----------------------------------------------------------------- */
@@ -154,10 +154,10 @@ Status parts_store_facts(Ctx *ctx, Bucket *bucket)
     mutex_unlock(&bucket->mutex);
     if (!sets)
         return OK;
-    Status st =
-        root_update(ctx, bucket->stores, apply_facts,
-                    &(PartsChange){bucket->local.group, sets, (uint32_t)(bytes / sizeof *sets),
-                                   .now_ts = storage_installed_ts(bucket->storage)});
+    Status st = root_update_in_turn(
+        ctx, bucket->stores, apply_facts,
+        &(PartsChange){bucket->local.group, sets, (uint32_t)(bytes / sizeof *sets),
+                       .now_ts = storage_installed_ts(bucket->storage)});
     mutex_lock(&bucket->mutex);
     if (st == OK) {
         membership->stored_sets_version = MAX(membership->stored_sets_version, version);
@@ -175,10 +175,10 @@ Status parts_end_others(Ctx *ctx, Bucket *bucket, Str sets)
 
     if (st != OK || !bucket->has_parts)
         return st;
-    return root_update(ctx, bucket->stores, apply_facts,
-                       &(PartsChange){.branch_group = bucket->local.group,
-                                      .now_ts = storage_installed_ts(bucket->storage),
-                                      .kept = sets.len ? sets : STR("")});
+    return root_update_in_turn(ctx, bucket->stores, apply_facts,
+                               &(PartsChange){.branch_group = bucket->local.group,
+                                              .now_ts = storage_installed_ts(bucket->storage),
+                                              .kept = sets.len ? sets : STR("")});
 }
 
 /* --- reading -------------------------------------------------------------------------------- */

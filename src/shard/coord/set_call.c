@@ -7,6 +7,7 @@
 
 #define RETRY_NS            (5 * SHARD_MS_NS)
 #define SUSPENDING_ATTEMPTS 20u
+#define FOUNDING_NS         (60000 * SHARD_MS_NS)
 
 static void close_call(void *call)
 {
@@ -79,6 +80,18 @@ static NodeId candidate(const SetCall *self, uint32_t attempt)
     return at ? nodes.ids[at - 1] : coordinator->leaders[self->set];
 }
 
+/* A cluster on a new branch founds its sets from the object store, which takes a few seconds. */
+static bool is_being_founded(const SetCall *self)
+{
+    Coordinator *coordinator = self->coordinator;
+
+    mutex_lock(&coordinator->mutex);
+    const SetInfo *set = &coordinator->table.sets[self->set];
+    bool is_awaited = set_awaits_restore(set) && set->origin == ORIGIN_STORE;
+    mutex_unlock(&coordinator->mutex);
+    return is_awaited;
+}
+
 /* A replica that was reopened has lost its history, but another may keep the snapshot. */
 static CallResult receive(Ctx *ctx, SetCall *self, uint32_t attempt)
 {
@@ -96,7 +109,7 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
 {
     Status st = OK;
     Coordinator *coordinator = self->coordinator;
-    int64_t deadline_ns = 0;
+    int64_t first_ns = 0, deadline_ns = 0;
 
     self->is_pending = false;
     for (uint32_t attempt = 0; (self->result = receive(ctx, self, attempt)) >= CALL_REFUSED;
@@ -115,8 +128,12 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
             !coordinator_rest(coordinator, attempt ? RETRY_NS : 0))
             return storage_leader_changed(ctx);
         TRY(ctx_check_cancel(ctx));
-        deadline_ns = attempt ? deadline_ns : clock_mono_ns() + coordinator->service->timeout_ns;
-        if (clock_mono_ns() > deadline_ns) {
+        int64_t now_ns = clock_mono_ns();
+        if (attempt == 0)
+            first_ns = now_ns;
+        if (attempt == 0 || (now_ns - first_ns < FOUNDING_NS && is_being_founded(self)))
+            deadline_ns = now_ns + coordinator->service->timeout_ns;
+        if (now_ns > deadline_ns) {
             error_raise(ctx, E_CANNOT_CONNECT_NOW,
                         "the shards in set %u have no leader with a quorum", self->set);
             error_hint(ctx, "\"dbaspot cluster status\" shows what is wrong and what to do.");
