@@ -328,6 +328,16 @@ BucketStatus bucket_status(Bucket *bucket)
     return status;
 }
 
+uint64_t bucket_current_bytes(Bucket *bucket)
+{
+    uint64_t bytes = bucket_files_stats(bucket->files).remote_bytes;
+
+    mutex_lock(&bucket->mutex);
+    bytes += bucket->stored_log_bytes;
+    mutex_unlock(&bucket->mutex);
+    return bytes;
+}
+
 const char *bucket_branch(const Bucket *bucket)
 {
     return bucket->local.branch;

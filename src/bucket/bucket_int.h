@@ -87,10 +87,11 @@ struct Bucket {
     bool is_writing; /* a thread writes the head, and owns `tag` */
     bool needs_base; /* the log cannot go on before a checkpoint that needs none */
     bool is_releasing;
-    uint64_t close_asked;   /* the shipper's request that wants the tail in a segment */
-    uint64_t forget_asked;  /* the publisher's request that drops the history */
-    uint64_t log_bytes;     /* since the last checkpoint */
-    uint64_t changes_count; /* of the files, as of the last checkpoint */
+    uint64_t close_asked;      /* the shipper's request that wants the tail in a segment */
+    uint64_t forget_asked;     /* the publisher's request that drops the history */
+    uint64_t log_bytes;        /* since the last checkpoint */
+    uint64_t stored_log_bytes; /* the same as the store has it: compressed, and without files */
+    uint64_t changes_count;    /* of the files, as of the last checkpoint */
     Timestamp erased_ts;
     char address[HEAD_ADDRESS_SIZE]; /* for gateways */
     Service shipper, publisher, keeper, watch;

@@ -25,7 +25,7 @@ typedef struct Publication {
     HeadCheckpoint entry;
     Image image;
     size_t embedded_bytes;
-    uint64_t log_bytes, changes_count;
+    uint64_t log_bytes, stored_log_bytes, changes_count;
     ObjectIds objects; /* those of the image */
     ObjectId settled;
     StrBuf plain, packed, encoded, names;
@@ -158,6 +158,7 @@ static void add_to_head(Publication *self)
         head_drop_oldest(head, head->checkpoints_count - 1);
     bucket_expire_locked(bucket);
     bucket->log_bytes -= self->log_bytes;
+    bucket->stored_log_bytes -= self->stored_log_bytes;
     bucket->changes_count = self->changes_count;
     bucket->version++;
     mutex_unlock(&bucket->mutex);
@@ -177,6 +178,7 @@ static Status publish(Ctx *ctx, Publication *self)
     self->entry =
         (HeadCheckpoint){.erased_ts = bucket->erased_ts, .segment = bucket->head->next_segment};
     self->log_bytes = bucket->log_bytes;
+    self->stored_log_bytes = bucket->stored_log_bytes;
     uint64_t sequence = bucket->head->sequence + 1;
     mutex_unlock(&bucket->mutex);
     TRY(capture(ctx, self));

@@ -19,6 +19,9 @@ uint32_t bucket_source_group(Bucket *bucket);
 /* For the branches that begin while this server runs: when they have work to do; 0: never.
    The head is written only if that changes from or to 0. */
 void bucket_set_wake(Bucket *bucket, int64_t wake_us);
+/* What the store has of the present state: the files, and the log that this process has uploaded
+   since its last checkpoint. */
+uint64_t bucket_current_bytes(Bucket *bucket);
 /* It outlives the bucket of a cluster's node. Only the home group's metering job may use it. */
 struct UsageCarry *bucket_usage_carry(const Bucket *bucket);
 /* A client for this thread, until `scope` closes. */

@@ -94,6 +94,7 @@ static Status store_blocks(Ctx *ctx, Shipper *self, bool closes_segment, bool is
     head->is_behind = is_behind;
     head->through_ts = self->block.after_ts;
     bucket->log_bytes += self->bytes;
+    bucket->stored_log_bytes += self->blocks.len;
     mutex_unlock(&bucket->mutex);
     strbuf_clear(&self->blocks);
     self->bytes = 0;

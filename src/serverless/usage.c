@@ -88,16 +88,20 @@ static bool add_tenant(void *arg, const Object *role)
     return true;
 }
 
+static bool has_all_files(const Node *node)
+{
+    return !node->is_clustered || parts_has_all_files(node->bucket);
+}
+
 /* The sums are those since the node opened. It fails only if it reads the database. */
 static Status measure(Ctx *ctx, Scope *scope, Node *node, bool reads_database, UsageRows *out)
 {
     Status st = OK;
     const NodeServerless *state = node_serverless(node);
     int64_t awake_ns = clock_mono_ns() - state->meter->opened_ns;
-    BucketStatus status = bucket_status(node->bucket);
     Tenancies tenants = {.scope = scope};
-    bool has_all_files = !node->is_clustered || parts_has_all_files(node->bucket);
-    int64_t stored_bytes = has_all_files ? (int64_t)status.remote_bytes : state->live_bytes;
+    int64_t stored_bytes =
+        has_all_files(node) ? (int64_t)bucket_current_bytes(node->bucket) : state->live_bytes;
 
     array_push(scope, out,
                (UsageRow){.values = {clock_processor_ns(), awake_ns, node->sent_bytes,
@@ -254,10 +258,27 @@ done:
     return st;
 }
 
+/* Its size stands while the branch sleeps, so it must include the last commits. A record is written
+   before they are uploaded too, since that may take longer than a job has to finish. */
+static Status save_last_record(Job *job)
+{
+    Bucket *bucket = job->node->bucket;
+    uint64_t recorded_bytes = bucket_current_bytes(bucket);
+    Status st = usage_step(job);
+
+    if (st != OK || !has_all_files(job->node))
+        return st;
+    if (bucket_ship(job->ctx, bucket) != OK) {
+        error_clear(job->ctx); /* releasing the branch reports it */
+        return OK;
+    }
+    return bucket_current_bytes(bucket) == recorded_bytes ? OK : usage_step(job);
+}
+
 Status usage_finish(Job *job, bool saves)
 {
     if (saves)
-        return usage_step(job);
+        return save_last_record(job);
     return job->node->is_clustered ? carry_over(job) : OK;
 }
 
