@@ -238,3 +238,8 @@ uint32_t cluster_reports(Cluster *home, Scope *scope, ReceivedReport **out)
     mutex_unlock(&shared->mutex);
     return count;
 }
+
+const char *cluster_own_address(const Cluster *home)
+{
+    return home->self.profile.cluster_address;
+}

@@ -8,6 +8,10 @@
 
 #include "cluster/cluster.h"
 
+/* Where this process accepts other nodes. After a restart the table of members may still have an
+   earlier address. */
+const char *cluster_own_address(const Cluster *home);
+
 typedef struct SeatState {
     NodeId node; /* in the home group, as are all ids here */
     bool is_voter;

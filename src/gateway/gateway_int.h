@@ -34,12 +34,13 @@ typedef struct Reader {
 /* Only the scaler's thread adds and removes readers. */
 typedef struct Readers {
     Reader all[GATEWAY_READERS_MAX];
-    uint32_t wanted;          /* the first so many that are ready get new clients */
-    uint32_t clients_count;   /* that are read-only, on any of the branch's servers */
-    int64_t used_ns;          /* when it last had such a client */
-    int64_t launched_ns;      /* 0: none is starting */
-    uint32_t launched_beside; /* so many were ready then */
-    int64_t calm_ns;          /* since when one less would have been enough; 0: it would not */
+    uint32_t wanted;                       /* the first so many that are ready get new clients */
+    uint32_t clients_count;                /* that are read-only, on any of the branch's servers */
+    int64_t used_ns;                       /* when it last had such a client */
+    int64_t launched_ns;                   /* 0: none is starting */
+    uint32_t launched_beside;              /* so many were ready then */
+    char launched_join[HEAD_ADDRESS_SIZE]; /* the address that it was given */
+    int64_t calm_ns; /* since when one less would have been enough; 0: it would not */
     uint32_t busy_looks;
     bool has_new_client; /* since the last look */
     Gauge gauge;         /* of the branch's own server */

@@ -44,6 +44,15 @@ Reader *readers_choose_locked(Target *target)
     return chosen;
 }
 
+static void stop_locked(Reader *reader)
+{
+    if (!reader->pid || reader->is_stopping)
+        return;
+    reader->is_stopping = true;
+    reader->is_ready = false;
+    subprocess_stop(reader->pid);
+}
+
 uint32_t readers_reap_locked(Gateway *gateway, Target *target, bool stops)
 {
     uint32_t running_count = 0;
@@ -62,11 +71,8 @@ uint32_t readers_reap_locked(Gateway *gateway, Target *target, bool stops)
                                    : "a reader of branch \"%s\" has stopped",
                         target->name);
         }
-        if (reader->pid && stops && !reader->is_stopping) {
-            reader->is_stopping = true;
-            reader->is_ready = false;
-            subprocess_stop(reader->pid);
-        }
+        if (stops)
+            stop_locked(reader);
         running_count += reader->pid != 0;
     }
     return running_count;
@@ -130,7 +136,7 @@ static bool look_at_readers_locked(const Look *self, const ServerLoad *server)
     }
     for (uint32_t slot = 0; slot < GATEWAY_READERS_MAX; slot++) {
         Reader *reader = &readers->all[slot];
-        bool is_ready = *reader->address && !reader->has_ended &&
+        bool is_ready = *reader->address && !reader->has_ended && !reader->is_stopping &&
                         measure_locked(self, reader->address, &reader->gauge, &load);
 
         reader->is_ready = is_ready && !reader->has_ended && !reader->is_stopping;
@@ -219,6 +225,7 @@ static Status launch_locked(Ctx *ctx, const Look *self, const char *join)
         return OK;
     uint32_t slot = (uint32_t)(reader - readers->all);
     readers->launched_ns = clock_mono_ns();
+    snprintf(readers->launched_join, sizeof readers->launched_join, "%s", join);
     mutex_unlock(&gateway->mutex);
     Status admitted = targets_admit_launch(ctx, gateway);
     Status st = admitted == OK ? launcher_start_reader(ctx, gateway, self->target, slot, join, &pid)
@@ -234,6 +241,19 @@ static Status launch_locked(Ctx *ctx, const Look *self, const char *join)
         gateway_say(gateway, "starting reader %u of branch \"%s\"", ready_count + 1,
                     self->target->name);
     return st;
+}
+
+/* A server that was started again may have another address, and a reader that was given the former
+   one would wait for it. */
+static void abandon_stale_launch_locked(Readers *readers, const char *join)
+{
+    if (!readers->launched_ns || !*join || strcmp(join, readers->launched_join) == 0)
+        return;
+    readers->launched_ns = 0;
+    for (uint32_t slot = 0; slot < GATEWAY_READERS_MAX; slot++) {
+        if (!readers->all[slot].is_ready)
+            stop_locked(&readers->all[slot]);
+    }
 }
 
 static bool has_readers(const Readers *readers)
@@ -259,6 +279,7 @@ static Status look_locked(Ctx *ctx, Look *self)
     memcpy(self->greeting.secret, self->gateway->root.secret, sizeof self->greeting.secret);
     if (!measure_locked(self, target->address, &readers->gauge, &server))
         server = (ServerLoad){.cluster_address = ""};
+    abandon_stale_launch_locked(readers, server.cluster_address);
     if (look_at_readers_locked(self, &server)) { /* only load or a new client replaces it */
         readers->wanted = MIN(readers->wanted, count_ready(readers));
         readers->launched_ns = 0;

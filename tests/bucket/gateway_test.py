@@ -15,7 +15,7 @@ import ssl
 import subprocess
 import time
 
-from stores import ROUNDS, SEED, Client, case, equal, error, expect, sql, value, wait_for, wire
+from stores import ROUNDS, SEED, Client, case, equal, error, expect, kill, sql, value, wait_for, wire
 
 
 class Gateway:
@@ -267,6 +267,18 @@ def test_usage(site):
 
 
 @case
+def test_usage_counts_rows_that_are_only_in_the_log(site):
+    """20,000 hashes cannot be compressed below 16 bytes each."""
+    load = "insert into t select md5(random()::text) from generate_series(1, 20000)"
+    server = site.open("a")
+    sql(server, "create table t (v text)", load)
+    size = "select stored_bytes from dbaspot.metering where tenant is null order by day desc limit 1"
+    wait_for(lambda: int(value(server, size)) > 320000, "the size of the log")
+    sql(server, "checkpoint")
+    expect(320000 < int(value(server, size)) <= site.collect()["branches"][0]["live_bytes"], "the log is counted beside its files")
+
+
+@case
 def test_usage_begins_anew_with_a_branch(site):
     """All three tenants get the same oid."""
     site.open("a").stop()
@@ -423,6 +435,30 @@ def test_a_server_with_readers_survives_a_crash_and_a_reset(site):
     equal(value(gateway, "table t"), "1")
     with await_reader(gateway) as reader:
         equal(reader.rows("table t"), [["1"]])
+
+
+@case
+def test_a_reader_is_sent_to_where_a_restarted_server_is(site):
+    """The launcher only notes where a reader should join, so the first one is still awaited when the server crashes."""
+    launcher, joins, secret = site.root / "launch", site.root / "joins", site.root / "secret"
+    secret.write_text("ab" * 32)
+    secret.chmod(0o600)
+    joins.touch()
+    launcher.write_text(f'#!/bin/sh\necho "$2" >>{joins}\n')
+    launcher.chmod(0o700)
+    flags = ("--behind-gateway", "--cluster-listen", "127.0.0.1:0", "--cluster-secret-file", secret)
+    gateway = Gateway(site, "g", "--launcher", launcher, "--min-readers", 1, "--max-readers", 1)
+    addresses = []
+    for _ in range(2):
+        server = site.open("a", *flags)
+        wait_for(lambda server=server: "accepting cluster nodes" in server.text(), "the server's address")
+        addresses.append(re.findall(r"accepting cluster nodes on (\S+)", server.text())[-1])
+        started = time.monotonic()
+        with Client(gateway, options=READING):
+            wait_for(lambda: addresses[-1] in joins.read_text().split(), "a reader's launch")
+        expect(time.monotonic() - started < 20, "the gateway has waited for the earlier reader")
+        kill(server)
+    equal(joins.read_text().split()[:2], addresses)
 
 
 if __name__ == "__main__":

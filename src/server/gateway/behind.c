@@ -6,6 +6,7 @@
 #include "server/gateway/behind.h"
 
 #include "bucket/member/member.h"
+#include "cluster/report.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
@@ -49,14 +50,15 @@ static void answer_load(Conn *conn)
     MemberTable *table = scope_new(scope, MemberTable);
     Health health[MEMBERS_MAX];
 
-    if (server->cluster)
+    if (server->cluster) {
+        load.cluster_address = cluster_own_address(server->cluster->cluster);
         cluster_members(server->cluster->cluster, table, health);
+    }
     for (uint32_t i = 0; i < table->count; i++) {
         const MemberProfile *profile = &table->members[i].profile;
 
-        if (table->members[i].id == cluster_view(server->cluster->cluster).self)
-            load.cluster_address = profile->cluster_address;
-        else if (profile->read_only && health[i] >= HEALTH_BEHIND && *profile->address)
+        if (table->members[i].id != cluster_view(server->cluster->cluster).self &&
+            profile->read_only && health[i] >= HEALTH_BEHIND && *profile->address)
             array_push(scope, &load.readers, profile->address);
     }
     strbuf_append_char(&conn->out, GREETING_ACCEPTED);
