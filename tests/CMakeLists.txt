@@ -256,8 +256,10 @@ if(TARGET dbaspot)
     --forms --version-18 --seed 1 --cases 100 --seconds 300 WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "integration/renames18" COMMAND tests/postgres18/renames_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "integration/families18" COMMAND tests/postgres18/families_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/tools18" "integration/random18" "integration/forms18" "integration/renames18"
-    PROPERTIES LABELS integration TIMEOUT 600)
+    "integration/families18" PROPERTIES LABELS integration TIMEOUT 600)
   add_test(NAME "postgres18/features" COMMAND tests/postgres18/features_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "postgres18/random" COMMAND tests/postgres18/random_test.py $<TARGET_FILE:dbaspot> --reference sharded

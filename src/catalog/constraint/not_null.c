@@ -4,7 +4,7 @@
 // See not_null.h.
 #include "catalog/constraint/not_null.h"
 
-#include "catalog/system_views.h"
+#include "catalog/property/property.h"
 
 #define COLUMN_MASK ((1u << DEFAULT_OID_COLUMN_BITS) - 1)
 
@@ -98,6 +98,24 @@ const Column *not_null_find(const Catalog *catalog, Scope *scope, const Table *t
             return column;
     }
     return NULL;
+}
+
+static const char *own_property(Scope *scope, const Column *column)
+{
+    return scope_printf(scope, PROPERTY_COLUMN, column->id, "own_not_null");
+}
+
+bool not_null_is_marked_own(Scope *scope, const Table *table, const Column *column)
+{
+    return property_get(&table->object, own_property(scope, column)) != NULL;
+}
+
+void not_null_mark_own(Scope *scope, Object *table, const Column *column, bool is_own)
+{
+    const char *name = own_property(scope, column);
+
+    if (is_own || property_get(table, name))
+        property_set(scope, table, "", (Property){name, is_own ? "true" : NULL});
 }
 
 Oid not_null_oid(Oid table, const Column *column)

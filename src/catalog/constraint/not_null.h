@@ -15,6 +15,9 @@ Str not_null_name(Scope *scope, const Table *table, const Column *column);
 /* The column whose constraint has the name, valid or not; NULL if there is none. Derived names
    count only under postgres_version = 18. */
 const Column *not_null_find(const Catalog *catalog, Scope *scope, const Table *table, Str name);
+/* The mark says that the table declares the constraint itself, even if a parent has it too. */
+bool not_null_is_marked_own(Scope *scope, const Table *table, const Column *column);
+void not_null_mark_own(Scope *scope, Object *table, const Column *column, bool is_own);
 
 /* A valid constraint has no oid of its own. This one is made of its table's and its column's. */
 Oid not_null_oid(Oid table, const Column *column);

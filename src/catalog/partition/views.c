@@ -100,15 +100,15 @@ void view_partition_not_null(RowWriter *writer, const Table *table, const Column
     const Table *parent =
         catalog_partition_parent(writer_catalog(writer), writer_scope(writer), table->object.oid);
     Tables parents = parents_of(writer, table->object.oid);
+    bool is_own = not_null_is_marked_own(writer_scope(writer), table, column);
 
-    write_inherited_constraint(writer, inheritance_not_null_count(&parents, column->name),
-                               column->only_inherited);
+    write_inherited_constraint(writer, inheritance_not_null_count(&parents, column->name), !is_own);
     for (uint32_t i = 0; parent && i < parent->columns_count; i++) {
         const Column *own = &parent->columns[i];
         if (!str_equal(own->name, column->name) ||
             !(own->not_null || not_null_pending(parent, own)))
             continue;
-        write_inherited_constraint(writer, 1, true);
+        write_inherited_constraint(writer, 1, !is_own);
     }
 }
 

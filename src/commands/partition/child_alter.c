@@ -6,6 +6,7 @@
 #include "commands/partition/inheritance_ddl.h"
 
 #include "commands/constraint/not_null_ddl.h"
+#include "commands/constraint/not_null_family.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/sharding.h"
 
@@ -378,6 +379,8 @@ static Status drop_not_null(const Descent *s, Oid table)
     if (is_inherited)
         return refuse(s->d, "cannot drop inherited not-null constraint of column",
                       s->command->name);
+    if (ddl_drop_spares_heirs(s->d, table, s->command))
+        return ddl_drop_not_null_below(s->d, table, s->command, s->only, s->action);
     return repeat(s, table);
 }
 

@@ -9,6 +9,7 @@
 #include "catalog/incremental/incremental.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/constraint/not_null_family.h"
 #include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
@@ -250,7 +251,8 @@ Status ddl_add_parent(Ddl *d, Oid table, const AstTableRef *ref)
     TRY(check_triggers(d, child));
     TRY(check_columns(d, parent, child));
     TRY(ddl_check_child_checks(d, parent, child, false));
-    TRY(ddl_link_child(d, parent, &child->object));
+    TRY(ddl_note_own_not_nulls(d, table));
+    TRY(ddl_link_child(d, parent, &alter_table_now(d, table)->object));
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // missing index or constraint is created from the text of the parent's.
 #include "catalog/constraint/not_null.h"
 #include "commands/acl/privilege.h"
+#include "commands/constraint/not_null_family.h"
 #include "commands/introspect/describe.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/table/alter_int.h"
@@ -477,10 +478,13 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
                                        command->constraint->name))
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot alter inherited constraint \"%s\"",
              command->constraint->name.ptr);
+    TRY(ddl_prepare_not_null(d, table, command, only));
     if (ddl_is_in_family(d, table))
         return ddl_alter_family(d, table, command, only, action);
     if (!catalog_partition_key(d->catalog, d->scope, table))
         return action(d, table, command);
+    if (ddl_drop_spares_heirs(d, table, command))
+        return ddl_drop_not_null_below(d, table, command, only, action);
     if (only)
         TRY(check_only(d, table, command));
     OidList older = ddl_index_oids(d, table);

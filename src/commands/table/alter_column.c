@@ -387,6 +387,7 @@ Status alter_drop_not_null(Ddl *d, Oid table, const AstAlterCommand *command)
                  STR_ARGS(command->name));
     }
     ddl_remove_not_null(&draft, at);
+    not_null_mark_own(d->scope, &draft.table.object, &from->columns[at], false);
     TRY(alter_put(d, &draft, false));
 done:
     return st;

@@ -49,6 +49,7 @@ typedef struct CreateTable {
     Heritage heritage;
     ARRAY(KeyItem) keys;
     ARRAY(KeyItem) references;
+    ARRAY(Str) own_not_nulls; /* the columns that this statement declares so */
     ARRAY(KeyItem) not_nulls; /* those of the table, and those with a name */
     ARRAY(const AstConstraint *) checks;
     ARRAY(ComputedItem) computed;
@@ -146,6 +147,8 @@ static Status add_column(CreateTable *t, const AstColumnDef *ast)
     }
     if (parts.computed)
         array_push(d->scope, &t->computed, (ComputedItem){at, parts.computed});
+    if (parts.not_null)
+        array_push(d->scope, &t->own_not_nulls, ast->name);
     if (parts.named_not_null)
         array_push(d->scope, &t->not_nulls, (KeyItem){parts.named_not_null, ast->name});
     for (uint32_t i = 0; i < parts.keys.count; i++)
@@ -353,6 +356,17 @@ done:
     return st;
 }
 
+/* A child or partition keeps the NOT NULL that it declares itself when a parent drops its own. */
+static void mark_own_not_nulls(CreateTable *t)
+{
+    for (uint32_t i = 0; i < t->own_not_nulls.count; i++) {
+        uint32_t at =
+            ddl_column_at(t->draft.columns.data, t->draft.columns.count, t->own_not_nulls.data[i]);
+
+        not_null_mark_own(t->d->scope, &t->draft.table.object, &t->draft.columns.data[at], true);
+    }
+}
+
 /* A partition may give its own name to a constraint that it inherits. */
 static Status add_not_nulls(CreateTable *t, bool is_partition)
 {
@@ -369,6 +383,7 @@ static Status add_not_nulls(CreateTable *t, bool is_partition)
         if (is_partition && valid.name.ptr)
             ddl_remove_not_null(&t->draft, at);
         TRY(ddl_add_not_null(d, &t->draft, at, &valid));
+        array_push(d->scope, &t->own_not_nulls, t->not_nulls.data[i].column);
     }
 done:
     return st;
@@ -521,6 +536,11 @@ static Status add_keys(CreateTable *t)
             if ((key->ast->kind == AST_CONSTR_PRIMARY_KEY) != (pass == 0))
                 continue;
             TRY(ddl_key_spec(t->d, &t->draft, key->ast, key->column, &spec));
+            for (uint32_t k = 0; spec.primary && k < spec.columns_count; k++)
+                array_push(t->d->scope, &t->own_not_nulls,
+                           t->draft.table
+                               .columns[ddl_column_by_id(&t->draft.table, spec.columns[k].column)]
+                               .name);
             if (spec.primary || !merge_key(t, &spec))
                 TRY(add_spec(t, &spec, key->ast->node.location));
         }
@@ -598,6 +618,8 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     TRY(add_not_nulls(&t, ast->partition_of != NULL));
     TRY(ddl_draft_seal(d, &t.draft, false));
     TRY(add_keys(&t));
+    if (ast->inherits.count)
+        mark_own_not_nulls(&t);
     ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.checks.count; i++)
