@@ -9,6 +9,7 @@
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/standard_domains.h"
+#include "types/range/range.h"
 
 Status ddl_check_owner(Ddl *d, const Object *object)
 {
@@ -275,6 +276,14 @@ static uint32_t uses_of(const OidList *types, Oid type)
     return count;
 }
 
+/* From version 17 on, a multirange type has the privileges of its range type. */
+static Oid guarding_type(Ddl *d, Oid type)
+{
+    bool is_shared = user_range_bound_type(type) && catalog_is_postgres_18(d->catalog);
+
+    return is_shared ? type & ~RANGE_MULTIRANGE_DELTA : type;
+}
+
 /* Each new use of a type needs USAGE on it. Existing uses stay when that is revoked. */
 static Status check_type_usage(Ddl *d, const Object *before, const Object *after)
 {
@@ -283,7 +292,8 @@ static Status check_type_usage(Ddl *d, const Object *before, const Object *after
 
     for (uint32_t i = 0; i < wanted.count && after->database == d->bind->database; i++) {
         Oid oid = wanted.data[i];
-        const Object *type = oid >= OID_USER_MIN ? catalog_type_object(d->catalog, oid) : NULL;
+        const Object *type =
+            oid >= OID_USER_MIN ? catalog_type_object(d->catalog, guarding_type(d, oid)) : NULL;
         if (type && type->kind == OBJECT_TYPE && type->acl &&
             uses_of(&wanted, oid) > uses_of(&present, oid))
             TRY(ddl_check_privilege(d, type, ACL_USAGE));
