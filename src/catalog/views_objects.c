@@ -833,7 +833,7 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
     if (row->column)
         view_partition_not_null(w, row->table, row->column);
     else
-        view_partition_constraint(w, row->table, row->name, row->type == 'c' || row->type == 'n');
+        view_partition_constraint(w, row->table, row->name, row->type == 'c');
     if (writer_is_18(w)) {
         writer_bool(writer_override(w, "conenforced"), !row->not_enforced);
         writer_bool(writer_override(w, "conperiod"), row->has_period);
@@ -877,6 +877,7 @@ static bool write_constraints(void *arg, const Object *object)
     for (uint32_t i = 0; i < table->checks_count; i++) {
         const CheckConstraint *check = &table->checks[i];
         write_constraint_row(w, &(ConstraintRow){.table = table,
+                                                 .column = not_null_column(table, check),
                                                  .oid = check->oid,
                                                  .name = check->name,
                                                  .type = is_shown_as_check(w, check) ? 'c' : 'n',

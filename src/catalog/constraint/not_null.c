@@ -17,6 +17,15 @@ const CheckConstraint *not_null_pending(const Table *table, const Column *column
     return NULL;
 }
 
+const Column *not_null_column(const Table *table, const CheckConstraint *check)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (check->not_null_attnum == table->columns[i].id + 1)
+            return &table->columns[i];
+    }
+    return NULL;
+}
+
 static int whole_characters(Str text, size_t bytes)
 {
     while (bytes > 0 && bytes < text.len && (text.ptr[bytes] & 0xC0) == 0x80)

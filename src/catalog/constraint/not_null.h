@@ -10,6 +10,8 @@
 
 /* The check that stands for the column's NOT NULL … NOT VALID; NULL if there is none. */
 const CheckConstraint *not_null_pending(const Table *table, const Column *column);
+/* The column of such a check; NULL for any other check. */
+const Column *not_null_column(const Table *table, const CheckConstraint *check);
 /* The stored name, else table_column_not_null, shortened and numbered as needed. */
 Str not_null_name(Scope *scope, const Table *table, const Column *column);
 /* The column whose constraint has the name, valid or not; NULL if there is none. Derived names

@@ -4,6 +4,8 @@
 // belongs to its session, so it may outlive a parent that another session drops. See inheritance.h.
 #include "catalog/partition/inheritance.h"
 
+#include "catalog/constraint/not_null.h"
+
 #include "base/map.h"
 #include "types/numeric.h"
 
@@ -149,7 +151,7 @@ uint32_t inheritance_not_null_count(const Tables *parents, Str column)
 
     for (uint32_t i = 0; i < parents->count; i++) {
         const Column *own = table_column_named(parents->data[i], column);
-        count += own && own->not_null;
+        count += own && (own->not_null || not_null_pending(parents->data[i], own));
     }
     return count;
 }

@@ -4,6 +4,7 @@
 // constraint is not valid. See not_null_ddl.h.
 #include "commands/constraint/not_null_ddl.h"
 
+#include "commands/constraint/not_null_family.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
@@ -53,6 +54,10 @@ Status ddl_add_not_null(Ddl *d, TableDraft *draft, uint32_t at, const AstConstra
     /* Version 15 ignores the name in a column's definition, so it may be in use already. */
     bool has_name = ast && (ast->columns.count || catalog_is_postgres_18(d->catalog));
 
+    /* A dump adds these to a parent and to its children one by one, under their own names. */
+    if (ast && ast->not_valid && pending &&
+        ddl_inherits_not_null(d, table->object.oid, column->name))
+        return OK;
     if (has_name && ast->name.ptr && present.len && !str_equal(ast->name, present))
         FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
              "cannot create not-null constraint \"%.*s\" on column \"%.*s\" of table \"%.*s\"",

@@ -15,7 +15,7 @@ static bool has_not_null(const Table *table, const Column *column)
     return column && (column->not_null || not_null_pending(table, column));
 }
 
-static bool is_provided(Ddl *d, Oid table, Str column)
+bool ddl_inherits_not_null(Ddl *d, Oid table, Str column)
 {
     Tables parents = inheritance_parents(d->catalog, d->scope, table);
     const Table *whole = catalog_partition_parent(d->catalog, d->scope, table);
@@ -50,7 +50,7 @@ Status ddl_note_own_not_nulls(Ddl *d, Oid table)
     for (uint32_t i = 0; i < now->columns_count; i++) {
         const Column *column = &now->columns[i];
 
-        if (has_not_null(now, column) && !is_provided(d, table, column->name))
+        if (has_not_null(now, column) && !ddl_inherits_not_null(d, table, column->name))
             TRY(mark_own(d, table, column->name));
     }
 done:
@@ -86,7 +86,7 @@ Status ddl_prepare_not_null(Ddl *d, Oid table, const AstAlterCommand *command, b
     OidList below = {0};
 
     for (uint32_t i = 0; i < columns.count; i++) {
-        if (!is_key && is_provided(d, table, columns.items[i]))
+        if (!is_key && ddl_inherits_not_null(d, table, columns.items[i]))
             TRY(mark_own(d, table, columns.items[i]));
     }
     if (columns.count == 0 || only)
@@ -130,7 +130,7 @@ static bool keeps_not_null(Ddl *d, const Table *table, const Column *column)
             return true;
     }
     return column_is_identity(column) || not_null_is_marked_own(d->scope, table, column) ||
-           is_provided(d, table->object.oid, column->name);
+           ddl_inherits_not_null(d, table->object.oid, column->name);
 }
 
 Status ddl_drop_not_null_below(Ddl *d, Oid table, const AstAlterCommand *command, bool only,

@@ -8,6 +8,8 @@
 
 #include "commands/partition/partition_ddl.h"
 
+/* Whether a parent has the constraint, valid or not. */
+bool ddl_inherits_not_null(Ddl *d, Oid table, Str column);
 /* Before the table gets a parent. */
 Status ddl_note_own_not_nulls(Ddl *d, Oid table);
 /* Before any command of ALTER TABLE. */
