@@ -353,6 +353,53 @@ static Status run_operand(Worker *worker UNUSED, Eval *eval UNUSED, const Batch 
     return OK;
 }
 
+/* Evaluates the body of expr_each_element or expr_map_elements for one element. */
+static Status run_on_element(Worker *worker, Eval *eval, const Datum *value, Vector *element,
+                             const Vector **out)
+{
+    Status st = OK;
+
+    TRY(ctx_check_cancel(worker->ctx));
+    datum_to_vector(value, worker->batch, element);
+    TRY(eval_run(worker, eval->args[1], &(Batch){1, 1, element}, out));
+done:
+    return st;
+}
+
+static Status run_map_elements(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = OK;
+    const Vector *arrays, *mapped;
+    Vector element;
+
+    TRY(eval_run(worker, eval->args[0], in, &arrays));
+    eval_result_flat(worker, eval, in->rows_count);
+    uint64_t *validity = eval_result_validity(worker, eval, in->rows_count);
+    *out = &eval->result;
+    for (uint32_t row = 0; row < in->rows_count; row++) {
+        StrView *result = &vector_flat(&eval->result, StrView)[row];
+        ArrayView array;
+        if (vector_is_null(arrays, row)) {
+            *result = (StrView){0};
+            bitmap_clear(validity, row);
+            continue;
+        }
+        array_view(strview_str(&vector_at(arrays, StrView, row)), &array);
+        ArrayShape shape = array_shape(&array);
+        Datum *values = scope_new_array(worker->batch, Datum, array.count + 1);
+        for (uint32_t i = 0; i < array.count; i++) {
+            Datum value = array_get(&array, i);
+            TRY(run_on_element(worker, eval, &value, &element, &mapped));
+            value = datum_from_vector(mapped, 0);
+            values[i] = datum_copy(worker->batch, &value);
+        }
+        TRY(array_make(worker->ctx, worker->batch, eval->expr->args[1]->type, &shape, values,
+                       result));
+    }
+done:
+    return st;
+}
+
 static Status run_each_element(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
@@ -369,9 +416,7 @@ static Status run_each_element(Worker *worker, Eval *eval, const Batch *in, cons
             array_view(strview_str(&vector_at(arrays, StrView, row)), &array);
         for (uint32_t i = 0; holds && i < array.count; i++) {
             Datum value = array_get(&array, i);
-            TRY(ctx_check_cancel(worker->ctx));
-            datum_to_vector(&value, worker->batch, &element);
-            TRY(eval_run(worker, eval->args[1], &(Batch){1, 1, &element}, &passed));
+            TRY(run_on_element(worker, eval, &value, &element, &passed));
             holds = eval_bool_at(passed, 0) != 0;
         }
         vector_flat(&eval->result, uint8_t)[row] = holds;
@@ -390,6 +435,10 @@ Status eval_init_func(Worker *worker, Eval *eval)
     }
     if (expr_is_each_element(eval->expr)) {
         eval->fn = run_each_element;
+        return OK;
+    }
+    if (expr_is_map_elements(eval->expr)) {
+        eval->fn = run_map_elements;
         return OK;
     }
     if (info->kernel == NULL)

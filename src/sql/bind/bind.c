@@ -269,7 +269,7 @@ static Status coerce_stored(Binder *b, SqlType target, Expr **expr)
     Status st = OK;
     Oid from = (*expr)->type.oid;
 
-    if (!bind_can_coerce(from, target.oid, CAST_ASSIGNMENT)) {
+    if (!bind_has_cast(b, from, target.oid, CAST_ASSIGNMENT)) {
         st = error_raise(b->ctx, E_DATATYPE_MISMATCH,
                          "column is of type %s but expression is of type %s",
                          bind_type_name(b, target.oid), bind_type_name(b, from));

@@ -7,6 +7,7 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/ident.h"
 #include "types/array.h"
 
@@ -104,7 +105,7 @@ static Status select_declared(Binder *b, Level *level, const ForeignSource *decl
         if (target.expr == NULL)
             FAIL(b->ctx, E_UNDEFINED_COLUMN, "the files have no column \"%.*s\"",
                  STR_ARGS(column->name));
-        bool assigns = bind_can_coerce(target.expr->type.oid, column->type.oid, CAST_ASSIGNMENT);
+        bool assigns = bind_has_cast(b, target.expr->type.oid, column->type.oid, CAST_ASSIGNMENT);
         TRY(bind_coerce(b, target.expr, column->type, assigns ? CAST_ASSIGNMENT : CAST_EXPLICIT, -1,
                         &target.expr));
         array_push(b->scope, &wanted, target);

@@ -137,8 +137,7 @@ Status bind_assign(Binder *b, const Column *column, Expr *expr, Expr **out)
     Status st = OK;
     Oid from = expr->type.oid;
 
-    if (!bind_can_coerce(from, column->type.oid, CAST_ASSIGNMENT) &&
-        !bind_find_user_cast(b, from, column->type.oid, CAST_ASSIGNMENT)) {
+    if (!bind_has_cast(b, from, column->type.oid, CAST_ASSIGNMENT)) {
         st = error_raise(b->ctx, E_DATATYPE_MISMATCH,
                          "column \"%.*s\" is of type %s but expression is of type %s",
                          STR_ARGS(column->name), bind_type_name(b, column->type.oid),

@@ -3,6 +3,7 @@
 // Windows: definitions with what they copy from others, their frames, and the plan. Windows over
 // the same partitions whose orders are prefixes of each other share a node, and so a sort.
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 
 // --- definitions -------------------------------------------------------------------------------
@@ -159,7 +160,7 @@ static Status coerce_range_offset(Binder *b, const Window *window, Expr **offset
         BIND_FAIL(b, location, E_FEATURE_NOT_SUPPORTED,
                   "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %s",
                   bind_type_name(b, column));
-    if (!bind_can_coerce((*offset)->type.oid, wanted, CAST_IMPLICIT)) {
+    if (!bind_has_cast(b, (*offset)->type.oid, wanted, CAST_IMPLICIT)) {
         st = error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED,
                          "RANGE with offset PRECEDING/FOLLOWING is not supported for column type "
                          "%s and offset type %s",

@@ -91,9 +91,18 @@ static Expr *as_declared(Binder *b, Expr *field, SqlType type)
     return field;
 }
 
+const Expr *bind_field_shape(Binder *b, const Expr *shape, uint32_t at)
+{
+    return shape ? bind_row_shape(b, shape->args[at + first_field(shape)]) : NULL;
+}
+
 void bind_row_fields(Binder *b, Expr *row, TargetList *out)
 {
-    const Expr *shape = row->type.oid == OID_RECORD ? bind_row_shape(b, row) : NULL;
+    bind_shaped_fields(b, row, row->type.oid == OID_RECORD ? bind_row_shape(b, row) : NULL, out);
+}
+
+void bind_shaped_fields(Binder *b, Expr *row, const Expr *shape, TargetList *out)
+{
     RowType declared = catalog_row_type(b->env->catalog, row->type.oid);
     uint32_t count = shape ? shape->args_count - first_field(shape) : declared.count;
 

@@ -18,6 +18,10 @@
 const Expr *bind_row_shape(Binder *b, const Expr *expr);
 /* Appends the fields of a record with their names; none if its shape is not known. */
 void bind_row_fields(Binder *b, Expr *row, TargetList *out);
+/* The same for a record whose shape, or NULL, the caller knows. */
+void bind_shaped_fields(Binder *b, Expr *row, const Expr *shape, TargetList *out);
+/* The shape of field `at` of a shape, which may be NULL. */
+const Expr *bind_field_shape(Binder *b, const Expr *shape, uint32_t at);
 /* (row).name */
 Status bind_named_field(Binder *b, Expr *row, Str name, Expr **out);
 

@@ -134,3 +134,20 @@ bool expr_is_each_element(const Expr *expr)
 {
     return expr->kind == EXPR_FUNC && expr->func.info == &each_element_func;
 }
+
+static const FuncInfo map_elements_func = {
+    .name = "map_elements", .volatility = VOLATILE, .touches = TOUCHES_NOTHING};
+
+Expr *expr_map_elements(Scope *scope, Expr *array, Expr *body)
+{
+    Expr *expr = expr_with_operand(scope, array, body);
+
+    expr->type = sql_type(type_info(body->type.oid)->array);
+    expr->func.info = &map_elements_func;
+    return expr;
+}
+
+bool expr_is_map_elements(const Expr *expr)
+{
+    return expr->kind == EXPR_FUNC && expr->func.info == &map_elements_func;
+}

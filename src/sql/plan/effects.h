@@ -39,5 +39,8 @@ bool expr_is_operand(const Expr *expr);
 Expr *expr_each_element(Scope *scope, Expr *array, Expr *test);
 Expr *expr_element(Scope *scope, SqlType type);
 bool expr_is_each_element(const Expr *expr);
+/* An array of the same dimensions, with the value of `body` for each element. */
+Expr *expr_map_elements(Scope *scope, Expr *array, Expr *body);
+bool expr_is_map_elements(const Expr *expr);
 
 #endif

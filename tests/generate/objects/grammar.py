@@ -88,6 +88,7 @@ routine:
     CREATE OPERATOR {###|<+>} (FUNCTION = {plus, LEFTARG = int|minus, LEFTARG = int|f}, RIGHTARG = int)
     CREATE FUNCTION rank_of(mood) RETURNS int RETURN length($1::text); CREATE CAST (mood AS int) WITH FUNCTION rank_of(mood){| AS ASSIGNMENT| AS IMPLICIT}
     CREATE CAST (pair AS {json|int}) WITH INOUT
+    CREATE FUNCTION json_of(mood) RETURNS json RETURN to_json(length($1::text)); CREATE CAST (mood AS json) WITH FUNCTION json_of(mood); SELECT {to_json|to_jsonb|json_build_array|json_agg}({m|ARRAY[m, NULL]|ROW(m, 1)|ARRAY[ROW(m)]}) FROM unnest(enum_range(NULL::mood)) m
     DROP {OPERATOR {|IF EXISTS }### (int, int)|OPERATOR <+> (NONE, int)|CAST {|IF EXISTS }(mood AS int)|AGGREGATE total(int)|FUNCTION {|IF EXISTS }{h|split|same|many|cell|f}|PROCEDURE pr}@cascade
     CREATE {|OR REPLACE }TRIGGER {g|g2} {BEFORE|AFTER} {INSERT|UPDATE OF n, s|INSERT OR UPDATE} ON t FOR EACH ROW {|WHEN (NEW.n > f(1)) }EXECUTE FUNCTION tg({|'a', 1})
     ALTER TABLE t {ENABLE ALWAYS|ENABLE REPLICA|DISABLE} TRIGGER g

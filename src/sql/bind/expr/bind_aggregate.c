@@ -343,6 +343,9 @@ static Status coerce_agg_args(Binder *b, const AstFuncCall *ast, Expr *agg, Poly
         bind_trace_argument(b, *arg, info->args[i]);
         if (declared != OID_ANY && !bind_passes_as_text(b, *arg, declared))
             TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
+        /* DISTINCT has to compare the values themselves, and json has no equality. */
+        if (!ast->distinct)
+            TRY(bind_rendered_argument(b, info->args[i], info->result, arg));
     }
 done:
     return st;

@@ -3,6 +3,7 @@
 // ARRAY[…], whose elements meet in one type (or take that of the cast around it), and subscripts.
 // Numeric elements are plain: an array's element has no scale of its own in the type. One thread.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "types/array.h"
 #include "types/geometry/shape.h"
@@ -88,7 +89,7 @@ static Status bind_place(Binder *b, Level *level, const AstNode *place, Expr **o
     Status st = OK;
 
     TRY(bind_expr(b, level, place, out));
-    if (!bind_can_coerce((*out)->type.oid, OID_INT4, CAST_ASSIGNMENT))
+    if (!bind_has_cast(b, (*out)->type.oid, OID_INT4, CAST_ASSIGNMENT))
         BIND_FAIL(b, (*out)->location, E_DATATYPE_MISMATCH,
                   "array subscript must have type integer");
     TRY(bind_coerce(b, *out, sql_type(OID_INT4), CAST_ASSIGNMENT, (*out)->location, out));
@@ -207,8 +208,8 @@ Status bind_json_subscript(Binder *b, Level *level, const AstSubscript *step, Ex
                   "jsonb subscript does not support slices");
     TRY(bind_expr(b, level, step->upper, out));
     Oid from = (*out)->type.oid;
-    Oid to = bind_can_coerce(from, OID_TEXT, CAST_IMPLICIT) ? OID_TEXT : OID_INT4;
-    if (!bind_can_coerce(from, to, CAST_IMPLICIT))
+    Oid to = bind_has_cast(b, from, OID_TEXT, CAST_IMPLICIT) ? OID_TEXT : OID_INT4;
+    if (!bind_has_cast(b, from, to, CAST_IMPLICIT))
         BIND_FAIL(b, bind_start(*out), E_DATATYPE_MISMATCH, "subscript type %s is not supported",
                   bind_type_name(b, from));
     TRY(bind_coerce(b, *out, sql_type(to), CAST_IMPLICIT, (*out)->location, out));

@@ -125,7 +125,7 @@ Status bind_coerce_specific(Binder *b, Expr *expr, Oid type, const char *constru
 {
     Status st = OK;
 
-    if (!bind_can_coerce(expr->type.oid, type, CAST_ASSIGNMENT))
+    if (!bind_has_cast(b, expr->type.oid, type, CAST_ASSIGNMENT))
         BIND_FAIL(b, bind_start(expr), E_DATATYPE_MISMATCH,
                   "argument of %s must be type %s, not type %s", construct, bind_type_name(b, type),
                   bind_type_name(b, expr->type.oid));

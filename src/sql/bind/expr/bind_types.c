@@ -6,6 +6,7 @@
 #include "catalog/types/row_type.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/stored/stored.h"
 
 #include <stdlib.h>
@@ -244,8 +245,8 @@ Status bind_common_type(Binder *b, Expr *const *exprs, uint32_t count, const cha
                            error_raise(b->ctx, E_DATATYPE_MISMATCH,
                                        "%s types %s and %s cannot be matched", context,
                                        bind_type_name(b, chosen), bind_type_name(b, next)));
-        } else if (!a->preferred && bind_can_coerce(chosen, next, CAST_IMPLICIT) &&
-                   !bind_can_coerce(next, chosen, CAST_IMPLICIT)) {
+        } else if (!a->preferred && bind_has_cast(b, chosen, next, CAST_IMPLICIT) &&
+                   !bind_has_cast(b, next, chosen, CAST_IMPLICIT)) {
             chosen = next;
         }
     }
@@ -284,7 +285,7 @@ Status bind_to_common(Binder *b, Expr **exprs, uint32_t count, Oid type, const c
 
     for (uint32_t i = 0; i < count; i++) {
         Oid from = exprs[i]->type.oid;
-        if (!bind_can_coerce(from, type, CAST_IMPLICIT))
+        if (!bind_has_cast(b, from, type, CAST_IMPLICIT))
             BIND_FAIL(b, exprs[i]->location, E_CANNOT_COERCE, "%s could not convert type %s to %s",
                       context, bind_type_name(b, from), bind_type_name(b, type));
         TRY(bind_coerce(b, exprs[i], sql_type(type), CAST_IMPLICIT, exprs[i]->location, &exprs[i]));

@@ -113,7 +113,7 @@ static Status choose(Binder *b, const AstFuncCall *ast, Expr *call)
         if (declared == OID_ANYELEMENT) {
             TRY(bind_resolve_unknown(b, arg));
             call->type = (*arg)->type;
-        } else if (bind_can_coerce((*arg)->type.oid, declared, CAST_IMPLICIT)) {
+        } else if (bind_has_cast(b, (*arg)->type.oid, declared, CAST_IMPLICIT)) {
             TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
         } else {
             TRY(bind_no_overload(b, ast, call, false));

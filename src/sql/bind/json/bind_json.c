@@ -6,6 +6,7 @@
 
 #include "func/json/sql_json.h"
 #include "sql/ast_walk.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/parse/parse.h"
 
@@ -145,9 +146,10 @@ static Status bind_constructor(Binder *b, Level *level, const AstFuncCall *ast, 
     for (uint32_t i = 0; i < ast->args.count; i++) {
         TRY(bind_expr(b, level, ast->args.items[i], &value));
         TRY(bind_resolve_unknown(b, &value));
-        array_push(b->scope, &args, value);
         if (value->type.oid == OID_JSONB)
             type = OID_JSONB;
+        TRY(bind_rendered_argument(b, OID_ANY, OID_JSON, &value));
+        array_push(b->scope, &args, value);
     }
     TRY(bind_json_returning(b, ast->json, type, &returning));
     type = returning->type.oid == OID_JSONB ? OID_JSONB : OID_JSON;

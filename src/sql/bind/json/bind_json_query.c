@@ -5,6 +5,7 @@
 #include "func/json/sql_json.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/json/bind_json.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "types/json.h"
@@ -61,7 +62,7 @@ static Status coerce_path(Binder *b, JsonCall *call, Expr **path)
     Status st = OK;
     Oid type = (*path)->type.oid;
 
-    if (!bind_can_coerce(type, OID_JSONPATH, CAST_EXPLICIT))
+    if (!bind_has_cast(b, type, OID_JSONPATH, CAST_EXPLICIT))
         BIND_FAIL(b, bind_start(*path), E_DATATYPE_MISMATCH,
                   "JSON path expression must be of type jsonpath, not of type %s",
                   bind_type_name(b, type));
@@ -130,7 +131,7 @@ static Status bind_default_value(Binder *b, Level *level, const AstNode *ast, Oi
     Oid from = (*out)->type.oid;
     if (from == OID_JSONB && type != OID_JSONB)
         TRY(bind_coerce(b, *out, sql_type(type), CAST_EXPLICIT, ast->location, out));
-    else if (!bind_can_coerce(from, type, CAST_ASSIGNMENT))
+    else if (!bind_has_cast(b, from, type, CAST_ASSIGNMENT))
         BIND_FAIL(b, ast->location, E_CANNOT_COERCE,
                   "cannot cast behavior expression of type %s to %s", bind_type_name(b, from),
                   bind_type_name(b, type));

@@ -179,6 +179,11 @@ const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext con
     return cast && strchr(allowed[context], cast->context) ? cast : NULL;
 }
 
+bool bind_has_cast(Binder *b, Oid from, Oid to, CastContext context)
+{
+    return bind_can_coerce(from, to, context) || bind_find_user_cast(b, from, to, context);
+}
+
 static Expr *io_cast(Binder *b, Expr *value, Oid type)
 {
     Expr *cast = expr_new(b->scope, EXPR_CAST, sql_type(type), 1);

@@ -68,6 +68,10 @@ Status bind_inline(Binder *b, Expr **call);
  * becomes query->plan, b->runs_routines tells only of the body and the arguments. */
 Status bind_inline_table(Binder *b, const Expr *call, BoundQuery *query);
 
+/* rendering.c: applies users' casts to an argument of a built-in function with this declared
+   parameter and result type, if that renders the argument as text or JSON. */
+Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg);
+
 /* derived.c */
 Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right, int32_t location,
                           Expr **out);
@@ -75,6 +79,8 @@ Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *righ
 Status bind_user_quantifier(Binder *b, const AstOpAny *ast, Expr *left, Expr *array, Expr **out);
 const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext context);
 Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out);
+/* Like bind_can_coerce, but users' casts count too. */
+bool bind_has_cast(Binder *b, Oid from, Oid to, CastContext context);
 bool bind_is_user_aggregate(Binder *b, const AstFuncCall *ast);
 Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const AggInfo **out);
 

@@ -4,6 +4,7 @@
 // lists of functions. See row_shape.h. One thread.
 #include "catalog/types/row_type.h"
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
@@ -44,7 +45,7 @@ Status bind_coerce_row(Binder *b, Expr *row, Oid type, CastContext context, int3
         /* The constructor has already made untyped parameters text. */
         if ((*field)->kind == EXPR_PARAM && from == OID_TEXT)
             TRY(bind_coerce(b, *field, sql_type(column->type.oid), CAST_EXPLICIT, location, field));
-        else if (!bind_can_coerce(from, column->type.oid, context))
+        else if (!bind_has_cast(b, from, column->type.oid, context))
             return cannot_cast(b, type, location,
                                scope_printf(b->scope, "Cannot cast type %s to %s in column %u.",
                                             bind_type_name(b, from),
