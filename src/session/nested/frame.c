@@ -173,10 +173,13 @@ static Status convert(Session *session, Scope *scope, SqlType type, Datum *value
         *value = (Datum){.type = type, .int64 = from.int32};
         return OK;
     }
-    if (cast_find(from.type.oid, type.oid, CAST_ASSIGNMENT) != CAST_NONE) {
-        TRY(cast_datum(&session->ctx, scope, &from, type, false, &session->io, value));
-    } else if (has_user_cast(session, scope, from.type.oid, type.oid)) {
+    CastMethod built_in = cast_find(from.type.oid, type.oid, CAST_ASSIGNMENT);
+    /* A user's cast takes the place of a conversion through text. */
+    if (built_in != CAST_FUNCTION && built_in != CAST_BINARY &&
+        has_user_cast(session, scope, from.type.oid, type.oid)) {
         TRY(convert_by_user_cast(session, scope, type, value));
+    } else if (built_in != CAST_NONE) {
+        TRY(cast_datum(&session->ctx, scope, &from, type, false, &session->io, value));
     } else {
         type_output_datum(&text, &from, &session->io);
         TRY(type_input(&session->ctx, scope, type, str_copy(scope, strbuf_str(&text)), &session->io,
