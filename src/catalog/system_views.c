@@ -10,6 +10,7 @@
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
 #include "catalog/postgres18/shapes.h"
+#include "catalog/property/property.h"
 #include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"
@@ -134,7 +135,7 @@ static View *make_relation(const SystemView *view, Oid schema)
 
 /* The query's columns are named as those of `source`, and cast as `view` declares them; tableoid
    follows. */
-static const View *make_query(const SystemView *view, const SystemView *source)
+static View *make_query(const SystemView *view, const SystemView *source)
 {
     View *out = make_relation(view, OID_SCHEMA_PG_CATALOG);
     StrBuf text = {0};
@@ -160,15 +161,22 @@ static const SystemView *make_shape_18(const SystemView *view)
 {
     const char *columns = shape_18_columns(tables.scope, view);
 
-    if (columns == NULL)
+    if (columns == NULL && view->query_text_18 == NULL)
         return NULL;
     SystemView *shape = scope_new(tables.scope, SystemView);
 
     *shape = *view;
     shape->is_18 = true;
-    parse_columns(columns, shape);
-    if (view->query_text)
+    if (columns)
+        parse_columns(columns, shape);
+    if (view->query_text_18) {
+        shape->query_text = view->query_text_18;
+        View *query = make_query(shape, shape);
+        property_set(tables.scope, &query->object, "", (Property){PROPERTY_POSTGRES_18, "true"});
+        shape->query = query;
+    } else if (view->query_text) {
         shape->query = make_query(shape, view);
+    }
     return shape;
 }
 

@@ -54,6 +54,7 @@ typedef struct SystemView {
     Status (*write)(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
     Status (*handler)(Session *session, Ctx *ctx, RowWriter *writer);
     const char *query_text;
+    const char *query_text_18; /* reads the catalogs as version 18 has them; NULL: query_text */
     Placement placement;
     Privilege privilege;
     bool is_empty_if_denied; /* a role without the privilege gets no rows instead of an error */

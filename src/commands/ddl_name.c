@@ -84,6 +84,21 @@ static bool in_schema(const Object *object)
            object->kind == OBJECT_SEQUENCE || object->kind == OBJECT_VIEW;
 }
 
+/* Whether a built-in function has the routine's name and parameter types. */
+static bool has_built_in_twin(const Catalog *catalog, const ClassObject *routine)
+{
+    uint32_t count;
+    const FuncInfo *const *all = func_overloads(routine->object.name, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        Str signature = {(const char *)all[i]->args, all[i]->args_count * sizeof(Oid)};
+        if (!all[i]->extension && (!all[i]->is_newer || catalog_is_postgres_18(catalog)) &&
+            str_equal(signature, routine->signature))
+            return true;
+    }
+    return false;
+}
+
 static bool is_class_object_visible(const BindEnv *env, const Object *object)
 {
     ClassObject like = *(const ClassObject *)object;
@@ -92,6 +107,9 @@ static bool is_class_object_visible(const BindEnv *env, const Object *object)
 
     for (uint32_t i = 0; !found && i < env->search_path_count; i++) {
         like.object.schema = env->search_path[i];
+        if (like.object.schema == OID_SCHEMA_PG_CATALOG && object->kind == OBJECT_ROUTINE &&
+            object->schema != OID_SCHEMA_PG_CATALOG && has_built_in_twin(env->catalog, &like))
+            break;
         if (!catalog_is_temp(env->catalog, &like.object))
             found = catalog_same_identity(env->catalog, scope, &like);
     }

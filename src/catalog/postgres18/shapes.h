@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The system views as PostgreSQL 18 has them. A view that differs has a second SystemView, which
-// shares the function or query of the first. Any thread.
+// shares the function or query of the first unless it has a query_text_18. Any thread.
 #ifndef DBASPOT_CATALOG_POSTGRES18_SHAPES_H
 #define DBASPOT_CATALOG_POSTGRES18_SHAPES_H
 

@@ -457,7 +457,7 @@ void bind_built_in_candidates(Binder *b, CallSite *site)
 
     for (uint32_t i = 0; i < count; i++) {
         const Oid *types = declared_types(b, all[i], &call);
-        if (types && !all[i]->is_newer &&
+        if (types && !bind_yields_to_users(b, all[i]->is_newer) &&
             (!all[i]->extension || bind_sees_extension(b, all[i]->extension, (Str){0})))
             array_push(b->scope, &site->built_in, (Candidate){.args = types});
     }

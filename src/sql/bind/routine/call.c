@@ -291,8 +291,8 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     window_overloads(ast->name.name, &windows);
     bool comes_first = bind_precedes_catalog(b, &routines.data[0]->object);
     for (uint32_t i = 0; !ast->name.schema.ptr && !comes_first && i < aggregates; i++) {
-        if (ast->within_group ||
-            (built_in[i]->args_count == ast->args.count && !built_in[i]->is_newer))
+        if (ast->within_group || (built_in[i]->args_count == ast->args.count &&
+                                  !bind_yields_to_users(b, built_in[i]->is_newer)))
             return OK;
     }
     if (windows && ast->over)

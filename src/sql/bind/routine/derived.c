@@ -337,7 +337,8 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const A
         return OK;
     for (uint32_t i = 0; i < count && !ast->name.schema.ptr; i++) {
         has_newer |= built_in[i]->is_newer;
-        if (built_in[i]->args_count == agg->args_count && !built_in[i]->is_newer)
+        if (built_in[i]->args_count == agg->args_count &&
+            !bind_yields_to_users(b, built_in[i]->is_newer))
             array_push(b->scope, &site.built_in, (Candidate){.args = built_in[i]->args});
     }
     TRY(bind_choose_routine(b, &site, find_aggregates(b, ast), &match));

@@ -68,6 +68,12 @@ Status bind_inline(Binder *b, Expr **call);
  * becomes query->plan, b->runs_routines tells only of the body and the arguments. */
 Status bind_inline_table(Binder *b, const Expr *call, BoundQuery *query);
 
+/* Under version 15, a built-in function that was added later leaves its name to a user's. */
+static inline bool bind_yields_to_users(const Binder *b, bool is_newer)
+{
+    return is_newer && !catalog_is_postgres_18(b->env->catalog);
+}
+
 /* rendering.c: applies users' casts to an argument of a built-in function with this declared
    parameter and result type, if that renders the argument as text or JSON. */
 Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg);
