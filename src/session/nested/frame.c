@@ -156,6 +156,9 @@ static bool has_user_cast(Session *session, Scope *scope, Oid from, Oid to)
 {
     const UserCast *cast = catalog_cast(session->catalog, scope, from, to);
 
+    if (cast == NULL && type_info(from)->element && type_info(to)->element)
+        cast =
+            catalog_cast(session->catalog, scope, type_info(from)->element, type_info(to)->element);
     return cast && cast->context != 'e';
 }
 

@@ -33,6 +33,7 @@ Status bind_generated_value(Binder *b, const Table *table, uint32_t at, Expr *co
 
     level_init(level, NULL);
     RangeItem *item = bind_add_item(b, level, table->object.name, table->columns_count);
+    item->table = table; /* for tableoid */
     for (uint32_t i = 0; i < table->columns_count; i++)
         item->columns[i] = (RangeColumn){.name = table->columns[i].name, .expr = row[i]};
     TRY(bind_stored_expr(b, level, CLAUSE_CHECK, column->default_sql, out));

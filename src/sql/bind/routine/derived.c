@@ -9,6 +9,7 @@
 #include "func/quote.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/plan/effects.h"
 #include "sql/stored/trace.h"
 
 /* An operator's signature, so that it can be resolved like a function. */
@@ -165,6 +166,32 @@ done:
     return st;
 }
 
+/* An array converts with the cast of its elements. Such a cast has no oid either. */
+static const UserCast *array_cast(Binder *b, Oid from, Oid to)
+{
+    const UserCast *each =
+        bind_find_user_cast(b, type_info(from)->element, type_info(to)->element, CAST_EXPLICIT);
+
+    if (each == NULL || each->head.object.oid == OID_INVALID)
+        return NULL;
+    UserCast *cast = scope_new(b->scope, UserCast);
+
+    *cast = (UserCast){.source = from, .target = to, .context = each->context};
+    return cast;
+}
+
+static Status convert_array(Binder *b, Oid type, Expr *array, Expr **out)
+{
+    Status st = OK;
+    Expr *element = expr_element(b->scope, sql_type(type_info(array->type.oid)->element));
+
+    TRY(bind_coerce(b, element, sql_type(type_info(type)->element), CAST_EXPLICIT, -1, &element));
+    *out = expr_map_elements(b->scope, array, element);
+    (*out)->location = array->location;
+done:
+    return st;
+}
+
 const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext context)
 {
     static const char *const allowed[] = {
@@ -176,6 +203,8 @@ const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext con
 
     if (cast == NULL && from != to && type_is_composite(from) && type_is_composite(to))
         return ancestor_cast(b, from, to);
+    if (cast == NULL && from != to && type_info(from)->element && type_info(to)->element)
+        cast = array_cast(b, from, to);
     return cast && strchr(allowed[context], cast->context) ? cast : NULL;
 }
 
@@ -199,7 +228,8 @@ Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out)
     Status st = OK;
 
     if (cast->head.object.oid == OID_INVALID)
-        return convert_to_ancestor(b, cast->target, value, out);
+        return (type_is_composite(cast->target) ? convert_to_ancestor
+                                                : convert_array)(b, cast->target, value, out);
     if (b->env->trace)
         array_push(b->scope, &b->env->trace->casts, cast->head.object.oid);
     if (cast->function == 0) {
