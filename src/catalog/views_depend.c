@@ -111,6 +111,8 @@ static Oid next_sequence(Str *sql)
 
 // --- pg_depend ----------------------------------------------------------------------------------
 
+#define PG_LANGUAGE 2612
+
 /* An object, or a column of it. */
 typedef struct Part {
     Oid class;
@@ -208,7 +210,17 @@ static Part index_part(const Index *index)
                              : (Part){CLASS_RELATION, index->object.oid, 0};
 }
 
-static void write_index_depends(const ViewWalk *walk, const Index *index)
+/* On each column that the expression names. */
+static void write_column_depends(RowWriter *w, Part self, const Table *table, Str sql)
+{
+    int64_t *columns = scope_new_array(writer_scope(w), int64_t, table->columns_count + 1);
+    uint32_t count = view_text_columns(table, sql, columns);
+
+    for (uint32_t i = 0; i < count; i++)
+        write_depend(w, self, (Part){CLASS_RELATION, table->object.oid, (int)columns[i]}, "a");
+}
+
+static void write_index_depends(const ViewWalk *walk, const Table *table, const Index *index)
 {
     RowWriter *w = walk->writer;
     const Index *parent = (const Index *)view_partition_parent(w, &index->object);
@@ -217,6 +229,7 @@ static void write_index_depends(const ViewWalk *walk, const Index *index)
     if (parent)
         write_depend(w, self, index_part(parent), "P");
     write_text_depends(walk, relation, index->predicate_sql);
+    write_column_depends(w, relation, table, index->predicate_sql);
     if (index->constraint)
         write_depend(w, relation, self, "i");
     for (uint32_t i = 0; i < index->columns_count; i++) {
@@ -224,6 +237,7 @@ static void write_index_depends(const ViewWalk *walk, const Index *index)
         int number = column == UINT32_MAX ? 0 : view_attnum(column);
         write_depend(w, self, (Part){CLASS_RELATION, index->table, number}, "a");
         write_text_depends(walk, relation, index->columns[i].expr_sql);
+        write_column_depends(w, relation, table, index->columns[i].expr_sql);
         write_collation_depend(walk, relation, index->columns[i].collation);
     }
 }
@@ -266,7 +280,6 @@ static bool write_table_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
     const Table *table = (const Table *)object;
-    int64_t *columns = scope_new_array(writer_scope(w), int64_t, table->columns_count + 1);
 
     write_in_schema(w, object);
     write_expression_depends(arg, table);
@@ -279,15 +292,12 @@ static bool write_table_depends(void *arg, const Object *object)
             write_default_depends(w, table, &table->columns[i]);
     }
     for (uint32_t i = 0; i < table->indexes_count; i++)
-        write_index_depends(arg, table->indexes[i]);
+        write_index_depends(arg, table, table->indexes[i]);
     for (uint32_t i = 0; i < table->foreign_keys_count; i++)
         write_key_depends(w, table, &table->foreign_keys[i]);
-    for (uint32_t i = 0; i < table->checks_count; i++) {
-        uint32_t count = view_text_columns(table, table->checks[i].expr_sql, columns);
-        for (uint32_t k = 0; k < count; k++)
-            write_depend(w, (Part){CLASS_CONSTRAINT, table->checks[i].oid, 0},
-                         (Part){CLASS_RELATION, object->oid, (int)columns[k]}, "a");
-    }
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        write_column_depends(w, (Part){CLASS_CONSTRAINT, table->checks[i].oid, 0}, table,
+                             table->checks[i].expr_sql);
     return true;
 }
 
@@ -497,6 +507,9 @@ static bool write_class_depends(void *arg, const Object *object)
         write_own_views(((ViewWalk *)arg)->writer, part_of(object));
     write_edge(arg, part_of(object), (Dependency){.oid = object->schema});
     write_edge(arg, part_of(object), (Dependency){.oid = member->parent, .automatic = true});
+    if (object->kind == OBJECT_ROUTINE && ((const Routine *)object)->language == LANGUAGE_PLPGSQL)
+        write_depend(((ViewWalk *)arg)->writer, part_of(object),
+                     (Part){PG_LANGUAGE, LANGUAGE_PLPGSQL, 0}, "n");
     for (uint32_t i = 0; i < member->depends_count; i++)
         write_edge(arg, part_of(object), member->depends[i]);
     return true;
@@ -645,7 +658,6 @@ static void write_search_description(RowWriter *w, Oid class, Oid oid)
 static void write_builtin_descriptions(RowWriter *w)
 {
     enum {
-        PG_LANGUAGE = 2612,
         PG_EXTENSION = 3079,
         PG_TS_DICT = 3600,
         PG_TS_PARSER,

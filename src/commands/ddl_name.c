@@ -81,7 +81,8 @@ static bool in_schema(const Object *object)
     if (object_class(object->kind))
         return object_class(object->kind)->in_schema;
     return object->kind == OBJECT_TABLE || object->kind == OBJECT_INDEX ||
-           object->kind == OBJECT_SEQUENCE || object->kind == OBJECT_VIEW;
+           object->kind == OBJECT_SEQUENCE || object->kind == OBJECT_VIEW ||
+           object->kind == OBJECT_TYPE;
 }
 
 /* Whether a built-in function has the routine's name and parameter types. */

@@ -12,6 +12,7 @@
 #include "catalog/external/members.h"
 #include "catalog/large/large_object.h"
 #include "catalog/routine/builtin.h"
+#include "catalog/routine/language.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
@@ -642,8 +643,13 @@ static void describe_constraint_object(Describe *call, Ddl *d, Oid oid)
 
     catalog_each(call->catalog, OBJECT_TABLE, find_constraint, &search);
     call->found = search.check || search.key || search.index;
-    if (!call->found)
+    if (!call->found) {
+        catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
+        call->found = search.check != NULL;
+        if (search.check)
+            strbuf_printf(&call->out, "constraint %.*s", STR_ARGS(search.check->name));
         return;
+    }
     Str name = search.check ? search.check->name
                : search.key ? search.key->name
                             : search.index->object.name;
@@ -653,7 +659,7 @@ static void describe_constraint_object(Describe *call, Ddl *d, Oid oid)
 
 static Status describe_any(Describe *call)
 {
-    enum { PG_ATTRDEF = 2604, PG_REWRITE = 2618 };
+    enum { PG_ATTRDEF = 2604, PG_LANGUAGE = 2612, PG_REWRITE = 2618 };
     bool is_default = arg_number(call, 0) == PG_ATTRDEF;
     Oid given = (Oid)arg_number(call, 1);
     Oid oid = is_default ? given >> DEFAULT_OID_COLUMN_BITS : given;
@@ -678,6 +684,9 @@ static Status describe_any(Describe *call)
                 strbuf_printf(&call->out, "column %s of ", row.columns[i].name.ptr);
         }
         strbuf_printf(&call->out, "%s%s", composite ? "composite " : "", ddl_describe(&d, object));
+    } else if (arg_number(call, 0) == PG_LANGUAGE && language_by_oid(oid)) {
+        call->found = true;
+        strbuf_printf(&call->out, "language %s", language_by_oid(oid)->name);
     } else if (arg_number(call, 1) != OID_INVALID) {
         describe_member(call, (MemberClass)arg_number(call, 0), (Oid)arg_number(call, 1));
         if (!call->found && call->out.len == 0)
