@@ -17,6 +17,7 @@
 #define ERASED_FORMAT 1u
 #define RETRY_NS      INT64_C(5000000000)
 #define POLL_NS       INT64_C(50000000)
+#define REPUBLISH_NS  INT64_C(2000000000)
 
 static Timestamp read_erased(Ctx *ctx, Scope *scope, const char *dir)
 {
@@ -78,6 +79,28 @@ static Status await_rebase(Ctx *ctx, Node *node, Timestamp ts, bool *is_erased)
     return st;
 }
 
+/* In an object store, the replicas keep their Raft logs back to the newest checkpoint. Each cuts
+   its log at a time of its own, so the leader publishes the commits that have come since the
+   erasure. */
+static Status await_raft_log(Ctx *ctx, Node *node, Timestamp ts)
+{
+    Status st = OK;
+    int64_t publish_ns = clock_mono_ns() + REPUBLISH_NS;
+
+    for (bool is_erased = !node->is_clustered; !is_erased;) {
+        is_erased = node_retention(node)->raft_erased_ts >= ts;
+        if ((is_erased || clock_mono_ns() >= publish_ns) && bucket_is_in_use(node->bucket) &&
+            !node_is_replica(node)) {
+            TRY(bucket_publish(ctx, node->bucket, false));
+            publish_ns = clock_mono_ns() + REPUBLISH_NS;
+        }
+        if (!is_erased)
+            TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    }
+done:
+    return st;
+}
+
 static Status erase(Ctx *ctx, Node *node, EraseRequest request)
 {
     Status st = OK;
@@ -97,8 +120,7 @@ static Status erase(Ctx *ctx, Node *node, EraseRequest request)
     if (!is_done && bucket_is_in_use(node->bucket))
         TRY(erase_in_store(ctx, node->bucket, ts));
     state->wait = ERASE_RAFT_LOG;
-    while (node->is_clustered && state->raft_erased_ts < ts)
-        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    TRY(await_raft_log(ctx, node, ts));
     state->wait = ERASE_SHARDS;
     while ((st = check_sets(ctx, node, request, &is_done)) == OK && !is_done)
         TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));

@@ -79,7 +79,16 @@ def expect_exit(node, text):
 
 def lead(cluster, node):
     cluster.settle()
-    cluster.leader().admin("transfer-leader", node.id())
+
+    def transfers():
+        try:
+            cluster.leader().admin("transfer-leader", node.id())
+        except wire.Failed as error:  # the leader may not have heard from a restarted node yet
+            expect("down or behind" in str(error), str(error))
+            return False
+        return True
+
+    wait_for(transfers, "the transfer")
     expect(cluster.leader() is node, f"{node} does not lead")
 
 
@@ -467,13 +476,26 @@ def test_an_old_master_key_is_needless_once_all_nodes_have_rotated(program):
         keys.write_text(f"file:{new}\nfile:{old}\n")
         follower.rows("SELECT dbaspot_rotate_master_key()")
         leader.rows("VACUUM (ERASE)")  # the follower rebases on a checkpoint with the old key
-        wait_for(lambda: not leader.rows("SELECT FROM dbaspot.erasure WHERE kind = 'node' AND NOT erased"), "the rebases")
+        # A slow follower may need one more checkpoint to trim its log, and the next is an hour away.
+        wait_for(lambda: not leader.rows("CHECKPOINT; SELECT FROM dbaspot.erasure WHERE kind = 'node' AND NOT erased"), "the rebases")
         leader.rows("SELECT dbaspot_rotate_master_key()")
         keys.write_text(f"file:{new}\n")
         leader.rows(ROWS.format("s", 101, 101) + "COMMIT; SELECT dbaspot_create_branch('b')")
         follower.stop()
         for node in (follower.start(), cluster.serve_alone("--branch", "b", *key)):
             await_rows(node, "s", 101)
+
+
+def test_a_leader_finishes_an_erasure_beside_writes(program):
+    with StoredCluster(program, size=1, flags=("--object-store-checkpoint-interval", "1h")) as cluster:
+        node = cluster.nodes[0]
+        node.rows("CREATE TABLE t (k int)")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            erasing = pool.submit(node.rows, "VACUUM (ERASE)")
+            while not erasing.done():
+                node.rows("INSERT INTO t VALUES (1)")
+            erasing.result()
+        wait_for(lambda: node.rows("SELECT erased FROM dbaspot.erasure WHERE kind = 'node'") == [["t"]], "the erasure")
 
 
 def test_published_tables_stay_unsharded(program):
