@@ -24,7 +24,7 @@ void session_rest(Session *session);
 /* Its request has run a statement to its end, in so many nanoseconds. */
 void session_count_statement(Session *session, int64_t ns);
 /* DdlHooks.vacate_database */
-Status session_vacate_database(void *session, const Object *database, bool force);
+Status session_vacate_database(void *arg, const Object *database, bool force);
 /* 42501 unless the session's role is, as of now, a superuser or has REPLICATION. */
 Status session_check_replication(Ctx *ctx, const Session *session);
 
