@@ -225,6 +225,30 @@ done:
     return st;
 }
 
+/* Since the root was read, the part may have ended and been collected. Its head is then empty. */
+static Status read_unless_collected(Ctx *ctx, Bucket *bucket, const Part *part, Head *out)
+{
+    StoreTag tag;
+    Status st = head_read_of_part(ctx, bucket->stores, part, out, &tag);
+
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    Scope *scope = scope_open(NULL, "root");
+    bool is_listed = false;
+    Root root;
+
+    error_clear(ctx);
+    *out = (Head){.group = part->group};
+    TRY(root_read(ctx, scope, bucket->stores, &root, NULL));
+    for (uint32_t i = 0; i < root.parts.count; i++)
+        is_listed |= root.parts.data[i].group == part->group;
+    if (is_listed)
+        TRY(head_read_of_part(ctx, bucket->stores, part, out, &tag));
+done:
+    scope_close(scope);
+    return st;
+}
+
 Status parts_await_expiry(Ctx *ctx, Bucket *bucket)
 {
     Status st = OK;
@@ -232,7 +256,6 @@ Status parts_await_expiry(Ctx *ctx, Bucket *bucket)
     Head *head = scope_new(scope, Head);
     Timestamp floor_ts = bucket_status(bucket).oldest_ts;
     int64_t deadline_ns = clock_mono_ns() + EXPIRY_NS;
-    StoreTag tag;
     Root root;
 
     TRY(root_read(ctx, scope, bucket->stores, &root, NULL));
@@ -241,8 +264,8 @@ Status parts_await_expiry(Ctx *ctx, Bucket *bucket)
         bool is_in_use = part->branch_group == bucket_group(bucket) && !part->ended_ts;
 
         if (is_in_use)
-            TRY(head_read_of_part(ctx, bucket->stores, part, head, &tag));
-        if (is_in_use && head_drop_before(head, floor_ts))
+            TRY(read_unless_collected(ctx, bucket, part, head));
+        if (is_in_use && head->checkpoints_count && head_drop_before(head, floor_ts))
             TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
         else
             i++;
@@ -284,7 +307,7 @@ Status parts_find_unerased(Ctx *ctx, Bucket *bucket, Timestamp ts, Str sets, Une
         if (part->branch_group != bucket_group(bucket) || part->born_ts > ts ||
             !(has_erased || part->ended_ts))
             continue;
-        TRY(head_read_of_part(ctx, bucket->stores, part, head, &tag));
+        TRY(read_unless_collected(ctx, bucket, part, head));
         look_for_unerased(&root, head, ts, out);
     }
 done:
