@@ -3,6 +3,9 @@
 // The cluster's side of dbaspot.nodes and the administration functions. A command is checked here,
 // against the last known health, and carried out by the Raft thread. Any thread.
 #include "cluster/cluster_int.h"
+#include "os/clock.h"
+
+#define POLL_NS (10 * MS_NS)
 
 static uint32_t list_nodes(void *arg, Scope *scope, ClusterNodeRow **out)
 {
@@ -53,8 +56,6 @@ static const char *obstacle_locked(Cluster *cluster, ClusterCommand command, con
         others_can_lead |= table->members[i].id != cluster->id &&
                            placement_is_eligible(&table->members[i]) &&
                            shared->health[i] == HEALTH_GOOD;
-    if (shared->commands_count == REQUESTS_MAX)
-        return "too many commands are pending";
     if (command == CLUSTER_RESUME || command == CLUSTER_FINALIZE)
         return NULL;
     if (!member)
@@ -75,6 +76,36 @@ static const char *obstacle_locked(Cluster *cluster, ClusterCommand command, con
     return NULL;
 }
 
+static bool may_soon_be_possible(Cluster *cluster, ClusterCommand command, uint32_t node)
+{
+    ClusterShared *shared = &cluster->shared;
+    bool is_any_behind = false;
+
+    mutex_lock(&shared->mutex);
+    for (uint32_t i = 0; i < shared->members.count; i++)
+        is_any_behind |= shared->health[i] == HEALTH_BEHIND;
+    bool may = is_any_behind && atomic_load(&cluster->leader) == cluster->id &&
+               obstacle_locked(cluster, command, members_find(&shared->members, node));
+    mutex_unlock(&shared->mutex);
+    return may;
+}
+
+/* A node that has just started is shown as live a few ticks before it counts as caught up. */
+static Status await_nodes(Ctx *ctx, Cluster *cluster, ClusterCommand command, uint32_t node)
+{
+    Status st = OK;
+    int64_t deadline_ns = clock_mono_ns() + ELECTION_TICKS * cluster->tick_ns;
+    Event never;
+
+    event_init(&never);
+    while (may_soon_be_possible(cluster, command, node) && clock_mono_ns() < deadline_ns) {
+        TRY(ctx_check_cancel(ctx));
+        event_wait_until(&never, clock_mono_ns() + POLL_NS);
+    }
+done:
+    return st;
+}
+
 static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_t node)
 {
     static const char *const verbs[] = {[CLUSTER_DRAIN] = "drain the node",
@@ -86,6 +117,8 @@ static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_
     Cluster *cluster = arg;
     ClusterShared *shared = &cluster->shared;
 
+    if (!cluster->home && await_nodes(ctx, cluster, command, node) != OK)
+        return ctx->error.status;
     const char *veto = command == CLUSTER_REMOVE && !cluster->home
                            ? cluster->host.vetoes_removal(cluster->host.arg, node)
                            : NULL;
@@ -97,7 +130,10 @@ static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_
         TRY(upgrade_check_finalize(ctx, &shared->members));
     else if (!member && (node || command != CLUSTER_TRANSFER_LEADER))
         FAIL(ctx, E_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)node);
-    const char *obstacle = veto ? veto : obstacle_locked(cluster, command, member);
+    const char *obstacle = veto ? veto
+                           : shared->commands_count == REQUESTS_MAX
+                               ? "too many commands are pending"
+                               : obstacle_locked(cluster, command, member);
     if (obstacle)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "cannot %s: %s", verbs[command], obstacle);
     shared->commands[shared->commands_count++] = (AdminRequest){command, node};

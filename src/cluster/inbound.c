@@ -142,8 +142,11 @@ static void greet(Inbound *inbound, ByteReader *payload)
         reports_note_frame(cluster, peer);
         peer->is_absent = false;
         peer->digest = hello.digest;
-        if (hello.purpose == LINK_CONTROL) /* it may have restarted */
+        if (hello.purpose == LINK_CONTROL) { /* it may have restarted */
             peer->is_report_current = peer->is_deaf = false;
+            if (!peer->links[LINK_CONTROL])
+                peers_dial(cluster);
+        }
         membership_refresh(cluster);
     }
     if (is_welcome && hello.purpose < PEER_CHANNELS) {

@@ -288,6 +288,18 @@ def test_a_lone_statement_outlasts_a_transfer(program):
             same(successor.rows(f"SELECT v FROM {table}"), [["4"]])
 
 
+def test_a_restarted_node_can_lead_at_once(program):
+    with Cluster(program, flags=STEADY) as cluster:
+        for _ in range(2):
+            leader, follower, _ = cluster.roles()
+            number = follower.id()
+            follower.stop()
+            follower.start().ready()
+            cluster.settle()
+            leader.admin("transfer-leader", number)
+            wait_for(lambda follower=follower: follower.local(WHERE) == [["leader"]], "the new leader")
+
+
 def test_planned_changes_fail_no_statement(program):
     with Cluster(program, flags=STEADY) as cluster:
         gateway = cluster.add("--replica", "read-only")
