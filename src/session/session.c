@@ -545,6 +545,7 @@ static SessionStep fail(Session *session)
     usage_add(&session->usage.counters, 0, USAGE_DEADLOCKS,
               session->ctx.error.status == E_DEADLOCK);
     tell_reason(session);
+    session->routing.starts_over = 0;
     session_audit_failure(session, text);
     if (session->request.running)
         free_run(session);
@@ -633,6 +634,7 @@ static void note_end(Session *session)
     session_count_statement(session, end_ns - session->run_started_ns);
     session->now_us = session->info.statement_start_us + (end_ns - session->run_started_ns) / 1000;
     session->now_ns = end_ns;
+    session->routing.starts_over = 0;
 }
 
 /* Its commit would wait for the network, which an event loop must not. */
@@ -658,16 +660,20 @@ static bool request_blocks(const Session *session)
     return (!is_idle || session->routing.has_arrived) && commit_blocks(session);
 }
 
+static SessionStep start_over_or_fail(Session *session)
+{
+    tell_reason(session);
+    if (!move_after_leader_change(session))
+        return fail(session);
+    free_run(session);
+    return STEP_DONE;
+}
+
 /* After its run has failed. */
 static SessionStep step_failed(Session *session)
 {
-    if (!move_take(session)) {
-        if (is_lost(session))
-            return STEP_POOL;
-        tell_reason(session);
-        if (!move_after_leader_change(session))
-            return fail(session);
-    }
+    if (!move_take(session))
+        return is_lost(session) ? STEP_POOL : start_over_or_fail(session);
     free_run(session);
     return STEP_DONE;
 }
@@ -677,7 +683,7 @@ static SessionStep step_uncommitted(Session *session, Status st)
 {
     if (st == STATUS_TO_POOL)
         error_clear(&session->ctx);
-    return st == STATUS_TO_POOL || session->request.lost ? STEP_POOL : fail(session);
+    return st == STATUS_TO_POOL || session->request.lost ? STEP_POOL : start_over_or_fail(session);
 }
 
 /* Runs the request's statement to its end: STEP_DONE when it is told, or has failed. */
@@ -878,37 +884,47 @@ static bool is_part(RequestKind kind)
     return kind == REQUEST_PARSE || kind == REQUEST_EXECUTE;
 }
 
+/* One that has lost is run again, and one that has come from another node is adopted. */
+static Status resume_transaction(Session *session)
+{
+    Status st = OK;
+
+    if (session->request.lost) {
+        session->request.lost = false;
+        TRY(replay_run(session));
+    }
+    /* A follower passes a query on, together with the transaction. */
+    if (UNLIKELY(session->routing.has_arrived) &&
+        (session->routing.context.is_leader || session->request.kind != REQUEST_QUERY))
+        TRY(session_txn_adopt(session));
+done:
+    return st;
+}
+
+static SessionStep step_by_kind(Session *session, bool on_pool)
+{
+    switch (session->request.kind) {
+    case REQUEST_QUERY: return step_query(session, on_pool);
+    case REQUEST_PARSE: return step_parse(session, on_pool);
+    case REQUEST_EXECUTE: return step_execute(session, on_pool);
+    case REQUEST_SYNC: return step_sync(session);
+    case REQUEST_PREPARED: return step_prepared(session, on_pool);
+    default: return STEP_DONE; /* Bind has done its work already */
+    }
+}
+
 static SessionStep step_request(Session *session, bool on_pool)
 {
     bool part = is_part(session->request.kind);
-    SessionStep step;
 
     if (still_waits(session))
         return STEP_WAIT;
     if (!on_pool && (session->request.lost || may_check_deferred(session) ||
                      notify_is_pending(session->notify) || request_blocks(session)))
         return STEP_POOL;
-    if (session->request.lost) {
-        session->request.lost = false;
-        if (replay_run(session) != OK)
-            session->request.kind = REQUEST_LOST;
-    }
-    /* A follower passes a query on, together with the transaction. */
-    if (UNLIKELY(session->routing.has_arrived) &&
-        (session->routing.context.is_leader || session->request.kind != REQUEST_QUERY) &&
-        session_txn_adopt(session) != OK)
-
-        session->request.kind = REQUEST_LOST;
+    Status st = resume_transaction(session);
     session->request.on_loop = !on_pool;
-    switch (session->request.kind) {
-    case REQUEST_LOST: step = fail(session); break;
-    case REQUEST_QUERY: step = step_query(session, on_pool); break;
-    case REQUEST_PARSE: step = step_parse(session, on_pool); break;
-    case REQUEST_EXECUTE: step = step_execute(session, on_pool); break;
-    case REQUEST_SYNC: step = step_sync(session); break;
-    case REQUEST_PREPARED: step = step_prepared(session, on_pool); break;
-    default: /* Bind has done its work already */ step = STEP_DONE; break;
-    }
+    SessionStep step = st == OK ? step_by_kind(session, on_pool) : start_over_or_fail(session);
     session->request.on_loop = false;
     if (step == STEP_DONE)
         end_request(session);

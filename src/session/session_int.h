@@ -59,6 +59,7 @@ typedef struct Run {
     uint64_t rows;
     bool columns_sent, rows_sent;
     bool is_done;       /* but for its commit */
+    bool is_alone;      /* it is done, and is all that its transaction does */
     bool has_committed; /* see DdlEnv */
     bool want_columns;  /* the simple protocol describes rows by itself */
     struct CopyIn *copy_in;
@@ -75,7 +76,6 @@ typedef enum RequestKind {
     REQUEST_EXECUTE,
     REQUEST_SYNC,
     REQUEST_PREPARED, /* of the C API */
-    REQUEST_LOST,     /* its transaction was run again in vain */
 } RequestKind;
 
 typedef struct Request {

@@ -24,7 +24,6 @@
 #define ATTEMPTS_MAX        20u
 /* Few, since it may be the statement that makes the leaders fail. */
 #define LEADER_ATTEMPTS_MAX 3u
-#define STARTS_OVER_MAX     2u
 
 /* A statement, and what the client knows of it. */
 typedef struct Told {
@@ -37,7 +36,7 @@ typedef struct Told {
 
 struct Replay {
     Told *first, *last;
-    uint32_t count, attempts, starts_over;
+    uint32_t count, attempts;
     size_t bytes;
     bool is_hopeless;    /* something cannot be done twice */
     bool differs;        /* the client would see another result */
@@ -160,10 +159,11 @@ static const Datum *copy_params(Scope *scope, const Run *run, size_t *bytes)
 void replay_note_statement(Session *session)
 {
     Replay *replay = session->replay;
-    const Run *run = &session->request.run;
+    Run *run = &session->request.run;
 
     if (ast_is(run->ast, AST_TRANSACTION))
         return;
+    run->is_alone = session->block == BLOCK_NONE && !replay->is_hopeless && !replay->count;
     if (!replay_is_wanted(session)) { /* what comes later cannot be repeated without this one */
         replay->is_hopeless = session->txn != NULL;
         return;
@@ -221,17 +221,27 @@ static bool has_lost_set_leader(const Session *session)
            session->replay->attempts < LEADER_ATTEMPTS_MAX;
 }
 
-bool replay_may_start_over(Session *session)
+/* The same, in the commit that follows a simple query. The transaction has ended. */
+static bool has_lost_commit(const Session *session)
 {
-    Replay *replay = session->replay;
+    const Run *run = &session->request.run;
+    Status st = session->ctx.error.status;
+
+    return session->request.kind == REQUEST_QUERY && run->is_alone && !run->columns_sent &&
+           (st == E_LEADER_CHANGED ||
+            (st == E_SERIALIZATION_FAILURE && session->isolation == ISOLATION_READ_COMMITTED)) &&
+           may_repeat(run);
+}
+
+bool replay_may_start_over(const Session *session)
+{
     const PlannedStatement *plan = plan_of(&session->request.run);
 
     /* A routine may have sent notices. Without a plan, nobody knows what it would do. */
-    if (!has_lost_leader(session) || replay->count || !plan->plan || plan->runs_routines ||
-        replay->starts_over == STARTS_OVER_MAX)
+    if (!plan->plan || plan->runs_routines)
         return false;
-    replay->starts_over++;
-    return true;
+    return session->txn ? has_lost_leader(session) && !session->replay->count
+                        : has_lost_commit(session);
 }
 
 bool replay_is_possible(Session *session, bool at_commit)

@@ -34,8 +34,8 @@ bool replay_is_possible(Session *session, bool at_commit);
    the error is raised after all. */
 Status replay_run(Session *session);
 /* After a failure that is not replayed: whether it came from a change of leader, and the statement
-   is all that its transaction has done and can be done twice. It is true only a few times. */
-bool replay_may_start_over(Session *session);
+   is all that its transaction has done and can be done twice. */
+bool replay_may_start_over(const Session *session);
 /* True once a transaction has been run again, until it ends. */
 bool replay_is_repeating(const Session *session);
 

@@ -10,7 +10,7 @@ import os
 import shutil
 import time
 
-from sharded import ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
+from sharded import STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
 COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
 ANCHOR = 0
@@ -110,6 +110,30 @@ def test_commits_are_atomic(program):
         cluster.rows("CREATE TABLE other_policy () WITH (replicas = 5)")
         for step in DELEGATED_STEPS[:None if os.environ.get("SOAK") else 1]:
             crash_delegated_commit(cluster, step, False)
+
+
+def test_a_lone_commit_outlasts_a_transfer(program):
+    """The leader, a follower and a follower's twin each have a statement between the phases of its commit."""
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        cluster.leader().rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 3)")
+        cluster.await_shards()
+        cluster.await_health()
+        leader, successor, third = cluster.roles()
+        with leader.connect() as own, third.connect() as local, third.connect(options="-c dbaspot.coordinate_locally=off") as relayed:
+            begin_locally(third, local, "t")
+            local.rows("COMMIT")
+            clients = (own, local, relayed)
+
+            def insert():
+                for at, client in enumerate(clients):
+                    client.send(wire.query(f"INSERT INTO t VALUES {', '.join(f'({30 * at + k})' for k in range(30))}"))
+                return [wire.error_of(client.until_ready()) for client in clients]
+
+            with cluster.stopped_at(cluster.nodes, "all-prepared", insert) as errors:
+                wait_for(lambda: sum(node.text().count("at failpoint all-prepared") for node in cluster.nodes) >= len(clients), "the commits")
+                successor.admin("transfer-leader", successor.id())
+            expect_equal(errors.result(), [None] * len(clients))
+        expect_equal(cluster.value("SELECT count(*) FROM t"), "90")
 
 
 def test_a_large_commit_is_sent_ahead(program):

@@ -9,6 +9,10 @@
 #include "session/route/delegation.h"
 #include "session/session_replay.h"
 
+/* Few, since it may be the statement that makes the leaders fail. A node that stops hands over its
+   sets and the cluster one after another. */
+#define STARTS_OVER_MAX 3u
+
 void move_note_start(Session *session)
 {
     session->routing.is_first = txn_is_untouched(session->txn) && !replay_is_repeating(session);
@@ -70,7 +74,7 @@ static void rewind_request(Session *session, Route verdict, bool starts_over)
     routing->wants_leader = verdict != ROUTE_NODE;
     routing->verdict = verdict;
     routing->resume_at = request->kind == REQUEST_QUERY ? request->at : 0;
-    if (starts_over) {
+    if (starts_over && session->txn) {
         txn_start_over(session->txn);
         routing->has_led = false;
     }
@@ -104,10 +108,15 @@ static bool can_outlast_twin(const Session *session)
 
 bool move_after_leader_change(Session *session)
 {
-    if (!session->routing.context.enabled || !can_rewind(session) || !can_outlast_twin(session) ||
-        session_is_bound(session) || !replay_may_start_over(session))
+    Routing *routing = &session->routing;
+
+    if (!routing->context.enabled || !session->request.running || !can_rewind(session) ||
+        !can_outlast_twin(session) || session_is_bound(session) ||
+        routing->starts_over == STARTS_OVER_MAX || !replay_may_start_over(session))
         return false;
-    txn_cancel_wait(session->txn);
+    routing->starts_over++;
+    if (session->txn)
+        txn_cancel_wait(session->txn);
     session->waits_for_lock = false;
     rewind_request(session, ROUTE_CONFIRM, true);
     return true;

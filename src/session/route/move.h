@@ -21,8 +21,8 @@ Status move_to_leader(Session *session, Ctx *ctx);
 /* After the statement has failed. True: it did so to move, and the request ends without an error;
    see session_take_route. */
 bool move_take(Session *session);
-/* The same for a statement on its own that a change of leader has interrupted. It starts over on
-   the leader, once there is one. */
+/* The same for a statement on its own that a change of leader has interrupted, also in its
+   commit. It starts over on the leader, once there is one. */
 bool move_after_leader_change(Session *session);
 
 #endif
