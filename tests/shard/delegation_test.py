@@ -168,10 +168,12 @@ def test_a_snapshot_outlives_its_replica(server):
     with sessions(server, "kept") as (leader, first, _):
         first.rows("SELECT FROM kept")
         first.rows("SET dbaspot.consistency = eventual")
-        first.rows("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM kept")
+        first.rows("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM kept; SAVEPOINT reading")
         leader.rows("UPDATE kept SET v = 1")
         leader.rows(f"SELECT dbaspot_cluster_drain({first.node})")  # which reopens the replica that it led
         wait_for(lambda: not leader.rows(f"SELECT FROM dbaspot.shards WHERE leader = {first.node}"), "the transfer")
+        # A statement that is running just when the replica closes fails. The snapshot does not.
+        wait_for(lambda: wire.error_of(first.run("ROLLBACK TO reading; SELECT sum(v) FROM kept")) != "40001", "another replica", 20)
         expect_equal(first.value("SELECT sum(v) FROM kept"), "0")
         leader.rows(f"SELECT dbaspot_cluster_resume({first.node})")
         server.cluster.await_shards("count(DISTINCT leader) = 3")
