@@ -152,11 +152,14 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation exchange health load placed prepared repair standby suite tables visit)
+  foreach(test backup balance crash delegation exchange health leases load placed prepared repair standby suite tables visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  add_test(NAME "shard/leases/pauses" COMMAND tests/shard/leases_test.py $<TARGET_FILE:dbaspot> 240
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("shard/leases/pauses" PROPERTIES LABELS soak TIMEOUT 600)
   foreach(sharding follower placed,follower) # see cluster/nodes.py
     foreach(test "suite;shard/suite_test.py" "isolation;isolation/run;--sharded" "faults;cluster/faults_test.py;--sharded"
         "operations;cluster/operations_test.py" "paths;random/paths_test.py;--sharded"

@@ -849,7 +849,7 @@ static Status put_row(Ctx *ctx, Catalog *catalog, const Object *object, CatalogC
     TRY(entry_decode(ctx, strbuf_str(&row), UINT64_MAX, &entry));
     /* Objects are guarded by table locks; two writers of one row meet here all the same. */
     if (!local) {
-        txn_note_catalog_change(catalog->txn, change);
+        txn_note_catalog_change(catalog->txn, change, object->database);
         TRY(txn_update(ctx, catalog->txn, RELATION_CATALOG, row_key(object->oid, key),
                        strbuf_str(&row), ROW_UPDATE, &verdict));
         TRY(verdict_status(verdict));
@@ -965,7 +965,7 @@ Status catalog_remove(Ctx *ctx, Catalog *catalog, Oid oid)
         change_object(catalog, oid, NULL);
         return OK;
     }
-    txn_note_catalog_change(catalog->txn, CHANGE_OF_DEFINITIONS);
+    txn_note_catalog_change(catalog->txn, CHANGE_OF_DEFINITIONS, object->database);
     TRY(txn_delete(ctx, catalog->txn, RELATION_CATALOG, row_key(oid, key), &verdict));
     TRY(verdict_status(verdict));
     Scope *scope = scope_open(NULL, "name");

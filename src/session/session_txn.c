@@ -61,6 +61,7 @@ Status session_txn_ensure(Session *session)
     session->info.transaction_start_us = clock_wall_us() - EPOCH_2000_US;
     session->io.now_us = session->info.transaction_start_us;
     TRY(txn_begin(&session->ctx, atomic_load(&session->node->txns), &options, &session->txn));
+    txn_set_database(session->txn, session->database);
     session_audit_begin(session);
     activity_transaction(session->activity, txn_id(session->txn),
                          session->info.transaction_start_us);

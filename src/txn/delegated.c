@@ -34,9 +34,9 @@ bool txn_manager_is_delegating(const TxnManager *manager)
     return manager->remote.is_delegating;
 }
 
-bool txn_manager_covers(TxnManager *manager, uint32_t table)
+bool txn_manager_covers(TxnManager *manager, uint32_t database, uint32_t table)
 {
-    return ops_of(manager)->covers(manager->remote.arg, table);
+    return ops_of(manager)->covers(manager->remote.arg, database, table);
 }
 
 Timestamp txn_manager_newest_ts(TxnManager *manager)
@@ -65,25 +65,61 @@ void txn_manager_raise_safe_ts(TxnManager *manager, Timestamp ts)
 
 // --- on the leader ------------------------------------------------------------------------------
 
-void txn_note_catalog_change(Txn *txn, CatalogChange change)
+void txn_set_database(Txn *txn, uint32_t database)
 {
-    txn->remote.catalog_change = MAX(txn->remote.catalog_change, change);
+    txn->remote.database = database;
+}
+
+uint32_t txn_database(const Txn *txn)
+{
+    return txn->remote.database;
+}
+
+void txn_note_catalog_change(Txn *txn, CatalogChange change, uint32_t database)
+{
+    RemoteState *remote = &txn->remote;
+
+    if (change == CHANGE_OF_DEFINITIONS) {
+        bool is_first = remote->catalog_change != CHANGE_OF_DEFINITIONS;
+
+        remote->defined_database = is_first || database == remote->defined_database ? database : 0;
+    }
+    remote->catalog_change = MAX(remote->catalog_change, change);
+}
+
+/* A prepared transaction that was read from disk has noted nothing, so it counts for all. */
+static bool changes_objects(const Txn *txn)
+{
+    return writeset_has_relation(txn->writes, RELATION_CATALOG) &&
+           txn->remote.catalog_change != CHANGE_OF_STATISTICS;
 }
 
 bool txn_changes_definitions(const Txn *txn)
 {
     return txn->manager->remote.ops && txn->writes &&
-           ((writeset_has_relation(txn->writes, RELATION_CATALOG) &&
-             txn->remote.catalog_change != CHANGE_OF_STATISTICS) ||
-            writeset_has_relation(txn->writes, RELATION_SHARD_MAP));
+           (changes_objects(txn) || writeset_has_relation(txn->writes, RELATION_SHARD_MAP));
+}
+
+static Status recall(Ctx *ctx, Txn *txn, uint32_t database)
+{
+    LockTag tag = definitions_lock(&database);
+    bool is_granted;
+
+    return txn_lock_here(ctx, txn, &tag, table_lock_bit(TABLE_ROW_EXCLUSIVE), INT64_MAX,
+                         &is_granted);
 }
 
 Status txn_recall_delegations(Ctx *ctx, Txn *txn)
 {
-    bool is_granted;
+    return recall(ctx, txn, txn->remote.database);
+}
 
-    return txn_lock_here(ctx, txn, &DEFINITIONS_LOCK, table_lock_bit(TABLE_ROW_EXCLUSIVE),
-                         INT64_MAX, &is_granted);
+Status txn_lock_definitions(Ctx *ctx, Txn *txn)
+{
+    const RemoteState *remote = &txn->remote;
+    bool reaches_others = changes_objects(txn) && remote->defined_database != remote->database;
+
+    return recall(ctx, txn, reaches_others ? 0 : remote->database);
 }
 
 Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode)
@@ -95,7 +131,8 @@ Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode)
     if (!is_granted && txn->manager->remote.has_shards) {
         TRY(txn_recall_delegations(ctx, txn));
         st = txn_lock_here(ctx, txn, tag, mode, 0, &is_granted);
-        txn_unlock_last(txn, &DEFINITIONS_LOCK, table_lock_bit(TABLE_ROW_EXCLUSIVE));
+        LockTag definitions = definitions_lock(&txn->remote.database);
+        txn_unlock_last(txn, &definitions, table_lock_bit(TABLE_ROW_EXCLUSIVE));
     }
     if (!is_granted)
         FAIL(ctx, E_LOCK_NOT_AVAILABLE, "could not obtain lock on relation");

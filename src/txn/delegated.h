@@ -13,17 +13,26 @@
 
 typedef struct RemoteTxn RemoteTxn;
 
-/* A delegation holds this table lock in SHARE mode; a change of a definition or of a shard map
-   takes it in ROW EXCLUSIVE mode before it commits. */
-#define DEFINITIONS_LOCK ((LockTag){.kind = LOCK_TABLE, .object = 0})
+/* Of a database, or with 0 of what all share. A delegation holds it in SHARE mode; a change of a
+   definition or of a shard map takes it in ROW EXCLUSIVE mode before it commits. The tag points to
+   the argument. */
+static inline LockTag definitions_lock(const uint32_t *database)
+{
+    return (LockTag){.kind = LOCK_TABLE,
+                     .key = {(const char *)database, *database ? sizeof *database : 0}};
+}
 
 typedef enum CatalogChange {
     CHANGE_OF_STATISTICS = 1, /* a plan that was made with the old ones stays right */
     CHANGE_OF_DEFINITIONS,
 } CatalogChange;
 
-/* Describes a write to RELATION_CATALOG. Delegations outlast a commit of statistics alone. */
-void txn_note_catalog_change(Txn *txn, CatalogChange change);
+/* Describes a write to RELATION_CATALOG, of an object in that database or with 0 of a shared one.
+   Delegations outlast a commit of statistics alone. */
+void txn_note_catalog_change(Txn *txn, CatalogChange change, uint32_t database);
+/* The database whose tables, sequences and shard maps it uses; 0, as at first: any. */
+void txn_set_database(Txn *txn, uint32_t database);
+uint32_t txn_database(const Txn *txn);
 
 static inline uint8_t table_lock_bit(TableLock mode)
 {
@@ -43,7 +52,7 @@ typedef struct DelegatedStatement {
 typedef struct DelegationOps {
     /* On the leader: publishes a timestamp at or above all commits of followers. */
     void (*publish_clock)(void *arg);
-    bool (*covers)(void *arg, uint32_t table);
+    bool (*covers)(void *arg, uint32_t database, uint32_t table);
     Status (*lock)(Ctx *ctx, RemoteTxn *remote, const LockTag *tag, uint8_t mode);
     void (*release_locks)(RemoteTxn *remote);
     Status (*validate_pin)(Ctx *ctx, RemoteTxn *remote, bool runs_routines, bool *is_valid);
@@ -69,15 +78,15 @@ typedef struct DelegationOps {
 
 /* Whether the cluster has ever had a sharded table. */
 bool txn_manager_has_shards(const TxnManager *manager);
-/* Whether this follower's delegation covers the table, or with 0 the definitions. If not, it asks
-   for one in the background. */
-bool txn_manager_covers(TxnManager *manager, uint32_t table);
+/* Whether this follower's delegation covers the table, or with 0 the database's definitions. If
+   not, it asks for one in the background. */
+bool txn_manager_covers(TxnManager *manager, uint32_t database, uint32_t table);
 /* At or above every commit to a shard that this node has coordinated or read. */
 Timestamp txn_manager_newest_ts(TxnManager *manager);
 /* Orders this node's later transactions after a timestamp that a session brings along. */
 void txn_manager_observe(TxnManager *manager, Timestamp ts);
 
-/* Waits until no follower has a delegation; none is granted before the transaction ends. */
+/* Waits until no follower has a delegation in its database; none is granted before it ends. */
 Status txn_recall_delegations(Ctx *ctx, Txn *txn);
 
 /* REQUIRES: it is pinned, and has no snapshot that it must keep. */

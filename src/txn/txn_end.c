@@ -86,7 +86,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
         FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
              error_condition(txn->doom));
     if (txn_changes_definitions(txn))
-        TRY(txn_recall_delegations(ctx, txn));
+        TRY(txn_lock_definitions(ctx, txn));
     if (txn->remote.txn)
         TRY(prepare_remote(ctx, txn));
     if (txn_has_local_writes(txn)) {

@@ -48,6 +48,8 @@ typedef struct RemoteState {
     Timestamp arrived_ts;  /* of the one snapshot that it has brought along; 0: none */
     uint32_t move_target;
     CatalogChange catalog_change; /* the greatest so far; savepoints do not lower it */
+    uint32_t database;
+    uint32_t defined_database; /* of all the definitions that it has changed; 0: no single one */
     bool is_delegated, has_arrived, has_lost_snapshot;
     bool runs_routines; /* see DelegatedStatement */
     bool is_small;
@@ -176,6 +178,8 @@ static inline Timestamp txn_published_ts(TxnManager *manager)
 
 /* delegated.c */
 bool txn_changes_definitions(const Txn *txn);
+/* Recalls the delegations that those changes concern. */
+Status txn_lock_definitions(Ctx *ctx, Txn *txn);
 /* NOWAIT, for which a delegation is no obstacle. */
 Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
 Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);

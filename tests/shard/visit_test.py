@@ -9,7 +9,7 @@ import itertools
 import signal
 import time
 
-from sharded import BACKGROUND, ShardedServer, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
+from sharded import BACKGROUND, ShardedServer, begin_locally, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
 
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
@@ -322,6 +322,30 @@ def test_new_statistics_move_no_transaction(server):
     with table.visit(table.first, table.second, LEVELS[1]) as client:
         table.nodes[table.home].rows("ANALYZE analyzed; CREATE VIEW defined AS SELECT 1")
         expect_equal(client.value(table.touch(table.second)), table.home)
+
+
+def test_changes_in_another_database_move_no_transaction(server):
+    table = Table(server, "undisturbed")
+    home = table.nodes[table.home]
+    home.rows("CREATE DATABASE neighbour")
+    with home.connect(database="neighbour") as other, table.nodes[table.first].connect(database="neighbour") as rival:
+        other.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 3); CREATE SEQUENCE s CACHE 100")
+        numbers = itertools.count()
+
+        def where_it_goes_on(change):
+            """The same follower has a lease for the neighbour, which the change ends."""
+            number = next(numbers)
+            with table.visit(table.first, table.second, LEVELS[1]) as client:
+                begin_locally(table.nodes[table.first], rival, "t")
+                rival.rows("COMMIT")
+                other.rows(change.format(number))
+                return client.value(table.touch(table.second))
+
+        for change in ("CREATE TABLE u{0} (k int) WITH (shards = 3); DROP TABLE u{0}", "ALTER TABLE t ADD c{0} int",
+                       "CREATE INDEX ON t (k)", "TRUNCATE t", "BEGIN; LOCK t NOWAIT; COMMIT", "SELECT setval('s', 7)"):
+            wait_for(lambda change=change: where_it_goes_on(change) == table.second, f"a transaction that outlasts {change}", 20)
+        expect_equal(where_it_goes_on("CREATE ROLE shared{0}"), table.home)
+    home.rows("DROP DATABASE neighbour WITH (FORCE)")
 
 
 def test_a_stall_of_the_leader_moves_no_transaction(server):

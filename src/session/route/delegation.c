@@ -180,13 +180,13 @@ bool delegation_admits(Session *session, const PlannedStatement *plan)
         admits = is_readable(find_table(session->catalog, plan->tables[i]));
     admits = admits && delegation_suits_session(session) && delegation_suits_plan(session, plan);
     for (uint32_t i = 0; admits && is_new && i < plan->tables_count; i++)
-        admits = txn_manager_covers(session->node->txns, plan->tables[i]);
+        admits = txn_manager_covers(session->node->txns, session->database, plan->tables[i]);
     return admits && (!plan->runs_routines || delegation_admits_call(session));
 }
 
 bool delegation_admits_call(Session *session)
 {
-    return txn_manager_covers(session->node->txns, 0);
+    return txn_manager_covers(session->node->txns, session->database, 0);
 }
 
 // --- running them -------------------------------------------------------------------------------

@@ -269,6 +269,7 @@ static Status convert(Ctx *ctx, Scope *scope, Coordinator *coordinator, const Ta
     ShardConversion self = {.step = {.coordinator = coordinator,
                                      .scope = scope_open(scope, "step"),
                                      .subject = table->relation_id,
+                                     .database = table->object.database,
                                      .began_ns = clock_mono_ns()},
                             .table = table};
 

@@ -8,6 +8,7 @@
 //   4. Lock out the writers (SHARD-7), copy the rest, and switch the map.
 #include "shard/balance/move.h"
 
+#include "catalog/table_shards.h"
 #include "shard/set/handover.h"
 #include "txn/lock.h"
 
@@ -273,12 +274,24 @@ static void show_progress(Coordinator *self, MoveProgress progress)
     mutex_unlock(&self->mutex);
 }
 
+static Oid database_of(Coordinator *coordinator, RelationId relation)
+{
+    Scope *scope = scope_open(NULL, "move");
+    const Table *table = table_of_relation(
+        catalog_open(coordinator->node->catalogs, scope, 0, NULL), scope, relation);
+    Oid database = table ? table->object.database : 0;
+
+    scope_close(scope);
+    return database;
+}
+
 Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan *plan)
 {
     const ShardMap *map = plan->map;
     uint32_t end = plan->first + plan->count;
     Move move = {.step.coordinator = coordinator,
                  .step.subject = plan->relation,
+                 .step.database = database_of(coordinator, plan->relation),
                  .step.yields_to_erasure = true,
                  .step.began_ns = clock_mono_ns(),
                  .plan = plan,

@@ -4,12 +4,14 @@
 // See step.h.
 #include "shard/balance/step.h"
 #include "shard/balance/blocks.h"
+#include "txn/delegated.h"
 
 Status step_begin(Ctx *ctx, MoveStep *step)
 {
     Status st = OK;
 
     TRY(txn_begin(ctx, step->coordinator->node->txns, &(TxnOptions){0}, &step->txn));
+    txn_set_database(step->txn, step->database);
     TRY(txn_statement_begin(ctx, step->txn, false, &step->snapshot));
     step->remote = txn_remote(step->txn);
     step->rows = step->bytes = 0;

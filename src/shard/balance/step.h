@@ -26,6 +26,7 @@ typedef struct MoveStep {
     /* For step_lock_writers: the relation that is being moved, and since when. */
     RelationId subject;
     int64_t began_ns;
+    Oid database; /* of the shard maps that it changes; 0: any */
 } MoveStep;
 
 Status step_begin(Ctx *ctx, MoveStep *step);

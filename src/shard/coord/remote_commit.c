@@ -223,7 +223,7 @@ static Status prepare_on_leader(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     return st == OK ? add_record(ctx, self, sets) : st;
 }
 
-/* Of reference tables. An epoch would keep them unchanged, but a proxy does not. */
+/* Of reference tables. A lease would keep them unchanged, but a proxy does not. */
 static void put_home_reads(const RemoteTxn *self, StrBuf *out)
 {
     const SerialReads *serial = txn_profile(self->txn).serial;
@@ -265,7 +265,7 @@ static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     }
     mutex_lock(&holder->mutex);
     self->delegated.has_proxy = false;
-    self->delegated.claim.epoch = 0;
+    self->delegated.claim.lease = 0;
     mutex_unlock(&holder->mutex);
     shard_raise(&holder->floor_ts, ts);
     failpoint(self, "decision-received");

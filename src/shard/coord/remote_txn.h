@@ -37,17 +37,19 @@ typedef struct Delegated {
     /* Under the Holder's mutex. */
     RemoteTxn *next, **link; /* `link` points to this one */
     Claim claim;
+    Oid database;
     StrBuf locks;
-    bool has_proxy;    /* or may have */
-    bool is_released;  /* it has moved to the leader, and can be ended */
-    Timestamp held_ts; /* the leader keeps its history from here on; 0: no need */
+    bool has_proxy;     /* or may have */
+    bool is_committing; /* in one phase */
+    bool is_released;   /* it has moved to the leader, and can be ended */
+    Timestamp held_ts;  /* the leader keeps its history from here on; 0: no need */
 
     Call call; /* to the leader */
     bool has_reported_wait;
     uint64_t errand_hold; /* the number of the hold that it has left as an errand; 0: none */
     DelegatedStatement statement;
     uint64_t statements_count;
-    Timestamp leader_ts; /* the snapshot of a statement outside an epoch */
+    Timestamp leader_ts; /* the snapshot of a statement without a lease */
     _Atomic Timestamp read_ts;
     bool is_fixed, is_exact; /* read_ts will not be raised; it needs no check in any set */
     bool was_behind;         /* the last attempt failed that check */

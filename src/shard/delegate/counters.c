@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Row ids and sequence values for a follower's transactions. The leader hands out blocks, which the
-// follower's sessions share until the epoch ends. A sequence's block is at most its CACHE, and
+// follower's sessions share until the lease ends. A sequence's block is at most its CACHE, and
 // smaller while few values are drawn, so that those stay in order and few are lost.
 #include "catalog/sequence.h"
 #include "shard/delegate/delegate.h"
@@ -87,13 +87,13 @@ done:
 
 static Supply *supply_locked(RemoteTxn *self, uint64_t key)
 {
-    Holder *holder = self->coordinator->holder;
+    const HeldLease *lease = delegated_lease_locked(self);
 
-    if (!delegated_is_covered_locked(self))
+    if (!lease)
         return NULL;
-    if (!u64map_get(holder->blocks, key))
-        u64map_put(holder->blocks, key, scope_new(holder->scope, Supply));
-    return u64map_get(holder->blocks, key);
+    if (!u64map_get(lease->blocks, key))
+        u64map_put(lease->blocks, key, scope_new(lease->scope, Supply));
+    return u64map_get(lease->blocks, key);
 }
 
 /* How many values to ask for. A call to another region costs too much to be made for one. */
@@ -119,7 +119,7 @@ static bool take_from(Block *block, uint64_t count, uint64_t *first)
     return true;
 }
 
-/* Waits while another transaction draws the values that it lacks. NULL: it is outside the epoch. */
+/* Waits while another transaction draws the values that it lacks. NULL: it has no lease. */
 static Supply *await_supply_locked(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count)
 {
     Holder *holder = self->coordinator->holder;
@@ -157,7 +157,8 @@ done:
     Supply *shared = supply_locked(self, key);
     if (st == OK && shared && block.count)
         shared->block = block;
-    shared = holder->blocks ? u64map_get(holder->blocks, key) : NULL; /* also after a lapse */
+    const HeldLease *lease = held_leases_find(holder, self->delegated.database);
+    shared = lease ? u64map_get(lease->blocks, key) : NULL; /* also after a lapse */
     if (shared && shared->drawer == self) {
         shared->drawer = NULL;
         condition_broadcast(&holder->drawn);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Delegation: the home leader lets followers coordinate transactions without asking it. For one
-// epoch it holds weak locks on their behalf and keeps all definitions unchanged. A conflicting lock
-// request ends the epoch, and the locks of the followers' open transactions pass to proxies here.
+// epoch they share its clock, and it keeps the roles and databases unchanged. Within the epoch,
+// each database has a lease: the leader holds weak locks there on their behalf, and keeps its
+// definitions unchanged. A conflicting lock request ends that lease, or the epoch with all of them,
+// and the locks of the followers' open transactions pass to proxies here.
 // tests/shard/delegation.pml is the model. Thread-safe.
 #ifndef DBASPOT_SHARD_DELEGATE_DELEGATE_H
 #define DBASPOT_SHARD_DELEGATE_DELEGATE_H
@@ -17,6 +19,10 @@
 /* Who waits for the holder looks this often for a cancel or a new leader. */
 #define HOLDER_POLL_NS (20 * SHARD_MS_NS)
 #define RENEWAL_NS     (100 * SHARD_MS_NS)
+/* After a recall, so that a series of DDL statements needs only one. */
+#define PAUSE_NS       (30 * SHARD_MS_NS)
+/* How often a lease is ended to cover tables that have become free. */
+#define WIDEN_NS       (2000 * SHARD_MS_NS)
 
 /* The leader's stand-in for a follower's transaction. */
 typedef struct Proxy {
@@ -49,6 +55,28 @@ typedef struct NodeHold {
     int64_t confirmed_ns;
 } NodeHold;
 
+/* Of one database, on the leader. It is wanted, then locked, then offered under an id. */
+typedef struct Lease {
+    struct Lease *next;
+    struct Grantor *grantor;
+    Oid database;
+    _Atomic bool is_recalled;
+    _Atomic int64_t asked_ns;
+    uint64_t id;       /* unique in the term, and at or above its epoch; 0: it is not offered */
+    Timestamp from_ts; /* the definitions are unchanged from this commit on */
+    uint32_t grantees; /* a bit for each of Grantor.grantees that has had it */
+    /* Only the grantor's thread changes the rest. */
+    LockOwner owner;
+    StrBuf cover, missed; /* lock lists: what followers may take, and what was busy */
+    int64_t began_ns, rests_until_ns;
+} Lease;
+
+typedef struct Recall {
+    uint64_t id;       /* of the lease, or the epoch */
+    Oid database;      /* 0: the epoch */
+    uint32_t grantees; /* as in Lease */
+} Recall;
+
 /* The leader's side. */
 typedef struct Grantor {
     Coordinator *coordinator;
@@ -58,18 +86,36 @@ typedef struct Grantor {
 
     Mutex signal_mutex; /* taken last, also by the lock table */
     Condition signal;
+    bool has_work;
     _Atomic bool is_recalled, is_wanted;
+    int64_t began_ns, ticked_ns; /* the thread's */
 
     Mutex mutex;     /* guards the rest */
     Timestamp epoch; /* the commit that began it; 0: none */
     LockOwner owner;
-    StrBuf cover, missed; /* lock lists: what followers may take, and what was busy */
+    Scope *scope;
+    U64Map *leases; /* by database */
+    Lease *newest_lease;
+    uint64_t last_lease_id;
     uint32_t grantees_count;
     Grantee grantees[MEMBERS_MAX];
     Proxy *proxies;
     uint32_t holds_count;
     NodeHold holds[MEMBERS_MAX];
 } Grantor;
+
+/* Of one database, on a follower. */
+typedef struct HeldLease {
+    struct HeldLease *next;
+    Oid database;
+    int64_t used_ns;
+    bool is_asked; /* by the renewal under way */
+    uint64_t id;   /* 0: it is only wanted, and has none of the rest */
+    Timestamp from_ts;
+    Scope *scope;
+    U64Map *cover;  /* the locks that need no call */
+    U64Map *blocks; /* of row ids and sequence values */
+} HeldLease;
 
 /* A follower's side. */
 typedef struct Holder {
@@ -86,13 +132,12 @@ typedef struct Holder {
     Timestamp epoch, recalled_epoch;
     int64_t until_ns; /* boot time */
     Timestamp clock_offset, limit_ts;
-    Scope *scope;   /* of the epoch */
-    U64Map *cover;  /* the locks that need no call */
-    U64Map *blocks; /* of row ids and sequence values */
+    Scope *scope;
+    U64Map *leases; /* by database */
+    HeldLease *newest_lease;
     uint64_t numbers_count, holds_count;
     RemoteTxn *txns;
-    uint32_t committing; /* one-phase commits in flight */
-    bool has_doubts;     /* one of this epoch got no answer */
+    bool has_doubts; /* a one-phase commit of this epoch got no answer */
 } Holder;
 
 extern const DelegationOps delegation_ops;
@@ -110,6 +155,25 @@ Grantor *grantor_new(Coordinator *coordinator);
 /* `inherits`: an earlier leader may have granted delegations. */
 Status grantor_start(Ctx *ctx, Grantor *self, bool inherits);
 void grantor_stop(Grantor *self);
+LockTable *grantor_locks(const Grantor *self);
+void grantor_wake(Grantor *self);
+/* Afterwards its locks may be released. False: this node no longer leads. */
+bool grantor_recall(Ctx *ctx, Grantor *self, Recall recall);
+
+/* leases.c. The first returns whether it has locked any; they are offered after the next commit. */
+bool leases_lock_wanted(Grantor *self);
+void leases_offer(Grantor *self, Timestamp from_ts);
+/* Of every database, for those that an earlier leader may have granted. */
+void leases_lock_all(Grantor *self);
+/* Notes what a renewal asks for, and answers unless `grantee` is NULL. False: some are missing. */
+bool leases_grant_locked(Grantor *self, const Grantee *grantee, Str asked, StrBuf *reply);
+/* Whether it still holds its locks. */
+bool leases_has_locked(const Grantor *self, uint64_t id);
+/* Those that are in somebody's way, can cover more, or are no longer wanted. */
+void leases_end_due(Ctx *ctx, Grantor *self);
+/* REQUIRES: the epoch has been recalled. */
+void leases_release_all_locked(Grantor *self);
+void leases_free_all_locked(Grantor *self);
 
 /* proxies.c. Both return false or NULL if the claim's locks have been lost. */
 bool proxies_take_locks_locked(Grantor *self, const Claim *claim, LockOwner *owner);
@@ -140,8 +204,7 @@ void holder_stop(Holder *self);
 bool holder_is_valid_locked(const Holder *self);
 /* It is not valid, but its next renewal will probably continue the epoch. */
 bool holder_has_lapsed_locked(const Holder *self);
-bool holder_covers_locked(const Holder *self, const LockTag *tag, uint8_t mode);
-bool holder_covers(void *coordinator, uint32_t table);
+bool holder_covers(void *coordinator, uint32_t database, uint32_t table);
 /* At or below the leader's clock. */
 Timestamp holder_now_locked(const Holder *self);
 /* A set was out of reach: new transactions go to the leader for a while. */
@@ -154,12 +217,24 @@ SnapshotHold holder_hold(Holder *self, RemoteTxn *txn, Timestamp ts);
 /* The least timestamp that its transactions read at. */
 Timestamp holder_horizon(Holder *self);
 
+/* held_leases.c, under the Holder's mutex. A lease counts only while the epoch is valid. */
+HeldLease *held_leases_find(const Holder *self, Oid database);
+bool held_lease_covers(const HeldLease *lease, const LockTag *tag, uint8_t mode);
+void held_leases_want(Holder *self, Oid database, int64_t now_ns);
+/* It stays wanted, but the renewal under way cannot bring it back. */
+void held_leases_drop(Holder *self, Oid database);
+/* Those that have not been used since then. */
+void held_leases_forget(Holder *self, int64_t since_ns);
+/* The two halves of a renewal. The second returns whether it has all that it wants. */
+void held_leases_ask(Holder *self, StrBuf *out);
+bool held_leases_renew(Holder *self, ByteReader *reply);
+
 /* delegated_txn.c */
-/* Whether the present delegation protects all its locks. */
-bool delegated_is_covered_locked(RemoteTxn *self);
+/* The valid lease that protects all its locks; NULL: there is none. */
+HeldLease *delegated_lease_locked(RemoteTxn *self);
 /* Waits while the delegation has lapsed. It may still be invalid afterwards. */
 Status delegated_await_renewal(Ctx *ctx, RemoteTxn *self);
-/* And its pinned definitions are those of that delegation. */
+/* It has a lease, and its pinned definitions are those of that lease. */
 bool delegated_is_current(RemoteTxn *self);
 /* A call to the leader that begins with the claim. The second function raises 40001 without a
  * reply. */

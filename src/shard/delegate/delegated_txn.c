@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A follower's transaction towards the leader. While its epoch lasts, a lock is only added to its
+// A follower's transaction towards the leader. While its lease lasts, a lock is only added to its
 // claim. Afterwards its proxy takes each lock, and each statement asks for a snapshot.
 #include "shard/delegate/delegate.h"
 
-bool delegated_is_covered_locked(RemoteTxn *self)
+HeldLease *delegated_lease_locked(RemoteTxn *self)
 {
     const Holder *holder = self->coordinator->holder;
+    HeldLease *lease = held_leases_find(holder, self->delegated.database);
     Claim *claim = &self->delegated.claim;
 
-    if (!holder_is_valid_locked(holder) || claim->term != holder->term)
-        return false;
+    if (!lease || !holder_is_valid_locked(holder) || claim->term != holder->term)
+        return NULL;
     if (claim->locks.len == 0 && !self->delegated.has_proxy)
-        claim->epoch = holder->epoch;
-    return claim->epoch == holder->epoch;
+        claim->lease = lease->id;
+    return claim->lease == lease->id ? lease : NULL;
 }
 
 /* Otherwise every transaction of every node would move to a leader that is slow already. */
@@ -38,8 +39,8 @@ bool delegated_is_current(RemoteTxn *self)
     Holder *holder = self->coordinator->holder;
 
     mutex_lock(&holder->mutex);
-    bool is_current = delegated_is_covered_locked(self) &&
-                      txn_profile(self->txn).snapshot->read_ts >= holder->epoch;
+    const HeldLease *lease = delegated_lease_locked(self);
+    bool is_current = lease && txn_profile(self->txn).snapshot->read_ts >= lease->from_ts;
     mutex_unlock(&holder->mutex);
     return is_current;
 }
@@ -118,7 +119,7 @@ static Status lock_at_leader(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint
             lock_item_encode(request, tag, mode);
         TRY(delegated_call(ctx, self, NULL));
         mutex_lock(&holder->mutex);
-        self->delegated.claim.epoch = 0;
+        self->delegated.claim.lease = 0;
         mutex_unlock(&holder->mutex);
         if (reply->rest.len)
             break;
@@ -143,7 +144,8 @@ static Status lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode)
     if (st != OK)
         return st;
     mutex_lock(&holder->mutex);
-    if (!delegated_is_covered_locked(self) || !holder_covers_locked(holder, tag, mode)) {
+    const HeldLease *lease = delegated_lease_locked(self);
+    if (!lease || !held_lease_covers(lease, tag, mode)) {
         mutex_unlock(&holder->mutex);
         st = lock_at_leader(ctx, self, tag, mode, &clock_ts);
         remote_unblock(self);
@@ -163,7 +165,7 @@ static void release_locks(RemoteTxn *self)
     holder_add(self->coordinator->holder, self);
 }
 
-/* Outside an epoch, only a plain READ COMMITTED statement can have the leader vouch for its pin.
+/* Without a lease, only a plain READ COMMITTED statement can have the leader vouch for its pin.
    The others need their definitions to stay as they are for longer. */
 static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool runs_routines, bool *is_valid)
 {
@@ -173,8 +175,9 @@ static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool runs_routines, bool *
     TRY(remote_enter_briefly(ctx, self));
     TRY(delegated_await_renewal(ctx, self));
     mutex_lock(&holder->mutex);
-    bool is_covered = delegated_is_covered_locked(self);
-    *is_valid = is_covered && txn_profile(self->txn).snapshot->read_ts >= holder->epoch;
+    const HeldLease *lease = delegated_lease_locked(self);
+    bool is_covered = lease != NULL;
+    *is_valid = lease && txn_profile(self->txn).snapshot->read_ts >= lease->from_ts;
     mutex_unlock(&holder->mutex);
     self->delegated.leader_ts = 0;
     if (is_covered)
@@ -211,9 +214,9 @@ bool delegated_begin_commit(RemoteTxn *self, CommitWindow *out)
 
     mutex_lock(&holder->mutex);
     Timestamp floor_ts = holder->floor_ts, now_ts = holder_now_locked(holder);
-    bool may_commit = delegated_is_covered_locked(self);
-    holder->committing += may_commit;
-    *out = (CommitWindow){.floor_ts = MAX(floor_ts, holder->epoch),
+    const HeldLease *lease = delegated_lease_locked(self);
+    bool may_commit = self->delegated.is_committing = lease != NULL;
+    *out = (CommitWindow){.floor_ts = MAX(floor_ts, lease ? lease->from_ts : 0),
                           .now_ts = now_ts,
                           .limit_ts = MIN(holder->limit_ts, now_ts + WINDOW_TS)};
     mutex_unlock(&holder->mutex);
@@ -226,8 +229,8 @@ void delegated_end_commit(RemoteTxn *self, bool is_in_doubt)
 
     mutex_lock(&holder->mutex);
     holder->has_doubts |= is_in_doubt;
-    if (--holder->committing == 0)
-        condition_broadcast(&holder->committed);
+    self->delegated.is_committing = false;
+    condition_broadcast(&holder->committed);
     mutex_unlock(&holder->mutex);
 }
 

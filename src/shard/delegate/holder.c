@@ -8,11 +8,6 @@
 #define IDLE_NS       (60000 * SHARD_MS_NS)
 #define SUSPENSION_NS (5000 * SHARD_MS_NS)
 
-static uint64_t cover_key(const LockTag *tag, uint8_t mode)
-{
-    return (uint64_t)tag->kind << 40 | (uint64_t)mode << 32 | tag->object;
-}
-
 Timestamp holder_now_locked(const Holder *self)
 {
     Timestamp ts = self->clock_offset + delegation_slow_time(), floor_ts = self->floor_ts;
@@ -41,29 +36,18 @@ bool holder_has_lapsed_locked(const Holder *self)
            cluster_is_reachable(*service->home, view.leader);
 }
 
-bool holder_covers_locked(const Holder *self, const LockTag *tag, uint8_t mode)
-{
-    return u64map_get(self->cover, cover_key(tag, mode)) != NULL;
-}
-
 // --- renewing -----------------------------------------------------------------------------------
 
+/* Returns whether it has all that it wants. */
 static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
 {
     uint64_t term = bytes_take_u64(reply);
     Timestamp epoch = bytes_take_u64(reply), limit_ts = bytes_take_u64(reply);
     Timestamp clock_ts = bytes_take_u64(reply), elapsed = delegation_slow_time();
-    uint8_t mode;
-    LockTag tag;
 
     if (reply->bad || epoch <= self->recalled_epoch || epoch < self->epoch || clock_ts < elapsed)
         return false;
     if (epoch != self->epoch) {
-        scope_reset(self->scope);
-        self->cover = u64map_new(self->scope);
-        self->blocks = u64map_new(self->scope);
-        while (lock_item_decode(reply, &tag, &mode))
-            u64map_put(self->cover, cover_key(&tag, mode), self);
         self->clock_offset = 0;
         self->has_doubts = false;
     }
@@ -73,7 +57,7 @@ static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
     self->until_ns = sent_ns + DELEGATION_NS;
     self->clock_offset = MAX(self->clock_offset, clock_ts - elapsed);
     condition_broadcast(&self->renewed);
-    return true;
+    return held_leases_renew(self, reply);
 }
 
 static SnapshotHold hold_locked(const Holder *self)
@@ -85,6 +69,13 @@ static SnapshotHold hold_locked(const Holder *self)
     return hold;
 }
 
+static void review_leases_locked(Holder *self, int64_t now_ns)
+{
+    for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
+        held_leases_want(self, txn->delegated.database, now_ns);
+    held_leases_forget(self, now_ns - IDLE_NS);
+}
+
 static bool renew_locked(Holder *self, Call *call)
 {
     ClusterView view = shard_home_view(self->coordinator->service);
@@ -93,8 +84,8 @@ static bool renew_locked(Holder *self, Call *call)
     Ctx ctx;
 
     bytes_put_u32(request, view.self);
-    bytes_put_u64(request, self->epoch);
     bytes_put_u64(request, self->coordinator->table_version);
+    held_leases_ask(self, request);
     snapshot_hold_encode(request, hold_locked(self));
     bytes_put_u64(request, self->numbers_count);
     for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
@@ -140,6 +131,7 @@ static void holder_main(void *arg)
         } else if (now_ns < due_ns && !self->has_news) {
             condition_wait_until(&self->changed, &self->mutex, due_ns);
         } else {
+            review_leases_locked(self, now_ns);
             self->has_news = false;
             due_ns = now_ns + (renew_locked(self, &call) ? RENEWAL_NS : RETRY_NS);
         }
@@ -148,7 +140,7 @@ static void holder_main(void *arg)
     call_close(&call);
 }
 
-bool holder_covers(void *coordinator, uint32_t table)
+bool holder_covers(void *coordinator, uint32_t database, uint32_t table)
 {
     Holder *self = ((Coordinator *)coordinator)->holder;
     Ctx ctx;
@@ -161,11 +153,14 @@ bool holder_covers(void *coordinator, uint32_t table)
             thread_start(&ctx, &self->thread, "shard-holder", holder_main, self) == OK;
         ctx_free(&ctx);
     }
+    held_leases_want(self, database, self->used_ns);
+    const HeldLease *lease = held_leases_find(self, database);
     bool is_valid = holder_is_valid_locked(self);
     bool covers =
-        (is_valid || holder_has_lapsed_locked(self)) && self->used_ns >= self->suspended_until_ns &&
-        (!table || holder_covers_locked(self, &(LockTag){.kind = LOCK_TABLE, .object = table}, 0));
-    if (!is_valid)
+        lease && (is_valid || holder_has_lapsed_locked(self)) &&
+        self->used_ns >= self->suspended_until_ns &&
+        (!table || held_lease_covers(lease, &(LockTag){.kind = LOCK_TABLE, .object = table}, 0));
+    if (!is_valid || self->has_news)
         condition_signal(&self->changed);
     mutex_unlock(&self->mutex);
     return covers;
@@ -178,19 +173,43 @@ void holder_suspend(Holder *self)
     mutex_unlock(&self->mutex);
 }
 
+static bool is_recalled_locked(const Holder *self, Recall recall, const RemoteTxn *txn)
+{
+    uint64_t lease = txn->delegated.claim.lease;
+
+    return recall.database ? lease == recall.id : lease >= recall.id && self->epoch <= recall.id;
+}
+
+/* A new leader does not know the epoch that it recalls, so that waits for every commit. */
+static bool is_committing_locked(const Holder *self, Recall recall)
+{
+    for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next) {
+        if (txn->delegated.is_committing &&
+            (recall.database ? is_recalled_locked(self, recall, txn) : self->epoch <= recall.id))
+            return true;
+    }
+    return false;
+}
+
 /* SHARD-9. A process that has not seen the epoch cannot vouch for its predecessor's commits. */
 Status holder_serve_recall(Ctx *ctx, Served *call)
 {
     Holder *self = call->coordinator->holder;
-    Timestamp epoch = bytes_take_u64(&call->body);
+    Recall recall = {.id = bytes_take_u64(&call->body)};
 
+    recall.database = call->body.rest.len ? bytes_take_u32(&call->body) : 0;
+    if (call->body.bad)
+        return call_check(ctx, &call->body);
     mutex_lock(&self->mutex);
-    self->recalled_epoch = MAX(self->recalled_epoch, epoch);
-    while (self->committing && self->epoch <= epoch)
+    if (recall.database)
+        held_leases_drop(self, recall.database);
+    else
+        self->recalled_epoch = MAX(self->recalled_epoch, recall.id);
+    while (is_committing_locked(self, recall))
         condition_wait(&self->committed, &self->mutex);
     bytes_put_u8(call->reply, self->has_doubts || self->epoch == 0);
     for (RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next) {
-        if (txn->delegated.claim.epoch == epoch && txn->delegated.claim.locks.len) {
+        if (is_recalled_locked(self, recall, txn) && txn->delegated.claim.locks.len) {
             txn->delegated.has_proxy = true;
             claim_encode(call->reply, &txn->delegated.claim);
         }
@@ -198,7 +217,7 @@ Status holder_serve_recall(Ctx *ctx, Served *call)
     self->has_news = true;
     condition_signal(&self->changed);
     mutex_unlock(&self->mutex);
-    return call_check(ctx, &call->body);
+    return OK;
 }
 
 // --- its transactions ---------------------------------------------------------------------------
@@ -212,6 +231,7 @@ void holder_add(Holder *self, RemoteTxn *txn)
                                    .node = view.self,
                                    .number = ++self->numbers_count,
                                    .pid = txn_profile(txn->txn).pid};
+    txn->delegated.database = txn_database(txn->txn);
     txn->delegated.next = self->txns;
     txn->delegated.link = &self->txns;
     if (self->txns)
@@ -223,7 +243,7 @@ void holder_add(Holder *self, RemoteTxn *txn)
 void holder_remove(Holder *self, RemoteTxn *txn)
 {
     mutex_lock(&self->mutex);
-    ASSERT(*txn->delegated.link == txn);
+    ASSERT(*txn->delegated.link == txn && !txn->delegated.is_committing);
     *txn->delegated.link = txn->delegated.next;
     if (txn->delegated.next)
         txn->delegated.next->delegated.link = txn->delegated.link;
@@ -277,6 +297,7 @@ static void holder_free(void *arg)
     Holder *self = arg;
 
     ASSERT(!self->txns);
+    held_leases_forget(self, INT64_MAX);
     scope_close(self->scope);
     condition_free(&self->renewed);
     condition_free(&self->drawn);
@@ -292,6 +313,7 @@ Holder *holder_new(Coordinator *coordinator)
     self->coordinator = coordinator;
     self->numbers_count = self->holds_count = shard_wall_ts(); /* above those of earlier runs */
     self->scope = scope_open(NULL, "delegation");
+    self->leases = u64map_new(self->scope);
     mutex_init(&self->mutex);
     condition_init(&self->changed);
     condition_init(&self->committed);

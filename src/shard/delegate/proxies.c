@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the leader does for a follower's transaction: it holds its locks outside an epoch, looks for
+// What the leader does for a follower's transaction: it holds its locks without a lease, looks for
 // its deadlocks, and logs its two-phase commit. Every call carries the whole claim, so the order in
 // which calls and recalls arrive does not matter.
 #include "shard/delegate/delegate.h"
 
 #define LOCK_POLLS 20u
-
-static LockTable *locks_of(const Grantor *self)
-{
-    return txn_manager_locks(self->coordinator->node->txns);
-}
 
 static Proxy *find_locked(const Grantor *self, const Claim *claim)
 {
@@ -23,21 +18,21 @@ static Proxy *find_locked(const Grantor *self, const Claim *claim)
 
 static bool has_all_locks(const Proxy *proxy, const Claim *claim)
 {
-    return proxy && (claim->epoch == 0 || proxy->locks_bytes >= claim->locks.len);
+    return proxy && (claim->lease == 0 || proxy->locks_bytes >= claim->locks.len);
 }
 
 bool proxies_take_locks_locked(Grantor *self, const Claim *claim, LockOwner *owner)
 {
     ByteReader locks = {.rest = claim->locks};
     bool is_valid = claim->term == self->coordinator->term &&
-                    (claim->locks.len == 0 || (self->epoch && claim->epoch == self->epoch) ||
+                    (claim->locks.len == 0 || leases_has_locked(self, claim->lease) ||
                      has_all_locks(find_locked(self, claim), claim));
     uint8_t mode;
     LockTag tag;
 
     owner->skips_queues = true;
     while (is_valid && lock_item_decode(&locks, &tag, &mode))
-        is_valid = lock_acquire(locks_of(self), owner, &tag, mode, false) == LOCK_GRANTED;
+        is_valid = lock_acquire(grantor_locks(self), owner, &tag, mode, false) == LOCK_GRANTED;
     owner->skips_queues = false;
     return is_valid && !locks.bad;
 }
@@ -53,8 +48,8 @@ static void drop_locked(Grantor *self, Proxy *proxy)
     *at = proxy->next;
     deadlock_end_wait(self->coordinator, &proxy->wait);
     outcomes_close(self->coordinator, &proxy->commit);
-    lock_cancel(locks_of(self), &proxy->owner);
-    lock_release(locks_of(self), &proxy->owner, 0);
+    lock_cancel(grantor_locks(self), &proxy->owner);
+    lock_release(grantor_locks(self), &proxy->owner, 0);
     lock_owner_free(&proxy->owner);
     mem_free(proxy);
     self->obligations--;
@@ -80,7 +75,7 @@ Proxy *proxies_ensure_locked(Grantor *self, const Claim *claim)
         self->proxies = proxy;
         self->obligations++;
     }
-    if (!lock_collect(locks_of(self), &proxy->owner) ||
+    if (!lock_collect(grantor_locks(self), &proxy->owner) ||
         !proxies_take_locks_locked(self, claim, &proxy->owner)) {
         drop_locked(self, proxy);
         return NULL;
@@ -168,7 +163,7 @@ Status proxies_put_clock(Ctx *ctx, Served *call)
 
 static Status lock(Ctx *ctx, Served *call, Proxy *proxy)
 {
-    LockTable *locks = locks_of(call->coordinator->grantor);
+    LockTable *locks = grantor_locks(call->coordinator->grantor);
     uint8_t mode;
     LockTag tag;
 

@@ -10,7 +10,7 @@ void claim_encode(StrBuf *out, const Claim *claim)
     bytes_put_u32(out, claim->node);
     bytes_put_u64(out, claim->number);
     bytes_put_u32(out, (uint32_t)claim->pid);
-    bytes_put_u64(out, claim->epoch);
+    bytes_put_u64(out, claim->lease);
     bytes_put_str(out, claim->locks);
 }
 
@@ -20,7 +20,7 @@ bool claim_decode(ByteReader *reader, Claim *out)
     out->node = bytes_take_u32(reader);
     out->number = bytes_take_u64(reader);
     out->pid = (int32_t)bytes_take_u32(reader);
-    out->epoch = bytes_take_u64(reader);
+    out->lease = bytes_take_u64(reader);
     out->locks = bytes_take_str(reader);
     reader->bad |= out->node == 0;
     return !reader->bad;

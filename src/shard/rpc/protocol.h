@@ -74,8 +74,8 @@ typedef struct Claim {
     NodeId node;
     uint64_t number;
     int32_t pid;
-    Timestamp epoch; /* that protects the locks; 0: only its proxy does */
-    Str locks;       /* a list of lock items */
+    uint64_t lease; /* that protects the locks; 0: only its proxy does */
+    Str locks;      /* a list of lock items */
 } Claim;
 
 void claim_encode(StrBuf *out, const Claim *claim);
