@@ -94,32 +94,37 @@ static bool changes_objects(const Txn *txn)
            txn->remote.catalog_change != CHANGE_OF_STATISTICS;
 }
 
-bool txn_changes_definitions(const Txn *txn)
+static bool changes_definitions(const Txn *txn)
 {
-    return txn->manager->remote.ops && txn->writes &&
-           (changes_objects(txn) || writeset_has_relation(txn->writes, RELATION_SHARD_MAP));
+    return changes_objects(txn) || writeset_has_relation(txn->writes, RELATION_SHARD_MAP);
 }
 
-static Status recall(Ctx *ctx, Txn *txn, uint32_t database)
+bool txn_concerns_delegations(const Txn *txn)
+{
+    return txn->manager->remote.ops && txn->writes &&
+           (changes_definitions(txn) || writeset_has_relation(txn->writes, RELATION_LARGE_OBJECTS));
+}
+
+static Status recall(Ctx *ctx, Txn *txn, uint32_t database, TableLock mode)
 {
     LockTag tag = definitions_lock(&database);
     bool is_granted;
 
-    return txn_lock_here(ctx, txn, &tag, table_lock_bit(TABLE_ROW_EXCLUSIVE), INT64_MAX,
-                         &is_granted);
+    return txn_lock_here(ctx, txn, &tag, table_lock_bit(mode), INT64_MAX, &is_granted);
 }
 
 Status txn_recall_delegations(Ctx *ctx, Txn *txn)
 {
-    return recall(ctx, txn, txn->remote.database);
+    return recall(ctx, txn, txn->remote.database, TABLE_ROW_EXCLUSIVE);
 }
 
-Status txn_lock_definitions(Ctx *ctx, Txn *txn)
+Status txn_recall_concerned(Ctx *ctx, Txn *txn)
 {
     const RemoteState *remote = &txn->remote;
     bool reaches_others = changes_objects(txn) && remote->defined_database != remote->database;
 
-    return recall(ctx, txn, reaches_others ? 0 : remote->database);
+    return recall(ctx, txn, reaches_others ? 0 : remote->database,
+                  changes_definitions(txn) ? TABLE_ROW_EXCLUSIVE : TABLE_ROW_SHARE);
 }
 
 Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode)
@@ -145,12 +150,13 @@ LockOwner *txn_lock_owner(Txn *txn)
     return &txn->owner;
 }
 
-/* TXN-8 holds, since this node has published the timestamp. */
+/* TXN-8 holds, since this node has published the timestamp, or else now publishes its clock. */
 static bool resume_snapshot(Txn *txn, Timestamp ts)
 {
     Storage *storage = txn->manager->storage;
-    Timestamp installed_ts = storage_installed_ts(storage);
 
+    txn_published_ts(txn->manager);
+    Timestamp installed_ts = storage_installed_ts(storage);
     txn->snapshot.read_ts = txn->read_from_ts = MIN(ts, installed_ts);
     txn_stamp_snapshot(txn, &txn->snapshot, ts);
     txn->has_snapshot = snapshot_publish_past(txn->slot, storage, txn->snapshot.read_ts);

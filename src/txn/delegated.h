@@ -14,8 +14,9 @@
 typedef struct RemoteTxn RemoteTxn;
 
 /* Of a database, or with 0 of what all share. A delegation holds it in SHARE mode; a change of a
-   definition or of a shard map takes it in ROW EXCLUSIVE mode before it commits. The tag points to
-   the argument. */
+   definition or of a shard map takes it in ROW EXCLUSIVE mode before it commits. One that also
+   relies on the absence of large objects holds it in EXCLUSIVE mode, and their writers take ROW
+   SHARE. The tag points to the argument. */
 static inline LockTag definitions_lock(const uint32_t *database)
 {
     return (LockTag){.kind = LOCK_TABLE,

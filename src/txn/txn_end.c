@@ -85,8 +85,8 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
     if (txn->doom != OK)
         FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
              error_condition(txn->doom));
-    if (txn_changes_definitions(txn))
-        TRY(txn_lock_definitions(ctx, txn));
+    if (txn_concerns_delegations(txn))
+        TRY(txn_recall_concerned(ctx, txn));
     if (txn->remote.txn)
         TRY(prepare_remote(ctx, txn));
     if (txn_has_local_writes(txn)) {

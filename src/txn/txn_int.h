@@ -176,10 +176,9 @@ static inline Timestamp txn_published_ts(TxnManager *manager)
     return atomic_load(&manager->remote.published_ts);
 }
 
-/* delegated.c */
-bool txn_changes_definitions(const Txn *txn);
-/* Recalls the delegations that those changes concern. */
-Status txn_lock_definitions(Ctx *ctx, Txn *txn);
+/* delegated.c. Whether it has written what a delegation may rely on; and recalls those that do. */
+bool txn_concerns_delegations(const Txn *txn);
+Status txn_recall_concerned(Ctx *ctx, Txn *txn);
 /* NOWAIT, for which a delegation is no obstacle. */
 Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
 Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);

@@ -6,9 +6,11 @@
 
 import contextlib
 import itertools
+import select
+import signal
 import threading
 
-from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+from sharded import BACKGROUND, STEADY, ShardedCluster, begin_locally, expect, expect_equal, expect_error, wait_for, wire
 
 SCHEMA = """
     CREATE TABLE customer (id serial PRIMARY KEY, mail text UNIQUE, visits int DEFAULT 0);
@@ -80,6 +82,47 @@ def test_a_database_is_placed_and_returns(program):
                 wait_for(lambda: leader.rows(PLACES, database="shop")[0][0] == "0", "the return")
             expect_equal(client.rows("TABLE totals"), client.rows("SELECT sum(visits) FROM customer"))
             expect_equal(client.rows(REPORT), report)
+
+
+def test_snapshots_come_from_its_set(program):
+    begin, read = "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT v FROM t WHERE k = 1"
+    with ShardedCluster(program, flags=(*STEADY, "--dbaspot-placement=auto")) as cluster, contextlib.ExitStack() as stack:
+        cluster.leader().rows("CREATE DATABASE shop")
+        cluster.leader().rows("CREATE TABLE t (k int PRIMARY KEY, v int); CREATE INDEX ON t (v); INSERT INTO t VALUES (1, 0)", database="shop")
+        cluster.await_health()
+        number = cluster.leader().rows("SELECT leader FROM dbaspot.shards", database="shop")[0][0]
+        own, home, other = sorted(cluster.roles(), key=lambda node: node.id() != number)
+        home.admin("transfer-leader", home.id())
+        clients = at_own, at_home, _ = [stack.enter_context(node.connect(database="shop")) for node in (own, home, other)]
+
+        def begins_alone():
+            begin_locally(own, at_own, "t")
+            at_own.rows("COMMIT")
+            at_own.rows(begin)
+            home.pause()
+            at_own.send(wire.query(read))
+            has_answered = select.select([at_own.socket], [], [], 0.3)[0]
+            home.process.send_signal(signal.SIGCONT)
+            expect_equal(wire.error_of(at_own.until_ready()), None)
+            return has_answered or at_own.rows("COMMIT")
+
+        # Such a snapshot can still move to the cluster's leader, which has kept its history.
+        wait_for(begins_alone, "a snapshot while the cluster's leader is paused")
+        at_home.rows("UPDATE t SET v = -1")
+        at_home.rows("SELECT lo_from_bytea(5000, 'later')")
+        at_home.rows("VACUUM")
+        expect_equal(at_own.rows("SELECT v, (SELECT count(*) FROM pg_largeobject_metadata), dbaspot_cluster_node() FROM t; COMMIT"),
+                     [["0", "0", home.id()]])
+
+        # Large objects are not in the set, so the leader is asked while there are any.
+        for _ in range(3):
+            expect(not begins_alone(), "a snapshot that could miss a large object")
+        at_home.rows("SELECT lo_unlink(5000); COMMENT ON TABLE t IS 'which renews the lease'")
+        wait_for(begins_alone, "a snapshot from the set again")
+        at_own.rows("COMMIT")
+        for turn, (writer, reader) in enumerate(list(itertools.permutations(clients, 2)) * 20):
+            writer.rows(f"UPDATE t SET v = {turn} WHERE k = 1")
+            expect_equal(reader.value(f"{begin}; {read}; COMMIT"), str(turn))
 
 
 def test_databases_spread_over_the_nodes(program):

@@ -36,6 +36,19 @@ static Str object_key(const LargeStore *store, Oid oid)
     return (Str){page_key(store->scope, store->database, oid, 0).ptr, 2 * sizeof(Oid)};
 }
 
+Str large_first_key(Scope *scope, Oid database)
+{
+    return (Str){page_key(scope, database, 0, 0).ptr, sizeof(Oid)};
+}
+
+Oid large_key_database(Str key)
+{
+    uint32_t word = 0;
+
+    memcpy(&word, key.ptr, MIN(key.len, sizeof word));
+    return be32toh(word);
+}
+
 static Status status_of(TxnVerdict verdict)
 {
     return verdict == TXN_GRANTED ? OK : verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;

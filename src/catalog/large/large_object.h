@@ -29,6 +29,10 @@ typedef struct LargeStore {
     Oid database; /* large_each takes 0 for all */
 } LargeStore;
 
+/* Of RELATION_LARGE_OBJECTS: a key before those of the database, and the database of a key. */
+Str large_first_key(Scope *scope, Oid database);
+Oid large_key_database(Str key);
+
 /* 42704 if there is no such object. */
 Status large_find(const LargeStore *store, Oid oid, LargeObject **out);
 Status large_create(const LargeStore *store, Oid oid, Oid owner, bool *exists);

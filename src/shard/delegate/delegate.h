@@ -68,6 +68,8 @@ typedef struct Lease {
     /* Only the grantor's thread changes the rest. */
     LockOwner owner;
     StrBuf cover, missed; /* lock lists: what followers may take, and what was busy */
+    SetId only_set;       /* that has all rows of the database; 0: none has */
+    bool is_spread;       /* a table has shown that none has */
     int64_t began_ns, rests_until_ns;
 } Lease;
 
@@ -112,6 +114,9 @@ typedef struct HeldLease {
     bool is_asked; /* by the renewal under way */
     uint64_t id;   /* 0: it is only wanted, and has none of the rest */
     Timestamp from_ts;
+    SetId only_set; /* as in Lease */
+    /* Whether the leader keeps its history for snapshots that it is not told of: see holds.c. */
+    bool asks_history, has_history;
     Scope *scope;
     U64Map *cover;  /* the locks that need no call */
     U64Map *blocks; /* of row ids and sequence values */
@@ -214,6 +219,9 @@ void holder_remove(Holder *self, RemoteTxn *txn);
 void holder_release_departed(RemoteTxn *txn);
 /* Before a REPEATABLE READ transaction asks for its snapshot. */
 SnapshotHold holder_hold(Holder *self, RemoteTxn *txn, Timestamp ts);
+/* Instead, if one set has all rows of its database: raises *ts, and holds that. Returns the set,
+   or 0 if the leader must be asked. */
+SetId holder_hold_for_set(Holder *self, RemoteTxn *txn, Timestamp *ts);
 /* The least timestamp that its transactions read at. */
 Timestamp holder_horizon(Holder *self);
 
@@ -225,8 +233,9 @@ void held_leases_want(Holder *self, Oid database, int64_t now_ns);
 void held_leases_drop(Holder *self, Oid database);
 /* Those that have not been used since then. */
 void held_leases_forget(Holder *self, int64_t since_ns);
-/* The two halves of a renewal. The second returns whether it has all that it wants. */
-void held_leases_ask(Holder *self, StrBuf *out);
+/* The two halves of a renewal. The first returns whether it must ask for history from now on, and
+   the second whether it has all that it wants. */
+bool held_leases_ask(Holder *self, StrBuf *out);
 bool held_leases_renew(Holder *self, ByteReader *reply);
 
 /* delegated_txn.c */

@@ -5,6 +5,9 @@
 // mutex.
 #include "shard/delegate/delegate.h"
 
+/* History is asked for while a database has been used this recently. */
+#define BUSY_NS (1000 * SHARD_MS_NS)
+
 static uint64_t cover_key(const LockTag *tag, uint8_t mode)
 {
     return (uint64_t)tag->kind << 40 | (uint64_t)mode << 32 | tag->object;
@@ -71,20 +74,26 @@ void held_leases_forget(Holder *self, int64_t since_ns)
     }
 }
 
-void held_leases_ask(Holder *self, StrBuf *out)
+bool held_leases_ask(Holder *self, StrBuf *out)
 {
+    int64_t now_ns = clock_mono_ns();
+    bool asks_history = false;
     StrBuf list = {0};
 
     for (HeldLease *lease = self->newest_lease; lease; lease = lease->next) {
         bytes_put_u32(&list, lease->database);
         bytes_put_u64(&list, lease->id);
         lease->is_asked = true;
+        lease->asks_history = lease->only_set && now_ns - lease->used_ns < BUSY_NS;
+        lease->has_history &= lease->asks_history;
+        asks_history |= lease->asks_history;
     }
     bytes_put_str(out, strbuf_str(&list));
     strbuf_free(&list);
+    return asks_history;
 }
 
-static void take(HeldLease *lease, uint64_t id, Timestamp from_ts, Str cover)
+static void take(HeldLease *lease, uint64_t id, Timestamp from_ts, SetId only_set, Str cover)
 {
     ByteReader locks = {.rest = cover};
     uint8_t mode;
@@ -92,6 +101,7 @@ static void take(HeldLease *lease, uint64_t id, Timestamp from_ts, Str cover)
 
     lease->id = id;
     lease->from_ts = from_ts;
+    lease->only_set = set_id_is_valid(only_set) ? only_set : 0;
     lease->scope = scope_open(NULL, "lease");
     lease->cover = u64map_new(lease->scope);
     lease->blocks = u64map_new(lease->scope);
@@ -107,16 +117,18 @@ bool held_leases_renew(Holder *self, ByteReader *reply)
         HeldLease *lease = u64map_get(self->leases, bytes_take_u32(reply));
         uint64_t id = bytes_take_u64(reply);
         Timestamp from_ts = bytes_take_u64(reply);
+        SetId only_set = bytes_take_u32(reply);
         Str cover = bytes_take_str(reply);
 
         if (reply->bad || !lease || !lease->is_asked) /* a recall has overtaken the answer */
             continue;
         lease->is_asked = false;
+        lease->has_history = lease->asks_history;
         if (id == lease->id)
             continue;
         drop(lease);
         if (id)
-            take(lease, id, from_ts, cover);
+            take(lease, id, from_ts, only_set, cover);
     }
     for (HeldLease *lease = self->newest_lease; lease; lease = lease->next) {
         if (lease->is_asked)

@@ -60,9 +60,9 @@ static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
     return held_leases_renew(self, reply);
 }
 
-static SnapshotHold hold_locked(const Holder *self)
+static SnapshotHold hold_locked(const Holder *self, bool from_now_on)
 {
-    SnapshotHold hold = {TIMESTAMP_MAX, self->holds_count};
+    SnapshotHold hold = {from_now_on ? holder_now_locked(self) : TIMESTAMP_MAX, self->holds_count};
 
     for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
         hold.ts = txn->delegated.held_ts ? MIN(hold.ts, txn->delegated.held_ts) : hold.ts;
@@ -85,8 +85,8 @@ static bool renew_locked(Holder *self, Call *call)
 
     bytes_put_u32(request, view.self);
     bytes_put_u64(request, self->coordinator->table_version);
-    held_leases_ask(self, request);
-    snapshot_hold_encode(request, hold_locked(self));
+    bool asks_history = held_leases_ask(self, request);
+    snapshot_hold_encode(request, hold_locked(self, asks_history));
     bytes_put_u64(request, self->numbers_count);
     for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
         bytes_put_u64(request, txn->delegated.claim.number);
@@ -275,6 +275,17 @@ SnapshotHold holder_hold(Holder *self, RemoteTxn *txn, Timestamp ts)
     SnapshotHold hold = {ts, ++self->holds_count};
     mutex_unlock(&self->mutex);
     return hold;
+}
+
+SetId holder_hold_for_set(Holder *self, RemoteTxn *txn, Timestamp *ts)
+{
+    mutex_lock(&self->mutex);
+    const HeldLease *lease = delegated_lease_locked(txn);
+    SetId set = lease && lease->has_history ? lease->only_set : 0;
+    if (set)
+        txn->delegated.held_ts = *ts = MAX(*ts, holder_now_locked(self));
+    mutex_unlock(&self->mutex);
+    return set;
 }
 
 Timestamp holder_horizon(Holder *self)

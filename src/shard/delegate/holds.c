@@ -2,7 +2,9 @@
 //
 // A REPEATABLE READ transaction of a follower can move to the leader and read unsharded tables
 // there at its snapshot. So the leader keeps its history from the request for that snapshot on,
-// until a renewal that knows of the request no longer asks for it.
+// until a renewal that knows of the request no longer asks for it. A snapshot that comes from a
+// set has no such request. While a follower takes those, each renewal asks for the history from its
+// own time on.
 #include "shard/delegate/delegate.h"
 
 void snapshot_hold_encode(StrBuf *out, SnapshotHold hold)

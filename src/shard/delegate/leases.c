@@ -3,6 +3,7 @@
 // The leases of an epoch, on the leader. One begins when a follower asks for its database and that
 // database's definitions are unlocked. It covers the tables whose locks were free. Only the
 // grantor's thread takes and releases their locks, or frees them.
+#include "catalog/large/large_object.h"
 #include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -74,6 +75,55 @@ static bool lock_or_miss(Lease *lease, LockTag tag, uint8_t mode)
     return is_granted;
 }
 
+static void note_sets(Lease *lease, Scope *scope, const Table *table)
+{
+    Storage *home = lease->grantor->coordinator->node->storage;
+    RelationId *relations = NULL;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    uint32_t count = table_relations(scope, table, &relations);
+    for (uint32_t i = 0; i < count && !lease->is_spread; i++) {
+        ShardMap *map = NULL;
+
+        lease->is_spread = rows_read_map(&ctx, scope, home, relations[i], &map) != OK || !map;
+        for (uint32_t k = 0; !lease->is_spread && k < map->count; k++) {
+            lease->is_spread = lease->only_set && lease->only_set != map->shards[k].set;
+            lease->only_set = map->shards[k].set;
+        }
+    }
+    ctx_free(&ctx);
+}
+
+static Status note_large_object(Ctx *ctx UNUSED, void *arg, Str key, Str row UNUSED)
+{
+    Lease *lease = arg;
+
+    lease->is_spread = large_key_database(key) == lease->database;
+    return STATUS_ENOUGH;
+}
+
+static bool lacks_large_objects(Lease *lease, Scope *scope)
+{
+    KeyPlace first = {RELATION_LARGE_OBJECTS, large_first_key(scope, lease->database)};
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    Status st = rows_each(&ctx, lease->grantor->coordinator->node->storage, &first,
+                          note_large_object, lease);
+    ctx_free(&ctx);
+    return st == OK && !lease->is_spread;
+}
+
+/* Large objects are in the home group. Where there are some, the lock would only be in the way. */
+static void confirm_only_set(Lease *lease, Scope *scope)
+{
+    if (!lease->only_set || lease->is_spread || !lacks_large_objects(lease, scope) ||
+        !try_lock(lease, definitions_lock(&lease->database), table_lock_bit(TABLE_EXCLUSIVE)) ||
+        !lacks_large_objects(lease, scope))
+        lease->only_set = 0;
+}
+
 static bool cover_object(void *arg, const Object *object)
 {
     const Covering *covering = arg;
@@ -88,6 +138,8 @@ static bool cover_object(void *arg, const Object *object)
     LockTag tag = {.kind = LOCK_TABLE, .object = object->oid};
     RelationId *relations = NULL;
 
+    if (has_rows && !lease->is_spread)
+        note_sets(lease, covering->scope, table);
     if ((is_reference && !table_layout(table->options).is_reference) ||
         !lock_or_miss(lease, tag, table_lock_bit(is_reference ? TABLE_SHARE : TABLE_ROW_EXCLUSIVE)))
         return true;
@@ -133,6 +185,10 @@ static bool lock_leases(Grantor *self, bool takes_all)
         catalog_each(covering.catalog, OBJECT_VIEW, cover_object, &covering);
         catalog_each(covering.catalog, OBJECT_SEQUENCE, cover_object, &covering);
     }
+    uint64_t database;
+    void *lease;
+    for (uint32_t at = 0; u64map_next(covering.leases, &at, &database, &lease);)
+        confirm_only_set(lease, covering.scope);
     scope_close(covering.scope);
     return has_any;
 }
@@ -195,6 +251,7 @@ bool leases_grant_locked(Grantor *self, const Grantee *grantee, Str asked, StrBu
         bytes_put_u32(reply, database);
         bytes_put_u64(reply, id);
         bytes_put_u64(reply, lease->from_ts);
+        bytes_put_u32(reply, id ? lease->only_set : 0);
         bytes_put_str(reply, id && id != known_id ? strbuf_str(&lease->cover) : STR(""));
     }
     return has_all;
@@ -215,7 +272,8 @@ static void release_locked(Lease *lease)
 {
     lease->id = lease->from_ts = lease->grantees = 0;
     lock_release(grantor_locks(lease->grantor), &lease->owner, 0);
-    lease->is_recalled = false;
+    lease->only_set = 0;
+    lease->is_recalled = lease->is_spread = false;
     strbuf_free(&lease->cover);
     strbuf_free(&lease->missed);
 }

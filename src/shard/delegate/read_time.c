@@ -7,7 +7,8 @@
 // a later set is ahead. Any other asks first: the leader, or its sets if they are nearer.
 // A statement that runs routines has several snapshots. Each takes this node's clock, which covers
 // the sets that the node leads. If another set is ahead, it is retried with the leader's clock.
-// A REPEATABLE READ transaction asks the leader once.
+// A REPEATABLE READ transaction asks once: the set that has all rows of its database, or the
+// leader.
 #include "shard/delegate/delegate.h"
 
 /* A statement whose routines are retried more often moves to the leader, which never is behind. */
@@ -136,6 +137,19 @@ static Status ask_with_hold(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
     return ask_leader(ctx, self, ts);
 }
 
+static Status ask_set(Ctx *ctx, RemoteTxn *self, SetId set, Timestamp *ts)
+{
+    Status st = OK;
+
+    remote_request(self, set, CALL_LATEST, *ts, NULL);
+    TRY(remote_exchange(ctx, self));
+    Timestamp latest_ts = bytes_take_u64(remote_reply(self, set));
+    *ts = MAX(*ts, latest_ts);
+    TRY(call_check(ctx, remote_reply(self, set)));
+done:
+    return st;
+}
+
 Status read_time_fix(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
@@ -145,7 +159,11 @@ Status read_time_fix(Ctx *ctx, RemoteTxn *self)
         return OK;
     Timestamp ts = txn_profile(self->txn).snapshot->read_ts;
     delegated->read_ts = ts;
-    TRY(shard_on_event_loop() ? ask_from_loop(ctx, self, &ts) : ask_with_hold(ctx, self, &ts));
+    SetId set = holder_hold_for_set(self->coordinator->holder, self, &ts);
+    if (set)
+        TRY(ask_set(ctx, self, set, &ts));
+    else
+        TRY(shard_on_event_loop() ? ask_from_loop(ctx, self, &ts) : ask_with_hold(ctx, self, &ts));
     TRY(fix(ctx, self, ts));
     delegated->is_exact = true;
 done:
