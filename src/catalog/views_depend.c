@@ -10,6 +10,7 @@
 #include "catalog/partition/inheritance.h"
 #include "catalog/partition/key_class.h"
 #include "catalog/partition/views.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/property/origins.h"
 #include "catalog/routine/routine.h"
 #include "catalog/stream/publication.h"
@@ -465,6 +466,8 @@ static bool write_type_depends(void *arg, const Object *object)
         write_depend(w, check, self, "a");
         write_text_depends(arg, check, type->checks[i].expr_sql);
     }
+    if (type->not_null && writer_is_18(w))
+        write_depend(w, (Part){CLASS_CONSTRAINT, domain_not_null_oid(type), 0}, self, "a");
     Str sql = type->default_sql;
     for (Oid sequence; sql.len > 0 && (sequence = next_sequence(&sql)) != 0;)
         write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
@@ -590,6 +593,9 @@ static void write_type_descriptions(RowWriter *w, const UserType *type)
     for (uint32_t i = 0; i < type->checks_count; i++)
         write_description(w, (Part){CLASS_CONSTRAINT, type->checks[i].oid, 0},
                           type->checks[i].comment);
+    if (writer_is_18(w))
+        write_description(w, (Part){CLASS_CONSTRAINT, domain_not_null_oid(type), 0},
+                          domain_not_null_comment(type));
 }
 
 static bool write_object_descriptions(void *arg, const Object *object)

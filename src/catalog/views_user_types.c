@@ -3,6 +3,8 @@
 // What users' types add to the system views: enums and domains are rows of pg_type, their labels
 // are pg_enum, their conditions are in pg_constraint. The rows of built-in types are
 // views_types.c's.
+#include "catalog/constraint/not_null.h"
+#include "catalog/postgres18/shapes.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/standard_domains.h"
@@ -80,32 +82,43 @@ Status view_pg_enum(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     return ctx->error.status;
 }
 
+/* Without an expression it is NOT NULL. */
+static void write_constraint(RowWriter *w, const Object *object, const CheckConstraint *check)
+{
+    writer_int(w, check->oid);
+    writer_text(w, check->name);
+    writer_int(w, object->schema);
+    writer_c(w, check->expr_sql.len ? "c" : "n");
+    writer_bool(w, false);
+    writer_bool(w, false);
+    writer_bool(w, !check->not_valid);
+    writer_int(w, 0);
+    writer_int(w, object->oid);
+    writer_int(w, 0);
+    writer_int(w, 0);
+    for (int k = 0; k < 3; k++)
+        writer_c(w, " ");
+    writer_bool(w, false);
+    view_nulls(w, 3);
+    if (check->expr_sql.len)
+        writer_text(w, check->expr_sql);
+    else
+        view_nulls(w, 1);
+    writer_end(w);
+}
+
 static bool write_checks(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
     const UserType *type = (const UserType *)object;
 
     writer_set_object(w, object);
-    for (uint32_t i = 0; i < type->checks_count; i++) {
-        const CheckConstraint *check = &type->checks[i];
-        writer_int(w, check->oid);
-        writer_text(w, check->name);
-        writer_int(w, object->schema);
-        writer_c(w, "c");
-        writer_bool(w, false);
-        writer_bool(w, false);
-        writer_bool(w, !check->not_valid);
-        writer_int(w, 0);
-        writer_int(w, object->oid);
-        writer_int(w, 0);
-        writer_int(w, 0);
-        for (int k = 0; k < 3; k++)
-            writer_c(w, " ");
-        writer_bool(w, false);
-        view_nulls(w, 3);
-        writer_text(w, check->expr_sql);
-        writer_end(w);
-    }
+    for (uint32_t i = 0; i < type->checks_count; i++)
+        write_constraint(w, object, &type->checks[i]);
+    if (type->not_null && writer_is_18(w))
+        write_constraint(w, object,
+                         &(CheckConstraint){.oid = domain_not_null_oid(type),
+                                            .name = domain_not_null_name(writer_scope(w), type)});
     return true;
 }
 

@@ -5,6 +5,8 @@
 // rows. One thread.
 #include "commands/type_ddl.h"
 #include "base/map.h"
+#include "catalog/constraint/not_null.h"
+#include "catalog/property/property.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
@@ -222,6 +224,48 @@ static bool has_check(const UserType *type, Str name)
     return false;
 }
 
+static bool names_not_null(Ddl *d, const UserType *type, Str name)
+{
+    return type->not_null && catalog_is_postgres_18(d->catalog) &&
+           str_equal(domain_not_null_name(d->scope, type), name);
+}
+
+/* An empty value removes the property. */
+static void set_property(Ddl *d, UserType *type, const char *name, Str value)
+{
+    if (value.len || property_get(&type->object, name))
+        property_set(d->scope, &type->object, "",
+                     (Property){name, value.len ? str_to_c(d->scope, value) : NULL});
+}
+
+static Status name_taken(Ddl *d, const UserType *type, Str name)
+{
+    return error_raise(d->ctx, E_DUPLICATE_OBJECT,
+                       "constraint \"%.*s\" for domain \"%.*s\" already exists", STR_ARGS(name),
+                       STR_ARGS(type->object.name));
+}
+
+/* The name is stored, so that it outlasts a rename of the domain. */
+static Status set_not_null(Ddl *d, UserType *type, Str name)
+{
+    if (type->not_null)
+        return OK;
+    if (name.len && has_check(type, name) && catalog_is_postgres_18(d->catalog))
+        return name_taken(d, type, name);
+    if (name.len == 0 || has_check(type, name))
+        name = domain_not_null_name(d->scope, type);
+    set_property(d, type, PROPERTY_NOT_NULL_NAME, name);
+    type->not_null = true;
+    return OK;
+}
+
+static void drop_not_null(Ddl *d, UserType *type)
+{
+    set_property(d, type, PROPERTY_NOT_NULL_NAME, (Str){0});
+    set_property(d, type, PROPERTY_NOT_NULL_COMMENT, (Str){0});
+    type->not_null = false;
+}
+
 static Status add_domain_check(Ddl *d, const AstConstraint *ast, UserType *type)
 {
     Status st = OK;
@@ -229,9 +273,8 @@ static Status add_domain_check(Ddl *d, const AstConstraint *ast, UserType *type)
     CheckConstraint check = {
         .oid = catalog_new_oid(d->catalog), .name = ast->name, .not_valid = ast->not_valid};
 
-    if (check.name.ptr && has_check(type, check.name))
-        FAIL(d->ctx, E_DUPLICATE_OBJECT, "constraint \"%.*s\" for domain \"%.*s\" already exists",
-             STR_ARGS(check.name), STR_ARGS(type->object.name));
+    if (check.name.ptr && (has_check(type, check.name) || names_not_null(d, type, check.name)))
+        return name_taken(d, type, check.name);
     for (uint32_t i = 0; check.name.ptr == NULL; i++) {
         const char *label = i ? scope_printf(d->scope, "check%u", i) : "check";
         Str name = ddl_make_name(d, (NameParts){type->object.name, (Str){0}, label});
@@ -259,7 +302,7 @@ static Status add_domain_constraint(Ddl *d, const AstConstraint *ast, UserType *
 {
     switch (ast->kind) {
     case AST_CONSTR_NULL: return OK;
-    case AST_CONSTR_NOT_NULL: type->not_null = true; return OK;
+    case AST_CONSTR_NOT_NULL: return set_not_null(d, type, ast->name);
     case AST_CONSTR_DEFAULT: return set_domain_default(d, ast->expr, type);
     case AST_CONSTR_CHECK: return add_domain_check(d, ast, type);
     default:
@@ -304,6 +347,10 @@ static Status drop_domain_check(Ddl *d, const AstAlterDomain *ast, UserType *typ
     CheckConstraint *checks = scope_new_array(d->scope, CheckConstraint, type->checks_count + 1);
     uint32_t kept = 0;
 
+    if (names_not_null(d, type, ast->constraint_name)) {
+        drop_not_null(d, type);
+        return OK;
+    }
     for (uint32_t i = 0; i < type->checks_count; i++) {
         if (!str_equal(type->checks[i].name, ast->constraint_name))
             checks[kept++] = type->checks[i];
@@ -342,12 +389,19 @@ Status ddl_edit_domain_check(Ddl *d, const AstObject *ast, const Str *name, cons
     UserType type;
 
     TRY(open_type(d, &ast->name, true, &type));
-    if (!has_check(&type, ast->member))
+    bool is_not_null = names_not_null(d, &type, ast->member);
+
+    if (!is_not_null && !has_check(&type, ast->member))
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" for domain %.*s does not exist",
              STR_ARGS(ast->member), STR_ARGS(type.object.name));
-    if (name && has_check(&type, *name))
+    if (name && (has_check(&type, *name) || names_not_null(d, &type, *name)))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "constraint \"%.*s\" for domain %.*s already exists",
              STR_ARGS(*name), STR_ARGS(type.object.name));
+    if (is_not_null) {
+        set_property(d, &type, name ? PROPERTY_NOT_NULL_NAME : PROPERTY_NOT_NULL_COMMENT,
+                     name ? *name : *comment);
+        return catalog_put(d->ctx, d->catalog, &type.object);
+    }
     CheckConstraint *checks = scope_new_array(d->scope, CheckConstraint, type.checks_count);
     type.checks = memcpy(checks, type.checks, type.checks_count * sizeof *checks);
     while (!str_equal(checks->name, ast->member))
@@ -449,8 +503,11 @@ Status ddl_alter_domain(Ddl *d, const AstAlterDomain *ast)
     TRY(open_type(d, &ast->name, true, &type));
     switch (ast->kind) {
     case AST_DOMAIN_DEFAULT: TRY(set_domain_default(d, ast->expr, &type)); break;
-    case AST_DOMAIN_DROP_NOT_NULL: type.not_null = false; break;
-    case AST_DOMAIN_SET_NOT_NULL: type.not_null = stricter = true; break;
+    case AST_DOMAIN_DROP_NOT_NULL: drop_not_null(d, &type); break;
+    case AST_DOMAIN_SET_NOT_NULL:
+        stricter = true;
+        TRY(set_not_null(d, &type, ast->constraint ? ast->constraint->name : (Str){0}));
+        break;
     case AST_DOMAIN_ADD_CONSTRAINT:
         stricter = !ast->constraint->not_valid;
         TRY(add_domain_constraint(d, ast->constraint, &type));

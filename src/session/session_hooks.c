@@ -15,6 +15,7 @@
 #include "catalog/system_views.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
+#include "catalog/types/row_type.h"
 #include "commands/routine/definition.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
@@ -588,6 +589,10 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
                      ? catalog_by_oid(session->catalog, domain_without_array((Oid)value))
                      : NULL;
         if (type_info((Oid)value) == NULL && (object == NULL || object->kind != OBJECT_TYPE))
+            return false;
+        /* Such an oid describes itself, whether or not this database has the type. */
+        if (session->catalog && type_is_user(type_own_oid((Oid)value)) &&
+            catalog_type_object(session->catalog, (Oid)value) == NULL)
             return false;
         Scope *scope = scope_open(NULL, "reg output");
         session_bind_env(session, &env, NULL, 0);

@@ -157,16 +157,56 @@ static bool search_relation(void *arg, const Object *object)
     return search->found == NULL;
 }
 
+/* The upper bits of the owner's oid are lost, so callers try each value of them. */
+static const Object *possible_owner(const Catalog *catalog, Oid oid, uint32_t upper)
+{
+    return catalog_by_oid(catalog,
+                          upper << (32 - DEFAULT_OID_COLUMN_BITS) | oid >> DEFAULT_OID_COLUMN_BITS);
+}
+
 const Column *not_null_by_oid(const Catalog *catalog, Oid oid)
 {
     Search search = {.oid = oid};
 
-    /* The upper bits of the table's oid are lost, so each value of them is tried. */
     for (uint32_t upper = 0; upper <= COLUMN_MASK && search.found == NULL; upper++) {
-        const Object *object = catalog_by_oid(catalog, upper << (32 - DEFAULT_OID_COLUMN_BITS) |
-                                                           oid >> DEFAULT_OID_COLUMN_BITS);
+        const Object *object = possible_owner(catalog, oid, upper);
         if (object && (object->kind == OBJECT_TABLE || object->kind == OBJECT_VIEW))
             search_relation(&search, object);
     }
     return search.found;
+}
+
+/* Earlier releases stored no name. */
+Str domain_not_null_name(Scope *scope, const UserType *domain)
+{
+    const char *stored = property_get(&domain->object, PROPERTY_NOT_NULL_NAME);
+    Str name = domain->object.name;
+    size_t room = NAME_BYTES_MAX - strlen("_not_null");
+
+    return str_from(stored ? stored
+                           : scope_printf(scope, "%.*s_not_null",
+                                          whole_characters(name, MIN(name.len, room)), name.ptr));
+}
+
+Str domain_not_null_comment(const UserType *domain)
+{
+    const char *stored = property_get(&domain->object, PROPERTY_NOT_NULL_COMMENT);
+
+    return stored ? str_from(stored) : (Str){0};
+}
+
+Oid domain_not_null_oid(const UserType *domain)
+{
+    return not_null_oid(domain->object.oid, &(Column){0});
+}
+
+const UserType *domain_by_not_null(const Catalog *catalog, Oid oid)
+{
+    for (uint32_t upper = 0; (oid & COLUMN_MASK) == 0 && upper <= COLUMN_MASK; upper++) {
+        const Object *object = possible_owner(catalog, oid, upper);
+
+        if (object && object->kind == OBJECT_TYPE && ((const UserType *)object)->not_null)
+            return (const UserType *)object;
+    }
+    return NULL;
 }

@@ -27,4 +27,12 @@ const Column *not_null_by_oid(const Catalog *catalog, Oid oid);
 /* The columns of a foreign table or other view, as those of a table. */
 Table not_null_holder(const Object *view);
 
+/* A domain's NOT NULL has a name, a comment and an oid too, which only version 18 shows. */
+#define PROPERTY_NOT_NULL_NAME    "not_null_name"
+#define PROPERTY_NOT_NULL_COMMENT "not_null_comment"
+Str domain_not_null_name(Scope *scope, const UserType *domain);
+Str domain_not_null_comment(const UserType *domain);
+Oid domain_not_null_oid(const UserType *domain);
+const UserType *domain_by_not_null(const Catalog *catalog, Oid oid);
+
 #endif

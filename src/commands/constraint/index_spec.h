@@ -12,6 +12,7 @@ typedef struct IndexSpec {
     Str name; /* empty: chosen */
     bool unique, primary, constraint, nulls_not_distinct, exclusion, deferrable, initially_deferred;
     bool is_temporal;
+    bool is_copy;   /* of a parent's key or by LIKE: a temporal one is named as an exclusion */
     uint8_t method; /* IndexMethod */
     uint32_t columns_count;
     IndexColumn *columns;

@@ -383,7 +383,6 @@ static bool find_foreign_check(void *arg, const Object *object)
 static Status describe_constraint(Describe *call)
 {
     ConstraintSearch search = {.oid = (Oid)arg_number(call, 0), .scope = call->scope};
-
     const Column *not_null =
         catalog_is_postgres_18(call->catalog) ? not_null_by_oid(call->catalog, search.oid) : NULL;
 
@@ -418,6 +417,11 @@ static Status describe_constraint(Describe *call)
         constraint_append_foreign_key(&call->out, call->env, search.table, search.key);
     }
     call->found = search.check || search.index || search.key;
+    if (!call->found && catalog_is_postgres_18(call->catalog) &&
+        domain_by_not_null(call->catalog, search.oid)) {
+        strbuf_append_c(&call->out, "NOT NULL");
+        call->found = true;
+    }
     return OK;
 }
 
@@ -570,9 +574,12 @@ static Status describe_object(Describe *call)
     search_constraint(call->catalog, &search);
     if (!search.check && !search.key && !search.index) {
         const Column *not_null = not_null_by_oid(call->catalog, oid);
+        const UserType *domain = domain_by_not_null(call->catalog, oid);
 
         if (not_null)
             give_comment(call, not_null->not_null_comment);
+        if (domain)
+            give_comment(call, domain_not_null_comment(domain));
         catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
     }
     if (search.check)
@@ -645,9 +652,12 @@ static void describe_constraint_object(Describe *call, Ddl *d, Oid oid)
     call->found = search.check || search.key || search.index;
     if (!call->found) {
         catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
-        call->found = search.check != NULL;
-        if (search.check)
-            strbuf_printf(&call->out, "constraint %.*s", STR_ARGS(search.check->name));
+        const UserType *domain = domain_by_not_null(call->catalog, oid);
+        Str name = domain ? domain_not_null_name(call->scope, domain) : STR("");
+
+        name = search.check ? search.check->name : name;
+        call->found = name.len > 0;
+        strbuf_printf(&call->out, "constraint %.*s", STR_ARGS(name));
         return;
     }
     Str name = search.check ? search.check->name

@@ -142,13 +142,36 @@ static Status parse_stored(Ddl *d, Str sql, AstNode **out)
     return sql_parse_expr(d->ctx, d->scope, ddl_display_expr(d->bind, d->scope, sql), out);
 }
 
+/* Absent if it is the name that a written key would get. */
+static Str copied_key_name(Ddl *d, const Index *index, Oid partition)
+{
+    const Table *parent = alter_table_now(d, index->table);
+    uint32_t keys = index->columns_count, count = keys + index->included_count;
+    IndexSpec spec = {.constraint = true,
+                      .exclusion = true,
+                      .is_temporal = true,
+                      .is_copy = true,
+                      .columns_count = count,
+                      .name_parts = scope_new_array(d->scope, Str, count)};
+
+    if (!index->is_temporal || index->primary)
+        return (Str){0};
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t id = i < keys ? index->columns[i].column : index->included[i - keys];
+
+        spec.name_parts[i] = parent->columns[ddl_column_by_id(parent, id)].name;
+    }
+    return ddl_index_name(d, alter_table_now(d, partition), &spec);
+}
+
 static Status copy_index(Ddl *d, const Index *index, Oid partition)
 {
     Status st = OK;
     AstNode *ast;
 
     if (index->constraint)
-        return copy_constraint(d, index->constraint_oid, (Str){0}, false, partition);
+        return copy_constraint(d, index->constraint_oid, copied_key_name(d, index, partition),
+                               false, partition);
     TRY(ddl_parse_definition(d, DEFINITION_INDEX, index->object.oid, "", &ast));
     AstCreateIndex *create = (AstCreateIndex *)ast;
     /* Indexes are matched by their stored text, which the printed definition may respell. */

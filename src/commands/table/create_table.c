@@ -484,6 +484,7 @@ static Status add_like_index(CreateTable *t, const LikeIndex *like)
                       .method = index->method,
                       .exclusion = index->exclusion,
                       .is_temporal = index->is_temporal,
+                      .is_copy = true,
                       .deferrable = index->deferrable,
                       .initially_deferred = index->initially_deferred,
                       .options = index->options,

@@ -553,10 +553,10 @@ Str ddl_index_name(Ddl *d, const Table *table, const IndexSpec *spec)
 {
     StrList taken = {0};
     NameParts parts = {.name1 = table->object.name,
-                       .label = spec->primary                           ? "pkey"
-                                : spec->exclusion && !spec->is_temporal ? "excl"
-                                : spec->constraint                      ? "key"
-                                                                        : "idx"};
+                       .label = spec->primary                                              ? "pkey"
+                                : spec->exclusion && (!spec->is_temporal || spec->is_copy) ? "excl"
+                                : spec->constraint                                         ? "key"
+                                                                                           : "idx"};
 
     if (spec->name.ptr != NULL)
         return spec->name;
