@@ -407,6 +407,37 @@ done:
     return st;
 }
 
+static Status add_owners(DropSet *set, const DefinitionOwners *owners, const char *on)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < owners->count; i++) {
+        const DefinitionOwner *owner = &owners->data[i];
+
+        if (owner->expr.sql)
+            TRY(add_expr_owner(set, owner->object, &owner->expr, on));
+        else
+            TRY(add_dependent(set, owner->object, on));
+    }
+done:
+    return st;
+}
+
+/* A definition that converts with a cast depends on the cast's function. */
+static Status add_cast_users(DropSet *set, const UserCast *cast)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+    DefinitionOwners users = {0};
+
+    if (!contains(set, cast->function))
+        return OK;
+    TRY(ddl_find_cast_users(d, cast, &users));
+    TRY(add_owners(set, &users, ddl_describe(d, catalog_by_oid(d->catalog, cast->function))));
+done:
+    return st;
+}
+
 /* The views and stored expressions that name the object. */
 static Status add_users(DropSet *set, const Object *object)
 {
@@ -601,6 +632,7 @@ static Status add_dependents(DropSet *set, const Object *object)
         if (user_range_bound_type(object->oid))
             add_unasked(set, catalog_by_oid(set->d->catalog, object->oid ^ RANGE_MULTIRANGE_DELTA));
         return OK;
+    case OBJECT_CAST: return add_cast_users(set, (const UserCast *)object);
     case OBJECT_PARTITION_KEY:
         return add_dependent(set,
                              catalog_by_oid(set->d->catalog, ((const ClassObject *)object)->parent),
@@ -765,7 +797,7 @@ done:
     return st;
 }
 
-static Status check_casts(DropSet *set)
+static Status release_casts(DropSet *set)
 {
     Status st = OK;
     OidList dropped = {0};
@@ -776,7 +808,7 @@ static Status check_casts(DropSet *set)
         const Object *object = set->items.data[i].object;
 
         if (object->kind == OBJECT_CAST)
-            TRY(ddl_check_cast_unused(set->d, (const UserCast *)object, dropped));
+            TRY(ddl_release_cast(set->d, (const UserCast *)object, dropped));
     }
 done:
     return st;
@@ -813,14 +845,14 @@ static Status drop_all(DropSet *set)
         TRY(ddl_drop_foreign_key(d, set->foreign_keys.data[i].table,
                                  set->foreign_keys.data[i].key));
     TRY(drop_columns(set));
-    TRY(check_casts(set));
+    for (uint32_t i = 0; i < set->defaults.count; i++)
+        TRY(clear_default(d, &set->defaults.data[i]));
+    TRY(release_casts(set));
     for (uint32_t i = set->items.count; i > 0; i--) {
         const Object *now = catalog_by_oid(d->catalog, set->items.data[i - 1].object->oid);
         if (now) /* an index may have gone with its table */
             TRY(ddl_remove(d, now));
     }
-    for (uint32_t i = 0; i < set->defaults.count; i++)
-        TRY(clear_default(d, &set->defaults.data[i]));
 done:
     return st;
 }
@@ -862,17 +894,10 @@ static Status add_attribute_users(DropSet *set, const Object *owner, uint32_t at
 {
     Status st = OK;
     AttributeChange change = attribute_change(ATTRIBUTE_DROP, owner, at);
-    AttributeUsers users = {0};
+    DefinitionOwners users = {0};
 
     TRY(attribute_find_users(set->d, &change, &users));
-    for (uint32_t i = 0; i < users.count; i++) {
-        const AttributeUser *user = &users.data[i];
-
-        if (user->expr.sql)
-            TRY(add_expr_owner(set, user->object, &user->expr, set->subject));
-        else
-            TRY(add_dependent(set, user->object, set->subject));
-    }
+    TRY(add_owners(set, &users, set->subject));
 done:
     return st;
 }

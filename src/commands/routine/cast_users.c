@@ -1,81 +1,139 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// No dependency on a cast is stored, so the expressions over tables are bound again.
-// See cast_users.h.
+// No dependency on a cast is stored, so the definitions are bound again: once to pin their
+// conversions, and once to verify that none applies the cast. See cast_users.h.
 #include "commands/routine/cast_users.h"
 
-#include "catalog/partition/partition.h"
 #include "catalog/types/row_type.h"
-#include "commands/stored/stored.h"
-#include "sql/stored/attribute.h"
+#include "commands/class/class_ddl.h"
+#include "commands/upgrade/upgrade_guard.h"
+#include "sql/stored/casts.h"
 
 typedef struct Search {
-    Ddl *d;
-    Oid cast;
-    const Object *user;
-    OidList dropped;
+    DefinitionVisitor visitor;
+    const UserCast *cast;
+    bool is_dropped;
+    ARRAY(Str) broken; /* the texts that did not bind before the change */
+    DefinitionOwners *users;
 } Search;
 
-static bool is_dropped(const Search *search, const Object *object)
+static bool places_rows(const DefinitionOwner *owner, const StoredDefinition *definition)
 {
-    for (uint32_t i = 0; object && i < search->dropped.count; i++) {
-        Oid oid = search->dropped.data[i];
+    ObjectKind kind = owner->object->kind;
 
-        if (oid == object->oid ||
-            (object->kind == OBJECT_INDEX && oid == ((const Index *)object)->table))
+    return definition->table &&
+           (kind == OBJECT_TABLE || kind == OBJECT_INDEX || kind == OBJECT_PARTITION_KEY);
+}
+
+static Status pin(DefinitionVisitor *visitor, const DefinitionOwner *owner, const BindEnv *env,
+                  StoredDefinition *definition)
+{
+    Search *search = (Search *)visitor;
+    StoredDefinition pinned = *definition;
+    Ddl *d = visitor->d;
+
+    if (stored_pin_conversions(d->ctx, d->scope, env, search->cast, &pinned) != OK) {
+        error_clear(d->ctx);
+        array_push(d->scope, &search->broken, definition->sql);
+        return ctx_check_cancel(d->ctx);
+    }
+    if (!pinned.is_edited || places_rows(owner, definition))
+        return OK;
+    *definition = pinned;
+    return ddl_require_upgrade(d, "a cast that stored definitions must not follow");
+}
+
+static bool was_broken(const Search *search, Str sql)
+{
+    for (uint32_t i = 0; i < search->broken.count; i++) {
+        if (str_equal(search->broken.data[i], sql))
             return true;
     }
     return false;
 }
 
-static void inspect(Search *search, const Object *user, StoredDefinition definition)
+static Status verify(DefinitionVisitor *visitor, const DefinitionOwner *owner, const BindEnv *env,
+                     StoredDefinition *definition)
 {
-    BindEnv env = *search->d->bind;
+    const Search *search = (const Search *)visitor;
+    Ddl *d = visitor->d;
+    CastUse use = stored_cast_use(d->scope, env, definition, search->cast->head.object.oid);
+    bool changes;
 
-    env.role = user->owner;
-    if (definition.table && definition.sql.len && !is_dropped(search, user) &&
-        stored_uses_cast(search->d->scope, &env, &definition, search->cast))
-        search->user = user;
-}
-
-static bool inspect_relation(void *arg, const Object *object)
-{
-    Search *search = arg;
-    Ddl *d = search->d;
-    StoredExprs list = ddl_stored_exprs(d, d->scope, object);
-    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, object->oid);
-
-    for (uint32_t i = 0; i < list.count; i++) {
-        const StoredExpr *expr = &list.data[i];
-
-        inspect(
-            search, object,
-            (StoredDefinition){.sql = *expr->sql, .table = expr->table, .target = expr->target});
-    }
-    for (uint32_t i = 0; key && i < key->columns_count; i++)
-        inspect(search, object,
-                (StoredDefinition){.sql = key->columns[i].sql, .table = (const Table *)object});
-    return search->user == NULL;
-}
-
-Status ddl_check_cast_unused(Ddl *d, const UserCast *cast, OidList dropped)
-{
-    Search search = {.d = d, .cast = cast->head.object.oid, .dropped = dropped};
-
-    /* With a type go the expressions that have values of it. */
-    if (is_dropped(&search, catalog_type_object(d->catalog, cast->source)) ||
-        is_dropped(&search, catalog_type_object(d->catalog, cast->target)))
-        return OK;
-
-    catalog_each(d->catalog, OBJECT_TABLE, inspect_relation, &search);
-    if (search.user == NULL)
-        catalog_each(d->catalog, OBJECT_INDEX, inspect_relation, &search);
-    if (search.user == NULL)
-        return OK;
+    if (places_rows(owner, definition))
+        changes = use.converts || use.renders;
+    else
+        changes = (use.converts || !use.binds) && !was_broken(search, definition->sql);
+    if (!changes)
+        return ctx_check_cancel(d->ctx);
     error_raise(d->ctx, E_DEPENDENT_OBJECTS,
                 "cannot %s %s because it would change an expression of %s",
-                dropped.count ? "drop" : "create", ddl_describe(d, &cast->head.object),
-                ddl_describe(d, search.user));
-    error_hint(d->ctx, "Drop the index, constraint or column first, and add it again afterwards.");
+                search->is_dropped ? "drop" : "create", ddl_describe(d, &search->cast->head.object),
+                ddl_describe(d, owner->object));
+    error_hint(d->ctx, "Drop that definition first, and add it again afterwards.");
     return E_DEPENDENT_OBJECTS;
+}
+
+Status ddl_introduce_cast(Ddl *d, const UserCast *cast)
+{
+    Status st = OK;
+    Search search = {.visitor = {.d = d, .visit = pin}, .cast = cast};
+    OidList owners = ddl_definition_owners(d);
+
+    TRY(ddl_edit_definitions(&search.visitor, &owners));
+    TRY(ddl_class_put(d, &cast->head));
+    search.visitor.visit = verify;
+    TRY(ddl_visit_definitions(&search.visitor, &owners));
+done:
+    return st;
+}
+
+static bool is_among(const OidList *oids, const Object *object)
+{
+    for (uint32_t i = 0; object && i < oids->count; i++) {
+        if (oids->data[i] == object->oid ||
+            (object->kind == OBJECT_INDEX && oids->data[i] == ((const Index *)object)->table))
+            return true;
+    }
+    return false;
+}
+
+Status ddl_release_cast(Ddl *d, const UserCast *cast, OidList dropped)
+{
+    Status st = OK;
+    Search search = {.visitor = {.d = d, .visit = pin}, .cast = cast, .is_dropped = true};
+    OidList all = ddl_definition_owners(d), owners = {0};
+
+    /* With a type go the expressions that have values of it. */
+    if (is_among(&dropped, catalog_type_object(d->catalog, cast->source)) ||
+        is_among(&dropped, catalog_type_object(d->catalog, cast->target)))
+        return OK;
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (!is_among(&dropped, catalog_by_oid(d->catalog, all.data[i])))
+            array_push(d->scope, &owners, all.data[i]);
+    }
+    TRY(ddl_edit_definitions(&search.visitor, &owners));
+    search.visitor.visit = verify;
+    TRY(ddl_visit_definitions(&search.visitor, &owners));
+done:
+    return st;
+}
+
+static Status collect(DefinitionVisitor *visitor, const DefinitionOwner *owner, const BindEnv *env,
+                      StoredDefinition *definition)
+{
+    const Search *search = (const Search *)visitor;
+    Ddl *d = visitor->d;
+
+    if (stored_cast_use(d->scope, env, definition, search->cast->head.object.oid).converts)
+        array_push(d->scope, search->users, *owner);
+    return ctx_check_cancel(d->ctx);
+}
+
+Status ddl_find_cast_users(Ddl *d, const UserCast *cast, DefinitionOwners *out)
+{
+    Search search = {.visitor = {.d = d, .visit = collect}, .cast = cast, .users = out};
+    OidList owners = ddl_definition_owners(d);
+
+    return ddl_visit_definitions(&search.visitor, &owners);
 }

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A stored expression finds users' casts whenever it is bound. So a cast must neither appear nor
-// go while stored rows depend on such an expression. One thread.
+// Keeps the meaning of the stored definitions when a cast appears or goes. Their texts are edited
+// (sql/stored/casts.h). The statement fails with 2BP01 where that is not possible, and where stored
+// rows depend on the text: a dump would restore it with the other meaning. One thread.
 #ifndef DBASPOT_COMMANDS_ROUTINE_CAST_USERS_H
 #define DBASPOT_COMMANDS_ROUTINE_CAST_USERS_H
 
 #include "catalog/routine/routine.h"
-#include "commands/ddl_int.h"
+#include "commands/stored/definitions.h"
 
-/* 2BP01 if an index, partition key, check or generated column applies the cast, which is in the
- * catalog. `dropped` lists what goes together with it, and is empty for a new cast. */
-Status ddl_check_cast_unused(Ddl *d, const UserCast *cast, OidList dropped);
+/* Puts a new cast into the catalog. */
+Status ddl_introduce_cast(Ddl *d, const UserCast *cast);
+/* Before the cast is removed. `dropped` lists what goes together with it. */
+Status ddl_release_cast(Ddl *d, const UserCast *cast, OidList dropped);
+/* Appends the definitions that convert a value with the cast. */
+Status ddl_find_cast_users(Ddl *d, const UserCast *cast, DefinitionOwners *out);
 
 #endif

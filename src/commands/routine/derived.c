@@ -292,11 +292,12 @@ Status ddl_create_cast(Ddl *d, const AstCreateCast *ast)
     ddl_depend_on_type(d, &cast.head, cast.source);
     ddl_depend_on_type(d, &cast.head, cast.target);
     ddl_permit(d, cast.head.object.oid);
-    TRY(ddl_class_put(d, &cast.head));
     /* A cast through text gives what the conversion gave without it. A range's cast is as new as
      * its type. */
     if (cast.function && ast_is(d->statement, AST_CREATE_CAST))
-        TRY(ddl_check_cast_unused(d, &cast, (OidList){0}));
+        TRY(ddl_introduce_cast(d, &cast));
+    else
+        TRY(ddl_class_put(d, &cast.head));
 done:
     return st;
 }

@@ -8,7 +8,7 @@
 #include "commands/class/class_ddl.h"
 #include "sql/ast_routine.h"
 #include "sql/bind/routine/routine.h"
-#include "sql/stored/attribute.h"
+#include "sql/stored/stored.h"
 
 Status ddl_create_routine(Ddl *d, const AstCreateRoutine *ast);
 Status ddl_alter_routine(Ddl *d, const AstAlterRoutine *ast);
@@ -54,9 +54,7 @@ Status ddl_resolve_body(Ddl *d, const BindEnv *env, Routine *routine);
 /* Runs a RENAME or SET SCHEMA statement and updates the standard-syntax bodies that use the name.
  */
 Status ddl_rename_with_bodies(Ddl *d, const AstNode *statement);
-
-/* Rewrites the row constructors and literals in a RETURN or BEGIN ATOMIC body for an attribute that
-   is about to be added or dropped. */
-Status ddl_body_follow_attribute(Ddl *d, const AttributeChange *change, Routine *routine);
+/* The text of such a body with these statements. */
+Str ddl_body_text(Scope *scope, const Routine *routine, const AstList *body);
 
 #endif

@@ -89,7 +89,7 @@ static const AstNode *returned_value(const AstNode *statement)
 }
 
 /* The text of a body that has the form of the routine's, and these statements. */
-static Str body_text(Scope *scope, const Routine *routine, const AstList *body)
+Str ddl_body_text(Scope *scope, const Routine *routine, const AstList *body)
 {
     StrBuf *out = scope_new(scope, StrBuf);
     Lexer lexer = {.text = routine->body};
@@ -229,7 +229,7 @@ static void restore_names(const BindEnv *reader, Scope *scope, Routine *routine)
             ast_walk(&body.items[i], name_relation, &names);
             ddl_display_tree(reader, scope, &body.items[i]);
         }
-        routine->body = body_text(scope, routine, &body);
+        routine->body = ddl_body_text(scope, routine, &body);
         property_set(scope, &routine->head.object, "", (Property){PROPERTY_RESOLVED, NULL});
     }
     ctx_free(&ctx);
@@ -282,38 +282,12 @@ Status ddl_resolve_body(Ddl *d, const BindEnv *env, Routine *routine)
     }
     Routine resolved = *routine;
 
-    resolved.body = body_text(d->scope, routine, &body);
+    resolved.body = ddl_body_text(d->scope, routine, &body);
     property_set(d->scope, &resolved.head.object, "", (Property){PROPERTY_RESOLVED, "true"});
     /* Releases accepted every body that binds, so one whose resolved text does not stays as it is.
      */
     if (first_error(env, d->scope, &resolved, &at) == OK)
         *routine = resolved;
-done:
-    return st;
-}
-
-Status ddl_body_follow_attribute(Ddl *d, const AttributeChange *change, Routine *routine)
-{
-    Status st = OK;
-    BindEnv env = *d->bind;
-    VariableRefs refs = {0};
-    bool is_edited = false;
-    AstList body;
-
-    if (!is_resolved(routine))
-        return OK;
-    Arguments args =
-        routine_null_arguments(d->scope, routine_plain_call(d->catalog, d->scope, routine));
-    routine_use_variables(&env, &args.variables, &refs);
-    env.role = routine->head.object.owner;
-    env.defines = true;
-    env.named = NULL;
-    env.named_column = NULL;
-    TRY(routine_parse_body(d->ctx, d->scope, routine, &env.text, &body));
-    for (uint32_t i = 0; i < body.count; i++)
-        TRY(stored_follow_in_statement(d->ctx, d->scope, &env, change, &body.items[i], &is_edited));
-    if (is_edited)
-        routine->body = body_text(d->scope, routine, &body);
 done:
     return st;
 }
@@ -461,7 +435,7 @@ static Status free_column_name(const Renaming *r, Routine *routine)
         is_edited |= capture_free_column_name(d->scope, &trace, r->new_name, &body.items[i]);
     }
     if (is_edited)
-        routine->body = body_text(d->scope, routine, &body);
+        routine->body = ddl_body_text(d->scope, routine, &body);
 done:
     return st;
 }
@@ -477,7 +451,7 @@ static Status keep_relation_name(Ddl *d, Routine *routine)
     for (uint32_t i = 0; i < body.count; i++)
         is_edited |= capture_keep_relation_name(d->scope, d->catalog, &body.items[i]);
     if (is_edited)
-        routine->body = body_text(d->scope, routine, &body);
+        routine->body = ddl_body_text(d->scope, routine, &body);
 done:
     return st;
 }

@@ -115,17 +115,19 @@ done:
     return st;
 }
 
-/* A condition that ALTER POLICY keeps is defined again from its text, for its dependencies. */
+/* A condition that ALTER POLICY keeps is defined again from its text, only for its dependencies:
+ * casts and operators that were made since could give that text another meaning. */
 static Status set_condition(Ddl *d, const Object *table, AstNode *given, PolicyCondition *condition,
                             Policy *policy)
 {
     Status st = OK;
 
-    if (given == NULL && condition->query_sql.len)
-        TRY(ddl_policy_condition(d->ctx, d->scope, d->bind, (const Table *)table, condition,
-                                 &given));
     if (given)
-        TRY(define_condition(d, table, given, condition, &policy->head));
+        return define_condition(d, table, given, condition, &policy->head);
+    if (condition->query_sql.len == 0)
+        return OK;
+    TRY(ddl_policy_condition(d->ctx, d->scope, d->bind, (const Table *)table, condition, &given));
+    TRY(define_condition(d, table, given, &(PolicyCondition){0}, &policy->head));
 done:
     return st;
 }

@@ -82,6 +82,10 @@ static bool visit(void *arg, AstNode **node)
     Display *display = arg;
     Ctx ctx;
 
+    while (stored_built_in_cast(*node)) {
+        *node = stored_built_in_cast(*node)->arg;
+        display->changed = true;
+    }
     const Object *extension = catalog_by_oid(display->env.catalog, stored_extension_oid(*node));
     if (extension && extension->kind == OBJECT_EXTENSION) {
         AstName *name = (*node)->kind == AST_CAST ? &((AstCast *)*node)->type->name

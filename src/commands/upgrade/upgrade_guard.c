@@ -188,6 +188,11 @@ Status ddl_guard_upgrade(Ddl *d, const Object *before, const Object *after)
     /* What a single server brought into the cluster can still be changed. */
     if (feature == NULL || (before && of_object(d, before)))
         return OK;
+    return ddl_require_upgrade(d, feature);
+}
+
+Status ddl_require_upgrade(Ddl *d, const char *feature)
+{
     uint32_t protocol = d->env->hooks->cluster_protocol(d->env->exec.session->session);
 
     if (protocol == 0 || protocol >= UPGRADE_GUARD_PROTOCOL)

@@ -14,5 +14,7 @@ struct Ddl;
 
 /* 55000 until the upgrade is finalized. `before` is NULL for a new object. */
 Status ddl_guard_upgrade(struct Ddl *d, const Object *before, const Object *after);
+/* The same for a feature that no object shows. */
+Status ddl_require_upgrade(struct Ddl *d, const char *feature);
 
 #endif

@@ -38,11 +38,19 @@ static ScalarCell *cell_of(Variables *self, const VariableRef *ref)
                : NULL;
 }
 
+static bool has_shape(const PlSlot *slot, const RowShape *shape)
+{
+    return slot->shape && shape ? row_shape_equal(slot->shape, shape) : slot->shape == shape;
+}
+
 static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out)
 {
     PlRun *r = (PlRun *)self;
     ScalarCell *cell = cell_of(self, ref);
 
+    *out = NULL;
+    if (ref->needs_shape && !has_shape(&r->slots[ref->slot], ref->shape))
+        return OK;
     if (cell || ref->field.len) {
         *out = cell ? &cell->value : NULL;
         return cell && cell->editor ? scalar_cell_refresh(r->ctx, cell) : OK;

@@ -230,6 +230,21 @@ void bind_trace_coercion(Binder *b, const Expr *expr, Oid target)
         entry->coerced = target;
 }
 
+void bind_trace_conversion(Binder *b, const Expr *expr, Oid target, const UserCast *cast,
+                           CastContext context)
+{
+    BindTrace *trace = trace_of(b);
+    NodeTrace *entry = trace && trace->nodes ? u64map_get(trace->nodes, (uintptr_t)expr) : NULL;
+
+    if (trace && cast)
+        stored_add_reference(b->scope, &trace->casts, cast->head.object.oid);
+    if (entry == NULL || entry->converted || expr->type.oid == target)
+        return;
+    entry->converted = target;
+    entry->cast = cast;
+    entry->is_explicit = context == CAST_EXPLICIT;
+}
+
 void bind_trace_row_type(Binder *b, const Expr *constructor, Oid type)
 {
     BindTrace *trace = trace_of(b);

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SQL_BIND_BIND_STORED_H
 #define DBASPOT_SQL_BIND_BIND_STORED_H
 
+#include "catalog/routine/routine.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/query_int.h"
 
@@ -13,11 +14,17 @@ Status bind_read_literal(Binder *b, const Expr *literal, SqlType type, Datum *ou
 /* REQUIRES: stored_is_enum_literal(cast). */
 Status bind_enum_literal(Binder *b, const AstCast *cast, SqlType type, Expr **out);
 
+/* REQUIRES: `cast` is a stored_built_in_cast. */
+Status bind_built_in_cast(Binder *b, Level *level, const AstCast *cast, Expr **out);
+
 /* `only`: the item of t.*, NULL for a bare star. */
 void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32_t location);
 void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common);
 void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr);
 void bind_trace_coercion(Binder *b, const Expr *expr, Oid target);
+/* `cast` is NULL for a built-in conversion. */
+void bind_trace_conversion(Binder *b, const Expr *expr, Oid target, const UserCast *cast,
+                           CastContext context);
 void bind_trace_row_type(Binder *b, const Expr *constructor, Oid type);
 /* Before an argument is coerced: a parameter such as anyelement takes a domain as it is. */
 void bind_trace_argument(Binder *b, const Expr *expr, Oid declared);

@@ -5,6 +5,7 @@
 #include "sql/bind/row_shape.h"
 
 #include "catalog/types/row_type.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/plan/routine_call.h"
@@ -39,6 +40,8 @@ const Expr *bind_row_shape(Binder *b, const Expr *expr)
         return column_shape(b, expr->column.id);
     if (expr->kind == EXPR_FUNC && expr->func.info->is_routine)
         return ((const RoutineCall *)expr->func.info)->shape;
+    if (expr->kind == EXPR_PARAM)
+        return bind_variable_shape(b, expr);
     if (expr->kind == EXPR_SUBQUERY)
         return column_shape(b, expr->subquery.outputs[0]);
     for (uint32_t i = 0; shape == NULL && i < expr->args_count; i++)

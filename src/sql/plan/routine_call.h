@@ -15,6 +15,8 @@ typedef struct VariableRef {
     Str field;         /* empty: the whole variable */
     uint32_t field_at; /* where the field was when the plan was made */
     SqlType type;
+    const RowShape *shape; /* of a whole record when the plan was made; NULL: it had none */
+    bool needs_shape;      /* the plan holds for no other */
 } VariableRef;
 
 typedef struct VariableRefs {

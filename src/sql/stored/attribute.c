@@ -6,7 +6,6 @@
 
 #include "catalog/types/row_type.h"
 #include "sql/ast_walk.h"
-#include "sql/parse/parse.h"
 #include "sql/stored/trace.h"
 
 typedef struct Follower {
@@ -267,93 +266,27 @@ static bool visit(void *arg, AstNode **node)
     return true;
 }
 
-static void start_trace(Follower *f)
-{
-    stored_trace_init(f->scope, &f->trace, &f->env);
-    f->trace.nodes = u64map_new(f->scope);
-    f->trace.columns = u64map_new(f->scope);
-    f->trace.functions = u64map_new(f->scope);
-    f->trace.ignores_usage = true;
-    f->env.stored = true;
-}
-
-static Status bind_traced(Follower *f, const StoredDefinition *definition)
-{
-    Status st = OK;
-    PlannedStatement query;
-    Expr *expr;
-
-    start_trace(f);
-    f->env.view = definition->view;
-    if (definition->view) {
-        TRY(stored_parse_query(f->ctx, f->scope, definition->sql, &f->root));
-        TRY(sql_bind(f->ctx, f->scope, &f->env, f->root, &query));
-    } else {
-        TRY(sql_parse_expr(f->ctx, f->scope, definition->sql, &f->root));
-        TRY(sql_bind_expr(f->ctx, f->scope, &f->env, f->root, definition->table, definition->target,
-                          &expr));
-    }
-done:
-    return st;
-}
-
 Status stored_follow_attribute(Ctx *ctx, Scope *scope, const BindEnv *env,
                                const AttributeChange *change, StoredDefinition *definition,
                                bool *is_used)
 {
     Status st = OK;
     Follower f = {.ctx = ctx,
-                  .scope = scope_open(scope, "stored definition"),
+                  .scope = definition->statement ? scope : scope_open(scope, "stored definition"),
                   .env = *env,
                   .change = change,
                   .row = catalog_row_type(env->catalog, change->type),
                   .uses_whole_values =
                       definition->places_rows && change->action == ATTRIBUTE_RETYPE};
 
-    TRY(bind_traced(&f, definition));
+    TRY(stored_bind_traced(ctx, f.scope, &f.env, &f.trace, definition, &f.root));
     ast_walk(&f.root, visit, &f);
     TRY(f.status);
     if (f.is_edited)
-        definition->sql = stored_text(scope, f.root);
+        stored_replace(scope, definition, f.root);
 done:
     *is_used = f.is_used;
-    scope_close(f.scope);
+    if (f.scope != scope)
+        scope_close(f.scope);
     return st;
-}
-
-Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
-                                  const AttributeChange *change, AstNode **statement,
-                                  bool *is_edited)
-{
-    Follower f = {.ctx = ctx,
-                  .scope = scope,
-                  .env = *env,
-                  .change = change,
-                  .row = catalog_row_type(env->catalog, change->type),
-                  .root = *statement};
-    PlannedStatement bound;
-
-    start_trace(&f);
-    f.status = sql_bind(ctx, scope, &f.env, f.root, &bound);
-    ast_walk(&f.root, visit, &f);
-    *statement = f.root;
-    *is_edited |= f.is_edited;
-    return f.status;
-}
-
-bool stored_uses_cast(Scope *scope, const BindEnv *env, const StoredDefinition *definition,
-                      Oid cast)
-{
-    Ctx ctx;
-    Follower f = {.ctx = &ctx, .scope = scope_open(scope, "stored definition"), .env = *env};
-    bool is_used = false;
-
-    ctx_init(&ctx);
-    if (bind_traced(&f, definition) != OK)
-        error_clear(&ctx);
-    for (uint32_t i = 0; i < f.trace.casts.count; i++)
-        is_used |= f.trace.casts.data[i] == cast;
-    scope_close(f.scope);
-    ctx_free(&ctx);
-    return is_used;
 }

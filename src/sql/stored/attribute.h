@@ -6,7 +6,7 @@
 #ifndef DBASPOT_SQL_STORED_ATTRIBUTE_H
 #define DBASPOT_SQL_STORED_ATTRIBUTE_H
 
-#include "sql/stored/stored.h"
+#include "sql/stored/definition.h"
 
 typedef enum AttributeAction {
     ATTRIBUTE_ADD,
@@ -24,30 +24,12 @@ typedef struct AttributeChange {
     Str new_name; /* for ATTRIBUTE_RENAME */
 } AttributeChange;
 
-/* The query of `view` or, without one, an expression as for sql_bind_expr. */
-typedef struct StoredDefinition {
-    Str sql;
-    const View *view;
-    const Table *table;
-    SqlType target;
-    bool places_rows; /* stored rows depend on its old results, as with an index or a check */
-} StoredDefinition;
-
-/* Rewrites definition->sql for the time after the change. *is_used tells whether it reads the
+/* Rewrites the definition for the time after the change. *is_used tells whether it reads the
    attribute, in which case it cannot outlast a drop or a new type. */
 Status stored_follow_attribute(Ctx *ctx, Scope *scope, const BindEnv *env,
                                const AttributeChange *change, StoredDefinition *definition,
                                bool *is_used);
-/* The same for a parsed statement of a routine's body, whose variables `env` has. It sets
- *is_edited if the tree has changed. */
-Status stored_follow_in_statement(Ctx *ctx, Scope *scope, const BindEnv *env,
-                                  const AttributeChange *change, AstNode **statement,
-                                  bool *is_edited);
 /* A call that gives `value` after an attribute has been added or dropped, at any depth. */
 AstNode *stored_reshape_call(Scope *scope, const AttributeChange *change, AstNode *value);
-
-/* Whether binding the definition applies a user's cast, even if it then fails. */
-bool stored_uses_cast(Scope *scope, const BindEnv *env, const StoredDefinition *definition,
-                      Oid cast);
 
 #endif

@@ -50,6 +50,8 @@ Oid stored_routine_oid(const AstName *name)
 
 AstName *stored_routine_name(AstNode *node)
 {
+    if (node->kind == AST_SUBLINK && ((AstSublink *)node)->op.schema.ptr)
+        return &((AstSublink *)node)->op;
     return node->kind == AST_FUNC_CALL ? &((AstFuncCall *)node)->name
            : node->kind == AST_OP      ? &((AstOp *)node)->op
            : node->kind == AST_OP_ANY  ? &((AstOpAny *)node)->op
@@ -60,6 +62,35 @@ bool stored_is_enum_literal(const AstCast *cast)
 {
     return ast_is_string(cast->arg) && stored_type_oid(&cast->type->name) &&
            ends_with_equals(cast->type->name.name);
+}
+
+#define BUILT_IN_SCHEMA "#"
+#define BUILT_IN_NAME   "built_in"
+
+const AstCast *stored_built_in_cast(const AstNode *node)
+{
+    const AstFuncCall *call = (const AstFuncCall *)node;
+
+    if (!ast_is(node, AST_FUNC_CALL) || !str_is(call->name.schema, BUILT_IN_SCHEMA) ||
+        !str_is(call->name.name, BUILT_IN_NAME) || call->args.count != 1 ||
+        !ast_is(call->args.items[0], AST_CAST))
+        return NULL;
+    return (const AstCast *)call->args.items[0];
+}
+
+AstNode *stored_as_built_in(Scope *scope, AstNode *cast)
+{
+    AstFuncCall *call = ast_new(scope, AST_FUNC_CALL, AstFuncCall, -1);
+
+    call->name = (AstName){.schema = STR(BUILT_IN_SCHEMA), .name = STR(BUILT_IN_NAME)};
+    call->args = ast_list(scope, &cast, 1);
+    return &call->node;
+}
+
+AstName stored_object_name(Scope *scope, const Object *object)
+{
+    return (AstName){.schema = str_from(scope_printf(scope, "#%u", object->oid)),
+                     .name = object->name};
 }
 
 bool stored_type_needs_resolving(Oid type)
@@ -140,7 +171,7 @@ Str stored_text(Scope *scope, const AstNode *node)
     return text;
 }
 
-static bool has_reference(const StoredReferences *list, Oid oid)
+bool stored_has_reference(const StoredReferences *list, Oid oid)
 {
     for (uint32_t i = 0; i < list->count; i++) {
         if (list->data[i] == oid)
@@ -151,7 +182,7 @@ static bool has_reference(const StoredReferences *list, Oid oid)
 
 void stored_add_reference(Scope *scope, StoredReferences *list, Oid oid)
 {
-    if (oid != 0 && !has_reference(list, oid))
+    if (oid != 0 && !stored_has_reference(list, oid))
         array_push(scope, list, oid);
 }
 
@@ -211,5 +242,5 @@ bool stored_refers_to(Scope *scope, Str sql, Oid oid)
 
     if (sql.len > 0 && memmem(sql.ptr, sql.len, digits, int64_format(digits, oid)))
         stored_references(scope, sql, &found);
-    return has_reference(&found, oid);
+    return stored_has_reference(&found, oid);
 }

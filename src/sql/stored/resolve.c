@@ -7,7 +7,7 @@
 #include "catalog/types/row_type.h"
 #include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
-#include "sql/stored/trace.h"
+#include "sql/stored/operators.h"
 
 typedef struct Resolver {
     Ctx *ctx;
@@ -179,8 +179,15 @@ static void resolve_routine(Resolver *r, AstNode *node)
     AstName *name = stored_routine_name(node);
 
     if (object && str_equal(object->name, name->name))
-        *name = (AstName){.schema = str_from(scope_printf(r->scope, "#%u", object->oid)),
-                          .name = name->name};
+        *name = stored_object_name(r->scope, object);
+}
+
+static void resolve_sublink(Resolver *r, AstSublink *link)
+{
+    const Object *op = u64map_get(r->trace.routines, trace_operator_key(link->query, STR("=")));
+
+    if (op)
+        link->op = stored_object_name(r->scope, op);
 }
 
 AstNode *stored_like_as_operator(Scope *scope, AstLike *like)
@@ -256,8 +263,7 @@ static void resolve_relation(Resolver *r, AstName *name)
     const Object *object = r->relations ? u64map_get(r->relations, (uintptr_t)name) : NULL;
 
     if (object)
-        *name = (AstName){.schema = str_from(scope_printf(r->scope, "#%u", object->oid)),
-                          .name = object->name};
+        *name = stored_object_name(r->scope, object);
 }
 
 /* A cast can give a target its name, which must not change. */
@@ -282,6 +288,7 @@ static bool visit(void *arg, AstNode **node)
 
     if (r->status != OK)
         return false;
+    *node = stored_expand_operators(r->scope, r->trace.routines, *node);
     const Object *extension = u64map_get(r->trace.extensions, trace_key((*node)->location));
     if (extension && (*node)->kind == AST_LIKE)
         /* only an operator can be qualified */
@@ -298,6 +305,7 @@ static bool visit(void *arg, AstNode **node)
     case AST_FUNC_CALL:
     case AST_OP_ANY:
     case AST_OP: resolve_routine(r, *node); break;
+    case AST_SUBLINK: resolve_sublink(r, (AstSublink *)*node); break;
     case AST_COLLATE: resolve_collation(r, &((AstCollate *)*node)->collation); break;
     case AST_CAST: return resolve_cast(r, node);
     case AST_TARGET: resolve_target(r, (AstTarget *)*node); return false;

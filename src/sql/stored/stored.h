@@ -8,7 +8,8 @@
 // type is "#oid", and an enum literal is its label's oid, as in '16402'::"#1073758224=". Stars are
 // expanded and NATURAL joins are USING joins. Relation names in a view are fixed by its ViewSource
 // list. In a routine's body, a relation is "#oid".name, columns are qualified, and parameters are
-// numbered; a rename replaces the names there.
+// numbered; a rename replaces the names there. A conversion that a later CREATE CAST must not take
+// over is "#".built_in(value::type); see casts.h.
 //
 // Resolving is idempotent, and text that was stored unresolved by an earlier release remains valid.
 // Any thread.
@@ -39,6 +40,7 @@ Status stored_resolve_statement(Ctx *ctx, Scope *scope, const BindEnv *env, AstN
 void stored_references(Scope *scope, Str sql, StoredReferences *out);
 void stored_tree_references(Scope *scope, AstNode *tree, StoredReferences *out);
 void stored_add_reference(Scope *scope, StoredReferences *list, Oid oid);
+bool stored_has_reference(const StoredReferences *list, Oid oid);
 bool stored_refers_to(Scope *scope, Str sql, Oid oid);
 
 /* The oid in a type name "#oid" or "#oid=", else 0. */
@@ -50,6 +52,11 @@ Oid stored_routine_oid(const AstName *name);
 /* The name in a function call or operator expression; NULL for other nodes. */
 AstName *stored_routine_name(AstNode *node);
 bool stored_is_enum_literal(const AstCast *cast);
+/* The cast in "#".built_in(cast); NULL for any other node. */
+const AstCast *stored_built_in_cast(const AstNode *node);
+AstNode *stored_as_built_in(Scope *scope, AstNode *cast);
+/* "#oid".name */
+AstName stored_object_name(Scope *scope, const Object *object);
 /* True for the types whose literals are resolved. */
 bool stored_type_needs_resolving(Oid type);
 /* Reads and prints resolved literals. */

@@ -12,9 +12,12 @@
 typedef struct NodeTrace {
     const Expr *expr;
     Oid type;
-    Oid domain;   /* over `type`, else 0 */
-    Oid coerced;  /* the target of its first implicit coercion, else 0 */
-    Oid row_type; /* that a row constructor was coerced to, else 0 */
+    Oid domain;                  /* over `type`, else 0 */
+    Oid coerced;                 /* the target of its first implicit coercion, else 0 */
+    Oid row_type;                /* that a row constructor was coerced to, else 0 */
+    Oid converted;               /* the first other type that its value was converted to, else 0 */
+    const struct UserCast *cast; /* that did so; NULL: a built-in conversion */
+    bool is_explicit;            /* it was written as a cast */
 } NodeTrace;
 
 typedef struct BindTrace {
@@ -32,7 +35,9 @@ typedef struct BindTrace {
     U64Map *functions;
     U64Map *arguments;  /* trace_key of a parameter's name -> $n, with the fields that follow */
     bool ignores_usage; /* the text is the catalog's, so the reader needs no USAGE on its schemas */
-    StoredReferences casts; /* the users' casts that were applied */
+    StoredReferences casts; /* the users' casts that converted a value */
+    StoredReferences
+        rendering_casts; /* those that built-in functions call (bind/routine/rendering.c) */
 } BindTrace;
 
 static inline bool trace_ignores_usage(const BindEnv *env)

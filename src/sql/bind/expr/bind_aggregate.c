@@ -343,8 +343,7 @@ static Status coerce_agg_args(Binder *b, const AstFuncCall *ast, Expr *agg, Poly
         bind_trace_argument(b, *arg, info->args[i]);
         if (declared != OID_ANY && !bind_passes_as_text(b, *arg, declared))
             TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
-        /* DISTINCT has to compare the values themselves, and json has no equality. */
-        if (!ast->distinct)
+        if (!ast->distinct) /* see bind_rendered_distinct */
             TRY(bind_rendered_argument(b, info->args[i], info->result, arg));
     }
 done:
@@ -484,6 +483,8 @@ Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     TRY(st);
     TRY(check_distinct_order(b, agg));
     TRY(bind_collate_aggregate(b, agg));
+    if (ast->distinct)
+        TRY(bind_rendered_distinct(b, agg));
     Level *owner = level_of(b, level, agg, ast->within_group ? ast->args.count : 0);
     if (owner != level && owner != level_of(b, level, agg, 0))
         BIND_FAIL(

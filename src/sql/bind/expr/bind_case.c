@@ -5,6 +5,7 @@
 // what is evaluated only sometimes. One thread.
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
@@ -52,7 +53,9 @@ static Status bind_when(Binder *b, Level *level, Expr *arg, const AstCaseWhen *w
 
     TRY(bind_expr(b, level, when->condition, out));
     if (arg)
-        TRY(bind_apply_op(b, STR("="), arg, *out, when->node.location, out));
+        TRY(bind_implied(
+            b, &(ImpliedOperator){STR("="), arg, *out, when->condition, when->node.location, true},
+            out));
     TRY(bind_coerce_bool(b, *out, "CASE/WHEN", out));
 done:
     return st;
@@ -171,6 +174,11 @@ Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)
 
     TRY(bind_expr(b, level, ast->left, &sides[0]));
     TRY(bind_expr(b, level, ast->right, &sides[1]));
+    TRY(bind_null_aware(
+        b, level, &ast->node,
+        &(ImpliedOperator){STR("="), sides[0], sides[1], ast->right, location, true}, out));
+    if (*out)
+        return OK;
     TRY(bind_find_operator(b, STR("="), sides[0], sides[1], location, &op));
     if (op->result != OID_BOOL)
         BIND_FAIL(b, location, E_DATATYPE_MISMATCH, "NULLIF requires = operator to yield boolean");

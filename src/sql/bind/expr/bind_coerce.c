@@ -82,6 +82,36 @@ done:
     return st;
 }
 
+static Status convert(Binder *b, Expr *expr, SqlType target, CastContext context, int32_t location,
+                      Expr **out)
+{
+    Status st = OK;
+    Oid from = expr->type.oid;
+
+    if (from != target.oid && cast_find(from, target.oid, context) == CAST_NONE)
+        BIND_FAIL(b, location, E_CANNOT_COERCE, "cannot cast type %s to %s",
+                  bind_type_name(b, from), bind_type_name(b, target.oid));
+    if (target.oid == OID_NUMERIC && target.typmod < 0)
+        target = numeric_target(expr);
+    *out = make_cast(b, expr, target, context);
+done:
+    return st;
+}
+
+Status bind_built_in_cast(Binder *b, Level *level, const AstCast *cast, Expr **out)
+{
+    Status st = OK;
+    const UserType *domain;
+    SqlType target;
+
+    TRY(bind_type_domain(b, cast->type, &target, &domain));
+    TRY(bind_expr(b, level, cast->arg, out));
+    TRY(bind_resolve_unknown(b, out));
+    TRY(convert(b, *out, target, CAST_EXPLICIT, cast->node.location, out));
+done:
+    return st;
+}
+
 Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, int32_t location,
                    Expr **out)
 {
@@ -107,16 +137,13 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
         goto done;
     }
     const UserCast *user_cast = bind_find_user_cast(b, from, target.oid, context);
+    if (b->env->trace)
+        bind_trace_conversion(b, expr, target.oid, user_cast, context);
     if (user_cast) {
         TRY(bind_user_cast(b, user_cast, expr, &expr));
         return bind_coerce(b, expr, target, context, location, out);
     }
-    if (from != target.oid && cast_find(from, target.oid, context) == CAST_NONE)
-        BIND_FAIL(b, location, E_CANNOT_COERCE, "cannot cast type %s to %s",
-                  bind_type_name(b, from), bind_type_name(b, target.oid));
-    if (target.oid == OID_NUMERIC && target.typmod < 0)
-        target = numeric_target(expr);
-    *out = make_cast(b, expr, target, context);
+    TRY(convert(b, expr, target, context, location, out));
 done:
     return st;
 }

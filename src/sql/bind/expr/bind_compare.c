@@ -4,7 +4,7 @@
 // IS NULL, IS TRUE, IS DISTINCT FROM.
 #include "func/comparison.h"
 #include "sql/bind/expr/expr_int.h"
-#include "sql/bind/routine/routine_int.h"
+#include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/ctid.h"
@@ -213,11 +213,19 @@ done:
     return st;
 }
 
+/* The items that are brought to one type come first. */
+typedef struct InOperands {
+    Expr *left, **items;
+    AstNode **written; /* by item */
+    uint32_t shared;
+} InOperands;
+
 /* The items from `first` on. If there are items before it, *out is their test. */
-static Status in_of_equalities(Binder *b, Level *level, Expr *left, Expr *const *items,
-                               uint32_t first, const AstInList *ast, Expr **out)
+static Status in_of_equalities(Binder *b, Level *level, const InOperands *in, uint32_t first,
+                               const AstInList *ast, Expr **out)
 {
     Status st = OK;
+    Expr *left = in->left;
     int32_t location = ast->node.location;
     uint32_t count = ast->items.count;
     ExprKind kind = ast->negated ? EXPR_AND : EXPR_OR;
@@ -233,7 +241,9 @@ static Status in_of_equalities(Binder *b, Level *level, Expr *left, Expr *const 
             left = bind_operand_for(b, shared);
         else if (i > 0)
             TRY(bind_again(b, level, ast->arg, &left));
-        TRY(bind_apply_op(b, op, left, items[i], location, test));
+        TRY(bind_implied(
+            b, &(ImpliedOperator){op, left, in->items[i], in->written[i], location, count > 1},
+            test));
         TRY(bind_coerce_bool(b, *test, "IN", test));
     }
     expr->location = location;
@@ -288,46 +298,90 @@ static bool find_column(void *arg, Expr *expr)
     return !search->found;
 }
 
-/* Returns how many items are brought to one type. As in PostgreSQL, those with columns are compared
-   one by one instead, which makes a difference only if there are several types. */
-static uint32_t put_shared_first(Binder *b, const Level *level, const Expr *left, Expr **items,
-                                 uint32_t count)
+/* As in PostgreSQL, items with columns are compared one by one instead of being brought to one
+   type, which makes a difference only if there are several types. */
+static void put_shared_first(Binder *b, const Level *level, InOperands *in, uint32_t count)
 {
     Expr **apart = scope_new_array(b->scope, Expr *, count);
+    AstNode **written = scope_new_array(b->scope, AstNode *, count);
     uint32_t shared = 0, apart_count = 0;
     bool is_uniform = true;
 
     for (uint32_t i = 0; i < count; i++)
-        is_uniform &= items[i]->type.oid == left->type.oid;
+        is_uniform &= in->items[i]->type.oid == in->left->type.oid;
     for (uint32_t i = 0; !is_uniform && i < count; i++) {
         ColumnSearch search = {b, level, false};
-        expr_walk(items[i], find_column, &search);
-        if (search.found)
-            apart[apart_count++] = items[i];
-        else
-            items[shared++] = items[i];
+        expr_walk(in->items[i], find_column, &search);
+        if (search.found) {
+            written[apart_count] = in->written[i];
+            apart[apart_count++] = in->items[i];
+        } else {
+            in->written[shared] = in->written[i];
+            in->items[shared++] = in->items[i];
+        }
     }
-    memcpy(items + shared, apart, apart_count * sizeof *items);
-    return count - apart_count;
+    memcpy(in->items + shared, apart, apart_count * sizeof *apart);
+    memcpy(in->written + shared, written, apart_count * sizeof *written);
+    in->shared = count - apart_count;
+}
+
+/* If a user's operator takes the shared items' common type, they get it and are no longer shared.
+ */
+static Status offer_to_user(Binder *b, const AstInList *ast, InOperands *in)
+{
+    Status st = OK;
+    ImpliedOperator test = {.name = str_from(ast->negated ? "<>" : "="),
+                            .left = in->left,
+                            .location = ast->node.location};
+    const UserOperator *op;
+    ClassObjects visible;
+    Oid type;
+
+    TRY(bind_find_visible(b, OBJECT_OPERATOR, &(AstName){.name = test.name}, &visible));
+    if (visible.count == 0)
+        return OK;
+    Expr **all = scope_new_array(b->scope, Expr *, in->shared + 1);
+
+    all[0] = in->left;
+    memcpy(all + 1, in->items, in->shared * sizeof *all);
+    TRY(bind_common_type(b, all, in->shared + 1, NULL, &type));
+    for (uint32_t i = 0; type && i <= in->shared; i++) {
+        if (!bind_has_cast(b, all[i]->type.oid, type, CAST_IMPLICIT))
+            return OK;
+    }
+    if (type == OID_INVALID || type == OID_RECORD)
+        return OK;
+    test.right = expr_null(b->scope, sql_type(type));
+    TRY(bind_find_implied(b, &test, &op));
+    for (; op && in->shared > 0; in->shared--) {
+        Expr **item = &in->items[in->shared - 1];
+
+        TRY(bind_coerce(b, *item, sql_type(type), CAST_IMPLICIT, test.location, item));
+    }
+done:
+    return st;
 }
 
 Status bind_in_list(Binder *b, Level *level, const AstInList *ast, Expr **out)
 {
     Status st = OK;
-    Expr *left;
-    Expr **items = scope_new_array(b->scope, Expr *, ast->items.count);
+    uint32_t count = ast->items.count;
+    InOperands in = {.items = scope_new_array(b->scope, Expr *, count),
+                     .written = ast_list(b->scope, ast->items.items, count).items};
 
     if (ast_is(ast->arg, AST_ROW))
         return in_of_rows(b, level, ast, out);
-    TRY(bind_expr(b, level, ast->arg, &left));
-    for (uint32_t i = 0; i < ast->items.count; i++)
-        TRY(bind_expr(b, level, ast->items.items[i], &items[i]));
-    uint32_t shared = put_shared_first(b, level, left, items, ast->items.count);
+    TRY(bind_expr(b, level, ast->arg, &in.left));
+    for (uint32_t i = 0; i < count; i++)
+        TRY(bind_expr(b, level, in.written[i], &in.items[i]));
+    put_shared_first(b, level, &in, count);
     *out = NULL;
-    if (shared > 1)
-        TRY(in_of_one_type(b, left, items, shared, ast, out));
-    if (*out == NULL || shared < ast->items.count)
-        TRY(in_of_equalities(b, level, left, items, *out ? shared : 0, ast, out));
+    if (in.shared > 1)
+        TRY(offer_to_user(b, ast, &in));
+    if (in.shared > 1)
+        TRY(in_of_one_type(b, in.left, in.items, in.shared, ast, out));
+    if (*out == NULL || in.shared < count)
+        TRY(in_of_equalities(b, level, &in, *out ? in.shared : 0, ast, out));
 done:
     return st;
 }
@@ -347,7 +401,7 @@ static Status bind_bound(Binder *b, Level *level, const AstBetween *ast, Str op,
     }
     TRY(bind_again(b, level, ast->arg, &arg));
     TRY(bind_expr(b, level, end, &bound));
-    TRY(bind_apply_op(b, op, arg, bound, ast->node.location, out));
+    TRY(bind_implied(b, &(ImpliedOperator){op, arg, bound, end, ast->node.location, false}, out));
 done:
     return st;
 }
@@ -450,8 +504,10 @@ Status bind_like(Binder *b, Level *level, const AstLike *ast, Expr **out)
 
     TRY(bind_expr(b, level, ast->arg, &arg));
     TRY(like_pattern(b, level, ast, &pattern));
-    TRY(bind_apply_op(b, str_from(ops[ast->kind][ast->negated]), arg, pattern, ast->node.location,
-                      out));
+    TRY(bind_implied(b,
+                     &(ImpliedOperator){str_from(ops[ast->kind][ast->negated]), arg, pattern,
+                                        ast->pattern, ast->node.location, false},
+                     out));
 done:
     return st;
 }
@@ -611,7 +667,11 @@ Status bind_distinct_from(Binder *b, Level *level, const AstDistinctFrom *ast, E
     }
     TRY(bind_expr(b, level, ast->left, &left));
     TRY(bind_expr(b, level, ast->right, &right));
-    TRY(distinct_pair(b, left, right, ast, out));
+    TRY(bind_null_aware(
+        b, level, &ast->node,
+        &(ImpliedOperator){STR("="), left, right, ast->right, ast->node.location, true}, out));
+    if (*out == NULL)
+        TRY(distinct_pair(b, left, right, ast, out));
 done:
     return st;
 }

@@ -68,7 +68,10 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
                                                                           out);
     case AST_COLUMN_REF: return bind_name(b, level, (const AstColumnRef *)node, out);
     case AST_INDIRECTION: return bind_indirection(b, level, (const AstIndirection *)node, out);
-    case AST_FUNC_CALL: return bind_func_call(b, level, (const AstFuncCall *)node, out);
+    case AST_FUNC_CALL:
+        if (stored_built_in_cast(node))
+            return bind_built_in_cast(b, level, stored_built_in_cast(node), out);
+        return bind_func_call(b, level, (const AstFuncCall *)node, out);
     case AST_OP: return bind_op(b, level, (const AstOp *)node, out);
     case AST_OP_ANY: return bind_op_any(b, level, (const AstOpAny *)node, out);
     case AST_BOOL_EXPR: return bind_bool_op(b, level, (const AstBoolExpr *)node, out);

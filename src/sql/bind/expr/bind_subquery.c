@@ -4,6 +4,7 @@
 // what it takes from outside is noted for the optimiser, which unnests it.
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/deparse.h"
@@ -177,13 +178,16 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     int32_t location = ast->node.location;
     ExprList left = {0};
     Str op = STR("=");
+    bool is_folded = false;
 
-    if (ast->op.name.ptr)
-        TRY(bind_op_name(b, &ast->op, location, &op));
     TRY(bind_test(b, level, ast->test, &left));
     if (left.count != query->columns_count)
         BIND_FAIL(b, location, E_SYNTAX, "subquery has too %s columns",
                   left.count < query->columns_count ? "many" : "few");
+    if (left.count == 1)
+        TRY(bind_fold_user_test(b, level, ast, &left.data[0], query, &is_folded));
+    if (ast->op.name.ptr && !is_folded)
+        TRY(bind_op_name(b, &ast->op, location, &op));
     /* For rows, <> ANY is NOT (= ALL), and <> ALL is NOT (= ANY). */
     bool negates = left.count > 1 && str_is(op, "<>");
     if (left.count > 1) {

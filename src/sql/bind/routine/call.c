@@ -63,12 +63,29 @@ RoutineCall *routine_plain_call(const Catalog *catalog, Scope *scope, const Rout
     return call;
 }
 
+Status bind_shape_of_columns(Binder *b, const RowShape *columns, const Expr **out)
+{
+    Status st = OK;
+    TargetList fields = {0};
+    Expr *shape = NULL;
+
+    for (uint32_t i = 0; i < columns->count; i++) {
+        const Column *column = &columns->columns[i];
+        Expr *field = expr_null(b->scope, column->type);
+        bind_mark_domain(field, column->domain);
+        bind_mark_collation(b, field, column->collation);
+        array_push(b->scope, &fields, (Target){.expr = field, .name = column->name});
+    }
+    TRY(bind_named_row(b, &fields, -1, &shape));
+    *out = shape;
+done:
+    return st;
+}
+
 static Status resolve_types(Binder *b, const RoutineMatch *match, RoutineCall *call)
 {
     Status st = OK;
     const Routine *routine = call->routine;
-    TargetList fields = {0};
-    Expr *shape = NULL;
 
     for (uint32_t i = 0; i < routine->params_count; i++)
         TRY(bind_actual_type(b, &match->polymorphs, routine->params[i].type,
@@ -78,15 +95,7 @@ static Status resolve_types(Binder *b, const RoutineMatch *match, RoutineCall *c
     describe_result(b->env->catalog, b->scope, call);
     if (call->columns == NULL || call->columns->type != OID_RECORD)
         return OK;
-    for (uint32_t i = 0; i < call->columns->count; i++) {
-        const Column *column = &call->columns->columns[i];
-        Expr *field = expr_null(b->scope, column->type);
-        bind_mark_domain(field, column->domain);
-        bind_mark_collation(b, field, column->collation);
-        array_push(b->scope, &fields, (Target){.expr = field, .name = column->name});
-    }
-    TRY(bind_named_row(b, &fields, -1, &shape));
-    call->shape = shape;
+    TRY(bind_shape_of_columns(b, call->columns, &call->shape));
 done:
     return st;
 }

@@ -32,8 +32,8 @@ static const ClassObject *signature_of(Binder *b, const UserOperator *op)
     return &signature->routine.head;
 }
 
-Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right, int32_t location,
-                          Expr **out)
+Status bind_find_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right,
+                               int32_t location, const UserOperator **out)
 {
     Status st = OK;
     Expr *args[2] = {left, right};
@@ -72,10 +72,24 @@ Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *righ
         TRY(bind_choose_routine(b, &site, found, &match));
     if (match)
         chosen = ((const OperatorSignature *)match->routine)->op;
-    if (chosen == NULL)
+    *out = chosen;
+done:
+    return st;
+}
+
+Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right, int32_t location,
+                          Expr **out)
+{
+    Status st = OK;
+    Expr *args[2] = {left, right};
+    const UserOperator *op;
+
+    *out = NULL;
+    TRY(bind_find_user_operator(b, name, left, right, location, &op));
+    if (op == NULL)
         return OK;
-    bind_trace_object(b, location, &chosen->head.object);
-    TRY(bind_support_call(b, chosen->function, site.args, site.args_count, out));
+    bind_trace_object(b, location, &op->head.object);
+    TRY(bind_support_call(b, op->function, args + !left, left ? 2 : 1, out));
 done:
     return st;
 }
@@ -230,8 +244,6 @@ Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out)
     if (cast->head.object.oid == OID_INVALID)
         return (type_is_composite(cast->target) ? convert_to_ancestor
                                                 : convert_array)(b, cast->target, value, out);
-    if (b->env->trace)
-        array_push(b->scope, &b->env->trace->casts, cast->head.object.oid);
     if (cast->function == 0) {
         *out = io_cast(b, io_cast(b, value, OID_TEXT), cast->target);
         return OK;

@@ -7,6 +7,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/plan/effects.h"
+#include "sql/stored/trace.h"
 
 /* Casts are looked for in this many nested fields of one value. */
 #define FIELDS_MAX 65536
@@ -22,6 +23,13 @@ static const UserCast *function_cast(Binder *b, Oid from, Oid to)
     const UserCast *cast = bind_find_user_cast(b, from, to, CAST_EXPLICIT);
 
     return cast && cast->function ? cast : NULL;
+}
+
+static Status render(Binder *b, const UserCast *cast, Expr *value, Expr **out)
+{
+    if (b->env->trace)
+        stored_add_reference(b->scope, &b->env->trace->rendering_casts, cast->head.object.oid);
+    return bind_user_cast(b, cast, value, out);
 }
 
 /* Whether the type or a part of it has a cast to json. One from a row or array type is not used. */
@@ -65,18 +73,32 @@ done:
 static Status convert_fields(Binder *b, Rendered in, Expr **out)
 {
     Status st = OK;
-    bool is_shared = expr_is_volatile(in.value) || expr_has_subquery(in.value);
-    Expr *row = is_shared ? expr_operand(b->scope, in.value) : in.value, *converted, *is_present;
     TargetList fields = {0};
 
-    bind_shaped_fields(b, row, in.shape, &fields);
+    bind_shaped_fields(b, in.value, in.shape, &fields);
     for (uint32_t i = 0; i < fields.count; i++) {
         Expr **field = &fields.data[i].expr;
         TRY(apply_json_casts(b, (Rendered){*field, bind_field_shape(b, in.shape, i)}, field));
     }
-    TRY(bind_named_row(b, &fields, -1, &converted));
+    TRY(bind_named_row(b, &fields, -1, out));
+done:
+    return st;
+}
+
+/* A NULL stays NULL, even if the cast's function is not strict. */
+static Status convert_value(Binder *b, Rendered in, Expr **out)
+{
+    Status st = OK;
+    Oid type = in.value->type.oid;
+    bool is_shared = expr_is_volatile(in.value) || expr_has_subquery(in.value);
+    Expr *value = is_shared ? expr_operand(b->scope, in.value) : in.value, *converted, *is_present;
+
+    if (type_is_row(type))
+        TRY(convert_fields(b, (Rendered){value, in.shape}, &converted));
+    else
+        TRY(render(b, function_cast(b, type, OID_JSON), expr_copy(b->scope, value), &converted));
     TRY(bind_over_values(b, "pg_catalog.num_nulls(c0) = 0",
-                         &(TargetList){&(Target){.expr = row}, 1, 1}, &is_present));
+                         &(TargetList){&(Target){.expr = value}, 1, 1}, &is_present));
     converted = expr_guarded(b->scope, is_present, converted);
     *out = is_shared ? expr_with_operand(b->scope, in.value, converted) : converted;
 done:
@@ -92,9 +114,7 @@ static Status apply_json_casts(Binder *b, Rendered in, Expr **out)
         return OK;
     if (type_info(type)->element)
         return convert_elements(b, in, out);
-    if (type_is_row(type))
-        return convert_fields(b, in, out);
-    return bind_user_cast(b, function_cast(b, type, OID_JSON), in.value, out);
+    return convert_value(b, in, out);
 }
 
 Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg)
@@ -103,9 +123,44 @@ Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg)
 
     if (result == OID_TEXT && takes_one_value) {
         const UserCast *cast = function_cast(b, (*arg)->type.oid, OID_TEXT);
-        return cast ? bind_user_cast(b, cast, *arg, arg) : OK;
+        return cast ? render(b, cast, *arg, arg) : OK;
     }
     if ((result == OID_JSON || result == OID_JSONB) && type_info(declared)->category == 'P')
         return apply_json_casts(b, (Rendered){*arg, bind_row_shape(b, *arg)}, arg);
     return OK;
+}
+
+/* The executor compares all arguments, and passes on only the declared ones. */
+Status bind_rendered_distinct(Binder *b, Expr *agg)
+{
+    Status st = OK;
+    const AggInfo *info = agg->agg.info;
+    uint32_t count = agg->args_count;
+
+    if (info->is_routine)
+        return OK;
+    Expr **args = scope_new_array(b->scope, Expr *, 2 * count + 1);
+
+    memcpy(args, agg->args, count * sizeof *args);
+    for (uint32_t i = 0; i < info->args_count; i++) {
+        TRY(bind_rendered_argument(b, info->args[i], info->result, &args[i]));
+        if (args[i] == agg->args[i])
+            continue;
+        if (expr_is_volatile(agg->args[i]))
+            return bind_unsupported(b, agg->location,
+                                    "DISTINCT over a volatile value with a user's cast is");
+        args[count++] = expr_copy(b->scope, agg->args[i]);
+    }
+    if (count == agg->args_count)
+        return OK;
+    if (agg->agg.order_count == 0) {
+        agg->agg.order = scope_new_array(b->scope, SortKey, agg->args_count);
+        agg->agg.order_count = agg->args_count;
+        for (uint32_t i = 0; i < agg->args_count; i++)
+            agg->agg.order[i].expr = expr_copy(b->scope, agg->args[i]);
+    }
+    agg->args = args;
+    agg->args_count = count;
+done:
+    return st;
 }

@@ -50,6 +50,8 @@ Status bind_actual_type(Binder *b, const Polymorphs *polymorphs, Oid declared, D
 void bind_trace_object(Binder *b, int32_t location, const Object *object);
 
 /* call.c */
+/* A constructor with these columns, for bind_row_shape. */
+Status bind_shape_of_columns(Binder *b, const RowShape *columns, const Expr **out);
 Status bind_check_execute(Binder *b, const Routine *routine);
 /* Binds the arguments as they are written. */
 Status bind_call_site(Binder *b, Level *level, const AstFuncCall *ast, CallSite *site);
@@ -77,8 +79,12 @@ static inline bool bind_yields_to_users(const Binder *b, bool is_newer)
 /* rendering.c: applies users' casts to an argument of a built-in function with this declared
    parameter and result type, if that renders the argument as text or JSON. */
 Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg);
+/* The same for an aggregate with DISTINCT, which compares and sorts the original values. */
+Status bind_rendered_distinct(Binder *b, Expr *agg);
 
 /* derived.c */
+Status bind_find_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right,
+                               int32_t location, const UserOperator **out);
 Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right, int32_t location,
                           Expr **out);
 /* left op ANY (array), or ALL. */
@@ -97,6 +103,9 @@ static inline bool bind_has_variables(const Binder *b)
 }
 
 Expr *bind_param_at(Binder *b, uint32_t at, SqlType type);
+/* The shape of a parameter that stands for a record variable, else NULL. The plan then holds only
+   while the record has that shape. */
+const Expr *bind_variable_shape(Binder *b, const Expr *param);
 Status bind_name(Binder *b, Level *level, const AstColumnRef *ref, Expr **out);
 Status bind_variable_param(Binder *b, const AstParam *ast, Expr **out);
 /* variable.*; 42P01 if there is no such variable. */

@@ -156,12 +156,30 @@ done:
     return st;
 }
 
+const Expr *bind_variable_shape(Binder *b, const Expr *param)
+{
+    VariableRefs *refs = b->env->variable_refs;
+    VariableRef *ref = refs && param->param.at < refs->count ? &refs->data[param->param.at] : NULL;
+    const Expr *shape = NULL;
+
+    if (ref == NULL || ref->field.len || ref->type.oid != param->type.oid)
+        return NULL;
+    ref->needs_shape = true;
+    if (ref->shape && bind_shape_of_columns(b, ref->shape, &shape) != OK)
+        error_clear(b->ctx);
+    return shape;
+}
+
 static Status reference_field(Binder *b, const VariableMatch *match, uint32_t at, Expr **out)
 {
     const Column *field = &match->shape->columns[at];
 
-    Status st = reference(
-        b, (VariableRef){match->slot, str_copy(b->scope, field->name), at, field->type}, out);
+    Status st = reference(b,
+                          (VariableRef){.slot = match->slot,
+                                        .field = str_copy(b->scope, field->name),
+                                        .field_at = at,
+                                        .type = field->type},
+                          out);
 
     if (st != OK)
         return st;
@@ -197,7 +215,11 @@ static Status bind_variable(Binder *b, const AstNames *path, const VariableMatch
     } else if (used < path->count && match->type.oid == OID_RECORD) {
         FAIL(b->ctx, E_NOT_IN_PREREQUISITE_STATE, "record \"%s\" is not assigned yet", name.ptr);
     } else {
-        TRY(reference(b, (VariableRef){.slot = match->slot, .type = match->type}, out));
+        VariableRef whole = {.slot = match->slot, .type = match->type};
+
+        if (match->shape && match->type.oid == OID_RECORD)
+            whole.shape = row_shape_copy(b->scope, match->shape);
+        TRY(reference(b, whole, out));
         bind_mark_collation(b, *out,
                             match->collation ? match->collation : b->env->variables->collation);
         bool is_argument = b->env->variables->find == find_argument && match->domain == 0;

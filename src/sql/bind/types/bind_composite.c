@@ -37,11 +37,16 @@ Status bind_coerce_row(Binder *b, Expr *row, Oid type, CastContext context, int3
         return cannot_cast(b, type, location,
                            declared.count > row->args_count ? "Input has too few columns."
                                                             : "Input has too many columns.");
+    Expr *const *written = row->args; /* the trace knows these, and not their copies */
+
     row = expr_copy(b->scope, row);
     for (uint32_t i = 0; i < declared.count; i++) {
         const Column *column = &declared.columns[i];
         Expr **field = &row->args[i];
         Oid from = (*field)->type.oid;
+        if (b->env->trace && from != OID_UNKNOWN)
+            bind_trace_conversion(b, written[i], column->type.oid,
+                                  bind_find_user_cast(b, from, column->type.oid, context), context);
         /* The constructor has already made untyped parameters text. */
         if ((*field)->kind == EXPR_PARAM && from == OID_TEXT)
             TRY(bind_coerce(b, *field, sql_type(column->type.oid), CAST_EXPLICIT, location, field));

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// IN, CASE, BETWEEN, LIKE, NULLIF and IS DISTINCT FROM imply an operator that they cannot name. If
+// that is a user's, resolved text (stored.h) has the operator expressions that they stand for.
+// Any thread.
+#ifndef DBASPOT_SQL_STORED_OPERATORS_H
+#define DBASPOT_SQL_STORED_OPERATORS_H
+
+#include "sql/stored/trace.h"
+
+/* The key of an implied operator in BindTrace.routines. BETWEEN SYMMETRIC compares each of its
+   bounds in both directions. */
+static inline uint64_t trace_operator_key(const AstNode *right, Str name)
+{
+    return (uintptr_t)right + (name.ptr[0] == '<');
+}
+
+/* The node itself, unless `operators` has one that it implies. The result shares the operands. */
+AstNode *stored_expand_operators(Scope *scope, const U64Map *operators, const AstNode *node);
+
+#endif
