@@ -43,7 +43,8 @@ static bool has_json_cast(Binder *b, Oid type, const Expr *shape, uint32_t *visi
     if (++*visited > FIELDS_MAX || b->depth >= BIND_DEPTH_MAX)
         return false;
     if (!type_is_row(type))
-        return type >= OID_USER_TYPE_MIN && function_cast(b, type, OID_JSON);
+        return (type_is_user(type) || type_info(type)->extension) &&
+               function_cast(b, type, OID_JSON);
     b->depth++;
     RowType declared = catalog_row_type(b->env->catalog, type);
     for (uint32_t i = 0; i < declared.count && !found; i++)
