@@ -294,7 +294,7 @@ static void depend_on_column(void *arg, Oid relation, uint32_t column_id)
 }
 
 /* Binds the body. What a standard body names becomes a dependency. */
-static Status validate_sql(Ddl *d, Routine *routine)
+static Status validate_sql(Ddl *d, Routine *routine, bool checks_result)
 {
     Status st = OK;
     const RoutineCall *call = routine_plain_call(d->catalog, d->scope, routine);
@@ -328,7 +328,8 @@ static Status validate_sql(Ddl *d, Routine *routine)
         TRY(sql_bind(d->ctx, d->scope, &env, body.items[i], &bound));
         result = routine_result_shape(d->scope, &bound);
     }
-    TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
+    if (checks_result)
+        TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
     if (routine->body_path_count == 0)
         return OK;
     TRY(ddl_resolve_body(d, &env, routine));
@@ -346,9 +347,10 @@ static Status validate(Ddl *d, Routine *routine)
 
     TRY(session->hooks->setting_get(session->session, d->ctx, d->scope,
                                     STR("check_function_bodies"), false, &setting, &found));
-    if (str_is(setting, "off") && !routine->body_path_count)
+    bool checks = !str_is(setting, "off");
+    if (!checks && !routine->body_path_count)
         return OK;
-    st = routine->language == LANGUAGE_SQL ? validate_sql(d, routine)
+    st = routine->language == LANGUAGE_SQL ? validate_sql(d, routine, checks)
                                            : session->routines->validate(session->session, routine);
     d->ctx->error.position = 0; /* it counts in the body */
 done:
