@@ -18,6 +18,7 @@
 #include "commands/property/properties.h"
 #include "commands/retention/purge.h"
 #include "commands/retention/retention_ddl.h"
+#include "commands/routine/cast_users.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/revalidate.h"
@@ -244,6 +245,15 @@ static Status before_change(void *d, const Object *before, const Object *after)
     return st == OK && after ? sharding_place(d, after) : st;
 }
 
+/* The statements that change casts store no definition. Two of them that began by sharing the lock
+   would deadlock. */
+static Status hold_casts_still(Ddl *d)
+{
+    if (ast_is(d->statement, AST_CREATE_CAST) || ast_is(d->statement, AST_DROP))
+        return OK;
+    return ddl_lock_casts(d, false);
+}
+
 Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement)
 {
     Status st = OK;
@@ -254,6 +264,7 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     if (catalog_by_oid(d.catalog, d.bind->role) == NULL)
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the current role has been dropped");
     TRY(ddl_check_database(&d, 0));
+    TRY(hold_casts_still(&d));
     Ddl *outer = catalog_guard_arg(d.catalog); /* DDL may call a routine that runs DDL */
     catalog_set_guard(d.catalog, before_change, &d);
     ddl_log_start(&d);

@@ -186,8 +186,9 @@ void lock_list(LockTable *table, Scope *scope, LockRow **out, uint32_t *count)
         mutex_lock(&shard->mutex);
         for (uint32_t b = 0; b < shard->buckets_count; b++) {
             for (const LockEntry *entry = shard->buckets[b]; entry; entry = entry->next) {
-                bool many = entry->kind != LOCK_TABLE && entry->kind != LOCK_ADVISORY;
-                if (!many || entry->queue_head)
+                bool is_minor =
+                    entry->kind != LOCK_ADVISORY && (entry->kind != LOCK_TABLE || entry->key_bytes);
+                if (!is_minor || entry->queue_head)
                     list_entry(scope, entry, &rows);
             }
         }

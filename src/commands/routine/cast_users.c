@@ -8,6 +8,7 @@
 #include "commands/class/class_ddl.h"
 #include "commands/upgrade/upgrade_guard.h"
 #include "sql/stored/casts.h"
+#include "txn/cast_lock.h"
 
 typedef struct Search {
     DefinitionVisitor visitor;
@@ -74,12 +75,40 @@ static Status verify(DefinitionVisitor *visitor, const DefinitionOwner *owner, c
     return E_DEPENDENT_OBJECTS;
 }
 
+Status ddl_lock_casts(Ddl *d, bool changes_them)
+{
+    Status st = txn_lock_casts(d->ctx, d->txn, d->bind->database, changes_them);
+
+    if (st == OK) {
+        catalog_pin(d->catalog, d->scope);
+        catalog_refresh(d->catalog);
+    }
+    return st;
+}
+
+static bool is_unknown_to_others(const Ddl *d, Oid type)
+{
+    const Catalog *committed =
+        catalog_open(catalog_manager(d->catalog), d->scope, d->bind->database, NULL);
+
+    return type_is_user(type) && !catalog_type_object(committed, type);
+}
+
+/* Migrations that create a type together with its casts need not wait for each other. */
+static Status exclude_definitions(Ddl *d, const UserCast *cast)
+{
+    return is_unknown_to_others(d, cast->source) || is_unknown_to_others(d, cast->target)
+               ? OK
+               : ddl_lock_casts(d, true);
+}
+
 Status ddl_introduce_cast(Ddl *d, const UserCast *cast)
 {
     Status st = OK;
     Search search = {.visitor = {.d = d, .visit = pin}, .cast = cast};
-    OidList owners = ddl_definition_owners(d);
 
+    TRY(exclude_definitions(d, cast));
+    OidList owners = ddl_definition_owners(d);
     TRY(ddl_edit_definitions(&search.visitor, &owners));
     TRY(ddl_class_put(d, &cast->head));
     search.visitor.visit = verify;
@@ -102,12 +131,14 @@ Status ddl_release_cast(Ddl *d, const UserCast *cast, OidList dropped)
 {
     Status st = OK;
     Search search = {.visitor = {.d = d, .visit = pin}, .cast = cast, .is_dropped = true};
-    OidList all = ddl_definition_owners(d), owners = {0};
+    OidList owners = {0};
 
     /* With a type go the expressions that have values of it. */
     if (is_among(&dropped, catalog_type_object(d->catalog, cast->source)) ||
         is_among(&dropped, catalog_type_object(d->catalog, cast->target)))
         return OK;
+    TRY(exclude_definitions(d, cast));
+    OidList all = ddl_definition_owners(d);
     for (uint32_t i = 0; i < all.count; i++) {
         if (!is_among(&dropped, catalog_by_oid(d->catalog, all.data[i])))
             array_push(d->scope, &owners, all.data[i]);
