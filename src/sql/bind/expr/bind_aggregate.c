@@ -344,7 +344,7 @@ static Status coerce_agg_args(Binder *b, const AstFuncCall *ast, Expr *agg, Poly
         if (declared != OID_ANY && !bind_passes_as_text(b, *arg, declared))
             TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
         if (!ast->distinct) /* see bind_rendered_distinct */
-            TRY(bind_rendered_argument(b, info->args[i], info->result, arg));
+            TRY(bind_rendered_argument(b, info->args[i], info->result, false, arg));
     }
 done:
     return st;

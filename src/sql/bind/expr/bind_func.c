@@ -226,7 +226,7 @@ static Status coerce_args(Binder *b, const Call *call, const FuncInfo *info, con
     for (uint32_t i = 0; i < call->args_count; i++) {
         bind_trace_argument(b, call->args[i], declared[i]);
         TRY(coerce_arg(b, info, overload_actual(declared[i], poly), &call->args[i]));
-        TRY(bind_rendered_argument(b, declared[i], info->result, &call->args[i]));
+        TRY(bind_rendered_argument(b, declared[i], info->result, info->strict, &call->args[i]));
     }
 done:
     return st;

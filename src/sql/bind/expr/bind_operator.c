@@ -166,8 +166,8 @@ static Status coerce_operands(Binder *b, const OperatorInfo *op, Operands *in)
         TRY(coerce_operand(b, &in->left, overload_actual(op->left, &in->poly), in->location));
     TRY(coerce_operand(b, &in->right, overload_actual(op->right, &in->poly), in->location));
     if (in->left)
-        TRY(bind_rendered_argument(b, op->left, op->result, &in->left));
-    TRY(bind_rendered_argument(b, op->right, op->result, &in->right));
+        TRY(bind_rendered_argument(b, op->left, op->result, op->func->strict, &in->left));
+    TRY(bind_rendered_argument(b, op->right, op->result, op->func->strict, &in->right));
     TRY(adapt_numerics(b, op, &in->left, &in->right));
 done:
     return st;

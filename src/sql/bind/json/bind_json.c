@@ -148,7 +148,7 @@ static Status bind_constructor(Binder *b, Level *level, const AstFuncCall *ast, 
         TRY(bind_resolve_unknown(b, &value));
         if (value->type.oid == OID_JSONB)
             type = OID_JSONB;
-        TRY(bind_rendered_argument(b, OID_ANY, OID_JSON, &value));
+        TRY(bind_rendered_argument(b, OID_ANY, OID_JSON, false, &value));
         array_push(b->scope, &args, value);
     }
     TRY(bind_json_returning(b, ast->json, type, &returning));

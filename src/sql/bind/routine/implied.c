@@ -5,6 +5,8 @@
 #include "sql/bind/routine/implied.h"
 
 #include "sql/bind/derived/derived.h"
+#include "sql/bind/row_shape.h"
+#include "sql/plan/effects.h"
 #include "sql/stored/operators.h"
 
 static void record(U64Map *operators, const AstNode *right, Str name, const UserOperator *op)
@@ -45,6 +47,43 @@ done:
     return st;
 }
 
+static AstNode *value_named(Binder *b, const char *name)
+{
+    AstColumnRef *ref = ast_new(b->scope, AST_COLUMN_REF, AstColumnRef, -1);
+
+    ref->path = (AstNames){scope_new(b->scope, Str), 1};
+    ref->path.items[0] = str_from(name);
+    return &ref->node;
+}
+
+/* The construct over its operands' values, of which one is volatile and must be computed once. */
+static Status bind_null_aware_once(Binder *b, const AstNode *node, const ImpliedOperator *in,
+                                   const UserOperator *op, Expr **out)
+{
+    Status st = OK;
+    Target values[] = {{.expr = in->left}, {.expr = in->right}};
+    uint32_t at = expr_is_volatile(in->left) ? 0 : 1;
+    Expr *shared = values[at].expr, *other = values[1 - at].expr;
+    AstNode *left = value_named(b, "c0"), *right = value_named(b, "c1");
+    AstNullIf nullif = {.node = *node, .left = left, .right = right};
+    AstDistinctFrom distinct = {.node = *node, .left = left, .right = right};
+    U64Map *operators = u64map_new(b->scope);
+
+    if (is_traced(b) || expr_is_volatile(other) || expr_has_subquery(other))
+        return refuse_volatile(b, in->location);
+    distinct.negated = ast_is(node, AST_DISTINCT_FROM) && ((const AstDistinctFrom *)node)->negated;
+    record(operators, right, in->name, op);
+    values[at].expr = bind_operand_for(b, shared);
+    Str sql = stored_text(b->scope, stored_expand_operators(
+                                        b->scope, operators,
+                                        ast_is(node, AST_NULLIF) ? &nullif.node : &distinct.node));
+
+    TRY(bind_over_values(b, bind_c(b, sql), &(TargetList){values, 2, 2}, out));
+    *out = expr_with_operand(b->scope, shared, *out);
+done:
+    return st;
+}
+
 Status bind_null_aware(Binder *b, Level *level, const AstNode *node, const ImpliedOperator *in,
                        Expr **out)
 {
@@ -59,7 +98,7 @@ Status bind_null_aware(Binder *b, Level *level, const AstNode *node, const Impli
         BIND_FAIL(b, in->location, E_DATATYPE_MISMATCH, "%s requires = operator to yield boolean",
                   node->kind == AST_NULLIF ? "NULLIF" : "IS DISTINCT FROM");
     if (expr_is_volatile(in->left) || expr_is_volatile(in->right))
-        return refuse_volatile(b, in->location);
+        return bind_null_aware_once(b, node, in, op, out);
     U64Map *operators = is_traced(b) ? b->env->trace->routines : u64map_new(b->scope);
 
     record(operators, in->right_ast, in->name, op);

@@ -85,18 +85,18 @@ done:
     return st;
 }
 
-/* A NULL stays NULL, even if the cast's function is not strict. */
-static Status convert_value(Binder *b, Rendered in, Expr **out)
+/* With the cast or, without one, field by field. A NULL stays NULL, even if the cast's function is
+   not strict. */
+static Status convert_value(Binder *b, const UserCast *cast, Rendered in, Expr **out)
 {
     Status st = OK;
-    Oid type = in.value->type.oid;
     bool is_shared = expr_is_volatile(in.value) || expr_has_subquery(in.value);
     Expr *value = is_shared ? expr_operand(b->scope, in.value) : in.value, *converted, *is_present;
 
-    if (type_is_row(type))
-        TRY(convert_fields(b, (Rendered){value, in.shape}, &converted));
+    if (cast)
+        TRY(render(b, cast, expr_copy(b->scope, value), &converted));
     else
-        TRY(render(b, function_cast(b, type, OID_JSON), expr_copy(b->scope, value), &converted));
+        TRY(convert_fields(b, (Rendered){value, in.shape}, &converted));
     TRY(bind_over_values(b, "pg_catalog.num_nulls(c0) = 0",
                          &(TargetList){&(Target){.expr = value}, 1, 1}, &is_present));
     converted = expr_guarded(b->scope, is_present, converted);
@@ -114,16 +114,20 @@ static Status apply_json_casts(Binder *b, Rendered in, Expr **out)
         return OK;
     if (type_info(type)->element)
         return convert_elements(b, in, out);
-    return convert_value(b, in, out);
+    return convert_value(b, type_is_row(type) ? NULL : function_cast(b, type, OID_JSON), in, out);
 }
 
-Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg)
+Status bind_rendered_argument(Binder *b, Oid declared, Oid result, bool is_strict, Expr **arg)
 {
     bool takes_one_value = declared == OID_ANYELEMENT || declared == OID_ANYNONARRAY;
 
     if (result == OID_TEXT && takes_one_value) {
         const UserCast *cast = function_cast(b, (*arg)->type.oid, OID_TEXT);
-        return cast ? render(b, cast, *arg, arg) : OK;
+
+        if (cast == NULL)
+            return OK;
+        return is_strict ? convert_value(b, cast, (Rendered){*arg, NULL}, arg)
+                         : render(b, cast, *arg, arg);
     }
     if ((result == OID_JSON || result == OID_JSONB) && type_info(declared)->category == 'P')
         return apply_json_casts(b, (Rendered){*arg, bind_row_shape(b, *arg)}, arg);
@@ -143,7 +147,7 @@ Status bind_rendered_distinct(Binder *b, Expr *agg)
 
     memcpy(args, agg->args, count * sizeof *args);
     for (uint32_t i = 0; i < info->args_count; i++) {
-        TRY(bind_rendered_argument(b, info->args[i], info->result, &args[i]));
+        TRY(bind_rendered_argument(b, info->args[i], info->result, false, &args[i]));
         if (args[i] == agg->args[i])
             continue;
         if (expr_is_volatile(agg->args[i]))

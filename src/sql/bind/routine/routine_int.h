@@ -78,7 +78,7 @@ static inline bool bind_yields_to_users(const Binder *b, bool is_newer)
 
 /* rendering.c: applies users' casts to an argument of a built-in function with this declared
    parameter and result type, if that renders the argument as text or JSON. */
-Status bind_rendered_argument(Binder *b, Oid declared, Oid result, Expr **arg);
+Status bind_rendered_argument(Binder *b, Oid declared, Oid result, bool is_strict, Expr **arg);
 /* The same for an aggregate with DISTINCT, which compares and sorts the original values. */
 Status bind_rendered_distinct(Binder *b, Expr *agg);
 
