@@ -214,6 +214,12 @@ INTENDED = {
     "moved-generated": Intended(
         "The trigger may still change what the column is computed from.",
         "partitioning.md", "Generated columns are NULL in the `BEFORE INSERT` triggers of a row that moves"),
+    "spelled-out-definitions": Intended(
+        "A dump then keeps the definition's meaning, which PostgreSQL's loses.",
+        "routines.md", "After `DROP CAST` they are shown as calls of the cast's function"),
+    "assignment-through-text": Intended(
+        "The released versions accept such statements.",
+        "routines.md", "A cast to a string type that is only explicit leaves assignments to the type's own text"),
 }
 
 

@@ -14,15 +14,20 @@ sys.dont_write_bytecode = True
 import harness
 
 # isort: split
+import features
 import forms
 import grammar
+import postgres
+import restore
 import wire
 from differences import intended
-from postgres import Postgres, version_18
 from sharded import ShardedServer
 
+PROGRAMS_18 = pathlib.Path(__file__).resolve().parents[3] / "build/postgresql18/bin"
 STEPS = 60
 SKIPPED = "skipped"
+PARTED = False
+RESTORE = "-- go on in a restored dump"
 ONLY_THEY_REFUSE = {
     "could not change table .* to (un)?logged": intended("unlogged-is-logged"),
     "permission denied to drop role|grant options can only|permission denied for column": intended("idle-statements"),
@@ -55,8 +60,10 @@ def plain(value):
 
 
 def run_step(client, statement):
-    """A step that fails is undone."""
-    client.send(wire.query("SAVEPOINT step"), wire.query(statement))
+    """A step that fails is undone. A server ignores the input of a COPY that has not begun."""
+    statement, _, lines = statement.partition("\n") if statement.startswith("COPY") else (statement, "", "")
+    copied = [wire.message("d", lines.encode() + b"\n"), wire.message("c", b"")] if lines else []
+    client.send(wire.query("SAVEPOINT step"), wire.query(statement), *copied)
     started, answer = client.until_ready(), client.until_ready()
     if wire.error_of(started):
         return Outcome(wire.error_of(started), "SAVEPOINT", None, None)
@@ -121,52 +128,87 @@ class Objects:
     @staticmethod
     def add_arguments(parser):
         parser.add_argument("--topics", help="only these topics of the grammar, separated by commas")
-        parser.add_argument("--forms", action="store_true", help="use forms.py in place of grammar.py")
-        parser.add_argument("--version-18", action="store_true", help="with --forms: run both sides as version 18")
-        parser.add_argument("--sharded", action="store_true", help="with --forms: compare with a sharded cluster")
+        parser.add_argument("--forms", dest="grammar", action="store_const", const=forms, default=grammar,
+                            help="use forms.py in place of grammar.py")
+        parser.add_argument("--features", dest="grammar", action="store_const", const=features, help="use features.py")
+        parser.add_argument("--version-18", action="store_true", help="with one of these: run both sides as version 18")
+        parser.add_argument("--sharded", action="store_true", help="compare with a sharded cluster")
+        parser.add_argument("--restore", action="store_true", help="run the last steps in a restored dump")
 
     def __init__(self, options):
-        self.grammar = forms if options.forms else grammar
+        self.grammar, self.restores, self.is_sharded = options.grammar, options.restore, options.sharded
+        self.restored = 0
         topics = dict(self.grammar.TOPICS)
-        if options.forms and not options.sharded:
-            topics |= forms.TOPICS_UNSHARDED
-        if options.forms and options.version_18:
-            topics |= forms.TOPICS_18
+        topics |= getattr(self.grammar, "TOPICS_OWN" if options.sharded else "TOPICS_UNSHARDED", {})
+        if options.version_18:
+            topics |= self.grammar.TOPICS_18
         self.topics = [topics[name] for name in (options.topics.split(",") if options.topics else topics)]
         flags = ["--postgres-version=18"] if options.version_18 else []
+        self.programs = PROGRAMS_18 if options.version_18 else postgres.BIN
         with contextlib.ExitStack() as stack:
-            servers = [stack.enter_context(wire.Server(options.program, *flags))]
+            self.servers = [stack.enter_context(wire.Server(options.program, *flags))]
             if options.sharded:
-                servers.append(stack.enter_context(ShardedServer(options.program, *flags)))
+                self.servers.append(stack.enter_context(ShardedServer(options.program, *flags)))
             else:
-                servers.append(stack.enter_context((version_18 if options.version_18 else Postgres)("-c jit=off")))
-            self.clients = [stack.enter_context(wire.Client(server, TimeZone="UTC")) for server in servers]
+                reference = postgres.version_18 if options.version_18 else postgres.Postgres
+                self.servers.append(stack.enter_context(reference("-c jit=off")))
+            self.clients = [stack.enter_context(wire.Client(server, TimeZone="UTC")) for server in self.servers]
             self.stack = stack.pop_all()
 
     def make(self, choices):
         """A case has few topics, so that its statements meet."""
         rules = [rule for _ in range(2) for rule in choices.pick(self.topics)]
-        return [unescape(expand(f"@{choices.pick(rules)}", self.grammar.RULES, choices)) for _ in range(STEPS)]
+        steps = [unescape(expand(f"@{choices.pick(rules)}", self.grammar.RULES, choices)) for _ in range(STEPS)]
+        if not self.restores:
+            return steps
+        lost, at = getattr(self.grammar, "LOST_IN_DUMPS", None), STEPS * 2 // 3
+        return [*(step for step in steps[:at] if not (lost and re.search(lost, step))), RESTORE, *steps[at:]]
+
+    def compare(self, clients, steps, first, end):
+        """The first difference, after which it cuts the steps off. PARTED at an intended one."""
+        for at in range(first, end):
+            ours, theirs = (run_step(client, steps[at]) for client in clients)
+            if not self.is_sharded and is_excused(steps[:at + 1], ours, theirs):
+                return PARTED
+            if differs(ours, theirs) or theirs.error == "XX000":
+                del steps[at + 1:]
+                return harness.Difference(f"{steps[at].split('; ')[-1][:30]}: {ours.error} in place of {theirs.error}",
+                                          only_in(ours, theirs), only_in(theirs, ours))
+        return None
 
     def check(self, steps):
         """A case is one transaction, which is rolled back."""
+        if self.restores:
+            return self.check_across_restore(steps)
         try:
             for client in self.clients:
                 client.rows(f"BEGIN; {self.grammar.SETUP}")
-            for at, statement in enumerate(steps, 1):
-                ours, theirs = (run_step(client, statement) for client in self.clients)
-                if is_excused(steps[:at], ours, theirs):
-                    break  # the two databases have parted
-                if differs(ours, theirs):
-                    del steps[at:]
-                    return harness.Difference(f"{statement.split('; ')[-1][:30]}: {ours.error} in place of {theirs.error}",
-                                              only_in(ours, theirs), only_in(theirs, ours))
-            return None
+            return self.compare(self.clients, steps, 0, len(steps)) or None
         finally:
             for client in self.clients:
                 client.rows("ROLLBACK")
 
+    def check_across_restore(self, steps):
+        """The steps before RESTORE are committed. Each server goes on in its own dump, if the reference can."""
+        at = steps.index(RESTORE) if RESTORE in steps else len(steps)
+        with contextlib.ExitStack() as stack:
+            sides = [stack.enter_context(restore.Database(server, self.programs)) for server in self.servers]
+            for side in sides:
+                side.client.rows(f"BEGIN; {self.grammar.SETUP}")
+            found = self.compare([side.client for side in sides], steps, 0, at)
+            if found is not None or at == len(steps):
+                return found or None
+            ours, theirs = (side.move_to_copy() for side in sides)
+            if bool(ours) != bool(theirs) and (ours or self.is_sharded):
+                return harness.Difference("the dump is not restored", ours, theirs)
+            if theirs:
+                return None
+            self.restored += 1
+            return self.compare([side.client for side in sides], steps, at + 1, len(steps)) or None
+
     def close(self):
+        if self.restores:
+            print(f"{self.restored} cases went on in a restored dump")
         self.stack.close()
 
 
