@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Those who wait for it are shown as waiting for pg_cast. See cast_lock.h.
+// It is a table lock with the database as its key, so those who wait for it are shown as waiting
+// for pg_cast. See cast_lock.h.
 #include "txn/cast_lock.h"
 
 #include "txn/txn_int.h"
