@@ -171,6 +171,17 @@ static const uint32_t *own_columns(Referential *self, const Table *target, const
     return ids;
 }
 
+/* As in PostgreSQL, foreign keys act in the order of their creation, whatever their tables. */
+static void insert_referrer(Referential *self, const Referrer *referrer)
+{
+    uint32_t at = self->referrers.count;
+
+    array_push(self->worker->scope, &self->referrers, *referrer);
+    for (; at > 0 && self->referrers.data[at - 1].key->oid > referrer->key->oid; at--)
+        self->referrers.data[at] = self->referrers.data[at - 1];
+    self->referrers.data[at] = *referrer;
+}
+
 static void add_referrers(Referential *self, const Table *target, const Table *table,
                           const bool *updated)
 {
@@ -187,7 +198,7 @@ static void add_referrers(Referential *self, const Table *target, const Table *t
             continue; /* the action runs on the parent, so that rows can move */
         init_store(self, &referrer.gone, referrer.column_at, count);
         referrer.gone.columns_count = updated ? 2 * count : count;
-        array_push(self->worker->scope, &self->referrers, referrer);
+        insert_referrer(self, &referrer);
     }
 }
 
