@@ -265,9 +265,10 @@ def test_types_and_query_forms(site):
                 "select from t", "select i, s, count(*) from t group by i",
                 "with q as (select i + 1 k, s from t) select s, sum(k) from q natural join t group by s",
                 "select count(*) from t, public.t u where t.i < u.w", "select count(*) from t where false",
-                "select * from (select e, count(*) c from t group by e) q where c > 3"]
+                "select * from (select e, count(*) c from t group by e) q where c > 3",
+                "select t.s, array[u.i]::positive[] from t join t u using (i) where array[t.i]::positive[] <> '{31}'"]
     with Client(site.start("a")) as client:
-        client.rows("create type mood as enum ('b', 'a');"
+        client.rows("create type mood as enum ('b', 'a'); create domain positive as int check (value > 0);"
                     " create table t (i int primary key, e mood, j jsonb, s text, d timestamp, w numeric(30, 4), m money)")
         for number, query in enumerate(queries):
             client.rows(CREATE.format(f"v{number}", query))

@@ -2,6 +2,7 @@
 //
 // Making, copying, comparing and walking expressions. Walks recurse: the binder limits the depth of
 // what it makes. Printing is in expr_print.c. Called by one thread while a statement is planned.
+#include "sql/plan/effects.h"
 #include "sql/plan/expr_cancel.h"
 #include "sql/plan/plan.h"
 #include "sql/plan/routine_call.h"
@@ -372,6 +373,13 @@ bool expr_is_constant(const Expr *expr)
     return !found;
 }
 
+/* These calls only hand values on. They count as volatile so that no rewrite separates them. */
+static bool passes_operand(const Expr *expr)
+{
+    return expr_is_operand(expr) || expr_is_with_operand(expr) || expr_is_each_element(expr) ||
+           expr_is_map_elements(expr);
+}
+
 /* text || anything is STABLE only for values whose text depends on settings. */
 static bool func_is_immutable(const Expr *expr)
 {
@@ -379,7 +387,7 @@ static bool func_is_immutable(const Expr *expr)
     bool joins_text = info->oid == OID_TEXTANYCAT || info->oid == OID_ANYTEXTCAT;
 
     if (!joins_text)
-        return info->volatility == IMMUTABLE;
+        return info->volatility == IMMUTABLE || passes_operand(expr);
     return !type_is_settings_bound(expr->args[0]->type.oid) &&
            !type_is_settings_bound(expr->args[1]->type.oid);
 }
