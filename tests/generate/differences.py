@@ -15,6 +15,9 @@ INTENDED = {
     "keys-before-exclusion": Intended(
         "PostgreSQL checks a row's indexes in the order of their oids, which it does not document.",
         "sql.md", "Unique keys are checked before exclusion constraints"),
+    "action-order": Intended(
+        "PostgreSQL goes by the oids of internal triggers, which it does not document, and makes them anew in the order of names.",
+        "sql.md", "`DETACH PARTITION` and a column's new type do not change that order"),
     "row-order": Intended(
         "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
         "sql.md", "A statement visits rows in another order than PostgreSQL"),
@@ -51,6 +54,9 @@ INTENDED = {
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),
+    "no-invalid-index": Intended(
+        "A failed build is undone like any other statement.",
+        "sql.md", "`CREATE INDEX CONCURRENTLY` never leaves an invalid index"),
     "policy-recursion": Intended(
         "Only the conditions that a statement uses are bound.",
         "sql.md", "only if the statement evaluates a condition that recurs"),

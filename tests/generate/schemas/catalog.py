@@ -21,9 +21,8 @@ QUERIES = {
                               CASE WHEN contype IN ('p', 'u', 'f') THEN pg_get_constraintdef(oid) END
                        FROM pg_constraint WHERE connamespace {OWN} AND contype <> 't'
                          AND confrelid NOT IN (SELECT inhrelid FROM pg_inherits)""",
-    # A failed CREATE INDEX CONCURRENTLY leaves an invalid index in PostgreSQL.
     "indexes": f"""SELECT indrelid::regclass, relname, indisunique FROM pg_index JOIN pg_class c ON c.oid = indexrelid
-                   WHERE relnamespace {OWN} AND (indisvalid OR relkind = 'I')""",
+                   WHERE relnamespace {OWN}""",
     "triggers": "SELECT tgrelid::regclass, tgname, tgenabled FROM pg_trigger WHERE NOT tgisinternal",
     "policies": "SELECT polrelid::regclass, polname FROM pg_policy",
     "domains": f"""SELECT typname, format_type(typbasetype, typtypmod), typnotnull FROM pg_type

@@ -2,6 +2,7 @@
 """Compares what was observed on dbaspot and on PostgreSQL after a step."""
 
 import collections
+import dataclasses
 import re
 
 from catalog import names_in
@@ -18,6 +19,7 @@ ONLY_THEY_REFUSE = {
     "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
     "cannot alter (type|table) .* because ((default value for )?column|type) .* uses": intended("stored-types-change"),
+    r"cannot alter type .* because constraint \w+ uses": intended("stored-types-change"),  # another domain's
     "infinite recursion detected in policy": intended("policy-recursion"),
     "foreign key constraint .* cannot be implemented": intended("wider-foreign-key"),
     "unsafe use of new value": intended("new-enum-label"),
@@ -117,9 +119,49 @@ def rechecks_old_orphan(ours, theirs):
                if not key[2] or sorted(", ".join(map(str, values)).split(", ")) == sorted(key[2].split(", ")))
 
 
-def is_excused(step, ours, theirs):
-    """Whether two observations differ as the manual says."""
-    message = theirs.outcome.message
+def strands_default_rows(step, ours, theirs):
+    """A fault of PostgreSQL: if an attached list has NULL, it looks only for NULLs in the default partition."""
+    bound = re.search(r"ATTACH PARTITION \w+ FOR VALUES IN \((.*\bNULL\b.*)\)", str(step))
+    default = re.match(r'partition constraint of default partition "(\w+)"', ours.outcome.message)
+    return bool(bound and default) and not theirs.outcome.error and any(
+        value.strip("'") in row for value in bound[1].split(", ") for row in theirs.contents.get(default[1], []))
+
+
+def leaves_partitions_nullable(step, ours, theirs):
+    """A fault of PostgreSQL: if one statement drops and sets NOT NULL, the partitions only lose it."""
+    names = {name for name in re.findall(r"ALTER (\w+) DROP NOT NULL", str(step)) if f"ALTER {name} SET NOT NULL" in str(step)}
+    partitions = {row[0] for row in theirs.catalog.get("relations", []) if row[5]}
+    rows = only_in(plain("columns", theirs.catalog.get("columns", [])), plain("columns", ours.catalog.get("columns", [])))
+    return ours.outcome == theirs.outcome and bool(rows) and all(
+        row[0] in partitions and row[2] in names and row[4] == "f" for row in rows)
+
+
+def fires_for_generated(steps, ours, theirs):
+    """A fault of PostgreSQL 15, which 18 lacks: in an upsert, every generated column counts for UPDATE OF."""
+    if "DO UPDATE" not in str(steps[-1]) or ours.outcome.error or not theirs.contents:
+        return False
+    generated = {row[2] for row in theirs.catalog["columns"] if row[6]}
+    made = re.findall(r"TRIGGER (\w+) AFTER .*UPDATE OF (\w+) .* kept\.(\w+)", "\n".join(map(str, steps)))
+    functions = {name: function for name, column, function in made if column in generated}
+    if theirs.outcome.error:
+        return theirs.outcome.message == "refused" and "refuse" in functions.values()
+    extra = only_in(theirs.contents["kept.log"], ours.contents["kept.log"])
+    rest = dataclasses.replace(theirs, contents=theirs.contents | {"kept.log": only_in(theirs.contents["kept.log"], extra)})
+    return all(row[0] in functions for row in extra) and not compare(steps[-1], ours, rest)
+
+
+def has_rival_actions(steps, theirs):
+    """Whether the step writes a table that a detached partition references twice, by the same columns."""
+    written = re.search(r"\b(?:DELETE FROM|UPDATE|MERGE INTO) (?:ONLY )?(\w+)", str(steps[-1]))
+    detached = re.findall(r"DETACH PARTITION (\w+)", "\n".join(map(str, steps)))
+    keys = collections.Counter((row[0], *re.match(r"FOREIGN KEY (.*) REFERENCES (\w+)", row[5]).groups())
+                               for row in theirs.catalog.get("constraints", []) if row[2] == "f" and row[0] in detached)
+    return bool(written) and any(count > 1 and referenced == written[1] for (_, _, referenced), count in keys.items())
+
+
+def is_excused(steps, ours, theirs):
+    """Whether two observations, after the last of the steps, differ as the manual says."""
+    step, message = steps[-1], theirs.outcome.message
     if re.search(r"ALTER \w+ TYPE", str(step)) and ours.outcome == theirs.outcome and differ_in_index_names(ours, theirs):
         return intended("partition-index-names")
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
@@ -150,6 +192,11 @@ def is_excused(step, ours, theirs):
         return not ours.outcome.error and intended("written-casts")  # their argument always has a cast
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
+    if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):
+        return intended("action-order")
+    if (strands_default_rows(step, ours, theirs) or leaves_partitions_nullable(step, ours, theirs)
+            or fires_for_generated(steps, ours, theirs)):
+        return True
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
         return True

@@ -9,6 +9,7 @@ import postgres
 import wire
 from catalog import Catalog
 from definitions import PRELUDE
+from differences import intended
 from step import Effect, Event
 
 SETTINGS = {"search_path": "public, other", "TimeZone": "UTC"}
@@ -101,10 +102,18 @@ class Database:
         outcome = self.ask(step.reference if step.reference and self.server.is_reference else step.sql, step.data)
         if step.role:
             self.ask("RESET ROLE")
+        if outcome.error and self.server.is_reference and self.status == "I" and "INDEX CONCURRENTLY" in step.sql:
+            self.drop_invalid_indexes()
         self.sequences_differ |= bool(outcome.error)
         if outcome.tag in ("PREPARE TRANSACTION", "COMMIT PREPARED", "ROLLBACK PREPARED"):
             self.is_prepared = outcome.tag == "PREPARE TRANSACTION"
         return Outcome() if step.reference and not outcome.error else outcome
+
+    def drop_invalid_indexes(self):
+        """PostgreSQL keeps the index of a failed build, and fails again whenever it rebuilds the table's indexes."""
+        invalid = "SELECT indexrelid::regclass FROM pg_index JOIN pg_class c ON c.oid = indexrelid WHERE NOT indisvalid AND relkind = 'i'"
+        for name, in intended("no-invalid-index") and self.client.rows(invalid):
+            self.client.rows(f"DROP INDEX {name}")
 
     def observe(self):
         if self.is_catalog_stale:

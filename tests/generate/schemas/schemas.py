@@ -74,7 +74,7 @@ class Schemas:
                 difference = compare(step, ours, theirs)
                 if difference:
                     # The two databases have parted, so the case ends here even if that is intended.
-                    return None if is_excused(step, ours, theirs) else difference, at
+                    return None if is_excused(steps[:at], ours, theirs) else difference, at
         return None, len(steps)
 
     def check(self, steps):
