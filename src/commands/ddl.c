@@ -18,11 +18,11 @@
 #include "commands/property/properties.h"
 #include "commands/retention/purge.h"
 #include "commands/retention/retention_ddl.h"
-#include "commands/routine/cast_users.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/revalidate.h"
 #include "commands/stored/stored.h"
+#include "commands/stored/used.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/online.h"
 #include "commands/table/rewrite.h"
@@ -226,6 +226,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
 {
     Status st = after ? ddl_guard_upgrade(d, before, after) : OK;
 
+    if (st == OK && after)
+        st = ddl_hold_used(d, before, after);
     if (st != OK || ((Ddl *)d)->unguarded)
         return st;
     ddl_log_change(d, before, after);
@@ -251,7 +253,7 @@ static Status hold_casts_still(Ddl *d)
 {
     if (ast_is(d->statement, AST_CREATE_CAST) || ast_is(d->statement, AST_DROP))
         return OK;
-    return ddl_lock_casts(d, false);
+    return ddl_lock_meaning(d, d->bind->database, false);
 }
 
 Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement)

@@ -15,6 +15,7 @@
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/routine/cast_users.h"
 #include "commands/stored/stored.h"
+#include "commands/stored/used.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/vector_index.h"
@@ -614,6 +615,27 @@ static Status check_owner(DropSet *set, const DropItem *item)
     return st;
 }
 
+/* No dependency on an extension's type is recorded. A range's own routines go with the range. */
+static Status add_extension_users(DropSet *set, const Object *extension)
+{
+    Status st = OK;
+    const char *on = ddl_describe(set->d, extension);
+
+    for (uint32_t i = 0; i < set->types.count; i++) {
+        const UserType *type = set->types.data[i];
+        if (user_range_bound_type(type->object.oid) &&
+            is_of_type(&(Column){.type = type->base}, extension))
+            TRY(add_dependent(set, &type->object, on));
+    }
+    for (uint32_t i = 0; i < set->class_objects.count; i++) {
+        const ClassObject *object = set->class_objects.data[i];
+        if (!range_owning(&object->object) && ddl_signature_uses(set->d, object, extension))
+            TRY(add_dependent(set, &object->object, on));
+    }
+done:
+    return st;
+}
+
 static Status add_dependents(DropSet *set, const Object *object)
 {
     Status st = catalog_object_type(object) || object->kind == OBJECT_EXTENSION ||
@@ -632,6 +654,7 @@ static Status add_dependents(DropSet *set, const Object *object)
         if (user_range_bound_type(object->oid))
             add_unasked(set, catalog_by_oid(set->d->catalog, object->oid ^ RANGE_MULTIRANGE_DELTA));
         return OK;
+    case OBJECT_EXTENSION: return add_extension_users(set, object);
     case OBJECT_CAST: return add_cast_users(set, (const UserCast *)object);
     case OBJECT_PARTITION_KEY:
         return add_dependent(set,
@@ -814,14 +837,30 @@ done:
     return st;
 }
 
+/* Waits for the open transactions that have begun to use it. */
+static Status await_users(DropSet *set, const DropItem *item)
+{
+    Ddl *d = set->d;
+    bool goes = item->named || item->unasked || set->cascade;
+
+    return goes && item->object->kind != OBJECT_INDEX && !catalog_is_temp(d->catalog, item->object)
+               ? ddl_lock_meaning(d, item->object->oid, true)
+               : OK;
+}
+
 static Status drop_all(DropSet *set)
 {
     Status st = OK;
     Ddl *d = set->d;
+    uint32_t known_count = set->items.count;
 
+    for (uint32_t i = 0; i < known_count; i++)
+        TRY(await_users(set, &set->items.data[i]));
     if (set->tables.count + set->views.count + set->sequences.count == 0)
         gather(set);
     for (uint32_t i = 0; i < set->items.count; i++) {
+        if (i >= known_count)
+            TRY(await_users(set, &set->items.data[i]));
         TRY(check_owner(set, &set->items.data[i]));
         TRY(add_dependents(set, set->items.data[i].object));
         TRY(add_users(set, set->items.data[i].object));

@@ -6,9 +6,9 @@
 
 #include "catalog/types/row_type.h"
 #include "commands/class/class_ddl.h"
+#include "commands/stored/used.h"
 #include "commands/upgrade/upgrade_guard.h"
 #include "sql/stored/casts.h"
-#include "txn/cast_lock.h"
 
 typedef struct Search {
     DefinitionVisitor visitor;
@@ -75,17 +75,6 @@ static Status verify(DefinitionVisitor *visitor, const DefinitionOwner *owner, c
     return E_DEPENDENT_OBJECTS;
 }
 
-Status ddl_lock_casts(Ddl *d, bool changes_them)
-{
-    Status st = txn_lock_casts(d->ctx, d->txn, d->bind->database, changes_them);
-
-    if (st == OK) {
-        catalog_pin(d->catalog, d->scope);
-        catalog_refresh(d->catalog);
-    }
-    return st;
-}
-
 static bool is_unknown_to_others(const Ddl *d, Oid type)
 {
     const Catalog *committed =
@@ -99,7 +88,7 @@ static Status exclude_definitions(Ddl *d, const UserCast *cast)
 {
     return is_unknown_to_others(d, cast->source) || is_unknown_to_others(d, cast->target)
                ? OK
-               : ddl_lock_casts(d, true);
+               : ddl_lock_meaning(d, d->bind->database, true);
 }
 
 Status ddl_introduce_cast(Ddl *d, const UserCast *cast)

@@ -9,8 +9,6 @@
 #include "catalog/routine/routine.h"
 #include "commands/stored/definitions.h"
 
-/* See txn/cast_lock.h. Afterwards the catalog is the newest. */
-Status ddl_lock_casts(Ddl *d, bool changes_them);
 /* Puts a new cast into the catalog. */
 Status ddl_introduce_cast(Ddl *d, const UserCast *cast);
 /* Before the cast is removed. `dropped` lists what goes together with it. */

@@ -9,6 +9,7 @@
 #include "catalog/types/text_search.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/stored/used.h"
 #include "commands/table/rewrite.h"
 #include "func/search/token_types.h"
 #include "sql/deparse.h"
@@ -133,6 +134,7 @@ static Status rebuild_indexes(Ddl *d, Oid changed)
     Status st = OK;
     IndexSearch search = {d, changed, {0}};
 
+    TRY(ddl_lock_meaning(d, changed, true));
     catalog_each(d->catalog, OBJECT_INDEX, add_index, &search);
     for (uint32_t i = 0; i < search.indexes.count; i++) {
         const Index *index = (const Index *)catalog_by_oid(d->catalog, search.indexes.data[i]);
