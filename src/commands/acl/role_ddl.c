@@ -9,6 +9,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/large/large_ddl.h"
 #include "commands/security/security_ddl.h"
+#include "commands/stored/used.h"
 
 // --- memberships --------------------------------------------------------------------------------
 
@@ -473,6 +474,9 @@ static Status drop_role(Ddl *d, const Role *role)
         FAIL(d->ctx, E_DEPENDENT_OBJECTS,
              "cannot drop role %.*s because it is required by the database system",
              STR_ARGS(role->object.name));
+    TRY(ddl_lock_meaning(d, role->object.oid, true));
+    if (catalog_by_oid(d->catalog, role->object.oid) == NULL)
+        return STATUS_RETRY;
     TRY(check_unused(d, role));
     catalog_each(d->catalog, OBJECT_ROLE, note_member, &members);
     for (uint32_t i = 0; i < members.oids.count; i++)

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists what an object uses from its columns, signature and stored texts. What a class object
-// records as a dependency is locked when it is put. See used.h.
+// Lists what an object uses from its columns, signature, stored texts and privileges. What a class
+// object records as a dependency is locked when it is put. See used.h.
 #include "commands/stored/used.h"
 
 #include "catalog/external/external.h"
 #include "catalog/routine/routine.h"
+#include "catalog/security/policy.h"
 #include "catalog/temporary.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
@@ -114,12 +115,30 @@ static void add_structure(Uses *uses)
     }
 }
 
+static void add_roles(Uses *uses)
+{
+    const Object *user = uses->user;
+    const Policy *policy = user->kind == OBJECT_ROW_POLICY ? (const Policy *)user : NULL;
+    const Role *role = user->kind == OBJECT_ROLE ? (const Role *)user : NULL;
+
+    add(uses, user->owner);
+    for (uint32_t i = 0; i < user->acl_count; i++) {
+        add(uses, user->acl[i].grantee);
+        add(uses, user->acl[i].grantor);
+    }
+    for (uint32_t i = 0; policy && i < policy->roles_count; i++)
+        add(uses, policy->roles[i]);
+    for (uint32_t i = 0; role && i < role->memberships_count; i++)
+        add(uses, role->memberships[i].role);
+}
+
 static StoredReferences used_by(Ddl *d, const Object *user)
 {
     Uses uses = {.d = d, .user = user};
     StoredExprs exprs = ddl_stored_exprs(d, d->scope, user);
 
     add_structure(&uses);
+    add_roles(&uses);
     for (uint32_t i = 0; i < exprs.count; i++)
         stored_references(d->scope, *exprs.data[i].sql, &uses.oids);
     for (uint32_t i = 0; i < uses.oids.count; i++) {
@@ -177,7 +196,7 @@ Status ddl_hold_used(Ddl *d, const Object *before, const Object *after)
         const Object *used = catalog_by_oid(d->catalog, now.data[i]);
 
         /* Nobody else can drop what this transaction has created or changed. */
-        if (used && used->database && used->version != UINT64_MAX &&
+        if (used && (used->database || used->kind == OBJECT_ROLE) && used->version != UINT64_MAX &&
             !catalog_is_temp(d->catalog, used) && !stored_has_reference(&earlier, used->oid))
             TRY(hold(d, used));
     }

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+# DROP ROLE waits for a transaction that has begun to name the role, and the other way round.
+setup
+    DROP ROLE IF EXISTS passing;
+    CREATE ROLE passing;
+    CREATE TABLE test (id int PRIMARY KEY)
+check
+    SELECT count(*) FROM test
+session a
+    a1  ALTER TABLE test OWNER TO passing
+    a2  GRANT SELECT ON test TO passing
+    a3  CREATE POLICY seen ON test TO passing USING (true)
+    ac  COMMIT
+session b
+    b1  DROP ROLE passing
+    bc  COMMIT
+run a1 b1 ac bc
+read committed, repeatable read, serializable
+    a1 ALTER TABLE
+    b1 waits
+    ac COMMIT
+    b1 ERROR 2BP01
+    bc ROLLBACK
+    check 0
+
+run a2 b1 ac bc
+read committed, repeatable read, serializable
+    a2 GRANT
+    b1 waits
+    ac COMMIT
+    b1 ERROR 2BP01
+    bc ROLLBACK
+    check 0
+
+run a3 b1 ac bc
+read committed, repeatable read, serializable
+    a3 CREATE POLICY
+    b1 waits
+    ac COMMIT
+    b1 ERROR 2BP01
+    bc ROLLBACK
+    check 0
+
+run b1 a2 bc ac
+read committed, repeatable read, serializable
+    b1 DROP ROLE
+    a2 waits
+    bc COMMIT
+    a2 ERROR 42704
+    ac ROLLBACK
+    check 0
