@@ -100,15 +100,20 @@ char index_constraint_type(RowWriter *writer, const Index *index)
 }
 
 /* The operator is that of the class's type, which may be polymorphic, as for ranges. */
-static Oid exclusion_operator(const Index *index, uint32_t column)
+const OperatorInfo *index_exclusion_operator(const Index *index, uint32_t column)
 {
     const char *name = index->columns[column].excludes.ptr;
     const OpClass *opclass = index_opclass(index, column);
     Oid type = index->columns[column].key.type.oid;
     const OperatorInfo *found = opclass ? operator_exact(name, opclass->type, opclass->type) : NULL;
 
-    if (found == NULL)
-        found = operator_exact(name, type, type);
+    return found ? found : operator_exact(name, type, type);
+}
+
+static Oid exclusion_operator(const Index *index, uint32_t column)
+{
+    const OperatorInfo *found = index_exclusion_operator(index, column);
+
     return found ? found->oid : OID_INVALID;
 }
 

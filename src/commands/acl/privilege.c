@@ -21,6 +21,9 @@ Status ddl_check_owner(Ddl *d, const Object *object)
         return ddl_check_owner(d, parent);
     if (acl_has_role(d->catalog, d->bind->role, object->owner))
         return OK;
+    if (object->kind == OBJECT_CAST) /* its name is made of oids */
+        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of %s",
+                           ddl_describe(d, object));
     return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of %s %.*s",
                        ddl_kind_words(object->kind), STR_ARGS(object->name));
 }

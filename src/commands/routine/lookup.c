@@ -2,6 +2,7 @@
 //
 // The ClassCommands of server-side code: how statements name these objects, and how messages
 // describe them. One thread.
+#include "catalog/external/external.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/routine/definition.h"
@@ -123,6 +124,20 @@ static bool base_types(Ddl *d, const OidList *types, OidList *out)
     return has_domain;
 }
 
+/* An extension's function is in that extension's schema. Earlier releases took it for pg_catalog's.
+ */
+static bool may_mean(const Ddl *d, const AstName *name, const FuncInfo *function)
+{
+    const Object *extension =
+        function->extension ? catalog_extension(d->catalog, function->extension) : NULL;
+
+    if (function->extension && !extension)
+        return false;
+    return !name->schema.ptr || str_is(name->schema, "pg_catalog") ||
+           (extension &&
+            str_equal(name->schema, catalog_by_oid(d->catalog, extension->schema)->name));
+}
+
 Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, ClassObject *user,
                         SupportFunction *out)
 {
@@ -134,10 +149,9 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
     *out = (SupportFunction){0};
     TRY(routine_find_visible(d->ctx, d->scope, d->bind, OBJECT_ROUTINE, name, &routines));
     for (int exact = 1; exact >= 0; exact--) {
-        for (uint32_t i = 0; i < count && (!name->schema.ptr || str_is(name->schema, "pg_catalog"));
-             i++) {
+        for (uint32_t i = 0; i < count; i++) {
             const FuncInfo *f = built_in[i];
-            if (f->kernel && f->privilege == FOR_PUBLIC && !f->variadic)
+            if (f->kernel && f->privilege == FOR_PUBLIC && !f->variadic && may_mean(d, name, f))
                 consider((Str){(const char *)f->args, f->args_count * sizeof(Oid)}, types, exact,
                          (SupportFunction){f->oid, f->result, f->strict}, out);
         }
@@ -154,8 +168,14 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
         return ddl_find_support(d, name, &bases, user, out);
     if (out->oid == 0)
         FAIL(d->ctx, E_UNDEFINED_FUNCTION, "function %s does not exist", call_text(d, name, types));
-    if (catalog_routine(d->catalog, out->oid) == NULL)
+    if (catalog_routine(d->catalog, out->oid) == NULL) {
+        const char *extension = func_by_oid(out->oid)->extension;
+
+        if (extension)
+            class_depend(d->scope, user,
+                         (Dependency){.oid = catalog_extension(d->catalog, extension)->oid});
         return OK;
+    }
     TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, out->oid), ACL_EXECUTE));
     class_depend(d->scope, user, (Dependency){.oid = out->oid});
 done:

@@ -3,6 +3,7 @@
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
 #include "catalog/acl.h"
+#include "catalog/external/external.h"
 #include "catalog/routine/builtin.h"
 #include "func/adapt/adapt.h"
 #include "sql/bind/bind_stored.h"
@@ -29,6 +30,7 @@ typedef struct Call {
     uint32_t args_count;
     bool variadic; /* the last argument is written VARIADIC */
     int32_t location;
+    const char *extension; /* whose functions it sees, whatever the search path; may be NULL */
 } Call;
 
 // --- errors ------------------------------------------------------------------------------------
@@ -150,7 +152,8 @@ static bool is_built_in(Str schema)
 
 static bool is_visible(Binder *b, const Call *call, const char *extension)
 {
-    if (bind_installs_graphs(b, extension, call->schema, call->name))
+    if (bind_installs_graphs(b, extension, call->schema, call->name) ||
+        (extension && call->extension && strcmp(extension, call->extension) == 0))
         return true;
     return extension ? bind_sees_extension(b, extension, call->schema) : is_built_in(call->schema);
 }
@@ -376,6 +379,20 @@ Status bind_call(Binder *b, Str name, Expr **args, uint32_t args_count, int32_t 
                  Expr **out)
 {
     Call call = {.name = name, .args = args, .args_count = args_count, .location = location};
+
+    return bind_bound_call(b, NULL, &call, out);
+}
+
+Status bind_chosen_call(Binder *b, const FuncInfo *info, Expr **args, uint32_t args_count,
+                        Expr **out)
+{
+    Call call = {.name = str_from(info->name),
+                 .args = args,
+                 .args_count = args_count,
+                 .location = -1,
+                 .extension = info->extension && catalog_extension(b->env->catalog, info->extension)
+                                  ? info->extension
+                                  : NULL};
 
     return bind_bound_call(b, NULL, &call, out);
 }

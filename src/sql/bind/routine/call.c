@@ -387,7 +387,7 @@ Status bind_support_call(Binder *b, Oid function, Expr **args, uint32_t count, E
                 TRY(bind_coerce(b, args[i], sql_type(built_in->args[i]), CAST_IMPLICIT, -1,
                                 &args[i]));
         }
-        return bind_call(b, str_from(built_in->name), args, count, -1, out);
+        return bind_chosen_call(b, built_in, args, count, out);
     }
     if (routine == NULL)
         FAIL(b->ctx, E_UNDEFINED_FUNCTION, "function with OID %u does not exist", function);

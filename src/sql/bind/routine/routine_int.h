@@ -96,6 +96,11 @@ bool bind_has_cast(Binder *b, Oid from, Oid to, CastContext context);
 bool bind_is_user_aggregate(Binder *b, const AstFuncCall *ast);
 Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const AggInfo **out);
 
+/* expr/bind_func.c: a call of a built-in function that an operator, cast or aggregate has chosen.
+ */
+Status bind_chosen_call(Binder *b, const FuncInfo *info, Expr **args, uint32_t args_count,
+                        Expr **out);
+
 /* variables.c */
 static inline bool bind_has_variables(const Binder *b)
 {
