@@ -48,6 +48,9 @@ INTENDED = {
     "partition-index-names": Intended(
         "The indexes are rebuilt, not dropped and created.",
         "partitioning.md", "Changing a column's type keeps the names of the partitions' indexes"),
+    "referenced-partition-index": Intended(
+        "PostgreSQL drops the partition's index to make it anew, and overlooks the foreign key that needs it.",
+        "partitioning.md", "A column's type can change while a foreign key references it in one partition"),
     "trigger-copies": Intended(
         "Programs for the released versions rename each copy themselves.",
         "partitioning.md", "copy of a trigger can be renamed by itself"),
@@ -217,6 +220,9 @@ INTENDED = {
     "literal-domains": Intended(
         "A domain's conditions are expressions of the plan, not a part of the type's input function.",
         "sql.md", "The domains inside a literal of an array or row type are checked when its value is used"),
+    "merge-moves-as-update": Intended(
+        "PostgreSQL hides such a row from the triggers on UPDATE, and from all if the MERGE neither inserts nor deletes.",
+        "partitioning.md", "A row that `MERGE` moves is in the transition tables of `UPDATE`"),
     "moved-generated": Intended(
         "The trigger may still change what the column is computed from.",
         "partitioning.md", "Generated columns are NULL in the `BEFORE INSERT` triggers of a row that moves"),

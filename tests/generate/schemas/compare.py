@@ -150,6 +150,25 @@ def fires_for_generated(steps, ours, theirs):
     return all(row[0] in functions for row in extra) and not compare(steps[-1], ours, rest)
 
 
+def merge_moves_rows(step, ours, theirs):
+    """Whether a MERGE sets a partition key, and only what the transition tables had differs."""
+    keys = {name for row in theirs.catalog.get("relations", []) if row[6] for name in re.findall(r"\w+", row[6])}
+    assigned = re.findall(r"(?:UPDATE SET|,) (\w+) = ", str(step))
+    if "MERGE INTO" not in str(step) or keys.isdisjoint(assigned):
+        return False
+    # The row triggers' entries have a depth.
+    own, other = (dataclasses.replace(side, contents=side.contents | {
+        "kept.log": [row for row in side.contents["kept.log"] if row[2] is not None]}) for side in (ours, theirs))
+    return not compare(step, own, other)
+
+
+def retypes_referenced_partition(step, theirs):
+    """Whether PostgreSQL only refuses to drop the indexes of partitions that foreign keys reference."""
+    lines = theirs.outcome.detail.splitlines()
+    return bool(lines and re.search(r"ALTER \w+ TYPE", str(step))) and all(
+        re.fullmatch(r"constraint \w+ on table \w+ depends on index p\d\w+", line) for line in lines)
+
+
 def has_rival_actions(steps, theirs):
     """Whether the step writes a table that a detached partition references twice, by the same columns."""
     written = re.search(r"\b(?:DELETE FROM|UPDATE|MERGE INTO) (?:ONLY )?(\w+)", str(steps[-1]))
@@ -182,6 +201,8 @@ def is_excused(steps, ours, theirs):
         kinds = {row[1]: row[2] for row in theirs.catalog.get("constraints", [])}
         return all(kinds.get(name) == "x" for name in re.findall(r"constraint (\w+)", theirs.outcome.detail)
                    ) and intended("exclusion-predicate")
+    if theirs.outcome.error == "2BP01" and not ours.outcome.error and retypes_referenced_partition(step, theirs):
+        return intended("referenced-partition-index")
     if "DROP ATTRIBUTE" in str(step) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
         return intended("keys-after-dropped-attribute")
     if theirs.outcome.error == "23503" and not ours.outcome.error and retypes_in_vain(step, ours, theirs):
@@ -192,6 +213,8 @@ def is_excused(steps, ours, theirs):
         return not ours.outcome.error and intended("written-casts")  # their argument always has a cast
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
+    if merge_moves_rows(step, ours, theirs):
+        return intended("merge-moves-as-update")
     if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):
         return intended("action-order")
     if (strands_default_rows(step, ours, theirs) or leaves_partitions_nullable(step, ours, theirs)
