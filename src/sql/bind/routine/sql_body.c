@@ -209,11 +209,10 @@ static Expr *inlinable_body(Inlining *in, const RoutineCall *call)
     in->refused |= routine->strict && (in->tolerates_null || in->refs.count != call->args_count);
     /* A check or an index depends on the columns in its bound tree, so none may vanish. */
     in->refused |= in->b->is_expression && in->refs.count != call->args_count;
-    in->refused |=
-        routine->volatility == IMMUTABLE
-            ? !expr_is_immutable(body) ||
-                  cast_find(body->type.oid, call->result.base.oid, CAST_IMPLICIT) == CAST_NONE
-            : routine->volatility == STABLE && expr_is_volatile(body);
+    in->refused |= routine->volatility != VOLATILE && expr_is_volatile(body);
+    in->refused |= routine->volatility == IMMUTABLE &&
+                   (!expr_is_immutable(body) ||
+                    cast_find(body->type.oid, call->result.base.oid, CAST_IMPLICIT) == CAST_NONE);
     return in->refused ? NULL : body;
 }
 
