@@ -505,7 +505,7 @@ Status ddl_alter_domain(Ddl *d, const AstAlterDomain *ast)
     case AST_DOMAIN_DEFAULT: TRY(set_domain_default(d, ast->expr, &type)); break;
     case AST_DOMAIN_DROP_NOT_NULL: drop_not_null(d, &type); break;
     case AST_DOMAIN_SET_NOT_NULL:
-        stricter = true;
+        stricter = !type.not_null;
         TRY(set_not_null(d, &type, ast->constraint ? ast->constraint->name : (Str){0}));
         break;
     case AST_DOMAIN_ADD_CONSTRAINT:
