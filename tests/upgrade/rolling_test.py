@@ -27,6 +27,8 @@ TABLES = """CREATE TABLE plain (k int PRIMARY KEY);
             CREATE TABLE many (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', shards = 3);
             CREATE TYPE pair AS (a int, b int);
             CREATE FUNCTION watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+            CREATE VIEW spelled AS SELECT ROW(1, 2)::pair::text;
+            CREATE FUNCTION spell(pair) RETURNS text LANGUAGE sql AS 'SELECT ''two'' ';
             CREATE ROLE app LOGIN"""
 INSERTS = {"plain": "({0})", "one": "({0})", "many": "({0}, -{0})"}
 PROTOCOLS = "SELECT min(protocol), min(newest_protocol), max(newest_protocol) FROM dbaspot.nodes"
@@ -36,7 +38,7 @@ NEW_OBJECTS = ("CREATE TABLE typed OF pair", "CREATE TABLE child () INHERITS (pl
                "CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)",
                "CREATE TABLE ticks (s pg_snapshot)", "ALTER TABLE plain ADD CHECK (k > 0) NO INHERIT",
                "CREATE TABLE hashed (n numeric) PARTITION BY HASH (n)", "CREATE TABLE ranged (s text) PARTITION BY RANGE (s text_pattern_ops)",
-               "CREATE EVENT TRIGGER rewrites ON table_rewrite EXECUTE FUNCTION watch()")
+               "CREATE EVENT TRIGGER rewrites ON table_rewrite EXECUTE FUNCTION watch()", "CREATE CAST (pair AS text) WITH FUNCTION spell(pair)")
 
 
 def build_old():
