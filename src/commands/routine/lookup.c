@@ -138,6 +138,17 @@ static bool may_mean(const Ddl *d, const AstName *name, const FuncInfo *function
             str_equal(name->schema, catalog_by_oid(d->catalog, extension->schema)->name));
 }
 
+/* `name` is NULL for a function of the core. */
+static Status use_extension(Ddl *d, const char *name, ClassObject *user)
+{
+    const Object *extension = name ? catalog_extension(d->catalog, name) : NULL;
+
+    if (extension == NULL)
+        return OK;
+    class_depend(d->scope, user, (Dependency){.oid = extension->oid});
+    return ddl_check_privilege(d, catalog_by_oid(d->catalog, extension->schema), ACL_USAGE);
+}
+
 Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, ClassObject *user,
                         SupportFunction *out)
 {
@@ -168,14 +179,8 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
         return ddl_find_support(d, name, &bases, user, out);
     if (out->oid == 0)
         FAIL(d->ctx, E_UNDEFINED_FUNCTION, "function %s does not exist", call_text(d, name, types));
-    if (catalog_routine(d->catalog, out->oid) == NULL) {
-        const char *extension = func_by_oid(out->oid)->extension;
-
-        if (extension)
-            class_depend(d->scope, user,
-                         (Dependency){.oid = catalog_extension(d->catalog, extension)->oid});
-        return OK;
-    }
+    if (catalog_routine(d->catalog, out->oid) == NULL)
+        return use_extension(d, func_by_oid(out->oid)->extension, user);
     TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, out->oid), ACL_EXECUTE));
     class_depend(d->scope, user, (Dependency){.oid = out->oid});
 done:
