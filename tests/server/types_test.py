@@ -194,5 +194,21 @@ def test_a_database_has_a_default_collation(server):
         expect(error_of(copied.run("INSERT INTO word VALUES ('ä')")) == "23505", "the copied index is searched")
 
 
+def test_a_template_uses_an_extension(server):
+    with Client(server) as client:
+        client.rows("CREATE DATABASE extended")
+        with Client(server, database="extended") as source:
+            source.rows("""CREATE EXTENSION ltree; CREATE TYPE mood AS ENUM ('fine');
+                           CREATE OPERATOR ### (rightarg = ltree, function = nlevel);
+                           CREATE TABLE paths (p ltree CHECK (### p < 3), m mood); INSERT INTO paths VALUES ('a.b', 'fine')""")
+        client.rows("SET statement_timeout = '60s'")
+        client.rows("CREATE DATABASE extended_copy TEMPLATE extended")
+    with Client(server, database="extended_copy") as copied:
+        expect(copied.rows("SELECT ### p, m FROM paths") == [["2", "fine"]], "the copied row")
+        expect(error_of(copied.run("INSERT INTO paths VALUES ('a.b.c')")) == "23514", "the copied check")
+        copied.rows("DROP TABLE paths")
+        expect(error_of(copied.run("DROP EXTENSION ltree")) == "2BP01", "the copied operator depends on the copied extension")
+
+
 if __name__ == "__main__":
     main(Server)

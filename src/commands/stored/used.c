@@ -175,11 +175,13 @@ static Status hold(Ddl *d, const Object *used)
     Status st = txn_lock_meaning(d->ctx, d->txn, used->oid, false);
     Scope *scope = scope_open(d->scope, "newest catalog");
     const Object *newest = catalog_by_oid(
-        catalog_open(catalog_manager(d->catalog), scope, d->bind->database, NULL), used->oid);
+        catalog_open(catalog_manager(d->catalog), scope, used->database, NULL), used->oid);
     bool is_stale = !newest || (newest->version != used->version &&
                                 catalog_search_definition(d->catalog, used->oid));
 
     scope_close(scope);
+    if (st == OK && is_stale)
+        st = ctx_check_cancel(d->ctx);
     return st == OK && is_stale ? STATUS_RETRY : st;
 }
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A database for one case, which can be exchanged for its restored dump."""
+"""A database for one case, which can be exchanged for its restored dump, or for a copy by TEMPLATE."""
 
 import subprocess
 
@@ -7,8 +7,8 @@ import wire
 
 
 class Database:
-    def __init__(self, server, programs):
-        self.server, self.programs = server, programs
+    def __init__(self, server, programs, by_template):
+        self.server, self.programs, self.by_template = server, programs, by_template
         self.admin = wire.Client(server)
         self.client = self.connect_to_new("origin")
 
@@ -28,11 +28,21 @@ class Database:
         if error := wire.error_of(self.client.run("COMMIT")):
             return error
         self.client.close()
+        error = self.copy_as_template() if self.by_template else self.restore_dump()
+        self.client.rows(f"BEGIN; SET search_path = {path}")
+        return error
+
+    def restore_dump(self):
         self.client = self.connect_to_new("copy")
         dump = self.run("pg_dump", "origin")
         done = dump if dump.returncode else self.run("psql", "copy", "-Xq1", "-v", "ON_ERROR_STOP=1", "-f", "-", text=dump.stdout)
-        self.client.rows(f"BEGIN; SET search_path = {path}")
         return done.stderr.decode() if done.returncode else None
+
+    def copy_as_template(self):
+        answer = self.admin.run("CREATE DATABASE copy TEMPLATE origin")
+        error = str(answer) if wire.error_of(answer) else None
+        self.client = wire.Client(self.server, database="origin" if error else "copy", TimeZone="UTC")
+        return error
 
     def __enter__(self):
         return self

@@ -134,10 +134,11 @@ class Objects:
         parser.add_argument("--version-18", action="store_true", help="with one of these: run both sides as version 18")
         parser.add_argument("--sharded", action="store_true", help="compare with a sharded cluster")
         parser.add_argument("--restore", action="store_true", help="run the last steps in a restored dump")
+        parser.add_argument("--template", action="store_true", help="with --restore: in a copy by TEMPLATE instead")
 
     def __init__(self, options):
         self.grammar, self.restores, self.is_sharded = options.grammar, options.restore, options.sharded
-        self.restored = 0
+        self.restored, self.by_template = 0, options.template
         topics = dict(self.grammar.TOPICS)
         topics |= getattr(self.grammar, "TOPICS_OWN" if options.sharded else "TOPICS_UNSHARDED", {})
         if options.version_18:
@@ -192,7 +193,7 @@ class Objects:
         """The steps before RESTORE are committed. Each server goes on in its own dump, if the reference can."""
         at = steps.index(RESTORE) if RESTORE in steps else len(steps)
         with contextlib.ExitStack() as stack:
-            sides = [stack.enter_context(restore.Database(server, self.programs)) for server in self.servers]
+            sides = [stack.enter_context(restore.Database(server, self.programs, self.by_template)) for server in self.servers]
             for side in sides:
                 side.client.rows(f"BEGIN; {self.grammar.SETUP}")
             found = self.compare([side.client for side in sides], steps, 0, at)
