@@ -130,6 +130,25 @@ def test_outsiders_cannot_manage_a_tenant(program):
             helpdesk.rows("ALTER ROLE plain PASSWORD 'new'; DROP ROLE plain")
 
 
+def test_a_database_stays_in_its_tenant(program):
+    with Server(program) as server, Client(server) as admin:
+        add_tenant(admin, "acme")
+        admin.rows("CREATE ROLE helpdesk LOGIN CREATEDB")
+        with Client(server, user="acme", database="acme") as acme:
+            acme.rows("GRANT pg_read_all_data TO acme; CREATE ROLE acme_app CREATEDB ROLE acme")
+            acme.rows("CREATE DATABASE acme_model IS_TEMPLATE true")
+            for sql in ("ALTER DATABASE acme OWNER TO pg_database_owner", "ALTER DATABASE acme_model OWNER TO pg_read_all_data",
+                        "CREATE DATABASE acme_free OWNER pg_read_all_data", "REASSIGN OWNED BY acme TO pg_read_all_data"):
+                fails(acme, sql, "42501")
+            acme.rows("SET ROLE acme_app")
+            acme.rows("CREATE DATABASE acme_copy TEMPLATE acme_model")
+            acme.rows("RESET ROLE; ALTER DATABASE acme_model OWNER TO acme_app")
+        with Client(server, user="helpdesk") as helpdesk:
+            fails(helpdesk, "CREATE DATABASE taken TEMPLATE acme_model", "42501")
+        admin.rows("CREATE DATABASE kept TEMPLATE acme_model")
+        admin.rows("ALTER DATABASE acme_copy OWNER TO helpdesk")
+
+
 def test_quotas_hold_and_survive_a_backup(program):
     with Server(program) as server, Client(server) as admin:
         for name in ("acme", "zebra"):

@@ -210,5 +210,24 @@ def test_a_template_uses_an_extension(server):
         expect(error_of(copied.run("DROP EXTENSION ltree")) == "2BP01", "the copied operator depends on the copied extension")
 
 
+def test_a_copy_has_its_own_oids_in_arrays_and_bounds(server):
+    with Client(server) as client:
+        client.rows("CREATE DATABASE numbered")
+        with Client(server, database="numbered") as source:
+            source.rows("""CREATE TYPE grade AS ENUM ('a', 'b');
+                           CREATE TABLE lists (l grade[], r grade) PARTITION BY RANGE (l, r);
+                           CREATE TABLE first PARTITION OF lists FOR VALUES FROM ('{a}', 'b') TO ('{a,b}', MAXVALUE);
+                           INSERT INTO lists VALUES ('{a}', 'b');
+                           CREATE VIEW named AS SELECT '{{lists,NULL},{pg_class,first}}'::regclass[]::text""")
+            text = "SELECT pg_get_expr(relpartbound, oid), (TABLE named) FROM pg_class WHERE relname = 'first'"
+            wanted = [["FOR VALUES FROM ('{a}', 'b') TO ('{a,b}', MAXVALUE)", "{{lists,NULL},{pg_class,first}}"]]
+            expect(source.rows(text) == wanted, f"{source.rows(text)}")
+        client.rows("CREATE DATABASE numbered_copy TEMPLATE numbered")
+    with Client(server, database="numbered_copy") as copied:
+        expect(copied.rows(text) == wanted, f"{copied.rows(text)}")
+        expect(copied.value("INSERT INTO lists VALUES ('{a}', 'b'); SELECT count(*) FROM first") == "2", "the rows")
+        expect(error_of(copied.run("INSERT INTO lists VALUES ('{a}', 'a')")) == "23514", "a row below the bound")
+
+
 if __name__ == "__main__":
     main(Server)

@@ -118,6 +118,20 @@ static Status check_manager(Ddl *d, const Object *role)
     return E_INSUFFICIENT_PRIVILEGE;
 }
 
+/* A database belongs to its owner's tenant, and a tenant's roles can be members of some predefined
+   ones. */
+static Status check_database(Ddl *d, Oid own, const Object *before, const Object *after)
+{
+    Oid tenant = before ? catalog_tenant_of(d->catalog, before->owner) : own;
+
+    if (tenant == 0 || ddl_current_role(d)->superuser ||
+        catalog_tenant_of(d->catalog, after->owner) == tenant)
+        return OK;
+    return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+                       "the owner of database \"%s\" must be a role of its tenant",
+                       after->name.ptr);
+}
+
 Status ddl_guard_tenants(Ddl *d, const Object *before, const Object *after)
 {
     Status st = OK;
@@ -132,6 +146,8 @@ Status ddl_guard_tenants(Ddl *d, const Object *before, const Object *after)
         TRY(check_name(d, own, after));
     if (before && before->kind == OBJECT_ROLE)
         TRY(check_manager(d, before));
+    if (after && after->kind == OBJECT_DATABASE)
+        TRY(check_database(d, own, before, after));
     if (any->kind == OBJECT_ROLE)
         TRY(check_role(d, (const Role *)before, (const Role *)after));
 done:

@@ -4,7 +4,9 @@
 // whose expressions may need both.
 #include "catalog/codec.h"
 #include "catalog/iceberg/option.h"
+#include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
+#include "catalog/security/tenant.h"
 #include "catalog/sequence.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/online.h"
@@ -13,6 +15,7 @@
 #include "commands/type_ddl.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
 #include "types/range/range.h"
 
 typedef struct Copied {
@@ -132,6 +135,33 @@ done:
     return st;
 }
 
+/* A bound of a user-defined type contains oids, so it travels as text like the rows. */
+static Status convert_bounds(Ddl *d, const Partition *from, Partition *to)
+{
+    Status st = OK;
+    const PartitionKey *old_key = catalog_partition_key(d->catalog, d->scope, from->head.parent);
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, to->head.parent);
+    TypeIoContext io = stored_io(d->catalog);
+    StrBuf text;
+
+    strbuf_init_in(&text, d->scope);
+    for (uint32_t i = 0; i < to->values_count; i++) {
+        Datum value = partition_bound_datum(old_key, from, i);
+
+        if (value.is_null || !type_is_user(value.type.oid))
+            continue;
+        strbuf_clear(&text);
+        type_output_datum(&text, &value, &io);
+        TRY(type_input(d->ctx, d->scope, key->columns[i % key->columns_count].type,
+                       strbuf_str(&text), &io, &value));
+        ((BoundValue *)to->values)[i].bytes = str_copy(d->scope, datum_flat_bytes(&value));
+    }
+    if (text.len)
+        TRY(catalog_put(d->ctx, d->catalog, &to->head.object));
+done:
+    return st;
+}
+
 /* By the type's output function, since a user can define the cast to text. */
 static Status column_as_text(Ddl *d, Str column, AstNode **out)
 {
@@ -214,6 +244,10 @@ static Status copy_all(DatabaseCopy *c)
     for (Copied *o = c->objects.data; o < end; o++)
         TRY(copy_definition(c, o));
     for (Copied *o = c->objects.data; o < end; o++) {
+        if (o->from->kind == OBJECT_PARTITION)
+            TRY(convert_bounds(d, (const Partition *)o->from, (Partition *)o->to));
+    }
+    for (Copied *o = c->objects.data; o < end; o++) {
         if (o->from->kind == OBJECT_TABLE) /* reading a value can run a domain's checks */
             TRY(ddl_run_as_owner(d, o->from, copy_rows, &(RowsCopy){d, o}));
     }
@@ -244,7 +278,8 @@ Status ddl_copy_database(Ddl *d, const Object *source, const Object *target, boo
     *copied = !is_builtin || c.objects.count > 1;
     if (!*copied)
         goto done;
-    if (!database_is_template(source))
+    Oid tenant = catalog_tenant_of(d->catalog, source->oid); /* its templates are its own */
+    if (!database_is_template(source) || (tenant && tenant != d->bind->session->tenant))
         TRY(ddl_check_owner(d, source));
     TRY(ddl_lock(d, source->oid, TABLE_SHARE));
     if (!catalog_by_oid(d->catalog, source->oid))

@@ -70,16 +70,23 @@ static void renumber_text(const Renumbering *r, const Str *text)
         return;
     for (Token token = lexer_next(&lexer); token.kind > TOKEN_INVALID; token = lexer_next(&lexer)) {
         bool is_name = token.kind == TOKEN_QUOTED && token.text.ptr[1] == '#';
-        char *end;
+
         if (!is_name && !(token.kind == TOKEN_STRING && casts_to_reg_type(lexer)))
             continue;
         const char *digits = token.text.ptr + 1 + is_name;
-        Oid old = (Oid)strtoul(digits, &end, 10), oid = old;
-        renumber(r, &oid);
-        if (oid == old)
-            continue;
-        strbuf_printf(&out, "%.*s%u", (int)(digits - copied), copied, oid);
-        copied = end;
+        bool is_array = !is_name && *digits == '{';
+        do {
+            char *end;
+            digits += is_array;
+            Oid old = (Oid)strtoul(digits, &end, 10), oid = old;
+
+            renumber(r, &oid);
+            if (oid != old) {
+                strbuf_printf(&out, "%.*s%u", (int)(digits - copied), copied, oid);
+                copied = end;
+            }
+            digits = is_array ? end + strcspn(end, "{,'") : end;
+        } while (is_array && *digits != '\'');
     }
     strbuf_append(&out, copied, (size_t)(text->ptr + text->len - copied));
     *(Str *)text = str_copy(r->scope, strbuf_str(&out));
