@@ -7,6 +7,7 @@
 #include "catalog/large/large_object.h"
 #include "func/datum_kernel.h"
 #include "session/security/tenancy.h"
+#include "txn/meaning_lock.h"
 
 #include <stdio.h>
 
@@ -115,6 +116,27 @@ done:
     return st;
 }
 
+/* DROP ROLE cannot see an open transaction's large objects, so it has to wait for that. */
+static Status hold_owner(const Call *c)
+{
+    Status st = OK;
+    const Catalog *catalog = session_catalog(c->session);
+    Oid oid = session_role(c->session);
+    const Object *owner = catalog_by_oid(catalog, oid);
+
+    if (oid < OID_USER_MIN || (owner && owner->version == UINT64_MAX))
+        return OK;
+    TRY(txn_lock_meaning(c->store.ctx, c->store.txn, oid, false));
+    Scope *scope = scope_open(c->store.scope, "newest catalog");
+    bool exists =
+        catalog_by_oid(catalog_open(catalog_manager(catalog), scope, 0, NULL), oid) != NULL;
+    scope_close(scope);
+    if (!exists)
+        FAIL(c->store.ctx, E_UNDEFINED_OBJECT, "role %u was concurrently dropped", oid);
+done:
+    return st;
+}
+
 static Status create(const Call *c)
 {
     Status st = OK;
@@ -122,6 +144,7 @@ static Status create(const Call *c)
     LargeObject *object;
     bool exists = true;
 
+    TRY(hold_owner(c));
     while (exists) {
         TRY(ctx_check_cancel(c->store.ctx));
         oid = wanted ? wanted : catalog_new_oid(session_catalog(c->session));

@@ -10,6 +10,9 @@ session a
     a1  ALTER TABLE test OWNER TO passing
     a2  GRANT SELECT ON test TO passing
     a3  CREATE POLICY seen ON test TO passing USING (true)
+    a4  SET LOCAL ROLE passing
+    a5  SELECT lo_create(77)
+    a6  SELECT lo_unlink(77)
     ac  COMMIT
 session b
     b1  DROP ROLE passing
@@ -47,5 +50,26 @@ read committed, repeatable read, serializable
     a2 waits
     bc COMMIT
     a2 ERROR 42704
+    ac ROLLBACK
+    check 0
+
+run a4 a5 b1 a6 ac bc
+read committed, repeatable read, serializable
+    a4 SET
+    a5 77
+    b1 waits
+    a6 1
+    ac COMMIT
+    b1 DROP ROLE
+    bc COMMIT
+    check 0
+
+run a4 b1 a5 bc ac
+read committed, repeatable read, serializable
+    a4 SET
+    b1 DROP ROLE
+    a5 waits
+    bc COMMIT
+    a5 ERROR 42704
     ac ROLLBACK
     check 0

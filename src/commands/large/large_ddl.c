@@ -6,6 +6,7 @@
 
 #include "catalog/large/large_object.h"
 #include "commands/class/class_ddl.h"
+#include "commands/stored/used.h"
 
 static LargeStore store_of(Ddl *d, Oid database)
 {
@@ -29,8 +30,9 @@ done:
 static Status put(Ddl *d, const ClassObject *object)
 {
     LargeStore store = store_of(d, d->bind->database);
+    Status st = ddl_hold_used(d, NULL, &object->object);
 
-    return large_put(&store, (const LargeObject *)object);
+    return st == OK ? large_put(&store, (const LargeObject *)object) : st;
 }
 
 const ClassCommands large_object_commands = {
