@@ -419,6 +419,45 @@ done:
     return st;
 }
 
+/* One that names a missing relation may mean the new table, so it stays in `checks`. */
+static Status add_checks(CreateTable *t, uint32_t inherited_count)
+{
+    uint32_t late_count = 0;
+
+    for (uint32_t i = 0; i < t->checks.count; i++) {
+        Status st = add_check(t, t->checks.data[i], inherited_count);
+
+        if (st != OK && st != E_UNDEFINED_TABLE)
+            return st;
+        if (st != OK) {
+            error_clear(t->d->ctx);
+            t->checks.data[late_count++] = t->checks.data[i];
+        }
+    }
+    t->checks.count = late_count;
+    return OK;
+}
+
+/* REQUIRES: the table is in the catalog. */
+static Status add_late_checks(CreateTable *t)
+{
+    Status st = OK;
+    Ddl *d = t->d;
+    TableDraft draft;
+
+    if (t->checks.count == 0)
+        return OK;
+    ddl_draft_from(d, (const Table *)catalog_by_oid(d->catalog, t->draft.table.object.oid), &draft);
+    for (uint32_t i = 0; i < t->checks.count; i++) {
+        TRY(ddl_add_check(d, &draft, t->checks.data[i]));
+        draft.checks.data[draft.checks.count - 1].not_valid = t->checks.data[i]->not_enforced;
+    }
+    TRY(ddl_draft_seal(d, &draft, false));
+    TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
+done:
+    return st;
+}
+
 // --- keys ---------------------------------------------------------------------------------------
 
 static bool is_same_key(const IndexSpec *a, const IndexSpec *b)
@@ -623,11 +662,11 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         mark_own_not_nulls(&t);
     ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
-    for (uint32_t i = 0; i < t.checks.count; i++)
-        TRY(add_check(&t, t.checks.data[i], inherited_checks));
+    TRY(add_checks(&t, inherited_checks));
     for (uint32_t i = 0; i < t.draft.checks.count; i++)
         t.draft.checks.data[i].not_valid = t.draft.checks.data[i].not_enforced; /* no rows */
     TRY(put_table(&t));
+    TRY(add_late_checks(&t));
     TRY(ddl_link_new_child(d, &t.heritage, t.draft.table.object.oid));
     TRY(ddl_create_partitioning(d, t.draft.table.object.oid, ast));
     ddl_set_on_commit(d, &t.draft.table, ast->on_commit);
