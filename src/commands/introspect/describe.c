@@ -214,12 +214,12 @@ static void append_included(Describe *call, const Table *table, const Index *ind
 static void append_exclusion_operator(Describe *call, const Index *index, uint32_t column)
 {
     const OperatorInfo *op = index_exclusion_operator(index, column);
-    StrBuf schema;
+    StrBuf schema = {0};
 
-    strbuf_init_in(&schema, call->scope);
     sql_append_extension_schema(&schema, call->env, op ? op->func->extension : NULL);
     strbuf_printf(&call->out, " WITH %s%s%.*s%s", schema.len ? "OPERATOR(" : "", strbuf_c(&schema),
                   STR_ARGS(index->columns[column].excludes), schema.len ? ")" : "");
+    strbuf_free(&schema);
 }
 
 static void append_index_constraint(Describe *call, const Table *table, const Index *index)

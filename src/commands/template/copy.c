@@ -142,9 +142,8 @@ static Status convert_bounds(Ddl *d, const Partition *from, Partition *to)
     const PartitionKey *old_key = catalog_partition_key(d->catalog, d->scope, from->head.parent);
     const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, to->head.parent);
     TypeIoContext io = stored_io(d->catalog);
-    StrBuf text;
+    StrBuf text = {0};
 
-    strbuf_init_in(&text, d->scope);
     for (uint32_t i = 0; i < to->values_count; i++) {
         Datum value = partition_bound_datum(old_key, from, i);
 
@@ -159,6 +158,7 @@ static Status convert_bounds(Ddl *d, const Partition *from, Partition *to)
     if (text.len)
         TRY(catalog_put(d->ctx, d->catalog, &to->head.object));
 done:
+    strbuf_free(&text);
     return st;
 }
 
