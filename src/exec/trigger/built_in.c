@@ -83,6 +83,7 @@ Status trigger_fire_built_in(const ScalarEnv *env, TriggerFiring *firing)
     FuncCall call = {.ctx = env->ctx,
                      .scope = env->scope,
                      .state_scope = env->scope,
+                     .io = env->io,
                      .func = func_by_oid(trigger->function),
                      .session = env->session};
     bool suppresses = trigger->function == SUPPRESS_REDUNDANT_OID;
