@@ -2,7 +2,9 @@
 //
 // What GROUP BY and aggregates do to the expressions above them: a grouped expression becomes the
 // group's column, any other column of the query's own FROM is the error 42803, unless the primary
-// key of its table is grouped by: then it is one more (dependent) group column.
+// key of its table is grouped by: then it is one more (dependent) group column. Children do not
+// share their parent's key, so there it is any value of the group.
+#include "catalog/partition/inheritance.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
@@ -74,6 +76,43 @@ static void add_group(Binder *b, Grouping *grouping, Expr *expr)
     array_push(b->scope, &grouping->ids, id);
 }
 
+static bool has_children(Binder *b, const RangeItem *item)
+{
+    return item->table &&
+           inheritance_has_children(b->env->catalog, b->scope, item->table->object.oid);
+}
+
+static bool reads_children(Binder *b, const Level *level)
+{
+    for (uint32_t i = 0; i < level->items.count; i++) {
+        if (has_children(b, level->items.data[i]))
+            return true;
+    }
+    return false;
+}
+
+/* The aggregate's column, if it is a dependent column of a table with children. */
+static Expr *as_any_value(Binder *b, const Grouping *grouping, const Expr *column)
+{
+    Level *level = grouping->level;
+    uint32_t at, k = 0;
+    const RangeItem *item = item_of(level, column->column.id, &at);
+
+    if (!item || is_grouped(grouping, column->column.id) || !has_children(b, item) ||
+        !primary_key_grouped(grouping, item))
+        return NULL;
+    Expr *agg = bind_any_value(b, item->columns[at].expr);
+    while (k < level->aggs.count && !expr_equal(level->aggs.data[k].agg, agg))
+        k++;
+    if (k == level->aggs.count) {
+        array_push(b->scope, &level->aggs, (AggEntry){agg, bind_column_for(b, level, column)});
+        bind_column_info(b, level->aggs.data[k].id)->computed = true;
+    }
+    Expr *result = expr_copy(b->scope, column);
+    result->column.id = level->aggs.data[k].id;
+    return result;
+}
+
 /* True if the column may stand above the aggregate under its own id. */
 static bool may_stand(Binder *b, Grouping *grouping, ColumnId id)
 {
@@ -87,6 +126,8 @@ static bool may_stand(Binder *b, Grouping *grouping, ColumnId id)
         !primary_key_grouped(grouping, item))
         return false;
     bind_trace_primary_key(b, item->table);
+    if (has_children(b, item))
+        return true;
     for (uint32_t i = 0; i < grouping->sets.count; i++)
         grouping->sets.data[i] |= 1ULL << grouping->groups.count;
     add_group(b, grouping, expr_copy(b->scope, item->columns[at].expr));
@@ -183,14 +224,16 @@ typedef struct Regrouping {
 
 static void regroup_plan(Regrouping *r, Plan *plan);
 
-/* With grouping sets or a nondeterministic collation, groups have ids of their own, which a
- * subquery must use too. */
+/* With grouping sets, children or a nondeterministic collation, groups have ids of their own, which
+ * a subquery must use too. */
 static Expr *regroup_outer(void *arg, Expr *expr)
 {
     Regrouping *r = arg;
     Expr *group = expr->kind == EXPR_COLUMN ? as_group(r->b, r->grouping, expr) : NULL;
     ColumnList outer = {0};
 
+    if (group == NULL && expr->kind == EXPR_COLUMN)
+        group = as_any_value(r->b, r->grouping, expr);
     if (expr->kind == EXPR_SUBQUERY) {
         regroup_plan(r, expr->subquery.plan);
         plan_outer_columns(r->b->scope, expr->subquery.plan, &outer);
@@ -253,6 +296,8 @@ Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
                   "function",
                   (*expr)->column.name);
     group = grouping->sets.count ? as_group(b, grouping, *expr) : NULL;
+    if (group == NULL && (*expr)->kind == EXPR_COLUMN)
+        group = as_any_value(b, grouping, *expr);
     if (group != NULL) { /* it has just become one: its key is grouped by */
         *expr = group;
         goto done;
@@ -261,7 +306,8 @@ Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
         TRY(regroup_row_test(b, grouping, expr));
     if ((*expr)->kind == EXPR_SUBQUERY)
         TRY(check_subquery(b, grouping, *expr));
-    if ((*expr)->kind == EXPR_SUBQUERY && (grouping->sets.count || b->collated))
+    if ((*expr)->kind == EXPR_SUBQUERY &&
+        (grouping->sets.count || b->collated || reads_children(b, grouping->level)))
         *expr = regroup_outer(&(Regrouping){b, grouping}, expr_copy(b->scope, *expr));
     if ((*expr)->args_count == 0)
         goto done;

@@ -195,6 +195,15 @@ Status bind_setop_by_keys(Binder *b, Plan **plan)
     return OK;
 }
 
+Expr *bind_any_value(Binder *b, const Expr *value)
+{
+    Expr *agg = expr_new(b->scope, EXPR_AGG, value->type, 1);
+
+    agg->agg.info = agg_by_oid(ANY_VALUE_AGG_OID);
+    agg->args[0] = expr_copy(b->scope, value);
+    return agg;
+}
+
 void bind_groups_by_keys(Binder *b, Level *level, Plan *plan)
 {
     AggregatePlan *aggregate = &plan->aggregate;
@@ -207,12 +216,9 @@ void bind_groups_by_keys(Binder *b, Level *level, Plan *plan)
         if (key == value)
             continue;
         ASSERT(aggregate->sets_count == 0);
-        Expr *kept = expr_new(b->scope, EXPR_AGG, value->type, 1);
         PlanColumn *columns = scope_new_array(b->scope, PlanColumn, plan->columns_count + 1);
 
-        kept->agg.info = agg_by_oid(ANY_VALUE_AGG_OID);
-        kept->args[0] = expr_copy(b->scope, value);
-        array_push(b->scope, &aggregate->aggs, kept);
+        array_push(b->scope, &aggregate->aggs, bind_any_value(b, value));
         plan->columns = memcpy(columns, plan->columns, plan->columns_count * sizeof *columns);
         columns[plan->columns_count++] = columns[i];
         columns[i] = (PlanColumn){bind_new_column(b, level), key->type, "collation key"};

@@ -58,6 +58,8 @@ void bind_distinct_by_keys(Binder *b, Plan *distinct);
 bool bind_has_equality_keys(Binder *b, const Plan *plan);
 /* Replaces a set operation that compares such values. */
 Status bind_setop_by_keys(Binder *b, Plan **plan);
+/* The aggregate that gives one of a group's values. */
+Expr *bind_any_value(Binder *b, const Expr *value);
 /* Groups by the keys of such values, and keeps one value of each group. No grouping sets. */
 void bind_groups_by_keys(Binder *b, Level *level, Plan *plan);
 /* For a call that does not order its arguments: compares their keys, or refuses to search them. */
