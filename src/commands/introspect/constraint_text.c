@@ -1,12 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Prints foreign keys and NOT NULL constraints in the syntax that adds them to a table.
+// Prints foreign keys, NOT NULL constraints and exclusions in the syntax that adds them to a table.
 // See constraint_text.h.
 #include "commands/introspect/constraint_text.h"
 
+#include "catalog/types/views_index.h"
 #include "commands/ddl_int.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/deparse.h"
+
+void constraint_append_exclusion(StrBuf *out, const BindEnv *env, const Index *index,
+                                 uint32_t column)
+{
+    const OperatorInfo *op = index_exclusion_operator(index, column);
+    StrBuf schema = {0};
+
+    sql_append_extension_schema(&schema, env, op ? op->func->extension : NULL);
+    strbuf_printf(out, " WITH %s%s%.*s%s", schema.len ? "OPERATOR(" : "", strbuf_c(&schema),
+                  STR_ARGS(index->columns[column].excludes), schema.len ? ")" : "");
+    strbuf_free(&schema);
+}
 
 const char *constraint_state(bool not_enforced, bool not_valid)
 {

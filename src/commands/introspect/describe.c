@@ -18,7 +18,6 @@
 #include "catalog/types/row_type.h"
 #include "catalog/types/standard_domains.h"
 #include "catalog/types/text_search.h"
-#include "catalog/types/views_index.h"
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/constraint_text.h"
@@ -211,17 +210,6 @@ static void append_included(Describe *call, const Table *table, const Index *ind
         strbuf_append_char(&call->out, ')');
 }
 
-static void append_exclusion_operator(Describe *call, const Index *index, uint32_t column)
-{
-    const OperatorInfo *op = index_exclusion_operator(index, column);
-    StrBuf schema = {0};
-
-    sql_append_extension_schema(&schema, call->env, op ? op->func->extension : NULL);
-    strbuf_printf(&call->out, " WITH %s%s%.*s%s", schema.len ? "OPERATOR(" : "", strbuf_c(&schema),
-                  STR_ARGS(index->columns[column].excludes), schema.len ? ")" : "");
-    strbuf_free(&schema);
-}
-
 static void append_index_constraint(Describe *call, const Table *table, const Index *index)
 {
     bool excludes = index->exclusion && !index->is_temporal;
@@ -235,7 +223,7 @@ static void append_index_constraint(Describe *call, const Table *table, const In
         strbuf_append_c(&call->out, i ? ", " : " (");
         append_index_column(call, table, &index->columns[i], excludes ? index : NULL);
         if (excludes)
-            append_exclusion_operator(call, index, i);
+            constraint_append_exclusion(&call->out, call->env, index, i);
     }
     strbuf_append_c(&call->out, index->is_temporal ? " WITHOUT OVERLAPS)" : ")");
     append_included(call, table, index);
