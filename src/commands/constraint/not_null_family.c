@@ -77,6 +77,22 @@ static Status open_heirs(Ddl *d, Oid table, OidList *out)
                : ddl_open_children(d, table, TABLE_ACCESS_EXCLUSIVE, out);
 }
 
+/* Version 18 takes a parent's NOT NULL for its children's too, so its dump would refuse their rows.
+ */
+static Status check_children_have(Ddl *d, Oid table, Str name)
+{
+    const Table *parent = alter_table_now(d, table);
+    const Column *column = table_column_named(parent, name);
+    Tables children = inheritance_children(d->catalog, d->scope, table);
+
+    for (uint32_t i = 0; column && !has_not_null(parent, column) && i < children.count; i++) {
+        if (!has_not_null(children.data[i], table_column_named(children.data[i], name)))
+            return error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
+                               "constraint must be added to child tables too");
+    }
+    return OK;
+}
+
 Status ddl_prepare_not_null(Ddl *d, Oid table, const AstAlterCommand *command, bool only)
 {
     Status st = OK;
@@ -84,8 +100,12 @@ Status ddl_prepare_not_null(Ddl *d, Oid table, const AstAlterCommand *command, b
     bool is_key = command->kind == AST_ALTER_ADD_CONSTRAINT &&
                   command->constraint->kind == AST_CONSTR_PRIMARY_KEY;
     OidList below = {0};
+    bool follows_18 = catalog_is_postgres_18(d->catalog) ||
+                      (command->kind == AST_ALTER_ADD_CONSTRAINT && !is_key);
 
     for (uint32_t i = 0; i < columns.count; i++) {
+        if (only && follows_18)
+            TRY(check_children_have(d, table, columns.items[i]));
         if (!is_key && ddl_inherits_not_null(d, table, columns.items[i]))
             TRY(mark_own(d, table, columns.items[i]));
     }

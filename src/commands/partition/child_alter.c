@@ -112,6 +112,16 @@ done:
 
 // --- additions -----------------------------------------------------------------------------------
 
+static Status set_not_null_below(Descent s, Oid table, Str column)
+{
+    AstAlterCommand *command = ast_new(s.d->scope, AST_ALTER_COMMAND, AstAlterCommand, -1);
+
+    command->kind = AST_ALTER_SET_NOT_NULL;
+    command->name = column;
+    s.command = command;
+    return repeat(&s, table);
+}
+
 static Status pass_column(Descent s, Oid table)
 {
     Status st = OK;
@@ -133,6 +143,9 @@ static Status pass_column(Descent s, Oid table)
                                        table_column_named(alter_table_now(d, table), name)));
             ddl_notice(d, "00000", "merging definition of column \"%.*s\" for child \"%s\"",
                        STR_ARGS(name), child->object.name.ptr);
+            if (catalog_is_postgres_18(d->catalog) && !own->not_null &&
+                table_column_named(alter_table_now(d, table), name)->not_null)
+                TRY(set_not_null_below(s, children.data[i], name));
             continue;
         }
         TRY(s.action(d, children.data[i], &passed));
