@@ -9,9 +9,9 @@
 
 /* The letter in contype. */
 char index_constraint_type(RowWriter *writer, const Index *index);
-/* Overrides conexclop, if the index enforces an exclusion constraint. */
 /* NULL if it has no entry of its own among the operators. */
 const struct OperatorInfo *index_exclusion_operator(const Index *index, uint32_t column);
+/* Overrides conexclop, if the index enforces an exclusion constraint. */
 void index_write_exclusion_operators(RowWriter *writer, const Index *index);
 
 #endif
