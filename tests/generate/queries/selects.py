@@ -248,7 +248,7 @@ class Selects(Sources):
             return None
         outer = scope.inside().outer
         if kind[0] == "_" and is_key_type(kind) and is_key_type(kind[1:]) and self.chance(50):
-            return sql("array(§)", self.ordered(outer, depth, [kind[1:]]).node)
+            return sql(self.pick(["array(§)", "(select array_agg(e) from (§) as sorted (e))"]), self.ordered(outer, depth, [kind[1:]]).node)
         if is_key_type(kind) and self.chance(40):
             return sql("(§)", self.ordered(outer, depth, [kind], " limit 1").node)
         if self.chance(15):

@@ -124,6 +124,15 @@ class Statements(Idioms):
         uses = self.pick([[query], [sql("declare c no scroll cursor for §", query), "fetch 2 from c"]])
         return step("create sequence s", "select nextval('s')", *uses, "select currval('s')")
 
+    def in_order(self):
+        """A subquery over rows in a known order, which the array shows."""
+        rows = self.ordered((), 1)
+        source = self.item("(§) as {}", [rows.node], rows.fields)
+        condition = self.subquery_condition(Scope(source.columns), 1) or sql("true")
+        value = sql("row(§, §)::text", condition, some([column for column in source.columns if is_key_type(column.kind)] or [sql("1")]))
+        shape = self.pick(["select array_agg(§) from §", "select array(select § from §)"])
+        return step(sql(shape, value, source.node))
+
     def function(self):
         query = self.query(Scope(), 1)
         kinds = {f.name: "text" if f.kind == "bpchar" and intended("char-without-length") else type_name(f.kind)
@@ -172,5 +181,5 @@ class Statements(Idioms):
 
     def any_step(self):
         makers = [self.simple] * 9 + [self.extended] * 4 + [self.prepared, self.stored, self.returning] * 2 + [
-            self.cursor, self.volatile, self.function, self.explained, self.change] + [self.described] * 3
+            self.cursor, self.volatile, self.in_order, self.function, self.explained, self.change] + [self.described] * 3
         return self.pick(makers)()

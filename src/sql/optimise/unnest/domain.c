@@ -27,6 +27,8 @@ bool domain_is_possible(Pull *p, const Plan *aggregate)
         if (expr_has_subquery(agg) || expr_is_volatile(agg))
             return false;
     }
+    if (aggregate_input_sort(aggregate)) /* the join with the domain would lose the order */
+        return false;
     return used_columns(p, aggregate).count > 0 &&
            pull_is_possible(p, aggregate->children[0], false);
 }

@@ -299,6 +299,15 @@ static void unnest_inside_expr(void *arg, Expr **expr)
     expr_walk(*expr, unnest_inside, arg);
 }
 
+static bool any_has_subquery(const ExprList *list)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (expr_has_subquery(list->data[i]))
+            return true;
+    }
+    return false;
+}
+
 static void lift_list(Unnest *u, ExprList *list)
 {
     for (uint32_t i = 0; i < list->count; i++) {
@@ -317,7 +326,10 @@ static void unnest_filter(Unnest *u, Plan **slot)
         ExprList *list = expr_has_subquery(plan->filter.conditions.data[i]) ? &nested : &plain;
         array_push(u->o->scope, list, plan->filter.conditions.data[i]);
     }
-    u->child = plan_filter(u->o->scope, u->child, &plain);
+    const Plan *sort = nested.count ? input_sort(u->child) : NULL;
+    bool sorts_again = sort && input_show_keys(u->o, u->child, sort);
+    const Plan *input = u->child = plan_filter(u->o->scope, u->child, &plain);
+
     for (uint32_t i = 0; i < nested.count; i++) {
         Expr *cond = nested.data[i];
         if (!unnest_conjunct(u, cond)) {
@@ -325,7 +337,10 @@ static void unnest_filter(Unnest *u, Plan **slot)
             array_push(u->o->scope, &rest, cond);
         }
     }
-    *slot = plan_narrow(u->o->scope, plan_filter(u->o->scope, u->child, &rest), &before);
+    plan = plan_filter(u->o->scope, u->child, &rest);
+    if (sorts_again && u->child != input)
+        plan = input_sort_again(u->o, plan, sort);
+    *slot = plan_narrow(u->o->scope, plan, &before);
 }
 
 /* Conditions of an inner join with subqueries stand above it as well. */
@@ -342,22 +357,19 @@ static void split_join_conditions(Optimiser *o, Plan *plan, ExprList *above)
     plan->join.conditions = rest;
 }
 
-/* A select list with volatile or set-returning calls stands above its ORDER BY. A join there would
-   lose the order. */
-static bool follows_its_sort(const Plan *project)
+/* `sort` gives the input an order that the node depends on, or is NULL. */
+static void lift_in_order(Unnest *u, const Plan *sort, ExprList *first, ExprList *second)
 {
-    const Plan *below = project->children[0];
-    bool is_postponed = false;
+    const Plan *input = u->child;
 
-    for (; below->kind == PLAN_PROJECT_SET || below->kind == PLAN_DISTINCT ||
-           (is_postponed && below->kind == PLAN_PROJECT);
-         below = below->children[0])
-        is_postponed |= below->kind == PLAN_PROJECT_SET;
-    if (below->kind != PLAN_SORT)
-        return false;
-    for (uint32_t i = 0; i < project->project.exprs.count; i++)
-        is_postponed |= expr_is_volatile(project->project.exprs.data[i]);
-    return is_postponed;
+    if (!any_has_subquery(first) && !any_has_subquery(second))
+        return;
+    if (sort && !input_show_keys(u->o, u->child, sort))
+        return;
+    lift_list(u, first);
+    lift_list(u, second);
+    if (sort && u->child != input)
+        u->child = input_sort_again(u->o, u->child, sort);
 }
 
 static void unnest_exprs(Optimiser *o, Plan **slot)
@@ -369,12 +381,11 @@ static void unnest_exprs(Optimiser *o, Plan **slot)
     switch (plan->kind) {
     case PLAN_FILTER: unnest_filter(&u, slot); return;
     case PLAN_PROJECT:
-        if (!follows_its_sort(plan))
-            lift_list(&u, &plan->project.exprs);
+        lift_in_order(&u, input_sort(u.child), &plan->project.exprs, &(ExprList){0});
         break;
     case PLAN_AGGREGATE:
-        lift_list(&u, &plan->aggregate.groups);
-        lift_list(&u, &plan->aggregate.aggs);
+        lift_in_order(&u, aggregate_input_sort(plan), &plan->aggregate.groups,
+                      &plan->aggregate.aggs);
         break;
     case PLAN_JOIN:
         split_join_conditions(o, plan, &above);

@@ -54,4 +54,12 @@ void guard_lateral(Optimiser *o, Plan *filter);
 /* A dependent join, made independent if it can be. */
 void unnest_lateral(Optimiser *o, Plan **slot);
 
+/* keep_order.c: the Sort in whose order the rows of `input` come, or NULL. */
+const Plan *input_sort(const Plan *input);
+/* The same for the input of an aggregate that depends on the order, like array_agg. */
+const Plan *aggregate_input_sort(const Plan *aggregate);
+/* Adds the columns that the sort's keys use to those of `input`; false if that cannot be done. */
+bool input_show_keys(Optimiser *o, Plan *input, const Plan *sort);
+Plan *input_sort_again(Optimiser *o, Plan *joined, const Plan *sort);
+
 #endif
