@@ -9,12 +9,11 @@ import json
 import subprocess
 import tempfile
 from contextlib import ExitStack
-from pathlib import Path
 
 from answers import column, equal, fails, outcome
 from sharded import ShardedCluster
 from tenant_test import add_tenant, refusal
-from wire import Client, Server, expect, main, query, wait_for
+from wire import Client, Server, expect, files_with, main, query, wait_for
 
 PLANTED = "resident-5be1d7"
 
@@ -33,7 +32,7 @@ def in_acme(server, *statements):
 
 
 def holds(folder):
-    return any(PLANTED.encode() in path.read_bytes() for path in Path(folder).rglob("*") if path.is_file())
+    return bool(files_with(folder, PLANTED.encode()))
 
 
 def run(program, *arguments, says=None):

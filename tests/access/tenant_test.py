@@ -11,7 +11,7 @@ from pathlib import Path
 
 from answers import column, equal, fails, outcome
 from sharded import ShardedCluster
-from wire import Client, Refused, Server, expect, main, query, wait_for
+from wire import Client, Refused, Server, expect, files_with, main, query, wait_for
 
 
 def add_tenant(admin, name):
@@ -237,8 +237,7 @@ def test_rows_stay_in_the_tenants_regions(program):
                 equal(acme.value("SELECT count(*) FROM t, p, c, m"), "1")
                 equal(acme.rows("SELECT DISTINCT replicas FROM dbaspot.shards"), [[f"{{{home.id()}}}"]])
         for node, wanted in ((home, True), (abroad, False)):
-            files = [path for path in node.disk.rglob("*") if path.is_file()]
-            holders = [str(path) for path in files if planted.encode() in path.read_bytes()]
+            holders = files_with(node.disk, planted.encode())
             expect(bool(holders) == wanted, f"{node} has the value in {holders}")
 
 

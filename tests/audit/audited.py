@@ -64,14 +64,7 @@ def code(client, text):
 
 def holding(directory, needle):
     """The files below the directory that contain the bytes."""
-    found = []
-    for path in Path(directory).rglob("*"):
-        try:
-            if path.is_file() and needle in path.read_bytes():
-                found.append(str(path.relative_to(directory)))
-        except FileNotFoundError:
-            continue
-    return found
+    return [str(path.relative_to(directory)) for path in wire.files_with(directory, needle)]
 
 
 class AuditedCluster(ShardedCluster):

@@ -53,7 +53,7 @@ def recover_to_random_points(site):
 
 
 def has_plaintext(site):
-    return any(b"secret" in path.read_bytes() for path in site.dest.glob("*/*"))
+    return bool(wire.files_with(site.dest, b"secret"))
 
 
 @case
@@ -91,7 +91,7 @@ def test_outage_and_its_bound(site):
             expect(sql(server, "checkpoint", "select retained_bytes <= 4 << 20 and lag_seconds > 0"
                                              " from dbaspot.archive") == [["t"]], "the bound")
         wait_for(lambda: value(server, "select state from dbaspot.archive") == "failing", "failure")
-        expect(sum(path.stat().st_size for path in site.data("a").glob("log/*.log")) <= 6 << 20,
+        expect(sum(len(content) for path, content in wire.read_files(site.data("a") / "log") if path.suffix == ".log") <= 6 << 20,
                "too much log")
         point_at(store)
         work.insert(server, 1)

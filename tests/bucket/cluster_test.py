@@ -53,12 +53,8 @@ class StoredCluster(ShardedCluster):
         return found
 
     def files_with(self, text):
-        found = []
-        for path in self.directory.rglob("*"):
-            with contextlib.suppress(OSError):  # a directory, or gone by now
-                if path.parent != self.directory:  # not the servers' logs
-                    found += [path] * (text in path.read_bytes())
-        return found
+        """Apart from the servers' logs."""
+        return [path for path in wire.files_with(self.directory, text) if path.parent != self.directory]
 
 
 def status(node, column):
@@ -424,7 +420,8 @@ def test_a_running_cluster_moves_in_and_a_survivor_takes_over(program):
             node.stop()
             node.start().ready()
             cluster.await_health()
-        wait_for(lambda: all(len(list(node.data.glob("**/bucket/state"))) == 4 for node in cluster.nodes), "the move", 120)
+        wait_for(lambda: all(sum(path.match("bucket/state") for path in wire.list_files(node.data)) == 4 for node in cluster.nodes),
+                 "the move", 120)
         leader, survivor, third = cluster.roles()
         survivor.stop()  # so the store has commits that it lacks
         cluster.rows(ROWS.format("t", 20001, 20005).replace(";", " ON CONFLICT DO NOTHING"))

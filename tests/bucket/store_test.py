@@ -19,7 +19,7 @@ BUSY = ("--object-store-checkpoint-interval", "50ms", "--object-store-collect-in
 
 def disk_bytes(directory):
     total = 0
-    for path in directory.rglob("*"):
+    for path in wire.list_files(directory):
         with contextlib.suppress(FileNotFoundError):
             total += path.stat().st_blocks * 512
     return total

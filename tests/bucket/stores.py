@@ -65,8 +65,7 @@ class Site(fixture.Site):
 
     def has_text(self, text, *directories):
         """The files with the text, in the store and in the named data directories."""
-        return [path for top in (self.store, *map(self.data, directories)) for path in top.rglob("*")
-                if path.is_file() and text in path.read_bytes()]
+        return [path for top in (self.store, *map(self.data, directories)) for path in wire.files_with(top, text)]
 
 
 def case(test):

@@ -226,9 +226,13 @@ class Cluster:
     def settle(self, voters=3, lag=0):
         """Waits until the members are the running nodes, and have caught up."""
         wanted = [[str(sum(node.is_running() for node in self.nodes)), str(voters), "t"]]
-        wait_for(lambda: self.leader().local(
-            "SELECT count(*), count(*) FILTER (WHERE role <> 'learner'), "
-            f"bool_and(live AND lag <= {lag}) FROM dbaspot.nodes") == wanted, "a settled cluster")
+        summary = f"SELECT count(*), count(*) FILTER (WHERE role <> 'learner'), bool_and(live AND lag <= {lag}) FROM dbaspot.nodes"
+        try:
+            wait_for(lambda: self.leader().local(summary) == wanted, "a settled cluster")
+        except Failed as failure:
+            views = [node.local("SELECT id, role, live, lag FROM dbaspot.nodes") if node.is_running()
+                     else f"ended: {node.process and node.process.returncode}" for node in self.nodes]
+            raise Failed(f"{failure}; id, role, live and lag on each node: {views}".replace("'", "")) from None
 
     def await_health(self):
         """Waits until no node sees a problem, and every set has all its replicas."""

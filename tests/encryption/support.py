@@ -37,12 +37,7 @@ def embedded(site, name, statement):
 
 
 def files_below(root):
-    found = {}
-    for path in Path(root).rglob("*"):
-        with contextlib.suppress(FileNotFoundError):
-            if path.is_file():
-                found[str(path)] = path.read_bytes()
-    return found
+    return {str(path): content for path, content in wire.read_files(root)}
 
 
 def find_secrets(contents, secrets):
@@ -76,7 +71,7 @@ def unwrap(key, wrapped):
 def data_keys(root, master_file):
     """The plain keys of all keyrings below a directory."""
     master = bytes.fromhex(master_file.read_text())
-    return {unwrap(master, wrapped) for path in Path(root).rglob("key") for wrapped in wrapped_keys(path)}
+    return {unwrap(master, wrapped) for path in wire.list_files(root) if path.name == "key" for wrapped in wrapped_keys(path)}
 
 
 class Recorder:

@@ -84,7 +84,7 @@ class Lake:
 
     def own_files(self):
         """Of a directory store."""
-        return sorted(path for path in Path(self.store, "iceberg").rglob("*") if path.is_file())
+        return sorted(wire.list_files(Path(self.store, "iceberg")))
 
     def compare(self, table, read, where="true"):
         """`read` gives the names of the columns and the rows."""

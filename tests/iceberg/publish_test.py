@@ -294,7 +294,7 @@ def test_erasure_replaces_snapshots(lake):
     wait_for(lambda: lake.value("SELECT erased FROM dbaspot.erasure WHERE kind = 'node'") == "t", "the erasure")
     equal((lake.value(listed), lake.status("t", "snapshots")), ("0", ["1"]))
     collect(lake)
-    equal([path for path in Path(lake.store).rglob("*") if path.is_file() and b"zz secret" in path.read_bytes()], [])
+    equal(wire.files_with(lake.store, b"zz secret"), [])
     lake.compare("t", read)
 
 

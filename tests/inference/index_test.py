@@ -15,7 +15,7 @@ from vectors import Points, copy, exact, plan, rows_fetched
 from answers import equal, fails  # isort: skip
 from fixture import Cluster, case, kill, sql, url
 from label_test import tool
-from wire import Client, expect, main, wait_for
+from wire import Client, expect, files_with, main, wait_for
 
 ROWS = 3000
 TABLE = "CREATE EXTENSION vector; CREATE TABLE t (id int PRIMARY KEY, v vector(4)) WITH (tier = columns{})"
@@ -40,7 +40,7 @@ def uses_graph(client):
 
 
 def has_secret(folder):
-    return any(struct.pack("<4f", *SECRET) in path.read_bytes() for path in folder.rglob("*") if path.is_file())
+    return bool(files_with(folder, struct.pack("<4f", *SECRET)))
 
 
 @case

@@ -3,9 +3,11 @@
 so that a test can say what no driver would say. Python's own library only."""
 
 import base64
+import contextlib
 import hashlib
 import hmac
 import os
+import pathlib
 import resource
 import shutil
 import signal
@@ -47,6 +49,23 @@ def wait_for(condition, what, seconds=ANSWER_SECONDS_MAX):
         waited = time.monotonic() - started
         expect(waited < seconds, f"waited in vain for {what}")
         time.sleep(min(0.005 + waited / 10, 0.05))  # asking all the time would take a core from the server
+
+
+def list_files(root):
+    """The files below a directory, where a running server may delete files and directories meanwhile."""
+    return [pathlib.Path(folder, name) for folder, _, names in os.walk(root) for name in names]
+
+
+def read_files(root):
+    """The path and the bytes of each of these that is still there."""
+    for path in list_files(root):
+        with contextlib.suppress(FileNotFoundError):
+            if path.is_file():
+                yield path, path.read_bytes()
+
+
+def files_with(root, needle):
+    return [path for path, content in read_files(root) if needle in content]
 
 
 class Refused(Failed):

@@ -135,7 +135,7 @@ def test_an_erasure_reaches_the_copies_of_a_move(program):
         cluster.await_shards("count(*) = 2")
         expect_equal(cluster.rows("TABLE t"), [["2", "kept"]])
         cluster.stop()
-        expect_equal([path for path in cluster.directory.rglob("*") if path.is_file() and marker in path.read_bytes()], [])
+        expect_equal(wire.files_with(cluster.directory, marker), [])
 
 
 if __name__ == "__main__":

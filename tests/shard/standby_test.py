@@ -27,6 +27,10 @@ def contents(node):
                 for (name,) in client.rows(TABLES)}
 
 
+def has_slot(node):
+    return any(wire.files_with(folder / "export", b"standbys") for folder in (node.data / "sets").iterdir())
+
+
 def await_equal(primary, standby):
     primary.rows("CREATE TABLE IF NOT EXISTS mark (n serial); INSERT INTO mark DEFAULT VALUES")
     wanted = contents(primary)
@@ -122,7 +126,7 @@ def test_a_slot_keeps_the_logs_of_the_sets(program):
         leader = cluster.leader()
         leader.rows("CREATE TABLE t (k int, v text) WITH (shards = 1)")
         standby = follow(cluster, leader)
-        wait_for(lambda: any(b"standbys" in path.read_bytes() for path in leader.data.glob("sets/*/export/*") if path.is_file()), "the slot")
+        wait_for(lambda: has_slot(leader), "the slot")
         standby.stop()
         for _ in range(3):
             leader.rows(fill)
@@ -132,7 +136,7 @@ def test_a_slot_keeps_the_logs_of_the_sets(program):
         await_equal(leader, standby.launch("--standby-of", leader.url).ready())
         standby.stop()
         wait_for(lambda: leader.local("SELECT pg_drop_replication_slot(slot_name) FROM dbaspot.replication_slots"), "the slot's end")
-        wait_for(lambda: not any(b"standbys" in path.read_bytes() for path in leader.data.glob("sets/*/export/*") if path.is_file()), "its end")
+        wait_for(lambda: not has_slot(leader), "its end")
 
 
 def test_a_follower_drops_its_own_slot(program):

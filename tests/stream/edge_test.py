@@ -195,7 +195,7 @@ def test_resetting_the_option_undoes_no_offline_work(program):
         centre.rows("INSERT INTO last VALUES (8, 0, 'to be erased'); ALTER TABLE last RESET (multi_writer); DELETE FROM last WHERE k = 8")
         centre.rows("VACUUM (ERASE)")
         centre.kill()
-        expect_equal([path for path in centre.data.rglob("*") if path.is_file() and b"to be erased" in path.read_bytes()], [])
+        expect_equal(wire.files_with(centre.data, b"to be erased"), [])
 
 
 def test_tables_fail_alone(program):
@@ -336,9 +336,7 @@ def test_an_edge_erases_what_it_has_sent(program):
 
         def is_erased():
             edge.rows("VACUUM (ERASE)")
-            with contextlib.suppress(FileNotFoundError):
-                return not any(word.encode() in path.read_bytes() for path in edge.data.rglob("*") if path.is_file())
-            return False
+            return not wire.files_with(edge.data, word.encode())
 
         wait_for(is_erased, "the sent write to be erased")
 

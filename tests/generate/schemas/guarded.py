@@ -2,7 +2,6 @@
 """For each guard, a History that sets it up and a Database that checks it after each step."""
 
 import collections
-import contextlib
 import dataclasses
 import pathlib
 import re
@@ -103,11 +102,9 @@ class Erased(Guarded):
         shown = repr(self.contents)
         # A key loses its first bytes if its neighbour has the same.
         gone = {marker[1:].encode(): marker for marker in self.markers if marker not in shown and marker.encode().hex() not in shown}
-        for path in pathlib.Path(self.server.directory, "data").rglob("*"):
-            with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-                content = path.read_bytes()
-                if found := [marker for needle, marker in gone.items() if needle in content]:
-                    return Difference("an erased value remains", (path.name, found), None)
+        for path, content in wire.read_files(pathlib.Path(self.server.directory, "data")):
+            if found := [marker for needle, marker in gone.items() if needle in content]:
+                return Difference("an erased value remains", (path.name, found), None)
         return None
 
 
