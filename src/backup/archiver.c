@@ -155,7 +155,7 @@ done:
     return st;
 }
 
-/* Moves the slot to the archive's end; a primary also opens its cursor there. */
+/* Moves the slot to the archive's end; a primary also opens its cursor there, if it can yet. */
 static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
 {
     Status st = OK;
@@ -174,9 +174,13 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     archiver->has_seen_repository |= uploads || end_ts;
     archiver->end_ts = end_ts;
     archiver->checked_ns = 0;
+    Timestamp synced_ts = storage_synced_ts(archiver->storage);
+    /* A new leader has what its predecessor archived, but a cursor sees it only once it is synced.
+     */
+    if (uploads && synced_ts < end_ts && end_ts <= storage_installed_ts(archiver->storage))
+        goto done;
     if (uploads)
         TRY(check_lineage(ctx, archiver, &history, end_ts));
-    Timestamp synced_ts = storage_synced_ts(archiver->storage);
     TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, MIN(end_ts, synced_ts), &start_ts));
     replication_link_advance(archiver->link, end_ts, 0);
     if (!uploads)
@@ -337,6 +341,8 @@ static Status run_round(Ctx *ctx, Archiver *archiver)
     scope_reset(archiver->scratch);
     if (!archiver->cursor)
         TRY(find_position(ctx, archiver, uploads));
+    if (uploads && !archiver->cursor)
+        goto done;
     for (bool caught_up = !uploads; !caught_up;)
         TRY(upload_segment(ctx, archiver, &caught_up));
     if (uploads)
