@@ -13,6 +13,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "server"), str(TESTS / "history")]
@@ -26,6 +27,9 @@ __all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
 CLIENT_PORT, CLUSTER_PORT, HTTP_PORT = 25432, 27432, 28080
 EVENTUAL = "-c dbaspot.consistency=eventual"
 UNREACHABLE = (OSError, EOFError, Failed)
+# For a minute after a follower has coordinated a transaction, the cluster and each set log ten empty commits a second, so all
+# lags may never be 0 at once. A node that stays within a few of those for long enough has applied all that came before.
+TICKS_BEHIND_MAX, TICKING_SECONDS = 5, 3
 # SHARDING=placed,follower varies the tests that shard every new table. With "placed" each database goes to one set.
 # With "follower" the clients that would connect to the cluster's leader connect to another node.
 SHARDING = os.environ.get("SHARDING", "").split(",")
@@ -225,10 +229,21 @@ class Cluster:
 
     def settle(self, voters=3, lag=0):
         """Waits until the members are the running nodes, and have caught up."""
-        wanted = [[str(sum(node.is_running() for node in self.nodes)), str(voters), "t"]]
-        summary = f"SELECT count(*), count(*) FILTER (WHERE role <> 'learner'), bool_and(live AND lag <= {lag}) FROM dbaspot.nodes"
+        wanted = [str(sum(node.is_running() for node in self.nodes)), str(voters), "t"]
+        summary = ("SELECT count(*), count(*) FILTER (WHERE role <> 'learner'), bool_and(live), max(lag), "
+                   "(SELECT count(*) FROM dbaspot.sets) FROM dbaspot.nodes")
+        behind_at = time.monotonic()
+
+        def is_settled():
+            nonlocal behind_at
+            *members, most, sets = (self.leader().local(summary) or [["0", "0"]])[0]
+            if members != wanted or int(most) > max(lag, TICKS_BEHIND_MAX * (int(sets) + 1) * (sets != "0")):
+                behind_at = time.monotonic()
+                return False
+            return int(most) <= lag or time.monotonic() - behind_at > TICKING_SECONDS
+
         try:
-            wait_for(lambda: self.leader().local(summary) == wanted, "a settled cluster")
+            wait_for(is_settled, "a settled cluster")
         except Failed as failure:
             views = [node.local("SELECT id, role, live, lag FROM dbaspot.nodes") if node.is_running()
                      else f"ended: {node.process and node.process.returncode}" for node in self.nodes]
