@@ -9,21 +9,16 @@
 #include "sql/stored/trace.h"
 
 typedef struct Follower {
-    Ctx *ctx;
-    Scope *scope;
-    BindEnv env;
-    BindTrace trace;
+    DefinitionEditor edit;
     const AttributeChange *change;
     RowType row;
-    AstNode *root;
-    bool is_used, is_edited;
+    bool is_used;
     bool uses_whole_values; /* any value of the type counts as a use of the attribute */
-    Status status;
 } Follower;
 
 static Oid type_of(const Follower *f, const AstNode *node)
 {
-    const NodeTrace *entry = u64map_get(f->trace.nodes, (uintptr_t)node);
+    const NodeTrace *entry = u64map_get(f->edit.trace.nodes, (uintptr_t)node);
 
     return entry ? entry->type : OID_INVALID;
 }
@@ -44,7 +39,7 @@ static void follow_fields(Follower *f, const AstIndirection *ast)
 
         if (type_info(type)->element) /* subscripts have come before */
             type = type_info(type)->element;
-        RowType row = catalog_row_type(f->env.catalog, type);
+        RowType row = catalog_row_type(f->edit.env.catalog, type);
         uint32_t at = 0;
 
         while (at < row.count && !str_equal(row.columns[at].name, field->name))
@@ -55,7 +50,7 @@ static void follow_fields(Follower *f, const AstIndirection *ast)
             f->is_used = true;
             if (f->change->action == ATTRIBUTE_RENAME) {
                 field->name = f->change->new_name;
-                f->is_edited = true;
+                f->edit.is_edited = true;
             }
         }
         type = row.columns[at].type.oid;
@@ -64,23 +59,23 @@ static void follow_fields(Follower *f, const AstIndirection *ast)
 
 static void follow_constructor(Follower *f, AstRow *row)
 {
-    const NodeTrace *entry = u64map_get(f->trace.nodes, (uintptr_t)row);
+    const NodeTrace *entry = u64map_get(f->edit.trace.nodes, (uintptr_t)row);
     ARRAY(AstNode *) args = {0};
 
     if (entry == NULL || entry->row_type != f->change->type || !changes_count(f->change))
         return;
     for (uint32_t i = 0; i < row->args.count; i++) {
         if (i != f->change->at)
-            array_push(f->scope, &args, row->args.items[i]);
+            array_push(f->edit.scope, &args, row->args.items[i]);
     }
     if (f->change->action == ATTRIBUTE_ADD) {
-        AstConst *null = ast_new(f->scope, AST_CONST, AstConst, -1);
+        AstConst *null = ast_new(f->edit.scope, AST_CONST, AstConst, -1);
 
         null->kind = AST_CONST_NULL;
-        array_push(f->scope, &args, &null->node);
+        array_push(f->edit.scope, &args, &null->node);
     }
     row->args = (AstList){args.data, args.count};
-    row->row_word = f->is_edited = true;
+    row->row_word = f->edit.is_edited = true;
 }
 
 static AstNode *integer(Scope *scope, uint32_t value)
@@ -106,24 +101,24 @@ AstNode *stored_reshape_call(Scope *scope, const AttributeChange *change, AstNod
 static Status follow_literal(Follower *f, AstCast *cast)
 {
     Status st = OK;
-    TypeIoContext io = stored_io(f->env.catalog);
+    TypeIoContext io = stored_io(f->edit.env.catalog);
     StrBuf text;
     Vector result;
     Expr *call;
 
     if (!changes_count(f->change) ||
-        !catalog_type_contains(f->env.catalog, type_of(f, &cast->node), f->change->type))
+        !catalog_type_contains(f->edit.env.catalog, type_of(f, &cast->node), f->change->type))
         return OK;
-    TRY(sql_bind_expr(f->ctx, f->scope, &f->env,
-                      stored_reshape_call(f->scope, f->change, &cast->node), NULL,
+    TRY(sql_bind_expr(f->edit.ctx, f->edit.scope, &f->edit.env,
+                      stored_reshape_call(f->edit.scope, f->change, &cast->node), NULL,
                       sql_type(OID_INVALID), &call));
-    if (!sql_evaluate(f->scope, &f->env, call, NULL, &result))
-        FAIL(f->ctx, E_INVALID_TEXT, "a stored row value cannot be converted");
+    if (!sql_evaluate(f->edit.scope, &f->edit.env, call, NULL, &result))
+        FAIL(f->edit.ctx, E_INVALID_TEXT, "a stored row value cannot be converted");
     strbuf_init(&text);
     type_output(&text, result.type, &result, 0, &io);
-    ((AstConst *)cast->arg)->text = str_copy(f->scope, strbuf_str(&text));
+    ((AstConst *)cast->arg)->text = str_copy(f->edit.scope, strbuf_str(&text));
     strbuf_free(&text);
-    f->is_edited = true;
+    f->edit.is_edited = true;
 done:
     return st;
 }
@@ -156,16 +151,16 @@ static bool find_column(void *arg, AstNode **node)
 
 static bool reads_column(Follower *f, Str item, Str column)
 {
-    ColumnSearch search = {&f->trace, item, column, false};
+    ColumnSearch search = {&f->edit.trace, item, column, false};
 
-    ast_walk(&f->root, find_column, &search);
+    ast_walk(&f->edit.root, find_column, &search);
     return search.found;
 }
 
 /* With several functions, an alias list of all columns keeps each name at its column. */
 static void follow_functions(Follower *f, AstRangeFunction *ast)
 {
-    AstAlias *alias = u64map_get(f->trace.functions, (uintptr_t)ast);
+    AstAlias *alias = u64map_get(f->edit.trace.functions, (uintptr_t)ast);
     AttributeAction action = f->change->action;
     ARRAY(Str) names = {0};
     uint32_t from = 0;
@@ -173,7 +168,7 @@ static void follow_functions(Follower *f, AstRangeFunction *ast)
 
     for (uint32_t i = 0; i < ast->functions.count; i++) {
         const AstRowsFromItem *item = (const AstRowsFromItem *)ast->functions.items[i];
-        const AstAlias *own = u64map_get(f->trace.functions, (uintptr_t)item);
+        const AstAlias *own = u64map_get(f->edit.trace.functions, (uintptr_t)item);
         bool changes = type_of(f, item->function) == f->change->type;
 
         if (own == NULL) /* they run as a list of targets, where a row is one column */
@@ -184,19 +179,19 @@ static void follow_functions(Follower *f, AstRangeFunction *ast)
 
             f->is_used |= is_attribute && reads_column(f, alias->name, name);
             if (!is_attribute || action != ATTRIBUTE_DROP)
-                array_push(f->scope, &names, name);
+                array_push(f->edit.scope, &names, name);
         }
         if (changes && action == ATTRIBUTE_ADD)
-            array_push(f->scope, &names, STR("?column?"));
+            array_push(f->edit.scope, &names, STR("?column?"));
         has_type |= changes;
     }
     if (!has_type || action == ATTRIBUTE_RETYPE)
         return;
     if (ast->ordinality)
-        array_push(f->scope, &names, alias->columns.items[from]);
+        array_push(f->edit.scope, &names, alias->columns.items[from]);
     alias->columns = (AstNames){names.data, names.count};
     ast->alias = alias;
-    f->is_edited = true;
+    f->edit.is_edited = true;
 }
 
 /* The query keeps the old name of a renamed column, through an alias list. */
@@ -211,10 +206,10 @@ static void follow_function(Follower *f, AstRangeFunction *ast)
     }
     if (type_of(f, item->function) != change->type || change->action == ATTRIBUTE_ADD)
         return;
-    AstAlias *alias = ast_new(f->scope, AST_ALIAS, AstAlias, -1);
+    AstAlias *alias = ast_new(f->edit.scope, AST_ALIAS, AstAlias, -1);
     AstNames written = ast->alias ? ast->alias->columns : (AstNames){0};
     uint32_t count = MAX(written.count, change->at + 1);
-    Str *names = scope_new_array(f->scope, Str, count);
+    Str *names = scope_new_array(f->edit.scope, Str, count);
 
     alias->name =
         ast->alias ? ast->alias->name : ast_target_name(&(AstTarget){.value = item->function});
@@ -227,7 +222,7 @@ static void follow_function(Follower *f, AstRangeFunction *ast)
         return;
     alias->columns = (AstNames){names, count};
     ast->alias = alias;
-    f->is_edited = true;
+    f->edit.is_edited = true;
 }
 
 // --- the tree -----------------------------------------------------------------------------------
@@ -248,10 +243,11 @@ static bool visit(void *arg, AstNode **node)
 {
     Follower *f = arg;
 
-    if (f->status != OK)
+    if (f->edit.status != OK)
         return false;
     if (f->uses_whole_values && type_of(f, *node) >= OID_ROW_TYPE_MIN)
-        f->is_used |= catalog_type_contains(f->env.catalog, type_of(f, *node), f->change->type);
+        f->is_used |=
+            catalog_type_contains(f->edit.env.catalog, type_of(f, *node), f->change->type);
     switch ((*node)->kind) {
     case AST_INDIRECTION: follow_fields(f, (const AstIndirection *)*node); break;
     case AST_ROW: follow_constructor(f, (AstRow *)*node); break;
@@ -259,7 +255,7 @@ static bool visit(void *arg, AstNode **node)
     case AST_TARGET: follow_target(f, (AstTarget *)*node); return false;
     case AST_CAST:
         if (stored_is_enum_literal((const AstCast *)*node))
-            f->status = follow_literal(f, (AstCast *)*node);
+            f->edit.status = follow_literal(f, (AstCast *)*node);
         break;
     default: break;
     }
@@ -270,23 +266,12 @@ Status stored_follow_attribute(Ctx *ctx, Scope *scope, const BindEnv *env,
                                const AttributeChange *change, StoredDefinition *definition,
                                bool *is_used)
 {
-    Status st = OK;
-    Follower f = {.ctx = ctx,
-                  .scope = definition->statement ? scope : scope_open(scope, "stored definition"),
-                  .env = *env,
-                  .change = change,
+    Follower f = {.change = change,
                   .row = catalog_row_type(env->catalog, change->type),
                   .uses_whole_values =
                       definition->places_rows && change->action == ATTRIBUTE_RETYPE};
+    Status st = stored_edit(ctx, scope, env, definition, &f.edit, visit);
 
-    TRY(stored_bind_traced(ctx, f.scope, &f.env, &f.trace, definition, &f.root));
-    ast_walk(&f.root, visit, &f);
-    TRY(f.status);
-    if (f.is_edited)
-        stored_replace(scope, definition, f.root);
-done:
     *is_used = f.is_used;
-    if (f.scope != scope)
-        scope_close(f.scope);
     return st;
 }

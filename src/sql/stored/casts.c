@@ -12,13 +12,9 @@
 #include "sql/stored/trace.h"
 
 typedef struct Pinner {
-    Ctx *ctx;
-    Scope *scope;
-    BindEnv env;
-    BindTrace trace;
+    DefinitionEditor edit;
     const UserCast *cast;
-    bool is_dropped, is_edited;
-    Status status;
+    bool is_dropped;
 } Pinner;
 
 static Oid element_or_self(Oid type)
@@ -29,26 +25,27 @@ static Oid element_or_self(Oid type)
 /* Type names are quoted, because the standard's "character" and "bit" imply a length. */
 static AstNode *cast_to(Pinner *p, AstNode *value, Oid type)
 {
-    AstCast *cast = ast_new(p->scope, AST_CAST, AstCast, -1);
+    AstCast *cast = ast_new(p->edit.scope, AST_CAST, AstCast, -1);
     const TypeInfo *element = type_info(element_or_self(type));
     const Object *extension =
-        element->extension ? catalog_extension(p->env.catalog, element->extension) : NULL;
+        element->extension ? catalog_extension(p->edit.env.catalog, element->extension) : NULL;
     const char *name = element->name;
 
     if (type_is_user(type))
-        name = scope_printf(p->scope, "#%u", catalog_type_object(p->env.catalog, type)->oid);
-    name = scope_printf(p->scope, "\"%s\"%s", name, element->oid == type ? "" : "[]");
+        name =
+            scope_printf(p->edit.scope, "#%u", catalog_type_object(p->edit.env.catalog, type)->oid);
+    name = scope_printf(p->edit.scope, "\"%s\"%s", name, element->oid == type ? "" : "[]");
     cast->arg = value;
-    if (p->status == OK)
-        p->status = sql_parse_type(p->ctx, p->scope, str_from(name), &cast->type);
-    if (p->status == OK && extension)
-        cast->type->name.schema = stored_object_name(p->scope, extension).schema;
+    if (p->edit.status == OK)
+        p->edit.status = sql_parse_type(p->edit.ctx, p->edit.scope, str_from(name), &cast->type);
+    if (p->edit.status == OK && extension)
+        cast->type->name.schema = stored_object_name(p->edit.scope, extension).schema;
     return &cast->node;
 }
 
 static AstNode *built_in_cast_to(Pinner *p, AstNode *value, Oid type)
 {
-    return stored_as_built_in(p->scope, cast_to(p, value, type));
+    return stored_as_built_in(p->edit.scope, cast_to(p, value, type));
 }
 
 /* Both casts are displayed. */
@@ -63,21 +60,21 @@ static AstNode *through_text(Pinner *p, AstNode *value)
 
 static AstNode *call_function(Pinner *p, AstNode *value)
 {
-    AstFuncCall *call = ast_new(p->scope, AST_FUNC_CALL, AstFuncCall, -1);
-    const Object *routine = catalog_by_oid(p->env.catalog, p->cast->function);
+    AstFuncCall *call = ast_new(p->edit.scope, AST_FUNC_CALL, AstFuncCall, -1);
+    const Object *routine = catalog_by_oid(p->edit.env.catalog, p->cast->function);
 
     if (routine) {
-        call->name = stored_object_name(p->scope, routine);
+        call->name = stored_object_name(p->edit.scope, routine);
     } else {
         const FuncInfo *info = func_by_oid(p->cast->function);
         const Object *extension =
-            info->extension ? catalog_extension(p->env.catalog, info->extension) : NULL;
+            info->extension ? catalog_extension(p->edit.env.catalog, info->extension) : NULL;
 
         call->name.name = str_from(info->name);
         call->name.schema =
-            extension ? stored_object_name(p->scope, extension).schema : STR("pg_catalog");
+            extension ? stored_object_name(p->edit.scope, extension).schema : STR("pg_catalog");
     }
-    call->args = ast_list(p->scope, &value, 1);
+    call->args = ast_list(p->edit.scope, &value, 1);
     return &call->node;
 }
 
@@ -124,7 +121,7 @@ static void pin_target(Pinner *p, AstTarget *target)
 static bool visit(void *arg, AstNode **node)
 {
     Pinner *p = arg;
-    NodeTrace *entry = u64map_get(p->trace.nodes, (uintptr_t)*node);
+    NodeTrace *entry = u64map_get(p->edit.trace.nodes, (uintptr_t)*node);
 
     if ((*node)->kind == AST_TARGET) {
         pin_target(p, (AstTarget *)*node);
@@ -135,31 +132,18 @@ static bool visit(void *arg, AstNode **node)
 
         *node = pinned(p, before, entry);
         entry->converted = OID_INVALID; /* the walk meets the node again, inside its wrapping */
-        p->is_edited |= *node != before;
+        p->edit.is_edited |= *node != before;
     }
-    return p->status == OK;
+    return p->edit.status == OK;
 }
 
 Status stored_pin_conversions(Ctx *ctx, Scope *scope, const BindEnv *env, const UserCast *cast,
                               StoredDefinition *definition)
 {
-    Status st = OK;
-    Pinner p = {.ctx = ctx,
-                .scope = definition->statement ? scope : scope_open(scope, "stored definition"),
-                .env = *env,
-                .cast = cast,
+    Pinner p = {.cast = cast,
                 .is_dropped = catalog_by_oid(env->catalog, cast->head.object.oid) != NULL};
-    AstNode *root;
 
-    TRY(stored_bind_traced(ctx, p.scope, &p.env, &p.trace, definition, &root));
-    ast_walk(&root, visit, &p);
-    TRY(p.status);
-    if (p.is_edited)
-        stored_replace(scope, definition, root);
-done:
-    if (p.scope != scope)
-        scope_close(p.scope);
-    return st;
+    return stored_edit(ctx, scope, env, definition, &p.edit, visit);
 }
 
 CastUse stored_cast_use(Scope *scope, const BindEnv *env, const StoredDefinition *definition,

@@ -4,9 +4,9 @@
 // tree. See definition.h.
 #include "sql/stored/definition.h"
 
+#include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/routine_call.h"
-#include "sql/stored/trace.h"
 
 Status stored_bind_traced(Ctx *ctx, Scope *scope, BindEnv *env, BindTrace *trace,
                           const StoredDefinition *definition, AstNode **root)
@@ -35,11 +35,26 @@ done:
     return st;
 }
 
-void stored_replace(Scope *scope, StoredDefinition *definition, AstNode *root)
+Status stored_edit(Ctx *ctx, Scope *scope, const BindEnv *env, StoredDefinition *definition,
+                   DefinitionEditor *editor, bool (*visit)(void *editor, AstNode **node))
 {
+    Status st = OK;
+    /* A statement is edited in place, so its new nodes must last. */
+    Scope *own = definition->statement ? scope : scope_open(scope, "stored definition");
+
+    *editor = (DefinitionEditor){.ctx = ctx, .scope = own, .env = *env};
+    TRY(stored_bind_traced(ctx, own, &editor->env, &editor->trace, definition, &editor->root));
+    ast_walk(&editor->root, visit, editor);
+    TRY(editor->status);
+    if (!editor->is_edited)
+        goto done;
     if (definition->statement)
-        definition->statement = root;
+        definition->statement = editor->root;
     else
-        definition->sql = stored_text(scope, root);
+        definition->sql = stored_text(scope, editor->root);
     definition->is_edited = true;
+done:
+    if (own != scope)
+        scope_close(own);
+    return st;
 }

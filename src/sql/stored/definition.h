@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SQL_STORED_DEFINITION_H
 #define DBASPOT_SQL_STORED_DEFINITION_H
 
-#include "sql/stored/stored.h"
+#include "sql/stored/trace.h"
 
 /* The query of `view`, a statement of a routine's body, or an expression as for sql_bind_expr. */
 typedef struct StoredDefinition {
@@ -19,9 +19,23 @@ typedef struct StoredDefinition {
 } StoredDefinition;
 
 /* Makes `env` record into `trace`, with the nodes, and binds the definition's tree *root. */
-Status stored_bind_traced(Ctx *ctx, Scope *scope, BindEnv *env, struct BindTrace *trace,
+Status stored_bind_traced(Ctx *ctx, Scope *scope, BindEnv *env, BindTrace *trace,
                           const StoredDefinition *definition, AstNode **root);
-/* Makes the edited tree the definition. */
-void stored_replace(Scope *scope, StoredDefinition *definition, AstNode *root);
+
+/* The first member of a visitor's state. */
+typedef struct DefinitionEditor {
+    Ctx *ctx;
+    Scope *scope; /* of the tree */
+    BindEnv env;
+    BindTrace trace;
+    AstNode *root;
+    bool is_edited; /* the visitor sets these two */
+    Status status;
+} DefinitionEditor;
+
+/* Fills `editor`, binds the definition with its trace, and walks the tree with `visit`, whose
+   argument is `editor`. An edited tree becomes the definition. */
+Status stored_edit(Ctx *ctx, Scope *scope, const BindEnv *env, StoredDefinition *definition,
+                   DefinitionEditor *editor, bool (*visit)(void *editor, AstNode **node));
 
 #endif
