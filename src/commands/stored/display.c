@@ -7,6 +7,7 @@
 #include "sql/ast_walk.h"
 #include "sql/bind/model/bind_model.h"
 #include "sql/parse/parse.h"
+#include "sql/stored/operators.h"
 #include "sql/stored/show.h"
 
 typedef struct Display {
@@ -101,6 +102,13 @@ static bool visit(void *arg, AstNode **node)
     if (collation) {
         ((AstCollate *)*node)->collation = ddl_display_name(&display->env, collation);
         display->changed = true;
+    }
+    if ((*node)->kind == AST_JOIN) {
+        AstNames *list = &((AstJoin *)*node)->using_columns;
+        AstNames columns = stored_join_columns(display->scope, display->env.catalog, list);
+
+        display->changed |= columns.count != list->count;
+        *list = columns;
     }
     AstName *name = stored_routine_name(*node);
     const Object *routine =

@@ -6,6 +6,8 @@
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
+#include "sql/stored/operators.h"
 
 typedef struct JoinSides {
     const AstJoin *ast;
@@ -137,7 +139,6 @@ static void natural_names(Binder *b, JoinSides *sides)
         if (item_has(sides->right, left->columns[i].name))
             sides->merged.items[sides->merged.count++] = left->columns[i].name;
     }
-    bind_trace_natural_join(b, sides->ast, sides->merged);
 }
 
 /* What the merged column is: either side, or for FULL JOIN the one that is there. */
@@ -175,15 +176,51 @@ done:
     return st;
 }
 
+/* "=", or the user's operator that resolved text names after the column. */
+static AstName equality_name(Binder *b, const AstJoin *ast, Str column)
+{
+    for (uint32_t i = 0; i < ast->using_columns.count; i++) {
+        const Object *op = stored_join_operator(b->env->catalog, &ast->using_columns, i + 1);
+
+        if (op && str_equal(ast->using_columns.items[i], column))
+            return stored_object_name(b->scope, op);
+    }
+    return (AstName){.name = STR("=")};
+}
+
+/* Adds the join's condition for a column, and its entries to the resolved list. */
+static Status equate(Binder *b, JoinSides *sides, Str column, Expr *both[2], AstNames *resolved)
+{
+    Status st = OK;
+    int32_t location = sides->ast->node.location;
+    AstName name = equality_name(b, sides->ast, column);
+    const UserOperator *op;
+    Expr *equal;
+
+    resolved->items[resolved->count++] = column;
+    TRY(bind_find_user_operator(b, &name, both[0], both[1], location, &op));
+    if (op) {
+        resolved->items[resolved->count++] = stored_object_name(b->scope, &op->head.object).schema;
+        TRY(bind_support_call(b, op->function, both, 2, &equal));
+        TRY(bind_coerce_bool(b, equal, "JOIN/USING", &equal));
+    } else {
+        TRY(bind_apply_op(b, STR("="), both[0], both[1], location, &equal));
+    }
+    expr_conjuncts(b->scope, equal, &sides->plan->join.conditions);
+done:
+    return st;
+}
+
 static Status bind_using(Binder *b, JoinSides *sides)
 {
     Status st = OK;
     int32_t location = sides->ast->node.location;
-    Expr *equal;
 
-    sides->merged = sides->ast->using_columns;
+    sides->merged = stored_join_columns(b->scope, b->env->catalog, &sides->ast->using_columns);
     if (sides->ast->natural)
         natural_names(b, sides);
+    AstNames resolved = {scope_new_array(b->scope, Str, 2 * sides->merged.count + 1), 0};
+
     sides->merged_columns = scope_new_array(b->scope, RangeColumn, sides->merged.count + 1);
     for (uint32_t i = 0; i < sides->merged.count; i++) {
         Str name = sides->merged.items[i];
@@ -199,10 +236,13 @@ static Status bind_using(Binder *b, JoinSides *sides)
         sides->merged_columns[i].name = name;
         TRY(merge_columns(b, sides, bind_named_ref(b, left, location),
                           bind_named_ref(b, right, location), &sides->merged_columns[i].expr));
-        TRY(bind_apply_op(b, STR("="), bind_named_ref(b, left, location),
-                          bind_named_ref(b, right, location), location, &equal));
-        expr_conjuncts(b->scope, equal, &sides->plan->join.conditions);
+        TRY(equate(
+            b, sides, name,
+            (Expr *[]){bind_named_ref(b, left, location), bind_named_ref(b, right, location)},
+            &resolved));
     }
+    if (sides->ast->natural || resolved.count > sides->merged.count)
+        bind_trace_natural_join(b, sides->ast, resolved);
 done:
     return st;
 }

@@ -199,6 +199,11 @@ static bool visit_reference(void *arg, AstNode **node)
         stored_add_reference(search->scope, search->found,
                              stored_routine_oid(stored_routine_name(*node)));
     stored_add_reference(search->scope, search->found, stored_extension_oid(*node));
+    const AstNames *joined = ast_is(*node, AST_JOIN) ? &((AstJoin *)*node)->using_columns : NULL;
+
+    for (uint32_t i = 1; joined && i < joined->count; i++) /* see operators.h */
+        stored_add_reference(search->scope, search->found,
+                             stored_type_oid(&(AstName){.name = joined->items[i]}));
     if ((*node)->kind == AST_COLLATE)
         stored_add_reference(search->scope, search->found,
                              stored_type_oid(&((const AstCollate *)*node)->collation));

@@ -26,7 +26,7 @@ static AstNode *apply(const Expander *e, AstName name, AstNode *left, AstNode *r
     return &op->node;
 }
 
-static AstNode *compare(const Expander *e, const char *name, AstNode *left, AstNode *right)
+static AstNode *compare_values(const Expander *e, const char *name, AstNode *left, AstNode *right)
 {
     const Object *user = implied(e, name, right);
 
@@ -41,6 +41,62 @@ static AstNode *combine(const Expander *e, AstBoolOp op, AstNode **args, uint32_
     all->op = op;
     all->args = ast_list(e->scope, args, count);
     return count == 1 && op != AST_NOT ? args[0] : &all->node;
+}
+
+/* The entries of the right row, if both operands are written rows; else none. */
+static AstList right_entries(const AstNode *left, const AstNode *right)
+{
+    return ast_is(left, AST_ROW) && ast_is(right, AST_ROW) ? ((const AstRow *)right)->args
+                                                           : (AstList){0};
+}
+
+static bool rows_imply(const Expander *e, const char *name, const AstNode *left,
+                       const AstNode *right)
+{
+    AstList entries = right_entries(left, right);
+    bool found = false;
+
+    for (uint32_t i = 0; i < entries.count; i++)
+        found |= implied(e, name, entries.items[i]) || implied(e, "=", entries.items[i]);
+    return found;
+}
+
+static bool implies(const Expander *e, const char *name, const AstNode *left, const AstNode *right)
+{
+    return implied(e, name, right) || rows_imply(e, name, left, right);
+}
+
+/* Rows are spelled out as in bind/expr/bind_row.c. */
+static AstNode *compare(const Expander *e, const char *name, AstNode *left, AstNode *right)
+{
+    if (!rows_imply(e, name, left, right))
+        return compare_values(e, name, left, right);
+    AstNode **a = ((AstRow *)left)->args.items, **b = ((AstRow *)right)->args.items;
+    uint32_t count = ((AstRow *)right)->args.count;
+    AstNode **tests = scope_new_array(e->scope, AstNode *, count);
+
+    for (uint32_t i = 0; i < count; i++)
+        tests[i] = compare_values(e, name, a[i], b[i]);
+    if (strcmp(name, "=") == 0 || strcmp(name, "<>") == 0)
+        return combine(e, name[0] == '=' ? AST_AND : AST_OR, tests, count);
+    AstNode *rest = tests[count - 1];
+
+    for (uint32_t i = count - 1; i-- > 0;) {
+        AstNode *strict = compare_values(e, name[0] == '<' ? "<" : ">", a[i], b[i]);
+
+        rest = combine(e, AST_AND, (AstNode *[]){compare_values(e, "=", a[i], b[i]), rest}, 2);
+        rest = combine(e, AST_OR, (AstNode *[]){strict, rest}, 2);
+    }
+    return rest;
+}
+
+static AstNode *expand_op(const Expander *e, const AstOp *op)
+{
+    if (right_entries(op->left, op->right).count == 0)
+        return NULL;
+    const char *name = str_to_c(e->scope, op->op.name);
+
+    return rows_imply(e, name, op->left, op->right) ? compare(e, name, op->left, op->right) : NULL;
 }
 
 static AstNode *call(const Expander *e, const char *name, AstNode **args, uint32_t count)
@@ -87,7 +143,7 @@ static AstNode *expand_in(const Expander *e, const AstInList *in)
     bool found = false;
 
     for (uint32_t i = 0; i < in->items.count; i++)
-        found |= implied(e, name, in->items.items[i]) != NULL;
+        found |= implies(e, name, in->arg, in->items.items[i]);
     if (!found)
         return NULL;
     AstNode **tests = scope_new_array(e->scope, AstNode *, in->items.count);
@@ -128,7 +184,8 @@ static AstNode *expand_between(const Expander *e, const AstBetween *between)
     bool found = false;
 
     for (uint32_t i = 0; i < count; i++)
-        found |= implied(e, from, ends[i]) || implied(e, to, ends[1 - i]);
+        found |=
+            implies(e, from, between->arg, ends[i]) || implies(e, to, between->arg, ends[1 - i]);
     if (!found)
         return NULL;
     for (uint32_t i = 0; i < count; i++)
@@ -166,8 +223,26 @@ static AstNode *expand_nullif(const Expander *e, const AstNullIf *ast)
     return choose(e, combine(e, AST_AND, tests, 2), &null->node, ast->left);
 }
 
+static AstNode *expand_distinct_rows(const Expander *e, const AstDistinctFrom *ast)
+{
+    AstList entries = right_entries(ast->left, ast->right);
+    AstNode **tests = scope_new_array(e->scope, AstNode *, entries.count);
+
+    for (uint32_t i = 0; i < entries.count; i++) {
+        AstDistinctFrom *pair = ast_new(e->scope, AST_DISTINCT_FROM, AstDistinctFrom, -1);
+
+        pair->left = ((const AstRow *)ast->left)->args.items[i];
+        pair->right = entries.items[i];
+        pair->negated = ast->negated;
+        tests[i] = stored_expand_operators(e->scope, e->operators, &pair->node);
+    }
+    return combine(e, ast->negated ? AST_AND : AST_OR, tests, entries.count);
+}
+
 static AstNode *expand_distinct(const Expander *e, const AstDistinctFrom *ast)
 {
+    if (rows_imply(e, "=", ast->left, ast->right))
+        return expand_distinct_rows(e, ast);
     if (!implied(e, "=", ast->right))
         return NULL;
     AstNode *same =
@@ -183,6 +258,7 @@ AstNode *stored_expand_operators(Scope *scope, const U64Map *operators, const As
     AstNode *expanded = NULL;
 
     switch (node->kind) {
+    case AST_OP: expanded = expand_op(&e, (const AstOp *)node); break;
     case AST_IN_LIST: expanded = expand_in(&e, (const AstInList *)node); break;
     case AST_CASE: expanded = expand_case(&e, (const AstCase *)node); break;
     case AST_BETWEEN: expanded = expand_between(&e, (const AstBetween *)node); break;
@@ -192,4 +268,23 @@ AstNode *stored_expand_operators(Scope *scope, const U64Map *operators, const As
     default: break;
     }
     return expanded ? expanded : (AstNode *)node;
+}
+
+const Object *stored_join_operator(const Catalog *catalog, const AstNames *list, uint32_t at)
+{
+    Oid oid = at > 0 && at < list->count ? stored_type_oid(&(AstName){.name = list->items[at]}) : 0;
+    const Object *object = oid ? catalog_by_oid(catalog, oid) : NULL;
+
+    return object && object->kind == OBJECT_OPERATOR ? object : NULL;
+}
+
+AstNames stored_join_columns(Scope *scope, const Catalog *catalog, const AstNames *list)
+{
+    AstNames columns = {scope_new_array(scope, Str, list->count + 1), 0};
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (stored_join_operator(catalog, list, i) == NULL)
+            columns.items[columns.count++] = list->items[i];
+    }
+    return columns;
 }

@@ -24,7 +24,7 @@ typedef struct BindTrace {
     U64Map *literals;      /* trace_key -> Datum, SQL NULL if the literal was read as two types */
     U64Map *extensions;    /* trace_key of a call -> the Object of its extension */
     U64Map *stars;         /* trace_key -> AstList of AstColumnRef */
-    U64Map *natural_joins; /* address of the AstJoin -> AstNames */
+    U64Map *natural_joins; /* address of the AstJoin -> AstNames: its resolved USING list */
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
     /* NULL unless they are wanted: for display (show.h), or for a routine's body. */

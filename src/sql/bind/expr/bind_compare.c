@@ -271,8 +271,8 @@ static Status in_of_rows(Binder *b, Level *level, const AstInList *ast, Expr **o
             TRY(bind_apply_op(b, op, left, right, ast->node.location, &expr->args[i]));
             continue;
         }
-        RowPair rows = {level, (const AstRow *)ast->arg, (const AstRow *)item, NULL,
-                        ast->node.location};
+        RowPair rows = {level, (const AstRow *)ast->arg, (const AstRow *)item,
+                        NULL,  ast->node.location,       false};
         TRY(bind_row_op(b, &rows, op, &expr->args[i]));
     }
     *out = count == 1 ? expr->args[0] : expr;
@@ -395,8 +395,8 @@ static Status bind_bound(Binder *b, Level *level, const AstBetween *ast, Str op,
     Expr *arg, *bound;
 
     if (ast_is(ast->arg, AST_ROW) && ast_is(end, AST_ROW)) {
-        RowPair rows = {level, (const AstRow *)ast->arg, (const AstRow *)end, NULL,
-                        ast->node.location};
+        RowPair rows = {level, (const AstRow *)ast->arg, (const AstRow *)end,
+                        NULL,  ast->node.location,       false};
         return bind_row_op(b, &rows, op, out);
     }
     TRY(bind_again(b, level, ast->arg, &arg));
@@ -632,6 +632,7 @@ done:
 static Status distinct_rows(Binder *b, Level *level, const AstDistinctFrom *ast, Expr **out)
 {
     Status st = OK;
+    bool is_plain = bind_rows_are_plain((const AstRow *)ast->left, (const AstRow *)ast->right);
     RowEntries left, right;
 
     TRY(bind_row_entries(b, level, (const AstRow *)ast->left, &left));
@@ -645,7 +646,17 @@ static Status distinct_rows(Binder *b, Level *level, const AstDistinctFrom *ast,
         Expr *l, *r;
         TRY(bind_row_entry(b, level, left.data[i], &l));
         TRY(bind_row_entry(b, level, right.data[i], &r));
-        TRY(distinct_pair(b, l, r, ast, &expr->args[i]));
+        AstDistinctFrom pair = *ast;
+
+        pair.left = (AstNode *)left.data[i].ast;
+        pair.right = (AstNode *)right.data[i].ast;
+        if (is_plain)
+            TRY(bind_null_aware(
+                b, level, &pair.node,
+                &(ImpliedOperator){STR("="), l, r, pair.right, ast->node.location, true},
+                &expr->args[i]));
+        if (expr->args[i] == NULL)
+            TRY(distinct_pair(b, l, r, ast, &expr->args[i]));
     }
     *out = simplest(b, expr);
 done:

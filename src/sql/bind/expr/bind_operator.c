@@ -241,7 +241,8 @@ Status bind_op(Binder *b, Level *level, const AstOp *ast, Expr **out)
                         .left = (const AstRow *)ast->left,
                         .right = is_row(ast->right) ? (const AstRow *)ast->right : NULL,
                         .right_query = (const AstSublink *)ast->right,
-                        .location = ast->node.location};
+                        .location = ast->node.location,
+                        .is_built_in = ast->op.schema.ptr != NULL};
         TRY(bind_op_name(b, &ast->op, ast->node.location, &name));
         return bind_row_op(b, &rows, name, out);
     }

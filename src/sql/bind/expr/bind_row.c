@@ -5,6 +5,7 @@
 // operator is found on its own. One thread.
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
@@ -282,6 +283,7 @@ Expr *bind_not(Binder *b, Expr *arg, int32_t location)
 typedef struct RowComparison {
     const RowPair *rows;
     RowEntries left, right;
+    bool is_plain; /* bind_rows_are_plain */
 } RowComparison;
 
 /* The operands of column `at`, bound anew each time they are needed: a node has one parent. */
@@ -299,19 +301,52 @@ done:
     return st;
 }
 
-static Status compare_sides(Binder *b, const RowComparison *c, Str op, Expr *sides[2], Expr **out)
+static ImpliedOperator implied_at(const RowComparison *c, Str op, uint32_t at, Expr *sides[2])
 {
-    Status st = bind_apply_op(b, op, sides[0], sides[1], c->rows->location, out);
+    return (ImpliedOperator){.name = op,
+                             .left = sides[0],
+                             .right = sides[1],
+                             .right_ast = c->is_plain ? c->right.data[at].ast : NULL,
+                             .location = c->rows->location,
+                             .repeats_left = true};
+}
+
+/* A column is compared with users' operators if the written operator is a user's for it. */
+static Status find_users(Binder *b, const RowComparison *c, const ImpliedOperator *in, bool *out)
+{
+    Status st = OK;
+    const UserOperator *op = NULL;
+
+    if (!c->rows->is_built_in)
+        TRY(bind_find_implied(b, in, &op));
+    *out = op != NULL;
+    if (op && (!c->is_plain || expr_is_volatile(in->left) || expr_is_volatile(in->right)))
+        TRY(bind_refuse_implied(b, in));
+done:
+    return st;
+}
+
+static Status compare_sides(Binder *b, const ImpliedOperator *in, bool is_users, Expr **out)
+{
+    Status st = is_users ? bind_implied(b, in, out)
+                         : bind_apply_op(b, in->name, in->left, in->right, in->location, out);
 
     return st == OK ? bind_coerce_bool(b, *out, "row comparison", out) : st;
 }
 
 static Status bind_pair(Binder *b, const RowComparison *c, Str op, uint32_t at, Expr **out)
 {
+    Status st = OK;
     Expr *sides[2];
-    Status st = bind_sides(b, c, at, sides);
+    bool is_users;
 
-    return st == OK ? compare_sides(b, c, op, sides, out) : st;
+    TRY(bind_sides(b, c, at, sides));
+    ImpliedOperator in = implied_at(c, op, at, sides);
+
+    TRY(find_users(b, c, &in, &is_users));
+    TRY(compare_sides(b, &in, is_users, out));
+done:
+    return st;
 }
 
 /* = ANDs, <> ORs the columns' results. */
@@ -357,18 +392,24 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
         strict = op.ptr[1] == '<' ? STR("~<~") : STR("~>~");
     uint32_t at = c->left.count - 1;
     Expr *rest, *less, *equal, *sides[2];
+    bool is_users;
 
     TRY(bind_pair(b, c, op, at, &rest));
     while (at > 0) {
         at--;
         TRY(bind_sides(b, c, at, sides));
+        ImpliedOperator in = implied_at(c, op, at, sides);
+
+        TRY(find_users(b, c, &in, &is_users));
         Expr *shared = share_volatile(b, sides);
 
-        TRY(compare_sides(b, c, strict, sides, &less));
+        in = implied_at(c, strict, at, sides);
+        TRY(compare_sides(b, &in, is_users, &less));
         TRY(bind_sides(b, c, at, sides));
         if (shared)
             share_volatile(b, sides);
-        TRY(compare_sides(b, c, STR("="), sides, &equal));
+        in = implied_at(c, STR("="), at, sides);
+        TRY(compare_sides(b, &in, is_users, &equal));
         rest = bind_bool_expr(b, EXPR_AND, equal, rest, c->rows->location);
         rest = bind_bool_expr(b, EXPR_OR, less, rest, c->rows->location);
         if (shared)
@@ -422,7 +463,8 @@ bool bind_is_lone_star(const AstRow *row)
 Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out)
 {
     Status st = OK;
-    RowComparison c = {.rows = rows};
+    RowComparison c = {
+        .rows = rows, .is_plain = op.ptr[0] != '~' && bind_rows_are_plain(rows->left, rows->right)};
     bool is_volatile = false;
 
     TRY(bind_row_entries(b, rows->level, rows->left, &c.left));

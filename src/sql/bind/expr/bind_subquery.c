@@ -171,6 +171,22 @@ done:
     return st;
 }
 
+static Status refuse_users_operators(Binder *b, Str op, const ExprList *left,
+                                     const BoundQuery *query, int32_t location)
+{
+    Status st = OK;
+    TargetList right = {0};
+
+    bind_query_values(b, query, &right);
+    for (uint32_t i = 0; i < left->count; i++)
+        TRY(bind_refuse_implied(b, &(ImpliedOperator){.name = op,
+                                                      .left = left->data[i],
+                                                      .right = right.data[i].expr,
+                                                      .location = location}));
+done:
+    return st;
+}
+
 static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, BoundQuery *query,
                              Expr **out)
 {
@@ -188,6 +204,8 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
         TRY(bind_fold_user_test(b, level, ast, &left.data[0], query, &is_folded));
     if (ast->op.name.ptr && !is_folded)
         TRY(bind_op_name(b, &ast->op, location, &op));
+    if (left.count > 1 && ast->op.schema.ptr == NULL)
+        TRY(refuse_users_operators(b, op, &left, query, location));
     /* For rows, <> ANY is NOT (= ALL), and <> ALL is NOT (= ANY). */
     bool negates = left.count > 1 && str_is(op, "<>");
     if (left.count > 1) {
@@ -261,7 +279,7 @@ Status bind_row_with_query(Binder *b, const RowPair *rows, Str op, Expr **out)
     query.plan = bind_join_plan(b, own, JOIN_SINGLE, bind_one_row(b), query.plan);
     any.kind = AST_SUBLINK_ANY;
     any.test = (AstNode *)&rows->left->node;
-    any.op = (AstName){.name = op};
+    any.op = (AstName){.schema = rows->is_built_in ? STR("pg_catalog") : (Str){0}, .name = op};
     TRY(bind_any_query(b, rows->level, &any, &query, out));
     (*out)->location = rows->location;
 done:

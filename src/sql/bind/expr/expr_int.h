@@ -134,6 +134,7 @@ typedef struct RowPair {
     const AstRow *left, *right;
     const AstSublink *right_query; /* instead of `right` */
     int32_t location;
+    bool is_built_in; /* the operator was written with its schema */
 } RowPair;
 Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out);
 /* ROW(…) as a value. */

@@ -47,6 +47,37 @@ done:
     return st;
 }
 
+static bool is_plain(const AstRow *row)
+{
+    for (uint32_t i = 0; i < row->args.count; i++) {
+        const AstNode *entry = row->args.items[i];
+
+        if (ast_is(entry, AST_ROW) || bind_is_field_star(entry) ||
+            (ast_is(entry, AST_COLUMN_REF) && ((const AstColumnRef *)entry)->star))
+            return false;
+    }
+    return true;
+}
+
+bool bind_rows_are_plain(const AstRow *left, const AstRow *right)
+{
+    return right && is_plain(left) && is_plain(right);
+}
+
+Status bind_refuse_implied(Binder *b, const ImpliedOperator *in)
+{
+    Status st = OK;
+    const UserOperator *op;
+
+    TRY(bind_find_implied(b, in, &op));
+    if (op)
+        BIND_FAIL(b, in->location, E_FEATURE_NOT_SUPPORTED,
+                  "could not determine interpretation of row comparison operator %.*s",
+                  STR_ARGS(in->name));
+done:
+    return st;
+}
+
 static AstNode *value_named(Binder *b, const char *name)
 {
     AstColumnRef *ref = ast_new(b->scope, AST_COLUMN_REF, AstColumnRef, -1);
