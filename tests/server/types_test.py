@@ -229,5 +229,78 @@ def test_a_copy_has_its_own_oids_in_arrays_and_bounds(server):
         expect(error_of(copied.run("INSERT INTO lists VALUES ('{a}', 'a')")) == "23514", "a row below the bound")
 
 
+NAMING_SCHEMA = r"""
+    CREATE SEQUENCE early; CREATE TABLE a (); CREATE VIEW between_them AS SELECT; CREATE TABLE b (); CREATE TYPE grade AS ENUM ('x', 'y');
+    CREATE TEXT SEARCH CONFIGURATION own (COPY = english); CREATE DOMAIN relation AS regclass; CREATE TYPE span AS RANGE (subtype = float8);
+    CREATE FUNCTION one() RETURNS int LANGUAGE sql RETURN 1;
+    CREATE TYPE mark AS (t regclass, note text, g grade, kinds regtype[]);
+    CREATE TYPE mixed AS (m mark[], f float8, t timestamptz, i interval, b bytea, c money, n numeric, j jsonb, x xml, r regrole, s span, acl aclitem);
+    CREATE TABLE listed (t regclass, n int) PARTITION BY LIST (t);
+    CREATE TABLE listed_a PARTITION OF listed FOR VALUES IN ('a', 'pg_class', NULL);
+    CREATE TABLE listed_rest PARTITION OF listed DEFAULT;
+    CREATE TABLE ranged (t relation PRIMARY KEY) PARTITION BY RANGE (t);
+    CREATE TABLE ranged_low PARTITION OF ranged FOR VALUES FROM ('early') TO ('between_them');
+    CREATE TABLE ranged_high PARTITION OF ranged FOR VALUES FROM ('between_them') TO (MAXVALUE);
+    CREATE TABLE marked (l regtype[], m mark) PARTITION BY LIST (l);
+    CREATE TABLE marked_a PARTITION OF marked FOR VALUES IN ('{grade,a[]}');
+    CREATE TABLE marked_rest PARTITION OF marked DEFAULT;
+    CREATE TABLE kept (m mark DEFAULT '(b,"it''s \\ 1",y,"{a,relation[]}")' CHECK (m <> '(a,,,)'::mark), c regconfig, p regprocedure, v mixed);
+    CREATE VIEW constants AS SELECT '{"(a,1,x,{span})"}'::mark[] AS m, 'b'::pg_catalog.regclass AS t, '{a}'::_regclass AS l, 'own'::regconfig AS c;
+    CREATE FUNCTION same(grade, grade) RETURNS bool LANGUAGE sql RETURN true;
+    CREATE OPERATOR = (leftarg = grade, rightarg = grade, function = same);
+    CREATE VIEW joined AS SELECT * FROM (SELECT 'x'::grade AS g) l JOIN (SELECT 'y'::grade AS g) r USING (g);
+    INSERT INTO ranged VALUES ('a'), ('b')"""
+NAMING_ROWS = r"""
+    INSERT INTO listed VALUES ('a', 1), ('b', 2), ('pg_class', 3), (NULL, 4);
+    INSERT INTO marked VALUES ('{grade,a[]}', '(a,"it''s \\ 1",x,{grade})'), ('{b}', '(b,,,)'), (NULL, NULL);
+    INSERT INTO kept (c, p, v) VALUES ('own', 'one()', ROW('{"(a,,y,)",NULL}', 0.1::float8 + 0.2, '2020-01-01 10:00+02', '-1 day 1 s', '\x00ff', 1.5,
+                                       1.500, '{"a": "\""}', '<a/>', 'postgres', '[0.1,2)', 'postgres=r/postgres')), ('english', NULL, NULL)"""
+
+
+def test_a_copy_names_its_own_objects_in_values(server):
+    queries = [f"SELECT tableoid::regclass::text, r::text FROM {table} r ORDER BY 1, 2" for table in ("listed", "ranged", "marked", "kept")]
+    queries += ["TABLE constants", "TABLE joined", "SELECT pg_get_viewdef('joined')", "SELECT n FROM listed WHERE t = 'a'::regclass",
+                "SELECT pg_get_expr(relpartbound, oid) FROM pg_class WHERE relispartition AND relkind = 'r' ORDER BY relname"]
+    answers = []
+    with Postgres() as peer:
+        for each in (server, peer):
+            with Client(each) as client:
+                client.rows("CREATE ROLE copier CREATEDB")
+                client.rows("CREATE DATABASE naming IS_TEMPLATE true")
+                with Client(each, database="naming") as source:
+                    source.rows(NAMING_SCHEMA)
+                    source.rows(NAMING_ROWS)
+                client.rows("SET ROLE copier")
+                client.rows("CREATE DATABASE naming_copy TEMPLATE naming")
+                client.rows("CREATE DATABASE naming_again TEMPLATE naming_copy")
+                client.rows("DROP DATABASE naming_copy")
+            with Client(each, database="naming_again") as copied:
+                copied.rows(NAMING_ROWS + "; INSERT INTO ranged VALUES ('early'), ('between_them')")
+                expect(error_of(copied.run("INSERT INTO kept VALUES ('(a,,,)')")) == "23514", "the copied check")
+                answers.append([copied.rows(query) for query in queries])
+    for query, ours, theirs in zip(queries, *answers, strict=True):
+        expect(ours == theirs, f"{query}: {ours}, not {theirs}")
+
+
+def test_a_copy_is_refused_if_new_oids_would_misplace_rows(server):
+    schemas = {"hashed": """CREATE TABLE p (t regclass) PARTITION BY HASH (number(t));
+                            CREATE TABLE p0 PARTITION OF p FOR VALUES WITH (modulus 2, remainder 0);
+                            CREATE TABLE p1 PARTITION OF p FOR VALUES WITH (modulus 2, remainder 1);
+                            DO $$ BEGIN FOR i IN 1..40 LOOP EXECUTE format('CREATE SEQUENCE s%s', i); END LOOP; END $$;
+                            INSERT INTO p SELECT oid FROM pg_class WHERE relkind = 'S'""",
+               "by_number": """CREATE TABLE p (t regclass) PARTITION BY LIST (number(t));
+                               CREATE TABLE p0 PARTITION OF p FOR VALUES IN (number('p')); INSERT INTO p VALUES ('p')""",
+               "inverted": """CREATE TABLE p (t regclass) PARTITION BY RANGE (t);
+                              CREATE TABLE p0 PARTITION OF p FOR VALUES FROM ('p') TO ((lo_create(0))::regclass)"""}
+    with Client(server) as client:
+        for name, schema in schemas.items():
+            client.rows(f"CREATE DATABASE {name}")
+            with Client(server, database=name) as source:
+                source.rows("CREATE FUNCTION number(regclass) RETURNS oid IMMUTABLE LANGUAGE sql RETURN $1::oid")
+                source.rows(schema)
+            expect(error_of(client.run(f"CREATE DATABASE misplaced TEMPLATE {name}")) == "0A000", name)
+        expect(client.value("SELECT count(*) FROM pg_database WHERE datname = 'misplaced'") == "0", "no copy is left")
+
+
 if __name__ == "__main__":
     main(Server)

@@ -522,16 +522,22 @@ done:
     return st;
 }
 
+static AstSelect *select_columns(Ddl *d, const Table *table)
+{
+    AstNode **columns = scope_new_array(d->scope, AstNode *, table->columns_count + 1);
+
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        columns[i] = ddl_ast_column(d, table->columns[i].name);
+    return ast_select(d, &table->object, columns, table->columns_count);
+}
+
 Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const ExecSink *filter,
                         const ExecSink *copy)
 {
     Status st = OK;
-    AstNode **columns = scope_new_array(d->scope, AstNode *, from->columns_count + 1);
+    AstSelect *select = select_columns(d, from);
     PlannedStatement query;
 
-    for (uint32_t i = 0; i < from->columns_count; i++)
-        columns[i] = ddl_ast_column(d, from->columns[i].name);
-    AstSelect *select = ast_select(d, &from->object, columns, from->columns_count);
     select->order = *order;
     Str last = from->columns_count ? from->columns[from->columns_count - 1].name : (Str){0};
 
@@ -542,19 +548,16 @@ done:
     return st;
 }
 
-Status ddl_copy_rows(Ddl *d, const Table *from, const Table *to, AstNode **values)
+Status ddl_copy_rows(Ddl *d, const Table *from, const ExecSink *filter, const ExecSink *copy)
 {
     Status st = OK;
     PlannedStatement query;
-    ExecSink sink;
 
     catalog_look_at(d->catalog, from->object.database);
-    TRY(bind_stored_query(d, &ast_select(d, &from->object, values, to->columns_count)->node,
-                          &query));
+    TRY(bind_stored_query(d, &select_columns(d, from)->node, &query));
     catalog_look_at(d->catalog, 0);
-    TRY(ddl_copy_sink(d, to, &sink));
-    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL}, &sink,
-                   sink.arg));
+    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL},
+                   filter, copy->arg));
 done:
     return st;
 }

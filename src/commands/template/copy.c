@@ -9,14 +9,15 @@
 #include "catalog/security/tenant.h"
 #include "catalog/sequence.h"
 #include "commands/acl/privilege.h"
+#include "commands/materialized.h"
 #include "commands/table/online.h"
 #include "commands/table/sharding.h"
 #include "commands/template/template.h"
 #include "commands/type_ddl.h"
-#include "sql/deparse.h"
 #include "sql/parse/parse.h"
-#include "sql/stored/stored.h"
 #include "types/range/range.h"
+
+#include <stdlib.h>
 
 typedef struct Copied {
     const Object *from;
@@ -29,6 +30,13 @@ typedef struct DatabaseCopy {
     Renumbering numbers;
     ARRAY(Copied) objects;
 } DatabaseCopy;
+
+typedef struct TableCopy {
+    DatabaseCopy *database;
+    const Table *from, *to;
+    ExecSink inserts;
+    Scope *scratch;
+} TableCopy;
 
 static bool collect(void *arg, const Object *object)
 {
@@ -135,75 +143,178 @@ done:
     return st;
 }
 
-/* A bound of a user-defined type contains oids, so it travels as text like the rows. */
-static Status convert_bounds(Ddl *d, const Partition *from, Partition *to)
+// --- partitions ---------------------------------------------------------------------------------
+
+static Status convert_bounds(DatabaseCopy *c, const Partition *from, Partition *to)
 {
     Status st = OK;
+    Ddl *d = c->d;
     const PartitionKey *old_key = catalog_partition_key(d->catalog, d->scope, from->head.parent);
     const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, to->head.parent);
-    TypeIoContext io = stored_io(d->catalog);
-    StrBuf text = {0};
+    bool changes = false;
 
     for (uint32_t i = 0; i < to->values_count; i++) {
+        BoundValue *bound = (BoundValue *)&to->values[i];
         Datum value = partition_bound_datum(old_key, from, i);
+        Str bytes = from->values[i].bytes; /* renumber_object has taken them for a text */
 
-        if (value.is_null || !type_is_user(value.type.oid))
-            continue;
-        strbuf_clear(&text);
-        type_output_datum(&text, &value, &io);
-        TRY(type_input(d->ctx, d->scope, key->columns[i % key->columns_count].type,
-                       strbuf_str(&text), &io, &value));
-        ((BoundValue *)to->values)[i].bytes = str_copy(d->scope, datum_flat_bytes(&value));
+        if (!value.is_null && renumbering_affects(d->catalog, value.type.oid)) {
+            TRY(renumber_value(d->ctx, d->scope, &c->numbers,
+                               key->columns[i % key->columns_count].type, &value));
+            bytes = datum_flat_bytes(&value);
+        }
+        changes |= !str_equal(bytes, bound->bytes);
+        bound->bytes = str_copy(d->scope, bytes);
     }
-    if (text.len)
+    if (changes)
         TRY(catalog_put(d->ctx, d->catalog, &to->head.object));
 done:
-    strbuf_free(&text);
     return st;
 }
 
-/* By the type's output function, since a user can define the cast to text. */
-static Status column_as_text(Ddl *d, Str column, AstNode **out)
+static Status refuse_partition(DatabaseCopy *c, const Table *table)
 {
-    StrBuf name = {0};
+    Ctx *ctx = c->d->ctx;
 
-    sql_quote_identifier(&name, column);
-    const char *text = scope_printf(d->scope,
-                                    "CASE WHEN pg_catalog.num_nulls(%.*s) OPERATOR(pg_catalog.=) 0 "
-                                    "THEN pg_catalog.concat(%.*s) END",
-                                    STR_ARGS(strbuf_str(&name)), STR_ARGS(strbuf_str(&name)));
-    strbuf_free(&name);
-    return sql_parse_expr(d->ctx, d->scope, str_from(text), out);
+    error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                "cannot copy table \"%s\" because its partitioning depends on the values of oids",
+                table->object.name.ptr);
+    error_hint(ctx, "Copy the database with pg_dump.");
+    return E_FEATURE_NOT_SUPPORTED;
 }
 
-typedef struct RowsCopy {
-    Ddl *d;
-    const Copied *table;
-} RowsCopy;
+/* Whether oids can decide which of the table's partitions a row belongs to. */
+static bool routes_by_oids(Ddl *d, const Table *table)
+{
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, table->object.oid);
+    bool found = false;
 
-/* Values of user-defined types contain oids, so they travel as text. */
+    for (uint32_t i = 0; key && i < key->columns_count; i++) {
+        found |= renumbering_names_objects(d->catalog, key->columns[i].type.oid);
+        for (uint32_t k = 0; key->columns[i].attnum == 0 && k < table->columns_count; k++)
+            found |= renumbering_names_objects(d->catalog, table->columns[k].type.oid);
+    }
+    return found;
+}
+
+static Status check_partition_rows(void *arg)
+{
+    Status st = OK;
+    const TableCopy *copy = arg;
+    Ddl *d = copy->database->d;
+    Str constraint = partition_constraint(d->catalog, d->scope, copy->to->object.oid);
+    AstNode *violation;
+    bool found;
+
+    TRY(sql_parse_expr(d->ctx, d->scope,
+                       str_from(scope_printf(d->scope, "NOT %.*s", STR_ARGS(constraint))),
+                       &violation));
+    TRY(ddl_any_row(d, copy->to, violation, &found));
+    if (found)
+        return refuse_partition(copy->database, copy->to);
+done:
+    return st;
+}
+
+static bool bounds_overlap(Ddl *d, const Table *table)
+{
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, table->object.oid);
+    ClassObjects partitions = catalog_all_partitions(d->catalog, d->scope, table->object.oid);
+    PartitionSpans spans = {0};
+
+    for (uint32_t i = 0; i < partitions.count; i++)
+        partition_add_spans(d->scope, key, (const Partition *)partitions.data[i], &spans);
+    partition_sort_spans(&spans);
+    for (uint32_t i = 0; i < spans.count; i++) {
+        if (str_compare(spans.data[i].low, spans.data[i].high) >= 0 ||
+            (i > 0 && str_compare(spans.data[i - 1].high, spans.data[i].low) > 0))
+            return true;
+    }
+    return false;
+}
+
+/* The new oids keep the order of the old ones, but not their order among other numbers, nor the
+   results of a key's functions. */
+static Status check_partitioning(DatabaseCopy *c, const Table *table)
+{
+    Ddl *d = c->d;
+    const Table *above = table;
+
+    if (routes_by_oids(d, table) && bounds_overlap(d, table))
+        return refuse_partition(c, table);
+    if (catalog_partition_key(d->catalog, d->scope, table->object.oid))
+        return OK; /* it has no rows */
+    while ((above = catalog_partition_parent(d->catalog, d->scope, above->object.oid)) != NULL) {
+        if (routes_by_oids(d, above))
+            return ddl_run_as_owner(d, &table->object, check_partition_rows,
+                                    &(TableCopy){.database = c, .to = table});
+    }
+    return OK;
+}
+
+// --- rows ---------------------------------------------------------------------------------------
+
+static Status renumber_vector(const TableCopy *copy, SqlType type, uint32_t rows, Vector *vector)
+{
+    Status st = OK;
+    const DatabaseCopy *c = copy->database;
+    Vector old = *vector;
+
+    vector_init_flat(vector, copy->scratch, type, rows);
+    uint64_t *validity = old.validity ? vector_make_validity(vector, copy->scratch, rows) : NULL;
+    size_t size = phys_size[vector->phys];
+
+    for (uint32_t i = 0; i < rows; i++) {
+        Datum value = datum_from_vector(&old, i);
+
+        TRY(renumber_value(c->d->ctx, copy->scratch, &c->numbers, type, &value));
+        memcpy(vector_flat(vector, char) + i * size, value.bytes, size);
+        if (value.is_null)
+            bitmap_clear(validity, i);
+    }
+done:
+    return st;
+}
+
+static Status renumber_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    Status st = OK;
+    const TableCopy *copy = arg;
+    Batch rows = *batch;
+
+    if (batch->rows_count == 0)
+        return OK;
+    scope_reset(copy->scratch);
+    rows.columns = scope_new_array(copy->scratch, Vector, batch->columns_count + 1);
+    for (uint32_t i = 0; i < copy->to->columns_count; i++) {
+        rows.columns[i] = batch->columns[i];
+        if (renumbering_affects(copy->database->d->catalog, copy->from->columns[i].type.oid))
+            TRY(renumber_vector(copy, copy->to->columns[i].type, rows.rows_count,
+                                &rows.columns[i]));
+    }
+    TRY(copy->inserts.batch(copy->inserts.arg, ctx, &rows));
+done:
+    return st;
+}
+
 static Status copy_rows(void *arg)
 {
     Status st = OK;
-    const RowsCopy *copy = arg;
-    Ddl *d = copy->d;
-    const Table *from = (const Table *)copy->table->from, *to = (const Table *)copy->table->to;
+    TableCopy *copy = arg;
+    Ddl *d = copy->database->d;
     Scope *scope = d->scope;
-    AstNode **values = scope_new_array(scope, AstNode *, from->columns_count + 1);
 
     d->scope = scope_open(scope, "copied table");
-    for (uint32_t i = 0; i < from->columns_count; i++) {
-        if (type_is_user(from->columns[i].type.oid))
-            TRY(column_as_text(d, from->columns[i].name, &values[i]));
-        else
-            values[i] = ddl_ast_column(d, from->columns[i].name);
-    }
-    TRY(ddl_copy_rows(d, from, to, values));
+    copy->scratch = scope_open(d->scope, "renumbered batch");
+    TRY(ddl_copy_sink(d, copy->to, &copy->inserts));
+    TRY(ddl_copy_rows(d, copy->from, &(ExecSink){renumber_batch, copy}, &copy->inserts));
 done:
     scope_close(d->scope);
     d->scope = scope;
     return st;
 }
+
+// --- the database -------------------------------------------------------------------------------
 
 static Status choose_number(DatabaseCopy *c, Oid old)
 {
@@ -222,14 +333,36 @@ done:
     return st;
 }
 
+static int compare_numbers(const void *a, const void *b)
+{
+    Oid x = renumbering_number_of(*(const Oid *)a), y = renumbering_number_of(*(const Oid *)b);
+
+    return (x > y) - (x < y);
+}
+
+/* In the order of the old ones, by which reg* values are sorted. */
+static Status choose_numbers(DatabaseCopy *c)
+{
+    Status st = OK;
+    Oid *oids = scope_new_array(c->d->scope, Oid, c->objects.count);
+
+    for (uint32_t i = 0; i < c->objects.count; i++)
+        oids[i] = c->objects.data[i].from->oid;
+    qsort(oids, c->objects.count, sizeof *oids, compare_numbers);
+    for (uint32_t i = 0; i < c->objects.count; i++)
+        TRY(choose_number(c, oids[i]));
+done:
+    return st;
+}
+
 static Status copy_all(DatabaseCopy *c)
 {
     Status st = OK;
     Ddl *d = c->d;
     Copied *end = c->objects.data + c->objects.count;
 
+    TRY(choose_numbers(c));
     for (Copied *o = c->objects.data; o < end; o++) {
-        TRY(choose_number(c, o->from->oid));
         if (o->from->kind != OBJECT_TABLE)
             continue;
         TRY(ddl_lock(d, o->from->oid, TABLE_SHARE));
@@ -245,11 +378,14 @@ static Status copy_all(DatabaseCopy *c)
         TRY(copy_definition(c, o));
     for (Copied *o = c->objects.data; o < end; o++) {
         if (o->from->kind == OBJECT_PARTITION)
-            TRY(convert_bounds(d, (const Partition *)o->from, (Partition *)o->to));
+            TRY(convert_bounds(c, (const Partition *)o->from, (Partition *)o->to));
     }
     for (Copied *o = c->objects.data; o < end; o++) {
-        if (o->from->kind == OBJECT_TABLE) /* reading a value can run a domain's checks */
-            TRY(ddl_run_as_owner(d, o->from, copy_rows, &(RowsCopy){d, o}));
+        TableCopy copy = {
+            .database = c, .from = (const Table *)o->from, .to = (const Table *)o->to};
+
+        if (o->from->kind == OBJECT_TABLE) /* reading a row can compute a generated column */
+            TRY(ddl_run_as_owner(d, o->from, copy_rows, &copy));
     }
     catalog_look_at(d->catalog, c->target->oid);
     for (Copied *o = c->objects.data; o < end; o++) {
@@ -258,6 +394,10 @@ static Status copy_all(DatabaseCopy *c)
             if (!table->indexes[i]->clustered)
                 TRY(ddl_build_index(d, table, table->indexes[i]));
         }
+    }
+    for (Copied *o = c->objects.data; o < end; o++) {
+        if (o->from->kind == OBJECT_TABLE)
+            TRY(check_partitioning(c, (const Table *)o->to));
     }
 done:
     return st;
@@ -269,7 +409,7 @@ Status ddl_copy_database(Ddl *d, const Object *source, const Object *target, boo
     DatabaseCopy c = {.d = d,
                       .source = source,
                       .target = target,
-                      .numbers = {d->scope, u64map_new(d->scope), target->oid}};
+                      .numbers = {d->scope, d->catalog, u64map_new(d->scope), target->oid}};
     bool is_builtin =
         source->oid == OID_DATABASE_TEMPLATE0 || source->oid == OID_DATABASE_TEMPLATE1;
     Oid own = catalog_look_at(d->catalog, 0);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Replaces oids in catalog objects and in their resolved text. Constraints and enum labels keep
-// their oids, which only need to be unique in a database.
+// their oids, which only need to be unique in a database. A value contains oids if it has a reg* or
+// user-defined type; it is converted through its resolved text.
 #include "catalog/extended/statistics_object.h"
 #include "catalog/partition/inheritance.h"
 
@@ -9,14 +10,19 @@
 #include "catalog/incremental/incremental.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/domain.h"
+#include "catalog/types/row_type.h"
 #include "catalog/types/typed_table.h"
 #include "commands/template/template.h"
+#include "sql/ast_walk.h"
+#include "sql/deparse.h"
 #include "sql/lex/lexer.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
 #include "types/range/range.h"
 
 #include <stdlib.h>
 
-static Oid number_of(Oid oid)
+Oid renumbering_number_of(Oid oid)
 {
     if (user_range_bound_type(oid))
         return oid & ~3u;
@@ -30,7 +36,7 @@ void renumbering_add(Renumbering *r, Oid old, Oid number)
     Oid *value = scope_new(r->scope, Oid);
 
     *value = number;
-    u64map_put(r->oids, number_of(old), value);
+    u64map_put(r->oids, renumbering_number_of(old), value);
 }
 
 /* `field` holds an oid, perhaps unaligned. */
@@ -39,24 +45,150 @@ static void renumber(const Renumbering *r, const void *field)
     Oid oid;
 
     memcpy(&oid, field, sizeof oid);
-    const Oid *number = number_of(oid) ? u64map_get(r->oids, number_of(oid)) : NULL;
+    const Oid *number =
+        renumbering_number_of(oid) ? u64map_get(r->oids, renumbering_number_of(oid)) : NULL;
     if (number == NULL)
         return;
     if (user_range_bound_type(oid))
-        oid = *number + (oid - number_of(oid));
+        oid = *number + (oid - renumbering_number_of(oid));
     else if (type_is_user(oid))
-        oid += 2 * (*number - number_of(oid));
+        oid += 2 * (*number - renumbering_number_of(oid));
     else
         oid = *number | (oid & DOMAIN_ARRAY_BIT);
     memcpy((void *)field, &oid, sizeof oid);
 }
 
-static bool casts_to_reg_type(Lexer rest)
-{
-    const TypeInfo *type =
-        token_is(lexer_next(&rest), "::") ? type_by_name(lexer_next(&rest).text) : NULL;
+// --- values -------------------------------------------------------------------------------------
 
-    return type && type->is_oid_alias;
+bool renumbering_names_objects(const Catalog *catalog, Oid type)
+{
+    const TypeInfo *info = type_info(type);
+
+    if (info->element)
+        return renumbering_names_objects(catalog, info->element);
+    RowType row = catalog_row_type(catalog, type);
+
+    for (uint32_t i = 0; i < row.count; i++) {
+        if (renumbering_names_objects(catalog, row.columns[i].type.oid))
+            return true;
+    }
+    return info->is_oid_alias;
+}
+
+bool renumbering_affects(const Catalog *catalog, Oid type)
+{
+    return type_is_user(type) || renumbering_names_objects(catalog, type);
+}
+
+static bool output_renumbered(void *arg, Oid type, int64_t value, StrBuf *out)
+{
+    const Renumbering *r = arg;
+    TypeIoContext stored = stored_io(r->catalog);
+    Oid oid = (Oid)value;
+
+    if (type_is_user(type))
+        return stored.reg_output(stored.reg_arg, type, value, out);
+    renumber(r, &oid);
+    if (oid == (Oid)value)
+        return false;
+    strbuf_printf(out, "%u", oid);
+    return true;
+}
+
+static bool row_field(void *arg, Oid type, uint32_t at, RowField *out)
+{
+    return catalog_row_field((void *)((const Renumbering *)arg)->catalog, type, at, out);
+}
+
+static Str renumbered_text(Scope *scope, const Renumbering *r, const Datum *value)
+{
+    TypeIoContext io = {
+        .reg_output = output_renumbered, .row_field = row_field, .reg_arg = (void *)r};
+    StrBuf text = {0};
+
+    type_output_datum(&text, value, &io);
+    Str copy = str_copy(scope, strbuf_str(&text));
+
+    strbuf_free(&text);
+    return copy;
+}
+
+Status renumber_value(Ctx *ctx, Scope *scope, const Renumbering *r, SqlType type, Datum *value)
+{
+    TypeIoContext io = stored_io(r->catalog);
+
+    if (value->is_null) {
+        *value = datum_null(type);
+        return OK;
+    }
+    return type_input(ctx, scope, type, renumbered_text(scope, r, value), &io, value);
+}
+
+// --- resolved text ------------------------------------------------------------------------------
+
+/* The type of a resolved literal, of which `rest` follows the string; 0 if it cannot be one that
+   names objects. */
+static Oid literal_type(const Renumbering *r, Lexer rest)
+{
+    if (!token_is(lexer_next(&rest), "::"))
+        return OID_INVALID;
+    Str name = token_name(r->scope, lexer_next(&rest));
+    Token next = lexer_next(&rest);
+
+    if (str_is(name, "pg_catalog") && token_is(next, ".")) {
+        name = token_name(r->scope, lexer_next(&rest));
+        next = lexer_next(&rest);
+    }
+    Oid user = stored_type_oid(&(AstName){.name = name});
+    const TypeInfo *type = NULL;
+
+    if (user == OID_INVALID)
+        type = type_by_name(name);
+    else if (name.ptr[name.len - 1] == '=' && catalog_by_oid(r->catalog, user))
+        type = type_info(catalog_object_type(catalog_by_oid(r->catalog, user)));
+    if (type == NULL || !renumbering_names_objects(r->catalog, type->oid))
+        return OID_INVALID;
+    return token_is(next, "[") && type->array ? type->array : type->oid;
+}
+
+/* The literal for the copy; empty if it stays, as one does that has names instead of oids. */
+static Str renumbered_literal(const Renumbering *r, Str literal, Oid type)
+{
+    TypeIoContext io = stored_io(r->catalog);
+    StrBuf *out = scope_new(r->scope, StrBuf);
+    StrBuf before = {0};
+    AstNode *parsed;
+    Datum value;
+    Ctx ctx;
+
+    strbuf_init_in(out, r->scope);
+    ctx_init(&ctx);
+    if (sql_parse_expr(&ctx, r->scope, str_copy(r->scope, literal), &parsed) == OK &&
+        ast_is_string(parsed) &&
+        type_input(&ctx, r->scope, sql_type(type), ((AstConst *)parsed)->text, &io, &value) == OK) {
+        Str after = renumbered_text(r->scope, r, &value);
+
+        type_output_datum(&before, &value, &io);
+        if (!str_equal(strbuf_str(&before), after))
+            sql_quote_literal(out, after);
+    }
+    strbuf_free(&before);
+    error_clear(&ctx);
+    ctx_free(&ctx);
+    return strbuf_str(out);
+}
+
+/* "#oid" or "#oid=" for the copy; empty if it stays. */
+static Str renumbered_name(const Renumbering *r, Str quoted)
+{
+    char *end;
+    Oid old = (Oid)strtoul(quoted.ptr + 2, &end, 10), oid = old;
+
+    renumber(r, &oid);
+    if (oid == old)
+        return STR("");
+    return str_from(
+        scope_printf(r->scope, "\"#%u%.*s", oid, (int)(quoted.ptr + quoted.len - end), end));
 }
 
 /* See sql/stored/stored.h for the places of oids. */
@@ -69,29 +201,25 @@ static void renumber_text(const Renumbering *r, const Str *text)
     if (text->len == 0)
         return;
     for (Token token = lexer_next(&lexer); token.kind > TOKEN_INVALID; token = lexer_next(&lexer)) {
-        bool is_name = token.kind == TOKEN_QUOTED && token.text.ptr[1] == '#';
+        Oid type = token.kind == TOKEN_STRING ? literal_type(r, lexer) : OID_INVALID;
+        Str replacement = {0};
 
-        if (!is_name && !(token.kind == TOKEN_STRING && casts_to_reg_type(lexer)))
+        if (type)
+            replacement = renumbered_literal(r, token.text, type);
+        else if (token.kind == TOKEN_QUOTED && token.text.ptr[1] == '#')
+            replacement = renumbered_name(r, token.text);
+        if (replacement.len == 0)
             continue;
-        const char *digits = token.text.ptr + 1 + is_name;
-        bool is_array = !is_name && *digits == '{';
-        do {
-            char *end;
-            digits += is_array;
-            Oid old = (Oid)strtoul(digits, &end, 10), oid = old;
-
-            renumber(r, &oid);
-            if (oid != old) {
-                strbuf_printf(&out, "%.*s%u", (int)(digits - copied), copied, oid);
-                copied = end;
-            }
-            digits = is_array ? end + strcspn(end, "{,'") : end;
-        } while (is_array && *digits != '\'');
+        strbuf_append(&out, copied, (size_t)(token.text.ptr - copied));
+        strbuf_append_str(&out, replacement);
+        copied = token.text.ptr + token.text.len;
     }
     strbuf_append(&out, copied, (size_t)(text->ptr + text->len - copied));
     *(Str *)text = str_copy(r->scope, strbuf_str(&out));
     strbuf_free(&out);
 }
+
+// --- objects ------------------------------------------------------------------------------------
 
 static void renumber_columns(const Renumbering *r, const Column *columns, uint32_t count)
 {
