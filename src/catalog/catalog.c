@@ -45,21 +45,6 @@ typedef struct Undo {
     uint64_t overlay_before;
 } Undo;
 
-/* What happens to a temporary table when a transaction commits. */
-typedef struct CommitAction {
-    Oid table;
-    bool drop; /* else its rows go */
-} CommitAction;
-
-struct TempCatalog {
-    CatalogManager *manager;
-    Scope *scope;
-    CatalogVersion *current; /* NULL: nothing was made yet */
-    Oid schema;
-    ARRAY(CommitAction) actions;
-    bool may_have_users; /* a permanent object was written while the schema existed */
-};
-
 struct Catalog {
     CatalogGuard guard;
     void *guard_arg;
@@ -117,6 +102,7 @@ Status catalog_manager_open(Ctx *ctx, TxnManager *txns, Storage *storage, Catalo
     CatalogManager *manager = mem_alloc_zero(sizeof *manager);
 
     mutex_init(&manager->mutex);
+    mutex_init(&manager->temps_mutex);
     manager->txns = txns;
     manager->storage = storage;
     manager->scope = scope_open(NULL, "catalog");
@@ -139,6 +125,7 @@ void catalog_manager_close(CatalogManager *manager)
     version_unref(manager->current);
     counters_close(manager);
     scope_close(manager->scope);
+    temp_close_list(manager);
     mutex_free(&manager->mutex);
     mem_free(manager);
 }
@@ -215,24 +202,6 @@ static void see_local(Catalog *catalog)
         atomic_fetch_add_explicit(&catalog->local->refs, 1, memory_order_relaxed);
     if (old)
         version_unref(old);
-}
-
-static void close_temp(void *arg)
-{
-    TempCatalog *temp = arg;
-
-    if (temp->current)
-        version_unref(temp->current);
-}
-
-TempCatalog *catalog_temp_new(CatalogManager *manager, Scope *scope)
-{
-    TempCatalog *temp = scope_new(scope, TempCatalog);
-
-    temp->manager = manager;
-    temp->scope = scope;
-    scope_defer(scope, close_temp, temp);
-    return temp;
 }
 
 void catalog_set_temp(Catalog *catalog, TempCatalog *temp)
@@ -584,8 +553,10 @@ Status catalog_make_temp_schema(Ctx *ctx, Catalog *catalog, Oid *out)
                                 .acl_count = 1}};
     catalog_encode(&row, &schema.object);
     TRY(entry_decode(ctx, strbuf_str(&row), 0, &entry));
-    temp->current = version_new(atomic_fetch_add(&catalog->manager->next_overlay, 1));
-    version_add(temp->current, entry);
+    CatalogVersion *first = version_new(atomic_fetch_add(&catalog->manager->next_overlay, 1));
+
+    version_add(first, entry);
+    temp_set_current(temp, first);
     temp->schema = *out = oid;
     see_local(catalog);
 done:
@@ -677,10 +648,8 @@ static void publish_local(Catalog *catalog, Timestamp commit_ts)
         return;
     version = next_version(catalog, temp->current, true,
                            atomic_fetch_add(&catalog->manager->next_overlay, 1), commit_ts);
-    if (version == NULL)
-        return;
-    version_unref(temp->current);
-    temp->current = version;
+    if (version)
+        temp_set_current(temp, version);
 }
 
 /* CAT-1: inside the commit's critical section, so the new version is visible with the commit. */

@@ -13,6 +13,8 @@ session a
     a4  SET LOCAL ROLE passing
     a5  SELECT lo_create(77)
     a6  SELECT lo_unlink(77)
+    a7  CREATE TEMP TABLE scratch (id int)
+    a8  DROP TABLE scratch
     ac  COMMIT
 session b
     b1  DROP ROLE passing
@@ -42,6 +44,28 @@ read committed, repeatable read, serializable
     ac COMMIT
     b1 ERROR 2BP01
     bc ROLLBACK
+    check 0
+
+run a4 a7 b1 ac bc a8
+read committed, repeatable read, serializable
+    a4 SET
+    a7 CREATE TABLE
+    b1 waits
+    ac COMMIT
+    b1 ERROR 2BP01
+    bc ROLLBACK
+    a8 DROP TABLE
+    check 0
+
+run a4 a7 b1 a8 ac bc
+read committed, repeatable read, serializable
+    a4 SET
+    a7 CREATE TABLE
+    b1 waits
+    a8 DROP TABLE
+    ac COMMIT
+    b1 DROP ROLE
+    bc COMMIT
     check 0
 
 run b1 a2 bc ac

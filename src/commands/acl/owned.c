@@ -6,6 +6,9 @@
 
 #include "catalog/acl.h"
 #include "catalog/large/large_object.h"
+#include "catalog/routine/routine.h"
+#include "catalog/temporary.h"
+#include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/security/security_ddl.h"
 
@@ -51,6 +54,25 @@ static bool passes_unchecked(const Object *object)
            object->kind == OBJECT_SEQUENCE || object->kind == OBJECT_TYPE;
 }
 
+/* PostgreSQL's casts have no owner, so DROP OWNED drops one only as a dependent of a type or
+   function. Otherwise it passes to the owner of one of its types. */
+static Status disown_cast(const Owned *owned, const UserCast *cast)
+{
+    Ddl *d = owned->d;
+    const Object *types[] = {catalog_type_object(d->catalog, cast->source),
+                             catalog_type_object(d->catalog, cast->target)};
+    Oid heir = OID_ROLE_POSTGRES;
+
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
+        if (types[i] && types[i]->owner == owned->role)
+            return OK;
+        if (types[i])
+            heir = types[i]->owner;
+    }
+    ddl_permit(d, cast->head.object.oid);
+    return ddl_put_owner(d, &cast->head.object, heir);
+}
+
 static Status change(Owned *owned, const Object *object)
 {
     Status st = OK;
@@ -63,6 +85,8 @@ static Status change(Owned *owned, const Object *object)
             TRY(ddl_revoke_role(d, object, owned->role));
         if (!owned->heir && object->kind == OBJECT_DEFAULT_ACL)
             TRY(ddl_prune_default_acl(d, object->oid));
+    } else if (!owned->heir && object->kind == OBJECT_CAST) {
+        TRY(disown_cast(owned, (const UserCast *)object));
     } else if (!owned->heir) {
         if (object->kind != OBJECT_DATABASE && !is_part(object))
             ddl_drop_add(owned->drops, object);
@@ -109,6 +133,7 @@ static Status change_all(Owned *owned)
             TRY(change(owned, object));
     }
     TRY(large_each(&store, change_large, owned));
+    temp_disown(d->catalog, d->bind->database, owned->role);
 done:
     return st;
 }

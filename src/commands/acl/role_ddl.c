@@ -6,6 +6,7 @@
 #include "catalog/password.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"
+#include "catalog/temporary.h"
 #include "commands/acl/privilege.h"
 #include "commands/large/large_ddl.h"
 #include "commands/security/security_ddl.h"
@@ -432,6 +433,11 @@ static Status check_unused(Ddl *d, const Role *role)
     if (uses.hidden_count)
         strbuf_printf(&uses.detail, "%s%u objects in other databases", uses.detail.len ? "\n" : "",
                       uses.hidden_count);
+    uint32_t temporary = temp_count_uses(d->catalog, uses.role);
+
+    if (temporary)
+        strbuf_printf(&uses.detail, "%s%u temporary object%s of other sessions",
+                      uses.detail.len ? "\n" : "", temporary, temporary == 1 ? "" : "s");
     if (uses.detail.len) {
         st = error_raise(d->ctx, E_DEPENDENT_OBJECTS,
                          "role \"%.*s\" cannot be dropped because some objects depend on it",

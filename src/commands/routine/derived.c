@@ -7,6 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/routine/cast_users.h"
 #include "commands/routine/routine_ddl.h"
+#include "sql/bind/routine/routine.h"
 #include "types/cast.h"
 
 static AstName option_name(const AstOption *option)
@@ -185,6 +186,35 @@ done:
     return st;
 }
 
+/* PostgreSQL links a commutator or negator back to the new operator, so the role must own it. */
+static Status check_related_operator(Ddl *d, const AstOption *option, Oid left, Oid right)
+{
+    Status st = OK;
+    AstName name = option_name(option);
+    Str signature = ddl_signature(d, &(OidList){(Oid[]){left, right}, 2, 2});
+    ClassObjects found;
+
+    if (option == NULL || ddl_current_role(d)->superuser)
+        return OK;
+    if (ast_is(option->value, AST_NAME_LIST)) {
+        const AstNames *names = &((const AstNameList *)option->value)->names;
+
+        name.schema = names->count > 1 ? names->items[names->count - 2] : (Str){0};
+    }
+    TRY(routine_find_visible(d->ctx, d->scope, d->bind, OBJECT_OPERATOR, &name, &found));
+    for (uint32_t i = 0; i < found.count; i++) {
+        if (str_equal(found.data[i]->signature, signature))
+            return ddl_check_owner(d, &found.data[i]->object);
+    }
+    const OperatorInfo *built_in = operator_exact(str_to_c(d->scope, name.name), left, right);
+
+    if (built_in && (name.schema.ptr == NULL || str_is(name.schema, "pg_catalog")))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of operator %.*s",
+             STR_ARGS(name.name));
+done:
+    return st;
+}
+
 Status ddl_create_operator(Ddl *d, const AstDefineRoutine *ast)
 {
     Status st = OK;
@@ -218,6 +248,8 @@ Status ddl_create_operator(Ddl *d, const AstDefineRoutine *ast)
 
     if (result && result->kind == OBJECT_TYPE)
         TRY(ddl_check_privilege(d, result, ACL_USAGE));
+    TRY(check_related_operator(d, ast_option_find(options, "commutator"), op.right, op.left));
+    TRY(check_related_operator(d, ast_option_find(options, "negator"), op.left, op.right));
     ddl_depend_on_type(d, &op.head, op.left);
     ddl_depend_on_type(d, &op.head, op.right);
     TRY(ddl_class_put(d, &op.head));

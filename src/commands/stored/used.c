@@ -135,10 +135,13 @@ static void add_roles(Uses *uses)
 static StoredReferences used_by(Ddl *d, const Object *user)
 {
     Uses uses = {.d = d, .user = user};
+
+    add_roles(&uses);
+    if (catalog_is_temp(d->catalog, user)) /* of other sessions' drops, only DROP ROLE sees it */
+        return uses.oids;
     StoredExprs exprs = ddl_stored_exprs(d, d->scope, user);
 
     add_structure(&uses);
-    add_roles(&uses);
     for (uint32_t i = 0; i < exprs.count; i++)
         stored_references(d->scope, *exprs.data[i].sql, &uses.oids);
     for (uint32_t i = 0; i < uses.oids.count; i++) {
@@ -188,10 +191,8 @@ static Status hold(Ddl *d, const Object *used)
 Status ddl_hold_used(Ddl *d, const Object *before, const Object *after)
 {
     Status st = OK;
-
-    if (catalog_is_temp(d->catalog, after))
-        return OK;
     StoredReferences now = used_by(d, after), earlier = {0};
+
     if (before && now.count)
         earlier = used_by(d, before);
     for (uint32_t i = 0; i < now.count; i++) {
