@@ -78,6 +78,16 @@ static Status wrong_count(PathRun *run, const Datum *entry, Status status)
     return status;
 }
 
+/* ON ERROR covers whatever a type's input says of a value, which is not always a data exception. */
+static Status after_input(PathRun *run, const Datum *entry, Status status, Datum *out)
+{
+    if (status == OK || options_of(entry) & JSON_RAISES_ON_ERROR || !error_blames_value(status))
+        return status;
+    error_clear(run->call->ctx);
+    *out = entry[JSON_ENTRY_ON_ERROR];
+    return OK;
+}
+
 static Status from_text(PathRun *run, const Datum *entry, Str text, Datum *out)
 {
     FuncCall *call = run->call;
@@ -87,7 +97,7 @@ static Status from_text(PathRun *run, const Datum *entry, Str text, Datum *out)
 
     if (st == OK)
         *out = element_from_datum(*out);
-    return st;
+    return after_input(run, entry, st, out);
 }
 
 static Status from_document(PathRun *run, const Datum *entry, Str json, Datum *out)
@@ -104,7 +114,8 @@ static Status from_document(PathRun *run, const Datum *entry, Str json, Datum *o
     }
     if (!is_string && (type_is_row(type.oid) || type_info(type.oid)->element)) {
         *out = datum_null(type);
-        return json_populate_value(run->call, json_value(json, true), out);
+        return after_input(run, entry, json_populate_value(run->call, json_value(json, true), out),
+                           out);
     }
     jsonb_print(text, json, false);
     if (type.oid == OID_BYTEA) {

@@ -196,6 +196,19 @@ static Node *column_value(const RangeTableFuncCol *column, int number)
     return raw_cast(value, column->typeName);
 }
 
+/* pg_typeof(CASE WHEN false THEN NULL::type END): a domain that refuses NULL must not see one. */
+static Node *type_of_column(const RangeTableFuncCol *column)
+{
+    CaseExpr *choice = makeNode(CaseExpr);
+    CaseWhen *never = makeNode(CaseWhen);
+
+    never->expr = (Expr *)raw_const(pstrdup("false"));
+    never->result = (Expr *)raw_cast(raw_const(NULL), column->typeName);
+    never->location = choice->location = -1;
+    choice->args = list_make1(never);
+    return raw_call("pg_typeof", list_make1(choice));
+}
+
 /* Prefixes and their URIs in turn. */
 static Node *namespace_array(Parse *p, const List *namespaces)
 {
@@ -244,9 +257,7 @@ AstNode *parse_xml_table(Parse *p, const RangeTableFunc *raw)
         } else {
             paths = lappend(
                 paths, raw_text(column->colexpr ? column->colexpr : raw_const(column->colname)));
-            types =
-                lappend(types, raw_call("pg_typeof",
-                                        list_make1(raw_cast(raw_const(NULL), column->typeName))));
+            types = lappend(types, type_of_column(column));
             target->val = column_value(column, list_length(paths));
         }
         target->name = column->colname;

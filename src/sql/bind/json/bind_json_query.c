@@ -49,6 +49,7 @@ static Status add_header(Binder *b, JsonCall *call, const AstList *args, uint32_
         const AstNamedArg *named = (const AstNamedArg *)args->items[i];
         TRY(bind_expr(b, call->level, named->arg, &value));
         TRY(bind_resolve_unknown(b, &value));
+        TRY(bind_rendered_argument(b, OID_ANY, OID_JSON, false, &value));
         array_push(b->scope, &call->args, text_value(b, named->name));
         array_push(b->scope, &call->args, value);
     }
