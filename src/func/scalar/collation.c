@@ -6,6 +6,7 @@
 // Under a nondeterministic collation the original is left out, so that equal texts have equal keys.
 #include "func/datum_kernel.h"
 #include "types/collation/icu.h"
+#include "types/compare.h"
 #include "types/record.h"
 
 #define ORDER_DEPTH_MAX 100
@@ -159,6 +160,36 @@ DATUM_KERNEL(func_collation_key)
 DATUM_KERNEL(func_collation_value)
 {
     return map_argument(call, key_to_text, arg, out);
+}
+
+/* (array, value, order): the array with that value in place of the elements that equal it. */
+DATUM_KERNEL(func_collation_respell)
+{
+    Status st = OK;
+    DatumList elements = {0};
+    Datum sought = arg[1];
+    ArrayView view;
+    void *order;
+
+    *out = arg[0];
+    if (arg[0].is_null || sought.is_null || arg[2].is_null || type_phys(sought.type) != PHYS_STRING)
+        return OK;
+    array_view(datum_str(&arg[0]), &view);
+    ArrayShape shape = array_shape(&view);
+
+    TRY(kernel_compiled(call, datum_str(&arg[2]), compile_order, &order));
+    TRY(map_texts(call, text_to_key, order, &sought));
+    TRY(kernel_elements(call, &arg[0], &elements));
+    for (uint32_t i = 0; i < elements.count; i++) {
+        Datum key = elements.data[i];
+
+        TRY(map_texts(call, text_to_key, order, &key));
+        if (!key.is_null && datum_equal(&key, &sought))
+            elements.data[i].string = arg[1].string;
+    }
+    TRY(array_make(call->ctx, call->scope, view.element, &shape, elements.data, &out->string));
+done:
+    return st;
 }
 
 static_assert(CASE_UPPER == 1 && CASE_TITLE == 2, "the variants in collation.def");

@@ -11,6 +11,7 @@
 
 #define ANY_VALUE_AGG_OID     6291
 #define UNSEARCHABLE_FUNC_OID 14459
+#define RESPELL_FUNC_OID      16102
 
 typedef struct OidRange {
     Oid first, last;
@@ -27,15 +28,17 @@ static const OidRange equalities[] = {
     {2981, 2982},                             /* rows */
 };
 
-/* Those that would have to find equal parts of texts, or return what they have compared. */
+/* Those that would have to find equal parts of texts. */
 static const OidRange searches[] = {
     {850, 851},   {858, 859},   {1569, 1572}, {1631, 1636}, {1660, 1661}, /* LIKE, ILIKE */
     {79, 79},     {1238, 1241}, {1252, 1252}, {1254, 1254}, {1256, 1256}, /* regular expressions */
     {1656, 1659}, {2284, 2285}, {2763, 2768}, {3396, 3397}, {6251, 6269},
     {849, 849},   {868, 868},   {2087, 2088}, {3696, 3696}, /* position, replace, starts_with */
     {376, 376},   {394, 394},   {6160, 6161},               /* string_to_array, string_to_table */
-    {3167, 3168},                                           /* array_remove, array_replace */
 };
+
+/* array_remove and array_replace, which return the elements that they do not find equal. */
+static const OidRange replacements[] = {{3167, 3168}};
 
 static bool is_among(const OidRange *ranges, size_t count, Oid oid)
 {
@@ -97,6 +100,34 @@ static void hash_by_keys(Binder *b, Expr *call)
     }
 }
 
+/* Replaces the elements that equal the sought value by that value, so that the function finds them
+   by their bytes. */
+static Status spell_like_sought(Binder *b, Expr *call)
+{
+    Status st = OK;
+    Expr *array = call->args[0], *sought = call->args[1];
+    Str order;
+
+    TRY(bind_equality_order(b, call->args, 2, &order));
+    if (order.len == 0)
+        return OK;
+    if (expr_is_volatile(sought) || expr_has_subquery(sought))
+        return bind_unsupported(b, call->location,
+                                "seeking a volatile value or a subquery's result under a "
+                                "nondeterministic collation is");
+    Expr *respelled = expr_new(b->scope, EXPR_FUNC, array->type, 3);
+    Datum name = datum_string(OID_TEXT, order);
+
+    respelled->func.info = func_by_oid(RESPELL_FUNC_OID);
+    respelled->location = call->location;
+    respelled->args[0] = array;
+    respelled->args[1] = expr_copy(b->scope, sought);
+    respelled->args[2] = expr_const(b->scope, &name);
+    call->args[0] = respelled;
+done:
+    return st;
+}
+
 Status bind_collate_equality(Binder *b, Expr *call)
 {
     Status st = OK;
@@ -106,6 +137,8 @@ Status bind_collate_equality(Binder *b, Expr *call)
 
     if (oid == SATISFIES_HASH_FUNC_OID)
         hash_by_keys(b, call);
+    if (is_among(replacements, ARRAY_COUNT(replacements), oid))
+        return spell_like_sought(b, call);
     if (!searches_text && !is_among(equalities, ARRAY_COUNT(equalities), oid))
         return OK;
     TRY(bind_equality_order(b, call->args, 2, &order));
