@@ -210,6 +210,18 @@ def test_a_template_uses_an_extension(server):
         expect(error_of(copied.run("DROP EXTENSION ltree")) == "2BP01", "the copied operator depends on the copied extension")
 
 
+def test_a_table_is_copied_without_usage_of_its_schema(server):
+    with Client(server) as client:
+        client.rows("CREATE DATABASE closed")
+        with Client(server, database="closed") as source:
+            source.rows("""CREATE ROLE outsider; CREATE SCHEMA s; CREATE TABLE s.t (k int PRIMARY KEY); INSERT INTO s.t VALUES (2), (1);
+                           ALTER TABLE s.t OWNER TO outsider; CLUSTER s.t USING t_pkey""")
+        client.rows("CREATE DATABASE closed_copy TEMPLATE closed")
+    with Client(server, database="closed_copy") as copied:
+        expect(copied.rows("SELECT sum(k) FROM s.t") == [["3"]], "the copied rows")
+        expect(error_of(copied.run("SET ROLE outsider; TABLE s.t")) == "42501", "the owner has no usage")
+
+
 def test_a_copy_has_its_own_oids_in_arrays_and_bounds(server):
     with Client(server) as client:
         client.rows("CREATE DATABASE numbered")

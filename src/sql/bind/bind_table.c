@@ -144,7 +144,8 @@ static Status find_relation(Binder *b, const AstName *name, int32_t location, co
     }
     if (name->schema.ptr) {
         const Schema *schema = catalog_schema(catalog, name->schema);
-        if (schema)
+        /* A command's own query names the tables that the command has already found. */
+        if (schema && !(b->env->reads_rows && b->env->inline_depth == 0))
             TRY(bind_check_schema(b, schema));
         if (schema == NULL) /* our own views' schema is no object */
             *view_out = system_view_find(name->schema, name->name);
