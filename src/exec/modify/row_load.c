@@ -151,7 +151,7 @@ Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded)
         goto done;
     TRY(row_writer_insert_entries(writer, rows));
     if (writer->referential)
-        TRY(referential_added(writer->referential, rows));
+        TRY(referential_added(writer->referential, rows, &writer->keys));
     if (writer->load.sort)
         TRY(load_sort_add(writer->load.sort, &batch));
     else

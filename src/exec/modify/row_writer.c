@@ -397,7 +397,7 @@ Status row_writer_insert(RowWriter *writer, const Batch *rows)
     TRY(row_writer_insert_rows(writer, rows));
     TRY(row_writer_insert_entries(writer, rows));
     if (writer->referential)
-        TRY(referential_added(writer->referential, rows));
+        TRY(referential_added(writer->referential, rows, &writer->keys));
     writer->inserted += rows->rows_count;
     TRY(row_load_begin(writer));
 done:
@@ -508,7 +508,7 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
     if (*hit)
         txn_undo_insert(writer->txn, savepoint);
     else if (writer->referential)
-        TRY(referential_added(writer->referential, rows));
+        TRY(referential_added(writer->referential, rows, &writer->keys));
 done:
     return st;
 }
@@ -553,6 +553,8 @@ static Status update_row(RowWriter *writer, const Batch *rows, const Vector *old
     TRY(insert_row(writer, rows, row));
     Str new_key = byte_list_at(&writer->keys, row);
     txn_note_move(writer->txn, &(KeyPlace){relation, old_key}, &new_key);
+    TRY(deferred_keys_note_move(ctx, writer->worker->query->env->deferred, relation, old_key,
+                                new_key));
 done:
     return st;
 }
@@ -629,7 +631,7 @@ static Status update_references(RowWriter *writer, const Batch *rows)
     uint32_t columns = writer->table->columns_count;
     Batch old = {rows->rows_count, rows->columns_count - columns, rows->columns + columns};
 
-    TRY(referential_changed(writer->referential, &old, rows));
+    TRY(referential_changed(writer->referential, &old, rows, &writer->keys));
 done:
     return st;
 }

@@ -8,21 +8,8 @@
 #define DBASPOT_EXEC_MODIFY_ROW_WRITER_H
 
 #include "exec/eval/eval.h"
+#include "exec/modify/byte_list.h"
 #include "exec/referential/referential.h"
-
-/* Many byte strings in one buffer: the i-th ends at ends[i]. */
-typedef struct ByteList {
-    StrBuf bytes;
-    size_t *ends;
-    uint32_t capacity;
-} ByteList;
-
-static inline Str byte_list_at(const ByteList *list, uint32_t at)
-{
-    size_t begin = at ? list->ends[at - 1] : 0;
-
-    return (Str){list->bytes.ptr + begin, list->ends[at] - begin};
-}
 
 /* A secondary index. */
 typedef struct IndexWriter {

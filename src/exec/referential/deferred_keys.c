@@ -29,11 +29,18 @@ typedef struct DeferredClaims {
     bool checked;
 } DeferredClaims;
 
+typedef struct NotedRows {
+    RelationId relation;
+    Oid key;
+    StrMap *row_keys;
+} NotedRows;
+
 struct DeferredKeys {
     Scope *scope;
     ARRAY(Mode *) modes; /* each SET CONSTRAINTS, in order */
     ARRAY(DeferredEvent *) events;
     ARRAY(DeferredClaims *) claims;
+    ARRAY(NotedRows) noted;
 };
 
 DeferredKeys *deferred_keys_new(Scope *transaction)
@@ -110,7 +117,55 @@ static void mark_checked(const ExecEnv *env, bool *checked)
 void deferred_keys_finish(DeferredKeys *self, Txn *txn)
 {
     txn_forget_hooks(txn, uncheck);
-    self->claims.count = self->events.count = self->modes.count = 0;
+    self->claims.count = self->events.count = self->modes.count = self->noted.count = 0;
+}
+
+static StrMap *find_noted(const DeferredKeys *self, RelationId relation, Oid key)
+{
+    for (uint32_t i = 0; self && i < self->noted.count; i++) {
+        if (self->noted.data[i].relation == relation && self->noted.data[i].key == key)
+            return self->noted.data[i].row_keys;
+    }
+    return NULL;
+}
+
+const StrMap *deferred_keys_noted_rows(const DeferredKeys *self, RelationId relation, Oid key)
+{
+    return find_noted(self, relation, key);
+}
+
+Status deferred_keys_note_row(Ctx *ctx, DeferredKeys *self, RelationId relation, Oid key,
+                              Str row_key)
+{
+    Status st = OK;
+    StrMap *row_keys = find_noted(self, relation, key);
+    void *copy;
+
+    if (row_keys == NULL) {
+        row_keys = strmap_new(self->scope);
+        array_push(self->scope, &self->noted, ((NotedRows){relation, key, row_keys}));
+    }
+    if (strmap_get(row_keys, row_key))
+        return OK;
+    TRY(scope_alloc_data(ctx, self->scope, row_key.len, &copy));
+    memcpy(copy, row_key.ptr, row_key.len);
+    strmap_put(row_keys, (Str){copy, row_key.len}, copy);
+done:
+    return st;
+}
+
+/* The old key stays noted, since a rollback may bring the row back there. */
+Status deferred_keys_note_move(Ctx *ctx, DeferredKeys *self, RelationId relation, Str from, Str to)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; self && i < self->noted.count; i++) {
+        const NotedRows *noted = &self->noted.data[i];
+        if (noted->relation == relation && strmap_get(noted->row_keys, from))
+            TRY(deferred_keys_note_row(ctx, self, relation, noted->key, to));
+    }
+done:
+    return st;
 }
 
 /* Only checks wait: an action is done at once, as in PostgreSQL. */

@@ -254,6 +254,19 @@ static void add_writer(Writer *w)
         strbuf_printf(&w->out, " AND fk.xmin" EQUALS "$%u", w->key->columns_count + 1);
 }
 
+static void begin_search(Writer *w)
+{
+    strbuf_printf(&w->out, "SELECT k.*%s FROM ", w->tables->lists_rows ? ", fk.ctid" : "");
+    add_keys(w, false);
+    strbuf_append_c(&w->out, " JOIN ");
+    add_table(w, w->tables->table, "fk");
+}
+
+static void end_search(Writer *w)
+{
+    strbuf_printf(&w->out, "%s FOR KEY SHARE OF fk", w->tables->lists_rows ? "" : " LIMIT 1");
+}
+
 static void add_validate_period(Writer *w)
 {
     add_list(w, "SELECT ", w->key->columns_count, add_own);
@@ -271,10 +284,7 @@ static void add_search_period(Writer *w, bool are_references)
 {
     uint32_t last = w->key->columns_count - 1;
 
-    strbuf_append_c(&w->out, "SELECT k.* FROM ");
-    add_keys(w, false);
-    strbuf_append_c(&w->out, " JOIN ");
-    add_table(w, w->tables->table, "fk");
+    begin_search(w);
     for (uint32_t i = 0; i <= last; i++) {
         strbuf_append_c(&w->out, i ? " AND " : " ON ");
         add_converted(w, i);
@@ -284,7 +294,7 @@ static void add_search_period(Writer *w, bool are_references)
     add_writer(w);
     strbuf_append_c(&w->out, " WHERE ");
     add_has_gap(w, true);
-    strbuf_append_c(&w->out, " LIMIT 1 FOR KEY SHARE OF fk");
+    end_search(w);
 }
 
 static void add_validate(Writer *w)
@@ -327,10 +337,7 @@ static bool may_round(const Writer *w)
 /* The lock waits for who is about to take a reference away, as PostgreSQL does. */
 static void add_search(Writer *w, bool orphans)
 {
-    strbuf_append_c(&w->out, "SELECT k.* FROM ");
-    add_keys(w, false);
-    strbuf_append_c(&w->out, " JOIN ");
-    add_table(w, w->tables->table, "fk");
+    begin_search(w);
     strbuf_append_c(&w->out, " ON ");
     add_match(w, add_converted);
     add_writer(w);
@@ -341,7 +348,7 @@ static void add_search(Writer *w, bool orphans)
         add_match(w, add_referenced);
         strbuf_append_c(&w->out, may_round(w) ? " FOR KEY SHARE OF pk)" : ")");
     }
-    strbuf_append_c(&w->out, " LIMIT 1 FOR KEY SHARE OF fk");
+    end_search(w);
 }
 
 static void add_update(Writer *w, ForeignKeyStatement kind, bool deleted)

@@ -25,6 +25,7 @@ typedef struct ForeignKeyTables {
     const Table *table;      /* that references */
     const Table *referenced; /* may be the same */
     bool of_one_writer;      /* a search takes only the referencing rows whose xmin is $n+1 */
+    bool lists_rows; /* a search returns a key for each referencing row, and then its ctid */
 } ForeignKeyTables;
 
 /* The text lies in `scope`. `deleted`: the keys' rows were deleted, not updated. */

@@ -447,7 +447,8 @@ done:
 typedef struct AddedRows {
     Referential *referential;
     const Batch *rows;
-    const Batch *old; /* what they were before an update; else NULL */
+    const Batch *old;         /* what they were before an update; else NULL */
+    const ByteList *row_keys; /* NULL: `rows` are the keys of an event */
 } AddedRows;
 
 bool rows_agree(const Vector *a, const Vector *b, uint32_t row)
@@ -459,10 +460,15 @@ bool rows_agree(const Vector *a, const Vector *b, uint32_t row)
 
 static Status check_added(const AddedRows *added, Reference *reference, uint32_t at)
 {
+    Status st = OK;
+    Referential *self = added->referential;
+    DeferredKeys *deferred = self->worker->query->env->deferred;
+    const ForeignKey *key = reference->key;
+    uint64_t missing_count = reference->missing.rows_count;
     bool is_kept = added->old != NULL;
     Batch row;
 
-    for (uint32_t i = 0; is_kept && i < reference->key->columns_count; i++) {
+    for (uint32_t i = 0; is_kept && i < key->columns_count; i++) {
         uint32_t column = reference->column_at[i];
         is_kept = rows_agree(&added->old->columns[column], &added->rows->columns[column], at);
     }
@@ -470,8 +476,14 @@ static Status check_added(const AddedRows *added, Reference *reference, uint32_t
         return OK;
     row = *added->rows;
     if (row.rows_count > 1)
-        batch_range(&row, added->referential->worker->batch, added->rows, at, 1);
-    return check_row(added->referential, reference, &row);
+        batch_range(&row, self->worker->batch, added->rows, at, 1);
+    TRY(check_row(self, reference, &row));
+    if (key->not_valid && key->deferrable && deferred && added->row_keys &&
+        reference->missing.rows_count > missing_count)
+        TRY(deferred_keys_note_row(self->worker->ctx, deferred, self->table->relation_id, key->oid,
+                                   byte_list_at(added->row_keys, at)));
+done:
+    return st;
 }
 
 /* One key after the other, so that the checks of a sharded parent form a batch. A batch may be
@@ -511,14 +523,15 @@ done:
     return st;
 }
 
-Status referential_added(Referential *self, const Batch *rows)
+Status referential_added(Referential *self, const Batch *rows, const ByteList *row_keys)
 {
-    return check_rows(&(AddedRows){self, rows, NULL});
+    return check_rows(&(AddedRows){self, rows, NULL, row_keys});
 }
 
-Status referential_changed(Referential *self, const Batch *old, const Batch *now)
+Status referential_changed(Referential *self, const Batch *old, const Batch *now,
+                           const ByteList *row_keys)
 {
-    Status st = check_rows(&(AddedRows){self, now, old});
+    Status st = check_rows(&(AddedRows){self, now, old, row_keys});
 
     return st == OK ? referential_removed(self, old, now) : st;
 }
@@ -540,7 +553,7 @@ Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
     row_store_init(&reference->missing, scope, event->keys->types, event->key->columns_count);
     for (uint32_t i = 0; i < event->keys->batches.count; i++) {
         TRY(ctx_check_cancel(ctx));
-        TRY(referential_added(self, &event->keys->batches.data[i]));
+        TRY(referential_added(self, &event->keys->batches.data[i], NULL));
         scope_reset(self->worker->batch);
     }
     *out = *event;

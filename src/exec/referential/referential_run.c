@@ -5,9 +5,11 @@
 // rows that it sees may be gone; a second look at the newest state finds out, and the transaction
 // fails as in PostgreSQL.
 #include "catalog/acl.h"
+#include "catalog/partition/inheritance.h"
 #include "exec/internal.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "exec/referential/referential.h"
+#include "sql/plan/ctid.h"
 #include "txn/writer_id.h"
 #include "types/array.h"
 #include "types/cast.h"
@@ -21,8 +23,9 @@ typedef struct Run {
     SqlType *types; /* of the parameters */
     Datum *params;
     uint32_t params_count;
-    bool newest;        /* it reads the newest state, not the transaction's one snapshot */
-    bool is_crosscheck; /* an orphan is one that this snapshot hid from the action */
+    bool newest;            /* it reads the newest state, not the transaction's one snapshot */
+    bool is_crosscheck;     /* an orphan is one that this snapshot hid from the action */
+    const StrMap *new_rows; /* the keys of the only rows that count as orphans; NULL: all do */
 } Run;
 
 // --- parameters ---------------------------------------------------------------------------------
@@ -112,6 +115,28 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
     return st;
 }
 
+/* The statement lists the orphans that the transaction has written, each with its ctid last. */
+static Status raise_for_new_row(void *arg, Ctx *ctx, const Batch *batch)
+{
+    const Run *run = arg;
+    Scope *scope = scope_open(run->scope, "row keys");
+    const Table *table = run->event->table;
+    bool has_children = table_spans_relations(run->env->catalog, scope, table->object.oid);
+    uint32_t at = 0;
+    Batch row;
+
+    for (; at < batch->rows_count; at++) {
+        Datum ctid = datum_from_vector(&batch->columns[run->event->key->columns_count], at);
+        if (strmap_get(run->new_rows, ctid_to_key(scope, table, has_children, &ctid)))
+            break;
+    }
+    scope_close(scope);
+    if (at == batch->rows_count)
+        return OK;
+    batch_range(&row, run->scope, batch, at, 1);
+    return raise_violation(arg, ctx, &row);
+}
+
 // --- statements ---------------------------------------------------------------------------------
 
 static bool is_check(ForeignKeyStatement kind)
@@ -126,7 +151,8 @@ static Status run_statement(Run *run, ForeignKeyStatement kind)
     const ReferentialEvent *event = run->event;
     /* Under a key that is not valid, an old orphan may have the key of a new row that is gone. */
     ForeignKeyTables tables = {run->env->catalog, event->table, run->referenced,
-                               .of_one_writer = event->added && event->key->not_valid};
+                               .of_one_writer = event->added && event->key->not_valid,
+                               .lists_rows = run->new_rows != NULL};
     bool follows = kind == FOREIGN_KEY_FOLLOW;
     InternalStatement statement = {
         .text = foreign_key_sql(run->scope, &tables, event->key, kind, event->deleted),
@@ -136,7 +162,7 @@ static Status run_statement(Run *run, ForeignKeyStatement kind)
         .params = run->params,
         .param_types = run->types,
         .params_count = follows ? run->params_count : event->key->columns_count,
-        .sink = &(ExecSink){raise_violation, run}};
+        .sink = &(ExecSink){run->new_rows ? raise_for_new_row : raise_violation, run}};
 
     if (tables.of_one_writer) {
         uint32_t at = statement.params_count++;
@@ -235,6 +261,9 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
     ASSERT(run.referenced != NULL);
     if (event->key->not_enforced) /* since the event was deferred */
         goto done;
+    if (event->added)
+        run.new_rows =
+            deferred_keys_noted_rows(env->deferred, event->table->relation_id, event->key->oid);
     /* The keys of a deferrable constraint may not be locked yet. */
     if (event->added && event->key->deferrable && !event->key->has_period) {
         TRY(referential_find_missing(ctx, own, env, event, &missing));

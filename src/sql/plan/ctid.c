@@ -146,6 +146,24 @@ static Str bytes_of_hex(Scope *scope, Str text)
     return (Str){bytes, text.len / 2};
 }
 
+Str ctid_to_key(Scope *scope, const Table *table, bool is_partitioned, const Datum *ctid)
+{
+    const KeyColumn *column = key_part_column(table, NULL, 0);
+    StrBuf key = {0};
+
+    if (ctid->type.oid != OID_TID) {
+        Str all = bytes_of_hex(scope, datum_str(ctid));
+        size_t prefix = is_partitioned ? sizeof table->relation_id : 0;
+        ASSERT(all.len > prefix && memcmp(all.ptr, &table->relation_id, prefix) == 0);
+        return (Str){all.ptr + prefix, all.len - prefix};
+    }
+    key_append_datum(&key, column,
+                     &(Datum){.type = column->type, .int64 = tid_to_integer(ctid->int64)});
+    Str bytes = str_copy(scope, strbuf_str(&key));
+    strbuf_free(&key);
+    return bytes;
+}
+
 /* A text that is no key gives NULL, which bounds a scan to no row. */
 static Datum part_of(FuncCall *call, const Datum *ctid, SqlType type)
 {

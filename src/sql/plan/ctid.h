@@ -15,6 +15,9 @@ Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key
 bool ctid_is_call(const Expr *expr);
 /* Whether the expression is the ctid of the rows of this scan. */
 bool ctid_is_of_scan(const Expr *expr, const Plan *scan);
+/* The key of a row of this table itself. If it has partitions or children, a ctid begins with the
+   relation. */
+Str ctid_to_key(Scope *scope, const Table *table, bool is_partitioned, const Datum *ctid);
 /* The value that a part of the table's key has in the row with this ctid; for an array of ctids, an
    array of values. NULL if the part cannot be read from a key. */
 Expr *ctid_key_part(Scope *scope, const Table *table, Expr *ctid, uint32_t part);
