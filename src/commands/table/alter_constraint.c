@@ -251,6 +251,9 @@ Status alter_drop_constraint(Ddl *d, Oid table, const AstAlterCommand *command)
     const Table *from = alter_table_now(d, table);
     const ForeignKey *key = ddl_find_foreign_key(from, command->name);
 
+    /* As in PostgreSQL, a key that goes with its column takes its pending checks along instead. */
+    if (key && !d->cascading)
+        TRY(ddl_check_no_pending_events(d, key->references, "ALTER TABLE"));
     if (key)
         return ddl_drop_foreign_key(d, table, key->oid);
     for (uint32_t i = 0; i < from->checks_count; i++) {

@@ -87,8 +87,6 @@ Status ddl_drop_foreign_key(Ddl *d, Oid oid, Oid key)
     }
     ASSERT(referenced);
     TRY(ddl_lock(d, referenced, TABLE_ACCESS_EXCLUSIVE));
-    if (!d->cascading)
-        TRY(ddl_check_no_pending_events(d, referenced, "ALTER TABLE"));
     ddl_draft_from(d, table, &draft);
     draft.table.foreign_keys = keys;
     draft.table.foreign_keys_count = count;
