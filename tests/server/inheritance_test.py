@@ -66,6 +66,43 @@ def test_dumps_restore_here_and_into_postgresql(server):
                 expect(c.rows(FACTS) == wanted, f"{where}: {c.rows(FACTS)}")
 
 
+def test_definitions_keep_their_columns_when_a_dump_reorders_them(server):
+    script = """
+        CREATE TABLE p (id int, a text); CREATE TABLE c (b text) INHERITS (p); CREATE TABLE o (id int, b text, z text);
+        CREATE VIEW captured AS SELECT b, z FROM (SELECT id, z FROM o) o JOIN c USING (id);
+        ALTER TABLE p ADD z text; CREATE TABLE g (n text) INHERITS (c);
+        INSERT INTO g VALUES (1, 'a', 'b', 'z', 'n'); INSERT INTO o VALUES (1, 'b', 'other');
+        CREATE VIEW plain AS SELECT id, a, b, z FROM c;
+        CREATE VIEW below AS SELECT a, b, z, n, tableoid::regclass::text AS source FROM ONLY g;
+        CREATE VIEW merged AS SELECT b, a, c.z FROM c JOIN o USING (b);
+        CREATE VIEW hidden AS SELECT j.a, j.b FROM (c CROSS JOIN (SELECT) s) j;
+        CREATE VIEW twice AS SELECT (SELECT max(b) FROM c WHERE c.z > 'y'), c.z FROM c;
+        CREATE VIEW listed AS SELECT x FROM c c (i, j, x);
+        CREATE MATERIALIZED VIEW kept AS SELECT a, b FROM c;
+        CREATE POLICY known ON o USING (b IN (SELECT c.b FROM c WHERE c.a = 'a')); ALTER TABLE o ENABLE ROW LEVEL SECURITY;
+        GRANT SELECT ON o, c TO PUBLIC;
+        CREATE FUNCTION fill() RETURNS void BEGIN ATOMIC
+            MERGE INTO c USING (SELECT 2 AS i) s ON c.id = s.i WHEN NOT MATCHED THEN INSERT VALUES (2, 'a2', 'b2', 'z2');
+            WITH added AS (INSERT INTO c VALUES (3, 'a3', 'b3', 'z3')) SELECT; END;
+        ALTER TABLE p RENAME a TO aa; ALTER TABLE c RENAME b TO bb"""
+    wanted = {"captured": ["b", "other"], "plain": ["1", "a", "b", "z"], "below": ["a", "b", "z", "n", "g"], "merged": ["b", "a", "z"],
+              "hidden": ["a", "b"], "twice": ["b", "z"], "listed": ["b"], "kept": ["a", "b"]}
+    here = ("127.0.0.1", server.port)
+    with database(server, "reordered", script) as c:
+        c.rows("CREATE ROLE reader")
+        dump = tool("pg_dump", here, "reordered")
+    with Postgres() as peer:
+        for target, where in ((server, here), (peer, peer.where)):
+            with database(target, "in_order", "SELECT" if target is server else "CREATE ROLE reader") as c:
+                tool("psql", where, "in_order", "-X", "-v", "ON_ERROR_STOP=1", text=dump)
+                found = {view: c.rows(f"TABLE {view}")[0] for view in wanted}
+                expect(found == wanted, f"{where}: {found}")
+                c.rows("SELECT fill(); UPDATE plain SET b = b || '!' WHERE id = 3")
+                expect(c.rows("SELECT bb, z FROM ONLY c ORDER BY id") == [["b2", "z2"], ["b3!", "z3"]], "the inserted rows")
+                c.rows("SET ROLE reader")
+                expect(c.rows("SELECT z FROM o") == [["other"]], "the policy")
+
+
 def test_a_copied_database_has_its_own_types_and_family(server):
     with database(server, "model") as c:
         wanted = c.rows(FACTS)

@@ -25,8 +25,7 @@ typedef struct Show {
     bool sees_tables;  /* at the node being visited */
     AstNode *parent;
     Oid case_domain; /* of the innermost CASE */
-    const AstName *target_name;
-    const Object *target; /* of an INSERT */
+    U64Map *objects; /* by the address of the AstName that names each */
 } Show;
 
 static NodeTrace traced(const Show *s, const AstNode *node)
@@ -612,12 +611,9 @@ static Status parse(Show *s, Str sql, AstNode **out)
     return st;
 }
 
-static void note_target(void *arg, const AstName *name, const Object *object)
+static void note_object(void *objects, const AstName *name, const Object *object)
 {
-    Show *s = arg;
-
-    if (name == s->target_name && (object->kind == OBJECT_TABLE || object->kind == OBJECT_VIEW))
-        s->target = object;
+    u64map_put(objects, (uintptr_t)name, (void *)object);
 }
 
 /* SELECT FROM table WHERE condition */
@@ -647,11 +643,8 @@ static Status bind_copy(Show *s, AstNode **tree)
     /* Not for an expression: pg_get_expr() takes any text. */
     s->trace.ignores_usage = s->is_query || s->is_condition;
     TRY(parse(s, stored_text(s->scope, *tree), tree));
-    if (ast_is(*tree, AST_INSERT)) {
-        s->target_name = &((AstInsert *)*tree)->table->name;
-        s->env.named = note_target;
-        s->env.named_arg = s;
-    }
+    s->env.named = note_object;
+    s->env.named_arg = s->objects = u64map_new(s->scope);
     if (s->is_query || s->is_condition)
         TRY(sql_bind(s->ctx, s->scope, &s->env, s->is_query ? *tree : rows_where(s, *tree),
                      &query));
@@ -673,13 +666,17 @@ static Status make_explicit(Show *s, Str sql, AstNode **out)
     if (needs_types)
         TRY(bind_copy(s, out));
     if (s->is_body)
-        show_complete_statement(s->scope, &s->trace, s->target, out);
+        show_complete_statement(s->scope, &s->trace, s->objects, out);
     ast_walk(out, expand_syntax, s);
     TRY(bind_copy(s, out));
     ast_walk(out, annotate, s);
     TRY(bind_copy(s, out));
     if (s->is_query) {
         show_unique_aliases(s->scope, out);
+        TRY(bind_copy(s, out));
+    }
+    if (show_has_column_lists(*out)) {
+        show_inherited_by_name(s->scope, s->env.catalog, s->objects, out);
         TRY(bind_copy(s, out));
     }
     ast_walk(out, unquote_constants, s);

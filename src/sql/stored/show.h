@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SQL_STORED_SHOW_H
 #define DBASPOT_SQL_STORED_SHOW_H
 
+#include "base/map.h"
 #include "sql/sql.h"
 
 /* An expression over `table` (may be NULL). Text that is no expression is returned as it is. */
@@ -28,14 +29,19 @@ typedef struct ShowStyle {
 Str show_print_expr(ShowStyle style, AstNode *expr);
 Str show_print_query(ShowStyle style, AstNode *query);
 /* The columns that an INSERT without a column list fills, and the expansion of stars. REQUIRES: the
-   tree was just bound with `trace`; `target` is what the statement inserts into, or NULL. */
+   tree was just bound with `trace`; `objects` maps the address of each AstName to its Object. */
 struct BindTrace;
-void show_complete_statement(Scope *scope, const struct BindTrace *trace, const Object *target,
+void show_complete_statement(Scope *scope, const struct BindTrace *trace, const U64Map *objects,
                              AstNode **statement);
 /* Replaces the expressions below `node` by their printed text, for the plain deparser. */
 void show_print_children(ShowStyle style, AstNode *node);
 /* REQUIRES: columns are qualified, and no node is shared. */
 void show_unique_aliases(Scope *scope, AstNode **query);
+/* Whether a table in FROM has a list of aliases for its columns. */
+bool show_has_column_lists(AstNode *tree);
+/* Rewrites such lists so that they hold after a dump. REQUIRES: as for show_unique_aliases. */
+void show_inherited_by_name(Scope *scope, const Catalog *catalog, const U64Map *objects,
+                            AstNode **tree);
 StrBuf *show_buffer(ShowStyle style);
 void show_line(StrBuf *out, int indent, const char *words);
 /* Appends text that may start with a line break. */

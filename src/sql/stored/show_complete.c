@@ -9,6 +9,7 @@
 typedef struct Completion {
     Scope *scope;
     const BindTrace *trace;
+    const U64Map *objects;
 } Completion;
 
 static void expand_stars(const Completion *c, AstList *targets)
@@ -54,24 +55,55 @@ static uint32_t width_of(const AstSelect *select)
                                 : select->targets.count;
 }
 
-void show_complete_statement(Scope *scope, const BindTrace *trace, const Object *target,
-                             AstNode **statement)
+static AstList first_columns(Scope *scope, const Object *target, uint32_t width)
 {
-    AstInsert *insert = ast_is(*statement, AST_INSERT) ? (AstInsert *)*statement : NULL;
-
-    ast_walk(statement, visit, &(Completion){scope, trace});
-    if (!insert || !target || insert->columns.count || !insert->source)
-        return;
     const Table *table = target->kind == OBJECT_TABLE ? (const Table *)target : NULL;
     const Column *columns = table ? table->columns : ((const View *)target)->columns;
-    uint32_t count = MIN(width_of((AstSelect *)insert->source),
-                         table ? table->columns_count : ((const View *)target)->columns_count);
+    uint32_t count =
+        MIN(width, table ? table->columns_count : ((const View *)target)->columns_count);
+    AstList list = {scope_new_array(scope, AstNode *, count + 1), count};
 
-    insert->columns = (AstList){scope_new_array(scope, AstNode *, count + 1), count};
     for (uint32_t i = 0; i < count; i++) {
         AstTarget *column = ast_new(scope, AST_TARGET, AstTarget, -1);
 
         column->name = columns[i].name;
-        insert->columns.items[i] = &column->node;
+        list.items[i] = &column->node;
     }
+    return list;
+}
+
+static const Object *target_of(const Completion *c, const AstTableRef *table)
+{
+    const Object *object = u64map_get(c->objects, (uintptr_t)&table->name);
+
+    return object && (object->kind == OBJECT_TABLE || object->kind == OBJECT_VIEW) ? object : NULL;
+}
+
+static bool list_columns(void *arg, AstNode **node)
+{
+    const Completion *c = arg;
+    AstInsert *insert = ast_is(*node, AST_INSERT) ? (AstInsert *)*node : NULL;
+    const AstMerge *merge = ast_is(*node, AST_MERGE) ? (AstMerge *)*node : NULL;
+    const Object *target = insert  ? target_of(c, insert->table)
+                           : merge ? target_of(c, merge->table)
+                                   : NULL;
+
+    if (target && insert && insert->source && insert->columns.count == 0)
+        insert->columns = first_columns(c->scope, target, width_of((AstSelect *)insert->source));
+    for (uint32_t i = 0; target && merge && i < merge->when.count; i++) {
+        AstMergeWhen *when = (AstMergeWhen *)merge->when.items[i];
+
+        if (when->action == AST_MERGE_INSERT && when->values && when->targets.count == 0)
+            when->targets = first_columns(c->scope, target, when->values->values.count);
+    }
+    return true;
+}
+
+void show_complete_statement(Scope *scope, const BindTrace *trace, const U64Map *objects,
+                             AstNode **statement)
+{
+    Completion completion = {scope, trace, objects};
+
+    ast_walk(statement, visit, &completion);
+    ast_walk(statement, list_columns, &completion);
 }
