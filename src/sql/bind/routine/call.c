@@ -199,7 +199,9 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
         (*out)->args[at++] = param_is_input(param) ? args[i] : expr_null(b->scope, type.base);
     }
     DerivedCollation input = bind_input_collation(b, (*out)->args, (*out)->args_count);
-    if (input.collation != COLLATION_CONFLICT && input.collation != OID_COLLATION_DEFAULT)
+    /* A body in the standard's syntax got its collations when it was created. */
+    if (input.collation != COLLATION_CONFLICT && input.collation != OID_COLLATION_DEFAULT &&
+        routine->body_path_count == 0)
         call->collation = input.collation;
     if (routine->kind == ROUTINE_PROCEDURE)
         return OK;

@@ -5,6 +5,7 @@
 // not VOLATILE, STRICT or SECURITY DEFINER, and without settings. Errors are left for the call to
 // raise.
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 
 static bool find_routine(void *found, Expr *expr)
@@ -13,7 +14,7 @@ static bool find_routine(void *found, Expr *expr)
     return true;
 }
 
-static bool may_inline(const Binder *b, const Expr *call)
+static bool may_inline(Binder *b, const Expr *call)
 {
     const RoutineCall *called = (const RoutineCall *)call->func.info;
     const Routine *routine = called->routine;
@@ -23,6 +24,10 @@ static bool may_inline(const Binder *b, const Expr *call)
         if (expr_is_volatile(call->args[i]) || expr_has_subquery(call->args[i]))
             return false;
     }
+    Oid collation = bind_input_collation(b, call->args, call->args_count).collation;
+
+    if (routine->body_path_count && collation && collation != OID_COLLATION_DEFAULT)
+        return false; /* such a body does not take its arguments' collation */
     return routine->language == LANGUAGE_SQL && routine->volatility != VOLATILE &&
            !routine->strict && !routine->security_definer && !routine->settings_count &&
            call->type.oid != OID_VOID && !(called->result.domain && type_is_row(call->type.oid)) &&
