@@ -4,6 +4,7 @@
 databases, COPY, concurrent writers, publications and privileges."""
 
 import pathlib
+import random
 import struct
 import subprocess
 import sys
@@ -101,6 +102,45 @@ def test_definitions_keep_their_columns_when_a_dump_reorders_them(server):
                 expect(c.rows("SELECT bb, z FROM ONLY c ORDER BY id") == [["b2", "z2"], ["b3!", "z3"]], "the inserted rows")
                 c.rows("SET ROLE reader")
                 expect(c.rows("SELECT z FROM o") == [["other"]], "the policy")
+
+
+SHAPES = ["SELECT {a}, {b} FROM {t}", "SELECT * FROM ONLY {t}", "SELECT {a}, count(*) FROM {t} x GROUP BY {a} ORDER BY {a}",
+          "SELECT * FROM {t} JOIN (SELECT {a} FROM {t}) s USING ({a})", "SELECT * FROM {t} NATURAL JOIN (SELECT {b} FROM {t}) s",
+          "SELECT j.* FROM ({t} CROSS JOIN o) j", "SELECT {a}, (SELECT max({b}) FROM {t}) FROM {t}", "SELECT * FROM {t} x (i, j)",
+          "SELECT {a}, n0 FROM o, {t}", "SELECT n0 FROM o WHERE EXISTS (SELECT FROM {t} WHERE {a} < {b} AND n0 > '')",
+          "WITH w AS (SELECT {a} FROM {t}) SELECT {b} FROM {t} UNION ALL TABLE w", "SELECT {b} FROM {t} TABLESAMPLE SYSTEM (100)"]
+
+
+def random_history(client, chance):
+    """Adds, renames and drops columns in a family of tables, between views on them. Each column has a value of its own."""
+    client.rows("""CREATE TABLE p (k text, l text); CREATE TABLE q (m text); CREATE TABLE c (own text) INHERITS (p, q);
+                   CREATE TABLE g () INHERITS (c); CREATE TABLE o AS SELECT 'o' AS n0;
+                   INSERT INTO c VALUES ('k', 'l', 'm', 'own'); INSERT INTO g TABLE c""")
+    for step in range(30):
+        table, name = chance.choice("pqccgg"), f"n{chance.randrange(8)}"
+        columns = [row[0] for row in client.rows(
+            f"SELECT attname FROM pg_attribute WHERE attrelid = '{table}'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum")]
+        a, b = chance.choice(columns or ["k"]), chance.choice(columns or ["k"])
+        view = f"CREATE VIEW v{step} AS {chance.choice(SHAPES).format(t=table, a=a, b=b)}"
+        changes = [f"ALTER TABLE {table} ADD {name} text; UPDATE {table} SET {name} = '{step}'", f"ALTER TABLE {table} RENAME {a} TO {name}"]
+        client.run(chance.choice(changes * 2 + [f"ALTER TABLE {table} DROP {a}"] + [view] * 5))  # some are refused
+
+
+def test_views_outlast_a_dump_after_random_histories(server):
+    def contents(client):
+        return {view: sorted(client.rows(f"TABLE {view}")) for (view,) in client.rows("SELECT viewname FROM pg_views WHERE schemaname = 'public'")}
+
+    here, compared = ("127.0.0.1", server.port), 0
+    for seed in range(6):
+        with database(server, f"history{seed}", "SELECT") as original, database(server, f"restored{seed}", "SELECT") as restored:
+            random_history(original, random.Random(seed))
+            tool("psql", here, f"restored{seed}", "-X", "-v", "ON_ERROR_STOP=1", text=tool("pg_dump", here, f"history{seed}"))
+            wanted, found = contents(original), contents(restored)
+            differing = {view: (original.rows(f"SELECT pg_get_viewdef('{view}')"), wanted[view], found[view])
+                         for view in wanted if wanted[view] != found[view]}
+            expect(not differing, f"seed {seed}: {differing}")
+            compared += len(wanted)
+    expect(compared > 50, f"only {compared} views")
 
 
 def test_a_copied_database_has_its_own_types_and_family(server):
