@@ -4,6 +4,7 @@
 databases, COPY, concurrent writers, publications and privileges."""
 
 import pathlib
+import random
 import struct
 import subprocess
 import sys
@@ -64,6 +65,82 @@ def test_dumps_restore_here_and_into_postgresql(server):
             with database(target, "restored", "SELECT") as c:
                 tool("psql", where, "restored", "-X", "-v", "ON_ERROR_STOP=1", text=dump)
                 expect(c.rows(FACTS) == wanted, f"{where}: {c.rows(FACTS)}")
+
+
+def test_definitions_keep_their_columns_when_a_dump_reorders_them(server):
+    script = """
+        CREATE TABLE p (id int, a text); CREATE TABLE c (b text) INHERITS (p); CREATE TABLE o (id int, b text, z text);
+        CREATE VIEW captured AS SELECT b, z FROM (SELECT id, z FROM o) o JOIN c USING (id);
+        ALTER TABLE p ADD z text; CREATE TABLE g (n text) INHERITS (c);
+        INSERT INTO g VALUES (1, 'a', 'b', 'z', 'n'); INSERT INTO o VALUES (1, 'b', 'other');
+        CREATE VIEW plain AS SELECT id, a, b, z FROM c;
+        CREATE VIEW below AS SELECT a, b, z, n, tableoid::regclass::text AS source FROM ONLY g;
+        CREATE VIEW merged AS SELECT b, a, c.z FROM c JOIN o USING (b);
+        CREATE VIEW hidden AS SELECT j.a, j.b FROM (c CROSS JOIN (SELECT) s) j;
+        CREATE VIEW twice AS SELECT (SELECT max(b) FROM c WHERE c.z > 'y'), c.z FROM c;
+        CREATE VIEW listed AS SELECT x FROM c c (i, j, x);
+        CREATE MATERIALIZED VIEW kept AS SELECT a, b FROM c;
+        CREATE POLICY known ON o USING (b IN (SELECT c.b FROM c WHERE c.a = 'a')); ALTER TABLE o ENABLE ROW LEVEL SECURITY;
+        GRANT SELECT ON o, c TO PUBLIC;
+        CREATE FUNCTION fill() RETURNS void BEGIN ATOMIC
+            MERGE INTO c USING (SELECT 2 AS i) s ON c.id = s.i WHEN NOT MATCHED THEN INSERT VALUES (2, 'a2', 'b2', 'z2');
+            WITH added AS (INSERT INTO c VALUES (3, 'a3', 'b3', 'z3')) SELECT; END;
+        ALTER TABLE p RENAME a TO aa; ALTER TABLE c RENAME b TO bb"""
+    wanted = {"captured": ["b", "other"], "plain": ["1", "a", "b", "z"], "below": ["a", "b", "z", "n", "g"], "merged": ["b", "a", "z"],
+              "hidden": ["a", "b"], "twice": ["b", "z"], "listed": ["b"], "kept": ["a", "b"]}
+    here = ("127.0.0.1", server.port)
+    with database(server, "reordered", script) as c:
+        c.rows("CREATE ROLE reader")
+        dump = tool("pg_dump", here, "reordered")
+    with Postgres() as peer:
+        for target, where in ((server, here), (peer, peer.where)):
+            with database(target, "in_order", "SELECT" if target is server else "CREATE ROLE reader") as c:
+                tool("psql", where, "in_order", "-X", "-v", "ON_ERROR_STOP=1", text=dump)
+                found = {view: c.rows(f"TABLE {view}")[0] for view in wanted}
+                expect(found == wanted, f"{where}: {found}")
+                c.rows("SELECT fill(); UPDATE plain SET b = b || '!' WHERE id = 3")
+                expect(c.rows("SELECT bb, z FROM ONLY c ORDER BY id") == [["b2", "z2"], ["b3!", "z3"]], "the inserted rows")
+                c.rows("SET ROLE reader")
+                expect(c.rows("SELECT z FROM o") == [["other"]], "the policy")
+
+
+SHAPES = ["SELECT {a}, {b} FROM {t}", "SELECT * FROM ONLY {t}", "SELECT {a}, count(*) FROM {t} x GROUP BY {a} ORDER BY {a}",
+          "SELECT * FROM {t} JOIN (SELECT {a} FROM {t}) s USING ({a})", "SELECT * FROM {t} NATURAL JOIN (SELECT {b} FROM {t}) s",
+          "SELECT j.* FROM ({t} CROSS JOIN o) j", "SELECT {a}, (SELECT max({b}) FROM {t}) FROM {t}", "SELECT * FROM {t} x (i, j)",
+          "SELECT {a}, n0 FROM o, {t}", "SELECT n0 FROM o WHERE EXISTS (SELECT FROM {t} WHERE {a} < {b} AND n0 > '')",
+          "WITH w AS (SELECT {a} FROM {t}) SELECT {b} FROM {t} UNION ALL TABLE w", "SELECT {b} FROM {t} TABLESAMPLE SYSTEM (100)"]
+
+
+def random_history(client, chance):
+    """Adds, renames and drops columns in a family of tables, between views on them. Each column has a value of its own."""
+    client.rows("""CREATE TABLE p (k text, l text); CREATE TABLE q (m text); CREATE TABLE c (own text) INHERITS (p, q);
+                   CREATE TABLE g () INHERITS (c); CREATE TABLE o AS SELECT 'o' AS n0;
+                   INSERT INTO c VALUES ('k', 'l', 'm', 'own'); INSERT INTO g TABLE c""")
+    for step in range(30):
+        table, name = chance.choice("pqccgg"), f"n{chance.randrange(8)}"
+        columns = [row[0] for row in client.rows(
+            f"SELECT attname FROM pg_attribute WHERE attrelid = '{table}'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum")]
+        a, b = chance.choice(columns or ["k"]), chance.choice(columns or ["k"])
+        view = f"CREATE VIEW v{step} AS {chance.choice(SHAPES).format(t=table, a=a, b=b)}"
+        changes = [f"ALTER TABLE {table} ADD {name} text; UPDATE {table} SET {name} = '{step}'", f"ALTER TABLE {table} RENAME {a} TO {name}"]
+        client.run(chance.choice(changes * 2 + [f"ALTER TABLE {table} DROP {a}"] + [view] * 5))  # some are refused
+
+
+def test_views_outlast_a_dump_after_random_histories(server):
+    def contents(client):
+        return {view: sorted(client.rows(f"TABLE {view}")) for (view,) in client.rows("SELECT viewname FROM pg_views WHERE schemaname = 'public'")}
+
+    here, compared = ("127.0.0.1", server.port), 0
+    for seed in range(6):
+        with database(server, f"history{seed}", "SELECT") as original, database(server, f"restored{seed}", "SELECT") as restored:
+            random_history(original, random.Random(seed))
+            tool("psql", here, f"restored{seed}", "-X", "-v", "ON_ERROR_STOP=1", text=tool("pg_dump", here, f"history{seed}"))
+            wanted, found = contents(original), contents(restored)
+            differing = {view: (original.rows(f"SELECT pg_get_viewdef('{view}')"), wanted[view], found[view])
+                         for view in wanted if wanted[view] != found[view]}
+            expect(not differing, f"seed {seed}: {differing}")
+            compared += len(wanted)
+    expect(compared > 50, f"only {compared} views")
 
 
 def test_a_copied_database_has_its_own_types_and_family(server):
