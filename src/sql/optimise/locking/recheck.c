@@ -264,6 +264,8 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
             keys->ids[i] ? source_key_at(plan, d->tables[i], keys->ids[i]) : UINT32_MAX;
         if (key_at != UINT32_MAX) {
             load_table(d, plan, i, key_at);
+            if (plan->kind == PLAN_SCAN) /* the conditions of its policies */
+                add_tests(d, &plan->scan.filters);
             return;
         }
     }
