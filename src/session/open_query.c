@@ -129,6 +129,13 @@ Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *op
     return start_stream(query, snapshot);
 }
 
+Status session_cannot_run_again(Session *session)
+{
+    error_clear(&session->ctx);
+    return error_raise(&session->ctx, E_SERIALIZATION_FAILURE,
+                       "could not serialize access due to concurrent update");
+}
+
 /* A plan that locks one row has no recheck: it starts again if that row has changed. */
 static Status restart(OpenQuery *query)
 {
@@ -138,8 +145,7 @@ static Status restart(OpenQuery *query)
 
     error_clear(&session->ctx);
     if (result_store_rows(query->options.rows))
-        FAIL(&session->ctx, E_SERIALIZATION_FAILURE,
-             "could not serialize access due to concurrent update");
+        return session_cannot_run_again(session);
     TRY(ctx_check_cancel(&session->ctx));
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     st = start_stream(query, snapshot);

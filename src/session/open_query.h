@@ -23,6 +23,8 @@ typedef struct OpenQueryOptions {
 
 /* An empty store within the session's work_mem. */
 ResultStore *session_result_store(Session *session, Scope *scope);
+/* The error that replaces STATUS_RETRY once rows were handed out, since they would come twice. */
+Status session_cannot_run_again(Session *session);
 
 /* False if the SELECT had better run to its end at once. */
 bool open_query_suits(const Session *session, const PlannedStatement *statement);

@@ -250,6 +250,7 @@ typedef struct RunSink {
     Run *run;
     const PlannedStatement *plan;
     ResultStore *held; /* rows that wait for the end of the statement; may be NULL */
+    bool may_move;     /* they wait because the statement may yet move to the leader */
 } RunSink;
 
 static Status send_columns(RunSink *sink, Ctx *ctx)
@@ -283,7 +284,8 @@ static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
 
     if (!sink->held)
         sink->held = session_result_store(sink->session, sink->run->scope);
-    if (sink->plan->runs_routines && result_store_rows(sink->held) > HELD_ROWS_MAX)
+    if (sink->may_move && sink->plan->runs_routines &&
+        result_store_rows(sink->held) > HELD_ROWS_MAX)
         return move_to_leader(sink->session, ctx);
     return result_store_add(ctx, sink->held, batch, sink->plan->result_columns_count);
 }
@@ -396,9 +398,13 @@ static Status execute_once(Session *session, Run *run)
     Status st = OK;
     const PlannedStatement *plan = run_plan(run);
     const Snapshot *snapshot = NULL;
-    RunSink sink = {.session = session, .run = run, .plan = plan};
+    RunSink sink = {.session = session,
+                    .run = run,
+                    .plan = plan,
+                    .may_move = delegation_holds_rows(session, plan)};
     bool keeps = run->portal && run->portal->rows;
-    bool holds = delegation_holds_rows(session, plan);
+    /* A changed row can make it run again. On an event loop the executor holds such rows back. */
+    bool holds = sink.may_move || (plan->waits_in_place && !session->request.on_loop);
     ExecSink exec_sink = {.batch = keeps   ? keep_batch
                                    : holds ? hold_batch
                                            : send_batch,
@@ -427,6 +433,8 @@ static Status execute_once(Session *session, Run *run)
     file_wait.is_committed = outer_wait;
     if (session->routing.context.enabled)
         st = delegation_end(session, st);
+    if (st == STATUS_RETRY && run->rows_sent)
+        st = session_cannot_run_again(session);
     if (st == OK)
         st = txn_check_reads(&session->ctx, session->txn);
     if (st == OK && sink.held)

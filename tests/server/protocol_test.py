@@ -435,6 +435,21 @@ def test_copied_rows_become_columns(server):
                  == [["files", "100000"]], "all rows to be in files")
 
 
+def test_copy_of_a_query_that_waits_begins_once(server):
+    with Client(server) as first, Client(server) as second:
+        first.rows("CREATE TABLE awaited (id int PRIMARY KEY, n int); INSERT INTO awaited VALUES (1, 0), (2, 0)")
+        for text, wanted in (("UPDATE awaited SET n = n + 10 WHERE id = 2 RETURNING n", [b"11\n"]),
+                             ("SELECT n FROM awaited WHERE id = 2 FOR UPDATE", [b"12\n"]),
+                             ("SELECT n FROM awaited ORDER BY id FOR UPDATE", [b"0\n", b"13\n"])):
+            first.rows("BEGIN; UPDATE awaited SET n = n + 1 WHERE id = 2")
+            second.send(query(f"COPY ({text}) TO STDOUT"))
+            wait_for(lambda: first.value("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0", "the wait")
+            first.rows("COMMIT")
+            answer = second.until_ready()
+            expect("".join(m.kind for m in answer) == f"H{'d' * len(wanted)}cCZ", answer)
+            expect([m.body for m in answer if m.kind == "d"] == wanted, answer)
+
+
 def test_copy_in_extended_protocol(server):
     """COPY FROM through Execute: Sync within the data is ignored, one ends it."""
     with Client(server) as c:

@@ -7,6 +7,7 @@
 #include "copy/copy_out.h"
 #include "copy/copy_target.h"
 #include "session/audit/audit.h"
+#include "session/open_query.h"
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 #include "sql/ident.h"
@@ -379,20 +380,78 @@ done:
     return st;
 }
 
-static Status run_copy_to(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
+static Status run_query(Session *session, Run *run, const PlannedStatement *plan, ExecSink sink)
 {
-    Status st = OK;
-    const SessionSink *sink = &session->options.sink;
     InternalStatement statement = {.plan = plan,
                                    .role = INTERNAL_CURRENT_ROLE,
                                    .snapshot = INTERNAL_OWN_STATEMENT,
                                    .audit = INTERNAL_AUDITED,
-                                   .sink = &(ExecSink){copy_out_batch, out}};
+                                   .sink = &sink};
+
+    return session_run_internal(session, run->scope, &statement, NULL);
+}
+
+typedef struct HeldRows {
+    ResultStore *store;
+    uint32_t columns_count;
+} HeldRows;
+
+static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    const HeldRows *held = arg;
+
+    return result_store_add(ctx, held->store, batch, held->columns_count);
+}
+
+/* A query that locks or changes rows may wait and run again, so it ends before the copy begins. */
+static Status run_ahead(Session *session, Run *run, const PlannedStatement *plan, ResultStore **out)
+{
+    Status st = STATUS_RETRY;
+
+    while (st == STATUS_RETRY) {
+        HeldRows held = {session_result_store(session, run->scope), plan->result_columns_count};
+
+        *out = held.store;
+        error_clear(&session->ctx);
+        TRY(ctx_check_cancel(&session->ctx));
+        st = run_query(session, run, plan, (ExecSink){hold_batch, &held});
+    }
+done:
+    return st;
+}
+
+static Status copy_held(Ctx *ctx, Scope *scope, ResultStore *held, CopyOut *out)
+{
+    Status st = OK;
+    Scope *scratch = scope_open(scope, "held batch");
+    Batch part;
+
+    for (uint64_t at = 0; at < result_store_rows(held); at += part.rows_count) {
+        scope_reset(scratch);
+        TRY(result_store_read(ctx, scratch, held, at, &part));
+        TRY(copy_out_batch(out, ctx, &part));
+    }
+done:
+    scope_close(scratch);
+    return st;
+}
+
+static Status run_copy_to(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
+{
+    Status st = OK;
+    const SessionSink *sink = &session->options.sink;
+    ResultStore *held = NULL;
 
     TRY(session_lock_tables(session, plan));
+    if (plan->waits_in_place || (!plan->reads_only && !plan->runs_routines))
+        TRY(run_ahead(session, run, plan, &held));
     TRY(open_target(session, run->ast ? (const AstCopy *)run->ast : NULL, out));
     TRY(copy_out_begin(&session->ctx, session->request.scope, out));
-    TRY(session_run_internal(session, run->scope, &statement, NULL));
+    st = held ? copy_held(&session->ctx, run->scope, held, out)
+              : run_query(session, run, plan, (ExecSink){copy_out_batch, out});
+    if (st == STATUS_RETRY)
+        st = session_cannot_run_again(session);
+    TRY(st);
     TRY(copy_out_end(&session->ctx, out));
     if (out->file == NULL && sink->copy_done)
         TRY(sink->copy_done(sink->arg, &session->ctx));
