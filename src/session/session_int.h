@@ -157,6 +157,7 @@ struct Session {
     ARRAY(struct EarlierValue) earlier_values; /* what the statement has replaced in those two */
     Oid earlier_sequence;
     Mutex sequence_mutex; /* guards the four above: nextval may run on workers */
+    Timestamp shown_ts;   /* txn_shown_ts of the transactions that it has rolled back */
     DurableWaiter durable;
     bool leads_flushes;
     _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */
@@ -193,6 +194,8 @@ void session_begin_preparing(Session *session);
 void session_end_preparing(Session *session);
 
 /* session_txn.c */
+/* Its client may know of a commit that is not durable yet (TXN-12). */
+bool session_is_ahead_of_log(const Session *session);
 /* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
 Status session_txn_commit(Session *session, bool *waits);
 /* Continues the transaction that has moved here. */

@@ -184,6 +184,8 @@ PointKind point_path_check(PointPath *path)
 
     if ((!in_block && (session->txn || session->block != BLOCK_NONE)) || !is_current(session, path))
         return POINT_NONE;
+    if (session_is_ahead_of_log(session))
+        return POINT_NONE;
     if (session->audit || (in_block && replay_is_wanted(session)))
         return POINT_NONE; /* the session keeps what it has run */
     look_at_plan(path);

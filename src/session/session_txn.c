@@ -27,6 +27,7 @@
 #include "txn/read_only.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
+#include "txn/shown.h"
 #include "txn/undo.h"
 
 /* A session's own thread waits for no slower disk. */
@@ -37,6 +38,17 @@ static Isolation isolation_from(int64_t choice)
     static const Isolation by_choice[] = {ISOLATION_SERIALIZABLE, ISOLATION_REPEATABLE_READ,
                                           ISOLATION_READ_COMMITTED, ISOLATION_READ_COMMITTED};
     return by_choice[choice];
+}
+
+bool session_is_ahead_of_log(const Session *session)
+{
+    return session->shown_ts && session->shown_ts > storage_durable_ts(session->node->storage);
+}
+
+static void roll_back(Session *session)
+{
+    session->shown_ts = MAX(session->shown_ts, txn_shown_ts(session->txn));
+    txn_abort(session->txn);
 }
 
 Status session_txn_ensure(Session *session)
@@ -62,6 +74,8 @@ Status session_txn_ensure(Session *session)
     session->io.now_us = session->info.transaction_start_us;
     TRY(txn_begin(&session->ctx, atomic_load(&session->node->txns), &options, &session->txn));
     txn_set_database(session->txn, session->database);
+    if (session_is_ahead_of_log(session))
+        txn_follow_holders(session->txn);
     session_audit_begin(session);
     activity_transaction(session->activity, txn_id(session->txn),
                          session->info.transaction_start_us);
@@ -293,7 +307,7 @@ static Status finish_txn(Session *session, PreparedInfo *prepared, Timestamp *du
         session->request.lost = replay_is_possible(session, true);
         if (session->request.lost)
             return st;
-        txn_abort(txn);
+        roll_back(session);
     }
     session->txn = NULL;
     if (saw_shards)
@@ -366,7 +380,7 @@ void session_txn_abort(Session *session)
     open_queries_end(session);
     session_audit_end(session, false);
     if (session->txn) {
-        txn_abort(session->txn);
+        roll_back(session);
         session_usage_end(&session->usage, false);
         quota_end(&session->tenancy.storage, false);
     }

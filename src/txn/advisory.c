@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "txn/lock.h"
+#include "txn/shown.h"
 
 #define KEY_BYTES 9
 
@@ -98,6 +99,7 @@ Status advisory_lock(Ctx *ctx, AdvisoryLocks *locks, Txn *txn, const AdvisoryReq
     Held *held = request->transaction ? NULL : find(locks, &request->key, request->shared);
 
     *granted = true;
+    txn_follow_holders(txn);
     if (request->transaction)
         return txn_lock_here(ctx, txn, &tag, mode, request->wait ? request->deadline_ns : 0,
                              granted);

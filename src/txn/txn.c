@@ -222,7 +222,8 @@ static void take_snapshot(Txn *txn, bool durable)
         return;
     }
     Timestamp published_ts = txn_published_ts(manager);
-    durable = durable && atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
+    durable = durable && !txn->follows_holders &&
+              atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
     if (notes_reads(txn))
         txn->serial = serial_begin(manager->serial, manager->snapshots, txn->slot, durable,
                                    &txn->snapshot.read_ts);
@@ -470,6 +471,11 @@ static bool must_wait_in_place(Txn *txn, const LockTag *tag)
     return false;
 }
 
+static bool excludes_writers(const LockTag *tag, uint8_t mode)
+{
+    return tag->kind != LOCK_TABLE || mode >= table_lock_bit(TABLE_SHARE);
+}
+
 Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerdict *verdict)
 {
     Status st = OK;
@@ -477,10 +483,12 @@ Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVe
     *verdict = TXN_GRANTED;
     if (UNLIKELY(txn->remote.is_delegated))
         return txn_lock_delegated(ctx, txn, tag, mode);
+    txn->follows_holders |= excludes_writers(tag, mode);
     switch (lock_acquire(txn->manager->locks, &txn->owner, tag, mode, true)) {
     case LOCK_GRANTED: break;
     case LOCK_DEADLOCK: return deadlock(ctx, txn);
     case LOCK_QUEUED:
+        txn->follows_holders = true;
         if (txn->options.waiter && must_wait_in_place(txn, tag))
             return txn->options.waiter->wait(txn->options.waiter->arg, ctx);
         txn->runs_again = !txn->blocks;
@@ -504,6 +512,7 @@ Status txn_lock_here(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, int64
         return txn_lock_delegated(ctx, txn, tag, mode);
     LockAnswer answer = lock_acquire(txn->manager->locks, &txn->owner, tag, mode, deadline_ns != 0);
 
+    txn->follows_holders |= answer == LOCK_QUEUED || excludes_writers(tag, mode);
     *granted = answer != LOCK_BUSY;
     if (answer == LOCK_DEADLOCK)
         return deadlock(ctx, txn);

@@ -4,6 +4,7 @@
 // See txn.h.
 #include "base/memory.h"
 #include "storage/write/gap.h"
+#include "txn/shown.h"
 #include "txn/txn_int.h"
 
 void txn_on_end(Txn *txn, TxnHook hook, void *arg)
@@ -34,6 +35,18 @@ static Status run_commit_hooks(Ctx *ctx, void *arg, Timestamp commit_ts)
     txn->hooks_count = 0;
 done:
     return st;
+}
+
+Timestamp txn_shown_ts(const Txn *txn)
+{
+    return (txn->follows_holders || txn->writes) && !txn->is_pinned
+               ? storage_installed_ts(txn->manager->storage)
+               : txn->read_from_ts;
+}
+
+void txn_follow_holders(Txn *txn)
+{
+    txn->follows_holders = true;
 }
 
 /* Gives everything back; hooks still there hear of an abort. */
@@ -79,7 +92,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
     Timestamp commit_ts = 0;
     WriterStatus end = WRITER_ABORTED;
 
-    *durable_ts = txn->read_from_ts;
+    *durable_ts = txn_shown_ts(txn);
     txn_finish_undo(txn);
     txn_drop_view(txn);
     if (txn->doom != OK)

@@ -120,6 +120,7 @@ struct Txn {
     bool runs_again;        /* the statement is undone and run again: it has read nothing yet */
     bool writes_rows;       /* of tables */
     bool has_read;          /* a statement has begun: the isolation level stands */
+    bool follows_holders;   /* see txn_follow_holders */
     Timestamp statement_ts; /* installed_ts when the statement began, if it has one snapshot */
     Timestamp past_ts;      /* it reads the database as of then; 0: as it is */
     Timestamp read_from_ts; /* newest installed_ts read at: the final reply waits for it */
