@@ -553,8 +553,6 @@ static Status update_row(RowWriter *writer, const Batch *rows, const Vector *old
     TRY(insert_row(writer, rows, row));
     Str new_key = byte_list_at(&writer->keys, row);
     txn_note_move(writer->txn, &(KeyPlace){relation, old_key}, &new_key);
-    TRY(deferred_keys_note_move(ctx, writer->worker->query->env->deferred, relation, old_key,
-                                new_key));
 done:
     return st;
 }
@@ -625,21 +623,19 @@ done:
     return st;
 }
 
-static Status update_references(RowWriter *writer, const Batch *rows)
+static Status update_references(RowWriter *writer, const Batch *rows, const ByteList *old_row_keys)
 {
     Status st = OK;
     uint32_t columns = writer->table->columns_count;
     Batch old = {rows->rows_count, rows->columns_count - columns, rows->columns + columns};
 
-    TRY(referential_changed(writer->referential, &old, rows, &writer->keys));
+    TRY(referential_changed(writer->referential, &old, rows, old_row_keys));
 done:
     return st;
 }
 
-Status row_writer_update(RowWriter *writer, const Batch *rows)
+static Status update_rows(RowWriter *writer, const Batch *rows)
 {
-    if (row_shards_wants_batch(writer, rows))
-        return row_shards_batch(writer, rows, row_writer_update);
     Status st = OK;
     const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
     ByteList old_row_keys = {0};
@@ -658,11 +654,27 @@ Status row_writer_update(RowWriter *writer, const Batch *rows)
             TRY(update_entries(writer, &writer->indexes[i], rows, &old_row_keys));
     }
     if (writer->referential)
-        TRY(update_references(writer, rows));
+        TRY(update_references(writer, rows, &old_row_keys));
     TRY(log_changes(writer, MODIFY_UPDATE, rows));
     count_rows(writer, USAGE_UPDATED, rows->rows_count);
 done:
     strbuf_free(&old_row_keys.bytes);
+    return st;
+}
+
+Status row_writer_update(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+    const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
+
+    TRY(row_shards_wants_batch(writer, rows) ? row_shards_batch(writer, rows, update_rows)
+                                             : update_rows(writer, rows));
+    /* A batch may be repeated, but its moves must be noted once. */
+    for (uint32_t row = 0; writer->key_touched && row < rows->rows_count; row++)
+        TRY(deferred_keys_note_move(writer->worker->ctx, writer->worker->query->env,
+                                    writer->table->relation_id, key_column_at(old_keys, row),
+                                    byte_list_at(&writer->keys, row)));
+done:
     return st;
 }
 

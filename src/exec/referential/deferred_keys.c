@@ -3,6 +3,7 @@
 // Deferred foreign keys: keys to look at again at the end of the transaction, or when SET
 // CONSTRAINTS says so, and which constraints wait at the moment. Memory belongs to the
 // transaction. See referential.h.
+#include "base/map.h"
 #include "exec/index/exclusion.h"
 #include "exec/referential/referential.h"
 #include "txn/frame.h"
@@ -29,18 +30,25 @@ typedef struct DeferredClaims {
     bool checked;
 } DeferredClaims;
 
-typedef struct NotedRows {
+/* What is known of the row with some key. The latest note that holds counts. */
+typedef struct RowNote {
+    bool is_new; /* the row has got its reference in this transaction */
+    bool holds;  /* until a rollback to an earlier savepoint */
+    const struct RowNote *earlier;
+} RowNote;
+
+struct NotedRows {
     RelationId relation;
     Oid key;
-    StrMap *row_keys;
-} NotedRows;
+    StrMap *notes; /* by row key: its latest RowNote */
+};
 
 struct DeferredKeys {
     Scope *scope;
     ARRAY(Mode *) modes; /* each SET CONSTRAINTS, in order */
     ARRAY(DeferredEvent *) events;
     ARRAY(DeferredClaims *) claims;
-    ARRAY(NotedRows) noted;
+    ARRAY(NotedRows *) noted;
 };
 
 DeferredKeys *deferred_keys_new(Scope *transaction)
@@ -104,7 +112,7 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
 
 bool deferred_keys_pending(const DeferredKeys *self)
 {
-    return self->claims.count || self->events.count || self->modes.count;
+    return self->claims.count || self->events.count || self->modes.count || self->noted.count;
 }
 
 /* A rollback to a savepoint may bring back the violation that a check found repaired. */
@@ -120,49 +128,76 @@ void deferred_keys_finish(DeferredKeys *self, Txn *txn)
     self->claims.count = self->events.count = self->modes.count = self->noted.count = 0;
 }
 
-static StrMap *find_noted(const DeferredKeys *self, RelationId relation, Oid key)
+static NotedRows *find_noted(const DeferredKeys *self, RelationId relation, Oid key)
 {
     for (uint32_t i = 0; self && i < self->noted.count; i++) {
-        if (self->noted.data[i].relation == relation && self->noted.data[i].key == key)
-            return self->noted.data[i].row_keys;
+        if (self->noted.data[i]->relation == relation && self->noted.data[i]->key == key)
+            return self->noted.data[i];
     }
     return NULL;
 }
 
-const StrMap *deferred_keys_noted_rows(const DeferredKeys *self, RelationId relation, Oid key)
+bool deferred_keys_notes_rows(const ForeignKey *key)
+{
+    return key->not_valid && key->deferrable;
+}
+
+const NotedRows *deferred_keys_noted_rows(const DeferredKeys *self, RelationId relation, Oid key)
 {
     return find_noted(self, relation, key);
 }
 
-Status deferred_keys_note_row(Ctx *ctx, DeferredKeys *self, RelationId relation, Oid key,
-                              Str row_key)
+bool noted_rows_has(const NotedRows *noted, Str row_key)
+{
+    const RowNote *note = strmap_get(noted->notes, row_key);
+
+    while (note && !note->holds)
+        note = note->earlier;
+    return note && note->is_new;
+}
+
+static Status add_note(Ctx *ctx, const ExecEnv *env, NotedRows *noted, Str row_key, bool is_new)
 {
     Status st = OK;
-    StrMap *row_keys = find_noted(self, relation, key);
-    void *copy;
+    void *memory;
 
-    if (row_keys == NULL) {
-        row_keys = strmap_new(self->scope);
-        array_push(self->scope, &self->noted, ((NotedRows){relation, key, row_keys}));
-    }
-    if (strmap_get(row_keys, row_key))
+    if (noted_rows_has(noted, row_key) == is_new)
         return OK;
-    TRY(scope_alloc_data(ctx, self->scope, row_key.len, &copy));
-    memcpy(copy, row_key.ptr, row_key.len);
-    strmap_put(row_keys, (Str){copy, row_key.len}, copy);
+    TRY(scope_alloc_data(ctx, env->deferred->scope, sizeof(RowNote) + row_key.len, &memory));
+    RowNote *note = memory;
+    *note = (RowNote){is_new, true, strmap_get(noted->notes, row_key)};
+    while (note->earlier && !note->earlier->holds)
+        note->earlier = note->earlier->earlier;
+    strmap_put(noted->notes, (Str){memcpy(note + 1, row_key.ptr, row_key.len), row_key.len}, note);
+    txn_on_end(env->txn, uncheck, &note->holds);
 done:
     return st;
 }
 
-/* The old key stays noted, since a rollback may bring the row back there. */
-Status deferred_keys_note_move(Ctx *ctx, DeferredKeys *self, RelationId relation, Str from, Str to)
+Status deferred_keys_note_row(Ctx *ctx, const ExecEnv *env, RelationId relation, Oid key,
+                              Str row_key)
+{
+    DeferredKeys *self = env->deferred;
+    NotedRows *noted = find_noted(self, relation, key);
+
+    if (noted == NULL) {
+        noted = scope_new(self->scope, NotedRows);
+        *noted = (NotedRows){relation, key, strmap_new(self->scope)};
+        array_push(self->scope, &self->noted, noted);
+    }
+    return add_note(ctx, env, noted, row_key, true);
+}
+
+/* A note outlasts its row. It is replaced here, when an older row takes that key. */
+Status deferred_keys_note_move(Ctx *ctx, const ExecEnv *env, RelationId relation, Str from, Str to)
 {
     Status st = OK;
+    const DeferredKeys *self = env->deferred;
 
     for (uint32_t i = 0; self && i < self->noted.count; i++) {
-        const NotedRows *noted = &self->noted.data[i];
-        if (noted->relation == relation && strmap_get(noted->row_keys, from))
-            TRY(deferred_keys_note_row(ctx, self, relation, noted->key, to));
+        NotedRows *noted = self->noted.data[i];
+        if (noted->relation == relation)
+            TRY(add_note(ctx, env, noted, to, noted_rows_has(noted, from)));
     }
 done:
     return st;

@@ -462,7 +462,7 @@ static Status check_added(const AddedRows *added, Reference *reference, uint32_t
 {
     Status st = OK;
     Referential *self = added->referential;
-    DeferredKeys *deferred = self->worker->query->env->deferred;
+    const ExecEnv *env = self->worker->query->env;
     const ForeignKey *key = reference->key;
     uint64_t missing_count = reference->missing.rows_count;
     bool is_kept = added->old != NULL;
@@ -478,9 +478,9 @@ static Status check_added(const AddedRows *added, Reference *reference, uint32_t
     if (row.rows_count > 1)
         batch_range(&row, self->worker->batch, added->rows, at, 1);
     TRY(check_row(self, reference, &row));
-    if (key->not_valid && key->deferrable && deferred && added->row_keys &&
+    if (deferred_keys_notes_rows(key) && env->deferred && added->row_keys &&
         reference->missing.rows_count > missing_count)
-        TRY(deferred_keys_note_row(self->worker->ctx, deferred, self->table->relation_id, key->oid,
+        TRY(deferred_keys_note_row(self->worker->ctx, env, self->table->relation_id, key->oid,
                                    byte_list_at(added->row_keys, at)));
 done:
     return st;

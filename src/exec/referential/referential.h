@@ -10,7 +10,6 @@
 #ifndef DBASPOT_EXEC_REFERENTIAL_REFERENTIAL_H
 #define DBASPOT_EXEC_REFERENTIAL_REFERENTIAL_H
 
-#include "base/map.h"
 #include "exec/exec_int.h"
 #include "exec/modify/byte_list.h"
 #include "exec/row_store.h"
@@ -24,7 +23,8 @@ Status referential_new(Worker *worker, const Table *table, const bool *updated, 
 Status referential_added(Referential *self, const Batch *rows, const ByteList *row_keys);
 /* Rows that no longer are: deleted (`now` NULL), or changed into `now`, row by row. */
 Status referential_removed(Referential *self, const Batch *old, const Batch *now);
-/* Rows that were updated in place. A foreign key that keeps its value is not checked. */
+/* Rows that were updated in place, with the keys that they had before. A foreign key that keeps its
+   value is not checked. */
 Status referential_changed(Referential *self, const Batch *old, const Batch *now,
                            const ByteList *row_keys);
 /* Whether two columns of one type have equal values in a row, or both NULL. */
@@ -70,19 +70,23 @@ void deferred_keys_finish(DeferredKeys *deferred, Txn *txn);
 /* Keeps the claims (exec/index/exclusion.h) if the index's constraint is deferred now. */
 bool deferred_keys_take_claims(DeferredKeys *deferred, const Index *index, Str claims);
 
-/* A row has got another key. `deferred` may be NULL. */
-Status deferred_keys_note_move(Ctx *ctx, DeferredKeys *deferred, RelationId relation, Str from,
-                               Str to);
+/* A row has got another key; to be called once, after referential_changed. */
+Status deferred_keys_note_move(Ctx *ctx, const ExecEnv *env, RelationId relation, Str from, Str to);
 
 /* Inside the folder: keeps the event if its constraint is deferred now. */
 Status deferred_keys_take(Ctx *ctx, DeferredKeys *deferred, Txn *txn, const ReferentialEvent *event,
                           bool *taken);
 /* Notes a row that has got a reference which is still to be checked. Under a key that is not valid,
    that tells it from an old orphan with the same value. */
-Status deferred_keys_note_row(Ctx *ctx, DeferredKeys *deferred, RelationId relation, Oid key,
+Status deferred_keys_note_row(Ctx *ctx, const ExecEnv *env, RelationId relation, Oid key,
                               Str row_key);
-/* The keys of those rows, some of them rolled back; NULL if none has been noted. */
-const StrMap *deferred_keys_noted_rows(const DeferredKeys *deferred, RelationId relation, Oid key);
+/* Whether such rows are noted under this key. */
+bool deferred_keys_notes_rows(const ForeignKey *key);
+typedef struct NotedRows NotedRows;
+/* NULL if none has been noted. */
+const NotedRows *deferred_keys_noted_rows(const DeferredKeys *deferred, RelationId relation,
+                                          Oid key);
+bool noted_rows_has(const NotedRows *noted, Str row_key);
 /* Looks up and locks the keys of an `added` event. *out has those that are missing, in `scope`. */
 Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
                                 const ReferentialEvent *event, ReferentialEvent *out);

@@ -23,9 +23,9 @@ typedef struct Run {
     SqlType *types; /* of the parameters */
     Datum *params;
     uint32_t params_count;
-    bool newest;            /* it reads the newest state, not the transaction's one snapshot */
-    bool is_crosscheck;     /* an orphan is one that this snapshot hid from the action */
-    const StrMap *new_rows; /* the keys of the only rows that count as orphans; NULL: all do */
+    bool newest;               /* it reads the newest state, not the transaction's one snapshot */
+    bool is_crosscheck;        /* an orphan is one that this snapshot hid from the action */
+    const NotedRows *new_rows; /* the only rows that count as orphans; NULL: all do */
 } Run;
 
 // --- parameters ---------------------------------------------------------------------------------
@@ -127,7 +127,7 @@ static Status raise_for_new_row(void *arg, Ctx *ctx, const Batch *batch)
 
     for (; at < batch->rows_count; at++) {
         Datum ctid = datum_from_vector(&batch->columns[run->event->key->columns_count], at);
-        if (strmap_get(run->new_rows, ctid_to_key(scope, table, has_children, &ctid)))
+        if (noted_rows_has(run->new_rows, ctid_to_key(scope, table, has_children, &ctid)))
             break;
     }
     scope_close(scope);
@@ -261,7 +261,7 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
     ASSERT(run.referenced != NULL);
     if (event->key->not_enforced) /* since the event was deferred */
         goto done;
-    if (event->added)
+    if (event->added && deferred_keys_notes_rows(event->key))
         run.new_rows =
             deferred_keys_noted_rows(env->deferred, event->table->relation_id, event->key->oid);
     /* The keys of a deferrable constraint may not be locked yet. */
