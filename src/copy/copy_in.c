@@ -421,13 +421,35 @@ static bool must_go_row_by_row(const CopyIn *copy)
            modify_row_order(copy->target.plan, exprs, count + 1) != ROW_ORDER_NONE;
 }
 
-bool copy_in_has_volatile_defaults(const CopyIn *copy)
+typedef struct DrawSearch {
+    const Catalog *catalog;
+    bool found;
+} DrawSearch;
+
+static bool find_single_draw(void *arg, Expr *expr)
 {
+    DrawSearch *search = arg;
+
+    if (expr->kind != EXPR_FUNC || !expr->func.info || expr->func.info->known != KNOWN_NEXTVAL)
+        return true;
+    const Expr *name = expr->args[0];
+    const Object *object = name->kind == EXPR_CONST && !name->constant.is_null
+                               ? catalog_by_oid(search->catalog, (Oid)name->constant.int64)
+                               : NULL;
+    search->found |=
+        !object || object->kind != OBJECT_SEQUENCE || ((const Sequence *)object)->cache == 1;
+    return true;
+}
+
+bool copy_in_draws_singly(const CopyIn *copy, const Catalog *catalog)
+{
+    DrawSearch search = {.catalog = catalog};
+
     for (uint32_t i = 0; i < copy->table->columns_count; i++) {
-        if (copy->defaults[i] && expr_is_volatile(copy->defaults[i]))
-            return true;
+        if (copy->defaults[i])
+            expr_walk(copy->defaults[i], find_single_draw, &search);
     }
-    return false;
+    return search.found;
 }
 
 Status copy_in_start(CopyIn *copy, const BindEnv *names)

@@ -44,7 +44,8 @@ typedef struct CopyIn {
 
 /* For the columns that are not in the input. */
 Status copy_in_bind_defaults(CopyIn *copy, const BindEnv *names);
-bool copy_in_has_volatile_defaults(const CopyIn *copy);
+/* Whether one of them may draw from a sequence that has no CACHE. */
+bool copy_in_draws_singly(const CopyIn *copy, const Catalog *catalog);
 /* Makes the parser and the inserter. REQUIRES: `env` and `where` are set. */
 Status copy_in_start(CopyIn *copy, const BindEnv *names);
 /* Inserts all whole records that have come. May be called again after STATUS_LOCK_WAIT. */

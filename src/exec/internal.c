@@ -5,6 +5,7 @@
 #include "exec/internal.h"
 
 #include "sql/plan/routine_call.h"
+#include "txn/delegated.h"
 #include "txn/undo.h"
 
 typedef struct InternalRun {
@@ -30,8 +31,12 @@ static Status execute_after_writes(InternalRun *run, bool sees_newest)
 {
     Snapshot outer;
 
-    run->env.snapshot = txn_consequence_begin(run->env.txn, sees_newest, &outer);
-    Status st = execute(run);
+    Status st = txn_exact_consequence_begin(run->ctx, run->env.txn, sees_newest, &outer,
+                                            &run->env.snapshot);
+
+    if (st != OK)
+        return st;
+    st = execute(run);
     txn_consequence_end(run->env.txn, &outer);
     return st;
 }

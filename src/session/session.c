@@ -640,8 +640,7 @@ static void note_end(Session *session)
 /* Its commit would wait for the network, which an event loop must not. */
 static bool commit_blocks(const Session *session)
 {
-    return session->routing.context.enabled && session->txn &&
-           (txn_commit_blocks(session->txn) || deferred_keys_pending(session->deferred));
+    return session->routing.context.enabled && session->txn && txn_commit_blocks(session->txn);
 }
 
 /* Deferred checks wait for locks in place. In a block, only a transaction command runs them. */

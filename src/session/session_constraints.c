@@ -8,6 +8,8 @@
 
 #include "catalog/partition/partition.h"
 #include "exec/referential/referential.h"
+#include "session/route/delegation.h"
+#include "session/route/move.h"
 
 typedef struct InternalPlan {
     Scope *scope; /* the text's tree */
@@ -116,6 +118,7 @@ static Status plan_internal(void *arg, Ctx *ctx, Str text, const SqlType *params
         plan = find_plan(plans, text, params, params_count);
         if (plan == NULL)
             TRY(make_plan(plans, text, params, params_count, &plan));
+        TRY(delegation_admit_consequence(plans->session, &plan->plan));
         TRY(session_lock_tables(plans->session, &plan->plan));
         catalog_refresh(catalog);
         if (plans->catalog_version == catalog_version(catalog))
@@ -163,9 +166,15 @@ static Status check(Session *session, Oid key)
     const Snapshot *snapshot;
     ExecEnv env;
 
+    TRY(delegation_enter_checks(session));
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    if (session_coordinates(session))
+        st = delegation_begin_checks(session);
     session_exec_env(session, snapshot, NULL, 0, &env);
-    st = deferred_keys_check(&session->ctx, scope, &env, key);
+    if (st == OK)
+        st = deferred_keys_check(&session->ctx, scope, &env, key);
+    if (session_coordinates(session))
+        st = delegation_end(session, st);
     if (st == OK)
         txn_statement_end(session->txn);
     else
@@ -337,6 +346,7 @@ Status session_set_constraints(Session *session, const AstSetConstraints *ast)
         return OK;
     }
     TRY(session_txn_ensure(session));
+    TRY(move_to_leader(session, &session->ctx));
     if (ast->constraints.count == 0) {
         deferred_keys_set(session->deferred, session->txn, 0, ast->deferred);
         TRY(routine_fire_deferred(session, false));

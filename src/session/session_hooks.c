@@ -140,9 +140,11 @@ done:
    values can be drawn again after a move, not those of a procedure. */
 static bool is_better_on_leader(const Session *session, const Sequence *sequence)
 {
-    return sequence->cache == 1 && session->nested.frame &&
-           (txn_drawn_count(session->txn) >= SEQUENCE_ROWS_MAX ||
-            session->request.run.ast->kind == AST_CALL);
+    enum { SINGLE_DRAWS_MAX = 16 };
+    const Run *run = &session->request.run;
+
+    return sequence->cache == 1 && session->request.running && !run->rows_sent &&
+           (txn_drawn_count(session->txn) >= SINGLE_DRAWS_MAX || run->ast->kind == AST_CALL);
 }
 
 static Status draw(Session *session, Ctx *ctx, const Sequence *sequence, int64_t *out)

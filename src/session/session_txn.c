@@ -20,6 +20,7 @@
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
+#include "session/route/move.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
 #include "txn/lock.h"
@@ -341,7 +342,8 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
                   : session_audit_store(session)) != OK) {
         st = session->ctx.error.status;
         ASSERT(st != OK); /* a check that asked for the pool would lose the transaction unnoticed */
-        session_txn_abort(session);
+        if (session->block != BLOCK_EXPLICIT || !move_can_take(session))
+            session_txn_abort(session);
         return st;
     }
     open_queries_end(session);

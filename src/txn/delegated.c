@@ -297,6 +297,21 @@ Status txn_fix_delegated_snapshot(Ctx *ctx, Txn *txn)
                                      : OK;
 }
 
+Status txn_exact_consequence_begin(Ctx *ctx, Txn *txn, bool newest, Snapshot *outer,
+                                   const Snapshot **out)
+{
+    Status st = OK;
+    Timestamp ts = 0;
+
+    if (txn->remote.is_delegated && (newest || !txn_has_one_snapshot(txn)))
+        TRY(ops_of(txn->manager)->exact_snapshot(ctx, txn_remote(txn), &ts));
+    *out = txn_consequence_begin(txn, newest, outer);
+    if (ts)
+        txn->snapshot.cluster_ts = ts;
+done:
+    return st;
+}
+
 void txn_end_delegated_statement(Txn *txn)
 {
     txn->remote.runs_routines = false;

@@ -47,6 +47,7 @@ typedef struct DelegatedStatement {
     /* It has several snapshots, so each gets its timestamp when it is taken. */
     bool runs_routines;
     bool is_nested;
+    bool is_final; /* it can neither move nor run again */
 } DelegatedStatement;
 
 /* See the functions of the same names below. `arg` is that of RemoteOps. */
@@ -61,6 +62,9 @@ typedef struct DelegationOps {
     Status (*begin_statement)(Ctx *ctx, RemoteTxn *remote, const DelegatedStatement *statement,
                               Timestamp *ts);
     Timestamp (*next_snapshot)(RemoteTxn *remote);
+    /* A timestamp at or above all commits in the sets, which this node's definitions are right for.
+     */
+    Status (*exact_snapshot)(Ctx *ctx, RemoteTxn *remote, Timestamp *ts);
     Status (*fix_snapshot)(Ctx *ctx, RemoteTxn *remote);
     Status (*take_row_ids)(Ctx *ctx, RemoteTxn *remote, RelationId relation, uint64_t count,
                            uint64_t *first);
@@ -99,6 +103,10 @@ Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid);
 Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement);
 /* Before the statement's rows are sent: it has a snapshot even if it has read no shard. */
 Status txn_fix_delegated_snapshot(Ctx *ctx, Txn *txn);
+/* As txn_consequence_begin. On a follower too, the snapshot has the commits of all who held the
+   transaction's locks before. After a failure there is nothing to end. */
+Status txn_exact_consequence_begin(Ctx *ctx, Txn *txn, bool newest, Snapshot *outer,
+                                   const Snapshot **out);
 /* After the outermost statement, however it has ended. */
 void txn_end_delegated_statement(Txn *txn);
 /* Between those calls for a statement that runs routines. */

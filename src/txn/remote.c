@@ -66,12 +66,16 @@ void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts)
 
 void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
 {
+    Timestamp earlier_ts = txn->snapshot.cluster_ts;
+
     txn_catch_up(txn);
     Timestamp published_ts = txn_published_ts(txn->manager);
     snapshot->read_ts = storage_installed_ts(txn->manager->storage);
     txn_stamp_snapshot(txn, snapshot, published_ts);
     if (txn->remote.runs_routines)
         txn_stamp_delegated(txn, snapshot);
+    if (txn->remote.is_delegated && (!txn->remote.runs_routines || txn_has_one_snapshot(txn)))
+        snapshot->cluster_ts = earlier_ts; /* the home group's time says nothing about the sets */
 }
 
 void txn_note_remote_commit(Txn *txn, Timestamp ts)

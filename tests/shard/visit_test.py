@@ -201,6 +201,15 @@ def test_an_undone_statement_leaves_currval_alone(server):
             expect_equal(client.value(text), f"{{{value},{value}}}")
 
 
+def test_many_values_move_a_statement_only_without_a_cache(server):
+    table = Table(server, "numbered")
+    table.nodes[table.home].rows("CREATE SEQUENCE cached CACHE 1000; CREATE SEQUENCE uncached")
+    for sequence, rows, node in (("cached", 3000, table.second), ("uncached", 10, table.second), ("uncached", 3000, table.home)):
+        with table.visit(table.first, table.second) as client:
+            values = [int(v) for v, in client.rows(f"SELECT nextval('{sequence}') FROM generate_series(1, {rows})")]
+            expect_equal((values, client.value("SELECT dbaspot_cluster_node()")), (list(range(values[0], values[0] + rows)), node))
+
+
 def test_a_snapshot_spans_the_sets(server):
     table = Table(server, "repeated")
     for node, target in itertools.product(table.nodes, repeat=2):
@@ -251,7 +260,8 @@ def test_a_serializable_read_of_a_reference_table_is_validated(server):
 
 def test_copy_stays_unless_it_may_need_the_leader(server):
     table = Table(server, "loaded")
-    table.nodes[table.home].rows("CREATE TABLE child (k int REFERENCES loaded, n serial, node int DEFAULT 7) WITH (shards = 3);"
+    table.nodes[table.home].rows("CREATE TABLE child (k int REFERENCES loaded, n serial, id uuid DEFAULT gen_random_uuid()) WITH (shards = 3);"
+                                 "CREATE TABLE ordered (k int, n serial) WITH (shards = 3); ALTER SEQUENCE ordered_n_seq CACHE 1;"
                                  "SET dbaspot.shard_new_tables = off; CREATE TABLE at_home (k int)")
 
     def copy(client, target, lines):
@@ -259,7 +269,8 @@ def test_copy_stays_unless_it_may_need_the_leader(server):
         return wire.error_of(client.until_ready())
 
     for level in LEVELS:
-        for target, lines, node in (("child (k, n)", ["1\t1", "2\t2"], table.second), ("child (k)", [1, 2], table.home), ("at_home", [1, 2], table.home)):
+        for target, lines, node in (("child (k, n)", ["1\t1", "2\t2"], table.second), ("child (k)", [1, 2], table.second),
+                                    ("ordered (k)", [1, 2], table.home), ("at_home", [1, 2], table.home)):
             with table.visit(table.first, table.second, level) as client:
                 expect_equal((copy(client, target, lines), client.value("SELECT dbaspot_cluster_node()")), (None, node))
                 expect_equal(client.value(f"SELECT sum(k) FROM {target.split()[0]}"), "3")

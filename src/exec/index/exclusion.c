@@ -315,11 +315,12 @@ static Status lock_claim(Check *c, const Claim *claim)
 
 static Status each_claim(Check *c, Str claims, Status (*step)(Check *c, const Claim *claim))
 {
-    Status st = OK;
     Snapshot outer;
     Claim claim;
+    Status st = txn_exact_consequence_begin(c->call.ctx, c->env->txn, true, &outer, &c->snapshot);
 
-    c->snapshot = txn_consequence_begin(c->env->txn, true, &outer);
+    if (st != OK)
+        return st;
     while (claims.len && st == OK) {
         st = read_claim(&c->call, c->index, packed_next(&claims), &claim);
         if (st == OK)
@@ -337,7 +338,7 @@ static Status check_claims(Ctx *ctx, Scope *scope, Check *c, Str claims)
     Status st = c->building ? OK : each_claim(c, claims, lock_claim);
 
     /* Each round has a snapshot that is newer than the locks. */
-    for (bool again = st == OK; again; again = c->is_stale && !txn_is_delegated(c->env->txn)) {
+    for (bool again = st == OK; again; again = c->is_stale) {
         c->is_stale = false;
         st = each_claim(c, claims, check_claim);
     }

@@ -4,8 +4,10 @@
 // CONSTRAINTS says so, and which constraints wait at the moment. Memory belongs to the
 // transaction. See referential.h.
 #include "base/map.h"
+#include "exec/fragment/fragment.h"
 #include "exec/index/exclusion.h"
 #include "exec/referential/referential.h"
+#include "txn/delegated.h"
 #include "txn/frame.h"
 
 typedef struct Mode {
@@ -180,6 +182,8 @@ Status deferred_keys_note_row(Ctx *ctx, const ExecEnv *env, RelationId relation,
     DeferredKeys *self = env->deferred;
     NotedRows *noted = find_noted(self, relation, key);
 
+    if (txn_is_delegated(env->txn))
+        return txn_move(ctx, env->txn, 0);
     if (noted == NULL) {
         noted = scope_new(self->scope, NotedRows);
         *noted = (NotedRows){relation, key, strmap_new(self->scope)};
@@ -300,6 +304,79 @@ Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
             TRY(referential_run(ctx, scope, env, &event));
         mark_checked(env, &deferred->checked);
     }
+done:
+    return st;
+}
+
+// --- on the network -----------------------------------------------------------------------------
+
+static void put_batch(StrBuf *out, const DeferredEvent *event, const Batch *keys)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    bytes_put_u32(out, event->table);
+    bytes_put_u32(out, event->key);
+    bytes_put_u8(out, event->added);
+    bytes_put_u8(out, event->deleted);
+    Status st = batch_encode(&ctx, NULL, keys, event->keys.columns_count, out);
+    ASSERT(st == OK); /* a row store's columns are flat, so nothing is copied */
+}
+
+void deferred_keys_export(const DeferredKeys *self, StrBuf *out)
+{
+    ASSERT(self->modes.count == 0 && self->noted.count == 0);
+    for (uint32_t i = 0; i < self->claims.count; i++) {
+        bytes_put_u32(out, self->claims.data[i]->index);
+        bytes_put_u32(out, self->claims.data[i]->relation);
+        bytes_put_str(out, strbuf_str(&self->claims.data[i]->claims));
+    }
+    bytes_put_u32(out, 0);
+    for (uint32_t i = 0; i < self->events.count; i++) {
+        const DeferredEvent *event = self->events.data[i];
+
+        for (uint32_t k = 0; event->is_live && k < event->keys.batches.count; k++)
+            put_batch(out, event, &event->keys.batches.data[k]);
+    }
+    bytes_put_u32(out, 0);
+}
+
+static Status take_batch(Ctx *ctx, DeferredKeys *self, Oid table, ByteReader *reader)
+{
+    Status st = OK;
+    Scope *scratch = scope_open(self->scope, "deferred keys");
+    DeferredEvent *event = scope_new(self->scope, DeferredEvent);
+    Batch keys;
+
+    *event = (DeferredEvent){.table = table, .key = bytes_take_u32(reader), .is_live = true};
+    event->added = bytes_take_u8(reader);
+    event->deleted = bytes_take_u8(reader);
+    TRY(batch_decode(ctx, scratch, reader, &keys));
+    SqlType *types = scope_new_array(self->scope, SqlType, keys.columns_count + 1);
+    for (uint32_t i = 0; i < keys.columns_count; i++)
+        types[i] = keys.columns[i].type;
+    row_store_init(&event->keys, self->scope, types, keys.columns_count);
+    TRY(row_store_append(ctx, &event->keys, &keys));
+    array_push(self->scope, &self->events, event);
+done:
+    scope_close(scratch);
+    return st;
+}
+
+Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, ByteReader *reader)
+{
+    Status st = OK;
+
+    for (Oid index; (index = bytes_take_u32(reader)) != 0;) {
+        DeferredClaims *added = scope_new(self->scope, DeferredClaims);
+
+        *added = (DeferredClaims){.index = index, .relation = bytes_take_u32(reader)};
+        strbuf_init_in(&added->claims, self->scope);
+        strbuf_append_str(&added->claims, bytes_take_str(reader));
+        array_push(self->scope, &self->claims, added);
+    }
+    for (Oid table; (table = bytes_take_u32(reader)) != 0;)
+        TRY(take_batch(ctx, self, table, reader));
 done:
     return st;
 }

@@ -9,6 +9,7 @@
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/stale.h"
+#include "catalog/table_reach.h"
 #include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "txn/delegated.h"
@@ -379,8 +380,7 @@ static bool is_put_off(const Referential *self, const Reference *reference)
 
     return reference->key->deferrable && !reference->checks_now && deferred &&
            deferred_keys_defers(deferred, reference->key) &&
-           reference->missing.rows_count < DEFERRED_KEYS_MAX &&
-           !txn_is_delegated(self->worker->query->env->txn);
+           reference->missing.rows_count < DEFERRED_KEYS_MAX;
 }
 
 /* *found false: the key must be looked for again when the constraint is checked. */
@@ -642,6 +642,11 @@ static Status enqueue(Referential *self, ReferentialQueue *queue, const Referent
 
     if (event->keys->rows_count == 0)
         return OK;
+    /* A deferred check could no longer take its transaction to the leader. */
+    if (txn_is_delegated(env->txn) &&
+        !(table_is_distributed(env->catalog, event->table->object.oid) &&
+          table_is_distributed(env->catalog, event->key->references)))
+        return txn_move(self->worker->ctx, env->txn, 0);
     if (env->deferred)
         TRY(deferred_keys_take(self->worker->ctx, env->deferred, env->txn, event, &taken));
     if (taken)

@@ -10,6 +10,7 @@
 #ifndef DBASPOT_EXEC_REFERENTIAL_REFERENTIAL_H
 #define DBASPOT_EXEC_REFERENTIAL_REFERENTIAL_H
 
+#include "base/bytes.h"
 #include "exec/exec_int.h"
 #include "exec/modify/byte_list.h"
 #include "exec/row_store.h"
@@ -63,6 +64,11 @@ bool deferred_keys_pending(const DeferredKeys *deferred);
 bool deferred_keys_concern(const DeferredKeys *deferred, const Catalog *catalog, Oid table);
 /* Checks what the named constraint (0: all) has deferred; it is done with then. */
 Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key);
+
+/* For a transaction that moves to another node, where no rollback forgets these checks.
+   REQUIRES: it has neither set constraints nor noted rows. */
+void deferred_keys_export(const DeferredKeys *deferred, StrBuf *out);
+Status deferred_keys_import(Ctx *ctx, DeferredKeys *deferred, ByteReader *reader);
 
 /* After the last check, before the commit. */
 void deferred_keys_finish(DeferredKeys *deferred, Txn *txn);

@@ -393,6 +393,7 @@ static bool turns_twin_away(const Conn *conn, const ClusterView *view, char type
 static void describe_node(Conn *conn, const ClusterView *view, Str message)
 {
     const ConnRoute *route = conn->route;
+    uint32_t protocol = cluster_protocol(route_host(conn)->cluster);
 
     session_set_route(conn->session,
                       &(RouteContext){.enabled = true,
@@ -405,6 +406,7 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .is_relayed = route->origin != 0,
                                       .is_client_on_leader = route->twin.is_from_leader,
                                       .can_rewind = message.ptr[0] != 'E' || route->bind.len,
+                                      .carries_checks = protocol >= PROTOCOL_CHECKS,
                                       .may_steer = !route->origin && !route->relay.stays_left});
 }
 

@@ -83,7 +83,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     }
     session_bind_env(session, &env, NULL, 0);
     TRY(copy_in_bind_defaults(copy, &env));
-    TRY(delegation_admit_copy(session, &copy->target, copy_in_has_volatile_defaults(copy)));
+    TRY(delegation_admit_copy(session, &copy->target,
+                              copy_in_draws_singly(copy, session->catalog)));
     if (ast->where) {
         session_bind_env(session, &env, NULL, 0);
         env.text = run->text;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A follower runs a statement if its plan shows nothing that only the leader has. The statements of
-// its routines are checked in the same way when they are reached (move.h). See delegation.h.
+// its routines and foreign keys are checked in the same way when they are reached (move.h). See
+// delegation.h.
 #include "session/route/delegation.h"
 
 #include "catalog/incremental/incremental.h"
@@ -9,22 +10,17 @@
 #include "catalog/replica.h"
 #include "catalog/sync/versions.h"
 #include "catalog/table_layout.h"
+#include "catalog/table_reach.h"
 #include "catalog/table_shards.h"
-#include "catalog/types/index_method.h"
+#include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/route/move.h"
 #include "session/session_concurrency.h"
+#include "sql/plan/traits.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
 
 #define CATCH_UP_POLL_NS 2000000
-
-typedef struct Survey {
-    const Catalog *catalog;
-    bool needs_leader;
-    bool uses_sequence, has_many_rows;
-    bool removes_keys;
-} Survey;
 
 static const Table *find_table(const Catalog *catalog, Oid oid)
 {
@@ -33,95 +29,30 @@ static const Table *find_table(const Catalog *catalog, Oid oid)
     return object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
 }
 
-static bool changes_unique_key(const Table *table, const bool *updated)
-{
-    for (uint32_t at = 0; at < table->columns_count; at++) {
-        if ((!updated || updated[at]) &&
-            table_column_is_in_unique_key(table, table->columns[at].id))
-            return true;
-    }
-    return false;
-}
-
 // --- which statements ---------------------------------------------------------------------------
 
-static void survey_plan(Survey *survey, Plan *plan);
-
-static bool survey_node(void *arg, Expr *expr)
+static bool may_defer(const Table *table, const PlanTraits *traits)
 {
-    Survey *survey = arg;
+    bool may = traits->removes_keys && table->referrers_count > 0;
 
-    if (expr->kind == EXPR_SUBQUERY)
-        survey_plan(survey, expr->subquery.plan);
-    if (expr->kind == EXPR_FUNC && expr->func.info) {
-        survey->needs_leader |=
-            !expr->func.info->is_routine && expr->func.info->placement != ON_ANY_NODE;
-        survey->uses_sequence |= expr->func.info->known == KNOWN_NEXTVAL;
-        survey->has_many_rows |= expr->func.info->set != NULL;
-    }
-    return !survey->needs_leader;
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        may |= table->indexes[i]->deferrable;
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
+        may |= table->foreign_keys[i].deferrable;
+    return may;
 }
 
-static void survey_expr(void *arg, Expr **expr)
+/* Change logs are in the home group. Notes on single rows do not go along to the leader. What a
+   removed key leads to is found out when it happens. */
+static bool suits_writing(const Session *session, const Table *table, const PlanTraits *traits)
 {
-    expr_walk(*expr, survey_node, arg);
-}
+    bool suits = !table_is_versioned(&table->object) && !incremental_is_source(table) &&
+                 (session->routing.context.carries_checks || !may_defer(table, traits));
 
-static void survey_conditions(Survey *survey, const TriggerSet *set)
-{
-    for (uint32_t i = 0; i < set->triggers.count; i++) {
-        if (set->triggers.data[i].when)
-            expr_walk(set->triggers.data[i].when, survey_node, survey);
-    }
-}
-
-static bool removes_keys(const ModifyPlan *modify)
-{
-    const ConflictPlan *conflict = modify->conflict;
-
-    if (modify->kind == MODIFY_INSERT)
-        return conflict && conflict->do_update &&
-               changes_unique_key(modify->table, conflict->updated);
-    return modify->kind != MODIFY_UPDATE || modify->routing ||
-           changes_unique_key(modify->table, modify->updated);
-}
-
-static void survey_plan(Survey *survey, Plan *plan)
-{
-    if (!plan || survey->needs_leader)
-        return;
-    survey->needs_leader = plan->kind == PLAN_VIRTUAL;
-    survey->has_many_rows |=
-        plan->kind == PLAN_SCAN || plan->kind == PLAN_RECURSIVE ||
-        (plan->kind == PLAN_VALUES && plan->values.rows_count > SEQUENCE_ROWS_MAX) ||
-        (plan->kind == PLAN_ROWS && plan->batch.rows_count > SEQUENCE_ROWS_MAX);
-    survey->removes_keys |= plan->kind == PLAN_MODIFY && removes_keys(&plan->modify);
-    if (plan->kind == PLAN_MODIFY && plan->modify.triggers)
-        survey_conditions(survey, plan->modify.triggers);
-    plan_each_expr(plan, survey_expr, survey);
-    survey_plan(survey, plan->children[0]);
-    survey_plan(survey, plan->children[1]);
-}
-
-static bool is_readable(const Table *table)
-{
-    return table &&
-           (relation_is_sharded(table->relation_id) || table_layout(table->options).is_reference);
-}
-
-/* Checks that run further statements, or at the commit, stay with the leader. So do change logs,
- which are in the home group. */
-static bool constraints_suit(const Survey *survey, const Table *table)
-{
-    bool suit = (!survey->removes_keys || table->referrers_count == 0) &&
-                !table_is_versioned(&table->object) && !incremental_is_source(table);
-
-    for (uint32_t i = 0; suit && i < table->indexes_count; i++)
-        suit = !index_is_checked_later(table->indexes[i]);
-    for (uint32_t i = 0; suit && i < table->foreign_keys_count; i++)
-        suit = !table->foreign_keys[i].deferrable && !table->foreign_keys[i].has_period &&
-               is_readable(find_table(survey->catalog, table->foreign_keys[i].references));
-    return suit;
+    for (uint32_t i = 0; suits && i < table->foreign_keys_count; i++)
+        suits = !deferred_keys_notes_rows(&table->foreign_keys[i]) &&
+                table_is_distributed(session->catalog, table->foreign_keys[i].references);
+    return suits;
 }
 
 static bool is_partitioned(const Catalog *catalog, const Table *table)
@@ -135,20 +66,18 @@ static bool is_partitioned(const Catalog *catalog, const Table *table)
 
 bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 {
-    Survey survey = {.catalog = session->catalog, .needs_leader = plan->reads_outside};
-
     if (!plan->reads_only && tenancy_limits_storage(session)) /* the leader keeps the ledger */
         return false;
-    survey_plan(&survey, plan->plan);
-    bool suits = !survey.needs_leader && !(survey.uses_sequence && survey.has_many_rows);
+    PlanTraits traits = plan_traits(plan->plan);
+    bool suits = !plan->reads_outside && !traits.has_virtual_table && !traits.has_placed_builtin;
     for (uint32_t i = 0; suits && i < plan->tables_count; i++) {
         const Table *table = find_table(session->catalog, plan->tables[i]);
         TableLock mode = plan->table_modes[i];
         if (!table)
             continue;
-        suits = (mode < TABLE_ROW_EXCLUSIVE || constraints_suit(&survey, table)) &&
-                ((mode == TABLE_ACCESS_SHARE ? is_readable(table)
-                                             : relation_is_sharded(table->relation_id)) ||
+        suits = (mode < TABLE_ROW_EXCLUSIVE || suits_writing(session, table, &traits)) &&
+                (relation_is_sharded(table->relation_id) ||
+                 (mode == TABLE_ACCESS_SHARE && table_layout(table->options).is_reference) ||
                  is_partitioned(session->catalog, table));
     }
     return suits;
@@ -156,11 +85,8 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 
 bool delegation_suits_cursors(const Session *session, const PlannedStatement *plan)
 {
-    Survey survey = {.catalog = session->catalog};
-
-    if (!plan->reads_only && route_has_named_portals(session))
-        survey_plan(&survey, plan->plan);
-    return !survey.removes_keys;
+    return plan->reads_only || !route_has_named_portals(session) ||
+           !plan_traits(plan->plan).removes_keys;
 }
 
 bool delegation_suits_session(const Session *session)
@@ -177,7 +103,7 @@ bool delegation_admits(Session *session, const PlannedStatement *plan)
     bool is_new = !session_coordinates(session), admits = !is_new || plan->runs_routines;
 
     for (uint32_t i = 0; !admits && i < plan->tables_count; i++)
-        admits = is_readable(find_table(session->catalog, plan->tables[i]));
+        admits = table_is_distributed(session->catalog, plan->tables[i]);
     admits = admits && delegation_suits_session(session) && delegation_suits_plan(session, plan);
     for (uint32_t i = 0; admits && is_new && i < plan->tables_count; i++)
         admits = txn_manager_covers(session->node->txns, session->database, plan->tables[i]);
@@ -286,15 +212,19 @@ bool delegation_holds_rows(const Session *session, const PlannedStatement *plan)
     return !plan->is_short && delegation_suits_loop(session, plan);
 }
 
-Status delegation_validate(Session *session, const PlannedStatement *plan)
+static Status validate(Session *session, bool runs_routines)
 {
     bool is_valid = true;
-    Status st =
-        txn_validate_pin(&session->ctx, session->txn, !plan || plan->runs_routines, &is_valid);
+    Status st = txn_validate_pin(&session->ctx, session->txn, runs_routines, &is_valid);
 
     if (st == OK && !is_valid)
         catalog_begin_statement(session->catalog);
     return st;
+}
+
+Status delegation_validate(Session *session, const PlannedStatement *plan)
+{
+    return validate(session, !plan || plan->runs_routines);
 }
 
 /* A statement that locks exactly the one row that it reads, by its key. */
@@ -330,7 +260,7 @@ static void describe(Session *session, const PlannedStatement *plan)
 }
 
 static Status begin_statement(Session *session, Scope *scope, const PlannedStatement *plan,
-                              bool can_retry)
+                              DelegatedStatement statement)
 {
     ARRAY(RelationId) relations = {0};
 
@@ -343,12 +273,10 @@ static Status begin_statement(Session *session, Scope *scope, const PlannedState
         for (uint32_t k = 0; k < count; k++)
             array_push(scope, &relations, ids[k]);
     }
-    return txn_begin_delegated_statement(
-        &session->ctx, session->txn,
-        &(DelegatedStatement){.relations = relations.data,
-                              .relations_count = relations.count,
-                              .can_retry = can_retry,
-                              .runs_routines = plan->runs_routines});
+    statement.relations = relations.data;
+    statement.relations_count = relations.count;
+    statement.runs_routines = plan->runs_routines;
+    return txn_begin_delegated_statement(&session->ctx, session->txn, &statement);
 }
 
 Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan)
@@ -363,7 +291,8 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
         (plan->catalog_version != session->routing.admitted_version &&
          !delegation_suits_plan(session, plan)))
         return move_to_leader(session, &session->ctx);
-    return begin_statement(session, run->scope, plan, delegation_holds_rows(session, plan));
+    return begin_statement(session, run->scope, plan,
+                           (DelegatedStatement){.can_retry = delegation_holds_rows(session, plan)});
 }
 
 Status delegation_enter_unplanned(Session *session)
@@ -387,14 +316,13 @@ done:
     return st;
 }
 
-Status delegation_admit_copy(Session *session, const PlannedStatement *insert,
-                             bool has_volatile_defaults)
+Status delegation_admit_copy(Session *session, const PlannedStatement *insert, bool draws_singly)
 {
     Status st = OK;
 
     if (!session_coordinates(session))
         return OK;
-    if (has_volatile_defaults || insert->runs_routines || !delegation_suits_plan(session, insert))
+    if (draws_singly || insert->runs_routines || !delegation_suits_plan(session, insert))
         return move_to_leader(session, &session->ctx);
     TRY(session_lock_tables(session, insert));
     TRY(delegation_validate(session, NULL));
@@ -407,9 +335,32 @@ done:
 
 Status delegation_begin_copy(Session *session, const PlannedStatement *insert)
 {
-    return session_coordinates(session)
-               ? begin_statement(session, session->request.scope, insert, false)
-               : OK;
+    return session_coordinates(session) ? begin_statement(session, session->request.scope, insert,
+                                                          (DelegatedStatement){.is_final = true})
+                                        : OK;
+}
+
+Status delegation_admit_consequence(Session *session, const PlannedStatement *plan)
+{
+    return !session_coordinates(session) ||
+                   (delegation_suits_plan(session, plan) && delegation_suits_cursors(session, plan))
+               ? OK
+               : move_to_leader(session, &session->ctx);
+}
+
+Status delegation_enter_checks(Session *session)
+{
+    if (!session_coordinates(session))
+        return OK;
+    catalog_begin_statement(session->catalog);
+    move_note_start(session);
+    return txn_is_pinned(session->txn) ? validate(session, false) : enter_unpinned(session);
+}
+
+Status delegation_begin_checks(Session *session)
+{
+    return txn_begin_delegated_statement(&session->ctx, session->txn,
+                                         &(DelegatedStatement){.can_retry = true});
 }
 
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan)

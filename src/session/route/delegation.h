@@ -8,9 +8,6 @@
 #include "session/session_int.h"
 #include "txn/delegated.h"
 
-/* Each nextval() may be a call to the leader. */
-#define SEQUENCE_ROWS_MAX 16u
-
 /* Whether the session's state and settings let this node coordinate its transaction. */
 bool delegation_suits_session(const Session *session);
 /* Whether the statement needs nothing that only the leader has. The plan may be unoptimised. */
@@ -39,6 +36,12 @@ Status delegation_end(Session *session, Status st);
 /* The steps before delegation_end for CALL, and for a statement of a routine. */
 Status delegation_begin_call(Session *session);
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan);
+/* Before a statement that a foreign key runs. */
+Status delegation_admit_consequence(Session *session, const PlannedStatement *plan);
+/* Before and after txn_statement_begin for the deferred checks of a commit. The second, and
+   delegation_end, are only for a session that coordinates. */
+Status delegation_enter_checks(Session *session);
+Status delegation_begin_checks(Session *session);
 
 static inline bool session_coordinates(const Session *session)
 {
@@ -49,8 +52,7 @@ static inline bool session_coordinates(const Session *session)
 Status delegation_enter_unplanned(Session *session);
 /* COPY cannot move once it has asked for its input, so all that might need the leader moves it now.
    The second function follows txn_statement_begin. */
-Status delegation_admit_copy(Session *session, const PlannedStatement *insert,
-                             bool has_volatile_defaults);
+Status delegation_admit_copy(Session *session, const PlannedStatement *insert, bool draws_singly);
 Status delegation_begin_copy(Session *session, const PlannedStatement *insert);
 
 #endif

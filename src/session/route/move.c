@@ -87,11 +87,16 @@ static bool can_rewind(Session *session)
            cursors_are_portable(session);
 }
 
+bool move_can_take(Session *session)
+{
+    return session->ctx.error.status == STATUS_MOVE && can_rewind(session);
+}
+
 bool move_take(Session *session)
 {
     Routing *routing = &session->routing;
 
-    if (session->ctx.error.status != STATUS_MOVE || !can_rewind(session))
+    if (!move_can_take(session))
         return false;
     routing->node = txn_move_target(session->txn);
     rewind_request(session, routing->node ? ROUTE_NODE : ROUTE_LEADER, routing->is_first);

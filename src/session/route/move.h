@@ -18,6 +18,8 @@ bool move_is_possible(const Session *session);
 /* Before something that only the leader can do, or that cannot be undone. On a follower that
    coordinates, it raises STATUS_MOVE. Elsewhere the statement stays where it is from now on. */
 Status move_to_leader(Session *session, Ctx *ctx);
+/* Whether move_take will succeed. */
+bool move_can_take(Session *session);
 /* After the statement has failed. True: it did so to move, and the request ends without an error;
    see session_take_route. */
 bool move_take(Session *session);

@@ -22,6 +22,7 @@ typedef struct RouteContext {
     bool is_client_on_leader; /* that node leads */
     bool can_rewind;          /* the server can start the request again, on any node */
     bool may_steer;           /* a transaction may begin on the node that leads its rows */
+    bool carries_checks;      /* deferred checks can go along to every other node */
     uint32_t node;            /* this one */
 } RouteContext;
 

@@ -5,6 +5,7 @@
 // session's initial ones, and prepared statements only when they change. See route.h.
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
 #include "session/route/cursors.h"
@@ -16,6 +17,8 @@
 #include "txn/writer_id.h"
 
 #define STATE_FORMAT 6u
+
+enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2 /* only if the route carries them */ };
 
 static Status malformed(Ctx *ctx)
 {
@@ -338,8 +341,13 @@ static RemoteTxn *put_transaction(StrBuf *out, Session *session)
     cursors_export(session, out);
     txn_export_drawn(session->txn, out);
     bytes_put_u64(out, txn_export_writer_id(session->txn));
-    bytes_put_u8(out, session_is_distributed(session));
-    return session_is_distributed(session) ? txn_depart(session->txn, out) : NULL;
+    bool is_distributed = session_is_distributed(session);
+    bool has_checks = is_distributed && deferred_keys_pending(session->deferred);
+    bytes_put_u8(out,
+                 (is_distributed ? TXN_IS_DISTRIBUTED : 0) | (has_checks ? TXN_HAS_CHECKS : 0));
+    if (has_checks)
+        deferred_keys_export(session->deferred, out);
+    return is_distributed ? txn_depart(session->txn, out) : NULL;
 }
 
 void session_export(Session *session, uint32_t twin, bool complete, bool moves, StrBuf *out)
@@ -394,7 +402,10 @@ static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, i
     cursors_import(session, reader);
     txn_import_drawn(session->txn, reader);
     txn_import_writer_id(session->txn, bytes_take_u64(reader));
-    session->routing.has_arrived = bytes_take_u8(reader);
+    uint8_t flags = bytes_take_u8(reader);
+    if (flags & TXN_HAS_CHECKS)
+        TRY(deferred_keys_import(ctx, session->deferred, reader));
+    session->routing.has_arrived = flags & TXN_IS_DISTRIBUTED;
     if (session->routing.has_arrived) {
         session->routing.has_led = true;
         replay_forbid(session); /* its earlier statements have stayed behind */

@@ -49,13 +49,15 @@ typedef struct Delegated {
     uint64_t errand_hold; /* the number of the hold that it has left as an errand; 0: none */
     DelegatedStatement statement;
     uint64_t statements_count;
-    Timestamp leader_ts; /* the snapshot of a statement without a lease */
+    Timestamp leader_ts;  /* the snapshot of a statement without a lease */
+    size_t vouched_bytes; /* the part of `locks` that it held when it got that */
     _Atomic Timestamp read_ts;
     bool is_fixed, is_exact; /* read_ts will not be raised; it needs no check in any set */
     bool was_behind;         /* the last attempt failed that check */
-    /* Of a statement that runs routines. */
-    Timestamp exact_ts; /* of the last snapshot that needs no check */
-    uint32_t behind_count;
+    /* Of a further snapshot that needs no check: the last one if the statement has several, and
+       else the first of a constraint. 0: none. */
+    Timestamp exact_ts;
+    uint32_t behind_count; /* of a statement that runs routines */
 } Delegated;
 
 struct RemoteTxn {

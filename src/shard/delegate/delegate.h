@@ -249,6 +249,8 @@ bool delegated_is_current(RemoteTxn *self);
  * reply. */
 StrBuf *delegated_request(RemoteTxn *self, CallKind kind);
 Status delegated_call(Ctx *ctx, RemoteTxn *self, CallResult *result);
+/* Without a lease: the leader's clock. This node then has the home group's commits up to there. */
+Status delegated_catch_up(Ctx *ctx, RemoteTxn *self, Timestamp *clock_ts);
 /* `result` NULL: the wait has ended. E_DEADLOCK if it is the victim. */
 Status delegated_report_wait(Ctx *ctx, RemoteTxn *self, SetId set, const RowsResult *result);
 /* Around a one-phase commit; false: it must go through the leader. */
@@ -259,6 +261,7 @@ void delegated_end_commit(RemoteTxn *self, bool is_in_doubt);
 Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement,
                                  Timestamp *ts);
 Timestamp delegated_next_snapshot(RemoteTxn *self);
+Status delegated_exact_snapshot(Ctx *ctx, RemoteTxn *self, Timestamp *ts);
 Status delegated_fix_snapshot(Ctx *ctx, RemoteTxn *self);
 
 /* counters.c */

@@ -133,6 +133,11 @@ done:
     return st;
 }
 
+Status delegated_catch_up(Ctx *ctx, RemoteTxn *self, Timestamp *clock_ts)
+{
+    return lock_at_leader(ctx, self, NULL, 0, clock_ts);
+}
+
 /* Also called inside other operations, so it does not enter; only the session's thread locks. */
 static Status lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode)
 {
@@ -184,7 +189,8 @@ static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool runs_routines, bool *
         goto done;
     if (runs_routines || txn_isolation(self->txn) != ISOLATION_READ_COMMITTED)
         TRY(txn_move(ctx, self->txn, 0));
-    TRY(lock_at_leader(ctx, self, NULL, 0, &self->delegated.leader_ts));
+    TRY(delegated_catch_up(ctx, self, &self->delegated.leader_ts));
+    self->delegated.vouched_bytes = self->delegated.locks.len;
 done:
     return remote_leave(self, st);
 }
@@ -256,6 +262,7 @@ const DelegationOps delegation_ops = {
     .validate_pin = validate_pin,
     .begin_statement = delegated_begin_statement,
     .next_snapshot = delegated_next_snapshot,
+    .exact_snapshot = delegated_exact_snapshot,
     .fix_snapshot = delegated_fix_snapshot,
     .take_row_ids = delegated_take_row_ids,
     .next_value = delegated_next_value,

@@ -8,7 +8,7 @@
 // A statement that runs routines has several snapshots. Each takes this node's clock, which covers
 // the sets that the node leads. If another set is ahead, it is retried with the leader's clock.
 // A REPEATABLE READ transaction asks once: the set that has all rows of its database, or the
-// leader.
+// leader. So does each check or action of a constraint, for a snapshot of its own.
 #include "shard/delegate/delegate.h"
 
 /* A statement whose routines are retried more often moves to the leader, which never is behind. */
@@ -177,6 +177,58 @@ Status delegated_fix_snapshot(Ctx *ctx, RemoteTxn *self)
     return remote_leave(self, st == OK ? read_time_fix(ctx, self) : st);
 }
 
+/* The pin is right for the tables that were locked before the leader vouched for it. */
+static Status ask_without_lease(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    const Delegated *delegated = &self->delegated;
+
+    if (delegated->statement.is_final)
+        return delegated_catch_up(ctx, self, ts);
+    if (has_one_snapshot(self) || delegated->statement.runs_routines)
+        return txn_move(ctx, self->txn, 0);
+    return delegated->leader_ts && delegated->vouched_bytes == delegated->locks.len
+               ? delegated_catch_up(ctx, self, ts)
+               : STATUS_RETRY;
+}
+
+static Status ask_under_lease(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    Holder *holder = self->coordinator->holder;
+
+    mutex_lock(&holder->mutex);
+    const HeldLease *lease = delegated_lease_locked(self);
+    SetId set = lease ? lease->only_set : 0;
+    *ts = holder_now_locked(holder);
+    mutex_unlock(&holder->mutex);
+    if (set)
+        return ask_set(ctx, self, set, ts);
+    call_begin(&self->delegated.call, CALL_CLOCK);
+    return ask_leader(ctx, self, ts);
+}
+
+/* Requests are told apart by their timestamp, so it is above that of the pin. */
+Status delegated_exact_snapshot(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    Status st = OK;
+    Delegated *delegated = &self->delegated;
+
+    TRY(remote_enter_briefly(ctx, self));
+    TRY(remote_settle_batch(ctx, self));
+    TRY(delegated_await_renewal(ctx, self));
+    bool has_lease = delegated_is_current(self);
+    if (has_lease)
+        TRY(ask_under_lease(ctx, self, ts));
+    if (!has_lease || !delegated_is_current(self))
+        TRY(ask_without_lease(ctx, self, ts));
+    Timestamp pin_ts = txn_profile(self->txn).snapshot->cluster_ts, read_ts = delegated->read_ts;
+    *ts = MAX(MAX(*ts, read_ts), pin_ts + 1);
+    if (has_several_snapshots(self) || !delegated->exact_ts)
+        delegated->exact_ts = *ts;
+    shard_raise(&self->coordinator->holder->floor_ts, *ts);
+done:
+    return remote_leave(self, st);
+}
+
 // --- beginning a statement ----------------------------------------------------------------------
 
 Timestamp delegated_next_snapshot(RemoteTxn *self)
@@ -259,6 +311,8 @@ Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedState
 
     TRY(remote_enter_briefly(ctx, self));
     self->delegated.statement = *statement;
+    if (!has_several_snapshots(self) && !statement->is_nested)
+        self->delegated.exact_ts = 0;
     if (has_one_snapshot(self))
         st = begin_repeatable(ctx, self);
     else
@@ -280,9 +334,18 @@ static Status retry_behind(Ctx *ctx, RemoteTxn *self)
     return STATUS_RETRY;
 }
 
+/* Otherwise `ts` stands for the statement's or the transaction's one snapshot. */
+static bool is_own_snapshot(const RemoteTxn *self, Timestamp ts)
+{
+    Timestamp exact_ts = self->delegated.exact_ts;
+
+    return has_several_snapshots(self) || (exact_ts && ts >= exact_ts);
+}
+
 static bool is_exact(const RemoteTxn *self, Timestamp ts)
 {
-    return has_several_snapshots(self) ? ts == self->delegated.exact_ts : self->delegated.is_exact;
+    return has_several_snapshots(self) ? ts == self->delegated.exact_ts
+                                       : self->delegated.is_exact || is_own_snapshot(self, ts);
 }
 
 Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts)
@@ -308,11 +371,11 @@ void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header)
     header->flags |= HEADER_DELEGATED;
     header->home_term = delegated->claim.term;
     header->owner = delegated->claim.number;
-    if (!has_several_snapshots(self))
+    bool needs_no_check = is_exact(self, header->read_ts);
+    if (!is_own_snapshot(self, header->read_ts))
         header->read_ts = delegated->read_ts;
-    if (is_exact(self, header->read_ts) ||
-        (branch && branch->checked_in == delegated->statements_count &&
-         branch->checked_ts == header->read_ts))
+    if (needs_no_check || (branch && branch->checked_in == delegated->statements_count &&
+                           branch->checked_ts == header->read_ts))
         return;
     header->flags |= HEADER_LATEST | (has_several_snapshots(self) ? HEADER_HAS_LOCAL : 0);
 }

@@ -5,6 +5,8 @@
 #include "sql/plan/traits.h"
 
 #include "catalog/system_views.h"
+#include "catalog/table_shards.h"
+#include "sql/plan/routine_call.h"
 
 static void add_plan(PlanTraits *traits, const Plan *plan);
 
@@ -21,6 +23,7 @@ static void add_function(PlanTraits *traits, const FuncInfo *info)
     if (info == NULL)
         return;
     traits->has_placement[info->placement] = true;
+    traits->has_placed_builtin |= !info->is_routine && info->placement != ON_ANY_NODE;
     traits->needs_session_thread |= info->volatility == VOLATILE || info->parallel != PARALLEL_SAFE;
 }
 
@@ -43,6 +46,38 @@ static void add_expr(void *traits, Expr **expr)
     expr_walk(*expr, add_node, traits);
 }
 
+static bool changes_unique_key(const Table *table, const bool *updated)
+{
+    for (uint32_t at = 0; at < table->columns_count; at++) {
+        if ((!updated || updated[at]) &&
+            table_column_is_in_unique_key(table, table->columns[at].id))
+            return true;
+    }
+    return false;
+}
+
+static bool removes_keys(const ModifyPlan *modify)
+{
+    const ConflictPlan *conflict = modify->conflict;
+
+    if (modify->kind == MODIFY_INSERT)
+        return conflict && conflict->do_update &&
+               changes_unique_key(modify->table, conflict->updated);
+    return modify->kind != MODIFY_UPDATE || modify->routing ||
+           changes_unique_key(modify->table, modify->updated);
+}
+
+static void add_modification(PlanTraits *traits, const ModifyPlan *modify)
+{
+    const TriggerSet *set = modify->triggers;
+
+    traits->removes_keys |= removes_keys(modify);
+    for (uint32_t i = 0; set && i < set->triggers.count; i++) {
+        if (set->triggers.data[i].when)
+            expr_walk(set->triggers.data[i].when, add_node, traits);
+    }
+}
+
 static void add_plan(PlanTraits *traits, const Plan *plan)
 {
     if (plan == NULL)
@@ -53,6 +88,8 @@ static void add_plan(PlanTraits *traits, const Plan *plan)
     traits->has_virtual_table |= plan->kind == PLAN_VIRTUAL;
     traits->is_recursive |= plan->kind == PLAN_RECURSIVE;
     traits->reads_cte |= plan->kind == PLAN_CTE_REF;
+    if (plan->kind == PLAN_MODIFY)
+        add_modification(traits, &plan->modify);
     plan_each_expr((Plan *)plan, add_expr, traits);
     add_plan(traits, plan->children[0]);
     add_plan(traits, plan->children[1]);

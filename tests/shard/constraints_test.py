@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Checks and actions of constraints in transactions that run on a follower. The outcomes are PostgreSQL's.
+
+    tests/shard/constraints_test.py PROGRAM [TEST...]"""
+
+import itertools
+
+from sharded import BACKGROUND, ShardedServer, expect_equal, expect_error, wait_for, wire
+from visit_test import LEVELS, Table
+
+WHERE = "SELECT dbaspot_cluster_node()"
+LEAVE = "SELECT FROM pg_cursors"
+RECALL = "CREATE VIEW recalling AS SELECT; DROP VIEW recalling"
+
+
+def family(server, name, clause, options="shards = 3"):
+    """Parents 1 to 16 in NAME, and their children in NAME_child, which is not colocated with them."""
+    table = Table(server, name)
+    table.nodes[table.home].rows(f"SET dbaspot.shard_new_tables = off; CREATE TABLE {name}_child "
+                                 f"(id int PRIMARY KEY, k int DEFAULT 16 REFERENCES {name} {clause}) {options and f'WITH ({options})'}")
+    server.cluster.await_shards()
+    return table, table.nodes[table.home]
+
+
+def after_wait(table, holder, waiter, text):
+    """Runs the text, which must wait until the holder has committed."""
+    waiting = BACKGROUND.submit(waiter.run, text)
+    wait_for(lambda: table.nodes[table.home].rows(f"SELECT pg_blocking_pids({waiter.pid})") == [[f"{{{holder.pid}}}"]], "the wait")
+    holder.rows("COMMIT")
+    return wire.error_of(waiting.result())
+
+
+def test_actions_stay_on_the_node(server):
+    actions = (("CASCADE", "DELETE FROM {}", []), ("SET NULL", "DELETE FROM {}", [None]), ("SET DEFAULT", "DELETE FROM {}", ["16"]),
+               ("CASCADE", "UPDATE {} SET k = 99", ["99"]))
+    for number, (action, change, left) in enumerate(actions):
+        table, home = family(server, f"acted{number}", f"ON DELETE {action} ON UPDATE {action}")
+        home.rows(f"INSERT INTO {table.name}_child SELECT g, {table.key[table.second]} FROM generate_series(1, 30) g")
+        for level in LEVELS:
+            with table.visit(table.first, table.second, level) as client:
+                client.rows(f"{change.format(table.name)} {table.where(table.second)}")
+                expect_equal((client.rows(f"SELECT k FROM {table.name}_child"), client.value(WHERE)), ([left] * 30 * len(left), table.second))
+
+
+def test_what_only_the_leader_has_moves_the_statement(server):
+    homely, home = family(server, "homely", "ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED", "")
+    fired, _ = family(server, "fired", "ON DELETE CASCADE")
+    home.rows("""CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''gone''; RETURN OLD; END';
+                 CREATE TRIGGER tell BEFORE DELETE ON fired_child FOR EACH ROW EXECUTE FUNCTION tell()""")
+    for table, kinds in ((homely, "D"), (fired, "ND")):
+        home.rows(f"INSERT INTO {table.name}_child VALUES (1, {table.key[table.second]})")
+        with table.visit(table.first, table.second) as client:
+            answer = client.run(f"DELETE FROM {table.name} WHERE k + 0 = {table.key[table.second]} RETURNING k")
+            expect_equal([m.kind for m in answer if m.kind in "NDE"], [*kinds])
+            expect_equal((client.rows(f"TABLE {table.name}_child"), client.value(WHERE)), ([], table.home))
+
+
+def test_a_delete_finds_the_children_that_it_waited_for(server):
+    outcomes = {"NO ACTION": ("23503",) * 3, "RESTRICT": ("23503",) * 3, "CASCADE": (None, "40001", "40001")}
+    for number, (action, errors) in enumerate(outcomes.items()):
+        table, home = family(server, f"raced{number}", f"ON DELETE {action}")
+        home.rows(f"INSERT INTO {table.name} VALUES (50)")
+        for (level, error), child in itertools.product(zip(LEVELS, errors), range(3)):
+            with table.visit(table.first, table.first) as holder, table.visit(table.first, table.second, level) as waiter:
+                holder.rows(f"INSERT INTO {table.name}_child VALUES ({child}, 50)")
+                expect_equal(after_wait(table, holder, waiter, f"DELETE FROM {table.name} WHERE k = 50"), error)
+                if not error:
+                    expect_equal((waiter.rows(f"TABLE {table.name}_child"), waiter.value(WHERE)), ([], table.second))
+            home.rows(f"DELETE FROM {table.name}_child")
+
+
+def test_deferred_checks_run_at_the_commit_wherever_it_is(server):
+    table, home = family(server, "put_off", "DEFERRABLE INITIALLY DEFERRED")
+    home.rows("CREATE TABLE places (k int PRIMARY KEY, n int UNIQUE DEFERRABLE INITIALLY DEFERRED) WITH (shards = 3);"
+              "INSERT INTO places VALUES (1, 1), (2, 2); INSERT INTO put_off_child VALUES (0, 15)")
+    cases = (("INSERT INTO put_off_child VALUES (1, 70)", "INSERT INTO put_off VALUES (70)", "23503"),
+             ("DELETE FROM put_off WHERE k = 15", "INSERT INTO put_off VALUES (15)", "23503"),
+             ("UPDATE places SET n = 3 - n WHERE k = 1", "UPDATE places SET n = 3 - n WHERE k = 2", "23505"))
+    for (breaking, mending, error), level, between, mends in itertools.product(cases, LEVELS, ("", LEAVE, RECALL), (False, True)):
+        with table.visit(table.first, table.second, level) as client:
+            client.rows(f"{breaking}; SAVEPOINT s; {mending}; ROLLBACK TO s; {mending * mends}")
+            expect_equal(client.value(WHERE), table.second)
+            (home if between == RECALL else client).rows(between)
+            expect_error(client, "COMMIT", None if mends else error)
+            expect_error(client, "SAVEPOINT s", "25P01")
+        home.rows("DELETE FROM put_off_child WHERE id > 0; DELETE FROM put_off WHERE k = 70")
+        expect_equal(home.rows("SELECT count(DISTINCT n), (SELECT count(*) FROM put_off) FROM places"), [["2", "16"]])
+
+
+def test_deferred_checks_run_at_a_sync(server):
+    table, home = family(server, "synced", "DEFERRABLE INITIALLY DEFERRED")
+    for (parent, error), recalls in itertools.product(((1, None), (70, "23503")), (False, True)):
+        with table.visit(table.first, table.second) as client:
+            client.rows("ROLLBACK")
+            insert = f"INSERT INTO synced_child VALUES (1, {parent}) RETURNING dbaspot_cluster_node()"
+            client.send(wire.parse(insert), wire.bind(), wire.execute(), wire.message("H"))
+            expect_equal([m.columns() for m in client.until("C") if m.kind == "D"], [[table.first.encode()]])
+            if recalls:
+                home.rows(RECALL)
+            client.send(wire.SYNC)
+            expect_equal(wire.error_of(client.until_ready()), error)
+        expect_equal(home.rows("DELETE FROM synced_child RETURNING k"), [] if error else [["1"]])
+
+
+def test_a_deferred_check_waits_for_a_delete(server):
+    table, home = family(server, "late", "DEFERRABLE INITIALLY DEFERRED")
+    for level, error in zip(LEVELS, ("23503", "40001", "40001")):
+        home.rows("INSERT INTO late VALUES (50)")
+        with table.visit(table.first, table.first) as holder, table.visit(table.first, table.second, level) as waiter:
+            waiter.rows("INSERT INTO late_child VALUES (1, 50)")
+            holder.rows("DELETE FROM late WHERE k = 50")
+            expect_equal(after_wait(table, holder, waiter, "COMMIT"), error)
+
+
+def test_an_exclusion_constraint_sees_the_row_that_it_waited_for(server):
+    table = Table(server, "booked")
+    home = table.nodes[table.home]
+    home.rows("CREATE TABLE bookings (id int PRIMARY KEY, during int4range, EXCLUDE USING gist (during WITH &&)) WITH (shards = 3)")
+    for level, (during, error) in itertools.product(LEVELS, (("[5,15)", "23P01"), ("[10,15)", None))):
+        with table.visit(table.first, table.first) as holder, table.visit(table.first, table.second, level) as waiter:
+            expect_equal(holder.value("INSERT INTO bookings VALUES (1, '[0,10)') RETURNING dbaspot_cluster_node()"), table.first)
+            expect_equal(after_wait(table, holder, waiter, f"INSERT INTO bookings VALUES (2, '{during}')"), error)
+            if not error:
+                expect_equal(waiter.value(WHERE), table.second)
+        home.rows("DELETE FROM bookings")
+
+
+if __name__ == "__main__":
+    wire.main(ShardedServer)
