@@ -144,7 +144,17 @@ static bool is_better_on_leader(const Session *session, const Sequence *sequence
     const Run *run = &session->request.run;
 
     return sequence->cache == 1 && session->request.running && !run->rows_sent &&
-           (txn_drawn_count(session->txn) >= SINGLE_DRAWS_MAX || run->ast->kind == AST_CALL);
+           (txn_drawn_count(session->txn) >= SINGLE_DRAWS_MAX || run->ast->kind == AST_CALL) &&
+           !txn_borrows_sequence(session->txn, sequence->object.oid);
+}
+
+static Status reclaim(const Session *session, Ctx *ctx, const Sequence *sequence)
+{
+    SequenceUse use = {.database = sequence->object.database,
+                       .sequence = sequence->object.oid,
+                       .can_restart = session->request.on_loop && !session->request.run.rows_sent};
+
+    return txn_manager_reclaim_sequence(ctx, session->node->txns, &use);
 }
 
 static Status draw(Session *session, Ctx *ctx, const Sequence *sequence, int64_t *out)
@@ -156,7 +166,8 @@ static Status draw(Session *session, Ctx *ctx, const Sequence *sequence, int64_t
         return txn_next_sequence_value(ctx, session->txn, sequence->object.oid, sequence->cache,
                                        out);
     atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
-    return sequence_next(ctx, session->node->catalogs, sequence, out);
+    Status st = sequence_next(ctx, session->node->catalogs, sequence, out);
+    return st == OK ? reclaim(session, ctx, sequence) : st;
 }
 
 static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, bool is_identity, int64_t *out)
@@ -226,6 +237,7 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
         TRY(txn_recall_delegations(ctx, session->txn)); /* followers drop their cached values */
     }
     TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));
+    TRY(reclaim(session, ctx, sequence));
     if (is_called)
         remember_value(session, oid, value);
 done:

@@ -50,6 +50,13 @@ void txn_manager_observe(TxnManager *manager, Timestamp ts)
         ops_of(manager)->observe(manager->remote.arg, ts);
 }
 
+Status txn_manager_reclaim_sequence(Ctx *ctx, TxnManager *manager, const SequenceUse *use)
+{
+    return manager->remote.has_shards
+               ? ops_of(manager)->reclaim_sequence(ctx, manager->remote.arg, use)
+               : OK;
+}
+
 void txn_manager_hold_history(TxnManager *manager, Timestamp ts)
 {
     manager->remote.held_ts = ts;
@@ -331,6 +338,12 @@ void txn_stamp_delegated(Txn *txn, Snapshot *snapshot)
 Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t cache, int64_t *out)
 {
     return ops_of(txn->manager)->next_value(ctx, txn_remote(txn), sequence, cache, out);
+}
+
+bool txn_borrows_sequence(Txn *txn, uint32_t sequence)
+{
+    return txn->remote.is_delegated &&
+           ops_of(txn->manager)->borrows_sequence(txn_remote(txn), sequence);
 }
 
 RemoteTxn *txn_depart(Txn *txn, StrBuf *out)

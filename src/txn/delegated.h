@@ -50,6 +50,13 @@ typedef struct DelegatedStatement {
     bool is_final; /* it can neither move nor run again */
 } DelegatedStatement;
 
+/* A value has been drawn from a sequence without a CACHE, or set. */
+typedef struct SequenceUse {
+    uint32_t database, sequence;
+    uint32_t node;    /* that has asked for the value; 0: the leader */
+    bool can_restart; /* on an event loop: STATUS_TO_POOL instead of a wait */
+} SequenceUse;
+
 /* See the functions of the same names below. `arg` is that of RemoteOps. */
 typedef struct DelegationOps {
     /* On the leader: publishes a timestamp at or above all commits of followers. */
@@ -70,6 +77,8 @@ typedef struct DelegationOps {
                            uint64_t *first);
     Status (*next_value)(Ctx *ctx, RemoteTxn *remote, uint32_t sequence, int64_t cache,
                          int64_t *out);
+    bool (*borrows_sequence)(RemoteTxn *remote, uint32_t sequence);
+    Status (*reclaim_sequence)(Ctx *ctx, void *arg, const SequenceUse *use);
     /* Returns the timestamp of its one snapshot, or 0. */
     Timestamp (*depart)(RemoteTxn *remote, StrBuf *out);
     void (*release_departed)(RemoteTxn *remote);
@@ -91,6 +100,8 @@ Timestamp txn_manager_newest_ts(TxnManager *manager);
 /* Orders this node's later transactions after a timestamp that a session brings along. */
 void txn_manager_observe(TxnManager *manager, Timestamp ts);
 
+/* On the leader, before the use counts: waits until no follower has earlier values. */
+Status txn_manager_reclaim_sequence(Ctx *ctx, TxnManager *manager, const SequenceUse *use);
 /* Waits until no follower has a delegation in its database; none is granted before it ends. */
 Status txn_recall_delegations(Ctx *ctx, Txn *txn);
 
@@ -112,6 +123,8 @@ void txn_end_delegated_statement(Txn *txn);
 /* Between those calls for a statement that runs routines. */
 bool txn_runs_delegated_routines(const Txn *txn);
 Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t cache, int64_t *out);
+/* Whether this node gets the values of that sequence in blocks, although it has no CACHE. */
+bool txn_borrows_sequence(Txn *txn, uint32_t sequence);
 
 /* It has no snapshot, lock, write or hook, so it could as well begin on another node. */
 bool txn_is_untouched(const Txn *txn);

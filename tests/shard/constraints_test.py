@@ -88,6 +88,16 @@ def test_deferred_checks_run_at_the_commit_wherever_it_is(server):
         expect_equal(home.rows("SELECT count(DISTINCT n), (SELECT count(*) FROM put_off) FROM places"), [["2", "16"]])
 
 
+def test_a_rollback_after_a_move_forgets_the_later_checks(server):
+    table, _ = family(server, "undone", "DEFERRABLE INITIALLY DEFERRED")
+    with table.visit(table.first, table.second) as client:
+        client.rows("SAVEPOINT empty; INSERT INTO undone_child VALUES (1, 70); SAVEPOINT pending")
+        expect_equal(client.value(WHERE), table.second)
+        for savepoint, error in (("pending", "55006"), ("empty", None)):
+            expect_error(client, f"{LEAVE}; ROLLBACK TO {savepoint}; TRUNCATE undone_child", error)
+            client.rows(f"ROLLBACK TO {savepoint}")
+
+
 def test_deferred_checks_run_at_a_sync(server):
     table, home = family(server, "synced", "DEFERRABLE INITIALLY DEFERRED")
     for (parent, error), recalls in itertools.product(((1, None), (70, "23503")), (False, True)):

@@ -84,15 +84,45 @@ def test_a_database_is_placed_and_returns(program):
             expect_equal(client.rows(REPORT), report)
 
 
+def place_on_a_follower(cluster, database):
+    """Returns the node of the new database, the cluster's leader and the third."""
+    cluster.leader().rows(f"CREATE DATABASE {database}")
+    cluster.leader().rows("CREATE TABLE t (k int PRIMARY KEY, v int); CREATE INDEX ON t (v); INSERT INTO t VALUES (1, 0); CREATE SEQUENCE s",
+                          database=database)
+    cluster.await_health()
+    number = cluster.leader().rows("SELECT leader FROM dbaspot.shards", database=database)[0][0]
+    own, home, other = sorted(cluster.roles(), key=lambda node: node.id() != number)
+    home.admin("transfer-leader", home.id())
+    return own, home, other
+
+
+def test_a_busy_sequence_is_lent_and_stays_in_order(program):
+    draw = "SELECT nextval('s'), dbaspot_cluster_node() FROM t WHERE k = 1"
+    with ShardedCluster(program, flags=(*STEADY, "--dbaspot-placement=auto")) as cluster:
+        for number, ending in enumerate(("SELECT nextval('s')", draw, "SELECT setval('s', 1000000)")):
+            own, home, other = place_on_a_follower(cluster, f"shop{number}")
+            (own.disk / "busy-sequences").touch()  # a slow machine does not reach the rate for a loan
+            with own.connect(database=f"shop{number}") as client, (other if ending == draw else home).connect(database=f"shop{number}") as rival:
+                rival.rows("SET dbaspot.route_transactions = off")
+                values = []
+
+                def is_lent(client=client, rival=rival, values=values, own=own):
+                    begin_locally(own, client, "t")
+                    client.send(wire.query(f"{draw};" * 20 + "COMMIT"))
+                    values.extend(int(m.columns()[0]) for m in client.until_ready() if m.kind == "D")
+                    return int(rival.value("SELECT last_value FROM s")) > values[-1]
+                wait_for(is_lent, "a loan")
+                expect_equal(client.rows("SELECT count(nextval('s')), dbaspot_cluster_node() FROM t, generate_series(1, 50)"), [["50", own.id()]])
+                if ending == draw:
+                    begin_locally(other, rival, "t")
+                values += [int(rival.value(ending)), int(client.value(draw)), int(rival.value(ending.replace("1000000", "2000000")))]
+                expect_equal(values, sorted(set(values)))
+
+
 def test_snapshots_come_from_its_set(program):
     begin, read = "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT v FROM t WHERE k = 1"
     with ShardedCluster(program, flags=(*STEADY, "--dbaspot-placement=auto")) as cluster, contextlib.ExitStack() as stack:
-        cluster.leader().rows("CREATE DATABASE shop")
-        cluster.leader().rows("CREATE TABLE t (k int PRIMARY KEY, v int); CREATE INDEX ON t (v); INSERT INTO t VALUES (1, 0)", database="shop")
-        cluster.await_health()
-        number = cluster.leader().rows("SELECT leader FROM dbaspot.shards", database="shop")[0][0]
-        own, home, other = sorted(cluster.roles(), key=lambda node: node.id() != number)
-        home.admin("transfer-leader", home.id())
+        own, home, other = place_on_a_follower(cluster, "shop")
         clients = at_own, at_home, _ = [stack.enter_context(node.connect(database="shop")) for node in (own, home, other)]
 
         def begins_alone():

@@ -21,7 +21,8 @@ typedef struct DeferredEvent {
     Oid table;
     Oid key;
     bool added, deleted, checked;
-    bool is_live; /* some of its keys come from work that has not been rolled back */
+    bool is_live;   /* some of its keys come from work that has not been rolled back */
+    WriteMark mark; /* after the write that has caused it */
     RowStore keys;
 } DeferredEvent;
 
@@ -238,6 +239,7 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, Txn *txn, const Referent
         to->key = event->key->oid;
         to->added = event->added;
         to->deleted = event->deleted;
+        to->mark = txn_savepoint(txn).writes;
         row_store_init(&to->keys, self->scope, types, columns);
         array_push(self->scope, &self->events, to);
     }
@@ -319,6 +321,7 @@ static void put_batch(StrBuf *out, const DeferredEvent *event, const Batch *keys
     bytes_put_u32(out, event->key);
     bytes_put_u8(out, event->added);
     bytes_put_u8(out, event->deleted);
+    bytes_put_u64(out, event->mark);
     Status st = batch_encode(&ctx, NULL, keys, event->keys.columns_count, out);
     ASSERT(st == OK); /* a row store's columns are flat, so nothing is copied */
 }
@@ -341,7 +344,7 @@ void deferred_keys_export(const DeferredKeys *self, StrBuf *out)
     bytes_put_u32(out, 0);
 }
 
-static Status take_batch(Ctx *ctx, DeferredKeys *self, Oid table, ByteReader *reader)
+static Status take_batch(Ctx *ctx, DeferredKeys *self, Txn *txn, Oid table, ByteReader *reader)
 {
     Status st = OK;
     Scope *scratch = scope_open(self->scope, "deferred keys");
@@ -351,6 +354,7 @@ static Status take_batch(Ctx *ctx, DeferredKeys *self, Oid table, ByteReader *re
     *event = (DeferredEvent){.table = table, .key = bytes_take_u32(reader), .is_live = true};
     event->added = bytes_take_u8(reader);
     event->deleted = bytes_take_u8(reader);
+    event->mark = bytes_take_u64(reader);
     TRY(batch_decode(ctx, scratch, reader, &keys));
     SqlType *types = scope_new_array(self->scope, SqlType, keys.columns_count + 1);
     for (uint32_t i = 0; i < keys.columns_count; i++)
@@ -358,12 +362,13 @@ static Status take_batch(Ctx *ctx, DeferredKeys *self, Oid table, ByteReader *re
     row_store_init(&event->keys, self->scope, types, keys.columns_count);
     TRY(row_store_append(ctx, &event->keys, &keys));
     array_push(self->scope, &self->events, event);
+    txn_on_end(txn, uncheck, &event->is_live);
 done:
     scope_close(scratch);
     return st;
 }
 
-Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, ByteReader *reader)
+Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, Txn *txn, ByteReader *reader)
 {
     Status st = OK;
 
@@ -376,7 +381,16 @@ Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, ByteReader *reader)
         array_push(self->scope, &self->claims, added);
     }
     for (Oid table; (table = bytes_take_u32(reader)) != 0;)
-        TRY(take_batch(ctx, self, table, reader));
+        TRY(take_batch(ctx, self, txn, table, reader));
 done:
     return st;
+}
+
+uint32_t deferred_keys_count_hooks(const DeferredKeys *self, WriteMark savepoint)
+{
+    uint32_t count = 0;
+
+    while (count < self->events.count && self->events.data[count]->mark <= savepoint)
+        count++;
+    return count;
 }

@@ -65,10 +65,12 @@ bool deferred_keys_concern(const DeferredKeys *deferred, const Catalog *catalog,
 /* Checks what the named constraint (0: all) has deferred; it is done with then. */
 Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key);
 
-/* For a transaction that moves to another node, where no rollback forgets these checks.
-   REQUIRES: it has neither set constraints nor noted rows. */
+/* For a transaction that moves to another node. REQUIRES: it has neither set constraints nor noted
+   rows, and the new transaction has no hooks. */
 void deferred_keys_export(const DeferredKeys *deferred, StrBuf *out);
-Status deferred_keys_import(Ctx *ctx, DeferredKeys *deferred, ByteReader *reader);
+Status deferred_keys_import(Ctx *ctx, DeferredKeys *deferred, Txn *txn, ByteReader *reader);
+/* Just after the import: how many of its hooks come before that savepoint. */
+uint32_t deferred_keys_count_hooks(const DeferredKeys *deferred, WriteMark savepoint);
 
 /* After the last check, before the commit. */
 void deferred_keys_finish(DeferredKeys *deferred, Txn *txn);

@@ -404,7 +404,9 @@ static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, i
     txn_import_writer_id(session->txn, bytes_take_u64(reader));
     uint8_t flags = bytes_take_u8(reader);
     if (flags & TXN_HAS_CHECKS)
-        TRY(deferred_keys_import(ctx, session->deferred, reader));
+        TRY(deferred_keys_import(ctx, session->deferred, session->txn, reader));
+    for (Savepoint *at = session->savepoints; at; at = at->outer)
+        at->mark.hooks = deferred_keys_count_hooks(session->deferred, at->mark.writes);
     session->routing.has_arrived = flags & TXN_IS_DISTRIBUTED;
     if (session->routing.has_arrived) {
         session->routing.has_led = true;

@@ -65,6 +65,8 @@ typedef struct Lease {
     uint64_t id;       /* unique in the term, and at or above its epoch; 0: it is not offered */
     Timestamp from_ts; /* the definitions are unchanged from this commit on */
     uint32_t grantees; /* a bit for each of Grantor.grantees that has had it */
+    StrBuf loans;      /* see loans.c */
+    int64_t lends_from_ns;
     /* Only the grantor's thread changes the rest. */
     LockOwner owner;
     StrBuf cover, missed; /* lock lists: what followers may take, and what was busy */
@@ -84,7 +86,8 @@ typedef struct Grantor {
     Coordinator *coordinator;
     Thread thread;
     _Atomic Timestamp clock_offset, issued_ts, limit_ts;
-    _Atomic uint32_t obligations; /* proxies, and one for an epoch */
+    _Atomic uint32_t obligations;   /* proxies, and one for an epoch */
+    _Atomic uint32_t lending_count; /* leases with loans */
 
     Mutex signal_mutex; /* taken last, also by the lock table */
     Condition signal;
@@ -180,6 +183,11 @@ void leases_end_due(Ctx *ctx, Grantor *self);
 void leases_release_all_locked(Grantor *self);
 void leases_free_all_locked(Grantor *self);
 
+/* loans.c. The first comes before the values are drawn; false: the node may have only one. */
+bool loans_lend(Grantor *self, const Object *sequence, NodeId node, uint64_t lease_id);
+void loans_end_locked(Lease *lease);
+Status loans_reclaim(Ctx *ctx, Coordinator *coordinator, const SequenceUse *use);
+
 /* proxies.c. Both return false or NULL if the claim's locks have been lost. */
 bool proxies_take_locks_locked(Grantor *self, const Claim *claim, LockOwner *owner);
 Proxy *proxies_ensure_locked(Grantor *self, const Claim *claim);
@@ -269,6 +277,7 @@ Status delegated_take_row_ids(Ctx *ctx, RemoteTxn *self, RelationId relation, ui
                               uint64_t *first);
 Status delegated_next_value(Ctx *ctx, RemoteTxn *self, uint32_t sequence, int64_t cache,
                             int64_t *out);
+bool delegated_borrows_sequence(RemoteTxn *self, uint32_t sequence);
 
 /* transfer.c */
 Timestamp transfer_depart(RemoteTxn *self, StrBuf *out);

@@ -254,6 +254,11 @@ static void observe(void *coordinator, Timestamp ts)
     shard_raise(&((Coordinator *)coordinator)->holder->floor_ts, ts);
 }
 
+static Status reclaim_sequence(Ctx *ctx, void *coordinator, const SequenceUse *use)
+{
+    return loans_reclaim(ctx, coordinator, use);
+}
+
 const DelegationOps delegation_ops = {
     .publish_clock = delegation_publish_clock,
     .covers = holder_covers,
@@ -266,6 +271,8 @@ const DelegationOps delegation_ops = {
     .fix_snapshot = delegated_fix_snapshot,
     .take_row_ids = delegated_take_row_ids,
     .next_value = delegated_next_value,
+    .borrows_sequence = delegated_borrows_sequence,
+    .reclaim_sequence = reclaim_sequence,
     .depart = transfer_depart,
     .release_departed = holder_release_departed,
     .arrive = transfer_arrive,

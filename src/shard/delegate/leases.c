@@ -274,6 +274,7 @@ static void release_locked(Lease *lease)
     lock_release(grantor_locks(lease->grantor), &lease->owner, 0);
     lease->only_set = 0;
     lease->is_recalled = lease->is_spread = false;
+    loans_end_locked(lease);
     strbuf_free(&lease->cover);
     strbuf_free(&lease->missed);
 }
