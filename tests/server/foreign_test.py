@@ -45,7 +45,10 @@ AMBIGUOUS = [
     ("Ann,ann@example.com\nBob,bob@example.org\n", "data or a header", "header => false", ["Ann", "ann@example.com"]),
     ("# name, city\nAnn,Paris\n", "comment or the header", "skip => 0", ["Ann", "Paris"]),
     ("a,b\nx,1\n\nday,n\n2024-01-01,2\n", "two tables", "skip => 3", ["2024-01-01", "2"]),
-    ('list,kg\n"1,2",1.250\n', "decimal separator", "decimal_separator => '.'", ["1.2", "1.250"]),
+    ('list,kg\n"1,2",1.250\n', "may be a list", "decimal_separator => '.'", ["1,2", "1.250"]),
+    ('id,tags\n1,"1,2"\n2,3\n3,\n', "may be a list", "decimal_separator => '.'", ["1", "1,2"]),
+    ('id,kg\n1,"-12,50"\n2,"3,0"\n', "may be a list", "decimal_separator => ','", ["1", "-12.50"]),
+    *((f"id{d}tags\n1{d}1,2\n", "may be a list", "decimal_separator => '.'", ["1", "1,2"]) for d in "\t|"),
     *((f"a\n{name}\n".encode(f"cp{page}"), "neither UTF-8", f"encoding => 'WIN{page}'", [name])
       for page, names in [(1250, "Łódź Wrocław Gdańsk Świdnica Dvořák Budějovice Győr Timişoara"), (1254, "Eskişehir")]
       for name in names.split()),
@@ -140,6 +143,11 @@ def test_headers_and_conventions_are_not_guessed(server):
         for content, columns, *rows in [
             ("client,s\n192.168.100.200,1.250\n", "*", ["192.168.100.200", "1.250"]),
             ("part,s\n12.345.678,1.250\n", "*", ["12.345.678", "1.250"]),
+            ('tags,kg\n"1,2",2.5\n', "tags, kg * 2", ["1,2", "5.0"]),
+            ('tags\n"1,2"\n"1,2,3"\n', "tags", ["1,2"], ["1,2,3"]),
+            ('id,kg\n1,"1,2"\n2,"3,05"\n', "kg * 2", ["2.4"], ["6.10"]),
+            ('kg,price\n"1,2","1.234,5"\n', "*", ["1.2", "1234.5"]),
+            ('id;kg\n1;"1,2"\n', "kg * 2", ["2.4"]),
             ("product,2022,2023\nbolts,150,170\n", '"2023"', ["170"]),
             ("product,2024-01-01\nbolts,150\n", '"2024-01-01"', ["150"]),
             ("Ann,2022,2023\nBob,2019,2021\n", "column1", ["Ann"], ["Bob"]),
@@ -152,6 +160,9 @@ def test_headers_and_conventions_are_not_guessed(server):
             ("\n".join(["w", *western]).encode("cp1252"), "w", *([word] for word in western)),
         ]:
             gives(c, f"SELECT {columns} FROM read_csv({write(server, content)})", *rows)
+        path = write(server, 'id,kg\n1,"1,2"\n')
+        gives(c, f"SELECT kg FROM read_csv({path}) f(id int, kg numeric)", ["1.2"])
+        gives(c, f"SELECT kg FROM read_csv({path}) f(id int, kg text)", ["1,2"])
         one_long_row = "id,name,note\n1,Ann,x\n2,King, Ada,\n"
         fails(c, f"SELECT * FROM read_csv({write(server, one_long_row)})", "line 3")
         for first, second in [("rice;2,5", "oats,1.250"), ("rice;13.02.2024", "oats,01/02/2024")]:

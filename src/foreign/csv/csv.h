@@ -51,7 +51,8 @@ enum {
     READS_YEAR_FIRST = 1 << 11,
     READS_WITHOUT_COMMA = 1 << 12,
     READS_WITHOUT_POINT = 1 << 13,
-    READS_ANYHOW = (1 << 14) - 1, /* a blank, or a marker such as N/A */
+    READS_LIST = 1 << 14,         /* one integer, or two with a comma between them */
+    READS_ANYHOW = (1 << 15) - 1, /* a blank, or a marker such as N/A */
 };
 uint32_t csv_readings(Str text);
 /* The first type among the readings; *needed gets the reading that it requires, 0 for text. */

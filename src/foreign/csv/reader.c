@@ -268,15 +268,23 @@ done:
     return st;
 }
 
-/* The one of two conventions that the columns which admit only one agree on; else 0. */
-static uint32_t convention(const ForeignSource *source, uint32_t pair)
+/* As 1,2. Only semicolons or a declared type suggest that its comma is a decimal separator. */
+static bool may_be_lists(const Sample *sample, uint32_t readings)
 {
+    return (readings & DECIMALS) == READS_COMMA && (readings & READS_LIST) &&
+           !sample->has_semicolons && !sample->source->is_declared;
+}
+
+/* The one of two conventions that the columns which admit only one agree on; else 0. */
+static uint32_t convention(const Sample *sample, uint32_t pair)
+{
+    const ForeignSource *source = sample->source;
     const CsvFormat *format = source->format;
     uint32_t used = 0;
 
     for (uint32_t i = 0; i < source->columns.count; i++) {
         uint32_t seen = format->readings[i];
-        if ((seen & pair) != pair && !has_only_dotted_groups(seen))
+        if ((seen & pair) != pair && !has_only_dotted_groups(seen) && !may_be_lists(sample, seen))
             used |= seen & pair;
     }
     return used == pair ? 0 : used;
@@ -291,6 +299,15 @@ static Status ambiguous(Ctx *ctx, uint32_t choices, Str value, Str column)
                 STR_ARGS(column));
     error_hint(ctx, "Use %s.",
                is_number ? "decimal_separator => '.' or ','" : "date_order => 'DMY' or 'MDY'");
+    return E_BAD_COPY_FORMAT;
+}
+
+static Status ambiguous_list(Ctx *ctx, Str value, Str column)
+{
+    error_raise(ctx, E_BAD_COPY_FORMAT,
+                "\"%.*s\" in column \"%.*s\" may be a list or a number with a decimal comma",
+                STR_ARGS(value), STR_ARGS(column));
+    error_hint(ctx, "Use decimal_separator => ',' to read a number, or '.' to keep the text.");
     return E_BAD_COPY_FORMAT;
 }
 
@@ -316,7 +333,7 @@ static uint32_t choose_decimal(const Sample *sample, uint32_t seen)
         return sample->decimal;
     if (format->decimal == 0)
         return sees_groups(seen, usual) ? 0 : usual;
-    /* Another column's "1,2" may be a list. It cannot make 1.250 a thousand between commas. */
+    /* Between commas, another column's decimal comma is too unusual to make 1.250 a thousand. */
     bool is_doubtful = format->decimal == READS_COMMA && sample->delimiter == ',';
     return is_doubtful && sees_groups(seen, format->decimal) ? 0 : format->decimal;
 }
@@ -330,6 +347,10 @@ static Status settle_column(Ctx *ctx, const Sample *sample, uint32_t at)
 
     if (has_only_dotted_groups(seen) && !source->is_declared && !sample->has_semicolons &&
         format->decimal != READS_COMMA)
+        seen = 0;
+    if (may_be_lists(sample, seen) && format->decimal == 0)
+        return ambiguous_list(ctx, sample->examples[at], column->name);
+    if (may_be_lists(sample, seen) && format->decimal == READS_POINT)
         seen = 0;
     Oid detected = csv_type(seen, needed);
     if (format_choices(seen) == DECIMALS ? sample->decimal : sample->order)
@@ -374,8 +395,8 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
     if (source->columns.count == 0)
         FAIL(ctx, E_BAD_COPY_FORMAT, "file \"%s\" is empty", files.data[0].path);
     source->rows_estimate *= (double)files.count / sampled;
-    format->decimal = format->decimal ? format->decimal : convention(source, DECIMALS);
-    format->order = format->order ? format->order : convention(source, ORDERS);
+    format->decimal = format->decimal ? format->decimal : convention(sample, DECIMALS);
+    format->order = format->order ? format->order : convention(sample, ORDERS);
     for (uint32_t i = 0; i < source->columns.count; i++)
         TRY(settle_column(ctx, sample, i));
 done:

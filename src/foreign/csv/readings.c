@@ -70,6 +70,19 @@ static bool is_ip_address(Str text)
     return text.len == 0;
 }
 
+/* The text is a number. Neither 1,05 nor 1.234,5 is a list. */
+static bool is_list(Str text)
+{
+    int value;
+
+    take(&text, "-");
+    if (!take_digits(&text, &value))
+        return false;
+    if (take(&text, ",") && !take(&text, "0"))
+        take_digits(&text, &value);
+    return text.len == 0;
+}
+
 static uint32_t number_readings(Str text)
 {
     Str digits = text;
@@ -85,6 +98,8 @@ static uint32_t number_readings(Str text)
         take(&digits, "+");
     if (take_digits(&digits, &value) <= INTEGER_DIGITS_MAX && digits.len == 0)
         readings |= READS_INTEGER;
+    if (is_list(text))
+        readings |= READS_LIST;
     return readings | (memchr(text.ptr, ',', text.len) ? 0 : READS_WITHOUT_COMMA) |
            (memchr(text.ptr, '.', text.len) ? 0 : READS_WITHOUT_POINT);
 }
