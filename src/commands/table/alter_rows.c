@@ -266,11 +266,16 @@ static Status validate_rows(Ddl *d, const TableChange *change, const Table *now)
     return st == OK ? validate_checks(d, change, now) : st;
 }
 
-static bool changes_values(const TableChange *change, const uint32_t *columns, uint32_t count)
+/* Whether the columns' values, or what they are equal to, may have changed. */
+static bool changes_matches(const TableChange *change, const uint32_t *columns, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         const Conversion *conversion = alter_retyped(change, columns[i]);
-        if (conversion && !conversion->keeps_bytes)
+        if (conversion == NULL)
+            continue;
+        uint32_t at = ddl_column_by_id(change->before, columns[i]);
+        if (!conversion->keeps_bytes ||
+            change->before->columns[at].collation != conversion->typed.collation)
             return true;
     }
     return false;
@@ -292,7 +297,7 @@ static Status validate_foreign_keys(Ddl *d, const TableChange *change, const Tab
     for (uint32_t i = 0; i < now->foreign_keys_count; i++) {
         const ForeignKey *key = &now->foreign_keys[i];
         if (!key->not_valid && (!was_valid(change->before, key) ||
-                                changes_values(change, key->columns, key->columns_count)))
+                                changes_matches(change, key->columns, key->columns_count)))
             TRY(ddl_validate_foreign_key(d, now, key));
     }
     for (uint32_t i = 0; i < now->referrers_count; i++) {
@@ -301,7 +306,7 @@ static Status validate_foreign_keys(Ddl *d, const TableChange *change, const Tab
         for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
             const ForeignKey *key = &referrer->foreign_keys[k];
             if (key->not_valid || key->references != now->object.oid ||
-                !changes_values(change, key->referenced_columns, key->columns_count))
+                !changes_matches(change, key->referenced_columns, key->columns_count))
                 continue;
             ddl_permit(d, referrer->object.oid);
             TRY(ddl_validate_foreign_key(d, referrer, key));
