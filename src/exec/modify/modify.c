@@ -309,10 +309,48 @@ static RowStore **store_ref(Query *query, RowStore *store)
     return ref;
 }
 
-/* Compiled before the first row, so that broken expressions fail even if no row comes. */
+static bool note_cursor_key(void *found, Expr *expr)
+{
+    if (expr->kind == EXPR_FUNC && expr->func.info == &cursor_key_func)
+        *(Expr **)found = expr;
+    return true;
+}
+
+static void search_cursor_key(void *found, Expr **expr)
+{
+    if ((*expr)->kind != EXPR_COLUMN)
+        expr_walk(*expr, note_cursor_key, found);
+}
+
+/* A call that WHERE CURRENT OF has become; NULL if there is none. */
+static const Expr *find_cursor_key(const Plan *plan)
+{
+    const Expr *found = NULL;
+
+    plan_each_expr((Plan *)plan, search_cursor_key, (void *)&found);
+    for (int i = 0; i < 2 && plan->children[i] && found == NULL; i++)
+        found = find_cursor_key(plan->children[i]);
+    return found;
+}
+
+/* Runs before the first row, so that a broken expression or a cursor that stands on no row fails
+   even if no row comes. */
 static Status modify_prepare(Query *query, void *arg)
 {
-    return stage_open(query->caller, arg);
+    Status st = OK;
+    const Plan *plan = ((const ModifyStage *)arg)->plan;
+    const Expr *cursor_key =
+        plan->modify.kind == MODIFY_INSERT ? NULL : find_cursor_key(plan->children[0]);
+    Eval *eval;
+    Datum key;
+
+    TRY(stage_open(query->caller, arg));
+    if (cursor_key) {
+        TRY(eval_compile(query->caller, cursor_key, NULL, &eval));
+        TRY(eval_datum(query->caller, eval, &key));
+    }
+done:
+    return st;
 }
 
 Status build_modify(Query *query, const Plan *plan, Stage *to)
