@@ -5,9 +5,12 @@
 #include "exec/eval/cell_change.h"
 #include "plpgsql/run/extra_checks.h"
 #include "plpgsql/run/run.h"
+#include "sql/plan/ctid.h"
 
 static SqlType current_type(const PlSlot *slot)
 {
+    if (ctid_text_type(slot->type.base.oid)) /* see holds_as_text */
+        return slot->cell.value.type;
     return slot->shape ? sql_type(slot->shape->type) : slot->type.base;
 }
 
@@ -276,6 +279,17 @@ done:
     return st;
 }
 
+/* The ctid of some tables is text, since no tid has room for their keys. A local tid variable keeps
+   it as it is, and statements that read the variable are planned for that type. */
+static bool holds_as_text(PlRun *r, uint32_t slot, const Datum *value)
+{
+    DeclaredType type = r->slots[slot].type;
+
+    return ctid_text_type(type.base.oid) == value->type.oid && !value->is_null && !type.domain &&
+           slot >= r->invocation->call->routine->params_count && slot != r->program->result &&
+           ctid_is_text(pl_text(r, value).ptr, value->type.oid != OID_TEXT);
+}
+
 Status pl_assign(PlRun *r, PlTarget target, Datum *value)
 {
     PlSlot *slot = &r->slots[target.slot];
@@ -287,6 +301,8 @@ Status pl_assign(PlRun *r, PlTarget target, Datum *value)
         return error_raise(r->ctx, E_NULL_VALUE_NOT_ALLOWED,
                            "null value cannot be assigned to variable \"%s\" declared NOT NULL",
                            variable->name.ptr);
+    if (UNLIKELY(holds_as_text(r, target.slot, value)))
+        return scalar_cell_set(r->ctx, r->invocation->scope, &slot->cell, value);
     return type_is_row(slot->type.base.oid)
                ? assign_packed(r, target.slot, value)
                : store(r, r->invocation->scope, slot->type, value, &slot->cell);

@@ -125,6 +125,20 @@ bool ctid_is_call(const Expr *expr)
            (expr->func.info->kernel == key_to_tid || expr->func.info->kernel == key_to_text);
 }
 
+bool ctid_is_text(const char *output, bool is_array)
+{
+    const char *between = is_array ? "{,}NUL" : "";
+    size_t digits = 0;
+
+    for (const char *at = output; *at; at++) {
+        if (strchr(hex_digits, *at))
+            digits++;
+        else if (!strchr(between, *at))
+            return false;
+    }
+    return digits > 0 && digits % 2 == 0;
+}
+
 bool ctid_is_of_scan(const Expr *expr, const Plan *scan)
 {
     return scan->scan.with_key && ctid_is_call(expr) && expr->args[0]->kind == EXPR_COLUMN &&

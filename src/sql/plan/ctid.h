@@ -8,11 +8,20 @@
 
 #include "sql/plan/plan.h"
 
+enum { OID_TID_ARRAY = 1010 };
+
 /* `key` is the column with the row's key. NULL: the row is not stored yet, and the result fails if
    it is evaluated. */
 Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key);
 /* Whether the expression is a row's ctid. */
 bool ctid_is_call(const Expr *expr);
+/* The type that stands for tid or tid[] where a ctid is text; 0 for any other type. */
+static inline Oid ctid_text_type(Oid type)
+{
+    return type == OID_TID ? OID_TEXT : type == OID_TID_ARRAY ? OID_TEXT_ARRAY : OID_INVALID;
+}
+/* Whether this is the output of a ctid that is text, or of an array with at least one. */
+bool ctid_is_text(const char *output, bool is_array);
 /* Whether the expression is the ctid of the rows of this scan. */
 bool ctid_is_of_scan(const Expr *expr, const Plan *scan);
 /* The key of a row of this table itself. If it has partitions or children, a ctid begins with the

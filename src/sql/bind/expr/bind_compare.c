@@ -99,6 +99,8 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
     TRY(bind_expr(b, level, ast->left, &left));
     TRY(bind_expr(b, level, ast->right, &array));
     TRY(any_array(b, ast->op.name, left, &array, location));
+    TRY(bind_tid_variable(b, &left, array));
+    TRY(bind_tid_variable(b, &array, left));
     TRY(bind_user_quantifier(b, ast, left, array, out));
     if (*out)
         return OK;
@@ -601,6 +603,8 @@ static Status distinct_pair(Binder *b, Expr *left, Expr *right, const AstDistinc
 
     if (left->type.oid == OID_UNKNOWN && right->type.oid == OID_UNKNOWN)
         TRY(bind_resolve_unknown(b, &left));
+    TRY(bind_tid_variable(b, &left, right));
+    TRY(bind_tid_variable(b, &right, left));
     TRY(bind_find_operator(b, STR("="), left, right, location, &op));
     if (op->left != op->right) {
         Expr *both[2] = {left, right};

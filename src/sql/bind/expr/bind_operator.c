@@ -9,6 +9,7 @@
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/plan/ctid.h"
 
 static bool is_of_extension(Binder *b, const AstName *name)
 {
@@ -195,6 +196,16 @@ done:
     return st;
 }
 
+Status bind_tid_variable(Binder *b, Expr **operand, const Expr *other)
+{
+    Oid text = ctid_text_type((*operand)->type.oid);
+
+    if (text == OID_INVALID || (*operand)->kind != EXPR_PARAM || b->env->variables == NULL ||
+        (other->type.oid != OID_TEXT && other->type.oid != OID_TEXT_ARRAY))
+        return OK;
+    return bind_coerce(b, *operand, sql_type(text), CAST_EXPLICIT, -1, operand);
+}
+
 Status bind_apply_op(Binder *b, Str name, Expr *left, Expr *right, int32_t location, Expr **out)
 {
     Status st = OK;
@@ -202,7 +213,11 @@ Status bind_apply_op(Binder *b, Str name, Expr *left, Expr *right, int32_t locat
     Operands in = {.name = name, .left = left, .right = right, .location = location};
 
     TRY(pad_char(b, &in));
-    TRY(bind_find_operator(b, name, in.left, right, location, &op));
+    if (left) {
+        TRY(bind_tid_variable(b, &in.left, in.right));
+        TRY(bind_tid_variable(b, &in.right, in.left));
+    }
+    TRY(bind_find_operator(b, name, in.left, in.right, location, &op));
     TRY(coerce_operands(b, op, &in));
     uint32_t count = left ? 2 : 1;
     Expr *expr = expr_new(b->scope, EXPR_FUNC, sql_type(OID_INVALID), count);
