@@ -306,6 +306,36 @@ Status bind_generated_always(Binder *b, const Column *column)
 
 // --- RETURNING ---------------------------------------------------------------------------------
 
+static bool is_read(const Binder *b, const RangeColumn *column)
+{
+    for (uint32_t i = 0; i < b->accesses.count; i++) {
+        const Access *access = &b->accesses.data[i];
+        if (access->relation == column->view && access->attnum == column->view_attnum &&
+            (access->privileges & ACL_SELECT))
+            return true;
+    }
+    return false;
+}
+
+/* A column that is returned through a view has its origin there. A query that reads it from WITH
+   needs privileges on that origin, so it must not be the table. */
+static void set_view_origin(Binder *b, const Level *level, const Expr *expr, ColumnId id)
+{
+    for (uint32_t i = 0; expr->kind == EXPR_COLUMN && i < level->items.count; i++) {
+        const RangeItem *item = level->items.data[i];
+
+        for (uint32_t k = 0; k < item->columns_count; k++) {
+            const RangeColumn *column = &item->columns[k];
+            if (column->view && column->expr->kind == EXPR_COLUMN &&
+                column->expr->column.id == expr->column.id && is_read(b, column)) {
+                bind_column_info(b, id)->table = column->view;
+                bind_column_info(b, id)->attnum = column->view_attnum;
+                return;
+            }
+        }
+    }
+}
+
 Status bind_returning(Binder *b, Level *level, const AstList *ast, Plan *modify, BoundQuery *out)
 {
     Status st = OK;
@@ -324,6 +354,7 @@ Status bind_returning(Binder *b, Level *level, const AstList *ast, Plan *modify,
         Expr *expr = targets.data[i].expr;
         TRY(bind_resolve_unknown(b, &expr));
         ColumnId id = bind_column_for(b, level, expr);
+        set_view_origin(b, level, expr, id);
         array_push(b->scope, &modify->modify.returning, expr);
         modify->columns[i] = (PlanColumn){id, expr->type, bind_c(b, targets.data[i].name)};
         out->columns[i] =
