@@ -15,6 +15,9 @@ typedef struct Deriver {
     uint32_t tables_count;
     Recheck all;
     IdSet changed; /* columns that may differ from those of the first evaluation */
+    /* On the nullable side of an outer join, as MERGE's target is: the conditions found there. A
+       row that fails them is not dropped, but no longer matches. */
+    ExprList *of_match;
     uint32_t found;
     bool failed;
 } Deriver;
@@ -131,6 +134,10 @@ static void add_test(Deriver *d, Expr *condition)
 {
     const Expr *column = column_matched(condition);
 
+    if (d->of_match) {
+        array_push(d->o->scope, d->of_match, condition);
+        return;
+    }
     if (d->tables_count == 1 && names_version(d, condition))
         condition = expr_bool(d->o->scope, false);
     if (column)
@@ -152,15 +159,16 @@ static void add_tests(Deriver *d, const ExprList *conditions)
     }
 }
 
-/* `inner`: the conditions of a LATERAL subquery on the nullable side, if any of it was repeated. */
+/* `inner`: the conditions of the nullable side, if any of it was repeated. They come first, since
+   policies may be among them. */
 static void add_outer_join(Deriver *d, const Plan *join, const ExprList *inner)
 {
     const Plan *nullable = join->children[join->join.type == JOIN_LEFT];
     ExprList all = {0};
 
-    list_append(d->o->scope, &all, &join->join.conditions);
     if (inner)
         list_append(d->o->scope, &all, inner);
+    list_append(d->o->scope, &all, &join->join.conditions);
     Expr *condition = expr_and(d->o->scope, all.data, all.count);
     if (condition == NULL || (!inner && !is_affected(d, condition)))
         return;
@@ -257,7 +265,7 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
 {
     Keys below;
     ExprList inner = {0};
-    bool repeats_lateral = false;
+    bool repeats_inner = false;
 
     for (uint32_t i = 0; i < keys->count; i++) {
         uint32_t key_at =
@@ -272,11 +280,16 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
     d->failed |= !works_by_row(plan);
     for (int i = 0; i < 2 && !d->failed; i++) {
         if (plan->children[i] && keys_below(d, plan, plan->children[i], keys, &below)) {
+            ExprList *outer = d->of_match;
+            if (plan->kind == PLAN_JOIN && plan->join.type == (i ? JOIN_LEFT : JOIN_RIGHT))
+                d->of_match = &inner;
             derive(d, plan->children[i], &below);
+            d->of_match = outer;
+            repeats_inner |= inner.count > 0;
         } else if (i == 1 && plan->kind == PLAN_JOIN && !plan_is_volatile(plan->children[1])) {
             uint32_t steps = d->all.steps.count;
             add_lateral(d, plan->children[1], &inner);
-            repeats_lateral = d->all.steps.count > steps || any_is_affected(d, &inner);
+            repeats_inner |= d->all.steps.count > steps || any_is_affected(d, &inner);
         }
     }
     if (plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER)
@@ -288,7 +301,7 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
     else if (plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER)
         add_tests(d, &plan->join.conditions);
     else if (plan->kind == PLAN_JOIN)
-        add_outer_join(d, plan, repeats_lateral ? &inner : NULL);
+        add_outer_join(d, plan, repeats_inner ? &inner : NULL);
 }
 
 // --- their columns ------------------------------------------------------------------------------
