@@ -87,6 +87,9 @@ INTENDED = {
     "unchanged-foreign-key": Intended(
         "PostgreSQL checks it, and locks the parent, if the same transaction wrote the old version of the row.",
         "transactions.md", "A foreign key that keeps its value is not checked"),
+    "lock-before-check": Intended(
+        "PostgreSQL first checks the row that it computes from the snapshot, and can fail for a version that it would never write.",
+        "transactions.md", "An `UPDATE` locks its row before it checks the new version"),
     "nowait-never-waits": Intended(
         "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
         "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),
@@ -96,6 +99,9 @@ INTENDED = {
     "snapshot-after-locks": Intended(
         "A snapshot from before the wait could only cause serialization failures.",
         "transactions.md", "A transaction's first statement takes its snapshot after its table locks"),
+    "key-lookup-runs-again": Intended(
+        "Such a statement takes a fast path that repeats the lookup. PostgreSQL follows the old row, and finds none.",
+        "transactions.md", "If that row was deleted and another inserted under the key, it acts on the new one"),
     "one-version-per-key": Intended(
         "Rows are stored by key, so a transaction's own row hides the deleted one that its snapshot still has.",
         "transactions.md", "A transaction sees one version of each key"),

@@ -29,7 +29,8 @@ def outcome_of(answer):
     notices = [text for text in notices if text.startswith("fired")]
     errors = ["ERROR " + m.fields()["C"] for m in answer if m.kind == "E"]
     rows = sorted(" ".join("null" if v is None else v.decode() for v in m.columns()) for m in answer if m.kind == "D")
-    tags = [m.body[:-1].decode() for m in answer if m.kind == "C"]
+    rows += sorted(m.body.decode().rstrip("\n") for m in answer if m.kind == "d")
+    tags = ["COPY begins" if m.kind == "H" else m.body[:-1].decode() for m in answer if m.kind in "HC"]
     return " | ".join(notices + (errors or tags + rows))
 
 

@@ -35,7 +35,7 @@ class Races:
     def start(self):
         self.server = Server(self.program)
         with Client(self.server) as client:
-            client.rows(f"CREATE EXTENSION btree_gist; {statements.ANNOUNCE}; CREATE SCHEMA work")
+            client.rows(statements.ONCE)
 
     @staticmethod
     def make(c):

@@ -56,6 +56,7 @@ class Comparison:
         self.keeps_snapshot = set()  # the connections above READ COMMITTED
         self.freed_keys = set()  # of (connection, table): it may have deleted a key
         self.reuses_key = set()  # the connections of keeps_snapshot that may have written such a key
+        self.refilled = set()  # of (connection, table, key): it may have deleted the key and written it again
 
     def _may_race(self):
         """Whether one release could wake several connections."""
@@ -69,6 +70,7 @@ class Comparison:
 
     def _note(self, step):
         self.last[step.name] = step.text
+        step = Step(step.name, step.text.removeprefix("COPY ("))
         self.is_serializable |= "SERIALIZABLE" in step.text
         self.blockers = {blocker for _, blocker in self.theirs.edges}
         self.rewrites_child |= step.text.startswith("UPDATE child") and step.name in self.writes_child
@@ -91,8 +93,18 @@ class Comparison:
         is_freed = any(name != step.name and table == write[2] for name, table in self.freed_keys)
         if write[1] != "DELETE FROM" and is_freed and step.name in self.keeps_snapshot:
             self.reuses_key.add(step.name)
+        key = re.search(r"(?:VALUES \(|USING \(SELECT |SET id = )(\d)", step.text)
+        if key and (step.name, write[2]) in self.freed_keys:
+            self.refilled.add((step.name, write[2], key[1]))
         if write[1] != "INSERT INTO":
             self.freed_keys.add((step.name, write[2]))
+
+    def _awaited_refilled_key(self, name):
+        """Whether the statement asks for one key, and has waited for a connection that gave it to a new row."""
+        text = self.last[name]
+        return any(other in self.blockers and other != name and table in text
+                   and re.search(rf"WHERE (\w\.)?id = {key}\b|SELECT {key} AS n", text)
+                   for other, table, key in self.refilled)
 
     def _deadlocks_later(self):
         """Whether PostgreSQL reports a deadlock once the connections that do not wait have rolled back."""
@@ -108,6 +120,9 @@ class Comparison:
             return intended("row-queue")
         if own != WAITS and other in (WAITS, "ERROR 40P01") and is_attempt and "KEY SHARE" in step.text:
             return intended("nowait-never-waits")
+        is_behind = own == WAITS or (own == "ERROR 40001" and step.name in self.keeps_snapshot)
+        if is_behind and other == "ERROR 42501" and re.search("UPDATE (paper )?SET", step.text):
+            return intended("lock-before-check")
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
         differing = {name for name in theirs if ours.get(name) != theirs[name]}
@@ -124,6 +139,8 @@ class Comparison:
             return intended("concurrent-creation")
         if any(theirs.get(name) == "ERROR 55006" for name in self.has_cursor):
             return intended("alter-with-cursor")
+        if all(name != step.name and self._awaited_refilled_key(name) for name in differing):
+            return intended("key-lookup-runs-again")
         if differing & self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
         return own == "ERROR 40P01" and other == WAITS and self._deadlocks_later() and intended("early-deadlock")
@@ -181,7 +198,7 @@ class Interleavings:
             self.theirs = Connections(stack.enter_context(Postgres("-c autovacuum=off")), NAMES, THEIR_SETTINGS)
             stack.callback(self.theirs.close)
             for side in self.ours, self.theirs:
-                side.control.rows(f"CREATE EXTENSION btree_gist; {statements.ANNOUNCE}; CREATE SCHEMA work")
+                side.control.rows(statements.ONCE)
                 for client in [side.control, *side.clients.values()]:
                     client.rows("SET search_path = work, public")
             self.stack = stack.pop_all()

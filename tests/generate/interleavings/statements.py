@@ -12,7 +12,12 @@ TABLE_MODES = ["ACCESS SHARE", "ROW SHARE", "ROW EXCLUSIVE", "SHARE UPDATE EXCLU
 ACTIONS = ["", "ON DELETE CASCADE ON UPDATE CASCADE", "ON DELETE SET NULL", "ON DELETE RESTRICT",
            "DEFERRABLE INITIALLY DEFERRED"]
 
-ANNOUNCE = """CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+# Conditions of policies: a plain comparison, one with a subquery, and one with a function that is not leakproof.
+POLICIES = ["owner = current_user", "owner = current_user AND v <= 20", "owner IN (SELECT current_user::text)",
+            "lower(owner) = 'clerk' OR v = 30"]
+
+ONCE = """CREATE EXTENSION btree_gist; CREATE ROLE clerk; CREATE SCHEMA work;
+CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
     RAISE NOTICE 'fired % % % % %', TG_WHEN, TG_LEVEL, TG_OP, OLD.v, NEW.v;
     IF TG_OP = 'DELETE' THEN RETURN OLD; END IF;
     RETURN NEW;
@@ -24,6 +29,7 @@ CONTENTS = {
     "part": "SELECT id, region, v FROM part",
     "booking": "SELECT id, room, during FROM booking",
     "ticket": "SELECT id, parent FROM ticket",
+    "paper": "SELECT id, owner, v FROM paper",
 }
 
 
@@ -35,6 +41,9 @@ CREATE TABLE part (id int, region int, v int, PRIMARY KEY (id, region)) PARTITIO
 CREATE TABLE part_1 PARTITION OF part FOR VALUES IN (1); CREATE TABLE part_2 PARTITION OF part FOR VALUES IN (2);
 CREATE TABLE booking (id int PRIMARY KEY, room int, during int4range, EXCLUDE USING gist (room WITH =, during WITH &&));
 CREATE TABLE ticket (id serial PRIMARY KEY, parent int UNIQUE);
+CREATE TABLE paper (id int PRIMARY KEY, owner text, v int); ALTER TABLE paper ENABLE ROW LEVEL SECURITY;
+GRANT USAGE ON SCHEMA work TO clerk; GRANT ALL ON paper, parent TO clerk;
+INSERT INTO paper VALUES (1, 'clerk', 10), (2, 'clerk', 20), (3, 'boss', 30);
 CREATE VIEW parent_view AS SELECT id, code, v FROM parent WHERE v < 40; CREATE SEQUENCE counter;
 INSERT INTO parent VALUES (1, 1, 10), (2, 2, 20), (3, 3, 30); INSERT INTO child VALUES (1, 1, 10), (2, 2, 20);
 INSERT INTO part VALUES (1, 1, 10), (2, 1, 20), (3, 2, 30); INSERT INTO booking VALUES (1, 1, '[1,3)')"""]
@@ -44,6 +53,10 @@ INSERT INTO part VALUES (1, 1, 10), (2, 1, 20), (3, 2, 30); INSERT INTO booking 
     for _ in range(c.pick([0, 0, 1, 2])):
         steps.append(f"CREATE TRIGGER announce_{len(steps)} {c.pick(['BEFORE', 'AFTER'])} INSERT OR UPDATE OR DELETE "
                      f"ON parent FOR EACH {c.pick(['ROW', 'STATEMENT'])} EXECUTE FUNCTION announce()")
+    steps.append(f"CREATE POLICY own ON paper USING ({c.pick(POLICIES)}){c.pick(['', ' WITH CHECK (true)'])}")
+    if c.chance(40):
+        steps.append(f"CREATE POLICY small ON paper AS RESTRICTIVE FOR {c.pick(['ALL', 'SELECT', 'UPDATE', 'DELETE'])} "
+                     "USING (v <= 20)")
     return steps
 
 
@@ -232,9 +245,41 @@ def laterals(c):
             f"FOR {c.pick(STRENGTHS)} OF p")
 
 
+def policies(c):
+    """The table's owner moves rows into and out of the sight of a role that is subject to its policies.
+
+    An UPDATE whose new row may violate them changes one row, so that such an error comes before any wait or after it.
+    """
+    if c.chance(40):
+        assignment = c.pick(["owner = 'boss'", "owner = 'boss'", "owner = 'clerk'", change(c)])
+        return f"UPDATE paper SET {assignment} WHERE {rows(c)}"
+    text = c.pick([
+        f"SELECT * FROM paper WHERE {rows(c)} ORDER BY id {locking(c)}",
+        f"SELECT d.* FROM paper d JOIN parent p USING (id) WHERE {rows(c, 'd.')} ORDER BY d.id FOR {c.pick(STRENGTHS)} OF d",
+        f"UPDATE paper SET v = v WHERE {rows(c)} RETURNING *",
+        f"UPDATE paper SET {change(c)} WHERE id = {key(c)} RETURNING *",
+        f"UPDATE paper SET owner = '{c.pick(['clerk', 'boss'])}' WHERE id = {key(c)}",
+        f"DELETE FROM paper WHERE {rows(c)} RETURNING *",
+        f"INSERT INTO paper VALUES ({key(c)}, 'clerk', 10) ON CONFLICT (id) DO UPDATE SET {change(c, 'paper.')} RETURNING *",
+        f"MERGE INTO paper p USING (SELECT {key(c)} AS n) s ON p.id = s.n "
+        f"WHEN MATCHED THEN {c.pick(['DELETE', 'UPDATE SET v = p.v + 1'])}"
+        + c.pick(["", " WHEN NOT MATCHED THEN INSERT VALUES (s.n, 'clerk', 0)"]),
+    ])
+    return f"SET LOCAL ROLE clerk; {copied(text) if c.chance(20) else text}; RESET ROLE"
+
+
+def copied(text):
+    """COPY accepts only a statement that returns rows."""
+    return f"COPY ({text}) TO STDOUT" if text.startswith(("SELECT", "WITH")) or " RETURNING " in text else text
+
+
+def copies(c):
+    return copied(c.pick([row_locks, row_locks, updates, updates, upserts, partitions, laterals])(c))
+
+
 def savepoints(c):
     return c.pick(["SAVEPOINT s", "SAVEPOINT s", "ROLLBACK TO s", "ROLLBACK TO s", "RELEASE s"])
 
 
 FEATURES = [row_locks, updates, foreign_keys, upserts, merges, savepoints, partitions, exclusions, table_locks,
-            advisory_locks, sequences, definitions, cursors, current_rows, portals, laterals]
+            advisory_locks, sequences, definitions, cursors, current_rows, portals, laterals, policies, copies]
