@@ -48,6 +48,8 @@ AMBIGUOUS = [
     ('list,kg\n"1,2",1.250\n', "may be a list", "decimal_separator => '.'", ["1,2", "1.250"]),
     ('id,tags\n1,"1,2"\n2,3\n3,\n', "may be a list", "decimal_separator => '.'", ["1", "1,2"]),
     ('id,kg\n1,"-12,50"\n2,"3,0"\n', "may be a list", "decimal_separator => ','", ["1", "-12.50"]),
+    ("kg;tags\n2.5;1,2\n", "may be a list", "decimal_separator => '.'", ["2.5", "1,2"]),
+    ("part;kg\n2.5;1,2\n", "may be a list", "decimal_separator => ','", ["2.5", "1.2"]),
     *((f"id{d}tags\n1{d}1,2\n", "may be a list", "decimal_separator => '.'", ["1", "1,2"]) for d in "\t|"),
     *((f"a\n{name}\n".encode(f"cp{page}"), "neither UTF-8", f"encoding => 'WIN{page}'", [name])
       for page, names in [(1250, "Łódź Wrocław Gdańsk Świdnica Dvořák Budějovice Győr Timişoara"), (1254, "Eskişehir")]

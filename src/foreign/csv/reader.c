@@ -268,11 +268,11 @@ done:
     return st;
 }
 
-/* As 1,2. Only semicolons or a declared type suggest that its comma is a decimal separator. */
+/* As 1,2, unless a declared type says what it is. */
 static bool may_be_lists(const Sample *sample, uint32_t readings)
 {
     return (readings & DECIMALS) == READS_COMMA && (readings & READS_LIST) &&
-           !sample->has_semicolons && !sample->source->is_declared;
+           !sample->source->is_declared;
 }
 
 /* The one of two conventions that the columns which admit only one agree on; else 0. */
@@ -284,7 +284,9 @@ static uint32_t convention(const Sample *sample, uint32_t pair)
 
     for (uint32_t i = 0; i < source->columns.count; i++) {
         uint32_t seen = format->readings[i];
-        if ((seen & pair) != pair && !has_only_dotted_groups(seen) && !may_be_lists(sample, seen))
+        if (may_be_lists(sample, seen) && !sample->has_semicolons)
+            continue;
+        if ((seen & pair) != pair && !has_only_dotted_groups(seen))
             used |= seen & pair;
     }
     return used == pair ? 0 : used;
