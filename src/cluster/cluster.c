@@ -69,9 +69,22 @@ static void on_alarm(uv_timer_t *timer UNUSED)
 {
 }
 
+static uint64_t ms_until(int64_t at_ns)
+{
+    return (uint64_t)(MAX(at_ns - clock_boot_ns(), 0) / MS_NS) + 1;
+}
+
+void cluster_set_reminder(Cluster *cluster, int64_t at_ns)
+{
+    if (at_ns == INT64_MAX)
+        uv_timer_stop(&cluster->reminder);
+    else
+        uv_timer_start(&cluster->reminder, on_alarm, ms_until(at_ns), 0);
+}
+
 void cluster_wake_at(Cluster *cluster, int64_t at_ns)
 {
-    uint64_t ms = (uint64_t)(MAX(at_ns - clock_boot_ns(), 0) / MS_NS) + 1;
+    uint64_t ms = ms_until(at_ns);
 
     if (!uv_is_active((uv_handle_t *)&cluster->alarm) || uv_timer_get_due_in(&cluster->alarm) > ms)
         uv_timer_start(&cluster->alarm, on_alarm, ms, 0);
@@ -163,6 +176,7 @@ static void raft_thread_main(void *arg)
     uv_prepare_init(&cluster->loop, &cluster->advance);
     uv_prepare_start(&cluster->advance, on_advance);
     uv_timer_init(&cluster->loop, &cluster->alarm);
+    uv_timer_init(&cluster->loop, &cluster->reminder);
     uv_timer_init(&cluster->loop, &cluster->ticker);
     uv_timer_start(&cluster->ticker, on_tick, 0, (uint64_t)(cluster->tick_ns / MS_NS));
     uv_run(&cluster->loop, UV_RUN_DEFAULT);

@@ -94,8 +94,10 @@ typedef struct Leadership {
     int64_t drain_ns; /* until then the transfer waits for open transactions */
     bool is_released; /* the transfer is in Raft's hands */
     _Atomic bool is_handing_over;
-    int64_t ping_ns;     /* when followers are told the commit index, if no append does it */
-    int64_t campaign_ns; /* of an early election, since the leader's process is gone */
+    uint64_t awaited_index; /* the first entry without a quorum; 0: none */
+    int64_t stall_ns;       /* when that counts as a stall */
+    int64_t ping_ns;        /* when followers are told the commit index, if no append does it */
+    int64_t campaign_ns;    /* of an early election, since the leader's process is gone */
     uint32_t campaigns_left;
     int64_t stagger_ns;       /* its place in the order of early candidates */
     int64_t retire_ns;        /* a node that stops waits no longer for a successor */
@@ -155,7 +157,7 @@ struct Cluster {
     uv_tcp_t listener;
     uv_poll_t wakes;
     uv_prepare_t advance;
-    uv_timer_t ticker, alarm;
+    uv_timer_t ticker, alarm, reminder;
     uint64_t ticks, reported_tick;
     bool is_retired, has_agreed_on_time;
     Consensus *consensus;
@@ -187,6 +189,8 @@ void cluster_fail(Cluster *cluster, Ctx *ctx);
 Status cluster_start_member(Ctx *ctx, Cluster *cluster);
 /* The loop runs again no later than that. */
 void cluster_wake_at(Cluster *cluster, int64_t at_ns);
+/* Likewise, but it replaces the last such time. INT64_MAX: never. */
+void cluster_set_reminder(Cluster *cluster, int64_t at_ns);
 
 /* setup.c: what happens before the threads start. */
 RaftLogOptions setup_disk(Scope *scope, const Settings *settings);
@@ -257,6 +261,8 @@ bool peers_can_lead(const Peer *peer);
 size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind);
 /* Sends all frames but the appends that wait for a spared peer. */
 void peers_flush(Cluster *cluster);
+/* When that must be called again for the appends that it has held back; INT64_MAX: none. */
+int64_t peers_release_ns(const Cluster *cluster);
 /* On a set's leader: spares the followers that are furthest behind, as far as a quorum is left. */
 void peers_spare(Cluster *cluster);
 /* OK for FRAME_WELCOME, or why the peer refused. Any thread. */

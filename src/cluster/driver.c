@@ -18,6 +18,10 @@
 #define PING_DELAY_NS            (3 * MS_NS)
 #define SET_PING_DELAY_NS        (20 * MS_NS)
 
+/* No follower is spared once an entry has waited this long for its quorum. That is what a commit
+   loses when a follower stalls, until the spared one has overtaken it. */
+#define STALL_NS (10 * MS_NS)
+
 /* Each tick renews the lease. With a long election timeout, ticks alone would leave gaps. */
 #define LEASE_RENEWAL_NS (LEASE_NS / 3)
 
@@ -342,6 +346,19 @@ void driver_process(Cluster *cluster)
         observe(cluster);
 }
 
+static void watch_commits(Cluster *cluster)
+{
+    Leadership *leadership = &cluster->leadership;
+    uint64_t awaited =
+        cluster->status.last_index > cluster->status.commit ? cluster->status.commit + 1 : 0;
+
+    if (!awaited)
+        leadership->stall_ns = INT64_MAX;
+    else if (awaited != leadership->awaited_index)
+        leadership->stall_ns = clock_boot_ns() + STALL_NS;
+    leadership->awaited_index = awaited;
+}
+
 void driver_advance(Cluster *cluster)
 {
     uint64_t passed = engine_passed_ticket(cluster->engine);
@@ -361,9 +378,10 @@ void driver_advance(Cluster *cluster)
     if (cluster->status.commit != commit &&
         (!outbox || !outbox_is_empty(outbox) || cluster->shared.members.version != version))
         waker_set(&cluster->waker);
-    if (cluster->leadership.ping_ns)
-        cluster_wake_at(cluster, cluster->leadership.ping_ns);
+    watch_commits(cluster);
     peers_flush(cluster);
+    int64_t ping_ns = cluster->leadership.ping_ns ? cluster->leadership.ping_ns : INT64_MAX;
+    cluster_set_reminder(cluster, MIN(ping_ns, peers_release_ns(cluster)));
 }
 
 /* Entries go once they are in this node's files and every member has them, or retention is over. */

@@ -16,7 +16,7 @@
 
 /* A follower that nobody waits for applies in batches this far apart. */
 #define BATCH_INTERVAL_NS     (4 * MS_NS)
-#define SET_BATCH_INTERVAL_NS (20 * MS_NS)
+#define SET_BATCH_INTERVAL_NS (50 * MS_NS)
 /* The Raft log has a set's commits until its WAL is synced. */
 #define SET_SYNC_NS           (250 * MS_NS)
 #define BATCH_ENTRIES_MAX     64u

@@ -9,9 +9,8 @@
 #include <stdio.h>
 
 #define UNSENT_BYTES_MAX ((size_t)24 << 20)
-/* A spared follower gets its entries in batches. This is also what a commit loses when another
-   follower stalls, until the spared one has overtaken it. */
-#define HOLD_NS          (10 * MS_NS)
+/* A spared follower gets its entries in batches this far apart, unless the commits stall. */
+#define HOLD_NS          (100 * MS_NS)
 #define HELD_BYTES_MAX   ((size_t)32 << 10)
 
 static Peer *find_slot(Cluster *cluster, NodeId id, size_t count)
@@ -279,12 +278,21 @@ static bool holds_appends(Cluster *cluster, Peer *peer)
 
     if (holds && !peer->held_until_ns)
         peer->held_until_ns = now_ns + HOLD_NS;
-    holds = holds && now_ns < peer->held_until_ns;
-    if (holds)
-        cluster_wake_at(cluster, peer->held_until_ns);
-    else
+    holds = holds && now_ns < MIN(peer->held_until_ns, cluster->leadership.stall_ns);
+    if (!holds)
         peer->held_until_ns = 0;
     return holds;
+}
+
+int64_t peers_release_ns(const Cluster *cluster)
+{
+    int64_t at_ns = INT64_MAX;
+
+    for (const Peer *peer = cluster->peers; peer < cluster->peers + cluster->peers_used; peer++) {
+        if (peer->held_until_ns && peer->links[LINK_APPEND])
+            at_ns = MIN(at_ns, MIN(peer->held_until_ns, cluster->leadership.stall_ns));
+    }
+    return at_ns;
 }
 
 void peers_flush(Cluster *cluster)
