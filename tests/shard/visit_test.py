@@ -158,6 +158,32 @@ def test_routines_triggers_and_savepoints_stay(server):
         expect_equal(table.value(target), before + 3)
 
 
+def test_savepoints_are_answered_without_the_visited_node(server):
+    table = Table(server, "shortcut")
+    visited, touch = table.nodes[table.second], table.touch(table.second)
+
+    def prepared(client, name):
+        client.send(wire.bind(statement=name), wire.describe("P"), wire.execute(), wire.SYNC)
+        return client.until_ready()
+
+    for tail in ("", "SELECT FROM pg_cursors"):
+        before = table.value(table.second)
+        with table.visit(table.first, table.second) as client:
+            client.send(wire.parse("SAVEPOINT b", "set"), wire.parse("RELEASE b", "free"), wire.SYNC)
+            client.until_ready()
+            visited.pause()
+            answers = [client.run('SAVEPOINT "A"'), prepared(client, "set"), prepared(client, "free")]
+            visited.process.send_signal(signal.SIGCONT)
+            expect_equal([[(m.kind, m.body) for m in answer] for answer in answers],
+                         [[("C", b"SAVEPOINT\0"), ("Z", b"T")], *([("2", b""), ("n", b""), ("C", tag), ("Z", b"T")] for tag in (b"SAVEPOINT\0", b"RELEASE\0"))])
+            client.rows(f"{touch}; {tail}")
+            for text, error in (*[("SAVEPOINT c", None)] * 20, (touch, None), ("RELEASE c", None), ("RELEASE a", "3B001"), ("SAVEPOINT d", "25P02"),
+                                ("ROLLBACK TO b", "3B001"), ('ROLLBACK TO "A"', None), ("RELEASE c", "3B001"), ('ROLLBACK TO "A"', None),
+                                ('RELEASE "A"', None), ("COMMIT", None), ("SAVEPOINT e", "25P01")):
+                expect_error(client, text, error)
+        expect_equal(table.value(table.second), before + 1)
+
+
 def test_a_visit_continues_on_the_leader(server):
     table = Table(server, "returned")
     table.nodes[table.home].rows("""
@@ -459,6 +485,7 @@ def test_a_visited_node_fails(server):
     table = Table(server, "lost")
     before = table.value(table.second)
     with table.visit(table.first, table.second, setup="SET app.kept = 1") as client:
+        client.rows("SAVEPOINT unsent")
         server.cluster.restart(table.nodes[table.second])
         expect_error(client, "COMMIT", "40001")
         client.rows(table.touch(table.second))

@@ -7,6 +7,8 @@
 #include "os/clock.h"
 #include "server/route/route_int.h"
 
+#include <stdio.h>
+
 #define RETRY_NS          (20 * ROUTE_MS_NS)
 /* For the answers and the goodbye of a leader that has a successor. */
 #define GRACE_NS          (500 * ROUTE_MS_NS)
@@ -42,6 +44,8 @@ static void come_home(Conn *conn)
 
     stream_set_reading(relay->stream, true);
     relay->stream = NULL;
+    relay->allows_shortcuts = false;
+    relay->ahead_count = 0;
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     conn->route->last_type = 0;
@@ -232,8 +236,15 @@ static void note_ready(Conn *conn, char status)
 static Status take_state(Ctx *ctx, Conn *conn, WireReader *payload)
 {
     Relay *relay = &conn->route->relay;
+    uint8_t flags = wire_read_byte(payload);
+    Str savepoint = flags & TWIN_ALLOWS_SHORTCUTS ? wire_read_string(payload) : STR("");
 
-    relay->is_bound = wire_read_byte(payload);
+    if (relay->ahead_count == 0) {
+        relay->allows_shortcuts = flags & TWIN_ALLOWS_SHORTCUTS;
+        snprintf(relay->savepoint, sizeof relay->savepoint, "%.*s", (int)savepoint.len,
+                 savepoint.ptr);
+    }
+    relay->is_bound = flags & TWIN_IS_BOUND;
     if (relay->is_bound && relay->is_visit) { /* it is the leader's, and the session stays there */
         relay->is_visit = false;
         route_set_deadline(conn, 0);
@@ -258,6 +269,29 @@ static Status take_return(Ctx *ctx, Conn *conn, Str payload)
     return st;
 }
 
+static bool is_fatal(WireReader error)
+{
+    return str_is(wire_read_string(&error), "SFATAL");
+}
+
+/* The twin's answer to a shortcut. If that has failed after all, so must the transaction. */
+static Status confirm(Ctx *ctx, Conn *conn, Str message, WireReader *payload)
+{
+    Relay *relay = &conn->route->relay;
+
+    switch (message.ptr[0]) {
+    case RELAY_STATE: return take_state(ctx, conn, payload);
+    case 'Z': relay->ahead_count--; break;
+    case '2':
+    case 'n':
+    case 'C': break;
+    case 'S':
+    case 'N': strbuf_append_str(&conn->out, message); break;
+    default: lose(conn, relay->stream, false); break; /* SERVER-6 */
+    }
+    return OK;
+}
+
 static Status answer(Ctx *ctx, Conn *conn, Str message)
 {
     Relay *relay = &conn->route->relay;
@@ -269,6 +303,8 @@ static Status answer(Ctx *ctx, Conn *conn, Str message)
         strbuf_append_str(&conn->out, message);
         return OK;
     }
+    if (relay->ahead_count && !(type == 'E' && is_fatal(payload)))
+        return confirm(ctx, conn, message, &payload);
     if (type == '2' && route_mutes_bind(conn))
         return OK;
     if (type == RELAY_LEAVING) {
@@ -288,7 +324,7 @@ static Status answer(Ctx *ctx, Conn *conn, Str message)
         note_ready(conn, (char)wire_read_byte(&payload));
     } else if (type == 'E') {
         relay->is_copying = false;
-        conn->wants_close = conn->wants_close || str_is(wire_read_string(&payload), "SFATAL");
+        conn->wants_close = conn->wants_close || is_fatal(payload);
     } else if (type == 'G' && relay->copies_ended) {
         relay->copies_ended--;
     } else if (type == 'G' || type == 'W') {
@@ -483,6 +519,8 @@ Gate relay_forward(Conn *conn)
     Relay *relay = &conn->route->relay;
 
     for (Str message; !route_is_waiting(conn) && (message = route_peek(conn)).len;) {
+        if (shortcut_take(conn))
+            continue;
         conn->in_at += message.len;
         if (message.ptr[0] == 'X') {
             conn->wants_close = true;
@@ -496,7 +534,7 @@ Gate relay_forward(Conn *conn)
         if (stream_unsent_bytes(relay->stream) > RELAY_BYTES_MAX)
             stream_flush(relay->stream);
     }
-    if (relay->stream)
+    if (relay->stream && (relay->in_flight || relay->ahead_count == 0))
         stream_flush(relay->stream);
     return GATE_STOP;
 }

@@ -35,6 +35,9 @@ typedef enum RelayMessage {
 
 typedef enum RelayFlags { RELAY_IS_VISIT = 1, RELAY_FROM_LEADER = 2 } RelayFlags;
 
+/* In front of a twin's RELAY_STATE. With the second, its innermost savepoint follows. */
+typedef enum TwinFlags { TWIN_IS_BOUND = 1, TWIN_ALLOWS_SHORTCUTS = 2 } TwinFlags;
+
 /* The end at the client's node. */
 typedef struct Relay {
     Stream *twins[ROUTE_TWINS_MAX]; /* by their node's id, modulo that */
@@ -54,6 +57,10 @@ typedef struct Relay {
     bool repeats_bind;     /* `unanswered` begins with a Bind that is muted */
     uint32_t copies_ended; /* ahead of their CopyInResponse */
     uint32_t graces_count; /* that a former leader has been given */
+    /* See shortcut.c. */
+    bool allows_shortcuts;
+    uint32_t ahead_count; /* requests that the client has answers to, and the twin has given none */
+    char savepoint[NAME_BYTES_MAX + 1]; /* the innermost; empty: not known */
 } Relay;
 
 /* The twin's end. */
@@ -173,6 +180,9 @@ void relay_note_view(Conn *conn, const ClusterView *view);
 void relay_note_ready(Conn *conn, char status);
 void relay_timeout(Conn *conn);
 void relay_settle(Conn *conn);
+
+/* shortcut.c. True: it has answered the next request. REQUIRES: there is input. */
+bool shortcut_take(Conn *conn);
 
 /* errand.c */
 void errand_end(Conn *conn);

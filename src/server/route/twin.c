@@ -247,8 +247,13 @@ void twin_send_state(Conn *conn)
 {
     size_t start = wire_begin(&conn->out, RELAY_STATE);
     bool is_bound = session_is_bound(conn->session);
+    Str savepoint;
+    bool allows = session_allows_shortcuts(conn->session, &savepoint) &&
+                  cluster_protocol(route_host(conn)->cluster) >= PROTOCOL_CHECKS;
 
-    strbuf_append_char(&conn->out, is_bound);
+    bytes_put_u8(&conn->out, (is_bound ? TWIN_IS_BOUND : 0) | (allows ? TWIN_ALLOWS_SHORTCUTS : 0));
+    if (allows)
+        wire_put_text(&conn->out, savepoint);
     session_export(conn->session, 0, false, false, &conn->out);
     wire_end(&conn->out, start);
     conn->route->twin.is_visit &= !is_bound;

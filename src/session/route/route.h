@@ -69,6 +69,20 @@ bool session_has_lost_block(const Session *session);
 /* False only if running the text, or the prepared statement, commits nothing and ends no block. */
 bool session_text_may_commit(Session *session, Str text, bool in_block);
 bool session_statement_may_commit(Session *session, Str statement, bool in_block);
+
+typedef struct SavepointStep {
+    bool releases;
+    const char *tag;
+    char name[NAME_BYTES_MAX + 1];
+} SavepointStep;
+
+/* SAVEPOINT would succeed now, and so would RELEASE of *savepoint unless that is empty. Nothing
+   depends on when they arrive. */
+bool session_allows_shortcuts(const Session *session, Str *savepoint);
+/* False unless it is a lone SAVEPOINT or RELEASE, and perhaps even then. */
+bool session_text_is_savepoint(Session *session, Str text, SavepointStep *out);
+bool session_statement_is_savepoint(Session *session, Str statement, SavepointStep *out);
+
 /* True once after session_cancel, for a request that is not being stepped here. */
 bool session_take_cancel(Session *session);
 /* Its statement_timeout; 0: none. */
