@@ -16,7 +16,7 @@ typedef enum Protocol {
     PROTOCOL_STORE,      /* groups may lie in an object store, and a snapshot may say so */
     PROTOCOL_OBJECTS,    /* the catalog objects of commands/upgrade/upgrade_guard.h */
     PROTOCOL_LOANS,      /* in an object store, shards move by the names of their files */
-    PROTOCOL_CHECKS,     /* deferred checks move; sequences are lent; a relay answers savepoints */
+    PROTOCOL_CHECKS, /* calls share lines; deferred checks move; loans; relays answer savepoints */
     PROTOCOLS_END
 } Protocol;
 

@@ -63,7 +63,12 @@ int64_t socket_send(int fd, Str bytes, int timeout_ms)
 
 int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms)
 {
-    if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) <= 0)
+    if (timeout_ms && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) <= 0)
         return 0;
-    return bytes_moved(recv(fd, buffer, size, 0));
+    return bytes_moved(recv(fd, buffer, size, MSG_DONTWAIT));
+}
+
+void socket_shut_down(int fd)
+{
+    (void)shutdown(fd, SHUT_RDWR);
 }

@@ -23,5 +23,7 @@ Str socket_peer_user(int fd, Scope *scope);
    bytes moved: 0 if the time passed, -1 if the connection has ended. */
 int64_t socket_send(int fd, Str bytes, int timeout_ms);
 int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms);
+/* Ends the connection, and all waits on it. The socket must still be closed. */
+void socket_shut_down(int fd);
 
 #endif

@@ -25,9 +25,9 @@ ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
     service->host = *host;
     service->cores = sysinfo_cores();
     service->timeout_ns = settings_int(settings, SETTING_CLUSTER_TIMEOUT) * SHARD_MS_NS;
-    service->channels = channel_pool_new();
+    service->lines = lines_new(service);
     service->outboxes = outboxes_new();
-    service->endpoints = endpoints_new();
+    service->inlets = inlets_new(service);
     service->replicas = replicas_new(service);
     service->notes = notes_new();
     service->events = events_new(service);
@@ -59,18 +59,18 @@ void shard_service_stop(ShardService *service)
     service->stopping = true;
     monitor_stop(service->monitor);
     events_stop(service->events);
-    endpoints_stop(service->endpoints);
+    inlets_stop(service->inlets);
 }
 
 void shard_service_free(ShardService *service)
 {
     ASSERT(!service->coordinator);
-    endpoints_free(service->endpoints);
+    inlets_free(service->inlets);
     replicas_free(service->replicas);
     monitor_free(service->monitor);
     events_free(service->events);
     notes_free(service->notes);
-    channel_pool_free(service->channels);
+    lines_free(service->lines);
     outboxes_free(service->outboxes);
     condition_free(&service->returned);
     mutex_free(&service->mutex);

@@ -40,9 +40,9 @@ struct ShardService {
     _Atomic bool is_down[SETS_MAX];
     _Atomic uint32_t fragments_count; /* running here */
     _Atomic bool has_cut_link;        /* from the monitor: between any two live nodes */
-    struct ChannelPool *channels;
+    struct Lines *lines;
     struct Outboxes *outboxes;
-    struct Endpoints *endpoints;
+    struct Inlets *inlets;
     struct Replicas *replicas;
     struct Monitor *monitor;
     struct Notes *notes;

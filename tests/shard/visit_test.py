@@ -6,6 +6,7 @@
 
 import contextlib
 import itertools
+import pathlib
 import signal
 import time
 
@@ -424,6 +425,33 @@ def test_a_burst_shares_sequence_values_and_hides_no_deadlock(server):
         expect("40P01" in [wire.error_of(end.result()) for end in ends], "no deadlock was found")
         for client in crowd:
             expect(wire.error_of(client.until_ready()) in (None, "40P01"), "a waiting update has failed")
+
+
+def test_open_branches_need_no_threads_or_connections(server):
+    table = Table(server, "shared")
+    node, count = table.nodes[table.second], 60
+
+    def usage():
+        process = pathlib.Path(f"/proc/{node.process.pid}")
+        links = []
+        for path in process.glob("fd/*"):
+            with contextlib.suppress(OSError):
+                links.append(str(path.readlink()))
+        return len(list(process.glob("task/*"))), sum(link.startswith("socket") for link in links)
+
+    before = usage()
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(table.nodes[table.first].connect()) for _ in range(count)]
+        for client in clients:
+            client.rows(f"SET dbaspot.route_transactions = off; BEGIN; SELECT FROM shared {table.where(table.second)} FOR SHARE")
+        expect(all(now < earlier + count / 3 for now, earlier in zip(usage(), before)), f"threads and sockets: {usage()} after {before}")
+        # Long messages of different transactions are cut into pieces, which take turns on one line.
+        table.nodes[table.home].rows("CREATE TABLE wide (k int PRIMARY KEY, t text) WITH (shards = 3)")
+        for key, client in enumerate(clients[:12]):
+            client.send(wire.query(f"INSERT INTO wide VALUES ({key}, repeat('{key:02}', 400000)); SELECT t FROM wide WHERE k = {key}"))
+        for key, client in enumerate(clients[:12]):
+            expect(first_value(client.until_ready()) == f"{key:02}" * 400000, "another row has come back")
+    table.nodes[table.home].rows(table.touch(table.second))  # the locks have gone with the clients
 
 
 def test_a_slow_client_delays_nobody(server):

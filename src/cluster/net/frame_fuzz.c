@@ -4,6 +4,7 @@
 // The frame decoder and the payload decoders on arbitrary bytes. The input is read as a stream of
 // frames, and as the payload of a valid frame, because a mutation rarely keeps a checksum.
 #include "cluster/net/message.h"
+#include "cluster/net/piece.h"
 #include "storage/replica/stream.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
@@ -61,6 +62,33 @@ static void decode_small_payloads(ByteReader reader)
     log_point_decode(&reader, &point);
 }
 
+/* The bytes and ends of the messages, when the input comes `step` bytes at a time. */
+static void list_pieces(Str input, size_t step, StrBuf *out)
+{
+    PieceReader reader = {0};
+    ByteReader arrived = {.rest = {input.ptr, 0}};
+
+    for (size_t at = 0; at < input.len; at += step) {
+        arrived.rest.len += MIN(step, input.len - at);
+        for (Piece piece; piece_take(&reader, &arrived, &piece);) {
+            strbuf_append_str(out, piece.bytes);
+            if (!(piece.head.flags & PIECE_MORE))
+                piece_put_head(out, piece.head, 0);
+        }
+    }
+}
+
+static void decode_pieces(Str input)
+{
+    StrBuf whole = {0}, in_parts = {0};
+
+    list_pieces(input, input.len, &whole);
+    list_pieces(input, 3, &in_parts);
+    ASSERT(str_equal(strbuf_str(&whole), strbuf_str(&in_parts)));
+    strbuf_free(&whole);
+    strbuf_free(&in_parts);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     Str input = str_make((const char *)bytes, MIN(count, FRAME_PAYLOAD_MAX)), rest = input;
@@ -86,6 +114,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     decode_message(&ctx, scope, (ByteReader){.rest = input});
     decode_members((ByteReader){.rest = input});
     decode_small_payloads((ByteReader){.rest = input});
+    decode_pieces(input);
     strbuf_free(&framed);
     scope_close(scope);
     ctx_free(&ctx);

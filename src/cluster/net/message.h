@@ -14,7 +14,7 @@ typedef enum LinkPurpose {
     LINK_JOIN = 2,
     LINK_SNAPSHOT = 3,
     LINK_SESSION = 4,   /* after FRAME_WELCOME, relayed client messages instead of frames */
-    LINK_CALLS = 5,     /* after FRAME_WELCOME, a Channel */
+    LINK_CALLS = 5,     /* after FRAME_WELCOME, a Line */
     LINK_INTRODUCE = 6, /* to whichever member is at the address: only says where the caller is */
 } LinkPurpose;
 

@@ -95,7 +95,9 @@ bool shortcut_take(Conn *conn)
         !find(conn, &found) ||
         (found.step.releases && strcmp(found.step.name, relay->savepoint) != 0))
         return false;
-    strcpy(relay->savepoint, found.step.releases ? "" : found.step.name);
+    memcpy(relay->savepoint, found.step.name, sizeof relay->savepoint);
+    if (found.step.releases)
+        relay->savepoint[0] = '\0';
     strbuf_append_str(&relay->stream->output, found.messages);
     relay->ahead_count++;
     conn->in_at += found.messages.len;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finding a set's leader. A request on a connection without state is safe to repeat: whatever the
-// first attempt began has ended with its connection. See coordinator.h.
+// Finding a set's leader. A request on a channel without state is safe to repeat: whatever the
+// first attempt began has ended with its channel. See coordinator.h.
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 

@@ -120,9 +120,6 @@ static void holder_main(void *arg)
     Holder *self = arg;
     Call call = coordinator_call(self->coordinator, DELEGATION_NS);
 
-    /* If a renewal had to connect to a busy leader, the delegation could end, and make it busier.
-     */
-    call.keeps_channel = true;
     mutex_lock(&self->mutex);
     for (int64_t due_ns = 0; end_released_locked(self), self->is_running;) {
         int64_t now_ns = clock_mono_ns();

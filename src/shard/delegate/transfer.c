@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Moves a follower's transaction to the leader between two statements. Its rows and row locks stay
-// in the sets, where the leader's connections take the branches over from the follower's.
+// in the sets, where the leader's channels take the branches over from the follower's.
 #include "shard/delegate/delegate.h"
 
 Timestamp transfer_depart(RemoteTxn *self, StrBuf *out)

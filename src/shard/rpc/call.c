@@ -1,153 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calling side, and the node's idle connections.
+// The calling side.
 // See call.h.
 #include "shard/rpc/call.h"
 
 #include "shard/set/participant.h"
 
-#define IDLE_MAX  256u
-/* A TLS handshake costs as much as dozens of calls, and is made by the peer's Raft thread. In a
-   burst, the other callers wait for their turn or for a connection that becomes idle. */
-#define DIALS_MAX 4u
-#define POLL_NS   (20 * SHARD_MS_NS)
+static const Lane lanes[] = {
+#define CALL_DEF(name, number, handler, target, lane) [name] = (lane),
+#include "shard/rpc/calls.def"
+#undef CALL_DEF
+};
 
-typedef struct IdleChannel {
-    NodeId node;
-    Channel *channel;
-} IdleChannel;
-
-/* A caller without a connection. */
-typedef struct Dialer {
-    struct Dialer *next;
-    NodeId node;
-    bool is_connecting;
-    Channel *given;
-    Condition changed;
-} Dialer;
-
-typedef struct ChannelPool {
-    Mutex mutex;
-    Dialer *dialers; /* oldest first */
-    uint32_t count;
-    IdleChannel idle[IDLE_MAX];
-} ChannelPool;
-
-ChannelPool *channel_pool_new(void)
-{
-    ChannelPool *pool = mem_alloc_zero(sizeof *pool);
-
-    mutex_init(&pool->mutex);
-    return pool;
-}
-
-void channel_pool_free(ChannelPool *pool)
-{
-    for (uint32_t i = 0; i < pool->count; i++)
-        channel_close(pool->idle[i].channel);
-    mutex_free(&pool->mutex);
-    mem_free(pool);
-}
-
-static Channel *take_idle(ChannelPool *pool, NodeId node)
-{
-    Channel *channel = NULL;
-
-    mutex_lock(&pool->mutex);
-    for (uint32_t i = pool->count; !channel && i-- > 0;) {
-        if (pool->idle[i].node == node) {
-            channel = pool->idle[i].channel;
-            pool->idle[i] = pool->idle[--pool->count];
-        }
-    }
-    mutex_unlock(&pool->mutex);
-    return channel;
-}
-
-static Dialer *first_waiting_locked(const ChannelPool *pool, NodeId node)
-{
-    Dialer *dialer = pool->dialers;
-
-    while (dialer && (dialer->node != node || dialer->is_connecting || dialer->given))
-        dialer = dialer->next;
-    return dialer;
-}
-
-static void start_dials_locked(const ChannelPool *pool, NodeId node)
-{
-    uint32_t count = 0;
-
-    for (const Dialer *dialer = pool->dialers; dialer; dialer = dialer->next)
-        count += dialer->node == node && dialer->is_connecting;
-    for (Dialer *next; count < DIALS_MAX && (next = first_waiting_locked(pool, node)) != NULL;
-         count++) {
-        next->is_connecting = true;
-        condition_signal(&next->changed);
-    }
-}
-
-/* NULL: it has failed, or run out of patience. */
-static Channel *obtain_channel(ShardService *service, NodeId node, Patience patience)
-{
-    ChannelPool *pool = service->channels;
-    Dialer self = {.node = node, .given = take_idle(pool, node)}, **at = &pool->dialers;
-    bool is_patient = !self.given && patience.holds(patience.arg);
-
-    if (!is_patient)
-        return self.given;
-    condition_init(&self.changed);
-    mutex_lock(&pool->mutex);
-    while (*at)
-        at = &(*at)->next;
-    *at = &self;
-    start_dials_locked(pool, node);
-    while (is_patient && !self.given && !self.is_connecting) {
-        condition_wait_until(&self.changed, &pool->mutex, clock_mono_ns() + POLL_NS);
-        mutex_unlock(&pool->mutex);
-        is_patient = patience.holds(patience.arg);
-        mutex_lock(&pool->mutex);
-    }
-    Channel *channel = self.given;
-    if (is_patient && self.is_connecting) {
-        mutex_unlock(&pool->mutex);
-        channel = channel_connect(*service->home, node, patience);
-        mutex_lock(&pool->mutex);
-    }
-    for (at = &pool->dialers; *at != &self;)
-        at = &(*at)->next;
-    *at = self.next;
-    start_dials_locked(pool, node);
-    mutex_unlock(&pool->mutex);
-    condition_free(&self.changed);
-    return channel;
-}
-
-static void release_channel(Call *call)
-{
-    ChannelPool *pool = call->service->channels;
-
-    mutex_lock(&pool->mutex);
-    Dialer *waiting = first_waiting_locked(pool, call->node);
-    bool fits = waiting || pool->count < IDLE_MAX;
-    if (waiting) {
-        waiting->given = call->channel;
-        condition_signal(&waiting->changed);
-    } else if (fits) {
-        pool->idle[pool->count++] = (IdleChannel){call->node, call->channel};
-    }
-    mutex_unlock(&pool->mutex);
-    if (!fits)
-        channel_close(call->channel);
-    call->channel = NULL;
-}
-
-/* The idle connections to that node have probably ended too. */
 static void lose_channel(Call *call)
 {
-    while (call->channel) {
-        channel_close(call->channel);
-        call->channel = take_idle(call->service->channels, call->node);
-    }
+    channel_close(call->channel);
+    call->channel = NULL;
 }
 
 static bool is_worth_waiting(void *arg)
@@ -166,6 +34,7 @@ static bool is_local(const Call *call)
 
 StrBuf *call_begin(Call *call, CallKind kind)
 {
+    call->lane = lanes[kind];
     strbuf_clear(&call->request);
     bytes_put_u8(&call->request, CALL_VERSION);
     bytes_put_u8(&call->request, (uint8_t)kind);
@@ -174,14 +43,13 @@ StrBuf *call_begin(Call *call, CallKind kind)
 
 void call_send(Call *call, NodeId to)
 {
-    ASSERT(call->is_open ? to == call->node : !call->channel || call->keeps_channel);
-    if (call->channel && to != call->node)
-        release_channel(call);
+    ASSERT(call->is_open ? to == call->node : !call->channel);
     call->node = to;
     if (is_local(call))
         return;
-    if (!call->is_open && !call->channel)
-        call->channel = obtain_channel(call->service, to, (Patience){is_worth_waiting, call});
+    if (!call->is_open)
+        call->channel =
+            channel_open(call->service->lines, to, call->lane, (Patience){is_worth_waiting, call});
     if (call->channel && !channel_send(call->channel, strbuf_str(&call->request),
                                        (Patience){is_worth_waiting, call}))
         lose_channel(call);
@@ -193,9 +61,8 @@ CallResult call_receive(Ctx *ctx, Call *call)
     Str reply = {0};
 
     if (call->channel) {
-        if (!channel_receive(call->channel, &call->buffer, (Patience){is_worth_waiting, call},
-                             &reply))
-            reply.len = 0;
+        if (channel_receive(call->channel, &call->buffer, (Patience){is_worth_waiting, call}))
+            reply = strbuf_str(&call->buffer);
     } else if (is_local(call)) {
         call->local = call->local ? call->local : branch_new();
         call->local->is_local = true;
@@ -209,8 +76,10 @@ CallResult call_receive(Ctx *ctx, Call *call)
         lose_channel(call);
         return CALL_LOST;
     }
-    if (call->channel && !call->is_open && !call->keeps_channel)
-        release_channel(call);
+    if (call->channel && !call->is_open) {
+        channel_release(call->channel);
+        call->channel = NULL;
+    }
     if (st == STATUS_TO_POOL) {
         (void)shard_to_pool(ctx);
         return CALL_FAILED;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Blocking calls between nodes. A call borrows a connection, and keeps it while the other end holds
-// state for it, which ends with the connection. Each connection has a thread at the serving node.
+// Blocking calls between nodes. A call opens a channel, and keeps it while the other end holds
+// state for it, which ends with the channel.
 // A call to the node itself runs in the caller's thread, when its reply is awaited. On an event
 // loop it fails with STATUS_TO_POOL where it would wait.
 #ifndef DBASPOT_SHARD_RPC_CALL_H
 #define DBASPOT_SHARD_RPC_CALL_H
 
-#include "cluster/net/channel.h"
+#include "shard/rpc/channel.h"
 #include "shard/rpc/protocol.h"
 #include "shard/shard_int.h"
 
@@ -18,12 +18,12 @@ typedef struct Call {
     ShardService *service;
     const _Atomic bool *active; /* waiting ends when it turns false; may be NULL */
     int64_t deadline_ns;        /* and then; 0: never */
-    bool keeps_channel;         /* between calls to one node, until it is closed */
     NodeId node;
     bool is_open; /* the other end holds state */
     StrBuf request;
     ByteReader reply; /* until the next call */
 
+    Lane lane;
     Channel *channel;
     Branch *local;
     StrBuf buffer;
@@ -35,13 +35,13 @@ StrBuf *call_begin(Call *call, CallKind kind);
 void call_send(Call *call, NodeId to);
 /* CALL_FAILED leaves the error in the context. */
 CallResult call_receive(Ctx *ctx, Call *call);
-/* Drops the connection and the buffers without waiting. The call can be used again. */
+/* Drops the channel and the buffers without waiting. The call can be used again. */
 void call_close(Call *call);
 
-struct ChannelPool *channel_pool_new(void);
-void channel_pool_free(struct ChannelPool *pool);
+// --- dispatch.c, inlets.c: the serving side -----------------------------------------------------
 
-// --- endpoint.c: the serving side ---------------------------------------------------------------
+/* A reply begins with its CallResult, and whether the branch holds state. */
+enum { REPLY_RESULT_AT, REPLY_IS_OPEN_AT, REPLY_HEADER_BYTES };
 
 typedef struct Served {
     ShardService *service;
@@ -55,15 +55,15 @@ typedef struct Served {
 } Served;
 
 /* E_LEADER_CHANGED refuses the call. */
-#define CALL_DEF(name, number, handler, target) Status handler(Ctx *ctx, Served *call);
+#define CALL_DEF(name, number, handler, target, lane) Status handler(Ctx *ctx, Served *call);
 #include "shard/rpc/calls.def"
 #undef CALL_DEF
 
 /* Returns the status that the reply holds. */
 Status endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *reply);
-struct Endpoints *endpoints_new(void);
+struct Inlets *inlets_new(ShardService *service);
 /* REQUIRES: the service is stopping. */
-void endpoints_stop(struct Endpoints *endpoints);
-void endpoints_free(struct Endpoints *endpoints);
+void inlets_stop(struct Inlets *inlets);
+void inlets_free(struct Inlets *inlets);
 
 #endif

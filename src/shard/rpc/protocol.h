@@ -17,7 +17,7 @@
 #define BLOCKERS_MAX      64u
 
 typedef enum CallKind {
-#define CALL_DEF(name, number, handler, target) name = (number),
+#define CALL_DEF(name, number, handler, target, lane) name = (number),
 #include "shard/rpc/calls.def"
 #undef CALL_DEF
 } CallKind;

@@ -1,0 +1,347 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// No thread stands between a caller and its line. One of the waiting callers receives for all, and
+// passes that on when it has its own reply. Before PROTOCOL_CHECKS a line has one channel at a
+// time. See channel.h.
+#include "shard/rpc/channel.h"
+
+#define BUCKETS_COUNT 64u
+/* Of the lines that have one channel at a time. */
+#define IDLE_MAX      256u
+#define DIAL_POLL_NS  (20 * SHARD_MS_NS)
+#define POLL_NS       (LINE_POLL_MS * SHARD_MS_NS)
+
+typedef struct Lines Lines;
+
+/* A line to another node. */
+typedef struct Outlet {
+    struct Outlet *next;
+    Lines *lines;
+    NodeId node;
+    Lane lane;
+    bool is_shared;
+    /* Under the mutex of `lines`. */
+    Line *line; /* NULL: it is being connected */
+    uint32_t users_count;
+    int64_t used_ns;
+    _Atomic bool is_retired; /* it takes no new channels */
+
+    Mutex mutex; /* guards the rest, and the channels */
+    bool is_receiving, has_ended;
+    uint32_t last_stream;
+    uint64_t pieces_count;
+    Channel *buckets[BUCKETS_COUNT]; /* by stream */
+    Channel *waiters;
+} Outlet;
+
+struct Channel {
+    Channel *next, *next_waiter;
+    Outlet *outlet;
+    uint32_t stream;
+    bool has_sent, is_answered, is_lost;
+    StrBuf reply;
+    Condition changed;
+};
+
+struct Lines {
+    ShardService *service;
+    Mutex mutex;
+    Condition changed;
+    Outlet *first;
+    uint32_t count;
+};
+
+// --- receiving ----------------------------------------------------------------------------------
+
+static Channel **find_locked(Outlet *outlet, uint32_t stream)
+{
+    Channel **at = &outlet->buckets[stream % BUCKETS_COUNT];
+
+    while (*at && (*at)->stream != stream)
+        at = &(*at)->next;
+    return at;
+}
+
+/* Replies to closed channels are dropped. */
+static bool take_piece(void *arg, const Piece *piece)
+{
+    Outlet *outlet = arg;
+
+    mutex_lock(&outlet->mutex);
+    Channel *channel = *find_locked(outlet, piece->head.stream);
+    bool is_right = !channel || (!channel->is_answered &&
+                                 channel->reply.len + piece->bytes.len <= MESSAGE_BYTES_MAX);
+    outlet->pieces_count++;
+    if (channel && is_right) {
+        strbuf_append_str(&channel->reply, piece->bytes);
+        channel->is_lost = piece->head.flags & PIECE_CLOSES;
+        channel->is_answered = !(piece->head.flags & PIECE_MORE);
+        if (channel->is_answered)
+            condition_signal(&channel->changed);
+    }
+    mutex_unlock(&outlet->mutex);
+    return is_right;
+}
+
+static void receive_locked(Outlet *outlet, int timeout_ms)
+{
+    outlet->is_receiving = true;
+    mutex_unlock(&outlet->mutex);
+    bool is_open = line_receive(outlet->line, timeout_ms, take_piece, outlet);
+    mutex_lock(&outlet->mutex);
+    outlet->is_receiving = false;
+    if (!is_open)
+        outlet->has_ended = outlet->is_retired = true;
+}
+
+static void pass_on_locked(const Outlet *outlet)
+{
+    Channel *waiter = outlet->is_receiving ? NULL : outlet->waiters;
+
+    if (waiter)
+        condition_signal(&waiter->changed);
+}
+
+static bool is_patient_locked(Outlet *outlet, Patience patience)
+{
+    pass_on_locked(outlet);
+    mutex_unlock(&outlet->mutex);
+    bool holds = patience.holds(patience.arg);
+    mutex_lock(&outlet->mutex);
+    return holds;
+}
+
+static void wait_locked(Channel *self, int64_t until_ns)
+{
+    Channel **at = &self->outlet->waiters;
+
+    self->next_waiter = *at;
+    *at = self;
+    condition_wait_until(&self->changed, &self->outlet->mutex, until_ns);
+    while (*at != self)
+        at = &(*at)->next_waiter;
+    *at = self->next_waiter;
+}
+
+bool channel_receive(Channel *self, StrBuf *reply, Patience patience)
+{
+    Outlet *outlet = self->outlet;
+    int64_t look_ns = clock_mono_ns() + POLL_NS;
+
+    mutex_lock(&outlet->mutex);
+    uint64_t pieces_before = outlet->pieces_count;
+    size_t bytes_before = self->reply.len;
+    while (!self->is_answered && !outlet->has_ended) {
+        if (outlet->is_receiving)
+            wait_locked(self, look_ns);
+        else
+            receive_locked(outlet, LINE_POLL_MS);
+        if (self->is_answered || clock_mono_ns() < look_ns)
+            continue;
+        if (self->reply.len == bytes_before && !is_patient_locked(outlet, patience))
+            break;
+        bytes_before = self->reply.len;
+        look_ns = clock_mono_ns() + POLL_NS;
+    }
+    /* After a network fault, a new connection works sooner than TCP sends again. */
+    if (!self->is_answered && outlet->pieces_count == pieces_before)
+        outlet->is_retired = true;
+    bool has_reply = self->is_answered && !self->is_lost;
+    StrBuf spare = *reply;
+    *reply = self->reply;
+    self->reply = spare;
+    strbuf_clear(&self->reply);
+    self->is_answered = false;
+    pass_on_locked(outlet);
+    mutex_unlock(&outlet->mutex);
+    return has_reply;
+}
+
+bool channel_send(Channel *self, Str request, Patience patience)
+{
+    PieceHead head = {self->stream, self->stream && !self->has_sent ? PIECE_OPENS : 0};
+
+    self->has_sent = true;
+    if (line_send(self->outlet->line, head, request, patience))
+        return true;
+    self->outlet->is_retired = true;
+    return false;
+}
+
+// --- the lines ----------------------------------------------------------------------------------
+
+Lines *lines_new(ShardService *service)
+{
+    Lines *lines = mem_alloc_zero(sizeof *lines);
+
+    lines->service = service;
+    mutex_init(&lines->mutex);
+    condition_init(&lines->changed);
+    return lines;
+}
+
+static void free_outlet_locked(Outlet **at)
+{
+    Outlet *outlet = *at;
+
+    ASSERT(outlet->users_count == 0);
+    *at = outlet->next;
+    outlet->lines->count--;
+    if (outlet->line)
+        line_free(outlet->line);
+    mutex_free(&outlet->mutex);
+    mem_free(outlet);
+}
+
+void lines_free(Lines *lines)
+{
+    while (lines->first)
+        free_outlet_locked(&lines->first);
+    condition_free(&lines->changed);
+    mutex_free(&lines->mutex);
+    mem_free(lines);
+}
+
+static void leave(Outlet *outlet)
+{
+    Lines *lines = outlet->lines;
+    Outlet **at = &lines->first;
+
+    mutex_lock(&lines->mutex);
+    outlet->used_ns = clock_mono_ns();
+    if (!outlet->is_shared)
+        condition_signal(&lines->changed);
+    if (--outlet->users_count == 0 &&
+        (outlet->is_retired || (!outlet->is_shared && lines->count > IDLE_MAX))) {
+        while (*at != outlet)
+            at = &(*at)->next;
+        free_outlet_locked(at);
+    }
+    mutex_unlock(&lines->mutex);
+}
+
+/* Nobody has been receiving, so its end may have gone unnoticed. */
+static bool has_gone_locked(Outlet *outlet)
+{
+    return outlet->users_count == 0 && clock_mono_ns() - outlet->used_ns > POLL_NS &&
+           !line_receive(outlet->line, 0, take_piece, outlet);
+}
+
+/* One that can take a channel, or else one that is being connected. */
+static Outlet *find_outlet_locked(Lines *lines, const Outlet *wanted)
+{
+    Outlet *connecting = NULL;
+
+    for (Outlet **at = &lines->first; *at;) {
+        Outlet *outlet = *at;
+        bool fits =
+            outlet->node == wanted->node && outlet->lane == wanted->lane && !outlet->is_retired;
+
+        if (fits && outlet->line &&
+            ((outlet->is_shared != wanted->is_shared && outlet->users_count == 0) ||
+             has_gone_locked(outlet))) {
+            free_outlet_locked(at);
+            continue;
+        }
+        fits &= outlet->is_shared == wanted->is_shared;
+        if (fits && outlet->line && (outlet->is_shared || outlet->users_count == 0))
+            return outlet;
+        if (fits && !outlet->line)
+            connecting = outlet;
+        at = &outlet->next;
+    }
+    return connecting;
+}
+
+static Outlet *connect_locked(Lines *lines, const Outlet *wanted, Patience patience)
+{
+    Outlet *outlet = mem_alloc(sizeof *outlet);
+
+    *outlet = (Outlet){.next = lines->first,
+                       .lines = lines,
+                       .node = wanted->node,
+                       .lane = wanted->lane,
+                       .is_shared = wanted->is_shared};
+    mutex_init(&outlet->mutex);
+    lines->first = outlet;
+    lines->count++;
+    mutex_unlock(&lines->mutex);
+    Line *line = line_connect(*lines->service->home, wanted->node, patience);
+    mutex_lock(&lines->mutex);
+    outlet->line = line;
+    outlet->is_retired = !line;
+    condition_broadcast(&lines->changed);
+    return outlet;
+}
+
+/* A TLS handshake costs as much as dozens of calls, so the others wait for the one under way. */
+static Outlet *enter(Lines *lines, const Outlet *wanted, Patience patience)
+{
+    mutex_lock(&lines->mutex);
+    Outlet *outlet = find_outlet_locked(lines, wanted);
+    for (bool has_waited = false; !outlet || !outlet->line; has_waited = true) {
+        if (outlet && has_waited)
+            condition_wait_until(&lines->changed, &lines->mutex, clock_mono_ns() + DIAL_POLL_NS);
+        mutex_unlock(&lines->mutex);
+        if (!patience.holds(patience.arg))
+            return NULL;
+        mutex_lock(&lines->mutex);
+        outlet = find_outlet_locked(lines, wanted);
+        if (!outlet) {
+            outlet = connect_locked(lines, wanted, patience);
+            break;
+        }
+    }
+    bool is_connected = outlet->line != NULL;
+    outlet->users_count++;
+    mutex_unlock(&lines->mutex);
+    if (!is_connected)
+        leave(outlet);
+    return is_connected ? outlet : NULL;
+}
+
+// --- a channel's life ---------------------------------------------------------------------------
+
+Channel *channel_open(Lines *lines, NodeId node, Lane lane, Patience patience)
+{
+    Outlet wanted = {.node = node,
+                     .lane = lane,
+                     .is_shared = cluster_protocol(*lines->service->home) >= PROTOCOL_CHECKS};
+    Outlet *outlet = enter(lines, &wanted, patience);
+
+    if (!outlet)
+        return NULL;
+    Channel *self = mem_alloc_zero(sizeof *self);
+    self->outlet = outlet;
+    condition_init(&self->changed);
+    mutex_lock(&outlet->mutex);
+    while (outlet->is_shared && (!self->stream || *find_locked(outlet, self->stream)))
+        self->stream = outlet->last_stream = outlet->last_stream % PIECE_STREAM_MAX + 1;
+    *find_locked(outlet, self->stream) = self;
+    mutex_unlock(&outlet->mutex);
+    return self;
+}
+
+void channel_release(Channel *self)
+{
+    Outlet *outlet = self->outlet;
+
+    mutex_lock(&outlet->mutex);
+    *find_locked(outlet, self->stream) = self->next;
+    mutex_unlock(&outlet->mutex);
+    strbuf_free(&self->reply);
+    condition_free(&self->changed);
+    mem_free(self);
+    leave(outlet);
+}
+
+void channel_close(Channel *self)
+{
+    if (!self)
+        return;
+    if (self->stream)
+        line_send_close(self->outlet->line, self->stream);
+    else
+        self->outlet->is_retired = true;
+    channel_release(self);
+}

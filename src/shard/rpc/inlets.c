@@ -1,0 +1,392 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The lines from other nodes, and the threads that serve their calls. A thread that receives a
+// request serves it. Calls may block, so another thread always stays free for the next one. A
+// branch between two calls has no thread. A line is cut when its caller is down, and a stream is
+// ended when it holds state for a coordinator that has been replaced.
+#include "cluster/net/line.h"
+#include "os/poller.h"
+#include "shard/set/participant.h"
+
+#define BUCKETS_COUNT 64u
+#define SWEEP_NS      (LINE_POLL_MS * SHARD_MS_NS)
+/* A thread ends after this long without work, unless it is the last free one. */
+#define IDLE_NS       (5000 * SHARD_MS_NS)
+
+typedef struct Inlets Inlets;
+
+/* The serving end of a channel. */
+typedef struct Endpoint {
+    struct Endpoint *next, *next_ready;
+    struct Inlet *inlet;
+    uint32_t stream;
+    bool is_busy;   /* it is ready or being served, so only that thread uses the rest */
+    bool is_closed; /* it is in no bucket, and is only to be freed */
+    StrBuf request;
+    Branch *branch;
+} Endpoint;
+
+typedef struct Inlet {
+    struct Inlet *next;
+    Inlets *inlets;
+    NodeId from;
+    Line *line;
+    uint32_t references;              /* its endpoints, and one until it has ended */
+    Endpoint *buckets[BUCKETS_COUNT]; /* by stream */
+} Inlet;
+
+typedef struct CallThread {
+    struct CallThread *next;
+    Inlets *inlets;
+    Thread thread;
+    bool has_ended;
+    StrBuf reply;
+} CallThread;
+
+struct Inlets {
+    ShardService *service;
+    Poller poller;
+    Mutex mutex; /* guards the rest, and what that points to */
+    Inlet *first;
+    Endpoint *ready, **ready_end;
+    CallThread *threads;
+    uint32_t free_count; /* threads that are not serving */
+    int64_t sweep_ns;
+};
+
+// --- endpoints ----------------------------------------------------------------------------------
+
+static Endpoint **find_locked(Inlet *inlet, uint32_t stream)
+{
+    Endpoint **at = &inlet->buckets[stream % BUCKETS_COUNT];
+
+    while (*at && (*at)->stream != stream)
+        at = &(*at)->next;
+    return at;
+}
+
+static void make_ready_locked(Endpoint *endpoint)
+{
+    Inlets *self = endpoint->inlet->inlets;
+
+    endpoint->is_busy = true;
+    endpoint->next_ready = NULL;
+    *self->ready_end = endpoint;
+    self->ready_end = &endpoint->next_ready;
+}
+
+/* Ending its branch may block, so that is work like a call. */
+static void close_locked(Endpoint **at)
+{
+    Endpoint *endpoint = *at;
+
+    *at = endpoint->next;
+    endpoint->is_closed = true;
+    if (!endpoint->is_busy)
+        make_ready_locked(endpoint);
+}
+
+static void unref_locked(Inlet *inlet)
+{
+    if (--inlet->references > 0)
+        return;
+    line_free(inlet->line);
+    mem_free(inlet);
+}
+
+static void end_inlet_locked(Inlet *inlet)
+{
+    Inlet **at = &inlet->inlets->first;
+
+    while (*at != inlet)
+        at = &(*at)->next;
+    *at = inlet->next;
+    for (uint32_t i = 0; i < BUCKETS_COUNT; i++) {
+        while (inlet->buckets[i])
+            close_locked(&inlet->buckets[i]);
+    }
+    line_cut(inlet->line);
+    unref_locked(inlet);
+}
+
+static bool take_piece_locked(Inlet *inlet, const Piece *piece)
+{
+    Endpoint **at = find_locked(inlet, piece->head.stream);
+
+    if (piece->head.flags & PIECE_CLOSES) {
+        if (*at)
+            close_locked(at);
+        return true;
+    }
+    if (!*at && piece->head.stream && !(piece->head.flags & PIECE_OPENS)) { /* its state is gone */
+        if (!(piece->head.flags & PIECE_MORE))
+            line_send_close(inlet->line, piece->head.stream);
+        return true;
+    }
+    if (!*at) {
+        *at = mem_alloc(sizeof **at);
+        **at = (Endpoint){.inlet = inlet, .stream = piece->head.stream, .branch = branch_new()};
+        inlet->references++;
+    }
+    if ((*at)->is_busy || (*at)->request.len + piece->bytes.len > MESSAGE_BYTES_MAX)
+        return false;
+    strbuf_append_str(&(*at)->request, piece->bytes);
+    if (!(piece->head.flags & PIECE_MORE))
+        make_ready_locked(*at);
+    return true;
+}
+
+static bool take_piece(void *arg, const Piece *piece)
+{
+    Inlet *inlet = arg;
+
+    mutex_lock(&inlet->inlets->mutex);
+    bool is_right = take_piece_locked(inlet, piece);
+    mutex_unlock(&inlet->inlets->mutex);
+    return is_right;
+}
+
+static bool is_wanted(void *arg)
+{
+    const Inlet *inlet = arg;
+    const ShardService *service = inlet->inlets->service;
+
+    return !service->stopping && cluster_is_reachable(*service->home, inlet->from);
+}
+
+/* Stream 0 cannot be ended without its line. */
+static void sweep_bucket_locked(Inlet *inlet, Endpoint **at, uint64_t term)
+{
+    while (*at) {
+        const Branch *branch = (*at)->branch;
+        bool is_stale = !(*at)->is_busy && branch->participant && branch->home_term < term;
+
+        if (is_stale && (*at)->stream == 0)
+            line_cut(inlet->line);
+        if (is_stale && (*at)->stream)
+            close_locked(at);
+        else
+            at = &(*at)->next;
+    }
+}
+
+/* The thread that finds a line cut ends its inlet. */
+static void sweep_locked(Inlets *self)
+{
+    uint64_t term = shard_home_view(self->service).term;
+
+    for (Inlet *inlet = self->first; inlet; inlet = inlet->next) {
+        if (!is_wanted(inlet))
+            line_cut(inlet->line);
+        line_flush(inlet->line);
+        for (uint32_t i = 0; i < BUCKETS_COUNT; i++)
+            sweep_bucket_locked(inlet, &inlet->buckets[i], term);
+    }
+}
+
+// --- threads: each step is entered and left with the mutex held ---------------------------------
+
+static void free_endpoint_locked(Inlets *self, Endpoint *endpoint)
+{
+    mutex_unlock(&self->mutex);
+    branch_free(endpoint->branch);
+    strbuf_free(&endpoint->request);
+    mutex_lock(&self->mutex);
+    unref_locked(endpoint->inlet);
+    mem_free(endpoint);
+}
+
+static void recycle(StrBuf *buffer)
+{
+    strbuf_clear(buffer);
+    if (buffer->cap > CALL_BYTES_TARGET)
+        strbuf_free(buffer);
+}
+
+/* The endpoint is free again before its reply goes out, since the next request follows at once. */
+static void serve_locked(Inlets *self, Endpoint *endpoint, StrBuf *reply)
+{
+    Inlet *inlet = endpoint->inlet;
+    PieceHead head = {.stream = endpoint->stream};
+
+    mutex_unlock(&self->mutex);
+    (void)endpoint_serve(self->service, endpoint->branch, strbuf_str(&endpoint->request), reply);
+    bool is_open = reply->ptr[REPLY_IS_OPEN_AT];
+    recycle(&endpoint->request);
+    mutex_lock(&self->mutex);
+    bool is_awaited = !endpoint->is_closed;
+    if (is_awaited && !is_open)
+        close_locked(find_locked(inlet, head.stream));
+    bool is_done = endpoint->is_busy = endpoint->is_closed;
+    inlet->references++;
+    mutex_unlock(&self->mutex);
+    if (is_awaited)
+        (void)line_send(inlet->line, head, strbuf_str(reply), (Patience){is_wanted, inlet});
+    recycle(reply);
+    mutex_lock(&self->mutex);
+    if (is_done)
+        free_endpoint_locked(self, endpoint);
+    unref_locked(inlet);
+}
+
+static Endpoint *take_ready_locked(Inlets *self)
+{
+    Endpoint *endpoint = self->ready;
+
+    self->ready = endpoint->next_ready;
+    if (!self->ready)
+        self->ready_end = &self->ready;
+    return endpoint;
+}
+
+static void receive_locked(Inlets *self)
+{
+    mutex_unlock(&self->mutex);
+    Inlet *inlet = poller_wait(&self->poller, LINE_POLL_MS);
+    mutex_lock(&self->mutex); /* after the thread that has watched it again */
+    if (!inlet)
+        return;
+    mutex_unlock(&self->mutex);
+    bool is_open = line_receive(inlet->line, 0, take_piece, inlet);
+    mutex_lock(&self->mutex);
+    if (!is_open || !poller_watch(&self->poller, line_fd(inlet->line), inlet, false))
+        end_inlet_locked(inlet);
+}
+
+static void reap_locked(Inlets *self)
+{
+    for (CallThread **at = &self->threads; *at;) {
+        CallThread *thread = *at;
+
+        if (!thread->has_ended) {
+            at = &thread->next;
+            continue;
+        }
+        *at = thread->next;
+        thread_join(&thread->thread);
+        mem_free(thread);
+    }
+}
+
+static void thread_main(void *arg);
+
+/* If none can be started, the next call waits for one that ends. */
+static void keep_one_free_locked(Inlets *self)
+{
+    Ctx ctx;
+
+    if (self->free_count > 0 || self->service->stopping)
+        return;
+    CallThread *thread = mem_alloc(sizeof *thread);
+    *thread = (CallThread){.next = self->threads, .inlets = self};
+    ctx_init(&ctx);
+    if (thread_start(&ctx, &thread->thread, "shard-calls", thread_main, thread) == OK) {
+        self->threads = thread;
+        self->free_count++;
+    } else {
+        mem_free(thread);
+    }
+    ctx_free(&ctx);
+}
+
+static void work_locked(Inlets *self, StrBuf *reply)
+{
+    Endpoint *endpoint = take_ready_locked(self);
+
+    self->free_count--;
+    if (self->ready && self->free_count)
+        poller_wake(&self->poller);
+    keep_one_free_locked(self);
+    if (endpoint->is_closed)
+        free_endpoint_locked(self, endpoint);
+    else
+        serve_locked(self, endpoint, reply);
+    self->free_count++;
+}
+
+static void thread_main(void *arg)
+{
+    CallThread *thread = arg;
+    Inlets *self = thread->inlets;
+
+    mutex_lock(&self->mutex);
+    for (int64_t worked_ns = clock_mono_ns(); !self->service->stopping;) {
+        int64_t now_ns = clock_mono_ns();
+
+        if (self->ready) {
+            work_locked(self, &thread->reply);
+            worked_ns = clock_mono_ns();
+        } else if (now_ns >= self->sweep_ns) {
+            self->sweep_ns = now_ns + SWEEP_NS;
+            sweep_locked(self);
+            reap_locked(self);
+        } else if (self->free_count > 1 && now_ns - worked_ns > IDLE_NS) {
+            break;
+        } else {
+            receive_locked(self);
+        }
+    }
+    self->free_count--;
+    strbuf_free(&thread->reply);
+    thread->has_ended = true;
+    poller_wake(&self->poller); /* the next one may have to stop too */
+    mutex_unlock(&self->mutex);
+}
+
+// --- the service --------------------------------------------------------------------------------
+
+void shard_accept(ShardService *service, LinkSocket socket, NodeId from)
+{
+    Inlets *self = service->inlets;
+    Inlet *inlet = mem_alloc(sizeof *inlet);
+
+    mutex_lock(&self->mutex);
+    *inlet = (Inlet){self->first, self, from, line_adopt(socket), .references = 1};
+    self->first = inlet;
+    if (service->stopping || !poller_watch(&self->poller, socket.fd, inlet, true))
+        end_inlet_locked(inlet);
+    keep_one_free_locked(self);
+    mutex_unlock(&self->mutex);
+}
+
+Inlets *inlets_new(ShardService *service)
+{
+    Inlets *self = mem_alloc_zero(sizeof *self);
+    bool has_poller = poller_open(&self->poller);
+
+    ASSERT(has_poller);
+    self->service = service;
+    self->ready_end = &self->ready;
+    mutex_init(&self->mutex);
+    return self;
+}
+
+void inlets_stop(Inlets *self)
+{
+    mutex_lock(&self->mutex);
+    CallThread *threads = self->threads;
+    self->threads = NULL;
+    for (Inlet *inlet = self->first; inlet; inlet = inlet->next)
+        line_cut(inlet->line);
+    poller_wake(&self->poller);
+    mutex_unlock(&self->mutex);
+    for (CallThread *next; threads; threads = next) {
+        next = threads->next;
+        thread_join(&threads->thread);
+        mem_free(threads);
+    }
+    mutex_lock(&self->mutex);
+    while (self->first)
+        end_inlet_locked(self->first);
+    while (self->ready)
+        free_endpoint_locked(self, take_ready_locked(self));
+    mutex_unlock(&self->mutex);
+}
+
+void inlets_free(Inlets *self)
+{
+    ASSERT(!self->first && !self->threads);
+    poller_close(&self->poller);
+    mutex_free(&self->mutex);
+    mem_free(self);
+}
