@@ -47,7 +47,7 @@ typedef struct DelegatedStatement {
     /* It has several snapshots, so each gets its timestamp when it is taken. */
     bool runs_routines;
     bool is_nested;
-    bool is_final; /* it can neither move nor run again */
+    bool is_final; /* it cannot run again here, and can move only while it begins */
 } DelegatedStatement;
 
 /* A value has been drawn from a sequence without a CACHE, or set. */

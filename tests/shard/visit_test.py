@@ -308,6 +308,26 @@ def test_copy_stays_unless_it_may_need_the_leader(server):
         expect_equal(client.rows("SELECT count(*), (SELECT count(*) FROM child), (TABLE at_home) FROM loaded"), [["4916", "0", "1"]])
 
 
+def test_copy_to_the_client_stays_too(server):
+    table = Table(server, "exported")
+    table.nodes[table.home].rows("SET dbaspot.shard_new_tables = off; CREATE TABLE kept AS SELECT 7 AS k")
+    keys = [f"{k}\n" for k in range(1, 17)]
+
+    def copy(client, source):
+        return sorted((m.body.decode() for m in client.run(f"COPY {source} TO STDOUT") if m.kind in "dE"), key=int)
+
+    for level, (source, lines, node) in itertools.product(LEVELS, (
+            ("exported (k)", keys, table.second), ("(SELECT max(v) FROM exported)", ["1\n"], table.second),
+            ("(SELECT k FROM exported FOR SHARE)", keys, table.home), ("kept", ["7\n"], table.home))):
+        with table.visit(table.first, table.second, level) as client:
+            expect_equal((copy(client, source), client.value("SELECT dbaspot_cluster_node()")), (lines, node))
+    with table.nodes[table.first].connect() as client:
+        expect_equal(copy(client, "(SELECT dbaspot_cluster_node() FROM exported)"), [f"{table.first}\n"] * 16)
+        for value in range(1, 20):
+            table.nodes[table.second].rows(f"UPDATE exported SET v = {value}")
+            expect_equal(copy(client, "exported (v)"), [f"{value}\n"] * 16)
+
+
 def test_cursors_stay_and_go_along(server):
     table = Table(server, "browsed")
     table.nodes[table.home].rows("""CREATE TYPE mood AS ENUM ('calm', 'wild');

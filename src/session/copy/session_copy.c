@@ -437,19 +437,61 @@ done:
     return st;
 }
 
-static Status run_copy_to(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
+static Status begin_output(Session *session, Run *run, CopyOut *out)
+{
+    Status st = open_target(session, (const AstCopy *)run->ast, out);
+
+    run->rows_sent = st == OK && out->file == NULL;
+    return st == OK ? copy_out_begin(&session->ctx, session->request.scope, out) : st;
+}
+
+/* Its snapshot is settled before the client hears of the copy. */
+static Status copy_as_coordinator(Session *session, Run *run, CopyOut *out,
+                                  const PlannedStatement *plan)
+{
+    InternalStatement statement = {.plan = plan,
+                                   .role = INTERNAL_CURRENT_ROLE,
+                                   .snapshot = INTERNAL_SEES_GIVEN,
+                                   .audit = INTERNAL_AUDITED,
+                                   .sink = &(ExecSink){copy_out_batch, out}};
+    const Snapshot *snapshot;
+    ExecEnv env;
+    Status st = txn_statement_begin(&session->ctx, session->txn, false, &snapshot);
+
+    if (st != OK)
+        return st;
+    TRY(delegation_begin_copy(session, plan));
+    TRY(begin_output(session, run, out));
+    session_exec_env(session, snapshot, NULL, 0, &env);
+    TRY(exec_run_internal(&session->ctx, run->scope, &env, &statement, NULL));
+done:
+    st = delegation_end(session, st);
+    txn_statement_finish(session->txn, st);
+    return st;
+}
+
+static Status copy_rows(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
 {
     Status st = OK;
-    const SessionSink *sink = &session->options.sink;
     ResultStore *held = NULL;
 
     TRY(session_lock_tables(session, plan));
     if (plan->waits_in_place || (!plan->reads_only && !plan->runs_routines))
         TRY(run_ahead(session, run, plan, &held));
-    TRY(open_target(session, run->ast ? (const AstCopy *)run->ast : NULL, out));
-    TRY(copy_out_begin(&session->ctx, session->request.scope, out));
-    st = held ? copy_held(&session->ctx, run->scope, held, out)
-              : run_query(session, run, plan, (ExecSink){copy_out_batch, out});
+    TRY(begin_output(session, run, out));
+    TRY(held ? copy_held(&session->ctx, run->scope, held, out)
+             : run_query(session, run, plan, (ExecSink){copy_out_batch, out}));
+done:
+    return st;
+}
+
+static Status run_copy_to(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
+{
+    Status st = OK;
+    const SessionSink *sink = &session->options.sink;
+
+    TRY(delegation_admit_copy(session, plan, !plan->reads_only));
+    st = (session_coordinates(session) ? copy_as_coordinator : copy_rows)(session, run, out, plan);
     if (st == STATUS_RETRY)
         st = session_cannot_run_again(session);
     TRY(st);
@@ -471,6 +513,8 @@ static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
 
     strbuf_init(&out.buffer);
     TRY(session_txn_ensure(session));
+    if (session->routing.context.enabled && !session->nested.frame)
+        TRY(delegation_enter_unplanned(session));
     TRY(copy_options(&session->ctx, scope, &ast->options, false, &out.options));
     if (out.options.encoding == NULL)
         out.options.encoding = session->encoding;

@@ -316,26 +316,26 @@ done:
     return st;
 }
 
-Status delegation_admit_copy(Session *session, const PlannedStatement *insert, bool draws_singly)
+Status delegation_admit_copy(Session *session, const PlannedStatement *plan, bool prefers_leader)
 {
     Status st = OK;
 
     if (!session_coordinates(session))
         return OK;
-    if (draws_singly || insert->runs_routines || !delegation_suits_plan(session, insert))
+    if (prefers_leader || plan->runs_routines || !delegation_suits_plan(session, plan))
         return move_to_leader(session, &session->ctx);
-    TRY(session_lock_tables(session, insert));
+    TRY(session_lock_tables(session, plan));
     TRY(delegation_validate(session, NULL));
     catalog_refresh(session->catalog);
-    if (insert->catalog_version != catalog_version(session->catalog))
+    if (plan->catalog_version != catalog_version(session->catalog))
         TRY(move_to_leader(session, &session->ctx));
 done:
     return st;
 }
 
-Status delegation_begin_copy(Session *session, const PlannedStatement *insert)
+Status delegation_begin_copy(Session *session, const PlannedStatement *plan)
 {
-    return session_coordinates(session) ? begin_statement(session, session->request.scope, insert,
+    return session_coordinates(session) ? begin_statement(session, session->request.scope, plan,
                                                           (DelegatedStatement){.is_final = true})
                                         : OK;
 }

@@ -48,11 +48,11 @@ static inline bool session_coordinates(const Session *session)
     return session->txn && txn_is_delegated(session->txn);
 }
 
-/* For CALL and COPY FROM STDIN, before they look at the catalog. */
+/* For CALL and COPY, before they look at the catalog. */
 Status delegation_enter_unplanned(Session *session);
-/* COPY cannot move once it has asked for its input, so all that might need the leader moves it now.
-   The second function follows txn_statement_begin. */
-Status delegation_admit_copy(Session *session, const PlannedStatement *insert, bool draws_singly);
-Status delegation_begin_copy(Session *session, const PlannedStatement *insert);
+/* COPY cannot move once it has begun with the client, so all that might need the leader moves it
+   now. The second function follows txn_statement_begin. */
+Status delegation_admit_copy(Session *session, const PlannedStatement *plan, bool prefers_leader);
+Status delegation_begin_copy(Session *session, const PlannedStatement *plan);
 
 #endif

@@ -5,6 +5,7 @@
 // replica goes to the leader as well. See route.h.
 #include "catalog/replica.h"
 #include "catalog/system_views.h"
+#include "catalog/table_reach.h"
 #include "catalog/temporary.h"
 #include "session/notify/notify.h"
 #include "session/route/cursors.h"
@@ -33,7 +34,7 @@ typedef struct Routed {
     Str text;
     const Prepared *prepared;
     bool names_portal;
-    bool is_direct; /* a query, modification, DECLARE, CALL or COPY FROM STDIN by itself */
+    bool is_direct; /* a query, modification, DECLARE, CALL or COPY with the client, by itself */
     bool is_parse;
 } Routed;
 
@@ -244,13 +245,29 @@ static bool is_for_delegation(Session *session, const PlannedStatement *plan)
            delegation_admits(session, plan);
 }
 
+/* A table that is copied out is read like that of a query. */
+static bool admits_unplanned(Session *session, const AstNode *ast)
+{
+    const AstCopy *copy = ast_is(ast, AST_COPY) ? (const AstCopy *)ast : NULL;
+
+    if (copy && !copy->is_from && !session_coordinates(session)) {
+        if (!session->txn)
+            catalog_refresh(session->catalog);
+        const Object *table = session_find_relation(session, &copy->table->name);
+        if (route_consistency(session) == EVENTUAL || !table ||
+            !table_is_distributed(session->catalog, table->oid))
+            return false;
+    }
+    return delegation_admits_call(session);
+}
+
 static bool coordinates_here(Session *session, const Routed *routed)
 {
     if (!routed->is_direct || !delegation_suits_session(session))
         return false;
     if (statement_is_planned(routed->ast->kind)
             ? !test_plan(session, routed, is_for_delegation, false)
-            : !delegation_admits_call(session))
+            : !admits_unplanned(session, routed->ast))
         return false;
     if (!routed->is_parse) {
         session->routing.delegates = true;
@@ -290,8 +307,8 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
         return is_behind && node->has_leader && !node->confirmed ? ROUTE_CONFIRM : ROUTE_HERE;
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
-    if (need == NEED_READ && routed->is_direct && session->block == BLOCK_NONE &&
-        may_need_client_node(routed->text) &&
+    if (routed->ast->kind == AST_SELECT && need == NEED_READ && routed->is_direct &&
+        session->block == BLOCK_NONE && may_need_client_node(routed->text) &&
         test_plan(session, routed, plan_needs_client_node, false))
         return ROUTE_HERE;
     if (can_move && coordinates_here(session, routed))
@@ -314,7 +331,8 @@ static bool is_direct(const AstNode *ast)
     const AstCopy *copy = ast_is(ast, AST_COPY) ? (const AstCopy *)ast : NULL;
 
     if (copy)
-        return copy->is_from && !copy->filename.ptr && !copy->where;
+        return !copy->filename.ptr && !copy->where &&
+               (!copy->query || copy->query->kind == AST_SELECT);
     if (ast_is(ast, AST_DECLARE_CURSOR))
         return !((const AstDeclareCursor *)ast)->hold;
     return ast && (statement_is_planned(ast->kind) || ast->kind == AST_CALL);

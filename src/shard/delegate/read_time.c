@@ -33,7 +33,8 @@ static Status check_definitions(Ctx *ctx, RemoteTxn *self)
     Status st = delegated_await_renewal(ctx, self);
     if (st != OK || delegated_is_current(self))
         return st;
-    return has_one_snapshot(self) || self->delegated.statement.runs_routines
+    return has_one_snapshot(self) || self->delegated.statement.runs_routines ||
+                   self->delegated.statement.is_final
                ? txn_move(ctx, self->txn, 0)
                : STATUS_RETRY;
 }
