@@ -464,7 +464,7 @@ def test_open_branches_need_no_threads_or_connections(server):
         clients = [stack.enter_context(table.nodes[table.first].connect()) for _ in range(count)]
         for client in clients:
             client.rows(f"SET dbaspot.route_transactions = off; BEGIN; SELECT FROM shared {table.where(table.second)} FOR SHARE")
-        expect(all(now < earlier + count / 3 for now, earlier in zip(usage(), before)), f"threads and sockets: {usage()} after {before}")
+        expect(all(now < earlier + count / 3 for now, earlier in zip(usage(), before, strict=True)), f"threads and sockets: {usage()} after {before}")
         # Long messages of different transactions are cut into pieces, which take turns on one line.
         table.nodes[table.home].rows("CREATE TABLE wide (k int PRIMARY KEY, t text) WITH (shards = 3)")
         for key, client in enumerate(clients[:12]):

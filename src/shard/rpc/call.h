@@ -63,7 +63,7 @@ typedef struct Served {
 Status endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *reply);
 struct Inlets *inlets_new(ShardService *service);
 /* REQUIRES: the service is stopping. */
-void inlets_stop(struct Inlets *inlets);
-void inlets_free(struct Inlets *inlets);
+void inlets_stop(struct Inlets *self);
+void inlets_free(struct Inlets *self);
 
 #endif

@@ -90,8 +90,9 @@ static void receive_locked(Outlet *outlet, int timeout_ms)
     bool is_open = line_receive(outlet->line, timeout_ms, take_piece, outlet);
     mutex_lock(&outlet->mutex);
     outlet->is_receiving = false;
+    outlet->has_ended |= !is_open;
     if (!is_open)
-        outlet->has_ended = outlet->is_retired = true;
+        outlet->is_retired = true;
 }
 
 static void pass_on_locked(const Outlet *outlet)

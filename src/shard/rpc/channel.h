@@ -20,12 +20,12 @@ void lines_free(struct Lines *lines);
 /* NULL: the node cannot be reached, or patience has run out. */
 Channel *channel_open(struct Lines *lines, NodeId node, Lane lane, Patience patience);
 /* After false, the channel can only be closed. */
-bool channel_send(Channel *channel, Str request, Patience patience);
+bool channel_send(Channel *self, Str request, Patience patience);
 /* Replaces the contents of `reply`. */
-bool channel_receive(Channel *channel, StrBuf *reply, Patience patience);
+bool channel_receive(Channel *self, StrBuf *reply, Patience patience);
 /* For one whose other end has said that it holds nothing. */
-void channel_release(Channel *channel);
+void channel_release(Channel *self);
 /* Ends whatever the other end holds, and never waits. NULL allowed. */
-void channel_close(Channel *channel);
+void channel_close(Channel *self);
 
 #endif
