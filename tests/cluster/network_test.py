@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Nodes that move, names that resolve slowly, other versions, and relayed connections.
+"""Nodes that move, slow names and handshakes, other versions, and relayed connections.
 
     tests/cluster/network_test.py PROGRAM [TEST...]"""
 
 import contextlib
 import re
+import select
 import socket
 import ssl
 import struct
+import threading
+import time
 
 from nodes import CLUSTER_PORT, Cluster, expect, wait_for, wire
 
@@ -106,6 +109,23 @@ def test_other_versions_are_refused(program):
             for said in (answer[10:].decode(), line):
                 expect(f"dbaspot {release} " in said and f"dbaspot {own} " in said, said)
         expect(node.rows("SELECT count(*) FROM dbaspot.nodes") == [["1"]], "one was admitted")
+
+
+def test_a_slow_handshake_is_not_given_up(program):
+    """As on busy cores, it takes longer than the two election timeouts within which a host must answer."""
+    def pass_on_late(listener, target):
+        with contextlib.suppress(OSError):
+            while True:
+                with listener.accept()[0] as caller, socket.create_connection(target) as called, contextlib.suppress(OSError):
+                    time.sleep(1.5)
+                    while data := (source := select.select([caller, called], [], [])[0][0]).recv(65536):
+                        (called if source is caller else caller).sendall(data)
+
+    with Cluster(program, size=1, flags=("--cluster-election-timeout", "500ms")) as cluster:
+        first, second = cluster.leader(), cluster.new()
+        with socket.create_server((first.host, 0)) as listener:
+            threading.Thread(target=pass_on_late, args=(listener, (first.host, CLUSTER_PORT)), daemon=True).start()
+            second.launch("--cluster-listen", second.cluster_address, *cluster.flags, "--join", f"{first.host}:{listener.getsockname()[1]}").ready()
 
 
 def test_relayed_sessions_count_on_their_own_node(program):

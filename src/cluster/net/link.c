@@ -15,6 +15,9 @@
 #define READ_BYTES_MAX   ((size_t)256 << 10)
 #define KEEPALIVE_PROBES 5
 #define LOOKUP_POLL_MS   10
+/* A node that starts makes dozens of handshakes at once. On busy cores a short limit would end them
+   all, and their repetitions too. */
+#define HANDSHAKE_MS_MIN 8000u
 
 bool link_split_address(char *address, char **host, char **port)
 {
@@ -300,12 +303,18 @@ static void start(Link *link, Tls *tls)
     link_set_reading(link, true);
 }
 
+static void expect_handshake(Link *link)
+{
+    link_expect_frame(link, MAX(link->config->timeout_ms, HANDSHAKE_MS_MIN));
+}
+
 static void on_connected(uv_connect_t *request, int result)
 {
     Link *link = request->data;
 
     if (!check(link, result))
         return;
+    expect_handshake(link);
     start(link, tls_connect(link->config->tls));
     decrypt(link, STR("")); /* produces the ClientHello */
 }
@@ -359,7 +368,7 @@ Link *link_accept(uv_stream_t *listener, const LinkConfig *config, const LinkEve
     struct sockaddr_storage peer;
     int length = sizeof peer;
 
-    link_expect_frame(link, config->timeout_ms);
+    expect_handshake(link);
     if (!check(link, uv_accept(listener, (uv_stream_t *)&link->tcp)))
         return link;
     if (uv_tcp_getpeername(&link->tcp, (struct sockaddr *)&peer, &length) == 0)
