@@ -61,7 +61,7 @@ def test_a_delete_finds_the_children_that_it_waited_for(server):
     for number, (action, errors) in enumerate(outcomes.items()):
         table, home = family(server, f"raced{number}", f"ON DELETE {action}")
         home.rows(f"INSERT INTO {table.name} VALUES (50)")
-        for (level, error), child in itertools.product(zip(LEVELS, errors), range(3)):
+        for (level, error), child in itertools.product(zip(LEVELS, errors, strict=True), range(3)):
             with table.visit(table.first, table.first) as holder, table.visit(table.first, table.second, level) as waiter:
                 holder.rows(f"INSERT INTO {table.name}_child VALUES ({child}, 50)")
                 expect_equal(after_wait(table, holder, waiter, f"DELETE FROM {table.name} WHERE k = 50"), error)
@@ -115,7 +115,7 @@ def test_deferred_checks_run_at_a_sync(server):
 
 def test_a_deferred_check_waits_for_a_delete(server):
     table, home = family(server, "late", "DEFERRABLE INITIALLY DEFERRED")
-    for level, error in zip(LEVELS, ("23503", "40001", "40001")):
+    for level, error in zip(LEVELS, ("23503", "40001", "40001"), strict=True):
         home.rows("INSERT INTO late VALUES (50)")
         with table.visit(table.first, table.first) as holder, table.visit(table.first, table.second, level) as waiter:
             waiter.rows("INSERT INTO late_child VALUES (1, 50)")
