@@ -36,6 +36,9 @@ typedef struct StatementPlanner {
                    const PlannedStatement **out);
     /* Lists a plan's tables in the audit entry of the session's statement. */
     void (*audit)(void *arg, const PlannedStatement *plan);
+    /* After a table was locked: the catalog shows its present definition. The objects that it has
+       shown so far last as long as `scope`. */
+    void (*refresh)(void *arg, Scope *scope);
     void *arg;
 } StatementPlanner;
 

@@ -138,6 +138,14 @@ static void audit_internal(void *plans, const PlannedStatement *plan)
     session_audit_plan(((InternalPlans *)plans)->session, plan);
 }
 
+static void refresh_internal(void *plans, Scope *scope)
+{
+    Catalog *catalog = ((InternalPlans *)plans)->session->catalog;
+
+    catalog_pin(catalog, scope);
+    catalog_refresh(catalog);
+}
+
 const StatementPlanner *session_planner(Session *session)
 {
     InternalPlans *plans = session->internal_plans;
@@ -146,7 +154,7 @@ const StatementPlanner *session_planner(Session *session)
         plans = session->internal_plans = scope_new(session->scope, InternalPlans);
         plans->session = session;
         plans->scope = scope_open(session->scope, "internal plans");
-        plans->planner = (StatementPlanner){plan_internal, audit_internal, plans};
+        plans->planner = (StatementPlanner){plan_internal, audit_internal, refresh_internal, plans};
     }
     return &plans->planner;
 }
@@ -167,6 +175,7 @@ static Status check(Session *session, Oid key)
     ExecEnv env;
 
     TRY(delegation_enter_checks(session));
+    catalog_pin(session->catalog, scope);
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     if (session_coordinates(session))
         st = delegation_begin_checks(session);

@@ -304,6 +304,13 @@ Status txn_fix_delegated_snapshot(Ctx *ctx, Txn *txn)
                                      : OK;
 }
 
+Status txn_confirm_definitions(Ctx *ctx, Txn *txn)
+{
+    return txn->remote.is_delegated
+               ? ops_of(txn->manager)->confirm_definitions(ctx, txn_remote(txn))
+               : OK;
+}
+
 Status txn_exact_consequence_begin(Ctx *ctx, Txn *txn, bool newest, Snapshot *outer,
                                    const Snapshot **out)
 {

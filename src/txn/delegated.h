@@ -47,7 +47,8 @@ typedef struct DelegatedStatement {
     /* It has several snapshots, so each gets its timestamp when it is taken. */
     bool runs_routines;
     bool is_nested;
-    bool is_final; /* it cannot run again here, and can move only while it begins */
+    bool is_final; /* it cannot run again or move once it has begun, and has its table locks by then
+                    */
 } DelegatedStatement;
 
 /* A value has been drawn from a sequence without a CACHE, or set. */
@@ -72,6 +73,7 @@ typedef struct DelegationOps {
     /* A timestamp at or above all commits in the sets, which this node's definitions are right for.
      */
     Status (*exact_snapshot)(Ctx *ctx, RemoteTxn *remote, Timestamp *ts);
+    Status (*confirm_definitions)(Ctx *ctx, RemoteTxn *remote);
     Status (*fix_snapshot)(Ctx *ctx, RemoteTxn *remote);
     Status (*take_row_ids)(Ctx *ctx, RemoteTxn *remote, RelationId relation, uint64_t count,
                            uint64_t *first);
@@ -114,6 +116,9 @@ Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid);
 Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement);
 /* Before the statement's rows are sent: it has a snapshot even if it has read no shard. */
 Status txn_fix_delegated_snapshot(Ctx *ctx, Txn *txn);
+/* After a running statement has locked a further table. On a follower, the statement moves or runs
+   again if that table may have changed since the pin. */
+Status txn_confirm_definitions(Ctx *ctx, Txn *txn);
 /* As txn_consequence_begin. On a follower too, the snapshot has the commits of all who held the
    transaction's locks before. After a failure there is nothing to end. */
 Status txn_exact_consequence_begin(Ctx *ctx, Txn *txn, bool newest, Snapshot *outer,

@@ -113,6 +113,26 @@ def test_deferred_checks_run_at_a_sync(server):
         expect_equal(home.rows("DELETE FROM synced_child RETURNING k"), [] if error else [["1"]])
 
 
+def test_a_parent_that_is_rewritten_meanwhile_is_found(server):
+    """The statement has begun, but locks the parent only after its wait for the row."""
+    for number, (timing, head) in enumerate(itertools.product(("", "DEFERRABLE INITIALLY DEFERRED"), ("", LEAVE))):
+        table, home = family(server, f"rewritten{number}", timing)
+        other = Table(server, f"aside{number}")
+        home.rows(f"INSERT INTO {table.name}_child VALUES (1, 1)")
+        with other.visit(other.first, other.first) as holder, other.visit(other.first, other.second) as waiter:
+            holder.rows(f"SELECT FROM {table.name}_child WHERE id = 1 FOR UPDATE")
+            waiting = BACKGROUND.submit(waiter.run, f"{head}; UPDATE {table.name}_child SET k = 2 WHERE id = 1; COMMIT")
+            wait_for(lambda h=holder, w=waiter, n=home: n.rows(f"SELECT pg_blocking_pids({w.pid})") == [[f"{{{h.pid}}}"]], "the wait")
+            home.rows(f"ALTER TABLE {table.name} ADD noise float DEFAULT random()")
+            holder.rows("COMMIT")
+            expect_equal(wire.error_of(waiting.result()), None)
+        with other.visit(other.first, other.second) as client:
+            client.rows(f"{head}; INSERT INTO {table.name}_child VALUES (2, 2); {'' if timing else 'COMMIT; BEGIN'}")
+            home.rows(f"ALTER TABLE {table.name} ALTER v TYPE bigint")
+            client.rows("COMMIT")
+        expect_equal(home.rows(f"SELECT k FROM {table.name}_child"), [["2"]] * 2)
+
+
 def test_a_deferred_check_waits_for_a_delete(server):
     table, home = family(server, "late", "DEFERRABLE INITIALLY DEFERRED")
     for level, error in zip(LEVELS, ("23503", "40001", "40001"), strict=True):

@@ -319,6 +319,19 @@ static void add_validate(Writer *w)
     strbuf_append_c(&w->out, " LIMIT 1");
 }
 
+static void add_search_mixed(Writer *w)
+{
+    uint32_t count = w->key->columns_count;
+
+    add_list(w, "SELECT ", count, add_own);
+    strbuf_printf(&w->out, "%s FROM ", w->tables->lists_rows ? ", fk.ctid" : "");
+    add_table(w, w->tables->table, "fk");
+    add_list(w, " WHERE pg_catalog.num_nulls(", count, add_own);
+    strbuf_printf(&w->out, ") OPERATOR(pg_catalog.%%) %u OPERATOR(pg_catalog.>) 0", count);
+    add_writer(w);
+    strbuf_append_c(&w->out, w->tables->lists_rows ? "" : " LIMIT 1");
+}
+
 /* A rounded value can equal a row that the look-up in the index has not found, and so not locked.
  */
 static bool may_round(const Writer *w)
@@ -394,6 +407,7 @@ Str foreign_key_sql(Scope *scope, const ForeignKeyTables *tables, const ForeignK
     case FOREIGN_KEY_VALIDATE: (key->has_period ? add_validate_period : add_validate)(&w); break;
     case FOREIGN_KEY_ORPHANS: (key->has_period ? add_search_period : add_search)(&w, true); break;
     case FOREIGN_KEY_UNCOVERED: add_search_period(&w, false); break;
+    case FOREIGN_KEY_MIXED: add_search_mixed(&w); break;
     case FOREIGN_KEY_USERS: add_search(&w, false); break;
     case FOREIGN_KEY_DELETE: add_delete(&w); break;
     case FOREIGN_KEY_NULLIFY:

@@ -12,6 +12,7 @@
 typedef enum ForeignKeyStatement {
     FOREIGN_KEY_VALIDATE,  /* a row's referencing columns that have no match; no parameters */
     FOREIGN_KEY_ORPHANS,   /* one of the keys that is referenced but does not exist */
+    FOREIGN_KEY_MIXED,     /* a row's referencing columns of which only some are NULL; any keys */
     FOREIGN_KEY_USERS,     /* one of the keys that is referenced */
     FOREIGN_KEY_UNCOVERED, /* one of the keys, in whose period a reference now has a gap */
     FOREIGN_KEY_DELETE,    /* deletes the rows that reference the keys */

@@ -41,10 +41,12 @@ typedef struct Reference {
     uint32_t *index_at;     /* by index column: which column of the key */
     const SqlType *targets; /* by index column */
     ARRAY(Parent) parents;
-    bool is_sharded; /* one of them is */
-    bool is_entered; /* the referenced table is locked */
-    bool checks_now; /* even if the constraint is deferred */
-    uint32_t recent; /* which of them had the last key */
+    uint64_t catalog_version; /* that they were found in */
+    bool is_sharded;          /* one of them is */
+    bool is_entered;          /* the referenced table is locked */
+    bool checks_now;          /* even if the constraint is deferred */
+    bool has_mixed;           /* a key with some NULLs has come, under MATCH FULL */
+    uint32_t recent;          /* which of them had the last key */
     RowStore missing;
     StrBuf entry, last; /* the index entry looked for, and the last one found */
 } Reference;
@@ -149,6 +151,7 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
             reference.index_at[i]++;
     }
     reference.targets = targets;
+    reference.catalog_version = catalog_version(catalog);
     add_indexes(worker, &reference, referenced, reference.index);
     init_store(self, &reference.missing, reference.column_at, count);
     array_push(worker->scope, &self->references, reference);
@@ -248,14 +251,13 @@ done:
 
 // --- rows that reference ------------------------------------------------------------------------
 
-static Status mixed_nulls(Referential *self, const Reference *reference)
+Status referential_mixed_nulls(Ctx *ctx, const Table *table, const ForeignKey *key)
 {
-    Ctx *ctx = self->worker->ctx;
     Status st = error_raise(ctx, E_FOREIGN_KEY_VIOLATION,
                             "insert or update on table \"%.*s\" violates foreign key constraint "
                             "\"%.*s\"",
-                            (int)self->table->object.name.len, self->table->object.name.ptr,
-                            (int)reference->key->name.len, reference->key->name.ptr);
+                            (int)table->object.name.len, table->object.name.ptr, (int)key->name.len,
+                            key->name.ptr);
 
     error_detail(ctx, "MATCH FULL does not allow mixing of null and nonnull key values.");
     return st;
@@ -363,14 +365,46 @@ static Status search_parents(Worker *worker, Reference *reference, const Vector 
     return st;
 }
 
-static Status enter_table(Worker *worker, Reference *reference)
+/* Until it was locked, the table may have got other storage or partitions. Its key has stayed,
+   since changing that locks the referencing table. */
+static void find_parents_again(Worker *worker, Reference *reference)
 {
-    TxnVerdict verdict;
-    Status st = txn_lock_table(worker->ctx, worker->query->env->txn, reference->key->references,
-                               TABLE_ROW_SHARE, false, &verdict);
+    const ExecEnv *env = worker->query->env;
 
-    reference->is_entered = st == OK && verdict == TXN_GRANTED;
-    return st == OK && !reference->is_entered ? STATUS_LOCK_WAIT : st;
+    if (env->planner)
+        env->planner->refresh(env->planner->arg, worker->scope);
+    if (reference->catalog_version == catalog_version(env->catalog))
+        return;
+    const Table *referenced =
+        (const Table *)catalog_by_oid(env->catalog, reference->key->references);
+    const Index *index = (const Index *)catalog_by_oid(env->catalog, reference->key->index);
+    if (!referenced || !index)
+        return;
+    catalog_pin(env->catalog, worker->scope);
+    reference->catalog_version = catalog_version(env->catalog);
+    reference->index = index;
+    reference->parents.count = reference->recent = 0;
+    reference->is_sharded = false;
+    add_indexes(worker, reference, referenced, index);
+}
+
+static Status enter_table(Worker *worker, Reference *reference, const Vector *values)
+{
+    Status st = OK;
+    Txn *txn = worker->query->env->txn;
+    TxnVerdict verdict;
+
+    TRY(txn_lock_table(worker->ctx, txn, reference->key->references, TABLE_ROW_SHARE, false,
+                       &verdict));
+    if (verdict != TXN_GRANTED)
+        return STATUS_LOCK_WAIT;
+    TRY(txn_confirm_definitions(worker->ctx, txn));
+    find_parents_again(worker, reference);
+    if (reference->parents.count)
+        TRY(make_entry(worker->ctx, reference, values));
+    reference->is_entered = true;
+done:
+    return st;
 }
 
 /* As in PostgreSQL, a deferred constraint locks nothing before its check. */
@@ -403,7 +437,7 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
     if (is_put_off(self, reference))
         goto done;
     if (!reference->is_entered)
-        TRY(enter_table(worker, reference));
+        TRY(enter_table(worker, reference, values));
     TRY(search_parents(worker, reference, values, found));
     if (*found) {
         strbuf_clear(&reference->last);
@@ -423,6 +457,17 @@ static Status keep_missing(Referential *self, Reference *reference, const Batch 
     return row_store_append(self->worker->ctx, &reference->missing, &keys);
 }
 
+/* Until a deferred check, the row may be changed or deleted. */
+static Status check_mixed(Referential *self, Reference *reference, const Batch *row)
+{
+    reference->has_mixed = true;
+    if (reference->checks_now)
+        return OK;
+    return is_put_off(self, reference) && !reference->key->has_period
+               ? keep_missing(self, reference, row)
+               : referential_mixed_nulls(self->worker->ctx, self->table, reference->key);
+}
+
 static Status check_row(Referential *self, Reference *reference, const Batch *row)
 {
     Status st = OK;
@@ -432,7 +477,7 @@ static Status check_row(Referential *self, Reference *reference, const Batch *ro
     for (uint32_t i = 0; i < count; i++)
         nulls += vector_is_null(&row->columns[reference->column_at[i]], 0);
     if (nulls && nulls < count && reference->key->match_full)
-        return mixed_nulls(self, reference);
+        return check_mixed(self, reference, row);
     if (nulls)
         return OK;
     if (reference->key->has_period) /* no single entry answers that */
@@ -558,6 +603,7 @@ Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
     }
     *out = *event;
     out->keys = &reference->missing;
+    out->has_mixed = reference->has_mixed;
 done:
     return st;
 }

@@ -45,6 +45,7 @@ typedef struct ReferentialEvent {
     const ForeignKey *key;
     bool added;     /* referencing rows came; else referenced keys went */
     bool deleted;   /* … with their rows */
+    bool has_mixed; /* see referential_find_missing */
     RowStore *keys; /* the key's columns; after an update the new ones behind the old ones */
 } ReferentialEvent;
 
@@ -95,9 +96,12 @@ typedef struct NotedRows NotedRows;
 const NotedRows *deferred_keys_noted_rows(const DeferredKeys *deferred, RelationId relation,
                                           Oid key);
 bool noted_rows_has(const NotedRows *noted, Str row_key);
-/* Looks up and locks the keys of an `added` event. *out has those that are missing, in `scope`. */
+/* Looks up and locks the keys of an `added` event. *out has those that are missing, in `scope`,
+   and says whether any had some NULLs under MATCH FULL. */
 Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
                                 const ReferentialEvent *event, ReferentialEvent *out);
+/* Raises the error of such a key. */
+Status referential_mixed_nulls(Ctx *ctx, const Table *table, const ForeignKey *key);
 bool deferred_keys_defers(const DeferredKeys *deferred, const ForeignKey *key);
 /* Works off one event; what follows from it goes to env->referential. */
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event);

@@ -24,6 +24,7 @@ typedef struct Run {
     Datum *params;
     uint32_t params_count;
     bool newest;               /* it reads the newest state, not the transaction's one snapshot */
+    bool seeks_mixed;          /* it is FOREIGN_KEY_MIXED */
     bool is_crosscheck;        /* an orphan is one that this snapshot hid from the action */
     const NotedRows *new_rows; /* the only rows that count as orphans; NULL: all do */
 } Run;
@@ -87,6 +88,8 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
 
     if (batch->rows_count == 0)
         return OK;
+    if (run->seeks_mixed)
+        return referential_mixed_nulls(ctx, run->event->table, run->event->key);
     if (run->is_crosscheck)
         return error_raise(ctx, E_SERIALIZATION_FAILURE,
                            "could not serialize access due to concurrent update");
@@ -142,7 +145,7 @@ static Status raise_for_new_row(void *arg, Ctx *ctx, const Batch *batch)
 static bool is_check(ForeignKeyStatement kind)
 {
     return kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS ||
-           kind == FOREIGN_KEY_UNCOVERED;
+           kind == FOREIGN_KEY_UNCOVERED || kind == FOREIGN_KEY_MIXED;
 }
 
 /* An action evaluates the defaults, checks and BEFORE triggers that the table's owner wrote. */
@@ -243,6 +246,18 @@ done:
     return st;
 }
 
+static Status run_for_mixed(Run *run)
+{
+    for (uint32_t i = 0; i < run->params_count; i++) {
+        run->params[i] = datum_null(sql_type(OID_TEXT));
+        run->types[i] = run->params[i].type;
+    }
+    run->seeks_mixed = true;
+    Status st = run_statement(run, FOREIGN_KEY_MIXED);
+    run->seeks_mixed = false;
+    return st;
+}
+
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event)
 {
     Status st = OK;
@@ -268,6 +283,8 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
     if (event->added && event->key->deferrable && !event->key->has_period) {
         TRY(referential_find_missing(ctx, own, env, event, &missing));
         run.event = &missing;
+        if (missing.has_mixed)
+            TRY(run_for_mixed(&run));
     }
     const RowStore *keys = run.event->keys;
     if (foreign_key_has_array(event->table, event->key)) {

@@ -316,6 +316,22 @@ done:
     return st;
 }
 
+static Status lock_referenced(Session *session, const PlannedStatement *plan)
+{
+    Status st = OK;
+    TxnVerdict verdict;
+
+    for (uint32_t i = 0; !plan->reads_only && i < plan->tables_count; i++) {
+        const Table *table = find_table(session->catalog, plan->tables[i]);
+
+        for (uint32_t k = 0; table && k < table->foreign_keys_count; k++)
+            TRY(txn_lock_table(&session->ctx, session->txn, table->foreign_keys[k].references,
+                               TABLE_ROW_SHARE, false, &verdict));
+    }
+done:
+    return st;
+}
+
 Status delegation_admit_copy(Session *session, const PlannedStatement *plan, bool prefers_leader)
 {
     Status st = OK;
@@ -325,6 +341,7 @@ Status delegation_admit_copy(Session *session, const PlannedStatement *plan, boo
     if (prefers_leader || plan->runs_routines || !delegation_suits_plan(session, plan))
         return move_to_leader(session, &session->ctx);
     TRY(session_lock_tables(session, plan));
+    TRY(lock_referenced(session, plan));
     TRY(delegation_validate(session, NULL));
     catalog_refresh(session->catalog);
     if (plan->catalog_version != catalog_version(session->catalog))

@@ -269,6 +269,7 @@ void delegated_end_commit(RemoteTxn *self, bool is_in_doubt);
 Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement,
                                  Timestamp *ts);
 Timestamp delegated_next_snapshot(RemoteTxn *self);
+Status delegated_confirm_definitions(Ctx *ctx, RemoteTxn *self);
 Status delegated_exact_snapshot(Ctx *ctx, RemoteTxn *self, Timestamp *ts);
 Status delegated_fix_snapshot(Ctx *ctx, RemoteTxn *self);
 

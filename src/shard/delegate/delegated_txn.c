@@ -268,6 +268,7 @@ const DelegationOps delegation_ops = {
     .begin_statement = delegated_begin_statement,
     .next_snapshot = delegated_next_snapshot,
     .exact_snapshot = delegated_exact_snapshot,
+    .confirm_definitions = delegated_confirm_definitions,
     .fix_snapshot = delegated_fix_snapshot,
     .take_row_ids = delegated_take_row_ids,
     .next_value = delegated_next_value,

@@ -179,17 +179,30 @@ Status delegated_fix_snapshot(Ctx *ctx, RemoteTxn *self)
 }
 
 /* The pin is right for the tables that were locked before the leader vouched for it. */
-static Status ask_without_lease(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+static Status check_vouched(Ctx *ctx, RemoteTxn *self)
 {
     const Delegated *delegated = &self->delegated;
 
     if (delegated->statement.is_final)
-        return delegated_catch_up(ctx, self, ts);
+        return OK;
     if (has_one_snapshot(self) || delegated->statement.runs_routines)
         return txn_move(ctx, self->txn, 0);
-    return delegated->leader_ts && delegated->vouched_bytes == delegated->locks.len
-               ? delegated_catch_up(ctx, self, ts)
-               : STATUS_RETRY;
+    return delegated->leader_ts && delegated->vouched_bytes == delegated->locks.len ? OK
+                                                                                    : STATUS_RETRY;
+}
+
+Status delegated_confirm_definitions(Ctx *ctx, RemoteTxn *self)
+{
+    Status st = OK;
+
+    if (delegated_is_current(self))
+        return OK;
+    TRY(remote_enter_briefly(ctx, self));
+    TRY(delegated_await_renewal(ctx, self));
+    if (!delegated_is_current(self))
+        TRY(check_vouched(ctx, self));
+done:
+    return remote_leave(self, st);
 }
 
 static Status ask_under_lease(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
@@ -219,8 +232,10 @@ Status delegated_exact_snapshot(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
     bool has_lease = delegated_is_current(self);
     if (has_lease)
         TRY(ask_under_lease(ctx, self, ts));
-    if (!has_lease || !delegated_is_current(self))
-        TRY(ask_without_lease(ctx, self, ts));
+    if (!has_lease || !delegated_is_current(self)) {
+        TRY(check_vouched(ctx, self));
+        TRY(delegated_catch_up(ctx, self, ts));
+    }
     Timestamp pin_ts = txn_profile(self->txn).snapshot->cluster_ts, read_ts = delegated->read_ts;
     *ts = MAX(MAX(*ts, read_ts), pin_ts + 1);
     if (has_several_snapshots(self) || !delegated->exact_ts)
