@@ -67,7 +67,7 @@ static Status follow(DefinitionVisitor *visitor, const DefinitionOwner *user, co
     bool is_used;
 
     /* Renamed attributes of a body are followed in standard_body.c. */
-    if (definition->statement && action != ATTRIBUTE_ADD && action != ATTRIBUTE_DROP)
+    if (definition->statement && action == ATTRIBUTE_RENAME)
         return OK;
     /* ALTER TABLE validates only the checks of the table that it changes. */
     bool of_other_table = user->object->kind == OBJECT_TABLE && definition->table &&
@@ -80,7 +80,7 @@ static Status follow(DefinitionVisitor *visitor, const DefinitionOwner *user, co
         error_clear(d->ctx);
         return ctx_check_cancel(d->ctx);
     }
-    if (is_used && search->users && definition->statement == NULL)
+    if (is_used && search->users)
         array_push(d->scope, search->users, *user);
     return OK;
 }
