@@ -6,6 +6,7 @@ import collections
 import contextlib
 import pathlib
 import re
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
@@ -98,6 +99,12 @@ def counts_dropped_checks(steps, ours, theirs):
         for a, b in zip(own, other, strict=True))
 
 
+def is_of_extension(function):
+    """Whether one of PostgreSQL's extension scripts creates it."""
+    folder = pathlib.Path(subprocess.check_output([f"{postgres.BIN}/pg_config", "--sharedir"], text=True).strip())
+    return any(re.search(rf"FUNCTION {function} ?\(", script.read_text()) for script in folder.glob("extension/*.sql"))
+
+
 def is_excused(steps, ours, theirs):
     """For the last of the steps. XX000 is a fault of PostgreSQL."""
     statement = steps[-1]
@@ -116,6 +123,9 @@ def is_excused(steps, ours, theirs):
     # A fault of PostgreSQL: it sees a circle if a grant option on a column rests on one for the table.
     if "granted back to your own grantor" in (theirs.message or "") and not ours.error and "(id)" in statement:
         return True
+    denied = re.fullmatch(r"permission denied for function (\w+)", theirs.message or "")
+    if denied and not ours.error and "CREATE EXTENSION" in statement and is_of_extension(denied[1]):
+        return intended("extension-privileges")
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
     return theirs.error == "XX000" or counts_dropped_checks(steps, ours, theirs) or (
