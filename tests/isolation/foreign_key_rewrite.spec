@@ -61,7 +61,7 @@ serializable
     bc COMMIT
     ac ERROR 40001
     check null null
-optimistic serializable
+dbaspot serializable
     a1 INSERT 0 1
     b1 ALTER TABLE
     b2 DELETE 1
@@ -86,7 +86,7 @@ serializable
     bc COMMIT
     ac ERROR 40001
     check null null
-optimistic serializable
+dbaspot serializable
     a1 INSERT 0 1
     b1 ALTER TABLE
     b2 DELETE 1
