@@ -61,7 +61,9 @@ static char letter_of(char c)
 
 static char soundex_digit(char c)
 {
-    return letter_of(c) ? "01230120022455012623010202"[letter_of(c) - 'A'] : c;
+    char letter = letter_of(c);
+
+    return letter >= 'A' ? "01230120022455012623010202"[letter - 'A'] : c;
 }
 
 /* `code` stays all zeros if the text has no letter. */
