@@ -6,6 +6,7 @@
 """
 
 import random
+import re
 import shutil
 import struct
 import time
@@ -88,6 +89,50 @@ def test_only_the_nearest_newer_rows_are_fetched(site):
         expect(uses_graph(c), "a thousand updated rows were fetched")
         filtered = SEARCH.replace("ORDER", "WHERE id % 60 = 0 ORDER")
         equal(c.rows(filtered), exact(c, filtered))
+
+
+def rows_read(client, search):
+    """From the row tiers."""
+    text = "\n".join(row[0] for row in client.rows("EXPLAIN (ANALYZE, VERBOSE) " + search))
+    return sum(map(int, re.findall(r"Rows from (?:Memory|Store): (\d+)", text)))
+
+
+@case
+def test_searches_share_the_codes_of_newer_rows(site):
+    """Long vectors, so that codes are quantized. The oldest snapshot keeps the newer rows out of the file."""
+    point = Points(random.Random(2), 100)
+    target = point()
+    whole = f"SELECT id FROM t ORDER BY v <-> '{target}', id LIMIT 5"
+    searches = [whole, *(whole.replace("ORDER", f"WHERE {test} ORDER") for test in ("id % 4 = 0", "id BETWEEN 700 AND 2500"))]
+    server = site.start("a")
+    with Client(server) as c, Client(server) as oldest, Client(server) as old:
+        def check(*clients):
+            for client in clients:
+                for search in searches:
+                    equal(client.rows(search), exact(client, search))
+
+        c.rows(TABLE.format("").replace("(4)", "(100)"))
+        copy(c, "t", [(i, point()) for i in range(ROWS)])
+        c.rows(INDEX)
+        for client in (c, oldest, old):
+            client.rows("SET dbaspot.fast_paths = force")
+        oldest.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM t LIMIT 1")
+        c.rows("UPDATE t SET v = v + v WHERE id % 3 = 0; UPDATE t SET v = NULL WHERE id % 10 = 1")
+        c.rows(f"BEGIN; INSERT INTO t VALUES (-1, '{target}')")
+        expect(rows_read(c, whole) > 1000, "the first search read too little")
+        check(c)
+        c.rows("ROLLBACK")
+        expect(rows_read(c, whole) < 100, "the updated rows were read again")
+        expect(rows_fetched(c, whole) < 100, "the rows without a vector were fetched")
+        check(c, oldest)
+        old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM t LIMIT 1")
+        for turn in range(4):
+            nearest = f"(SELECT id FROM t ORDER BY v <-> '{target}' LIMIT 60)"
+            c.rows(f"DELETE FROM t WHERE id IN {nearest}")
+            c.rows(f"UPDATE t SET v = v + v + v WHERE id IN {nearest} OR id % 7 = {turn}")
+            c.rows(f"INSERT INTO t VALUES ({ROWS + turn}, '{target}')")
+            check(c, c, old, oldest, c)
+        expect(rows_read(c, whole) < 100, "the codes were not renewed")
 
 
 @case

@@ -32,6 +32,7 @@ typedef struct AnnFile {
     AnnState state;
     uint32_t pins; /* of those who read the file by its name */
     CacheSlot slot;
+    GroupNews newer;
 } AnnFile;
 
 bool ann_spec_is_valid(const AnnSpec *spec)
@@ -105,8 +106,11 @@ void ann_file_drop(RosFile *file, const AnnSpec *spec)
         remove_if_due_locked(self);
     }
     mutex_unlock(&file->ann_mutex);
-    if (self) /* a graph that is in use is evicted later */
-        (void)column_cache_drop(file->store->cache, &self->slot);
+    if (!self)
+        return;
+    (void)column_cache_drop(file->store->cache, &self->slot); /* what is in use is evicted later */
+    for (size_t i = 0; i < ARRAY_COUNT(self->newer.slots); i++)
+        (void)column_cache_drop(file->store->cache, &self->newer.slots[i]);
 }
 
 void ann_files_close(RosFile *file)
@@ -116,6 +120,7 @@ void ann_files_close(RosFile *file)
 
         file->ann_files = self->next;
         column_cache_forget(file->store->cache, &self->slot, 1);
+        column_cache_forget(file->store->cache, self->newer.slots, ARRAY_COUNT(self->newer.slots));
         if (self->state == ANN_STORED && atomic_load(&file->obsolete)) /* ANN-1 */
             remove_file(self);
         mem_free(self->path);
@@ -130,7 +135,7 @@ bool ann_file_is_possible(const RosFile *file, const AnnSpec *spec)
     uint32_t column = ros_file_column(file, spec->column_id);
 
     return column != UINT32_MAX && type_is_embedding(file->schema.columns[column - 1].type.oid) &&
-           ann_image_bytes(file, spec) <= column_cache_room(file->store->cache);
+           ann_graph_bytes(file, spec) <= column_cache_room(file->store->cache);
 }
 
 bool ann_file_is_missing(RosFile *file, const AnnSpec *spec)
@@ -241,12 +246,13 @@ AnnPaths ann_files_pin(Scope *scope, RosFile *file)
 static Status load_graph(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
 {
     Status st = OK;
-    const AnnFile *self = arg;
+    AnnFile *self = arg;
     AnnGraph *graph;
     Str image;
 
     TRY(files_read_all(ctx, scope, self->owner->store->files, self->path, &image));
     TRY(ann_image_open(ctx, scope, self->owner, &self->spec, image, &graph));
+    graph->newer = &self->newer;
     *out = (Chunk){.values = graph};
 done:
     return st;

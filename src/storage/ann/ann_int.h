@@ -7,7 +7,7 @@
 
 #include "base/map.h"
 #include "storage/ann/ann.h"
-#include "storage/ann/codes.h"
+#include "storage/ann/signs.h"
 #include "storage/ros/file.h"
 
 /* --- image.c ---------------------------------------------------------------------------------- */
@@ -17,7 +17,9 @@ typedef struct AnnGraph {
     Quantizer quantizer;
     uint32_t members_count;
     Hnsw *hnsw;            /* NULL without members */
+    const Signs *signs;    /* NULL unless the codes are bytes */
     _Atomic uint64_t busy; /* a bit for each of its search contexts */
+    GroupNews *newer; /* where newer_cache.c keeps its sets; it lives as long as the column file */
 } AnnGraph;
 
 typedef struct AnnBuild {
@@ -28,16 +30,17 @@ typedef struct AnnBuild {
     bool yields; /* E_QUERY_CANCELED once the file is obsolete */
 } AnnBuild;
 
-/* At most; whether or not its rows have vectors. */
-size_t ann_image_bytes(const RosFile *file, const AnnSpec *spec);
+/* The memory of the opened image at most, whether or not its rows have vectors. */
+size_t ann_graph_bytes(const RosFile *file, const AnnSpec *spec);
 /* REQUIRES: ann_file_is_possible. */
 Status ann_image_build(Ctx *ctx, Scope *scope, const AnnBuild *build, Str *out);
 /* The image must last as long as `scope`. E_DATA_CORRUPTED unless it was built for these two. */
 Status ann_image_open(Ctx *ctx, Scope *scope, const RosFile *file, const AnnSpec *spec, Str image,
                       AnnGraph **out);
-/* The file's rows that are nearest to a code, nearest first; `out` has room for `count`. */
-Status ann_graph_search(Ctx *ctx, AnnGraph *graph, const void *code, uint32_t *count,
-                        uint32_t *out);
+/* The file's rows that are nearest to a code, nearest first; `out` has room for `count`, which is
+ * at most the number of members. */
+Status ann_graph_search(Ctx *ctx, Scope *scratch, AnnGraph *graph, const void *code,
+                        uint32_t *count, uint32_t *out);
 
 /* --- ann_file.c ------------------------------------------------------------------------------- */
 
@@ -69,6 +72,7 @@ typedef struct AnnIndexer AnnIndexer;
 typedef struct AnnDemand {
     bool lacks_graph;
     uint64_t newer_rows, file_rows;
+    uint64_t newer_cost; /* in rows that were read */
 } AnnDemand;
 
 AnnIndexer *ann_indexer_new(Storage *storage);

@@ -183,6 +183,33 @@ void quantizer_encode(const Quantizer *self, float *vector, void *out)
     code->squared_length = code->scale * code->scale * (float)dot(code, code, self->code_bytes);
 }
 
+// --- signs --------------------------------------------------------------------------------------
+
+uint32_t codes_sign_words(const Quantizer *self)
+{
+    return (self->dimensions + 63) / 64;
+}
+
+CodeSize codes_signs(const Quantizer *self, const void *code, uint64_t *words)
+{
+    const ByteCode *bytes = code;
+    size_t count = self->code_bytes - sizeof *bytes;
+    int32_t sum = 0;
+
+    ASSERT(self->has_bytes);
+    memset(words, 0, codes_sign_words(self) * sizeof *words);
+    for (size_t i = 0; i < count / 8; i++) {
+        uint64_t eight;
+        memcpy(&eight, bytes->elements + 8 * i, sizeof eight);
+        words[i / 8] |= (eight & UINT64_C(0x8080808080808080)) >> i % 8;
+    }
+    for (size_t i = 0; i < count; i++)
+        sum += abs(bytes->elements[i]);
+    return (CodeSize){bytes->squared_length,
+                      sum ? bytes->scale * (float)dot(bytes, bytes, self->code_bytes) / (float)sum
+                          : 0};
+}
+
 // --- vectors without codes ----------------------------------------------------------------------
 
 size_t codes_padded_bytes(uint32_t dimensions)

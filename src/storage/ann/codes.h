@@ -27,6 +27,16 @@ void quantizer_find_centre(const Quantizer *self, const float *sample, uint32_t 
 /* Overwrites the prepared vector. */
 void quantizer_encode(const Quantizer *self, float *vector, void *out);
 
+typedef struct CodeSize {
+    float squared_length;
+    float magnitude; /* its signs times this have the same projection on it as it has itself */
+} CodeSize;
+
+/* For codes of bytes: the 64-bit words that hold one bit for each element. */
+uint32_t codes_sign_words(const Quantizer *self);
+/* Fills those words with the elements' signs, in a fixed order. */
+CodeSize codes_signs(const Quantizer *self, const void *code, uint64_t *words);
+
 /* The room for a vector of floats that is padded with zeros to whole SIMD registers. */
 size_t codes_padded_bytes(uint32_t dimensions);
 /* Orders padded vectors as the metric does, without quantizing; NaN if floats cannot tell. The

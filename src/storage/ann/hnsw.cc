@@ -128,6 +128,11 @@ uint32_t hnsw_members_count(const Hnsw *self)
     return static_cast<uint32_t>(self->index.size());
 }
 
+uint32_t hnsw_row(const Hnsw *self, uint32_t slot)
+{
+    return self->index.at(slot).key;
+}
+
 size_t hnsw_save(const Hnsw *self, char *out, size_t room)
 {
     size_t used = 0;

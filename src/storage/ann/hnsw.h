@@ -32,6 +32,7 @@ Hnsw *hnsw_new(const HnswSpace *space, uint32_t members_max, uint32_t m, char *l
 /* Copies the code to its slot. False: out of memory. */
 bool hnsw_add(Hnsw *self, uint32_t context, uint32_t row, const void *code, uint32_t breadth);
 uint32_t hnsw_members_count(const Hnsw *self);
+uint32_t hnsw_row(const Hnsw *self, uint32_t slot);
 /* Returns the bytes written; 0 if there is too little room. */
 size_t hnsw_save(const Hnsw *self, char *out, size_t room);
 /* Reads saved links in place. NULL: they are malformed. */

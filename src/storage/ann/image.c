@@ -35,11 +35,18 @@ static size_t codes_offset(const AnnSpec *spec)
     return ALIGNMENT + (spec->dimensions * sizeof(float) + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
 }
 
-size_t ann_image_bytes(const RosFile *file, const AnnSpec *spec)
+static size_t image_bytes(const RosFile *file, const AnnSpec *spec)
 {
     return codes_offset(spec) +
            file->rows_count * quantizer_make(spec->metric, spec->dimensions).code_bytes +
            hnsw_links_bytes(file->rows_count, spec->m);
+}
+
+size_t ann_graph_bytes(const RosFile *file, const AnnSpec *spec)
+{
+    Quantizer quantizer = quantizer_make(spec->metric, spec->dimensions);
+
+    return image_bytes(file, spec) + signs_bytes(&quantizer, file->rows_count);
 }
 
 static Status out_of_memory(Ctx *ctx)
@@ -194,7 +201,7 @@ Status ann_image_build(Ctx *ctx, Scope *scope, const AnnBuild *build, Str *out)
     uint32_t threads =
         MAX(MIN(MIN(build->threads, THREADS_MAX), file->rows_count / ROWS_PER_THREAD), 1);
     Adder *adders = adders_new(ctx, work, &b, threads);
-    size_t room = ann_image_bytes(file, spec), used = codes_offset(spec);
+    size_t room = image_bytes(file, spec), used = codes_offset(spec);
     char *image, *links;
 
     TRY(scope_alloc_data(ctx, scope, room, (void **)&image));
@@ -252,13 +259,20 @@ Status ann_image_open(Ctx *ctx, Scope *scope, const RosFile *file, const AnnSpec
     scope_defer(scope, free_hnsw, graph->hnsw);
     if (!graph->hnsw || hnsw_members_count(graph->hnsw) != graph->members_count)
         return damaged(ctx);
-    return OK;
+    return signs_new(ctx, scope, &graph->quantizer, space.codes, graph->members_count,
+                     &graph->signs);
 }
 
-Status ann_graph_search(Ctx *ctx, AnnGraph *graph, const void *code, uint32_t *count, uint32_t *out)
+Status ann_graph_search(Ctx *ctx, Scope *scratch, AnnGraph *graph, const void *code,
+                        uint32_t *count, uint32_t *out)
 {
     uint32_t first = *count > BROAD_SEARCH_ROWS ? CONTEXTS / 2 : 0, context = first;
 
+    if (signs_pay(graph->signs, *count) && signs_search(scratch, graph->signs, code, *count, out)) {
+        for (uint32_t i = 0; i < *count; i++)
+            out[i] = hnsw_row(graph->hnsw, out[i]);
+        return OK;
+    }
     while (atomic_fetch_or(&graph->busy, UINT64_C(1) << context) >> context & 1) {
         context = first + (context + 1) % (CONTEXTS / 2);
         if (context == first)

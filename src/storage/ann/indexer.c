@@ -203,7 +203,7 @@ void ann_indexer_note(AnnIndexer *self, RelationId relation, const AnnSpec *spec
         *request = (Request){.next = self->requests, .relation = relation, .spec = *spec};
         self->requests = request;
     }
-    request->scanned_rows += demand.newer_rows;
+    request->scanned_rows += demand.newer_cost;
     request->rows = demand.file_rows + demand.newer_rows;
     bool is_due = request->scanned_rows / BUILD_COST_ROWS >= demand.file_rows + demand.newer_rows ||
                   demand.newer_rows >= MAX(demand.file_rows, NEWER_ROWS_MANY);

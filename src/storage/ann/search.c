@@ -33,10 +33,11 @@ typedef struct Search {
     AnnResult *result;
     AnnDemand demand;
     uint32_t wanted; /* of each file: more than query->count, since codes only estimate distances */
-    /* The segment at hand, within the range. */
-    KeyRange range;
+    /* The segment at hand, and its part within the range. */
+    KeyRange whole, range;
     RosFile *file;
     AnnGraph *graph;
+    void *code; /* the target, by the graph's quantizer */
     uint32_t first_row, end_row;
     NewerRows newer;
     uint32_t hidden_count; /* an estimate */
@@ -81,6 +82,7 @@ static Status estimate_hidden(Search *s)
     uint32_t count = s->newer.keys.count,
              step = count > SAMPLE_STEP * SAMPLE_STEP ? SAMPLE_STEP : 1;
 
+    s->hidden_count = s->newer.cached_in_file_count;
     for (uint32_t i = step / 2; i < count; i += step) {
         uint32_t row;
         bool is_in_file;
@@ -92,23 +94,32 @@ done:
     return st;
 }
 
-/* *is_few is false, and none is added, if they outnumber the file's rows. */
+/* *is_few is false, and none is added, if more than the file's rows would have to be read. */
 static Status add_newer(Search *s, Timestamp floor, bool *is_few)
 {
     Status st = OK;
-    NewerSpec spec = {s->snapshot, s->query, s->target, s->range, floor, s->file->rows_count};
+    NewerSpec spec = {.snapshot = s->snapshot,
+                      .query = s->query,
+                      .file = s->file,
+                      .graph = s->graph,
+                      .whole = s->whole,
+                      .range = s->range,
+                      .floor = floor,
+                      .rows_max = s->file->rows_count};
     bool is_limited = s->query->on_loop && spec.rows_max > BREADTH_MAX;
     Str keys[ANN_FILTER_KEYS];
 
     if (is_limited)
         spec.rows_max = BREADTH_MAX;
-    TRY(newer_rows_read(s->ctx, s->scratch, &spec, &s->newer));
+    TRY(newer_rows_rank(s->ctx, s->scratch, &spec, (NewerTarget){s->target, s->code}, &s->newer));
     *is_few = s->newer.is_complete;
     if (is_limited && !*is_few)
         return STATUS_TO_POOL;
-    uint64_t total = *is_few ? s->newer.keys.count : (uint64_t)spec.rows_max + 1;
-    s->demand.newer_rows += total;
-    s->result->work += total * WORK_OF_NEWER;
+    uint64_t read = *is_few ? s->newer.keys.count : (uint64_t)spec.rows_max + 1;
+    uint64_t cost = read + s->newer.cached_count / NEWER_CACHED_PER_READ;
+    s->demand.newer_rows += read + s->newer.cached_count;
+    s->demand.newer_cost += cost;
+    s->result->work += cost * WORK_OF_NEWER;
     if (!*is_few)
         return OK;
     for (uint32_t i = 0; i < s->newer.unranked.count; i++)
@@ -174,16 +185,11 @@ static bool graph_pays(const Search *s, double breadth, double share)
 static Status search_graph(Search *s, bool *is_enough)
 {
     Status st = OK;
-    const Quantizer *quantizer = &s->graph->quantizer;
-    float *vector = scope_new_array(s->scratch, float, quantizer->dimensions);
-    void *code = scope_alloc(s->scratch, quantizer->code_bytes);
     uint32_t visible = s->end_row - s->first_row - s->hidden_count, before = s->result->keys.count;
     double share = (double)MAX(visible, 1) / s->file->rows_count;
     double breadth = MAX(s->query->breadth, s->wanted) / share;
 
     *is_enough = false;
-    memcpy(vector, s->target, quantizer->dimensions * sizeof *vector);
-    quantizer_encode(quantizer, vector, code);
     while (!*is_enough && graph_pays(s, breadth, share)) {
         uint32_t count = (uint32_t)breadth, passed;
         uint32_t *rows = scope_new_array(s->scratch, uint32_t, count);
@@ -192,7 +198,7 @@ static Status search_graph(Search *s, bool *is_enough)
         if (s->query->on_loop && count > BREADTH_MAX / 8)
             return STATUS_TO_POOL;
         TRY(ctx_check_cancel(s->ctx));
-        TRY(ann_graph_search(s->ctx, s->graph, code, &count, rows));
+        TRY(ann_graph_search(s->ctx, s->scratch, s->graph, s->code, &count, rows));
         TRY(add_passing(s, rows, count, &passed));
         *is_enough = passed == s->wanted;
         share = (passed + 0.5) / breadth;
@@ -229,6 +235,16 @@ done:
     return st;
 }
 
+static void encode_target(Search *s)
+{
+    const Quantizer *quantizer = &s->graph->quantizer;
+    float *vector = scope_new_array(s->scratch, float, quantizer->dimensions);
+
+    memcpy(vector, s->target, quantizer->dimensions * sizeof *vector);
+    s->code = scope_alloc(s->scratch, quantizer->code_bytes);
+    quantizer_encode(quantizer, vector, s->code);
+}
+
 static Status search_segment(Search *s, const Segment *segment)
 {
     Status st = OK;
@@ -243,8 +259,10 @@ static Status search_segment(Search *s, const Segment *segment)
         s->demand.file_rows += s->file->rows_count;
         TRY(open_graph(s));
     }
-    if (s->graph && s->target)
+    if (s->graph && s->target) {
+        encode_target(s);
         TRY(add_newer(s, segment->through, &is_served));
+    }
     if (is_served)
         TRY(search_graph(s, &is_served));
     if (!is_served) { /* ANN-2 */
@@ -256,10 +274,9 @@ done:
 }
 
 /* False if they have no key in common. */
-static bool clip(const RosTable *table, uint32_t segment, KeyRange range, KeyRange *out)
+static bool clip(KeyRange whole, KeyRange range, KeyRange *out)
 {
-    *out = (KeyRange){.low = table->segments[segment].low};
-    out->has_high = ros_table_high(table, segment, &out->high);
+    *out = whole;
     if (str_compare(range.low, out->low) > 0)
         out->low = range.low;
     if (range.has_high && (!out->has_high || str_compare(range.high, out->high) < 0)) {
@@ -306,13 +323,16 @@ Status ann_search(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const AnnQue
     if (snapshot->observer) /* any new row might be nearer */
         snapshot->observer->note(snapshot->observer, query->relation, &range, NULL);
     for (uint32_t i = 0; table && i < table->segments_count; i++) {
-        if (clip(table, i, range, &s.range))
+        s.whole = (KeyRange){.low = table->segments[i].low};
+        s.whole.has_high = ros_table_high(table, i, &s.whole.high);
+        if (clip(s.whole, range, &s.range))
             TRY(search_segment(&s, &table->segments[i]));
     }
     if (s.demand.file_rows == 0) {
         uint64_t rows, bytes;
         storage_relation_size(storage, query->relation, &rows, &bytes);
         s.demand.newer_rows = rows - MIN(rows, table ? table->rows_count : 0);
+        s.demand.newer_cost = s.demand.newer_rows;
         out->ranges_rows += s.demand.newer_rows;
     }
     if (!table)

@@ -232,12 +232,6 @@ done:
     return st;
 }
 
-static bool is_same_range(const KeyRange *a, const KeyRange *b)
-{
-    return str_equal(a->low, b->low) && a->has_high == b->has_high &&
-           (!a->has_high || str_equal(a->high, b->high));
-}
-
 const Chunk *gathered_find(const NewsSpec *spec, Timestamp read_ts)
 {
     GroupNews *news = &spec->file->news[spec->group];
@@ -250,7 +244,7 @@ const Chunk *gathered_find(const NewsSpec *spec, Timestamp read_ts)
         const Gathered *gathered = gathered_of(chunk);
 
         if (gathered && gathered->ts <= read_ts && gathered->ts >= through &&
-            is_same_range(&gathered->whole, &spec->whole))
+            key_range_equal(&gathered->whole, &spec->whole))
             return chunk;
         if (chunk)
             column_cache_unpin(chunk);

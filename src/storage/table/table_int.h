@@ -48,6 +48,12 @@ Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *a
 Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
                     Timestamp *newest, bool *live);
 
+static inline bool key_range_equal(const KeyRange *a, const KeyRange *b)
+{
+    return str_equal(a->low, b->low) && a->has_high == b->has_high &&
+           (!a->has_high || str_equal(a->high, b->high));
+}
+
 /* The least key that is greater. */
 static inline Str key_behind(Scope *scope, Str key)
 {
