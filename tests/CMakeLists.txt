@@ -380,7 +380,9 @@ endif()
 if(TARGET dbaspot)
   add_test(NAME "docs/guides" COMMAND tests/docs/check.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("docs/guides" PROPERTIES LABELS client TIMEOUT 600)
+  add_test(NAME "docs/commands" COMMAND tests/docs/commands_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("docs/guides" "docs/commands" PROPERTIES LABELS client TIMEOUT 600)
   add_test(NAME "integration/guides" COMMAND tests/docs/check.py $<TARGET_FILE:dbaspot> docs/inference.md
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "integration/snippets" COMMAND tests/docs/snippets_test.py $<TARGET_FILE:dbaspot>
