@@ -35,6 +35,8 @@ DEFAULT_TIMEOUT_S = 300
 BUILD_TIMEOUT_S = 3600
 # Linux shares the CPU among sessions first, so the session needs the low priority too.
 IN_IDLE_TIME = '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 sh -c "$0"'
+# Expected outputs are those of version 15's clients, and Debian's psql starts the newest one installed.
+POSTGRES_BIN = "/usr/lib/postgresql/15/bin"
 MEMORY_DIR = "/dev/shm"
 MEMORY_DIR_BYTES_MIN = 8 << 30
 SHOWN_BYTES_MAX = 60_000
@@ -138,6 +140,7 @@ def run_test(test):
         return Result(0, 1, 0.0, "its program was not built")
     environment = {**SANITIZER_OPTIONS, **os.environ, **test.environment}
     environment["AWS_EC2_METADATA_DISABLED"] = "true"
+    environment["PATH"] = os.pathsep.join([POSTGRES_BIN, environment.get("PATH", os.defpath)])
     timeout_s = test.timeout_s * float(os.environ.get("TEST_TIMEOUT_FACTOR", "1"))
     note = ""
     with tempfile.TemporaryFile() as log:

@@ -11,8 +11,9 @@ class Certificates:
 
     def __init__(self, directory):
         self.directory = directory
+        # Python 3.13 refuses an authority without a key usage.
         self._openssl("req", "-x509", "-subj", "/CN=authority", "-keyout", "ca.key", "-out",
-                      "ca.crt", *self._new_key())
+                      "ca.crt", "-addext", "keyUsage=critical,keyCertSign,cRLSign", *self._new_key())
         self.make("server", "localhost", "subjectAltName=DNS:localhost,IP:127.0.0.1")
 
     @staticmethod
