@@ -248,13 +248,19 @@ static Status load_graph(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
     Status st = OK;
     AnnFile *self = arg;
     AnnGraph *graph;
-    Str image;
+    File *file = NULL;
+    uint64_t bytes;
+    char *image;
 
-    TRY(files_read_all(ctx, scope, self->owner->store->files, self->path, &image));
-    TRY(ann_image_open(ctx, scope, self->owner, &self->spec, image, &graph));
+    TRY(file_open(ctx, self->owner->store->files, self->path, FILE_READ, &file));
+    TRY(file_size(ctx, file, &bytes));
+    TRY(codes_alloc(ctx, scope, bytes, &image));
+    TRY(file_read(ctx, file, image, bytes, 0));
+    TRY(ann_image_open(ctx, scope, self->owner, &self->spec, str_make(image, bytes), &graph));
     graph->newer = &self->newer;
     *out = (Chunk){.values = graph};
 done:
+    file_close(file);
     return st;
 }
 

@@ -6,6 +6,7 @@
 #include "storage/ann/codes.h"
 
 #include "base/vectorize.h"
+#include "os/pages.h"
 #include "types/contrib/embedding.h"
 
 #include <float.h>
@@ -181,6 +182,17 @@ void quantizer_encode(const Quantizer *self, float *vector, void *out)
     for (uint32_t i = 0; i < self->dimensions; i++)
         code->elements[i] = (int8_t)(vector[i] / code->scale + copysignf(0.5f, vector[i]));
     code->squared_length = code->scale * code->scale * (float)dot(code, code, self->code_bytes);
+}
+
+Status codes_alloc(Ctx *ctx, Scope *scope, size_t bytes, char **out)
+{
+    Status st = scope_alloc_data(ctx, scope, bytes, (void **)out);
+
+    if (st == OK && bytes >= 2 * PAGES_HUGE_BYTES) {
+        size_t skipped = align_up((uintptr_t)*out, PAGES_HUGE_BYTES) - (uintptr_t)*out;
+        pages_advise_huge(*out + skipped, (bytes - skipped) / PAGES_HUGE_BYTES * PAGES_HUGE_BYTES);
+    }
+    return st;
 }
 
 // --- signs --------------------------------------------------------------------------------------

@@ -6,7 +6,7 @@
 #ifndef DBASPOT_STORAGE_ANN_CODES_H
 #define DBASPOT_STORAGE_ANN_CODES_H
 
-#include "base/base.h"
+#include "base/scope.h"
 #include "storage/ann/hnsw.h"
 
 typedef struct Quantizer {
@@ -26,6 +26,9 @@ void quantizer_find_centre(const Quantizer *self, const float *sample, uint32_t 
                            float *scratch, float *out);
 /* Overwrites the prepared vector. */
 void quantizer_encode(const Quantizer *self, float *vector, void *out);
+
+/* Memory that searches read at random, in huge pages where the system has them. */
+Status codes_alloc(Ctx *ctx, Scope *scope, size_t bytes, char **out);
 
 typedef struct CodeSize {
     float squared_length;

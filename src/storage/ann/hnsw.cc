@@ -14,9 +14,6 @@ namespace {
 
 namespace us = unum::usearch;
 
-constexpr size_t CACHE_LINE = 64;
-constexpr size_t PREFETCH_BYTES_MAX = 512;
-
 struct Links {
     char *bytes = nullptr;
     size_t room = 0;
@@ -66,13 +63,8 @@ struct Prefetch {
 
     template <typename Iterator> void operator()(Iterator at, Iterator end) const
     {
-        size_t bytes = std::min(space.code_bytes, PREFETCH_BYTES_MAX);
-
-        for (; at != end; ++at) {
-            const char *code = space.codes + get_slot(at) * space.code_bytes;
-            for (size_t i = 0; i < bytes; i += CACHE_LINE)
-                __builtin_prefetch(code + i);
-        }
+        for (; at != end; ++at)
+            hnsw_prefetch_code(space.codes + get_slot(at) * space.code_bytes, space.code_bytes);
     }
 };
 

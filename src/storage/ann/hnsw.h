@@ -18,6 +18,13 @@ typedef struct Hnsw Hnsw;
 /* Never NaN. */
 typedef float (*HnswDistance)(const void *a, const void *b, size_t code_bytes);
 
+/* Asks the processor for the start of a code that will soon be measured. */
+static inline void hnsw_prefetch_code(const void *code, size_t code_bytes)
+{
+    for (size_t at = 0; at < code_bytes && at < 512; at += 64)
+        __builtin_prefetch((const char *)code + at);
+}
+
 typedef struct HnswSpace {
     char *codes; /* by slot */
     size_t code_bytes;

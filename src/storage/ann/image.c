@@ -204,8 +204,8 @@ Status ann_image_build(Ctx *ctx, Scope *scope, const AnnBuild *build, Str *out)
     size_t room = image_bytes(file, spec), used = codes_offset(spec);
     char *image, *links;
 
-    TRY(scope_alloc_data(ctx, scope, room, (void **)&image));
-    TRY(scope_alloc_data(ctx, work, hnsw_links_bytes(file->rows_count, spec->m), (void **)&links));
+    TRY(codes_alloc(ctx, scope, room, &image));
+    TRY(codes_alloc(ctx, work, hnsw_links_bytes(file->rows_count, spec->m), &links));
     memset(image, 0, used);
     TRY(find_centre(ctx, work, &b, &adders[0].buffer, (float *)(image + ALIGNMENT)));
     HnswSpace space = {image + used, b.quantizer.code_bytes, b.quantizer.distance, threads};

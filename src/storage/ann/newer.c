@@ -7,6 +7,8 @@
 #include <float.h>
 #include <math.h>
 
+#define PREFETCH_AHEAD 4u
+
 typedef struct Ranker {
     Ctx *ctx;
     Scope *scope;
@@ -71,7 +73,10 @@ static Status rank_cached(const Ranker *r)
 
     for (uint32_t i = 0; i < out->cached_count; i++) {
         const CachedRow *row = &out->cached[i];
+        const void *ahead = out->cached[MIN(i + PREFETCH_AHEAD, out->cached_count - 1)].code;
 
+        if (ahead)
+            hnsw_prefetch_code(ahead, quantizer->code_bytes);
         out->cached_in_file_count += row->is_in_file;
         if (!row->code)
             continue;

@@ -12,17 +12,19 @@
 
 /* One of so many newer rows is looked up in the file, to estimate how many of its rows they hide.
  */
-#define SAMPLE_STEP     16u
-#define BREADTH_MAX     8192
+#define SAMPLE_STEP      16u
+#define BREADTH_MAX      8192
+/* A broader search leaves the event loop first, or a move to the pool would repeat it. */
+#define LOOP_BREADTH_MAX 127
 /* So much more breadth adds one row to those that are ranked exactly. */
-#define BREADTH_PER_ROW 32
+#define BREADTH_PER_ROW  32
 /* In units of about ten nanoseconds. */
-#define COST_OF_BREADTH 300
-#define COST_OF_FILTER  2
-#define COST_OF_VECTOR  15
+#define COST_OF_BREADTH  300
+#define COST_OF_FILTER   2
+#define COST_OF_VECTOR   15
 /* In rows of a scan. */
-#define WORK_OF_BREADTH 50
-#define WORK_OF_NEWER   10
+#define WORK_OF_BREADTH  50
+#define WORK_OF_NEWER    10
 
 typedef struct Search {
     Ctx *ctx;
@@ -195,7 +197,7 @@ static Status search_graph(Search *s, bool *is_enough)
         uint32_t *rows = scope_new_array(s->scratch, uint32_t, count);
         s->result->keys.count = before;
         s->result->work += (uint64_t)count * WORK_OF_BREADTH;
-        if (s->query->on_loop && count > BREADTH_MAX / 8)
+        if (s->query->on_loop && count > LOOP_BREADTH_MAX)
             return STATUS_TO_POOL;
         TRY(ctx_check_cancel(s->ctx));
         TRY(ann_graph_search(s->ctx, s->scratch, s->graph, s->code, &count, rows));

@@ -16,14 +16,14 @@
 /* Narrower searches stay in the graph, whatever its size. */
 #define BREADTH_MIN          128u
 /* One more candidate in a graph costs as much as comparing so many words. */
-#define WORDS_PER_BREADTH    2600u
-#define CANDIDATES_PER_FOUND 8u
+#define WORDS_PER_BREADTH    3300u
+#define CANDIDATES_PER_FOUND 5u
+/* One of so many blocks is scanned first, to guess a bound of the candidates' estimates. */
+#define SAMPLE_STEP          16u
 /* Of so many nearest candidates, only a few may have had an estimate in the worse half. */
 #define CHECKED              32u
 #define CHECKED_LATE_MAX     3u
-#define PREFETCH_AHEAD       4u
-#define PREFETCH_BYTES_MAX   512u
-#define CACHE_LINE           64u
+#define PREFETCH_AHEAD       4u /* blocks, or candidates */
 
 static_assert(CHECKED <= BREADTH_MIN, "the checked candidates are among those found");
 
@@ -69,7 +69,7 @@ Status signs_new(Ctx *ctx, Scope *scope, const Quantizer *quantizer, const char 
         (Signs){quantizer, codes, count, codes_sign_words(quantizer), block_bytes(quantizer), NULL};
     uint64_t *words = scope_new_array(scope, uint64_t, self->words_count);
     bool is_product = quantizer->metric == NEAREST_PRODUCT;
-    TRY(scope_alloc_data(ctx, scope, signs_bytes(quantizer, count), (void **)&self->blocks));
+    TRY(codes_alloc(ctx, scope, signs_bytes(quantizer, count), &self->blocks));
     memset(self->blocks, 0, signs_bytes(quantizer, count));
     for (uint32_t slot = 0; slot < count; slot++) {
         Block *block = (Block *)(self->blocks + slot / BLOCK * self->block_bytes);
@@ -91,31 +91,37 @@ bool signs_pay(const Signs *self, uint32_t breadth)
            (uint64_t)self->count * self->words_count <= (uint64_t)breadth * WORDS_PER_BREADTH;
 }
 
-/* Leaves up to twice `wanted` slots in `out`, among them those with the best estimates. An estimate
-   that overflows is never among them. */
-static uint32_t scan(const Signs *self, const uint64_t *words, float magnitude, uint32_t wanted,
+typedef struct Target {
+    const uint64_t *words;
+    float magnitude;
+} Target;
+
+/* Reads one of `step` blocks. Leaves fewer than twice `wanted` slots in `out`, among them those
+   with the best estimates below the bound. */
+static uint32_t scan(const Signs *self, Target target, uint32_t step, float bound, uint32_t wanted,
                      Ranked *out)
 {
     int32_t dimensions = (int32_t)self->quantizer->dimensions;
-    float bound = INFINITY;
+    size_t ahead_bytes = self->block_bytes * step * PREFETCH_AHEAD;
     uint32_t count = 0;
 
-    for (uint32_t first = 0; first < self->count; first += BLOCK) {
+    for (uint64_t first = 0; first < self->count; first += (uint64_t)step * BLOCK) {
         const Block *block = (const Block *)(self->blocks + first / BLOCK * self->block_bytes);
         int32_t unequal[BLOCK] = {0};
         float estimates[BLOCK];
 
         for (uint32_t i = 0; i < self->words_count; i++) {
+            __builtin_prefetch((const void *)((uintptr_t)block->words[i] + ahead_bytes));
             for (uint32_t k = 0; k < BLOCK; k++)
-                unequal[k] += __builtin_popcountll(block->words[i][k] ^ words[i]);
+                unequal[k] += __builtin_popcountll(block->words[i][k] ^ target.words[i]);
         }
         for (uint32_t k = 0; k < BLOCK; k++)
-            estimates[k] = block->offsets[k] +
-                           block->factors[k] * magnitude * (float)(2 * unequal[k] - dimensions);
+            estimates[k] = block->offsets[k] + block->factors[k] * target.magnitude *
+                                                   (float)(2 * unequal[k] - dimensions);
         for (uint32_t k = 0; k < BLOCK; k++) {
             if (LIKELY(!(estimates[k] < bound)) || first + k >= self->count)
                 continue;
-            out[count++] = (Ranked){estimates[k], first + k};
+            out[count++] = (Ranked){estimates[k], (uint32_t)first + k};
             if (count == 2 * wanted) {
                 ranked_select(out, count, wanted);
                 count = wanted;
@@ -124,6 +130,25 @@ static uint32_t scan(const Signs *self, const uint64_t *words, float magnitude, 
         }
     }
     return count;
+}
+
+/* Moves the slots with the best estimates to the front of `out`, which has room for twice as many.
+   False if too many estimates overflow. */
+static bool find_candidates(const Signs *self, Target target, uint32_t wanted, Ranked *out)
+{
+    uint32_t sampled = wanted / SAMPLE_STEP * 3 / 2;
+    uint32_t found = scan(self, target, SAMPLE_STEP, INFINITY, sampled, out);
+
+    if (found >= sampled) {
+        ranked_select(out, found, sampled);
+        found = scan(self, target, 1, out[sampled - 1].distance, wanted, out);
+    }
+    if (found < wanted)
+        found = scan(self, target, 1, INFINITY, wanted, out);
+    if (found < wanted)
+        return false;
+    ranked_select(out, found, wanted);
+    return true;
 }
 
 /* Numbers the candidates by their places. */
@@ -135,8 +160,7 @@ static void measure(const Signs *self, const void *code, const Ranked *candidate
     for (uint32_t i = 0; i < count; i++) {
         const char *ahead = code_at(self, candidates[MIN(i + PREFETCH_AHEAD, count - 1)].at);
 
-        for (size_t at = 0; at < MIN(quantizer->code_bytes, PREFETCH_BYTES_MAX); at += CACHE_LINE)
-            __builtin_prefetch(ahead + at);
+        hnsw_prefetch_code(ahead, quantizer->code_bytes);
         out[i] = (Ranked){
             quantizer->distance(code, code_at(self, candidates[i].at), quantizer->code_bytes), i};
     }
@@ -149,13 +173,11 @@ bool signs_search(Scope *scratch, const Signs *self, const void *code, uint32_t 
     uint64_t *words = scope_new_array(scratch, uint64_t, self->words_count);
     Ranked *candidates = scope_new_scratch(scratch, Ranked, 2 * (size_t)wanted);
     Ranked *measured = candidates + wanted;
-    float magnitude = codes_signs(self->quantizer, code, words).magnitude;
+    Target target = {words, codes_signs(self->quantizer, code, words).magnitude};
 
     ASSERT(count >= BREADTH_MIN && count <= self->count);
-    uint32_t found = scan(self, words, magnitude, wanted, candidates);
-    if (found < wanted)
+    if (!find_candidates(self, target, wanted, candidates))
         return false;
-    ranked_select(candidates, found, wanted);
     ranked_select(candidates, wanted, wanted / 2);
     measure(self, code, candidates, wanted, measured);
     ranked_make_heap(measured, wanted);

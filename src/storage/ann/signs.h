@@ -6,7 +6,6 @@
 #ifndef DBASPOT_STORAGE_ANN_SIGNS_H
 #define DBASPOT_STORAGE_ANN_SIGNS_H
 
-#include "base/scope.h"
 #include "storage/ann/codes.h"
 
 typedef struct Signs Signs;
