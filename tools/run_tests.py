@@ -35,7 +35,7 @@ DEFAULT_TIMEOUT_S = 300
 BUILD_TIMEOUT_S = 3600
 # Linux shares the CPU among sessions first, so the session needs the low priority too.
 IN_IDLE_TIME = '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 sh -c "$0"'
-# Expected outputs are those of version 15's clients, and Debian's psql starts the newest one installed.
+# Expected outputs are those of version 15's clients; Debian's psql starts the newest one.
 POSTGRES_BIN = "/usr/lib/postgresql/15/bin"
 MEMORY_DIR = "/dev/shm"
 MEMORY_DIR_BYTES_MIN = 8 << 30
