@@ -3,6 +3,7 @@
 
 import datetime
 import gc
+import json
 import os
 import re
 import subprocess
@@ -60,6 +61,26 @@ def test_columns_that_arrow_lacks_become_text(_):
                             "mixed": [1, "a"], "": [1, 2]})
     equal(dbaspot.sql("SELECT month, bin, mixed, column4 FROM odd").fetchall(), [("2020-01", "(0, 5]", "1", 1), (None, None, "a", 2)])
     equal(len(odd), 2)
+
+
+def test_documents_keep_their_shapes(_):
+    with dbaspot.connect(autocommit=True) as connection:
+        connection.execute("CREATE TABLE t (n int, doc jsonb)")
+        for documents in ([{"a": 1}, {"b": 2}, {}], [{"id": 2**53 + 1}, {"id": 1.5}], [{"a": [1, {"b": True}]}, [1, "x"], 7, None]):
+            frame = pandas.DataFrame({"n": range(len(documents)), "doc": documents})
+            connection.execute("TRUNCATE t")
+            connection.append("t", frame)
+            equal([text and json.loads(text) for (text,) in connection.sql("SELECT doc FROM t ORDER BY n")], documents)
+            equal(frame["doc"].tolist(), documents)
+        with raises(dbaspot.ProgrammingError):
+            connection.append("missing", frame)
+
+
+def test_nested_durations(_):
+    span = datetime.timedelta(days=-2, microseconds=5)
+    frame = polars.DataFrame({"s": [{"d": span, "n": 1}, None], "l": [[[span, None]], None]})
+    equal(dbaspot.sql("TABLE frame").pl().rows(), frame.rows())
+    equal(dbaspot.sql("TABLE frame").df()["s"].tolist(), frame["s"].to_list())
 
 
 def test_rows_of_a_frame_as_parameters(_):

@@ -21,6 +21,18 @@ from ._sqltype import SqlType
 _ARRAY_ITEM = re.compile(r'"((?:[^"\\]|\\.)*)"|([^{},]+)|([{}])', re.DOTALL)
 _RECORD_FIELD = re.compile(r'[(,](?:"((?:[^"\\]|\\.|"")*)"|([^,()]*))', re.DOTALL)
 _ESCAPE = re.compile(r'\\(.)|"(")', re.DOTALL)
+_INTERVAL = re.compile(r"(?:([-+]?\d+) years? ?)?(?:([-+]?\d+) mons? ?)?(?:([-+]?\d+) days? ?)?"
+                       r"(?:([-+]?)(\d+):(\d+):(\d+)\.?(\d*))?")
+
+
+def _interval(text: str) -> pa.MonthDayNano:
+    match = _INTERVAL.fullmatch(text)
+    if match is None:
+        raise _unsupported(f'the interval "{text}" in a composite value is not finite, or IntervalStyle is not postgres')
+    years, months, days, hours, minutes, seconds = (int(match[at] or 0) for at in (1, 2, 3, 5, 6, 7))
+    nanoseconds = ((hours * 60 + minutes) * 60 + seconds) * 10**9 + int((match[8] or "").ljust(9, "0"))
+    return pa.MonthDayNano([years * 12 + months, days, -nanoseconds if match[4] == "-" else nanoseconds])
+
 
 # The attributes of composite values that Arrow can read from text.
 _CASTS = {"int2": pa.int16(), "int4": pa.int32(), "int8": pa.int64(), "oid": pa.int64(), "float4": pa.float32(),
@@ -29,6 +41,7 @@ _CASTS = {"int2": pa.int16(), "int4": pa.int32(), "int8": pa.int64(), "oid": pa.
 _PARSERS: dict[str, tuple[Any, pa.DataType]] = {
     "bool": (lambda text: text == "t", pa.bool_()),
     "bytea": (lambda text: bytes.fromhex(text[2:]), pa.binary()),
+    "interval": (_interval, pa.month_day_nano_interval()),
     "uuid": (lambda text: bytes.fromhex(text.replace("-", "")), pa.binary(16)),
     "time": (lambda text: datetime.datetime.strptime(text, "%H:%M:%S.%f" if "." in text else "%H:%M:%S").time(),
              pa.time64("us")),
@@ -74,9 +87,13 @@ def _split_record(text: str) -> list[str | None]:
     return [match[2] or None if match[1] is None else _unescape(match[1]) for match in _RECORD_FIELD.finditer(text)]
 
 
-def _numbers(texts: pa.Array, numerics: Numerics) -> pa.Array:
+def _numbers(texts: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Array:
     if numerics is Numerics.TEXT:
         return texts
+    if sql_type.decimal:
+        if pc.any(pc.equal(texts, "NaN")).as_py():
+            raise _unsupported("Arrow's decimals have no NaN; use fetchall()")
+        return texts.cast(sql_type.decimal)
     if numerics is Numerics.INFERRED:
         for digits, integer in ((18, pa.int64()), (38, pa.decimal128(38, 0))):
             if pc.all(pc.match_substring_regex(texts, rf"^-?\d{{1,{digits}}}$")).as_py():
@@ -124,7 +141,7 @@ def _convert(column: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Arra
     if sql_type.name == "uuid":
         return pa.ExtensionArray.from_storage(pa.uuid(), column)
     if sql_type.name == "numeric" and pa.types.is_string(column.type):
-        return _numbers(column, numerics)
+        return _numbers(column, sql_type, numerics)
     if sql_type.name in _sqltype.VECTORS:
         return pc.split_pattern(pc.utf8_slice_codeunits(column, 1, -1), ",").cast(pa.list_(pa.float32()))
     return column

@@ -15,7 +15,7 @@ from typing import Any
 import pyarrow as pa
 from adbc_driver_manager import AdbcConnection, AdbcDatabase, dbapi
 
-from . import _frames, _values
+from . import _frames, _sqltype, _values
 from ._columns import Converter
 from ._cursor import Cursor
 from ._result import Frames, Result, Row
@@ -166,8 +166,12 @@ class Connection(dbapi.Connection, Frames):
 
     def append(self, table: str, frame: Any) -> Connection:
         """Inserts the rows of a frame, matching columns by name."""
+        def targets() -> dict[str, _sqltype.SqlType]:
+            ((oid,),) = self._query("SELECT pg_catalog.to_regclass($1)::oid", quote(table))
+            return dict(_sqltype.of_relation(self._query, oid)) if oid else {}
+
         with self.cursor() as cursor:
-            cursor.adbc_ingest(table, _frames.reader_of(frame), "append")
+            cursor.adbc_ingest(table, _frames.reader_of(_frames.with_documents(frame, targets)), "append")
         return self
 
     def adbc_get_table_schema(self, table_name: str, *, catalog_filter: str | None = None,

@@ -5,7 +5,7 @@ import contextlib
 import hashlib
 import inspect
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import pyarrow as pa
@@ -69,6 +69,19 @@ def _column_of_series(series: Any) -> Any:
     return pa.array(texts.to_numpy(object), pa.string(), mask=series.isna().to_numpy())
 
 
+def with_documents(frame: Any, targets: Callable[[], dict[str, _sqltype.SqlType]]) -> Any:
+    """Writes the objects of a pandas frame that go to JSON columns as text. Arrow would give them all one shape."""
+    if not _is_instance(frame, "pandas", "DataFrame") or all(dtype.name != "object" for dtype in frame.dtypes):
+        return frame
+    frame, types = frame.copy(deep=False), targets()
+    for at, (name, series) in enumerate(list(frame.items())):
+        target = types.get(str(name))
+        if target and target.name in _sqltype.JSONS and series.dtype.name == "object":
+            frame.isetitem(at, [None if is_missing else _values.to_text(value, target)
+                                for value, is_missing in zip(series, series.isna(), strict=True)])
+    return frame
+
+
 def _with_names(reader: pa.RecordBatchReader) -> pa.RecordBatchReader:
     """SQL has no empty name, so such a column is named after its position."""
     if all(reader.schema.names):
@@ -129,6 +142,8 @@ class RowTypes:
             return self._composite(_sqltype.MAP_ENTRY, (kind.key_type, kind.item_type)) + "[]"
         if pa.types.is_struct(kind):
             return self._composite((field.name for field in kind), (field.type for field in kind))
+        if pa.types.is_decimal(kind) and 0 <= kind.scale <= kind.precision:
+            return f"numeric({kind.precision},{kind.scale})"
         if not _is_list(kind):
             return next((name for matches, name in _SQL_NAMES if matches(kind)), "text")
         if _is_list(kind.value_type) or pa.types.is_map(kind.value_type):

@@ -23,8 +23,21 @@ _SHOWN_CHARACTERS = 40
 _DAY_US = 86_400_000_000
 
 
-def _durations(column: pa.ChunkedArray) -> pa.Array:
+def _has_intervals(kind: pa.DataType) -> bool:
+    return bool(pa.types.is_interval(kind)) or any(_has_intervals(kind.field(at).type) for at in range(kind.num_fields))
+
+
+def _durations(column: pa.Array) -> pa.Array:
     """Neither pandas nor Polars has calendar intervals. A month counts as 30 days, as in SQL's comparisons."""
+    kind = column.type
+    if not _has_intervals(kind):
+        return column
+    if pa.types.is_struct(kind):
+        return pa.StructArray.from_arrays([_durations(child) for child in column.flatten()], kind.names, mask=column.is_null())
+    if pa.types.is_map(kind):
+        return pa.MapArray.from_arrays(column.offsets, _durations(column.keys), _durations(column.items), mask=column.is_null())
+    if pa.types.is_list(kind):
+        return pa.ListArray.from_arrays(column.offsets, _durations(column.values), mask=column.is_null())
     return pa.array([None if value is None else (value.months * 30 + value.days) * _DAY_US + value.nanoseconds // 1000
                      for value in column.to_pylist()], pa.duration("us"))
 
@@ -42,7 +55,7 @@ def _unique_names(names: list[str]) -> list[str]:
 
 
 def _frame_columns(table: pa.Table) -> dict[str, Any]:
-    return {name: _durations(column) if pa.types.is_interval(column.type) else without_infinities(column)
+    return {name: _durations(column.combine_chunks()) if _has_intervals(column.type) else without_infinities(column)
             for name, column in zip(_unique_names(table.column_names), table.columns, strict=True)}
 
 

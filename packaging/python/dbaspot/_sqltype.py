@@ -17,10 +17,10 @@ LIST_WRAPPER = ("list_items",)
 VECTORS = frozenset({"vector", "halfvec"})
 JSONS = frozenset({"json", "jsonb"})
 
-_TYPE = """SELECT t.typname::text, t.typtype::text, t.typbasetype, t.typrelid,
+_TYPE = """SELECT t.typname::text, t.typtype::text, t.typbasetype, t.typtypmod, t.typrelid,
                   CASE WHEN t.typcategory = 'A' THEN t.typelem::int8 ELSE 0 END
            FROM pg_catalog.pg_type t WHERE t.oid = $1::int8::oid"""
-_ATTRIBUTES = """SELECT attname::text, atttypid FROM pg_catalog.pg_attribute
+_ATTRIBUTES = """SELECT attname::text, atttypid, atttypmod FROM pg_catalog.pg_attribute
                  WHERE attrelid = $1::int8::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
 
 
@@ -29,6 +29,7 @@ class SqlType:
     name: str  # as in pg_type; of the elements, for an array
     is_array: bool = False
     attributes: tuple[tuple[str, "SqlType"], ...] | None = None  # of a composite type
+    modifier: int = -1  # as in pg_attribute; known only for attributes
 
     @property
     def element(self) -> "SqlType":
@@ -37,6 +38,12 @@ class SqlType:
     @property
     def attribute_names(self) -> tuple[str, ...]:
         return tuple(name for name, _ in self.attributes or ())
+
+    @property
+    def decimal(self) -> pa.DataType | None:
+        """The Arrow type of a numeric(p,s), if decimal128 can hold it."""
+        precision, scale = divmod(self.modifier - 4, 1 << 16)
+        return pa.decimal128(precision, scale) if self.name == "numeric" and scale <= precision <= 38 else None
 
     @property
     def is_map(self) -> bool:
@@ -48,16 +55,16 @@ class SqlType:
 
 
 def of_relation(query: Query, oid: int) -> tuple[tuple[str, SqlType], ...]:
-    return tuple((name, of_oid(query, type_oid)) for name, type_oid in query(_ATTRIBUTES, oid))
+    return tuple((name, of_oid(query, type_oid, modifier)) for name, type_oid, modifier in query(_ATTRIBUTES, oid))
 
 
-def of_oid(query: Query, oid: int) -> SqlType:
-    ((name, kind, base, relation, element),) = query(_TYPE, oid)
+def of_oid(query: Query, oid: int, modifier: int = -1) -> SqlType:
+    ((name, kind, base, base_modifier, relation, element),) = query(_TYPE, oid)
     if kind == "d":
-        return of_oid(query, base)
+        return of_oid(query, base, base_modifier)
     if element:
-        return replace(of_oid(query, element), is_array=True)
-    return SqlType(name, attributes=of_relation(query, relation) if kind == "c" else None)
+        return replace(of_oid(query, element, modifier), is_array=True)
+    return SqlType(name, attributes=of_relation(query, relation) if kind == "c" else None, modifier=modifier)
 
 
 def of_field(query: Query, field: pa.Field) -> SqlType:
