@@ -79,6 +79,21 @@ def test_searches_bring_newer_rows_into_graphs(site):
 
 
 @case
+def test_rows_that_compress_well_reach_a_file(site):
+    """The row store estimates rows by a table's share of its bytes, which the other table makes tiny."""
+    server = site.start("a", "--row-group-rows", "60000")
+    with Client(server) as c:
+        c.rows("CREATE EXTENSION vector; CREATE TABLE t (id int PRIMARY KEY, v vector(4))")
+        c.rows("INSERT INTO t SELECT i, ARRAY[i, 0, 0, 0] FROM generate_series(1, 9000) i")
+        c.rows("CREATE TABLE noise AS SELECT string_agg(md5(i::text), '') FROM generate_series(1, 60000) i GROUP BY i % 600")
+        c.rows("CHECKPOINT")
+    server.stop()
+    with Client(site.start("a", "--row-group-rows", "60000", "--cache-limit", "1MB")) as c:
+        c.rows(INDEX)
+        expect(list(site.data("a").glob("ros/*.parquet")), "the table stayed in the row store")
+
+
+@case
 def test_only_the_nearest_newer_rows_are_fetched(site):
     with Client(site.start("a")) as c:
         load(c)

@@ -72,22 +72,17 @@ typedef struct News {
     Str first_key;
 } News;
 
-static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64_t enough,
-                            News *out)
+static Status count_news(Ctx *ctx, const Move *move, const TableMergeSpec *spec, uint64_t enough,
+                         News *out)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "news");
-    TableMergeSpec spec = {.relation = move->old->relation,
-                           .range.low = move->old->segments[segment].low,
-                           .floor = move->old->segments[segment].through,
-                           .tombstones = true};
     Str *keys = scope_new_array(scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
     TableMerge *merge;
     uint32_t count;
 
     *out = (News){0};
-    spec.range.has_high = ros_table_high(move->old, segment, &spec.range.high);
-    TRY(table_merge_open(ctx, scope, &move->snapshot, &spec, &merge));
+    TRY(table_merge_open(ctx, scope, &move->snapshot, spec, &merge));
     do {
         TRY(table_merge_next(ctx, merge, keys, keys + BATCH_ROWS_MAX, BATCH_ROWS_MAX, &count));
         if (out->count == 0 && count)
@@ -97,6 +92,18 @@ static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64
 done:
     scope_close(scope);
     return st;
+}
+
+static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64_t enough,
+                            News *out)
+{
+    TableMergeSpec spec = {.relation = move->old->relation,
+                           .range.low = move->old->segments[segment].low,
+                           .floor = move->old->segments[segment].through,
+                           .tombstones = true};
+
+    spec.range.has_high = ros_table_high(move->old, segment, &spec.range.high);
+    return count_news(ctx, move, &spec, enough, out);
 }
 
 /* --- writing -------------------------------------------------------------------------------- */
@@ -321,13 +328,23 @@ done:
     return st;
 }
 
-/* A table that columns would do no good. */
-static bool is_small_table(Storage *storage, const StorageTable *table)
+/* Whether columns would do a table without files no good. Tier 3 estimates rows from compressed
+   bytes, which is far too few for rows that compress well, so a low estimate is checked. */
+static Status is_small_table(Ctx *ctx, const Move *move, bool *is_small)
 {
-    uint64_t rows, bytes;
+    Status st = OK;
+    uint64_t enough = MAX(move->storage->options.group_rows / SMALL_SHARE, 1u), rows, bytes;
+    TableMergeSpec all = {.relation = move->table.relation->id};
+    News news;
 
-    storage_relation_size(storage, table->relation->id, &rows, &bytes);
-    return !table->always && rows < MAX(storage->options.group_rows / SMALL_SHARE, 1u);
+    storage_relation_size(move->storage, all.relation, &rows, &bytes);
+    *is_small = !move->table.always && rows < enough;
+    if (*is_small) {
+        TRY(count_news(ctx, move, &all, enough, &news));
+        *is_small = news.count < enough;
+    }
+done:
+    return st;
 }
 
 /* True if the table can be moved at `through`. */
@@ -335,8 +352,6 @@ static bool is_movable(Storage *storage, const StorageTable *table, const RosTab
                        Timestamp through)
 {
     if (table->rows_only || table->since > through || through < storage->load_ts || through == 0)
-        return false;
-    if (!old && is_small_table(storage, table))
         return false;
     for (uint32_t i = 0; old && i < old->segments_count; i++)
         ASSERT(old->segments[i].through <= through || old->segments[i].since > through);
@@ -358,7 +373,10 @@ static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, MoveKi
     move.snapshot.view = storage_view_pin(storage);
     move.old = manifest_table(move.snapshot.view->manifest, relation);
     move.table.rows_only &= kind != MOVE_ERASING || !move.old;
-    if (is_movable(storage, &move.table, move.old, move.snapshot.read_ts)) {
+    bool stays = !is_movable(storage, &move.table, move.old, move.snapshot.read_ts);
+    if (!stays && !move.old)
+        st = is_small_table(ctx, &move, &stays);
+    if (st == OK && !stays) {
         atomic_store(&storage->mover.moved_rows, 0);
         atomic_store(&storage->mover.moving, relation);
         st = run_move(ctx, &move);
