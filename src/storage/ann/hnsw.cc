@@ -14,9 +14,6 @@ namespace {
 
 namespace us = unum::usearch;
 
-constexpr size_t CACHE_LINE = 64;
-constexpr size_t PREFETCH_BYTES_MAX = 512;
-
 struct Links {
     char *bytes = nullptr;
     size_t room = 0;
@@ -66,13 +63,8 @@ struct Prefetch {
 
     template <typename Iterator> void operator()(Iterator at, Iterator end) const
     {
-        size_t bytes = std::min(space.code_bytes, PREFETCH_BYTES_MAX);
-
-        for (; at != end; ++at) {
-            const char *code = space.codes + get_slot(at) * space.code_bytes;
-            for (size_t i = 0; i < bytes; i += CACHE_LINE)
-                __builtin_prefetch(code + i);
-        }
+        for (; at != end; ++at)
+            hnsw_prefetch_code(space.codes + get_slot(at) * space.code_bytes, space.code_bytes);
     }
 };
 
@@ -126,6 +118,11 @@ bool hnsw_add(Hnsw *self, uint32_t context, uint32_t row, const void *code, uint
 uint32_t hnsw_members_count(const Hnsw *self)
 {
     return static_cast<uint32_t>(self->index.size());
+}
+
+uint32_t hnsw_row(const Hnsw *self, uint32_t slot)
+{
+    return self->index.at(slot).key;
 }
 
 size_t hnsw_save(const Hnsw *self, char *out, size_t room)
