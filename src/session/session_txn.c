@@ -448,6 +448,7 @@ static RunAnswer begin_block(Session *session, const AstTransaction *statement)
         return session_answer(session, session_set_modes(session, &set));
     }
     session->block = BLOCK_EXPLICIT;
+    session->routing.savepoints_lost = false;
     set_modes(session, &statement->modes);
     Status st = session_txn_ensure(session);
     if (st == OK)
@@ -529,6 +530,8 @@ static RunAnswer savepoint_statement(Session *session, const AstTransaction *sta
         session->savepoints = savepoint;
         return RUN_OK;
     }
+    if (session->block == BLOCK_FAILED && !session->savepoints && session->routing.savepoints_lost)
+        return session_answer(session, storage_leader_changed(&session->ctx));
     savepoint = find_savepoint(session, statement->savepoint);
     if (savepoint == NULL)
         return RUN_FAILED;

@@ -259,6 +259,25 @@ def test_sessions_survive_leader_changes(program):
         expect(int(running.value("SELECT nextval('s')")) > taken, "a sequence value was repeated")
 
 
+def test_a_lost_savepoint_asks_for_a_retry(program):
+    """A client that rolls back to a savepoint after any error reports the error of that rollback."""
+    with Cluster(program, flags=STEADY) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows("CREATE TABLE t (a int)")
+        idle, failed = follower.connect(), follower.connect()
+        for client in (idle, failed):
+            client.rows("BEGIN; INSERT INTO t VALUES (1); SAVEPOINT s")
+        same(error(failed, "SELECT 1 / 0"), "22012")
+        running = start_request(follower, leader, "BEGIN; SAVEPOINT s", wire.query(SLEEP))
+        leader.kill()
+        same((wire.error_of(running.until_ready()), error(idle, "INSERT INTO t VALUES (2)")), ("40001", "40001"))
+        for client in (idle, failed, running):
+            same([error(client, text) for text in ("ROLLBACK TO s", "ROLLBACK TO s", "SELECT 1", "ROLLBACK")],
+                 ["40001", "40001", "25P02", None])
+            same([error(client, text) for text in ("BEGIN; SELECT 1 / 0", "ROLLBACK TO s", "ROLLBACK")], ["22012", "3B001", None])
+            same(client.value("SELECT count(*) FROM t"), "0")
+
+
 def test_a_lone_statement_outlasts_a_transfer(program):
     """A lock keeps each statement running until the leader has changed. Its holder is prepared, so it outlasts the change too."""
     with Cluster(program, flags=STEADY) as cluster:

@@ -508,6 +508,7 @@ void session_lose_block(Session *session, bool has_failed)
     session_txn_abort(session);
     session->block = BLOCK_FAILED;
     session->routing.block_lost = !has_failed;
+    session->routing.savepoints_lost = true;
     session->reports.stale = true;
 }
 

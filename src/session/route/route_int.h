@@ -21,6 +21,7 @@ typedef struct Routing {
     bool has_advanced;                     /* that query ran a statement before it stopped */
     bool has_led; /* the transaction has run a statement on this node as the leader */
     bool block_lost, wants_leader;
+    bool savepoints_lost; /* with the node that ran the latest block */
     uint32_t starts_over; /* of the statement, after changes of leader */
     /* See delegation.h. */
     bool delegates;            /* this node coordinates the transaction */
