@@ -403,8 +403,10 @@ static Status execute_once(Session *session, Run *run)
                     .plan = plan,
                     .may_move = delegation_holds_rows(session, plan)};
     bool keeps = run->portal && run->portal->rows;
-    /* A changed row can make it run again. On an event loop the executor holds such rows back. */
-    bool holds = sink.may_move || (plan->waits_in_place && !session->request.on_loop);
+    /* A changed row can make it run again. On an event loop the executor holds such rows back.
+       What a write leads to, such as a foreign key's action, can move it after its last row. */
+    bool holds = sink.may_move || (plan->waits_in_place && !session->request.on_loop) ||
+                 (!plan->reads_only && session_coordinates(session));
     ExecSink exec_sink = {.batch = keeps   ? keep_batch
                                    : holds ? hold_batch
                                            : send_batch,

@@ -46,14 +46,20 @@ def test_actions_stay_on_the_node(server):
 def test_what_only_the_leader_has_moves_the_statement(server):
     homely, home = family(server, "homely", "ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED", "")
     fired, _ = family(server, "fired", "ON DELETE CASCADE")
+    after, _ = family(server, "afterwards", "ON DELETE CASCADE")
     home.rows("""CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''gone''; RETURN OLD; END';
-                 CREATE TRIGGER tell BEFORE DELETE ON fired_child FOR EACH ROW EXECUTE FUNCTION tell()""")
-    for table, kinds in ((homely, "D"), (fired, "ND")):
+                 CREATE TRIGGER tell BEFORE DELETE ON fired_child FOR EACH ROW EXECUTE FUNCTION tell();
+                 CREATE TRIGGER tell AFTER DELETE ON afterwards_child FOR EACH ROW EXECUTE FUNCTION tell()""")
+    changes = ("DELETE FROM {0} WHERE k + 0 = {1} RETURNING k", "DELETE FROM {0} WHERE k = {1} RETURNING k",
+               "DELETE FROM {0} WHERE k BETWEEN {1} AND {1} RETURNING k",
+               "WITH gone AS (DELETE FROM {0} WHERE k = {1} RETURNING k) SELECT count(*) FROM gone")
+    for table, kinds in ((homely, "D"), (fired, "ND"), (after, "ND")):
         home.rows(f"INSERT INTO {table.name}_child VALUES (1, {table.key[table.second]})")
-        with table.visit(table.first, table.second) as client:
-            answer = client.run(f"DELETE FROM {table.name} WHERE k + 0 = {table.key[table.second]} RETURNING k")
-            expect_equal([m.kind for m in answer if m.kind in "NDE"], [*kinds])
-            expect_equal((client.rows(f"TABLE {table.name}_child"), client.value(WHERE)), ([], table.home))
+        for change, level in itertools.product(changes, LEVELS):
+            with table.visit(table.first, table.second, level) as client:
+                answer = client.run(change.format(table.name, table.key[table.second]))
+                expect_equal(sorted(m.kind for m in answer if m.kind in "NDE"), sorted(kinds))
+                expect_equal((client.rows(f"TABLE {table.name}_child"), client.value(WHERE)), ([], table.home))
 
 
 def test_a_delete_finds_the_children_that_it_waited_for(server):
