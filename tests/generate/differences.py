@@ -111,6 +111,9 @@ INTENDED = {
     "concurrent-creation": Intended(
         "PostgreSQL reports a violation of a key of its catalog, which the words were meant to prevent.",
         "transactions.md", "waits for a concurrent creator of the name, and then skips"),
+    "arbiter-claim": Intended(
+        "The key that decides the conflict is locked first. PostgreSQL only looks at it, and then takes the keys in their indexes' order.",
+        "transactions.md", "`ON CONFLICT` keeps the key that it names while it waits for another unique key"),
     "exclusion-claim": Intended(
         "A writer claims its values before it looks for conflicts. PostgreSQL's ON CONFLICT looks once before it writes.",
         "transactions.md", "keeps its claim under an exclusion constraint while it waits"),

@@ -106,6 +106,12 @@ class Comparison:
                    and re.search(rf"WHERE (\w\.)?id = {key}\b|SELECT {key} AS n", text)
                    for other, table, key in self.refilled)
 
+    def _wants_claimed_code(self, step):
+        """Whether the statement writes a `code` that another connection's waiting ON CONFLICT names as its arbiter."""
+        wanted = re.search(r"parent VALUES \(\d, (\d)|SET code = (\d)", step.text)
+        return wanted and any(re.search(rf"parent VALUES \(\d, {wanted[1] or wanted[2]},.*ON CONFLICT \(code\)", self.last[name])
+                              for name in self.theirs.pending if name != step.name)
+
     def _deadlocks_later(self):
         """Whether PostgreSQL reports a deadlock once the connections that do not wait have rolled back."""
         others = [name for name in sorted(self.last) if name not in self.theirs.pending]
@@ -135,6 +141,8 @@ class Comparison:
         is_held_up = own == WAITS or "ERROR 40P01" in f"{ours}{theirs}"
         if is_held_up and len(bookings) > 1 and any("ON CONFLICT" in text for text in bookings):
             return intended("exclusion-claim")
+        if is_held_up and self._wants_claimed_code(step):
+            return intended("arbiter-claim")
         if any(theirs[name] == "ERROR 23505" and "IF NOT EXISTS" in self.last[name] for name in theirs):
             return intended("concurrent-creation")
         if any(theirs.get(name) == "ERROR 55006" for name in self.has_cursor):
