@@ -7,6 +7,7 @@
 #include "session/session_constraints.h"
 #include "session/session_replay.h"
 #include "session/session_temp.h"
+#include "session/session_text.h"
 #include "session/session_types.h"
 
 #include "base/memory.h"
@@ -973,5 +974,5 @@ const PlannedStatement *session_describe_portal(Session *session, Str name)
     portal = find_portal(session, name);
     if (portal == NULL)
         session_txn_fail(session);
-    return portal ? &portal->prepared->plan : NULL;
+    return portal ? session_describe_named(session, portal->prepared) : NULL;
 }

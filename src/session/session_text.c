@@ -94,21 +94,19 @@ static void describe_as(Session *session, Prepared *prepared, const PlannedState
     }
 }
 
-/* EXECUTE and FETCH give the columns of what they name; if there is none, running them says so. */
-static void describe_named(Session *session, Prepared *prepared)
+const PlannedStatement *session_describe_named(Session *session, const Prepared *prepared)
 {
-    const AstNode *ast = prepared->statement->body;
+    const AstNode *ast = prepared->statement ? prepared->statement->body : NULL;
     const Prepared *target = NULL;
 
-    if (ast->kind == AST_EXECUTE) {
+    if (ast && ast->kind == AST_EXECUTE) {
         target = session_prepared_find(session, ((const AstExecute *)ast)->name);
         error_clear(&session->ctx); /* running it reports that */
-    } else if (!((const AstFetch *)ast)->move) {
+    } else if (ast && ast->kind == AST_FETCH && !((const AstFetch *)ast)->move) {
         const Portal *portal = strmap_get(session->portals, ((const AstFetch *)ast)->cursor);
         target = portal ? portal->prepared : NULL;
     }
-    if (target)
-        describe_as(session, prepared, &target->plan);
+    return target ? &target->plan : &prepared->plan;
 }
 
 /* The parameters of DECLARE and EXPLAIN are those of their query. */
@@ -150,7 +148,9 @@ Status session_describe_utility(Session *session, Prepared *prepared)
         SettingId id = setting_find(((const AstShow *)ast)->name);
         column = id == SETTINGS_COUNT ? "setting" : setting_info(id)->name;
     } else if (ast->kind == AST_EXECUTE || ast->kind == AST_FETCH) {
-        describe_named(session, prepared);
+        const PlannedStatement *named = session_describe_named(session, prepared);
+        if (named != &prepared->plan)
+            describe_as(session, prepared, named);
         return OK;
     } else if (ast->kind == AST_CALL) {
         return routine_describe_call(session, prepared);

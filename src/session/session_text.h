@@ -21,6 +21,8 @@ void session_keep_plan(Session *session, const PlannedStatement *statement,
                        const ExecCounters *counters);
 /* The columns that SHOW and EXPLAIN will give, for Describe. */
 Status session_describe_utility(Session *session, Prepared *prepared);
+/* EXECUTE and FETCH give the columns of what they name now, if it exists; others, their own. */
+const PlannedStatement *session_describe_named(Session *session, const Prepared *prepared);
 Status session_show_all(Session *session);
 
 #endif

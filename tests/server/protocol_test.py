@@ -174,6 +174,26 @@ def test_binary_cursor(server):
         expect(values(c.until_ready()) == [b"8"], "Bind asks for text")
 
 
+def test_fetch_and_execute_are_described_as_what_they_name_now(server):
+    """A driver prepares them once, and the name is then given to other queries."""
+    def columns(answer):
+        return [m.body for m in answer if m.kind in "TDE"]
+
+    forms = (("FETCH ALL c", "DECLARE c CURSOR FOR {}", "CLOSE c"), ("EXECUTE p", "PREPARE p AS {}", "DEALLOCATE p"))
+    for text, make, drop in forms:
+        with Client(server) as c:
+            c.send(parse(text, "early"), SYNC)
+            c.until_ready()
+            c.rows(f"BEGIN; {make.format('SELECT 1 AS a, 2 AS b')}")
+            c.send(parse(text, "late"), SYNC)
+            c.until_ready()
+            for select, name in itertools.product(("SELECT '007' AS zip, 'x' AS b", "SELECT 1, 2, 3", "SELECT"), ("early", "late")):
+                c.rows(f"{drop}; {make.format(select)}")
+                c.send(bind(statement=name), describe("P"), execute(), SYNC)
+                got = columns(c.until_ready())
+                expect(got == columns(c.run(select)), f"{text} of {select}: {got}")
+
+
 def test_row_limit(server):
     """A portal that is fetched in parts is suspended until its rows are used up."""
     with Client(server) as c:
