@@ -443,16 +443,18 @@ def test_copy_that_waits(server):
 
 def test_copied_rows_become_columns(server):
     """COPY writes its first rows as rows; they follow the others into files once no snapshot is older."""
-    with Client(server) as c, Client(server) as old:
-        c.run("DROP TABLE IF EXISTS copied3; CREATE TABLE copied3 (a int PRIMARY KEY)")
-        old.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
-        c.send(query("COPY copied3 FROM STDIN"))
-        c.until("G")
-        c.send(message("d", b"".join(b"%d\n" % i for i in range(100000))), message("c"))
-        expect_kinds(c.until_ready(), "CZ")
-        old.run("SELECT pg_sleep(2); COMMIT")
-        wait_for(lambda: c.rows("SELECT tier, rows FROM dbaspot.tiers WHERE table_name = 'copied3'")
-                 == [["files", "100000"]], "all rows to be in files")
+    for meanwhile in ("SELECT pg_sleep(2)", "CHECKPOINT"):
+        with Client(server) as c, Client(server) as old:
+            c.run("DROP TABLE IF EXISTS copied3; CREATE TABLE copied3 (a int PRIMARY KEY)")
+            old.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+            c.send(query("COPY copied3 FROM STDIN"))
+            c.until("G")
+            c.send(message("d", b"".join(b"%d\n" % i for i in range(100000))), message("c"))
+            expect_kinds(c.until_ready(), "CZ")
+            c.rows(meanwhile)
+            old.run("COMMIT")
+            wait_for(lambda: c.rows("SELECT tier, rows FROM dbaspot.tiers WHERE table_name = 'copied3'")
+                     == [["files", "100000"]], "all rows to be in files")
 
 
 def test_copy_of_a_query_that_waits_begins_once(server):

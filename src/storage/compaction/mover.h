@@ -38,6 +38,7 @@ typedef struct Mover {
     uint32_t unmoved_count, unmoved_cap;
     Timestamp stuck_ts;       /* the horizon that was waited for in vain */
     RelationId eager;         /* its scans wait for a move: little that is new is enough; 0: none */
+    bool owes_move;           /* of `eager`, for a load: also if no flush has rows of it */
     int64_t rests_until_ns;   /* not eager before that */
     size_t looked_bytes;      /* of the active generation, when it was looked at */
     int64_t look_ns;          /* how long until it is looked at again */

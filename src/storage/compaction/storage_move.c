@@ -460,6 +460,7 @@ static void try_move(Storage *storage, RelationId relation)
     int64_t started_ns = clock_mono_ns();
     Ctx ctx;
 
+    storage->mover.owes_move &= relation != storage->mover.eager;
     ctx_init(&ctx);
     if (move_and_forget(&ctx, storage, relation, MOVE_DUE) != OK)
         error_clear(&ctx); /* the rows stay where they are, which is as right */
@@ -508,14 +509,20 @@ void storage_freeze_for_readers(Storage *storage)
     Mover *mover = &storage->mover;
 
     mover->eager = 0;
+    mover->owes_move = false;
     if (!storage->options.describe || storage->options.retention_us ||
         clock_mono_ns() < mover->rests_until_ns || storage_horizon(storage) == mover->stuck_ts)
         return;
     Timestamp horizon = storage_horizon(storage); /* first, so that the view has all up to it */
     StorageView *view = storage_view_pin(storage);
     for (uint32_t i = 0; i < view->manifest->tables_count && !mover->eager; i++) {
-        if (readers_suffer(view, view->manifest->tables[i], horizon))
-            mover->eager = view->manifest->tables[i]->relation;
+        RosTable *table = view->manifest->tables[i];
+        bool is_loaded = table->loaded_ts <= horizon && atomic_load(&table->just_loaded);
+
+        if (readers_suffer(view, table, horizon)) {
+            mover->eager = table->relation;
+            mover->owes_move = is_loaded;
+        }
     }
     storage_view_unpin(view);
     if (!mover->eager)
@@ -699,6 +706,10 @@ bool storage_move_due(Storage *storage)
 {
     Mover *mover = &storage->mover;
 
+    if (mover->owes_move) {
+        try_move(storage, mover->eager);
+        return true;
+    }
     if (answer_request(storage))
         return true;
     for (uint32_t i = 0; i < mover->unmoved_count; i++) {
