@@ -60,13 +60,13 @@ def libgcc(arch):
     return next(TOOLS.glob(f"lib/gcc/{arch}-conda-linux-gnu/*/libgcc_s.so.1"))
 
 
-def program_for(home, arch):
-    """The archive's program; for another processor, a script that runs it under QEMU with glibc 2.28."""
+def program_for(home, arch, system=None):
+    """The archive's program; for another processor, a script that runs it under QEMU with glibc 2.28, or in the tree `system`."""
     program = unpack(home / arch, arch) / "bin/dbaspot"
     if arch == HOST:
         return str(program)
     script = home / f"dbaspot-{arch}"
-    script.write_text(f'#!/bin/sh\nexec qemu-{arch}-static -cpu neoverse-n1 -L "{sysroot(arch)}" '
+    script.write_text(f'#!/bin/sh\nexec qemu-{arch}-static -cpu neoverse-n1 -L "{system or sysroot(arch)}" '
                       f'-E LD_LIBRARY_PATH="{libgcc(arch).parent}" "{program}" "$@"\n')
     script.chmod(0o755)
     return str(script)

@@ -5,9 +5,11 @@ import os
 import subprocess
 import sys
 
-from installed import ROOT, folder, program_for
+from installed import HOST, ROOT, folder, program_for
+from trees import Tree
 
 slt, arch, *rest = sys.argv[1:]
 with folder() as home:
-    command = ["tests/tools/slt-wire", slt, program_for(home, arch), "simple", *(rest[1:] or ["tests/sql"])]
+    system = None if arch == HOST else Tree("bookworm", arch, home).root  # pgcrypto takes its older hashes from the system
+    command = ["tests/tools/slt-wire", slt, program_for(home, arch, system), "simple", *(rest[1:] or ["tests/sql"])]
     sys.exit(subprocess.run(command, cwd=ROOT, env={**os.environ, "QUARTER": "".join(rest[:1])}, check=False).returncode)

@@ -2,7 +2,9 @@
 """The Python package with pandas and Polars, compared with DuckDB's; SQLAlchemy; the example and the manual."""
 
 import datetime
+import enum
 import gc
+import itertools
 import json
 import os
 import re
@@ -23,6 +25,7 @@ from sqlalchemy.dialects import postgresql
 from sqlalchemy.dialects.postgresql import Range
 from staged import ROOT, SITE, dbaspot, equal, main, raises
 
+EAST = datetime.timezone(datetime.timedelta(hours=5))
 sale = pandas.DataFrame({
     "kind": ["a", "b", "a", None], "n": [1, 2, 4, 8], "price": [0.5, None, 1.5, 2.0], "u": [uuid.UUID(int=7)] * 4,
     "day": pandas.to_datetime(["2024-01-31"] * 4), "s": [{"x": 1, "y": [1, 2]}] * 4, "ll": [[[1], [2, 3]]] * 4})
@@ -54,6 +57,24 @@ def test_numpy_and_pandas_io(_):
         sale[["kind", "n"]].to_sql("copied", connection, index=False)
         equal((pandas.read_sql("SELECT sum(n) AS s FROM copied", connection)["s"] * 2).tolist(), [30])
         equal((connection.execute("SELECT avg(n) AS a FROM copied").fetch_polars()["a"] * 2).to_list(), [7.5])
+
+
+def test_large_integers_beside_nulls_stay_exact(_):
+    large = 2**53 + 1
+    query = f"SELECT n, n > 0 AS b, ARRAY[n, NULL] AS l FROM (VALUES ({large}), (NULL)) t (n) ORDER BY n"
+    for result in (duckdb.sql(query), dbaspot.sql(query)):
+        frame, arrays = result.df(), result.fetchnumpy()
+        equal((frame["n"].dtype.name, int(frame["n"][0])), ("Int64", large))
+        equal([values.tolist() for values in frame["l"]], [[large, None], [None, None]])
+        equal((arrays["n"].tolist(), arrays["b"].tolist()), ([large, None], [True, None]))
+
+
+def test_objects_keep_their_values(_):
+    noon = datetime.datetime(2020, 1, 1, 12)
+    frame = pandas.DataFrame({"at": [noon.date(), noon, None], "clock": [datetime.time(1, tzinfo=EAST), None, None],
+                              "large": [2**70, 9, None], "sparse": pandas.arrays.SparseArray([9.0, 10.0, None])})
+    found = dbaspot.sql("SELECT max(at::timestamp), max(clock::timetz)::text, max(large), max(sparse) FROM frame").fetchall()
+    equal(found, [(noon, "01:00:00+05", frame["large"][0], 10.0)])
 
 
 def test_columns_that_arrow_lacks_become_text(_):
@@ -103,6 +124,9 @@ def test_infinite_dates(_):
     equal(dbaspot.sql("SELECT '{infinity,NULL}'::date[]").fetchall(), [([datetime.date.max, None],)])
     with raises(dbaspot.DataError, "22008"):
         dbaspot.sql("SELECT '0044-03-15 BC'::date").fetchall()
+    for value, convert in itertools.product(("'24:00'::time", "'{24:00}'::time[]"), ("fetchall", "df", "pl")):
+        with raises(dbaspot.DataError, "22008"):
+            getattr(dbaspot.sql(f"SELECT {value}"), convert)()
 
 
 def test_a_frame_is_not_written(_):
@@ -134,7 +158,9 @@ def test_sqlalchemy_types(_):
     values = {VECTOR(2): [1.0, 2.5], postgresql.JSONB(): {"a": [5, {"0": 6}]},
               postgresql.INT4RANGE(): Range(1, None), postgresql.INT8RANGE(): Range(empty=True),
               postgresql.NUMRANGE(): Range(Decimal("-1.5"), Decimal(2), bounds="(]"), postgresql.DATERANGE(): Range(None, day, bounds="()"),
-              postgresql.TSTZRANGE(): Range(noon, noon, bounds="[]"), postgresql.INT4MULTIRANGE(): [Range(1, 2), Range(5, 7)]}
+              postgresql.TSTZRANGE(): Range(noon, noon, bounds="[]"), postgresql.INT4MULTIRANGE(): [Range(1, 2), Range(5, 7)],
+              postgresql.ARRAY(sa.Interval): [datetime.timedelta(1), None], sa.ARRAY(sa.Interval): [[datetime.timedelta(2)]],
+              sa.Time(timezone=True): datetime.time(1, tzinfo=EAST), sa.Time(): datetime.time(1)}
     table = sa.Table("t", sa.MetaData(), *(sa.Column(f"c{at}", kind) for at, kind in enumerate(values)))
     engine = sa.create_engine("dbaspot://")
     with engine.begin() as connection:
@@ -160,6 +186,7 @@ def test_sqlalchemy(_):
         key = sa.Column(sa.Uuid)
         facts = sa.Column(postgresql.JSONB)
         tags = sa.Column(postgresql.ARRAY(sa.Text))
+        grid = sa.Column(postgresql.ARRAY(sa.Integer, dimensions=2))
         keeps = sa.Column(sa.Interval)
         at = sa.Column(sa.DateTime, index=True)
         size = sa.Column(sa.Enum("s", "l", name="size"))
@@ -170,7 +197,7 @@ def test_sqlalchemy(_):
     engine = sa.create_engine("dbaspot://")
     Base.metadata.create_all(engine)
     with orm.Session(engine) as session:
-        session.add_all([Item(name="tea", **values), Item(name="jam"), Item(name="oil")])
+        session.add_all([Item(name="tea", **values), Item(name="jam", grid=[[1]]), Item(name="oil", grid=[[2]])])
         session.commit()
         tea = session.scalars(sa.select(Item).where(Item.facts.has_key("a"), Item.name.in_(["tea", "x"])).limit(1)).one()
         equal({name: getattr(tea, name) for name in values}, values)
@@ -186,6 +213,54 @@ def test_sqlalchemy(_):
     equal(reflected.columns.keys(), Item.__table__.columns.keys())
     equal(([index.name for index in reflected.indexes], len(reflected.foreign_keys)), (["ix_item_at"], 1))
     engine.dispose()
+
+
+def test_unusual_parameters_keep_their_values(_):
+    (small,) = enum.Enum("Size", {"SMALL": "s"}, type=str)
+    for value, cast, text in (([small], "text[]", "{s}"), ({small: small}, "jsonb", '{"s": "s"}'),
+                              (numpy.ma.masked, "int", None), (numpy.array(5), "int", "5"), (polars.Series([1, None]), "int[]", "{1,NULL}"),
+                              (Decimal("1e40"), "numeric", str(10**40)), (Decimal("Infinity"), "numeric", "Infinity"),
+                              (numpy.datetime64("12020-03-01"), "date", "12020-03-01"), (numpy.timedelta64(2, "M"), "interval", "2 mons"),
+                              (datetime.timedelta(2, 1), "interval", "2 days 00:00:01"), ([datetime.timedelta(2)], "interval[]", '{"2 days"}')):
+        equal(dbaspot.sql(f"SELECT ?::{cast}::text", [value]).fetchall(), [(text,)])
+
+
+def test_parameters_beyond_arrow_keep_their_types(_):
+    for small, large in ((9 * 10**19, 2**70), (9, 10**50), (Decimal("9e40"), Decimal("1e50")), (Decimal("Infinity"), Decimal("NaN")),
+                         (datetime.time(9, tzinfo=EAST), datetime.time(8, tzinfo=datetime.UTC))):
+        equal(dbaspot.sql("SELECT $1 < $2, '$2'", [small, large]).fetchall(), [(True, "$2")])
+    with dbaspot.connect() as db:
+        db.sql("CREATE TABLE large (n numeric, t text)")
+        db.executemany("INSERT INTO large VALUES (? + 1, ?)", [[2**70, 2**71], [1, 2], [0.5, "x"]])
+        equal(db.sql("TABLE large ORDER BY n").fetchall(), [(Decimal("1.5"), "x"), (2, "2"), (2**70 + 1, str(2**71))])
+
+
+def test_composite_values_under_other_settings(_):
+    with dbaspot.connect() as db:
+        db.sql("CREATE TYPE dated AS (b bytea, d date); SET bytea_output = escape")
+        for value in (b"ab12", bytes(range(256))):
+            equal(db.sql("SELECT (?, NULL)::dated", [value]).fetchall(), [({"b": value, "d": None},)])
+        with raises(dbaspot.NotSupportedError, "0A000"):
+            db.sql("SELECT (NULL, 'infinity')::dated").fetchall()
+
+
+def test_unusual_columns_keep_their_values(_):
+    day, noon = datetime.date(2020, 1, 1), datetime.datetime(2020, 1, 1, 12)
+    for values in ([[day, noon]], [{"a": day}, {"a": noon}], [[datetime.time(1, tzinfo=EAST)]], [{"a": 1}, {"a": "x"}], [{}],
+                   [numpy.arange(2000).reshape(2, 1000)]):
+        mixed = pandas.DataFrame({"a": pandas.Series(values, dtype=object)})
+        wanted = json.loads(json.dumps(values, default=lambda value: value.tolist() if hasattr(value, "ndim") else str(value)))
+        equal([json.loads(text) for (text,) in dbaspot.sql("SELECT a FROM mixed")], wanted)
+    mixed = pandas.DataFrame({"a": [Decimal("1e50")]})
+    equal(dbaspot.sql("SELECT a::numeric FROM mixed").fetchall(), [(10**50,)])
+    mixed = pandas.DataFrame({"a": [2.5, True]})
+    equal(dbaspot.sql("TABLE mixed").fetchall(), [("2.5",), ("True",)])
+    mixed = polars.DataFrame({"a": polars.Series([2**100], dtype=polars.Int128)})
+    with dbaspot.connect() as db:
+        db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a numeric)")
+        equal(db.append("t", mixed, schema="s").sql("TABLE s.t").fetchall(), [(2**100,)])
+        with raises(dbaspot.ProgrammingError):
+            db.register("objects", polars.DataFrame({"a": polars.Series([object()], dtype=polars.Object)}))
 
 
 def printed_by(program):

@@ -103,6 +103,37 @@ def test_parameters(_):
         equal(connection.sql("VALUES (?::int[]), (?), (?)", cubes).arrow().column(0).to_pylist(), cubes)
 
 
+def test_each_row_of_parameters_has_its_own_types(_):
+    east, noon = datetime.timezone(datetime.timedelta(hours=5)), datetime.datetime(2020, 1, 1, 12)
+    instants = ["2020-01-01 00:00:00+01", "2020-01-01 12:00:00+01", "2020-01-01 08:00:00+01", None]
+    values = [noon.date(), noon, noon.replace(tzinfo=east), None]
+    with dbaspot.connect(autocommit=True) as connection:
+        connection.execute("SET timezone = 'Europe/Paris'; CREATE TABLE t (id serial, at timestamptz, n numeric, clock timetz)")
+        equal(connection.executemany("INSERT INTO t (at) VALUES (?)", [[value] for value in values]).rowcount, 4)
+        with raises(dbaspot.ProgrammingError, "42804"):
+            connection.executemany("INSERT INTO t (at) VALUES (?)", [[noon], [5]])
+        equal(connection.sql("SELECT array_agg(at::text ORDER BY id), ?::timestamptz[]::text[] FROM t", [values]).fetchall(),
+              [(instants, instants)])
+        connection.executemany("INSERT INTO t (n, clock) VALUES (?, ?)",
+                               [[Decimal("1.5"), datetime.time(1, tzinfo=east)], [Decimal("2.125"), None]])
+        equal(connection.sql("SELECT n::text, clock FROM t WHERE n > 0 ORDER BY id").fetchall(), [("1.5", "01:00:00+05"), ("2.125", None)])
+
+
+def test_registering_leaves_other_tables(_):
+    frame = pa.table({"x": [1]})
+    with dbaspot.connect() as connection:
+        connection.execute("CREATE TEMP TABLE own AS SELECT 42 AS x")
+        connection.unregister("own").register("copy", frame).commit()
+        with raises(dbaspot.Error, "42P07"):
+            connection.register("own", frame)
+        connection.rollback()
+        connection.unregister("copy").rollback()
+        connection.register("copy", frame)
+        with raises(dbaspot.ProgrammingError):
+            connection.append("copy", frame)
+        equal(connection.sql("TABLE own UNION ALL TABLE copy ORDER BY 1").fetchall(), [(1,), (42,)])
+
+
 def test_frames_by_name(_):
     Sale = pa.table({"item": [1, 1, 2], "n": [1, 2, 4]})
     item = pa.table({"id": [1, 2], "name": ["tea", "jam"]})

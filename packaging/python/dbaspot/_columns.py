@@ -18,6 +18,8 @@ from adbc_driver_manager import AdbcStatusCode, DataError, NotSupportedError
 from . import _sqltype
 from ._sqltype import SqlType
 
+DAY_US = 86_400_000_000
+
 _ARRAY_ITEM = re.compile(r'"((?:[^"\\]|\\.)*)"|([^{},]+)|([{}])', re.DOTALL)
 _RECORD_FIELD = re.compile(r'[(,](?:"((?:[^"\\]|\\.|"")*)"|([^,()]*))', re.DOTALL)
 _ESCAPE = re.compile(r'\\(.)|"(")', re.DOTALL)
@@ -34,13 +36,17 @@ def _interval(text: str) -> pa.MonthDayNano:
     return pa.MonthDayNano([years * 12 + months, days, -nanoseconds if match[4] == "-" else nanoseconds])
 
 
+def _bytes(text: str) -> bytes:
+    return bytes.fromhex(text[2:]) if text.startswith("\\x") else text.encode().decode("unicode_escape").encode("latin-1")
+
+
 # The attributes of composite values that Arrow can read from text.
 _CASTS = {"int2": pa.int16(), "int4": pa.int32(), "int8": pa.int64(), "oid": pa.int64(), "float4": pa.float32(),
           "float8": pa.float64(), "date": pa.date32(), "timestamp": pa.timestamp("us"),
           "timestamptz": pa.timestamp("us", "UTC")}
 _PARSERS: dict[str, tuple[Any, pa.DataType]] = {
     "bool": (lambda text: text == "t", pa.bool_()),
-    "bytea": (lambda text: bytes.fromhex(text[2:]), pa.binary()),
+    "bytea": (_bytes, pa.binary()),
     "interval": (_interval, pa.month_day_nano_interval()),
     "uuid": (lambda text: bytes.fromhex(text.replace("-", "")), pa.binary(16)),
     "time": (lambda text: datetime.datetime.strptime(text, "%H:%M:%S.%f" if "." in text else "%H:%M:%S").time(),
@@ -114,10 +120,13 @@ def _from_text(texts: list[str | None], sql_type: SqlType, numerics: Numerics) -
 
 def _read_scalars(texts: list[str | None], sql_type: SqlType) -> pa.Array:
     """Gives the values the form that a column of their type has."""
-    if sql_type.name in _PARSERS:
-        parse, arrow_type = _PARSERS[sql_type.name]
-        return pa.array([None if text is None else parse(text) for text in texts], arrow_type)
-    return pa.array(texts, pa.string()).cast(_CASTS.get(sql_type.name, pa.string()))
+    try:
+        if sql_type.name in _PARSERS:
+            parse, arrow_type = _PARSERS[sql_type.name]
+            return pa.array([None if text is None else parse(text) for text in texts], arrow_type)
+        return pa.array(texts, pa.string()).cast(_CASTS.get(sql_type.name, pa.string()))
+    except ValueError as error:
+        raise _unsupported(f"a {sql_type.name} in a composite value cannot be read; select the attribute itself") from error
 
 
 def _records(texts: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Array:
@@ -144,6 +153,9 @@ def _convert(column: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Arra
         return _numbers(column, sql_type, numerics)
     if sql_type.name in _sqltype.VECTORS:
         return pc.split_pattern(pc.utf8_slice_codeunits(column, 1, -1), ",").cast(pa.list_(pa.float32()))
+    if column.type == pa.time64("us") and pc.any(pc.equal(column.cast(pa.int64()), DAY_US)).as_py():
+        raise DataError("neither Python nor Arrow has the time 24:00; cast the value to text or interval",
+                        status_code=AdbcStatusCode.INVALID_DATA, sqlstate="22008")
     return column
 
 

@@ -37,6 +37,7 @@ class Connection(dbapi.Connection, Frames):
         self._key, self._settings, self._raw_types = key, settings, raw_types
         self._last: Cursor | None = None
         self._registered: dict[str, _frames.RowTypes] = {}
+        self._copies: set[int] = set()  # the oids of registered frames; they stay, since a rollback can bring one back
         options = {} if raw_types else {"dbaspot.describe_types": "true"}
         handle = database if isinstance(database, AdbcDatabase) else database._db
         super().__init__(database, AdbcConnection(handle, **options), options, autocommit=autocommit)
@@ -149,29 +150,40 @@ class Connection(dbapi.Connection, Frames):
 
     query = sql
 
+    def _oid(self, quoted_name: str) -> int:
+        """0 if there is no such table."""
+        return int(self._query("SELECT pg_catalog.to_regclass($1)::oid", quoted_name)[0][0] or 0)
+
     def register(self, name: str, frame: Any) -> Connection:
-        """Copies a frame to a temporary table, which replaces an earlier one of that name."""
+        """Copies a frame to a temporary table, which replaces an earlier frame of that name."""
         reader = _frames.reader_of(frame)
         with self._atomically(), self.cursor() as cursor:
             self.unregister(name)
             self._registered[name] = _frames.RowTypes(self._query)
             cursor._ingest(name, reader, "create", None, True, self._registered[name])
+            self._copies.add(self._oid(f"pg_temp.{quote(name)}"))
         return self
 
     def unregister(self, name: str) -> Connection:
-        self._query(f"DROP TABLE IF EXISTS pg_temp.{quote(name)}")
+        """Drops the copy of a registered frame. Any other table of that name stays."""
+        if self._oid(f"pg_temp.{quote(name)}") in self._copies:
+            self._query(f"DROP TABLE pg_temp.{quote(name)}")
         if name in self._registered:
             self._registered.pop(name).drop_unused()
         return self
 
-    def append(self, table: str, frame: Any) -> Connection:
+    def append(self, table: str, frame: Any, *, schema: str | None = None) -> Connection:
         """Inserts the rows of a frame, matching columns by name."""
+        name = quote(table) if schema is None else f"{quote(schema)}.{quote(table)}"
+
         def targets() -> dict[str, _sqltype.SqlType]:
-            ((oid,),) = self._query("SELECT pg_catalog.to_regclass($1)::oid", quote(table))
+            oid = self._oid(name)
             return dict(_sqltype.of_relation(self._query, oid)) if oid else {}
 
+        if self._copies and self._oid(name) in self._copies:
+            raise _values.misuse(f"{table} is a registered frame, not a table")
         with self.cursor() as cursor:
-            cursor.adbc_ingest(table, _frames.reader_of(_frames.with_documents(frame, targets)), "append")
+            cursor.adbc_ingest(table, _frames.reader_of(_frames.with_documents(frame, targets)), "append", db_schema_name=schema)
         return self
 
     def adbc_get_table_schema(self, table_name: str, *, catalog_filter: str | None = None,

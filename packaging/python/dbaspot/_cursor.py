@@ -61,7 +61,7 @@ class Cursor(dbapi.Cursor, Frames):
 
     # --- running
 
-    def _bound(self, sql: str, rows: list[Any]) -> tuple[str, pa.RecordBatch]:
+    def _bound(self, sql: str, rows: list[Any]) -> list[tuple[str, pa.RecordBatch]]:
         sql, names = _scan.number_placeholders(sql)
 
         def types() -> list[_sqltype.SqlType]:
@@ -71,7 +71,7 @@ class Cursor(dbapi.Cursor, Frames):
                 self._parameter_types = sql, [_sqltype.of_field(self._conn._query, field) for field in fields]
             return self._parameter_types[1]
 
-        return sql, _values.bind(rows, names, types)
+        return [(_scan.with_casts(sql, bound.casts), bound.rows) for bound in _values.bind(rows, names, types)]
 
     @contextlib.contextmanager
     def _frames_as_tables(self, frames: dict[str, Any]) -> Iterator[bool]:
@@ -96,7 +96,7 @@ class Cursor(dbapi.Cursor, Frames):
         named = _scan.read_tables(sql)
         with self._frames_as_tables(_frames.find(named) if named else {}) as has_frames:
             if not _is_arrow(parameters) and parameters is not None:
-                sql, parameters = self._bound(sql, [parameters]) if len(parameters) else (sql, None)
+                sql, parameters = self._bound(sql, [parameters])[0] if len(parameters) else (sql, None)
             if parameters is not None and sql != self._last_query:  # the library prepares it for their types
                 self._stmt.set_sql_query(sql)
                 self._last_query = sql
@@ -120,14 +120,17 @@ class Cursor(dbapi.Cursor, Frames):
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Runs a statement for each row of parameters, in one transaction."""
-        if isinstance(operation, str) and not _is_arrow(seq_of_parameters) and seq_of_parameters is not None:
-            seq_of_parameters = list(seq_of_parameters)
-            if not seq_of_parameters:
-                self._clear()
-                self._rowcount = 0
-                return
-            operation, seq_of_parameters = self._bound(operation, seq_of_parameters)
-        super().executemany(operation, seq_of_parameters)
+        if not isinstance(operation, str) or _is_arrow(seq_of_parameters) or seq_of_parameters is None:
+            super().executemany(operation, seq_of_parameters)
+            return
+        self._clear()
+        rows, count = list(seq_of_parameters), 0
+        batches = self._bound(operation, rows) if rows else []
+        with self._conn._atomically() if len(batches) > 1 else contextlib.nullcontext():
+            for sql, batch in batches:
+                super().executemany(sql, batch)
+                count = count + self._rowcount if self._rowcount >= 0 else -1
+        self._rowcount = count
 
     def executescript(self, operation: str) -> None:
         if not self._conn.autocommit:

@@ -2,6 +2,7 @@
 """Data frames on their way in: finding them by name, and giving their nested columns SQL types."""
 
 import contextlib
+import decimal
 import hashlib
 import inspect
 import sys
@@ -59,12 +60,38 @@ def find(names: Iterable[tuple[str, str]]) -> dict[str, Any]:
     return found
 
 
+def _is_unreadable(kind: pa.DataType) -> bool:
+    return bool(kind == pa.struct([]) or pa.types.is_decimal256(kind)
+                or any(_is_unreadable(kind.field(at).type) for at in range(kind.num_fields)))
+
+
+def _exact_column(series: Any) -> Any:
+    """None if Arrow would change a value."""
+    if _is_instance(series.dtype, "pandas", "SparseDtype"):
+        series = series.sparse.to_dense()
+    try:
+        column = pa.array(series, from_pandas=True)
+    except OverflowError:
+        if not all(isinstance(value, int) for value in series.dropna()):
+            return None
+        return pa.array([decimal.Decimal(value) if isinstance(value, int) else None for value in series])
+    if series.dtype.name != "object":
+        return column
+    if pa.types.is_floating(column.type) and any(type(value).__name__ == "bool" for value in series):  # also NumPy's
+        return None
+    return None if _is_unreadable(column.type) or _values.is_altered(column.type, series.dropna()) else column
+
+
 def _column_of_series(series: Any) -> Any:
     """Periods, the intervals of `pandas.cut` and objects of mixed types become text."""
     categories = getattr(series.dtype, "categories", series)
     if not any(_is_instance(categories.dtype, "pandas", name) for name in ("PeriodDtype", "IntervalDtype")):
-        with contextlib.suppress(pa.ArrowInvalid, pa.ArrowTypeError, OverflowError):
-            return pa.array(series, from_pandas=True)
+        with contextlib.suppress(pa.ArrowInvalid, TypeError):
+            if (column := _exact_column(series)) is not None:
+                return column
+    if series.dtype.name == "object":
+        return pa.array([None if is_missing else _values.object_text(value)
+                         for value, is_missing in zip(series, series.isna(), strict=True)], pa.string())
     texts = series.astype(str) if categories is series else series.cat.rename_categories(str)
     return pa.array(texts.to_numpy(object), pa.string(), mask=series.isna().to_numpy())
 
@@ -94,6 +121,17 @@ def reader_of(frame: Any) -> pa.RecordBatchReader:
     return _with_names(_read(frame))
 
 
+def _table_of_polars(frame: Any) -> pa.Table:
+    """Arrow has no integers of 128 bits, and would get the addresses of Python objects."""
+    polars = sys.modules["polars"]
+    for name, kind in frame.schema.items():
+        if kind == polars.Object:
+            raise _values.misuse(f'column "{name}" holds Python objects, which SQL cannot read')
+        if str(kind).endswith("Int128"):
+            frame = frame.with_columns(frame.get_column(name).cast(polars.Decimal(38, 0)))
+    return frame.to_arrow()
+
+
 def _read(frame: Any) -> pa.RecordBatchReader:
     """The index of a pandas frame is not a column."""
     if _is_instance(frame, "pandas", "DataFrame"):
@@ -104,7 +142,7 @@ def _read(frame: Any) -> pa.RecordBatchReader:
     elif isinstance(frame, pyarrow.dataset.Dataset | pyarrow.dataset.Scanner):
         return (frame.scanner() if isinstance(frame, pyarrow.dataset.Dataset) else frame).to_reader()
     if _is_instance(frame, "polars", "DataFrame"):
-        frame = frame.to_arrow()
+        frame = _table_of_polars(frame)
     if not is_frame(frame):
         raise _values.misuse(f"a {type(frame).__name__} is not a pandas, Polars or Arrow table")
     return pa.RecordBatchReader.from_stream(frame)

@@ -9,8 +9,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
+import pyarrow.compute
 
-from ._columns import Converter, without_infinities
+from ._columns import DAY_US, Converter, without_infinities
 
 if TYPE_CHECKING:
     import pandas
@@ -20,7 +21,6 @@ Row = tuple[Any, ...]
 
 _SHOWN_ROWS = 20
 _SHOWN_CHARACTERS = 40
-_DAY_US = 86_400_000_000
 
 
 def _has_intervals(kind: pa.DataType) -> bool:
@@ -38,7 +38,7 @@ def _durations(column: pa.Array) -> pa.Array:
         return pa.MapArray.from_arrays(column.offsets, _durations(column.keys), _durations(column.items), mask=column.is_null())
     if pa.types.is_list(kind):
         return pa.ListArray.from_arrays(column.offsets, _durations(column.values), mask=column.is_null())
-    return pa.array([None if value is None else (value.months * 30 + value.days) * _DAY_US + value.nanoseconds // 1000
+    return pa.array([None if value is None else (value.months * 30 + value.days) * DAY_US + value.nanoseconds // 1000
                      for value in column.to_pylist()], pa.duration("us"))
 
 
@@ -59,6 +59,23 @@ def _frame_columns(table: pa.Table) -> dict[str, Any]:
             for name, column in zip(_unique_names(table.column_names), table.columns, strict=True)}
 
 
+def _integers(values: pa.Array) -> Any:
+    """NULLs are masked, since NaN would take floats, which round large integers."""
+    import numpy
+
+    data = values.fill_null(0).to_numpy()
+    return numpy.ma.masked_array(data, values.is_null().to_numpy(zero_copy_only=False)) if values.null_count else data
+
+
+def _numpy_array(series: Any) -> Any:
+    import numpy
+    import pandas
+
+    if not isinstance(series.array, pandas.arrays.IntegerArray | pandas.arrays.BooleanArray):
+        return series.to_numpy()
+    return numpy.ma.masked_array(series.to_numpy(series.dtype.numpy_dtype, na_value=0), series.isna().to_numpy())
+
+
 def _series(column: Any) -> Any:
     import pandas
 
@@ -73,6 +90,8 @@ def _series(column: Any) -> Any:
         return column.to_pandas(types_mapper=lambda _: pandas.api.types.pandas_dtype(f"Int{kind.bit_width}"))
     elif column.null_count and pa.types.is_boolean(kind):
         return column.to_pandas(types_mapper=lambda _: pandas.BooleanDtype())
+    elif pa.types.is_list(kind) and pa.types.is_integer(kind.value_type) and pyarrow.compute.list_flatten(column).null_count:
+        return pandas.Series([_integers(row.values) if row.is_valid else None for row in column], dtype=object)
     elif pa.types.is_list(kind) and pa.types.is_primitive(kind.value_type):
         return column.to_pandas()
     elif pa.types.is_nested(kind) or kind == pa.uuid():
@@ -104,8 +123,8 @@ class Frames(abc.ABC):
         return polars.DataFrame(pa.table(columns))
 
     def fetchnumpy(self) -> dict[str, Any]:
-        """A NumPy array for each column."""
-        return {name: series.to_numpy() for name, series in self.df().items()}
+        """A NumPy array for each column. Integers and booleans with NULLs are masked arrays."""
+        return {name: _numpy_array(series) for name, series in self.df().items()}
 
     def fetchdf(self) -> pandas.DataFrame:
         """The same as `df`."""

@@ -84,6 +84,14 @@ def number_placeholders(sql: str) -> tuple[str, tuple[str, ...]]:
     return "".join(pieces) + sql[at:], tuple(numbers)
 
 
+def with_casts(sql: str, casts: dict[int, str]) -> str:
+    """Casts numbered placeholders to built-in types."""
+    for mark in reversed(list(tokens(sql))) if casts else ():
+        if mark.kind == "placeholder" and mark.text[1:].isdigit() and (name := casts.get(int(mark.text[1:]))):
+            sql = f"{sql[:mark.start]}({mark.text}::pg_catalog.{name}){sql[mark.start + len(mark.text):]}"
+    return sql
+
+
 def _folded(name: str) -> str:
     return name[1:-1].replace('""', '"') if name.startswith('"') else name.translate(_ASCII_LOWER)
 

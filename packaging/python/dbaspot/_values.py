@@ -3,11 +3,13 @@
 
 import datetime
 import decimal
+import enum
+import itertools
 import json
 import math
 import uuid
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 import pyarrow as pa
 from adbc_driver_manager import AdbcStatusCode, ProgrammingError
@@ -20,21 +22,38 @@ Parameters = Sequence[Any] | Mapping[str, Any]
 _SCALARS = (str, int, float, decimal.Decimal, datetime.date, datetime.time, uuid.UUID)
 
 
+class Bound(NamedTuple):
+    rows: pa.RecordBatch
+    casts: dict[int, str]  # by the number of a placeholder
+
+
 def misuse(message: str) -> ProgrammingError:
     return ProgrammingError(message, status_code=AdbcStatusCode.INVALID_ARGUMENT)
 
 
+def _numpy_time(value: Any) -> Any:
+    """item() gives a plain number for a unit or a year that Python lacks."""
+    item = value.item()
+    if isinstance(item, int) and value.dtype.name.endswith("s]"):
+        item = value.astype(f"{value.dtype.kind}8[us]").item()
+    return str(value) if isinstance(item, int) else item
+
+
 def _plain(value: Any) -> Any:
-    """NumPy's arrays become lists, its dates and times Python's, and the missing values of pandas None."""
+    """NumPy's arrays become lists, its dates and times Python's, missing values None, and members of enums their values."""
     if getattr(value, "ndim", 0):
         has_times = getattr(getattr(value, "dtype", None), "kind", None) in ("m", "M")
         return list(map(_plain, value)) if has_times else value.tolist()
     kind = type(value).__name__
-    if kind in ("NAType", "NaTType"):
+    if kind in ("NAType", "NaTType", "MaskedConstant"):
         return None
-    if kind in ("datetime64", "timedelta64"):  # item() gives a plain number for nanoseconds
-        return value.astype(value.dtype.name.replace("[ns]", "[us]")).item()
-    return value
+    if kind in ("datetime64", "timedelta64"):
+        return _numpy_time(value)
+    if kind == "ndarray":  # of no dimensions
+        return _plain(value[()])
+    if kind == "Series":  # of Polars
+        return value.to_list()
+    return value.value if isinstance(value, enum.Enum) and isinstance(value, _SCALARS) else value
 
 
 def _quoted(text: str) -> str:
@@ -58,7 +77,7 @@ def _scalar_text(value: Any) -> str:
 def _json(value: Any) -> str:
     value = _plain(value)
     if isinstance(value, Mapping):
-        return "{" + ", ".join(f"{json.dumps(_scalar_text(key))}: {_json(item)}" for key, item in value.items()) + "}"
+        return "{" + ", ".join(f"{json.dumps(_scalar_text(_plain(key)))}: {_json(item)}" for key, item in value.items()) + "}"
     if isinstance(value, list | tuple):
         return "[" + ", ".join(map(_json, value)) + "]"
     if hasattr(value, "dtype"):
@@ -109,6 +128,51 @@ def to_text(value: Any, sql_type: SqlType) -> str | None:
     return _record(value, sql_type) if sql_type.attributes else _json(value)
 
 
+def _kind(value: Any) -> object:
+    """Values of one kind can share an Arrow type without being changed."""
+    if isinstance(value, datetime.datetime | datetime.time):
+        return isinstance(value, datetime.time), value.utcoffset() is None
+    if isinstance(value, decimal.Decimal):
+        return decimal.Decimal, value.as_tuple().exponent
+    return type(value)
+
+
+def _may_alter(kind: pa.DataType) -> bool:
+    return bool(pa.types.is_temporal(kind) or pa.types.is_binary(kind)
+                or any(_may_alter(kind.field(at).type) for at in range(kind.num_fields)))
+
+
+def is_altered(kind: pa.DataType, values: Iterable[Any]) -> bool:
+    """Arrow converts all dates and times to the type of the first, drops the offset of a time of day, and turns
+    strings beside bytes into bytes. `kind` is the type that it has inferred for the values."""
+    if not _may_alter(kind):
+        return False
+    present = [value for value in map(_plain, values) if value is not None]
+    if pa.types.is_struct(kind):
+        return any(is_altered(field.type, (value.get(field.name) for value in present if isinstance(value, Mapping)))
+                   for field in kind)
+    if pa.types.is_list(kind):
+        return is_altered(kind.value_type, itertools.chain.from_iterable(value for value in present if isinstance(value, Iterable)))
+    if pa.types.is_binary(kind):
+        return any(isinstance(value, str) for value in present)
+    return len(set(map(_kind, present))) > 1 or any(isinstance(value, datetime.time) and value.tzinfo for value in present)
+
+
+def object_text(value: Any) -> str:
+    """For a frame's column of mixed types. A collection is written as JSON, since str() shortens a long NumPy array."""
+    value = _plain(value)
+    return _json(value) if isinstance(value, Mapping | list | tuple) else str(value)
+
+
+def _with_days(value: Any) -> Any:
+    """A day of a timedelta is a day of the calendar, as in psycopg. Arrow's durations have only seconds."""
+    if isinstance(value, list):
+        return list(map(_with_days, value))
+    if not isinstance(value, datetime.timedelta):
+        return value
+    return pa.MonthDayNano([0, value.days, (value.seconds * 10**6 + value.microseconds) * 1000])
+
+
 def _column(values: list[Any], type_of: Callable[[], SqlType]) -> pa.Array:
     present = [value for value in values if value is not None]
     sql_type = SqlType("")
@@ -119,28 +183,58 @@ def _column(values: list[Any], type_of: Callable[[], SqlType]) -> pa.Array:
     try:
         if not sql_type.attributes and sql_type.name not in _sqltype.VECTORS | _sqltype.JSONS:
             column = pa.array(values)
-            if not pa.types.is_nested(column.type):
-                return column
+            is_list = pa.types.is_list(column.type)
+            item = column.type.value_type if is_list else column.type
             # A flat list keeps the type of its items, unless the statement knows better what its strings are.
-            item = column.type.value_type if pa.types.is_list(column.type) else column.type
-            if not pa.types.is_nested(item) and (pa.types.is_primitive(item) or not sql_type.is_array):
-                return column
-    except (pa.ArrowException, OverflowError):
-        pass  # such as a mix of types, or an integer of more than 64 bits
+            keeps_type = not is_list or pa.types.is_primitive(item) or not sql_type.is_array
+            is_readable = not pa.types.is_nested(item) and not pa.types.is_decimal256(item)
+            if keeps_type and is_readable and not is_altered(column.type, present):
+                return pa.array(_with_days(values)) if pa.types.is_duration(item) else column
+    except (pa.ArrowException, OverflowError, TypeError):
+        pass  # such as a mix of types, an integer of more than 64 bits, or an infinite Decimal
     return pa.array([to_text(value, sql_type) for value in values], pa.string())
 
 
-def bind(rows: Sequence[Parameters], names: Sequence[str], types: Callable[[], list[SqlType]]) -> pa.RecordBatch:
-    """The rows of parameters as a batch. `types` is called only if a value is a collection."""
-    ordered: list[Sequence[Any]] = []
+def _runs(rows: list[list[Any]]) -> list[list[list[Any]]]:
+    """Splits the rows wherever a parameter changes its kind. None goes with any kind."""
+    runs: list[list[list[Any]]] = [[]]
+    known: dict[int, object] = {}
+    for row in rows:
+        kinds = {at: _kind(value) for at, value in enumerate(row) if value is not None}
+        if not kinds.items() <= known.items():
+            if any(known.get(at, kind) != kind for at, kind in kinds.items()):
+                runs.append([])
+                known = {}
+            known |= kinds
+        runs[-1].append(row)
+    return runs
+
+
+def _cast_of_text(values: Iterable[Any]) -> str | None:
+    """The type of scalars that travel as text. Without it, `? > ?` would compare them as strings."""
+    value = next((value for value in values if value is not None), None)
+    if isinstance(value, int | decimal.Decimal):
+        return "numeric"
+    return "timetz" if isinstance(value, datetime.time) else None
+
+
+def _batch(rows: list[list[Any]], types: Callable[[], list[SqlType]]) -> Bound:
+    given = list(zip(*rows, strict=True))
+    columns = [_column(list(values), lambda at=at: (*types()[at:], SqlType(""))[0])  # type: ignore[misc]
+               for at, values in enumerate(given)]
+    casts = {at + 1: cast for at, column in enumerate(columns) if pa.types.is_string(column.type) and (cast := _cast_of_text(given[at]))}
+    return Bound(pa.RecordBatch.from_arrays(columns, [str(at) for at in range(len(columns))]), casts)
+
+
+def bind(rows: Sequence[Parameters], names: Sequence[str], types: Callable[[], list[SqlType]]) -> list[Bound]:
+    """The rows of parameters, with the types that each would have alone. `types` is called only if a value is a collection."""
+    ordered = []
     for row in rows:
         if isinstance(row, Mapping):
             if missing := [name for name in names if name not in row]:
                 raise misuse(f"there is no value for the parameter ${missing[0]}")
             row = [row[name] for name in names]
-        ordered.append(row)
+        ordered.append([_plain(value) for value in row])
     if len(set(map(len, ordered))) > 1:
         raise misuse("the rows of parameters differ in length")
-    columns = [_column([_plain(value) for value in values], lambda at=at: (*types()[at:], SqlType(""))[0])  # type: ignore[misc]
-               for at, values in enumerate(zip(*ordered, strict=True))]
-    return pa.RecordBatch.from_arrays(columns, [str(at) for at in range(len(columns))])
+    return [_batch(run, types) for run in _runs(ordered)]

@@ -10,8 +10,9 @@ import uuid
 from collections.abc import Callable
 from typing import Any, cast
 
+import pyarrow as pa
 from sqlalchemy import types
-from sqlalchemy.dialects.postgresql import INTERVAL, ranges
+from sqlalchemy.dialects.postgresql import ARRAY, INTERVAL, ranges
 from sqlalchemy.dialects.postgresql.base import PGDialect, PGExecutionContext
 
 import dbaspot
@@ -83,10 +84,31 @@ class _MultiRange(ranges.AbstractMultiRangeImpl[Any]):
         return lambda text: None if text is None else ranges.MultiRange(_read_ranges(text, self.__visit_name__))
 
 
+def _with_timedeltas(value: Any) -> Any:
+    if isinstance(value, pa.MonthDayNano):
+        return datetime.timedelta(days=value.months * 30 + value.days, microseconds=value.nanoseconds // 1000)
+    return list(map(_with_timedeltas, value)) if isinstance(value, list) else value
+
+
+class _Array(ARRAY[Any]):
+    render_bind_cast = True
+
+    def result_processor(self, dialect: Any, coltype: Any) -> Any:
+        """Arrow's intervals are tuples, which SQLAlchemy would take for another dimension."""
+        process: Any = super().result_processor(dialect, coltype)
+        has_intervals = isinstance(self.item_type, types.Interval | INTERVAL)
+        return (lambda value: process(_with_timedeltas(value))) if has_intervals else process
+
+
+class _Time(types.Time):
+    def result_processor(self, dialect: Any, coltype: Any) -> Any:
+        """A time with an offset arrives as text."""
+        return lambda value: datetime.time.fromisoformat(value) if isinstance(value, str) else value
+
+
 class _Interval(INTERVAL):
     def result_processor(self, dialect: Any, coltype: Any) -> Any:
-        return lambda value: None if value is None else datetime.timedelta(
-            days=value.months * 30 + value.days, microseconds=value.nanoseconds // 1000)
+        return _with_timedeltas
 
     @classmethod
     def adapt_emulated_to_native(cls, interval: Any, **options: Any) -> "_Interval":
@@ -98,6 +120,7 @@ class DbaspotDialect(PGDialect):
     default_paramstyle = "numeric_dollar"
     execution_ctx_cls = _ExecutionContext
     colspecs = {**PGDialect.colspecs, types.String: _String, types.Interval: _Interval, INTERVAL: _Interval,
+                types.ARRAY: _Array, types.Time: _Time,
                 types.JSON.JSONIntIndexType: _JsonPosition, types.JSON.JSONStrIndexType: _JsonKey,
                 ranges.AbstractSingleRange: _Range, ranges.AbstractMultiRange: _MultiRange}
     supports_statement_cache = True
