@@ -28,6 +28,32 @@ withClient("texts with numbered parameters, and notices", async (db) => {
     assert.match((await db.query("DROP TABLE IF EXISTS absent")).notices[0].message, /skipping/);
 });
 
+withClient("arrays and strings in filters", async (db) => {
+    await db.query("CREATE TABLE held (id int PRIMARY KEY, j jsonb, grid int[], span int4range, note text)");
+    const held = db.table("held");
+    const ids = async (where) => (await held.select({ where })).rows.map(({ id }) => id);
+    await held.insert([
+        { id: 1, j: [], grid: [], span: "[1,5]", note: "[1]" },
+        { id: 2, j: {}, grid: [[1, null]], span: null, note: "{1}" },
+        { id: 3, j: ["a", "1"], grid: null, span: null, note: null },
+        { id: 4, j: ["b", 1], grid: null, span: null, note: null },
+    ]);
+    assert.deepEqual(await ids({ j: { eq: [] } }), [1]);
+    assert.deepEqual(await ids({ j: { contains: ["a"] } }), [3]);
+    assert.deepEqual(await ids({ j: { in: [[], {}] } }), [1, 2]);
+    assert.deepEqual(await ids({ "j->1": "1" }), [3]);
+    assert.deepEqual(await ids({ "j->1": { in: [1, "x"] } }), [4]);
+    assert.deepEqual(await ids({ grid: { eq: [[1, null]] } }), [2]);
+    assert.deepEqual(await ids({ span: "[1,5]", note: "[1]", id: { in: [1n, 2] } }), [1]);
+    assert.deepEqual(await ids({ note: { in: ["{1}", 'a"b'] }, id: { neq: 5 } }), [2]);
+    assert.deepEqual(await ids({ id: { in: [] } }), []);
+    await held.update({ j: sql.json({ a: 1 }), grid: new Int32Array([7]) }, { id: 4 });
+    assert.deepEqual(await ids({ j: { eq: sql.json({ a: 1 }) }, grid: { eq: [7] } }), [4]);
+    assert.deepEqual(await ids({ j: { in: [sql.json({ a: 1 })] } }), [4]);
+    assert.equal((await held.update({ note: "[2]" }, { grid: { eq: [] } })).rows[0].note, "[2]");
+    assert.deepEqual((await held.delete({ j: { eq: [] }, id: { in: [1, 2] } })).rowCount, 1);
+});
+
 withClient("row routes and calls", async (db) => {
     await db.batch(`CREATE TABLE good (id bigint PRIMARY KEY, "the name" text, facts jsonb, tags text[]);
         CREATE FUNCTION above(least_id bigint) RETURNS SETOF good LANGUAGE sql AS 'SELECT * FROM good WHERE id > least_id'`);
@@ -71,6 +97,10 @@ withClient("values survive a round trip", async (db) => {
       WHERE 2 IN (${sql.join([1, sql`${2}`])}) AND ${new Date(0)} = timestamptz 'epoch'`,
         [{ 'a"b': [1] }],
     );
+    assert.deepEqual((await db.query("SELECT $1::jsonb AS j", [sql.json("a")])).rows, [{ j: "a" }]);
+    const bytes = Uint8Array.from({ length: 256 }, (_, at) => at);
+    const [escaped] = await db.sql`SELECT ${bytes}::bytea AS b, set_config('bytea_output', 'escape', true)`;
+    assert.deepEqual(escaped.b, bytes);
     await assert.rejects(db.sql`SELECT ${undefined}`, TypeError);
     await assert.rejects(db.sql("SELECT 1"), TypeError);
 });

@@ -58,11 +58,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
     def answer(self, status, body, **headers):
+        content = (body if isinstance(body, str) else json.dumps(body)).encode()
         self.send_response(status)
+        self.send_header("Content-Length", str(len(content)))  # Python closes without TLS's alert, which looks like truncation
         for name, value in {"Content-Type": "application/json", "Access-Control-Allow-Origin": "*", **headers}.items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write((body if isinstance(body, str) else json.dumps(body)).encode())
+        self.wfile.write(content)
 
     def do_GET(self):
         provider, url = self.server, urllib.parse.urlsplit(self.path)

@@ -35,9 +35,47 @@ def test_pages_follow_any_order(server):
         equal(found, wanted)
     api.rows("CREATE VIEW keyless AS TABLE paged")
     equal(api.ok(route("GET", "keyless", order="id.desc", offset=2, limit=2, select="id"))["rows"], [[22], [21]])
+    api.rows("CREATE TABLE elder (id int PRIMARY KEY)")
+    api.rows("CREATE TABLE heir () INHERITS (elder)")
+    equal("next" in api.ok(route("GET", "elder")), False)
     for bad in ({"order": "a.up"}, {"order": "a,"}, {"offset": "-1"}, {"shape": "x"}, {"order": "a", "after": "00"},
                 {"duplicates": "update"}):
         api.fails(400, "22023", route("GET", "paged", **bad))
+
+
+def test_pages_follow_any_type_under_any_settings(server):
+    api = Api(server)
+    api.rows("CREATE TYPE pair AS (a int, b text)")
+    api.rows("CREATE TABLE typed (id int PRIMARY KEY, at timestamptz, f float8, span interval, p pair, days date[], bytes bytea)")
+    api.rows("""INSERT INTO typed SELECT g, timestamptz '2020-01-02' + g * interval '1h', 1 + g * 1e-15, make_interval(0, -1, 0, -1, g),
+                CASE WHEN g < 5 THEN (g, 'x')::pair WHEN g < 7 THEN (NULL, NULL)::pair END, ARRAY[date '2020-01-01' + g], int4send(g)
+                FROM generate_series(1, 7) g""")
+    settings = ("DateStyle = 'SQL, DMY'", "TimeZone = 'Asia/Kolkata'", "extra_float_digits = 0", "IntervalStyle = sql_standard", "bytea_output = escape")
+    for setting in settings:
+        api.rows(f"ALTER ROLE CURRENT_USER SET {setting}")
+    try:
+        equal(api.rows("SHOW extra_float_digits"), [["0"]])
+        for column, way in itertools.product(("at", "f", "span", "p", "days", "bytes"), ("", ".desc")):
+            found, cursor = [], {}
+            while cursor is not None and len(found) < 9:
+                page = api.ok(route("GET", "typed", order=f"{column}{way},id{way}", limit=1, select="id", **cursor))
+                found += page["rows"]
+                cursor = page["next"] and {"after": page["next"]}
+            equal((column, found), (column, sorted(([n] for n in range(1, 8)), reverse=bool(way))))
+    finally:
+        api.rows("ALTER ROLE CURRENT_USER RESET ALL")
+
+
+def test_json_arrays_serve_as_lists_of_any_type(server):
+    api = Api(server)
+    for statement in ("CREATE EXTENSION IF NOT EXISTS citext", "CREATE EXTENSION IF NOT EXISTS vector", "CREATE TYPE tone AS ENUM ('low', 'high')",
+                      "CREATE DOMAIN code AS text", "CREATE DOMAIN codes AS text[]",
+                      "CREATE TABLE listed (id int PRIMARY KEY, e tone, es tone[], d code, ds codes, c citext, v vector(2))",
+                      "INSERT INTO listed VALUES (1, 'low', '{low}', 'a', '{a}', 'Ab', '[1,2]'), (2, 'high', '{}', 'b', '{}', 'x', '[3,4]')"):
+        api.rows(statement)
+    for column, condition in (("e", 'in.["low"]'), ("es", 'contains.["low"]'), ("d", 'in.["a"]'), ("ds", 'eq.["a"]'), ("c", 'in.["aB"]'),
+                              ("v", "eq.[1,2]"), ("v", "in.[[1,2]]")):
+        equal((column, api.ok(route("GET", "listed", (column, condition), select="id"))["rows"]), (column, [[1]]))
 
 
 def test_filters(server):

@@ -37,11 +37,19 @@ export interface RawResult {
     next?: string | null;
 }
 
+/** In the hex form, or in that of `bytea_output = escape`. */
+function parseBytes(text: string): Uint8Array {
+    if (text.startsWith("\\x")) return Uint8Array.from(text.slice(2).match(/../g) ?? [], (pair) => parseInt(pair, 16));
+    return Uint8Array.from(text.match(/\\[0-7]{3}|\\\\|./gs) ?? [], (part) =>
+        part.length > 2 ? parseInt(part.slice(1), 8) : part.charCodeAt(0),
+    );
+}
+
 const parsers: Record<string, (text: string) => unknown> = {
     int8: BigInt,
     float4: Number,
     float8: Number,
-    bytea: (text) => Uint8Array.from(text.slice(2).match(/../g) ?? [], (pair) => parseInt(pair, 16)),
+    bytea: parseBytes,
 };
 
 function decode(value: unknown, parse?: (text: string) => unknown): unknown {

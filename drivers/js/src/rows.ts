@@ -2,7 +2,7 @@
 //
 // The row routes: filters and orders as objects, and their form in a URL.
 import type { Result, Row } from "./result.js";
-import { encode } from "./sql.js";
+import { encode, encodeMember } from "./sql.js";
 
 type Comparison = "eq" | "neq" | "lt" | "lte" | "gt" | "gte" | "like" | "ilike" | "contains" | "contained" | "overlaps";
 
@@ -44,12 +44,11 @@ export interface Page<T> extends Result<T> {
 const quote = (text: string) => `"${text.replace(/["\\]/g, "\\$&")}"`;
 const isPlainObject = (value: unknown): value is object => Object.getPrototypeOf(value ?? 0) === Object.prototype;
 
-/** An array is an SQL array, and an object is JSON. */
+/** Arrays and objects are JSON. The server converts an array if the column's type is an SQL array. */
 function valueText(value: unknown): string {
-    if (Array.isArray(value))
-        return `{${value.map((item) => (item === null ? "NULL" : quote(valueText(item)))).join(",")}}`;
     if (value === null) throw new TypeError("compare with null by { is: null }");
-    return isPlainObject(value) ? JSON.stringify(value) : String(encode(value));
+    const encoded = encode(value);
+    return typeof encoded === "object" ? JSON.stringify(encoded) : String(encoded as string | boolean);
 }
 
 function pathText(path: string): string {
@@ -58,7 +57,11 @@ function pathText(path: string): string {
     return `"${column}"` + keys.map((key, at) => (at % 2 && !/^-?\d+$/.test(key) ? quote(key) : key)).join("");
 }
 
-function conditionText(operator: string, value: unknown): string {
+/** A path that ends in `->` has a jsonb value, so a string is compared as a JSON string. */
+function conditionText(path: string, operator: string, given: unknown): string {
+    const isJson = path.match(/->>?/g)?.at(-1) === "->" && operator !== "has";
+    const asJson = (item: unknown) => (isJson && typeof item === "string" ? JSON.stringify(item) : item);
+    const value = operator === "in" && Array.isArray(given) ? given.map(asJson) : asJson(given);
     if (!/^[a-z]+$/.test(operator)) throw new TypeError(`unknown operator ${operator}`);
     if (operator !== "is") return `${operator}.${quote(valueText(value))}`;
     if (value !== null && typeof value !== "boolean") throw new TypeError("is takes null, true or false");
@@ -77,7 +80,7 @@ function filterText(filter: Filter): string {
             return name + group((value as Filter[]).map((part) => `and${filterText(part)}`));
         const conditions = isPlainObject(value) ? value : { [value === null ? "is" : "eq"]: value };
         const path = pathText(name);
-        return `and${group(Object.entries(conditions).map((condition) => `${path}.${conditionText(...condition)}`))}`;
+        return `and${group(Object.entries(conditions).map((condition) => `${path}.${conditionText(name, ...condition)}`))}`;
     });
     return group(items);
 }
@@ -97,7 +100,7 @@ export function queryOf({ select, where, order, limit, offset }: ReadOptions): Q
 /** Values in a body keep their JSON types where they have one. */
 export function encodeRow(row: object): Row {
     const members = Object.entries(row).filter(([, value]) => value !== undefined);
-    return Object.fromEntries(members.map(([name, value]) => [name, Number.isFinite(value) ? value : encode(value)]));
+    return Object.fromEntries(members.map(([name, value]) => [name, encodeMember(value)]));
 }
 
 const encodeRows = (rows: object) => (Array.isArray(rows) ? (rows as object[]) : [rows]).map(encodeRow);

@@ -6,17 +6,21 @@ export function encode(value: unknown): unknown {
     if (value === undefined || typeof value === "function" || typeof value === "symbol") {
         throw new TypeError(`a parameter cannot be ${typeof value}`);
     }
+    if (value instanceof Json) return JSON.stringify(value.value);
     if (value instanceof Statement) throw new TypeError("combine statements with sql.join");
+    if (Object.is(value, -0)) return "-0";
     if (typeof value === "bigint" || typeof value === "number") return String(value);
     if (value instanceof Date) return value.toISOString();
     if (value instanceof Uint8Array) {
         return "\\x" + Array.from(value, (byte) => byte.toString(16).padStart(2, "0")).join("");
     }
-    return Array.isArray(value) ? value.map(encodeElement) : value;
+    if (ArrayBuffer.isView(value)) return Array.from(value as Float64Array, encodeMember);
+    return Array.isArray(value) ? value.map(encodeMember) : value;
 }
 
-/** An array may be meant as JSON, so its numbers stay numbers. */
-function encodeElement(value: unknown): unknown {
+/** A member of an array or a row, which travels as JSON. So its numbers stay numbers. */
+export function encodeMember(value: unknown): unknown {
+    if (value instanceof Json) return value.value;
     return typeof value === "number" && Number.isFinite(value) ? value : encode(value);
 }
 
@@ -54,6 +58,13 @@ class Numbered extends Statement {
     }
 }
 
+/** One parameter, so it can also be a value in a row or in an array of parameters. */
+class Json extends Statement {
+    constructor(readonly value: unknown) {
+        super(["", ""], [JSON.stringify(value)]);
+    }
+}
+
 /** Reads both forms of `query`: (statement, options) and (text, params, options). */
 export function statementOf<O>(first: Statement | string, second?: readonly unknown[] | O, third?: O): [Statement, O?] {
     if (typeof first !== "string") return [first, second as O];
@@ -79,4 +90,4 @@ sql.join = (items: readonly unknown[]): Statement =>
     new Statement([...items.map((_, at) => (at ? ", " : "")), ""], items);
 
 /** A parameter for json or jsonb, needed for strings. */
-sql.json = (value: unknown): Statement => sql`${JSON.stringify(value)}`;
+sql.json = (value: unknown): Statement => new Json(value);

@@ -154,7 +154,7 @@ static Status put_condition(Ctx *ctx, RowRequest *request, Str path, Str value, 
         value = unquote(request->scope, value);
     strbuf_printf(request->where, "%s%s %s", negates ? "NOT " : "", operand, op->sql);
     if (takes_value(op))
-        strbuf_printf(request->where, " ($%u)", row_request_bind(request, value));
+        strbuf_printf(request->where, " ($%u)", row_request_bind_value(ctx, request, value));
 done:
     return st;
 }

@@ -4,6 +4,8 @@
 // See row_request.h.
 #include "http/api/row_request.h"
 
+#include "http/query/fields.h"
+#include "http/query/value.h"
 #include "http/text.h"
 #include "server/wire.h"
 
@@ -21,11 +23,32 @@ const char *row_request_quote(const RowRequest *request, Str name)
     return quoted;
 }
 
+static uint32_t bind_forms(RowRequest *request, Str as_array, Str as_json)
+{
+    wire_put_int32(request->params, (int32_t)as_array.len);
+    strbuf_append_str(request->params, as_array);
+    wire_put_int32(request->json_params, (int32_t)as_json.len);
+    strbuf_append_str(request->json_params, as_json);
+    return request->texts_count = ++request->params_count;
+}
+
 uint32_t row_request_bind(RowRequest *request, Str value)
 {
-    wire_put_int32(request->params, (int32_t)value.len);
-    strbuf_append_str(request->params, value);
-    return ++request->params_count;
+    return bind_forms(request, value, value);
+}
+
+uint32_t row_request_bind_value(Ctx *ctx, RowRequest *request, Str value)
+{
+    StrBuf *literal = http_buffer(request->scope);
+    JsonValue array;
+
+    if (value.len == 0 || value.ptr[0] != '[')
+        return bind_forms(request, value, value);
+    if (fields_check_json(ctx, value, &array) == OK &&
+        value_put_parameter(ctx, literal, array) == OK)
+        return bind_forms(request, strbuf_str(literal), value);
+    error_clear(ctx); /* such as a range */
+    return bind_forms(request, value, value);
 }
 
 StrBuf *row_request_and(RowRequest *request)
@@ -82,7 +105,10 @@ Status row_request_parse(Ctx *ctx, Scope *scope, Str table, Str query, RowReques
     Status st = OK;
     StrBuf *columns = http_buffer(scope);
 
-    *out = (RowRequest){.scope = scope, .where = http_buffer(scope), .params = http_buffer(scope)};
+    *out = (RowRequest){.scope = scope,
+                        .where = http_buffer(scope),
+                        .params = http_buffer(scope),
+                        .json_params = http_buffer(scope)};
     TRY(http_unescape(ctx, scope, table, false, &out->table));
     while (query.len) {
         Str pair = http_split(&query, '&'), name, value;

@@ -23,8 +23,8 @@ typedef struct RowRequest {
     bool descends;                  /* order=desc: by the primary key */
     const char *relation, *columns; /* as SQL; the table's alias is t */
     StrBuf *where;                  /* empty, or " WHERE ..." */
-    StrBuf *params;                 /* as in QueryStatement */
-    uint32_t params_count;
+    StrBuf *params, *json_params;   /* as in QueryStatement */
+    uint32_t params_count, texts_count;
 } RowRequest;
 
 /* row_request.c */
@@ -32,6 +32,8 @@ Status row_request_parse(Ctx *ctx, Scope *scope, Str table, Str query, RowReques
 const char *row_request_quote(const RowRequest *request, Str name);
 /* Adds a parameter, and returns its number. */
 uint32_t row_request_bind(RowRequest *request, Str value);
+/* The same for a filter's value. A JSON array also serves for an SQL array. */
+uint32_t row_request_bind_value(Ctx *ctx, RowRequest *request, Str value);
 /* Appends WHERE or AND, and returns the buffer for the condition. */
 StrBuf *row_request_and(RowRequest *request);
 /* " ORDER BY ..." for `keys`; empty if there are none. */

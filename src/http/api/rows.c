@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The row routes and calls of functions, each one SQL statement. The primary key completes a page's
-// order, and a cursor is the sort key of a page's last row. Written values are converted by
-// json_populate_record. See api.h.
+// order, and a cursor is the sort key of a page's last row, as text that no setting changes.
+// Written values are converted by json_populate_record. See api.h.
 #include "http/api/api.h"
 #include "http/api/row_request.h"
 #include "http/text.h"
@@ -27,40 +27,46 @@ static Status read_url(Ctx *ctx, ApiCall *call, RowRequest **out)
 
 static void add_statement(Query *query, const RowRequest *request, const char *sql)
 {
-    array_push(query->scope, &query->statements,
-               (QueryStatement){.sql = str_from(sql),
-                                .params = strbuf_str(request->params),
-                                .params_count = request->params_count});
+    Str params = strbuf_str(request->params), json_params = strbuf_str(request->json_params);
+
+    array_push(
+        query->scope, &query->statements,
+        (QueryStatement){.sql = str_from(sql),
+                         .params = params,
+                         .params_count = request->params_count,
+                         .json_params = str_equal(params, json_params) ? STR("") : json_params,
+                         .texts_count = request->texts_count});
 }
 
 // --- reading ------------------------------------------------------------------------------------
 
-static const char *list_keys(const RowRequest *request)
+/* Each key is an argument of `function`, or only in parentheses if that is empty. */
+static const char *list_keys(const RowRequest *request, const char *function)
 {
     StrBuf *list = http_buffer(request->scope);
 
     for (uint32_t i = 0; i < request->keys.count; i++)
-        strbuf_printf(list, "%s%s", i ? ", " : "", request->keys.data[i].sql);
+        strbuf_printf(list, "%s%s(%s)", i ? ", " : "", function, request->keys.data[i].sql);
     return strbuf_c(list);
 }
 
 /* Keys with their own directions and NULLs: beyond the first, or equal to it and beyond the rest.
- * A parameter of 0 stands for NULL. */
+ * A parameter of 0 stands for NULL. IS NULL would also hold for a row whose fields are all NULL. */
 static void put_beyond(StrBuf *out, const RowKey *key, const uint32_t *param, uint32_t count)
 {
     if (*param)
         strbuf_printf(out, "(%s %c $%u", key->sql, key->descends ? '<' : '>', *param);
     else if (key->has_nulls_first)
-        strbuf_printf(out, "(%s IS NOT NULL", key->sql);
+        strbuf_printf(out, "(%s IS DISTINCT FROM NULL", key->sql);
     else
         strbuf_append_c(out, "(false");
     if (*param && key->is_nullable && !key->has_nulls_first)
-        strbuf_printf(out, " OR %s IS NULL", key->sql);
+        strbuf_printf(out, " OR %s IS NOT DISTINCT FROM NULL", key->sql);
     if (count > 1) {
         if (*param)
             strbuf_printf(out, " OR %s = $%u AND ", key->sql, *param);
         else
-            strbuf_printf(out, " OR %s IS NULL AND ", key->sql);
+            strbuf_printf(out, " OR %s IS NOT DISTINCT FROM NULL AND ", key->sql);
         put_beyond(out, key + 1, param + 1, count - 1);
     }
     strbuf_append_char(out, ')');
@@ -87,17 +93,17 @@ static Status add_cursor(Ctx *ctx, RowRequest *request)
         return OK;
     }
     /* The primary key alone, in a form that its index serves. */
-    strbuf_printf(row_request_and(request), "(%s) %c (", list_keys(request),
+    strbuf_printf(row_request_and(request), "(%s) %c (", list_keys(request, ""),
                   request->descends ? '<' : '>');
     for (uint32_t i = 0; i < count; i++)
         strbuf_printf(request->where, "$%u%c", params[i], i + 1 < count ? ',' : ')');
     return OK;
 }
 
-static Status find_primary_key(Ctx *ctx, Session *session, const RowRequest *request, Str **out,
-                               uint32_t *count)
+static Status find_primary_key(Ctx *ctx, Session *session, const RowRequest *request,
+                               PrimaryKey *out)
 {
-    if (session_primary_key(session, request->scope, request->schema, request->table, out, count))
+    if (session_primary_key(session, request->scope, request->schema, request->table, out))
         return OK;
     return error_raise(ctx, E_UNDEFINED_TABLE, "relation %s does not exist", request->relation);
 }
@@ -130,18 +136,21 @@ static Status prepare_select(Ctx *ctx, Query *query, Session *session)
     RowRequest copy = *given, *request = &copy;
     int64_t limit = PAGE_ROWS;
     const char *window;
-    Str *names = NULL;
-    uint32_t count;
+    PrimaryKey primary;
 
     strbuf_append_str(copy.params = http_buffer(query->scope), strbuf_str(given->params));
+    strbuf_append_str(copy.json_params = http_buffer(query->scope), strbuf_str(given->json_params));
     TRY(read_window(ctx, request, &limit, &window));
-    TRY(find_primary_key(ctx, session, request, &names, &count));
+    TRY(find_primary_key(ctx, session, request, &primary));
+    uint32_t count = primary.has_children ? 0 : primary.count;
+
     if (count == 0 && (request->after.len || (request->order.len && !request->keys.count)))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "\"after\", and an \"order\" without columns, need a primary key");
     for (uint32_t i = 0; i < count; i++) {
-        RowKey key = {scope_printf(query->scope, "t.%s", row_request_quote(request, names[i])),
-                      request->descends, request->descends, false};
+        RowKey key = {
+            scope_printf(query->scope, "t.%s", row_request_quote(request, primary.names[i])),
+            request->descends, request->descends, false};
         array_push(query->scope, &request->keys, key);
     }
     if (request->after.len)
@@ -151,7 +160,8 @@ static Status prepare_select(Ctx *ctx, Query *query, Session *session)
     query->encoder.key_count = count ? request->keys.count : 0;
     add_statement(query, request,
                   scope_printf(query->scope, "SELECT %s%s%s FROM %s t%s%s%s", request->columns,
-                               count ? ", " : "", count ? list_keys(request) : "",
+                               count ? ", " : "",
+                               count ? list_keys(request, "pg_catalog.dbaspot_exact_text") : "",
                                request->relation, strbuf_c(request->where),
                                row_request_order_by(request), window));
 done:
@@ -183,8 +193,7 @@ done:
 // --- functions ----------------------------------------------------------------------------------
 
 /* An object's members are named arguments, and an array's elements positional ones. */
-static Status read_arguments(Ctx *ctx, RowRequest *request, JsonValue body, StrBuf *json_params,
-                             StrBuf *sql)
+static Status read_arguments(Ctx *ctx, RowRequest *request, JsonValue body, StrBuf *sql)
 {
     Status st = OK;
     StrBuf *name = json_kind(body) == JSON_OBJECT ? http_buffer(request->scope) : NULL;
@@ -195,7 +204,6 @@ static Status read_arguments(Ctx *ctx, RowRequest *request, JsonValue body, StrB
     if ((!name && json_kind(body) != JSON_ARRAY) || json_count(body) > ARGUMENTS_MAX)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "the arguments are a JSON object or array of at most %d values", ARGUMENTS_MAX);
-    strbuf_append_str(json_params, strbuf_str(request->params));
     for (json_walk(&walk, body);;) {
         TRY(json_next(ctx, &walk, name, &value, &more));
         if (!more)
@@ -206,7 +214,7 @@ static Status read_arguments(Ctx *ctx, RowRequest *request, JsonValue body, StrB
             strbuf_clear(name);
         }
         strbuf_printf(sql, "$%u", ++request->params_count);
-        TRY(fields_put_parameter(ctx, value, request->params, json_params));
+        TRY(fields_put_parameter(ctx, value, request->params, request->json_params));
     }
 done:
     return st;
@@ -216,7 +224,7 @@ Status api_call_function(Ctx *ctx, ApiCall *call)
 {
     Status st = OK;
     Query *query = &call->query;
-    StrBuf *arguments = http_buffer(query->scope), *json_params = http_buffer(query->scope);
+    StrBuf *arguments = http_buffer(query->scope);
     RowRequest *request;
     const char *window;
     int64_t limit = 0;
@@ -229,13 +237,11 @@ Status api_call_function(Ctx *ctx, ApiCall *call)
              "a function has no key: \"order\" needs columns, and \"after\" is not allowed");
     TRY(read_window(ctx, request, &limit, &window));
     TRY(fields_check_json(ctx, strbuf_str(&call->connection->request->body), &body));
-    TRY(read_arguments(ctx, request, body, json_params, arguments));
+    TRY(read_arguments(ctx, request, body, arguments));
     add_statement(query, request,
                   scope_printf(query->scope, "SELECT %s FROM (SELECT * FROM %s(%s)) t%s%s%s",
                                request->columns, request->relation, strbuf_c(arguments),
                                strbuf_c(request->where), row_request_order_by(request), window));
-    if (!str_equal(strbuf_str(json_params), strbuf_str(request->params)))
-        query->statements.data[0].json_params = strbuf_str(json_params);
     api_run(call);
 done:
     return st;
@@ -356,17 +362,16 @@ static Status put_conflict_clause(Ctx *ctx, Session *session, const Write *write
     const RowRequest *request = write->request;
     bool ignores = str_is(request->duplicates, "ignore");
     StrBuf *target = http_buffer(request->scope);
-    Str *keys = NULL;
-    uint32_t count = 0;
+    PrimaryKey primary = {0};
 
     if (!ignores && request->on_conflict.len == 0) {
-        TRY(find_primary_key(ctx, session, request, &keys, &count));
-        if (count == 0)
+        TRY(find_primary_key(ctx, session, request, &primary));
+        if (primary.count == 0)
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "%s has no primary key: give \"on_conflict\"",
                  request->relation);
     }
-    for (uint32_t i = 0; i < count; i++)
-        strbuf_printf(target, "%c%s", i ? ',' : '(', row_request_quote(request, keys[i]));
+    for (uint32_t i = 0; i < primary.count; i++)
+        strbuf_printf(target, "%c%s", i ? ',' : '(', row_request_quote(request, primary.names[i]));
     for (Str rest = request->on_conflict; rest.len;)
         strbuf_printf(target, "%c%s", target->len ? ',' : '(',
                       row_request_quote(request, http_split(&rest, ',')));

@@ -61,8 +61,10 @@ static void put_params(StrBuf *out, const Query *query, const QueryStatement *st
     for (uint32_t i = 0; i < statement->params_count; i++) {
         Oid type = (Oid)wire_read_int32(&types); /* 0 after the last */
         Str as_array = take_param(&plain), as_json = take_param(&json);
+        bool is_text =
+            i < statement->texts_count && !(type_info(type) && type_is_array(type_info(type)));
 
-        put_param(out, type, as_json, as_array);
+        put_param(out, type, as_json, is_text ? as_json : as_array);
     }
 }
 

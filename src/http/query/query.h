@@ -38,6 +38,7 @@ typedef struct QueryStatement {
     /* The same with arrays as JSON instead of SQL arrays; empty if there are none. The type of each
        parameter decides between the two. */
     Str json_params;
+    uint32_t texts_count; /* the first ones are text, unless their type is an array */
 } QueryStatement;
 
 typedef struct QueryEvents {

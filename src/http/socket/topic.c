@@ -205,7 +205,8 @@ static void start_run(Topic *topic)
     };
     array_push(scope, &query->statements,
                (QueryStatement){str_copy(scope, statement->sql), str_copy(scope, statement->params),
-                                statement->params_count, str_copy(scope, statement->json_params)});
+                                statement->params_count, str_copy(scope, statement->json_params),
+                                statement->texts_count});
     topic->runs++;
     topic->stamp = commit_stamp(query->loop);
     query_start(query);
