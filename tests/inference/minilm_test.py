@@ -63,6 +63,15 @@ def test_embeddings_equal_those_of_python(server):
     expect(difference.max() < 1e-5, f"{TEXTS[difference.argmax()]!r} differs by {difference.max()}")
 
 
+def test_a_quantized_model_embeds_each_text_by_itself(server):
+    subprocess.run([server.program, "model", "add", MODEL, "--name", "small", "--file", "onnx/model_quantized.onnx", "--url", url(server)], check=True)
+    texts = ["The cat sleeps", "Interest rates rose", "inflation is high"]  # equally many tokens
+    with psycopg.connect(url(server)) as db:
+        db.execute("CREATE EXTENSION IF NOT EXISTS vector")
+        together = db.execute("SELECT embed('small', body)::text FROM unnest(%s::text[]) body", [texts]).fetchall()
+        equal(together, [db.execute("SELECT embed('small', %s)::text", [text]).fetchone() for text in texts])
+
+
 def test_the_hybrid_search_example(server):
     output = tool("psql", server, "-qAt", "-v", "ON_ERROR_STOP=1", "-f", ROOT / "examples/search.sql").stdout.decode()
     # The first question shares no word with its answer, which is first in one list; the second is first in both.

@@ -40,7 +40,7 @@ static Status prepare(FuncCall *call, const ModelCode *model)
     EmbedState *state = scope_new(call->state_scope, EmbedState);
     TRY(runtime_load_text(call->ctx, call->state_scope, model, &state->tokenizer));
     state->tokens = scope_new_array(call->state_scope, TextToken, model->signature.text.tokens_max);
-    state->run_tokens = RUN_TOKENS_MAX;
+    state->run_tokens = model->signature.batch_rows == 1 ? 1 : RUN_TOKENS_MAX;
     strbuf_init_in(&state->last_text, call->state_scope);
     strbuf_init_in(&state->last_vector, call->state_scope);
     call->state = state;

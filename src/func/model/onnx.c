@@ -37,7 +37,7 @@ enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
 
 enum { ENTRY_KEY = 1, ENTRY_VALUE = 2 };
 enum { MODEL_GRAPH = 7, MODEL_METADATA = 14, MODEL_FUNCTION = 25, FUNCTION_DOMAIN = 10 };
-enum { GRAPH_INITIALIZER = 5, GRAPH_INPUT = 11, GRAPH_OUTPUT = 12 };
+enum { GRAPH_NODE = 1, GRAPH_INITIALIZER = 5, GRAPH_INPUT = 11, GRAPH_OUTPUT = 12 };
 enum { NODE_OP_TYPE = 4, NODE_DOMAIN = 7 };
 enum { TENSOR_NAME = 8, TENSOR_EXTERNAL_DATA = 13, TENSOR_DATA_LOCATION = 14, SPARSE_DIMS = 3 };
 enum { VALUE_NAME = 1, VALUE_TYPE = 2, TYPE_TENSOR = 1, TYPE_SEQUENCE = 4, TYPE_MAP = 5 };
@@ -485,6 +485,23 @@ static Status read_text(Reader *r, Str model, OnnxSignature *signature)
 
 // --- the signature ------------------------------------------------------------------------------
 
+/* Dynamic quantization takes its scale from all rows of a run. */
+static bool mixes_rows(Reader *r, Str graph)
+{
+    static const char *const mixing[] = {"DynamicQuantizeLinear", "DynamicQuantizeLSTM",
+                                         "DynamicQuantizeMatMul"};
+
+    for (Str node; next_bytes(r, &graph, GRAPH_NODE, &node);) {
+        Str op = last_bytes(r, node, NODE_OP_TYPE);
+
+        for (size_t i = 0; i < ARRAY_COUNT(mixing); i++) {
+            if (str_is(op, mixing[i]))
+                return true;
+        }
+    }
+    return false;
+}
+
 Status onnx_signature(Ctx *ctx, Scope *scope, Str model, OnnxSignature *out)
 {
     Status st = OK;
@@ -507,6 +524,8 @@ Status onnx_signature(Ctx *ctx, Scope *scope, Str model, OnnxSignature *out)
     }
     for (Str rest = graph; next_bytes(&r, &rest, GRAPH_OUTPUT, &item);)
         TRY(add_port(&r, item, &out->outputs));
+    if (out->batch_rows == 0 && mixes_rows(&r, graph))
+        out->batch_rows = 1;
     if (r.is_malformed)
         return malformed(&r);
     if (out->inputs.count == 0 || out->outputs.count == 0)

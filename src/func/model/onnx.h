@@ -72,7 +72,7 @@ typedef struct OnnxText {
 
 typedef struct OnnxSignature {
     OnnxPorts inputs, outputs;
-    uint32_t batch_rows; /* that the inputs demand; 0: any number */
+    uint32_t batch_rows; /* that the model demands; 0: any number */
     OnnxText text;
 } OnnxSignature;
 

@@ -189,7 +189,7 @@ static Status search_graph(Search *s, bool *is_enough)
     Status st = OK;
     uint32_t visible = s->end_row - s->first_row - s->hidden_count, before = s->result->keys.count;
     double share = (double)MAX(visible, 1) / s->file->rows_count;
-    double breadth = MAX(s->query->breadth, s->wanted) / share;
+    double breadth = MAX(signs_widen(s->graph->signs, s->query->breadth), s->wanted) / share;
 
     *is_enough = false;
     while (!*is_enough && graph_pays(s, breadth, share)) {

@@ -18,6 +18,8 @@
 /* One more candidate in a graph costs as much as comparing so many words. */
 #define WORDS_PER_BREADTH    3300u
 #define CANDIDATES_PER_FOUND 5u
+/* In clustered data, a graph needs so many times the breadth for about the recall of a scan. */
+#define GRAPH_WIDENING       4u
 /* One of so many blocks is scanned first, to guess a bound of the candidates' estimates. */
 #define SAMPLE_STEP          16u
 /* Of so many nearest candidates, only a few may have had an estimate in the worse half. */
@@ -85,10 +87,22 @@ done:
     return st;
 }
 
+/* The breadth at which a search of the graph costs as much as a scan. */
+static uint64_t even_breadth(const Signs *self)
+{
+    return ((uint64_t)self->count * self->words_count + WORDS_PER_BREADTH - 1) / WORDS_PER_BREADTH;
+}
+
 bool signs_pay(const Signs *self, uint32_t breadth)
 {
-    return self && breadth >= BREADTH_MIN &&
-           (uint64_t)self->count * self->words_count <= (uint64_t)breadth * WORDS_PER_BREADTH;
+    return self && breadth >= BREADTH_MIN && breadth >= even_breadth(self);
+}
+
+uint32_t signs_widen(const Signs *self, uint32_t breadth)
+{
+    if (!self || breadth < BREADTH_MIN || signs_pay(self, breadth))
+        return breadth;
+    return (uint32_t)MIN(even_breadth(self), (uint64_t)breadth * GRAPH_WIDENING);
 }
 
 typedef struct Target {

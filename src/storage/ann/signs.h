@@ -17,6 +17,9 @@ Status signs_new(Ctx *ctx, Scope *scope, const Quantizer *quantizer, const char 
                  uint32_t count, const Signs **out);
 /* Whether a scan is cheaper than searching the graph with this breadth. NULL is allowed. */
 bool signs_pay(const Signs *self, uint32_t breadth);
+/* Raises a breadth that would scan a smaller graph, until a scan pays or the graph finds about as
+   much. Otherwise recall would fall when files are merged or grow. NULL is allowed. */
+uint32_t signs_widen(const Signs *self, uint32_t breadth);
 /* The slots of the `count` nearest members, nearest first. False if signs tell too little about the
    target's neighbours (ANN-4). REQUIRES: there are so many members, and signs_pay. */
 bool signs_search(Scope *scratch, const Signs *self, const void *code, uint32_t count,

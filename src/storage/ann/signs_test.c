@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #define MEMBERS    6001u
+#define LARGE      30000u
 #define DIMENSIONS 200u
 #define AXES       12u
 #define FOUND      128u
@@ -93,6 +94,27 @@ static void a_scan_gives_up_where_signs_are_equal(void **state UNUSED)
     assert_int_equal(count_answers(NEAREST_COSINE, 8), 0);
 }
 
+static void large_graphs_widen_only_broad_searches(void **state UNUSED)
+{
+    Scope *scope = scope_open(NULL, "test");
+    Quantizer quantizer = quantizer_make(NEAREST_COSINE, 1024);
+    char *codes = scope_alloc(scope, LARGE * quantizer.code_bytes);
+    const Signs *small, *large;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    quantizer.centre = scope_new_array(scope, float, quantizer.dimensions);
+    assert_int_equal(signs_new(&ctx, scope, &quantizer, codes, MEMBERS, &small), OK);
+    assert_int_equal(signs_new(&ctx, scope, &quantizer, codes, LARGE, &large), OK);
+    assert_int_equal(signs_widen(small, FOUND), FOUND);
+    assert_false(signs_pay(large, FOUND));
+    assert_true(signs_pay(large, signs_widen(large, FOUND)));
+    assert_int_equal(signs_widen(large, 40), 40);
+    assert_int_equal(signs_widen(NULL, FOUND), FOUND);
+    ctx_free(&ctx);
+    scope_close(scope);
+}
+
 static void selection_handles_ties_and_every_rank(void **state UNUSED)
 {
     uint64_t seed = 1;
@@ -120,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_scan_finds_the_nearest_codes),
         cmocka_unit_test(a_scan_gives_up_where_signs_are_equal),
+        cmocka_unit_test(large_graphs_widen_only_broad_searches),
         cmocka_unit_test(selection_handles_ties_and_every_rank),
     };
 
