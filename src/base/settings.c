@@ -496,7 +496,8 @@ void settings_encode(StrBuf *out, const Settings *settings, const Settings *base
         scope = scope ? scope : scope_open(NULL, "settings");
         bytes_put_u8(out, false);
         bytes_put_str(out, str_from(setting_rows[id].name));
-        bytes_put_str(out, settings_show(settings, scope, (SettingId)id));
+        bytes_put_str(out, settings->was_set[id] ? settings_show(settings, scope, (SettingId)id)
+                                                 : str_from(setting_rows[id].initial));
     }
     for (const CustomSetting *at = settings->custom; at; at = at->next) {
         bytes_put_u8(out, true);
@@ -521,7 +522,8 @@ Status settings_decode(Ctx *ctx, Settings *settings, Str bytes)
             FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed session settings");
         if (is_custom)
             settings_set_custom(settings, name, value);
-        else if (id != SETTINGS_COUNT)
+        else if (id != SETTINGS_COUNT &&
+                 (settings->was_set[id] || !str_is(value, setting_rows[id].initial)))
             TRY(settings_set(ctx, settings, id, value));
     }
 done:

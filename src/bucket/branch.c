@@ -26,6 +26,7 @@ typedef struct Creation {
     const BranchRequest *request;
     uint64_t nonce;
     bool has_waited;
+    bool may_cut_later; /* a set lacks the time of the cut, but should have a later one */
     uint32_t group, replaced_group;
     Timestamp at_ts;
     Scope *scope;
@@ -221,6 +222,7 @@ static Status add_parts(Ctx *ctx, Scope *scope, Creation *self, Root *root, cons
         if (chosen < cut->parts.count || !part->born_ts || part->born_ts > cut->ts ||
             (part->ended_ts && part->ended_ts < cut->ts))
             continue;
+        self->may_cut_later = cut->heads[i].checkpoints_count || cut->heads[i].state == HEAD_OWNED;
         error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                     "the object store does not have set %u as of that time", part->set);
         error_hint(ctx, "A set that is limited to regions stays on its nodes' disks. Any other is "
@@ -345,6 +347,26 @@ done:
     return st;
 }
 
+/* The heads are read one after another. With a short history, a set can meanwhile drop the time
+   that the home group had reached. A new set's first checkpoint can also be later than that. */
+static Status add_to_root(Ctx *ctx, Creation *self)
+{
+    Status st = OK;
+    int64_t end_ns = 0;
+
+    for (;;) {
+        self->may_cut_later = false;
+        st = root_update(ctx, self->stores, add_branch, self);
+        end_ns = end_ns ? end_ns : clock_mono_ns() + LAG_NS_MAX;
+        if (st == OK || !self->may_cut_later || self->request->at_ts || clock_mono_ns() >= end_ns)
+            break;
+        error_clear(ctx);
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    }
+done:
+    return st;
+}
+
 static Status drop_origins(Ctx *ctx UNUSED, Scope *scope UNUSED, void *arg, Root *root,
                            bool *is_changed)
 {
@@ -409,7 +431,7 @@ Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Tim
     TRY(check_name(ctx, request));
     TRY(random_entropy(ctx, &self.nonce, sizeof self.nonce));
     self.nonce |= 1;
-    TRY(root_update(ctx, stores, add_branch, &self));
+    TRY(add_to_root(ctx, &self));
     *at_ts = self.at_ts;
     if (self.replaced_group && (st = head_fence(ctx, stores, self.replaced_group)) != OK)
         error_detail(ctx, "The branch is reset, but a server that has it open may not stop.");

@@ -614,6 +614,19 @@ bool catalog_changes_temp_objects(const Catalog *catalog)
     return false;
 }
 
+bool catalog_changes_shared_objects(const Catalog *catalog)
+{
+    for (uint32_t i = 0; i < catalog->changes.count; i++) {
+        const Change *change = &catalog->changes.data[i];
+        const Entry *entry =
+            change->entry ? change->entry : u64map_get(catalog->base->by_oid, change->oid);
+
+        if (entry && entry->object->database == 0)
+            return true;
+    }
+    return false;
+}
+
 /* The version after `old` with the changes of the session's own objects, or with all others; NULL:
    there are none. */
 static CatalogVersion *next_version(Catalog *catalog, CatalogVersion *old, bool local, uint64_t id,

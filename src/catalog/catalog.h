@@ -104,6 +104,8 @@ RelationId catalog_new_relation_id(Catalog *catalog);
 /* Publishes a new or changed object in this transaction (deep-copied, serialised, written). */
 Status catalog_put(Ctx *ctx, Catalog *catalog, const Object *object);
 Status catalog_remove(Ctx *ctx, Catalog *catalog, Oid oid);
+/* Whether this transaction has created, changed or dropped one of no database, such as a role. */
+bool catalog_changes_shared_objects(const Catalog *catalog);
 /* Called before each catalog_put and catalog_remove, which fail if it does. `before` is NULL for a
    new object, `after` for one being removed. A NULL guard removes the current one. */
 typedef Status (*CatalogGuard)(void *arg, const Object *before, const Object *after);

@@ -16,7 +16,7 @@
 /* Followers learn of a commit with the next append, or after this long. Those of a set can wait:
    who reads there asks for a barrier, or accepts older rows. */
 #define PING_DELAY_NS            (3 * MS_NS)
-#define SET_PING_DELAY_NS        (20 * MS_NS)
+#define SET_PING_DELAY_NS        (100 * MS_NS)
 
 /* No follower is spared once an entry has waited this long for its quorum. That is what a commit
    loses when a follower stalls, until the spared one has overtaken it. */

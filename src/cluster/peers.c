@@ -12,6 +12,7 @@
 /* A spared follower gets its entries in batches this far apart, unless the commits stall. */
 #define HOLD_NS          (100 * MS_NS)
 #define HELD_BYTES_MAX   ((size_t)32 << 10)
+#define SHUN_NS          (2000 * MS_NS)
 
 static Peer *find_slot(Cluster *cluster, NodeId id, size_t count)
 {
@@ -244,29 +245,62 @@ size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind)
     return start;
 }
 
+/* Followers in the leader's region take turns in its quorum, which spreads that work evenly over
+   the nodes. One whose turn has stalled a commit is left out for a while. */
+static void give_turns(Cluster *cluster, Peer *const *voters, uint32_t needed, bool *has_turn)
+{
+    const MemberTable *table = &cluster->shared.members;
+    const Leadership *leadership = &cluster->leadership;
+    int64_t now_ns = clock_boot_ns();
+    uint32_t near[MEMBERS_MAX], count = 0;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        Peer *peer = voters[i];
+
+        if (peer && !peer->is_spared && now_ns >= leadership->stall_ns &&
+            consensus_matched(cluster->consensus, peer->id) < leadership->awaited_index)
+            peer->turns_from_ns = now_ns + SHUN_NS;
+        if (peer && now_ns >= peer->turns_from_ns &&
+            strcmp(table->members[i].profile.region, cluster->self.profile.region) == 0)
+            near[count++] = i;
+    }
+    for (uint32_t i = 0; count > needed && i < needed; i++)
+        has_turn[near[((uint64_t)now_ns / HOLD_NS + i) % count]] = true;
+}
+
 void peers_spare(Cluster *cluster)
 {
     const MemberTable *table = &cluster->shared.members;
     bool spares = cluster->home && cluster->leadership.term && !cluster->leadership.successor;
     uint32_t needed = members_count_voters(table) / 2;
-    uint64_t ranks[MEMBERS_MAX];
-    Peer *peers[MEMBERS_MAX];
+    bool has_turn[MEMBERS_MAX] = {0};
+    uint64_t ranks[MEMBERS_MAX] = {0};
+    Peer *voters[MEMBERS_MAX];
 
     for (uint32_t i = 0; i < table->count; i++) {
-        Peer *peer = peers[i] = peers_find(cluster, table->members[i].id);
+        Peer *peer = peers_find(cluster, table->members[i].id);
         bool counts = spares && peer && table->members[i].is_voter && peer->is_welcome[LINK_APPEND];
 
-        /* Of two that are equally far, the one that is not spared has got there first. */
-        ranks[i] =
-            counts ? 1 + 2 * consensus_matched(cluster->consensus, peer->id) + !peer->is_spared : 0;
+        voters[i] = counts ? peer : NULL;
+        if (peer && !counts)
+            peer->is_spared = false;
+    }
+    if (!spares)
+        return;
+    give_turns(cluster, voters, needed, has_turn);
+    /* Of two that are equally far, the one that is not spared has got there first. */
+    for (uint32_t i = 0; i < table->count; i++) {
+        if (voters[i])
+            ranks[i] = 1 + 4 * consensus_matched(cluster->consensus, voters[i]->id) +
+                       (has_turn[i] ? 2 : !voters[i]->is_spared);
     }
     for (uint32_t i = 0; i < table->count; i++) {
         uint32_t ahead = 0;
 
         for (uint32_t k = 0; k < table->count; k++)
             ahead += ranks[k] > ranks[i] || (ranks[k] == ranks[i] && k < i);
-        if (peers[i])
-            peers[i]->is_spared = ranks[i] && ahead >= needed;
+        if (voters[i])
+            voters[i]->is_spared = !has_turn[i] && ahead >= needed;
     }
 }
 

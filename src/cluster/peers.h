@@ -21,6 +21,7 @@ typedef struct Peer {
     bool lost_appends;
     bool is_spared;        /* the quorum does not need it just now */
     int64_t held_until_ns; /* its appends wait until then; 0: none wait */
+    int64_t turns_from_ns; /* it gets no turn in the quorum before then */
     bool needs_snapshot;
     int64_t live_ns; /* when it was last live */
     int64_t heard_ns;

@@ -17,6 +17,7 @@ typedef enum Protocol {
     PROTOCOL_OBJECTS,    /* the catalog objects of commands/upgrade/upgrade_guard.h */
     PROTOCOL_LOANS,      /* in an object store, shards move by the names of their files */
     PROTOCOL_CHECKS, /* calls share lines; deferred checks move; loans; relays answer savepoints */
+    PROTOCOL_TRIGGERS, /* deferred triggers and SET CONSTRAINTS move */
     PROTOCOLS_END
 } Protocol;
 

@@ -215,6 +215,8 @@ Status ddl_owned_sequence(Ddl *d, const Object *table, const Column *column, con
 /* Makes the sequence of an identity column count in another type. */
 Status ddl_retype_sequence(Ddl *d, Oid oid, Oid type);
 void ddl_owned_sequences(Ddl *d, Oid table, OidList *out);
+/* For a change of its options or state. This includes the lock of nextval, as in PostgreSQL. */
+Status ddl_lock_sequence(Ddl *d, Oid sequence);
 Status ddl_restart_sequence(Ddl *d, const Sequence *sequence, int64_t value);
 
 // --- queries (ddl_query.c) ----------------------------------------------------------------------

@@ -354,14 +354,21 @@ static Status add_table_parts(DropSet *set, const Table *table)
     return add_partitions(set, table->object.oid, NULL);
 }
 
+static bool is_dropped_column(const DropSet *set, const Object *owner, const Column *column)
+{
+    const Table *top = set->subject_table;
+
+    return top && owner->kind == OBJECT_TABLE &&
+           str_equal(column->name, top->columns[ddl_column_by_id(top, set->subject_column)].name) &&
+           ddl_loses_column_with(set->d, (const Table *)owner, top, column->name);
+}
+
 static Status add_default(DropSet *set, const Object *owner, const Column *column, const char *on)
 {
     Status st = OK;
     Ddl *d = set->d;
 
-    if (contains(set, owner->oid) ||
-        (set->subject_table && owner->oid == set->subject_table->object.oid &&
-         column->id == set->subject_column))
+    if (contains(set, owner->oid) || is_dropped_column(set, owner, column))
         return OK;
     if (set->cascade)
         TRY(ddl_lock(d, owner->oid, TABLE_ACCESS_EXCLUSIVE));

@@ -256,7 +256,7 @@ static Status restart_owned(Ddl *d, const Table *table)
 
     ddl_owned_sequences(d, table->object.oid, &owned);
     for (uint32_t i = 0; i < owned.count; i++) {
-        TRY(ddl_lock(d, owned.data[i], TABLE_SHARE_ROW_EXCLUSIVE));
+        TRY(ddl_lock_sequence(d, owned.data[i]));
         const Sequence *sequence = (const Sequence *)catalog_by_oid(d->catalog, owned.data[i]);
         TRY(ddl_restart_sequence(d, sequence, sequence->start));
     }

@@ -6,6 +6,7 @@
 #include "catalog/sequence.h"
 #include "commands/ddl_int.h"
 #include "commands/property/properties.h"
+#include "txn/drawn.h"
 
 typedef struct SequenceOptions {
     const AstOption *as, *increment, *minvalue, *maxvalue, *start, *restart, *cache, *cycle;
@@ -304,6 +305,19 @@ void ddl_owned_sequences(Ddl *d, Oid table, OidList *out)
     catalog_each(d->catalog, OBJECT_SEQUENCE, collect_owned, &search);
 }
 
+Status ddl_lock_sequence(Ddl *d, Oid sequence)
+{
+    Status st = OK;
+    TxnVerdict verdict;
+
+    TRY(ddl_lock(d, sequence, TABLE_SHARE_ROW_EXCLUSIVE));
+    TRY(txn_lock_sequence(d->ctx, d->txn, sequence, &verdict));
+    if (verdict != TXN_GRANTED)
+        return STATUS_LOCK_WAIT;
+done:
+    return st;
+}
+
 Status ddl_restart_sequence(Ddl *d, const Sequence *sequence, int64_t value)
 {
     Sequence copy = *sequence;
@@ -343,6 +357,7 @@ Status ddl_alter_sequence(Ddl *d, const AstAlterSequence *ast)
     if (object == NULL)
         return OK;
     Sequence sequence = *(const Sequence *)object;
+    TRY(ddl_lock_sequence(d, sequence.object.oid));
     TRY(ddl_sequence_options(d, &sequence, &ast->options, false));
     TRY(catalog_put(d->ctx, d->catalog, &sequence.object));
 done:

@@ -38,6 +38,7 @@ static Status result_push(Worker *worker, Stage *stage, void *state UNUSED, cons
         st = self->sink->batch(self->sink->arg, worker->ctx, in);
     if (st != STATUS_ENOUGH)
         return st;
+    worker->query->has_enough = true;
     atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
     return OK;
 }

@@ -67,6 +67,7 @@ struct Query {
     struct JoinFilter *join_filters; /* for scans yet to be built */
     bool below_limit;                /* so is what is built now: not all rows may be wanted */
     const struct Stage *early_end;   /* a last stage that wants only a row or two; or NULL */
+    bool has_enough;                 /* that stage wants no more */
     int64_t *budget;                 /* see budget.h; NULL: unlimited */
     const struct Fused *declined;    /* its nodes are being built for the CPU */
     bool avoids_device;              /* so is everything below them */

@@ -204,6 +204,13 @@ bool limit_is_zero(const Stage *next)
     return next && ((const LimitStage *)next)->limit == 0;
 }
 
+bool limit_is_reached(const Stage *next)
+{
+    while (next && !(next->ops == &limit_ops && ((const LimitStage *)next)->is_done))
+        next = next->next;
+    return next != NULL;
+}
+
 uint64_t limit_rows_wanted(const Stage *next)
 {
     while (next && next->ops != &limit_ops)

@@ -10,6 +10,8 @@
 bool limit_is_among(const Stage *next);
 /* True if there is a LIMIT 0 among the stages from `next` on: no row is wanted at all. */
 bool limit_is_zero(const Stage *next);
+/* Whether any LIMIT among them has all its rows. */
+bool limit_is_reached(const Stage *next);
 /* How many more rows that LIMIT takes for certain; UINT64_MAX if there is none. REQUIRES: in the
    query's calling thread. */
 uint64_t limit_rows_wanted(const Stage *next);

@@ -170,8 +170,10 @@ static Status store_push(Worker *worker, Stage *stage, void *state UNUSED, const
     StoreStage *self = (StoreStage *)stage;
 
     TRY(row_store_append(worker->ctx, self->store, in));
-    if (self->rows_max && self->store->rows_count >= self->rows_max)
+    if (self->rows_max && self->store->rows_count >= self->rows_max) {
+        worker->query->has_enough = true;
         atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
+    }
 done:
     return st;
 }

@@ -100,6 +100,21 @@ KERNEL_TEXT_ROWS(func_concat_ws, {
     }
 })
 
+/* A text that reads back as the same value, whatever the session's settings. */
+static void append_exact(FuncCall *call, StrBuf *buf, const Vector *v, uint32_t row)
+{
+    TypeIoContext io = *kernel_io(call);
+
+    io.date_style = DATE_STYLE_ISO;
+    io.interval_style = INTERVAL_STYLE_POSTGRES;
+    io.float_shorter = 0;
+    io.bytea_escape = false;
+    io.zone = NULL;
+    type_output(buf, v->type, v, row, &io);
+}
+
+KERNEL_TEXT_ROWS(func_exact_text, append_exact(call, &buf, args[0], i);)
+
 KERNEL_TEXT_ROWS(func_quote_ident, sql_quote_identifier(&buf, KERNEL_STR(0));)
 
 /* The argument's text as a literal. */

@@ -78,7 +78,7 @@ static void check_table(Check *check, const Catalog *catalog, const Table *table
         return;
     check->counts->tables++;
     check->table = table->object.oid;
-    run(check, "TABLE", schema, &table->object);
+    run(check, "TABLE ONLY", schema, &table->object); /* partitions and children have their turn */
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (table->indexes[i]->relation_id == table->relation_id)
             continue;

@@ -7,8 +7,7 @@
 
 #include "base/memory.h"
 
-/* No disk writes larger blocks at once, none asks for stricter alignment. */
-#define BLOCK_BYTES 4096u
+#define BLOCK_BYTES BLOCK_WRITER_BLOCK_BYTES
 
 struct BlockWriter {
     File *file;

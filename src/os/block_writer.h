@@ -9,6 +9,9 @@
 
 #include "os/file.h"
 
+/* No disk writes larger blocks at once, none asks for stricter alignment. */
+#define BLOCK_WRITER_BLOCK_BYTES 4096u
+
 typedef struct BlockWriter BlockWriter;
 
 /* Writes up to `buffer_bytes` at once. */

@@ -33,8 +33,9 @@ struct TlsContext {
 struct Tls {
     TlsContext *context;
     SSL *ssl;
-    BIO *received; /* both owned by `ssl` */
-    BIO *sealed;
+    /* The caller's buffers, while the library runs. */
+    Str received;
+    StrBuf *sealed;
     bool offers_postgresql;
     uint64_t records_count, records_max; /* sent under the current key */
 };
@@ -51,10 +52,11 @@ static const char *reason(void)
     unsigned long first = ERR_peek_error(), code = ERR_peek_last_error();
     const char *text = code ? ERR_reason_error_string(code) : NULL;
 
-    /* These two only name the part of the library that failed. The first error has the cause. */
-    if (ERR_GET_REASON(code) == ERR_R_SYS_LIB && ERR_SYSTEM_ERROR(first))
+    /* The last error may only name the part of the library that failed. The first has the cause. */
+    if (ERR_SYSTEM_ERROR(first))
         text = strerror(ERR_GET_REASON(first));
-    else if (ERR_GET_REASON(code) == ERR_R_PEM_LIB)
+    else if (ERR_GET_REASON(code) == ERR_R_PEM_LIB ||
+             (ERR_GET_LIB(code) == ERR_LIB_X509 && ERR_GET_REASON(code) == X509_R_NO_CRL_FOUND))
         text = "not valid PEM data of the expected kind";
     ERR_clear_error();
     return text ? text : "unknown error";
@@ -305,17 +307,60 @@ size_t tls_binding(const TlsContext *context, uint8_t out[TLS_BINDING_BYTES_MAX]
 
 // --- connections --------------------------------------------------------------------------------
 
+static int read_received(BIO *bio, char *out, size_t bytes_max, size_t *bytes)
+{
+    Str *received = &((Tls *)BIO_get_data(bio))->received;
+
+    *bytes = MIN(bytes_max, received->len);
+    if (*bytes == 0) {
+        BIO_set_retry_read(bio);
+        return 0;
+    }
+    BIO_clear_retry_flags(bio);
+    memcpy(out, received->ptr, *bytes);
+    *received = (Str){received->ptr + *bytes, received->len - *bytes};
+    return 1;
+}
+
+static int write_sealed(BIO *bio, const char *bytes, size_t count, size_t *written)
+{
+    strbuf_append(((Tls *)BIO_get_data(bio))->sealed, bytes, count);
+    *written = count;
+    return 1;
+}
+
+static long control_buffers(BIO *bio UNUSED, int command, long number UNUSED, void *arg UNUSED)
+{
+    return command == BIO_CTRL_FLUSH;
+}
+
+/* The library's own memory buffers would cost a copy and several calls for each record. */
+static BIO_METHOD *buffers_method;
+
+static void make_buffers_method(void)
+{
+    buffers_method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "buffers");
+    ASSERT(buffers_method && "memory for a TLS connection");
+    BIO_meth_set_read_ex(buffers_method, read_received);
+    BIO_meth_set_write_ex(buffers_method, write_sealed);
+    BIO_meth_set_ctrl(buffers_method, control_buffers);
+}
+
 Tls *tls_new(TlsContext *context)
 {
+    static Once once = ONCE_INIT;
     Tls *tls = mem_alloc_zero(sizeof *tls);
 
+    once_run(&once, make_buffers_method);
+    BIO *buffers = BIO_new(buffers_method);
     tls->context = ref_current(context);
     tls->records_max = RECORDS_PER_KEY;
     tls->ssl = SSL_new(tls->context->ssl);
-    tls->received = BIO_new(BIO_s_mem());
-    tls->sealed = BIO_new(BIO_s_mem());
-    ASSERT(tls->ssl && tls->received && tls->sealed && "memory for a TLS connection");
-    SSL_set_bio(tls->ssl, tls->received, tls->sealed);
+    ASSERT(tls->ssl && buffers && "memory for a TLS connection");
+    BIO_set_data(buffers, tls);
+    BIO_set_init(buffers, 1);
+    SSL_set_bio(tls->ssl, buffers, buffers);
+    SSL_set_read_ahead(tls->ssl, 1);
     SSL_set_app_data(tls->ssl, tls);
     SSL_set_accept_state(tls->ssl);
     return tls;
@@ -354,17 +399,6 @@ void tls_free(Tls *tls)
     mem_free(tls);
 }
 
-static void take_sealed(Tls *tls, StrBuf *sealed)
-{
-    size_t pending = BIO_ctrl_pending(tls->sealed);
-
-    if (pending == 0)
-        return;
-    int got = BIO_read(tls->sealed, strbuf_reserve(sealed, pending), (int)pending);
-    ASSERT(got == (int)pending);
-    sealed->len += pending;
-}
-
 /* Nothing is wrong: more bytes must come. */
 static bool wants_more(const Tls *tls, int result)
 {
@@ -387,7 +421,7 @@ static Status fail_connection(Ctx *ctx, const Tls *tls)
 /* Saves the read that would only find that out. */
 static bool is_drained(const Tls *tls)
 {
-    return BIO_ctrl_pending(tls->received) == 0 && !SSL_has_pending(tls->ssl);
+    return tls->received.len == 0 && !SSL_has_pending(tls->ssl);
 }
 
 /* Clearing the thread's queue takes much longer than looking at it. */
@@ -404,11 +438,10 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
 
     bool was_open = tls_is_open(tls);
 
-    ASSERT(received.len <= INT_MAX);
     if (!was_open)
         forget_errors();
-    int taken = received.len ? BIO_write(tls->received, received.ptr, (int)received.len) : 0;
-    ASSERT(taken == (int)received.len);
+    tls->received = received;
+    tls->sealed = sealed;
     do { /* the first reads do the handshake */
         got = SSL_read(tls->ssl, strbuf_reserve(plain, PIECE_BYTES), (int)PIECE_BYTES);
         if (got > 0)
@@ -417,7 +450,7 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
     /* A failed handshake also wants to read. */
     if (got <= 0 && !(tls_is_open(tls) && SSL_want_read(tls->ssl)) && !wants_more(tls, got))
         st = fail_connection(ctx, tls);
-    take_sealed(tls, sealed);
+    tls->received = (Str){0}; /* what follows the end of the connection */
     if (got <= 0 || !was_open)
         forget_errors();
     return st;
@@ -440,6 +473,7 @@ void tls_limit_records(Tls *tls, uint64_t records_max)
 void tls_send(Tls *tls, Str plain, StrBuf *sealed)
 {
     ASSERT(tls_is_open(tls));
+    tls->sealed = sealed;
     while (plain.len) {
         int piece = (int)MIN(plain.len, PIECE_BYTES);
         int sent = SSL_write(tls->ssl, plain.ptr, piece);
@@ -447,7 +481,6 @@ void tls_send(Tls *tls, Str plain, StrBuf *sealed)
             break; /* the peer has ended the connection: nobody will read it */
         plain = (Str){plain.ptr + sent, plain.len - (size_t)sent};
         count_record(tls);
-        take_sealed(tls, sealed);
     }
     if (plain.len)
         forget_errors();
@@ -455,9 +488,9 @@ void tls_send(Tls *tls, Str plain, StrBuf *sealed)
 
 void tls_end(Tls *tls, StrBuf *sealed)
 {
+    tls->sealed = sealed;
     if (tls_is_open(tls))
         SSL_shutdown(tls->ssl);
-    take_sealed(tls, sealed);
     ERR_clear_error();
 }
 

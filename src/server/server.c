@@ -376,7 +376,9 @@ static void on_wake(uv_poll_t *poll, int status UNUSED, int events UNUSED)
 
 void server_give_socket(Server *server, int fd)
 {
-    Loop *loop = &server->loops[server->next_loop++ % server->loops_count];
+    Loop *loop = spread_prefers_first_loop(server)
+                     ? server->loops
+                     : &server->loops[server->next_loop++ % server->loops_count];
 
     mutex_lock(&loop->mutex);
     if (loop->accepted_count == loop->accepted_cap) {

@@ -49,7 +49,7 @@ Status session_plan_prepared(Session *session, const Prepared *prepared, SqlType
 typedef struct Cursor {
     Str statement; /* the DECLARE's text */
     bool hold, binary;
-    bool scroll, fetching;
+    bool scroll;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
     TxnMoment opened;
@@ -66,6 +66,7 @@ typedef struct Portal {
     uint64_t row_at; /* how many have been fetched; of a cursor: where it stands, 1 the first row */
     bool complete;   /* all rows are in the store, or `query` adds the rest */
     bool done;       /* run to its end */
+    bool fetching;   /* a FETCH or MOVE is computing its rows */
     Cursor *cursor;  /* NULL: Bind's */
     struct OpenQuery *query; /* may be NULL */
     /* The innermost when its query began. A rollback to it closes a cursor or an open query. */

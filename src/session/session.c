@@ -18,12 +18,12 @@
 #include "os/crash.h"
 #include "os/file_wait.h"
 #include "os/random.h"
+#include "os/watchdog.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/route/move.h"
 #include "session/security/residency.h"
-#include "session/watchdog.h"
 #include "storage/replica/gate.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
@@ -200,7 +200,6 @@ void session_close(Session *session)
     session->txn = NULL;
     notify_leave(session->notify);
     session->notify = NULL;
-    session->nested.deferred = NULL;
     session_close_portals(session, true);
     for (; session->savepoints; session->savepoints = session->savepoints->outer)
         session_settings_release(session, session->savepoints);
@@ -311,10 +310,16 @@ int64_t session_deadline_of(const Session *session, SettingId timeout)
     return ms ? clock_mono_ns() + ms * 1000000 : INT64_MAX;
 }
 
+static int64_t check_deadlines(void *session, int64_t now_ns)
+{
+    session_cancel_overdue(session, now_ns);
+    return session_deadline_ns(session);
+}
+
 static void watch_deadlines(Session *session)
 {
     if (session->options.keeps_time && session_deadline_ns(session) != INT64_MAX)
-        watchdog_arm(&session->watchdog, session);
+        watchdog_arm(&session->watchdog, check_deadlines, session);
 }
 
 static void start_timer(Session *session)

@@ -163,11 +163,10 @@ const StatementPlanner *session_planner(Session *session)
 
 bool session_has_deferred(const Session *session)
 {
-    return session->txn && session->deferred &&
-           (session->nested.deferred || deferred_keys_pending(session->deferred));
+    return session->txn && session->deferred && deferred_keys_pending(session->deferred);
 }
 
-static Status check(Session *session, Oid key)
+static Status check_once(Session *session, Oid key)
 {
     Status st = OK;
     Scope *scope = scope_open(session->scope, "deferred constraints");
@@ -193,21 +192,29 @@ done:
     return st;
 }
 
+static Status check(Session *session, Oid key)
+{
+    Status st = OK;
+
+    while (session_has_deferred(session) && (st = check_once(session, key)) == STATUS_RETRY)
+        error_clear(&session->ctx);
+    return st;
+}
+
 /* The commit cannot be undone and run again: a lock is waited for in place. */
 Status session_check_deferred(Session *session)
 {
     Status st = OK;
     WorkerPool *pool = session->node->pool;
 
-    while (session_has_deferred(session)) {
+    while (session_has_deferred(session) ||
+           (session->txn && session->deferred && deferred_keys_has_modes(session->deferred))) {
         st = check(session, 0);
         if (st == OK)
             deferred_keys_finish(session->deferred, session->txn);
-        if (st != STATUS_LOCK_WAIT && st != STATUS_RETRY)
+        if (st != STATUS_LOCK_WAIT)
             break;
         error_clear(&session->ctx);
-        if (st == STATUS_RETRY)
-            continue;
         exec_pool_wait_begin(pool);
         st = txn_wait_here(&session->ctx, session->txn,
                            session_deadline_of(session, SETTING_LOCK_TIMEOUT));
@@ -216,6 +223,25 @@ Status session_check_deferred(Session *session)
             break;
     }
     return st;
+}
+
+/* Without a savepoint nothing undoes a mode, so it needs no hook and can go along to any node. */
+static bool modes_are_portable(const Session *session)
+{
+    return session->routing.context.carries_triggers && !session->savepoints;
+}
+
+static void set_mode(Session *session, Oid constraint, bool is_deferred)
+{
+    deferred_keys_set(session->deferred, modes_are_portable(session) ? NULL : session->txn,
+                      constraint, is_deferred);
+}
+
+bool session_sets_constraints_here(const Session *session, const AstSetConstraints *ast)
+{
+    return modes_are_portable(session) &&
+           (session_coordinates(session) ||
+            (ast->constraints.count == 0 && !session_has_deferred(session)));
 }
 
 typedef struct FoundKey {
@@ -264,8 +290,7 @@ static bool set_trigger(void *arg, const Object *object)
     if (trigger->deferrable && str_equal(object->name, search->name) &&
         (search->schema == 0 ||
          search->schema == catalog_by_oid(search->catalog, trigger->head.parent)->schema)) {
-        deferred_keys_set(search->session->deferred, search->session->txn, trigger->constraint,
-                          search->is_deferred);
+        set_mode(search->session, trigger->constraint, search->is_deferred);
         search->found_trigger = true;
     }
     return true;
@@ -280,7 +305,7 @@ static Status set_key(Session *session, const Table *table, Oid key, bool is_def
     ClassObjects all = catalog_parts(catalog, scope, OBJECT_PARTITION, table->object.oid);
 
     catalog_pin(catalog, scope);
-    deferred_keys_set(session->deferred, session->txn, key, is_deferred);
+    set_mode(session, key, is_deferred);
     for (uint32_t i = 0; i < all.count; i++) {
         const Table *part =
             (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
@@ -355,9 +380,11 @@ Status session_set_constraints(Session *session, const AstSetConstraints *ast)
         return OK;
     }
     TRY(session_txn_ensure(session));
-    TRY(move_to_leader(session, &session->ctx));
+    TRY(modes_are_portable(session) && !session->nested.frame
+            ? delegation_enter_checks(session)
+            : move_to_leader(session, &session->ctx));
     if (ast->constraints.count == 0) {
-        deferred_keys_set(session->deferred, session->txn, 0, ast->deferred);
+        set_mode(session, 0, ast->deferred);
         TRY(routine_fire_deferred(session, false));
         return ast->deferred ? OK : check(session, 0);
     }

@@ -14,6 +14,8 @@ void session_forget_internal_plans(Session *session);
 /* Checks wait for the commit: they may take long. */
 bool session_has_deferred(const Session *session);
 Status session_check_deferred(Session *session);
+/* Whether it can do without the leader. */
+bool session_sets_constraints_here(const Session *session, const AstSetConstraints *ast);
 Status session_set_constraints(Session *session, const AstSetConstraints *ast);
 
 #endif

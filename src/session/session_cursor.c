@@ -172,7 +172,7 @@ static Status check_scroll(Session *session, const Portal *portal, const Fetch *
     bool back = fetch->backward || fetch->end < portal->row_at ||
                 (fetch->count && fetch->first <= portal->row_at);
 
-    if (!back || portal->cursor == NULL || portal->cursor->scroll)
+    if (!back || (portal->cursor && portal->cursor->scroll))
         return OK;
     error_raise(&session->ctx, E_NOT_IN_PREREQUISITE_STATE, "cursor can only scan forward");
     error_hint(&session->ctx, "Declare it with SCROLL option to enable backward scan.");
@@ -220,14 +220,14 @@ Status session_fetch(Session *session, Run *run)
 
     if (portal == NULL)
         return E_INVALID_CURSOR_NAME;
-    if (portal->cursor == NULL)
+    if (portal->cursor == NULL && !portal->complete)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-             "FETCH from a portal that was not declared is not supported");
+             "FETCH from a portal that is not an open query is not supported");
     TRY(cursors_unpack_rows(session, &session->ctx, portal));
     /* Where the fetch would end in an endless result tells how many rows it needs. */
-    portal->cursor->fetching = true;
+    portal->fetching = true;
     st = open_query_fill(portal->query, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end);
-    portal->cursor->fetching = false;
+    portal->fetching = false;
     TRY(st);
     Fetch fetch = plan_fetch(ast, result_store_rows(portal->rows), portal->row_at);
     TRY(check_scroll(session, portal, &fetch));

@@ -213,7 +213,7 @@ static Status hook_sequence_current(void *arg, Ctx *ctx, Oid oid, int64_t *out)
     Session *session = arg;
     const Sequence *sequence = NULL;
 
-    TRY(find_sequence(session, ctx, oid, &sequence));
+    TRY(lock_sequence(session, ctx, oid, &sequence));
     TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_SELECT));
     TRY(current_value(session, ctx, oid, sequence, out));
 done:

@@ -125,6 +125,7 @@ struct Session {
     uint32_t plan_generation;
     uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
     bool plans_past;          /* PlannerSettings.reads_past, as of plan_epoch */
+    bool lacks_past;          /* the transaction could not begin at its read_timestamp */
     uint64_t plan_epoch;      /* identifies the role, search path and planner settings */
     Str system_user;          /* empty: the client was trusted */
     Activity *activity;

@@ -59,7 +59,7 @@ Status session_txn_ensure(Session *session)
     if (session->txn) {
         txn_allow_temporary_writes(session->txn, false);
         catalog_begin_statement(session->catalog);
-        return OK;
+        return UNLIKELY(session->lacks_past) ? session_past_begin(session) : OK;
     }
     TxnOptions options = {
         .isolation = session->isolation,
@@ -95,7 +95,8 @@ Status session_txn_ensure(Session *session)
         session->plan_generation++;
         session->search_path_stale = true;
     }
-    TRY(session_past_begin(session));
+    st = session_past_begin(session);
+    session->lacks_past = st != OK;
 done:
     return st;
 }
@@ -159,7 +160,6 @@ static void back_to_defaults(Session *session)
     replay_end(session);
     session->deferred = NULL;
     session->overlays = NULL;
-    session->nested.deferred = NULL;
     notify_reset(session->notify);
     drop_savepoints(session);
     session->isolation =
@@ -206,10 +206,11 @@ static void await_durable(Session *session, Timestamp durable_ts, bool *waits)
         atomic_fetch_sub(&session->durable_wakes, 1);
 }
 
-/* synchronous_commit's second choice. */
+/* synchronous_commit's second choice. The next login, on any node, must see a role or database. */
 static bool acknowledges_early(const Session *session)
 {
-    return settings_int(session->settings, SETTING_SYNCHRONOUS_COMMIT) == 1;
+    return settings_int(session->settings, SETTING_SYNCHRONOUS_COMMIT) == 1 &&
+           !(session->txn && catalog_changes_shared_objects(session->catalog));
 }
 
 /* For work that continues after the commit: a procedure, or waking listeners. */

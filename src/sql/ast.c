@@ -440,3 +440,17 @@ Str ast_target_name(const AstTarget *target)
     (void)figure_name(target->value, &name);
     return name;
 }
+
+const AstSublink *ast_naming_sublink(const AstNode *value)
+{
+    while (value && value->kind != AST_SUBLINK) {
+        switch (value->kind) {
+        case AST_INDIRECTION: value = ((const AstIndirection *)value)->arg; break;
+        case AST_CAST: value = ((const AstCast *)value)->arg; break;
+        case AST_COLLATE: value = ((const AstCollate *)value)->arg; break;
+        case AST_CASE: value = ((const AstCase *)value)->otherwise; break;
+        default: return NULL;
+        }
+    }
+    return (const AstSublink *)value;
+}

@@ -41,5 +41,7 @@ const char *ast_command_tag(const AstNode *statement);
 /* The name of the column that a SELECT or RETURNING target makes (PostgreSQL's FigureColname):
    "count", "case", "?column?" ... Absent when it is the first column of a star: (SELECT * ...). */
 Str ast_target_name(const AstTarget *target);
+/* The subquery that an absent name comes from. */
+const AstSublink *ast_naming_sublink(const AstNode *value);
 
 #endif

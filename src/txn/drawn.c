@@ -12,8 +12,10 @@
 
 Status txn_lock_sequence(Ctx *ctx, Txn *txn, uint32_t sequence, TxnVerdict *verdict)
 {
+    txn->owner.asks_to_keep = true;
     Status st = txn_lock_table(ctx, txn, sequence, TABLE_ROW_EXCLUSIVE, false, verdict);
 
+    txn->owner.asks_to_keep = false;
     if (st == OK && *verdict == TXN_GRANTED) {
         txn->drawn.locked = sequence;
         txn->drawn.locked_at = txn->releases;

@@ -262,13 +262,13 @@ static void add_holder_locked(LockEntry *entry, LockOwner *owner, uint8_t mode)
         (LockHolder){.owner = owner, .modes = (uint8_t)(1u << mode)};
 }
 
-static void remember(LockOwner *owner, LockEntry *entry, uint8_t mode)
+static void remember(LockOwner *owner, LockEntry *entry, uint8_t mode, bool is_kept)
 {
     if (owner->held_count == owner->held_cap) {
         owner->held_cap = owner->held_cap ? owner->held_cap * 2 : 16;
         owner->held = mem_realloc(owner->held, sizeof(LockHeld) * owner->held_cap);
     }
-    owner->held[owner->held_count++] = (LockHeld){.entry = entry, .mode = mode};
+    owner->held[owner->held_count++] = (LockHeld){.entry = entry, .mode = mode, .is_kept = is_kept};
 }
 
 /* The modes that the owner holds, with those of other owners that act for its session. */
@@ -359,7 +359,7 @@ static void grant_queue_locked(LockTable *table, LockEntry *entry, LockOwner **w
         dequeue_locked(table, entry, owner);
         if (!owner->only_awaits) {
             add_holder_locked(entry, owner, owner->wait_mode);
-            remember(owner, entry, owner->wait_mode);
+            remember(owner, entry, owner->wait_mode, owner->waits_to_keep);
         }
         owner->granted = true;
         owner->queue_next = *woken;
@@ -424,12 +424,14 @@ static LockAnswer try_locked(LockShard *shard, LockOwner *owner, const LockTag *
     if (entry == NULL)
         entry = create_locked(shard, hash, tag);
     LockHolder *holder = holder_of(entry, owner);
-    if (holder && covers(tag->kind, holder->modes, mode))
+    /* A stronger mode does not stand in for one that is to outlast it. */
+    if (holder && (owner->asks_to_keep ? holder->modes & (1u << mode)
+                                       : covers(tag->kind, holder->modes, mode)))
         return LOCK_GRANTED;
     if (others_collide(entry, owner, mode) || (entry->queue_head && must_yield(entry, owner, mode)))
         return LOCK_BUSY;
     add_holder_locked(entry, owner, mode);
-    remember(owner, entry, mode);
+    remember(owner, entry, mode, owner->asks_to_keep);
     return LOCK_GRANTED;
 }
 
@@ -449,6 +451,7 @@ static void enqueue_locked(LockTable *table, LockEntry *entry, LockOwner *owner,
     table->waiting = owner;
     owner->waits_for = entry;
     owner->wait_mode = mode;
+    owner->waits_to_keep = owner->asks_to_keep;
     owner->granted = false;
     link_locked(entry, owner, place_in_queue(entry, owner));
 }
@@ -648,6 +651,21 @@ void lock_release(LockTable *table, LockOwner *owner, uint32_t keep)
         LockHeld held = owner->held[--owner->held_count];
         release_held(table, owner, &held);
     }
+}
+
+void lock_roll_back(LockTable *table, LockOwner *owner, uint32_t keep)
+{
+    uint32_t kept = keep;
+
+    for (uint32_t i = keep; i < owner->held_count; i++) {
+        LockHeld held = owner->held[i];
+
+        if (!held.is_kept)
+            continue;
+        owner->held[i] = owner->held[kept];
+        owner->held[kept++] = held;
+    }
+    lock_release(table, owner, kept);
 }
 
 void lock_release_last(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t modes)

@@ -53,6 +53,7 @@ typedef struct LockOwner {
     bool skips_queues;  /* it takes over locks that another owner has held on its behalf */
     /* Its request takes no lock and delays nobody. It ends when the present holders have gone. */
     bool only_awaits;
+    bool asks_to_keep; /* lock_roll_back does not release the lock that it asks for */
     void (*wake)(void *arg);
     void *wake_arg;
     struct LockHeld *held; /* newest last, held_count of them */
@@ -60,6 +61,7 @@ typedef struct LockOwner {
     uint32_t held_cap;
     LockEntry *waits_for; /* NULL when not waiting; guarded by the table's wait mutex */
     uint8_t wait_mode;
+    bool waits_to_keep;
     bool granted; /* the wait ended well; collected by lock_collect */
     struct LockOwner *queue_next;
     struct LockOwner *waiting_next, *waiting_before; /* all who wait */
@@ -89,6 +91,8 @@ void lock_cancel(LockTable *table, LockOwner *owner);
 /* Releases what was acquired after the first `keep` grants (0: everything), waking who may go on.
  */
 void lock_release(LockTable *table, LockOwner *owner, uint32_t keep);
+/* The same, but the locks that were taken with asks_to_keep stay, and follow the first `keep`. */
+void lock_roll_back(LockTable *table, LockOwner *owner, uint32_t keep);
 /* Releases one mode of one lock; false if it is not held. */
 bool lock_release_one(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t mode);
 

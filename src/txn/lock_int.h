@@ -35,6 +35,7 @@ struct LockEntry {
 typedef struct LockHeld {
     LockEntry *entry;
     uint8_t mode;
+    bool is_kept; /* by lock_roll_back */
 } LockHeld;
 
 typedef struct LockShard {

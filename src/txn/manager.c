@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "txn/prepared.h"
+#include "txn/shown.h"
 #include "txn/txn_int.h"
 
 Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
@@ -72,10 +73,20 @@ Timestamp txn_manager_horizon(void *manager)
     return MIN(own, MIN(limit, held_ts));
 }
 
+static void advance(_Atomic Timestamp *newest, Timestamp ts)
+{
+    Timestamp seen = atomic_load(newest);
+
+    while (seen < ts && !atomic_compare_exchange_weak(newest, &seen, ts)) {
+    }
+}
+
 void txn_acknowledge_early(TxnManager *manager, Timestamp commit_ts)
 {
-    Timestamp told = atomic_load(&manager->told_ts);
+    advance(&manager->told_ts, commit_ts);
+}
 
-    while (told < commit_ts && !atomic_compare_exchange_weak(&manager->told_ts, &told, commit_ts)) {
-    }
+void txn_note_locker_commit(TxnManager *manager, Timestamp commit_ts)
+{
+    advance(&manager->locker_ts, commit_ts);
 }

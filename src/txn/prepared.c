@@ -12,6 +12,7 @@
 #include "txn/branch.h"
 #include "txn/journal/audit.h"
 #include "txn/rows/rows_int.h"
+#include "txn/undo.h"
 
 /* Of a branch: the length and image of its loads, then its row. */
 #define FORMAT_WITH_LOADS            5u

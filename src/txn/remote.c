@@ -157,6 +157,11 @@ void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks)
         txn->remote.first_write = 0;
 }
 
+static bool is_batching(const Txn *txn)
+{
+    return txn->remote.batch == BATCH_QUEUES || txn->remote.batch == BATCH_TRIES;
+}
+
 TxnProfile txn_profile(const Txn *txn)
 {
     bool validates_here = !txn->remote.is_delegated && serial_has_read_any(txn->serial, false);
@@ -170,7 +175,8 @@ TxnProfile txn_profile(const Txn *txn)
         .mark = txn->remote.mark,
         .waiter = txn->remote.waiter,
         .is_small = txn->remote.is_small,
-        .is_batching = txn->remote.batch == BATCH_QUEUES,
+        .is_batching = is_batching(txn),
+        .only_tries = txn->remote.batch == BATCH_TRIES,
         .commits_locally = txn_has_local_writes(txn) ||
                            (txn->remote.first_write && (txn->hooks_count || validates_here)),
         .serial = txn->serial,
@@ -212,9 +218,10 @@ Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
     WriteMark mark = txn_take_mark(txn);
     if (writes) /* the shard may need more numbers, for large values */
         writeset_skip_to(txn->writes, mark + OVERFLOW_WRITES_MAX);
-    if (txn->remote.batch != BATCH_QUEUES)
+    if (!is_batching(txn))
         txn->remote.mark = mark;
     txn->is_optimist |= writes && txn->late_max;
+    txn->is_late_in_shards |= writes && op->kind >= ROW_OP_UPDATE && txn->late_max;
     TRY(txn->manager->remote.ops->row(ctx, txn_remote(txn), op, &is_flagged, &answer));
     if (writes && !txn->remote.first_write)
         txn->remote.first_write = txn->remote.mark;
@@ -268,6 +275,16 @@ bool txn_wants_batch(const Txn *txn, RelationId relation)
     return relation_is_sharded(relation) && txn->remote.batch == BATCH_NONE && txn_can_shard(txn);
 }
 
+/* *is_clean is false if an operation was refused. The result of `work` then means nothing. */
+static Status run_queued(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_clean)
+{
+    Status st = work(arg);
+    Status flushed = txn->manager->remote.ops->flush(ctx, txn_remote(txn), st != OK, is_clean);
+
+    *is_clean |= flushed != OK;
+    return flushed != OK ? flushed : st;
+}
+
 Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg)
 {
     TxnSavepoint start = txn_savepoint(txn);
@@ -275,11 +292,8 @@ Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg)
 
     txn->remote.batch = BATCH_QUEUES;
     txn->remote.mark = start.writes;
-    Status st = work(arg);
-    Status flushed = txn->manager->remote.ops->flush(ctx, txn_remote(txn), st != OK, &is_clean);
-    if (flushed != OK) {
-        st = flushed;
-    } else if (!is_clean) {
+    Status st = run_queued(ctx, txn, work, arg, &is_clean);
+    if (!is_clean) {
         error_clear(ctx);
         txn->remote.batch = BATCH_REPEATS;
         txn_undo_writes(txn, start);
@@ -287,4 +301,22 @@ Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg)
     }
     txn->remote.batch = BATCH_NONE;
     return st;
+}
+
+Status txn_try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done)
+{
+    (void)txn_take_mark(txn); /* a rollback to the beginning would end the statement's reads too */
+    TxnSavepoint start = txn_savepoint(txn);
+
+    *is_done = true;
+    txn->remote.batch = BATCH_TRIES;
+    txn->remote.mark = start.writes;
+    Status st = run_queued(ctx, txn, work, arg, is_done);
+    txn->remote.batch = BATCH_NONE;
+    if (*is_done)
+        return st;
+    error_clear(ctx);
+    txn_undo_remote(txn, start.writes, true);
+    txn_undo_writes(txn, start);
+    return OK;
 }

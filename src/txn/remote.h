@@ -19,7 +19,7 @@ typedef struct RemoteTxn RemoteTxn;
 typedef enum RowOpKind {
     ROW_OP_PUT = 1,
     ROW_OP_ERASE = 2,
-    ROW_OP_INSERT = 3,
+    ROW_OP_INSERT = 3, /* with a mode if the transaction has overwritten a row without its lock */
     ROW_OP_UPDATE = 4,
     ROW_OP_DELETE = 5,
     ROW_OP_CLAIM = 6,
@@ -138,6 +138,9 @@ bool txn_wants_batch(const Txn *txn, RelationId relation);
 /* Runs `work` with its inserts, updates, deletes and references queued, each assumed to succeed. If
    one does not, its writes are undone and it runs again, row by row. */
 Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg);
+/* The same for inserts, but if a key is taken or locked, all writes are undone, their locks are
+   released and *is_done is false. As it never waits, the order of its locks causes no deadlock. */
+Status txn_try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done);
 
 // --- for the shard layer ------------------------------------------------------------------------
 
@@ -152,6 +155,7 @@ typedef struct TxnProfile {
     WriteMark mark;                   /* of the operation at hand */
     DurableWaiter *waiter;
     bool is_batching, is_small;
+    bool only_tries;      /* its batch waits for no lock */
     bool commits_locally; /* it cannot commit in one shard alone */
 } TxnProfile;
 TxnProfile txn_profile(const Txn *txn);

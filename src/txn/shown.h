@@ -12,5 +12,8 @@
 Timestamp txn_shown_ts(const Txn *txn);
 /* From now on all its snapshots have every installed commit. */
 void txn_follow_holders(Txn *txn);
+/* Before a committed transaction releases a strong table lock: transaction blocks, which may get
+   that table without a wait, must see the commit. Any thread. */
+void txn_note_locker_commit(TxnManager *manager, Timestamp commit_ts);
 
 #endif

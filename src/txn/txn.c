@@ -211,6 +211,18 @@ static bool notes_reads(const Txn *txn)
     return txn->options.isolation == ISOLATION_SERIALIZABLE && !txn->options.read_only;
 }
 
+/* Whether a durable snapshot has every commit that the client may know of (TXN-12). A block keeps
+   its table locks, which it may have got just after a holder has released them. */
+static bool may_read_durable(const Txn *txn)
+{
+    TxnManager *manager = txn->manager;
+    Timestamp known_ts = atomic_load(&manager->told_ts);
+
+    if (!txn->options.autocommit)
+        known_ts = MAX(known_ts, atomic_load(&manager->locker_ts));
+    return !txn->follows_holders && known_ts <= storage_durable_ts(manager->storage);
+}
+
 /* Publishes the timestamp that the statement reads at. */
 static void take_snapshot(Txn *txn, bool durable)
 {
@@ -222,8 +234,7 @@ static void take_snapshot(Txn *txn, bool durable)
         return;
     }
     Timestamp published_ts = txn_published_ts(manager);
-    durable = durable && !txn->follows_holders &&
-              atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
+    durable = durable && may_read_durable(txn);
     if (notes_reads(txn))
         txn->serial = serial_begin(manager->serial, manager->snapshots, txn->slot, durable,
                                    &txn->snapshot.read_ts);
@@ -471,9 +482,12 @@ static bool must_wait_in_place(Txn *txn, const LockTag *tag)
     return false;
 }
 
-static bool excludes_writers(const LockTag *tag, uint8_t mode)
+static void note_request(Txn *txn, const LockTag *tag, uint8_t mode)
 {
-    return tag->kind != LOCK_TABLE || mode >= table_lock_bit(TABLE_SHARE);
+    if (tag->kind != LOCK_TABLE)
+        txn->follows_holders = true;
+    else if (mode >= table_lock_bit(TABLE_SHARE))
+        txn->follows_holders = txn->locks_table = true;
 }
 
 Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerdict *verdict)
@@ -483,7 +497,7 @@ Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVe
     *verdict = TXN_GRANTED;
     if (UNLIKELY(txn->remote.is_delegated))
         return txn_lock_delegated(ctx, txn, tag, mode);
-    txn->follows_holders |= excludes_writers(tag, mode);
+    note_request(txn, tag, mode);
     switch (lock_acquire(txn->manager->locks, &txn->owner, tag, mode, true)) {
     case LOCK_GRANTED: break;
     case LOCK_DEADLOCK: return deadlock(ctx, txn);
@@ -512,7 +526,8 @@ Status txn_lock_here(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, int64
         return txn_lock_delegated(ctx, txn, tag, mode);
     LockAnswer answer = lock_acquire(txn->manager->locks, &txn->owner, tag, mode, deadline_ns != 0);
 
-    txn->follows_holders |= answer == LOCK_QUEUED || excludes_writers(tag, mode);
+    note_request(txn, tag, mode);
+    txn->follows_holders |= answer == LOCK_QUEUED;
     *granted = answer != LOCK_BUSY;
     if (answer == LOCK_DEADLOCK)
         return deadlock(ctx, txn);
@@ -608,7 +623,10 @@ void txn_fail_to(Txn *txn, TxnSavepoint savepoint)
         txn_release_delegated(txn, savepoint);
         return;
     }
-    lock_release(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
+    if (savepoint.releases_sequences)
+        lock_release(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
+    else
+        lock_roll_back(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
     bulk_trim(txn, (uint32_t)savepoint.locks);
 }
 

@@ -95,6 +95,10 @@ void txn_lock_late(Txn *txn, uint64_t rows_max);
 /* True if it has written rows by these terms: so it may lose where a pessimist would have waited.
  */
 bool txn_is_optimist(const Txn *txn);
+/* Before reporting a conflict with a row that was committed at `met_ts` or earlier: 40001 if such a
+   write has already lost. The conflict may only follow from that, as when a counter gave the key.
+ */
+Status txn_check_late_writes(Ctx *ctx, Txn *txn, Timestamp met_ts);
 
 /* Takes the statement's snapshot (READ COMMITTED: a new one; else the first call's) and a mark.
    `reads_only`: the whole transaction is this read (autocommit SELECT), so durable_ts serves. */
@@ -163,14 +167,16 @@ void txn_unlock_last(Txn *txn, const struct LockTag *tag, uint8_t mode);
 /* Table locks that the transaction held are still there while this number is the same. */
 uint64_t txn_releases(const Txn *txn);
 
-/* Savepoints: marks; nested. Rolling back releases locks taken since. */
+/* Savepoints: marks; nested. Rolling back releases locks taken since, but not those of
+   txn_lock_sequence: the values stay drawn. */
 typedef struct TxnSavepoint {
     WriteMark writes;
     uint64_t locks;
     uint64_t hooks;
+    bool releases_sequences;
 } TxnSavepoint;
 /* The transaction's beginning. */
-#define TXN_BEGINNING ((TxnSavepoint){.writes = 1})
+#define TXN_BEGINNING ((TxnSavepoint){.writes = 1, .releases_sequences = true})
 TxnSavepoint txn_savepoint(Txn *txn);
 void txn_rollback_to(Txn *txn, TxnSavepoint savepoint);
 /* Undoes the writes since the savepoint but keeps the locks: part of a statement is done again. */

@@ -6,6 +6,7 @@
 #include "storage/write/gap.h"
 #include "txn/shown.h"
 #include "txn/txn_int.h"
+#include "txn/undo.h"
 
 void txn_on_end(Txn *txn, TxnHook hook, void *arg)
 {
@@ -114,6 +115,8 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
         ASSERT(storage_installed_ts(txn->manager->storage) >= commit_ts); /* TXN-3 */
         ASSERT(commit_ts > published_ts);                                 /* TXN-8 */
         *durable_ts = commit_ts;
+        if (txn->locks_table)
+            txn_note_locker_commit(txn->manager, commit_ts);
         if (txn->remote.txn)
             TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
     }
@@ -158,6 +161,7 @@ void txn_restart(Txn *txn)
     txn->is_stale = txn->runs_again = false;
     ASSERT(txn->kept_snapshots == 0);
     txn->late_count = 0;
+    txn->is_late_in_shards = false;
     txn->hidden = (HiddenVersions){0};
     txn->is_optimist = false;
     txn->is_restarted = true;

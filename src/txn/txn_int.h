@@ -54,7 +54,7 @@ typedef struct RemoteState {
     bool runs_routines; /* see DelegatedStatement */
     bool is_small;
     _Atomic bool offers_route;
-    enum { BATCH_NONE, BATCH_QUEUES, BATCH_REPEATS } batch;
+    enum { BATCH_NONE, BATCH_QUEUES, BATCH_TRIES, BATCH_REPEATS } batch;
 } RemoteState;
 
 typedef struct KeyWatch {
@@ -80,6 +80,7 @@ struct TxnManager {
 
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
+    _Atomic Timestamp locker_ts;  /* newest commit of a transaction that had `locks_table` */
     _Atomic uint32_t open_count;
     _Atomic bool is_replica;
     /* A relation, and below it how many of its rows are to be locked as they are written, because a
@@ -121,6 +122,7 @@ struct Txn {
     bool writes_rows;       /* of tables */
     bool has_read;          /* a statement has begun: the isolation level stands */
     bool follows_holders;   /* see txn_follow_holders */
+    bool locks_table;       /* it has asked for a table lock of SHARE mode or stronger */
     Timestamp statement_ts; /* installed_ts when the statement began, if it has one snapshot */
     Timestamp past_ts;      /* it reads the database as of then; 0: as it is */
     Timestamp read_from_ts; /* newest installed_ts read at: the final reply waits for it */
@@ -128,8 +130,10 @@ struct Txn {
     LockOwner owner;
     uint64_t releases; /* how often locks were given back before the end */
     HeldTable last_table;
-    uint64_t late_max;   /* how many rows may be written before they are locked */
-    uint64_t late_count; /* how many were */
+    uint64_t late_max;         /* how many rows may be written before they are locked */
+    uint64_t late_count;       /* how many were */
+    Timestamp late_checked_ts; /* none of them has lost to a commit up to here */
+    bool is_late_in_shards; /* it has overwritten such a row in some shard; a branch is told so */
     HiddenVersions hidden;
     bool is_optimist;      /* it has written where that was allowed */
     struct KeyGaps *gaps;  /* storage/write/gap.h; NULL: few keys were inserted */
@@ -208,8 +212,6 @@ void txn_open_writes(Txn *txn);
 void txn_finish_undo(Txn *txn);
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation);
 void txn_drop_view(Txn *txn);
-/* Tells all hooks but the first `keep` of an abort, and removes them. */
-void txn_undo_hooks(Txn *txn, uint32_t keep);
 /* Locks what was written without, unless somebody else was there first: E_SERIALIZATION_FAILURE. */
 Status txn_lock_writes(Ctx *ctx, Txn *txn);
 

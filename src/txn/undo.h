@@ -13,5 +13,7 @@
 void txn_statement_finish(Txn *txn, Status status);
 /* As txn_rollback_to, for a transaction that runs nothing before its next rollback. */
 void txn_fail_to(Txn *txn, TxnSavepoint savepoint);
+/* Tells all hooks but the first `keep` of an abort, and removes them. */
+void txn_undo_hooks(Txn *txn, uint32_t keep);
 
 #endif

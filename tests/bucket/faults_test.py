@@ -5,6 +5,7 @@ tests/backup/cloud.py, or with SEAWEEDFS=1 a delay of 30 ms and SeaweedFS.
 
     tests/bucket/faults_test.py PROGRAM [TEST...]"""
 
+import concurrent.futures
 import contextlib
 import functools
 import http.server
@@ -162,6 +163,36 @@ def test_shards_move_in_a_flaky_store(site, proxy):
     server = site.open("a", "--branch", "moved")
     sql(server, "select dbaspot_collect_objects()", "select dbaspot_drop_branch('main')", "select dbaspot_collect_objects()")
     equal(sql(server, summary), [["30000", str(30000 - turns)]])
+
+
+@behind_proxy
+def test_a_set_drops_its_history_while_a_branch_reads_the_heads(site, proxy):
+    """Only the command goes through the proxy, which holds back its first look at the set's head."""
+    flags = ("--object-store", site.store, "--history-retention", "0", "--object-store-checkpoint-interval", "200ms")
+    through_proxy, heads, may_go = os.environ["AWS_ENDPOINT_URL"], set(), threading.Event()
+
+    def choose(request):
+        if "/heads/" in request.path:
+            heads.add(request.path)
+        if len(heads) > 1:
+            may_go.wait()
+        return PASS
+    os.environ["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.target}"
+    with sharded.ShardedCluster(site.program, size=1, flags=flags) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        cluster.rows("CREATE TABLE s (k int PRIMARY KEY) WITH (shards = 1); INSERT INTO s VALUES (1)")
+        cluster.rows("SELECT dbaspot_create_branch('early')")
+        os.environ["AWS_ENDPOINT_URL"], proxy.choose = through_proxy, choose
+        creation = pool.submit(site.branch, "create", "late")
+        try:
+            wait_for(lambda: len(heads) > 1, "the request")
+            cluster.rows("INSERT INTO s VALUES (2)")
+            cluster.rows("SELECT dbaspot_create_branch('between')")
+            cluster.rows("CHECKPOINT; SELECT dbaspot_forget_history()")
+        finally:
+            may_go.set()
+        creation.result()
+    for branch, count in (("early", "1"), ("late", "2")):
+        equal(sql(site.open(branch, "--branch", branch), "select count(*) from s"), [[count]])
 
 
 @behind_proxy

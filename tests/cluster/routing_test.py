@@ -85,6 +85,25 @@ def reads_are_fresh(leader, follower, replica):
     same(replica.rows("SELECT current_user", user="low"), [["low"]])
 
 
+def logins_follow_asynchronous_commits(leader, *others):
+    def refusal(node, **parameters):
+        try:
+            node.connect(**parameters).close()
+        except wire.Refused as refused:
+            return refused.fields["C"]
+        return None
+
+    with leader.connect() as writer:
+        writer.rows("SET synchronous_commit = off")
+        for node in others * 10:
+            for text, parameters, outcome in (("CREATE DATABASE fresh", {"database": "fresh"}, None),
+                                              ("CREATE ROLE fresh LOGIN", {"user": "fresh"}, None),
+                                              ("DROP ROLE fresh", {"user": "fresh"}, "28000"),
+                                              ("DROP DATABASE fresh WITH (FORCE)", {"database": "fresh"}, "3D000")):
+                writer.rows(text)
+                same((text, refusal(node, **parameters)), (text, outcome))
+
+
 def ddl_does_not_disturb_replica_readers(leader, replica):
     leader.rows("CREATE TABLE d (k int PRIMARY KEY); INSERT INTO d SELECT generate_series(1, 100)")
     with replica.connect() as reader:
@@ -185,6 +204,7 @@ def test_every_node_serves(program):
         follower.rows("CREATE TABLE t (a int); CREATE SEQUENCE s")
         where_statements_run(follower, replica)
         reads_are_fresh(leader, follower, replica)
+        logins_follow_asynchronous_commits(leader, follower, replica)
         ddl_does_not_disturb_replica_readers(leader, replica)
         privileges_follow_the_session(follower)
         protocol_is_relayed(leader, follower)

@@ -173,3 +173,19 @@ repeatable read, serializable
     b1 ERROR 40001
     bc ROLLBACK
     check 1,2 10>1,20>2
+
+run b0 a3 ac b3 bc
+read committed, repeatable read, serializable
+    b0 1
+    a3 DELETE 1
+    ac COMMIT
+    b3 DELETE 1
+    bc COMMIT
+    check 1 null
+dbaspot repeatable read, serializable
+    b0 1
+    a3 DELETE 1
+    ac COMMIT
+    b3 ERROR 40001
+    bc ROLLBACK
+    check 1,2 null

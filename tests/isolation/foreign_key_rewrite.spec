@@ -15,6 +15,8 @@ session b
     b1  ALTER TABLE parent ADD noise float DEFAULT random()
     b2  DELETE FROM parent
     b3  INSERT INTO parent VALUES (2, 20)
+    b4  ALTER TABLE parent ALTER value TYPE bigint USING value + 1
+    b5  ALTER TABLE parent ALTER id TYPE bigint USING id + 1
     bc  COMMIT
 run a1 b1 bc ac
 read committed
@@ -112,3 +114,66 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 23503
     check 1,2 null
+
+run a1 b4 b2 ac bc
+read committed, repeatable read
+    a1 INSERT 0 1
+    b4 ALTER TABLE
+    b2 DELETE 1
+    ac waits
+    bc COMMIT
+    ac ERROR 23503
+    check null null
+serializable
+    a1 INSERT 0 1
+    b4 ALTER TABLE
+    b2 DELETE 1
+    ac waits
+    bc COMMIT
+    ac ERROR 40001
+    check null null
+dbaspot serializable
+    a1 INSERT 0 1
+    b4 ALTER TABLE
+    b2 DELETE 1
+    ac waits
+    bc COMMIT
+    ac ERROR 23503
+    check null null
+
+run b4 a1 bc ac
+read committed
+    b4 ALTER TABLE
+    a1 INSERT 0 1
+    bc COMMIT
+    ac COMMIT
+    check 1 10>1
+repeatable read, serializable
+    b4 ALTER TABLE
+    a1 INSERT 0 1
+    bc COMMIT
+    ac ERROR 23503
+    check 1 null
+
+run b5 a1 bc ac
+read committed, repeatable read
+    b5 ALTER TABLE
+    a1 waits
+    bc COMMIT
+    a1 INSERT 0 1
+    ac ERROR 23503
+    check 2 null
+serializable
+    b5 ALTER TABLE
+    a1 waits
+    bc COMMIT
+    a1 INSERT 0 1
+    ac ERROR 40001
+    check 2 null
+dbaspot serializable
+    b5 ALTER TABLE
+    a1 waits
+    bc COMMIT
+    a1 INSERT 0 1
+    ac ERROR 23503
+    check 2 null

@@ -185,8 +185,7 @@ class Shell:
         """Brings the rows in as CSV and copies the table out."""
         source = self.path("write.csv")
         with open(source, "w", newline="", encoding="utf-8") as file:
-            writer = csv.writer(file, quoting=csv.QUOTE_NOTNULL
-                                if hasattr(csv, "QUOTE_NOTNULL") else csv.QUOTE_MINIMAL)
+            writer = csv.writer(file, quoting=csv.QUOTE_MINIMAL)
             for row in rows:
                 writer.writerow(["\\N" if v is None else "\\x" + v.hex() if isinstance(v, bytes)
                                  else repr(v) if isinstance(v, float) else v for v in row])

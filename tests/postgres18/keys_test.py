@@ -9,6 +9,7 @@ The reference `postgres` is PostgreSQL 15; `sharded` is a cluster of ours."""
 
 import argparse
 import os
+import re
 import subprocess
 import sys
 
@@ -82,6 +83,10 @@ def restores(source, target, ours, theirs):
     return outcome(ours, Keys.contents) == outcome(theirs, Keys.contents)
 
 
+def icu_of(program):
+    return re.findall(r"libicuuc\.so\.\d+", subprocess.check_output(["ldd", program], text=True))[:1]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=os.path.abspath)
@@ -89,6 +94,9 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--histories", type=int, default=len(LAYOUTS))
     options = parser.parse_args()
+    if options.reference == "postgres" and icu_of(options.program) != icu_of(f"{postgres.BIN}/postgres"):
+        print("k is not hashed, since its hashes depend on the version of ICU, and PostgreSQL has another")
+        LAYOUTS[:] = [("HASH (r)" if bounds is HASHED else key, bounds) for key, bounds in LAYOUTS]
     reference = postgres.Postgres() if options.reference == "postgres" else ShardedServer(options.program)
     with reference as peer, Server(options.program) as server, Client(server) as ours, Client(peer) as theirs:
         failed = [seed for seed in range(options.seed, options.seed + options.histories)

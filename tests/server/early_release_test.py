@@ -12,6 +12,8 @@ sys.dont_write_bytecode = True
 from wire import Client, Server, error_of, expect, main, query, wait_for  # noqa: E402
 
 ROUNDS = 8
+TABLES = """DROP TABLE IF EXISTS t, u, ballast; CREATE TABLE t (v int PRIMARY KEY); CREATE TABLE u (); CREATE TABLE ballast (s text);
+INSERT INTO t VALUES (0)"""
 READ = "SELECT max(v) FROM t"
 # It makes the sync take much longer than the waiter's next statement.
 BALLAST = "INSERT INTO ballast SELECT md5(g::text) FROM generate_series(1, 5000) g"
@@ -20,8 +22,7 @@ BALLAST = "INSERT INTO ballast SELECT md5(g::text) FROM generate_series(1, 5000)
 def check(server, hold, wait, after="SELECT", error=None):
     """The holder raises `v`. The waiter's requests are sent together, so its read follows the wait at once."""
     with Client(server) as holder, Client(server) as waiter:
-        holder.rows("DROP TABLE IF EXISTS t, u, ballast; CREATE TABLE t (v int PRIMARY KEY); CREATE TABLE u (); CREATE TABLE ballast (s text);"
-                    "INSERT INTO t VALUES (0)")
+        holder.rows(TABLES)
         for number in range(1, ROUNDS + 1):
             holder.rows(f"BEGIN; {BALLAST}; DELETE FROM t; INSERT INTO t VALUES ({number}); {hold}")
             waiter.send(query(wait.format(number)), query(after), query(READ))
@@ -42,6 +43,22 @@ def test_advisory_locks(server):
 def test_table_locks(server):
     check(server, "SELECT", "BEGIN READ ONLY; LOCK t IN SHARE MODE")
     check(server, "LOCK u", "TABLE u")
+
+
+def test_a_table_lock_that_needs_no_wait(server):
+    """The waiter only tells when the lock is free. The reader gets it at once, and holds it."""
+    with Client(server) as holder, Client(server) as waiter, Client(server) as reader:
+        holder.rows(TABLES)
+        for number in range(1, ROUNDS + 1):
+            holder.rows(f"BEGIN; LOCK u; {BALLAST}; UPDATE t SET v = {number}")
+            waiter.send(query("BEGIN; LOCK u IN ACCESS SHARE MODE"))
+            wait_for(lambda: holder.value(f"SELECT cardinality(pg_blocking_pids({waiter.pid}))") == "1", "the wait")
+            holder.send(query("COMMIT"))
+            waiter.until_ready()
+            seen = reader.rows(f"BEGIN READ ONLY; TABLE u; {READ}; COMMIT")
+            expect(seen == [[str(number)]], f"{seen}, not {number}")
+            holder.until_ready()
+            waiter.rows("ROLLBACK")
 
 
 def test_a_write_that_finds_nothing(server):

@@ -44,6 +44,7 @@ AMBIGUOUS = [
     ("#ff0000,red\n#00ff00,green\n", "data or a header", "header => false", ["#ff0000", "red"]),
     ("Ann,ann@example.com\nBob,bob@example.org\n", "data or a header", "header => false", ["Ann", "ann@example.com"]),
     ("# name, city\nAnn,Paris\n", "comment or the header", "skip => 0", ["Ann", "Paris"]),
+    ("#id,s\n#1,a\n2,b\n", "comments or data", "skip => 0, header => true", ["#1", "a"]),
     ("a,b\nx,1\n\nday,n\n2024-01-01,2\n", "two tables", "skip => 3", ["2024-01-01", "2"]),
     ('list,kg\n"1,2",1.250\n', "may be a list", "decimal_separator => '.'", ["1,2", "1.250"]),
     ('id,tags\n1,"1,2"\n2,3\n3,\n', "may be a list", "decimal_separator => '.'", ["1", "1,2"]),

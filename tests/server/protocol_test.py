@@ -208,6 +208,19 @@ def test_row_limit(server):
         c.until_ready()
 
 
+def test_fetch_and_move_share_a_portal_with_execute(server):
+    """asyncpg skips rows with MOVE."""
+    with Client(server) as c:
+        c.run("BEGIN")
+        c.send(parse("SELECT * FROM generate_series(1, 6)"), bind(portal="p"), SYNC, query("MOVE FORWARD 2 p"), execute("p", 1), SYNC,
+               query("FETCH 2 p"), query("MOVE ALL p"), execute("p", 1), SYNC, query("FETCH PRIOR p"))
+        seen = [m for _ in range(7) for m in c.until_ready()]
+        expect([m.columns() for m in seen if m.kind == "D"] == [[b"3"], [b"4"], [b"5"]], f"{seen}")
+        expect([m.body[:-1] for m in seen if m.kind == "C"] == [b"MOVE 2", b"FETCH 2", b"MOVE 1", b"SELECT 0"], f"{seen}")
+        expect(error_of(seen) == "55000", f"{seen}")
+        c.run("ROLLBACK")
+
+
 def test_portal_runs_once(server):
     """Execute on a finished portal: no rows again, and never the insert a second time."""
     with Client(server) as c:

@@ -31,6 +31,20 @@ def after_wait(table, holder, waiter, text):
     return wire.error_of(waiting.result())
 
 
+def test_sorted_upserts_do_not_deadlock(server):
+    """A batch that meets a lock gives back its own, and takes them again in the order of its rows."""
+    table = Table(server, "upserted")
+    upsert = f"INSERT INTO {table.name} (k) SELECT generate_series({{}}, 140) ON CONFLICT DO NOTHING"
+    for number, node in enumerate(table.nodes.values()):
+        with table.nodes[table.home].connect() as holder, node.connect() as waiter:
+            holder.rows(f"DELETE FROM {table.name} WHERE k > 100")
+            holder.rows(f"BEGIN; INSERT INTO {table.name} (k) VALUES ({110 + number})")
+            waiting = BACKGROUND.submit(waiter.rows, upsert.format(101) + " RETURNING k")
+            wait_for(lambda: table.nodes[table.home].rows(f"SELECT pg_blocking_pids({waiter.pid})") == [[f"{{{holder.pid}}}"]], "the wait")
+            holder.rows(upsert.format(120) + "; COMMIT")
+            expect_equal([int(k) for (k,) in waiting.result()], [k for k in range(101, 120) if k != 110 + number])
+
+
 def test_actions_stay_on_the_node(server):
     actions = (("CASCADE", "DELETE FROM {}", []), ("SET NULL", "DELETE FROM {}", [None]), ("SET DEFAULT", "DELETE FROM {}", ["16"]),
                ("CASCADE", "UPDATE {} SET k = 99", ["99"]))
@@ -102,6 +116,88 @@ def test_a_rollback_after_a_move_forgets_the_later_checks(server):
         for savepoint, error in (("pending", "55006"), ("empty", None)):
             expect_error(client, f"{LEAVE}; ROLLBACK TO {savepoint}; TRUNCATE undone_child", error)
             client.rows(f"ROLLBACK TO {savepoint}")
+
+
+def with_deferred_trigger(server, name):
+    """A table whose new rows are logged in NAME_log at the commit. A `v` of 1 needs the leader then, and one of 2 fails."""
+    table = Table(server, name)
+    table.nodes[table.home].rows(f"""
+        CREATE TYPE {name}_pair AS (a text, b int[]);
+        ALTER TABLE {name} ADD gone int, ADD pair {name}_pair, ADD doc jsonb, ADD amount numeric; ALTER TABLE {name} DROP gone;
+        CREATE TABLE {name}_log (k int PRIMARY KEY, seen text, node int) WITH (shards = 3);
+        CREATE FUNCTION {name}_note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          RAISE NOTICE '%', NEW.k;
+          INSERT INTO {name}_log VALUES (NEW.k, NEW::text, dbaspot_cluster_node());
+          IF NEW.v = 1 THEN PERFORM FROM pg_cursors; ELSIF NEW.v = 2 THEN RAISE check_violation; END IF;
+          RETURN NULL;
+        END $$;
+        CREATE CONSTRAINT TRIGGER {name}_late AFTER INSERT ON {name} DEFERRABLE INITIALLY DEFERRED
+          FOR EACH ROW EXECUTE FUNCTION {name}_note()""")
+    server.cluster.await_shards()
+    return table, table.nodes[table.home]
+
+
+def notices(answer):
+    return [m.fields()["M"] for m in answer if m.kind == "N"]
+
+
+def test_deferred_triggers_fire_once_wherever_the_commit_is(server):
+    table, home = with_deferred_trigger(server, "put_by")
+    values = """(repeat('x', 99), '{1,NULL}')::put_by_pair, '{"a": [1]}', 1e40"""
+    endings = ("COMMIT", "PREPARE TRANSACTION 'p'")
+    for v, middle, ending, level in itertools.product(range(3), ("", LEAVE), endings, LEVELS):
+        with table.visit(table.first, table.second, level) as client:
+            client.rows(f"INSERT INTO put_by VALUES (101, 0, {values}); SAVEPOINT a; INSERT INTO put_by VALUES (102); ROLLBACK TO a;"
+                        "INSERT INTO put_by VALUES (103); SAVEPOINT b; INSERT INTO put_by VALUES (104)")
+            expect_equal(client.value(WHERE), table.second)
+            client.rows(f"{middle}; ROLLBACK TO b; INSERT INTO put_by VALUES (105, {v})")
+            answer = client.run(ending)
+            expect_equal((notices(answer), wire.error_of(answer)), (["101", "103", "105"], "23514" if v == 2 else None))
+        if v < 2 and ending != "COMMIT":
+            home.rows("COMMIT PREPARED 'p'")
+        node = table.home if v or middle or ending != "COMMIT" else table.second
+        expect_equal(home.rows("SELECT l.k, seen = p::text, node FROM put_by_log l LEFT JOIN put_by p USING (k) ORDER BY 1"),
+                     [[k, "t", node] for k in ("101", "103", "105") if v < 2])
+        home.rows("DELETE FROM put_by WHERE k > 100; DELETE FROM put_by_log")
+
+
+def test_a_call_that_moves_queues_its_triggers_once(server):
+    table, home = with_deferred_trigger(server, "called")
+    home.rows("CREATE PROCEDURE add_one() LANGUAGE plpgsql AS 'BEGIN INSERT INTO called VALUES (101); PERFORM FROM pg_cursors; END'")
+    with table.visit(table.first, table.second) as client:
+        expect_equal(notices(client.run("CALL add_one(); COMMIT")), ["101"])
+    with table.nodes[table.first].connect() as client:
+        expect_equal(notices(client.run("INSERT INTO called VALUES (102, 1) RETURNING k")), ["102"])
+
+
+def test_set_constraints_goes_along(server):
+    table, _ = family(server, "moded", "DEFERRABLE")
+    for node, middle in itertools.product(table.nodes, ("", LEAVE)):
+        with table.nodes[node].connect() as client:
+            begin = f"BEGIN; SET CONSTRAINTS ALL DEFERRED; {table.touch(table.second)}"
+            wait_for(lambda client=client, begin=begin: client.value(begin) == table.second or client.rows("ROLLBACK"), "a visit")
+            client.rows(f"INSERT INTO moded_child VALUES (1, 77); {middle}; INSERT INTO moded_child VALUES (2, 77)")
+            client.rows("INSERT INTO moded VALUES (77); SET CONSTRAINTS moded_child_k_fkey IMMEDIATE")
+            expect_equal(client.value(WHERE), table.home if middle else table.second)
+            client.rows(LEAVE)
+            expect_error(client, "INSERT INTO moded_child VALUES (3, 78)", "23503")
+    with table.visit(table.first, table.second) as client:
+        client.rows("SET CONSTRAINTS ALL DEFERRED; INSERT INTO moded_child VALUES (1, 77)")
+        expect_error(client, "SET CONSTRAINTS ALL IMMEDIATE", "23503")
+    with table.visit(table.first, table.second) as client:
+        client.rows("SAVEPOINT s; SET CONSTRAINTS ALL DEFERRED; ROLLBACK TO s")
+        expect_error(client, "INSERT INTO moded_child VALUES (1, 77)", "23503")
+
+
+def test_set_constraints_fires_triggers_once(server):
+    table, _ = with_deferred_trigger(server, "hurried")
+    for v, name in itertools.product(range(2), ("ALL", "hurried_late")):
+        with table.visit(table.first, table.second) as client:
+            client.rows(f"INSERT INTO hurried VALUES (101, 0), (102, {v})")
+            expect_equal(notices(client.run(f"SET CONSTRAINTS {name} IMMEDIATE")), ["101", "102"])
+            expect_equal(client.value(WHERE), table.home if v else table.second)
+            expect_equal(notices(client.run(f"{LEAVE}; INSERT INTO hurried VALUES (103)")), ["103"])
+            expect_equal(notices(client.run("SET CONSTRAINTS ALL IMMEDIATE")), [])
 
 
 def test_deferred_checks_run_at_a_sync(server):

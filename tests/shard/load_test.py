@@ -63,6 +63,8 @@ def test_new_tables_are_loaded(program):
         leader.rows("COMMIT PREPARED 'new'")
         leader.rows(f"{insert(1)}; UPDATE t SET n = 4 WHERE k = 7")
         expect_equal(leader.rows(f"{SUMMARY}; SELECT sum(n) FROM t"), [*summary(2), [str(6 * ROWS + 1)]])
+        leader.rows("CREATE TABLE whole (k int) PARTITION BY LIST (k);"  # the check cannot read a sharded partition through it
+                    "CREATE TABLE part PARTITION OF whole FOR VALUES IN (1) WITH (shard_key = 'k', shards = 2); INSERT INTO whole VALUES (1)")
         cluster.stop()
         expect_equal({cluster.run("check", node.data).returncode for node in cluster.nodes}, {0})
 

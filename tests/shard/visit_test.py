@@ -211,6 +211,50 @@ def test_a_visit_continues_on_the_leader(server):
     expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "18"]])
 
 
+def test_notices_wait_for_the_end_of_their_statement(server):
+    table = Table(server, "noticed")
+    table.nodes[table.home].rows("""
+        CREATE PROCEDURE tell(key int, times int, pause float, fails bool) LANGUAGE plpgsql AS $$ BEGIN
+          UPDATE noticed SET v = v + 1 WHERE k = key;
+          FOR i IN 1..times LOOP RAISE NOTICE '%', i USING HINT = ''; PERFORM pg_sleep(pause); END LOOP;
+          IF fails THEN RAISE 'failed'; END IF;
+        END $$;
+        CREATE FUNCTION told(key int, times int, pause float, fails bool) RETURNS void LANGUAGE plpgsql AS
+          'BEGIN CALL tell(key, times, pause, fails); END'""")
+    cases = ((3, 0, False, table.second), (3, 0, True, table.second), (5000, 0, False, table.home), (2, 0.25, False, table.home))
+    for (times, pause, fails, node), command, level in itertools.product(cases, ("CALL tell", "SELECT told"), LEVELS[:2]):
+        before = table.value(table.first)
+        with table.visit(table.first, table.second, level) as client:
+            client.rows("SAVEPOINT s")
+            answer = client.run(f"{command}({table.key[table.first]}, {times}, {pause}, {fails})")
+            expect_equal([m.fields()["M"] for m in answer if m.kind in "NE"], [*map(str, range(1, times + 1)), *["failed"] * fails])
+            client.rows("ROLLBACK TO s" if fails else "RELEASE s")
+            expect_equal(client.rows(f"SELECT v, dbaspot_cluster_node() FROM noticed {table.where(table.first)}"),
+                         [[str(before + (not fails)), node]])
+
+
+def test_a_past_that_the_leader_lacks_fails_only_the_transaction(server):
+    table = Table(server, "bygone")
+    home = table.nodes[table.home]
+    then = f"SET dbaspot.read_timestamp = '{home.rows('SELECT clock_timestamp()')[0][0]}'"
+
+    def is_gone():
+        with home.connect() as other:
+            other.rows("UPDATE bygone SET v = v + 1")
+            other.rows("VACUUM")
+            return wire.error_of(other.run(then) + other.run("TABLE bygone")) == "72000"
+    wait_for(is_gone, "the end of that history")
+    with table.nodes[table.first].connect() as client:
+        client.rows(then)
+        if not wire.error_of(client.run("BEGIN; SAVEPOINT s")):  # the follower may still have it
+            for _ in range(2):
+                expect_error(client, "DECLARE c CURSOR WITH HOLD FOR TABLE bygone", "72000")
+                client.rows("ROLLBACK TO s")
+        client.rows("ROLLBACK")
+        client.rows("RESET dbaspot.read_timestamp")
+        expect_equal(client.value("SELECT count(*) FROM bygone"), "16")
+
+
 def test_an_undone_statement_leaves_currval_alone(server):
     table = Table(server, "drawn")
     table.nodes[table.home].rows("""
@@ -218,7 +262,7 @@ def test_an_undone_statement_leaves_currval_alone(server):
         CREATE PROCEDURE step(INOUT seen bigint[]) LANGUAGE plpgsql AS $$ BEGIN
           seen = ARRAY[lastval(), currval('steps')];
           PERFORM nextval('steps'), nextval('others') FROM drawn WHERE k = 1;
-          RAISE NOTICE 'moves';
+          PERFORM FROM pg_cursors; -- which moves it
         END $$;
         CREATE FUNCTION stepped() RETURNS bigint[] LANGUAGE plpgsql AS $$ DECLARE seen bigint[]; BEGIN
           CALL step(seen); RETURN seen; END $$""")

@@ -49,7 +49,7 @@ def build_old():
         tree.mkdir(parents=True, exist_ok=True)
         sources = subprocess.run(["git", "archive", commit], cwd=root, stdout=subprocess.PIPE, check=True).stdout
         subprocess.run(["tar", "-xC", tree], input=sources, check=True)
-    subprocess.run(["make", "-C", tree, "setup"], check=True)
+    subprocess.run(["make", "-C", tree, "setup-build"], check=True)
     subprocess.run(["cmake", "--preset", "optimized"], cwd=tree, check=True)
     subprocess.run(["cmake", "--build", "--preset", "optimized", "--target", "dbaspot"], cwd=tree, check=True)
     return str(tree / "build" / "optimized" / "dbaspot")

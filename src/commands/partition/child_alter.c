@@ -332,19 +332,54 @@ static Status drop_part(Descent s, Oid table, bool is_column)
     OidList children = {0};
 
     TRY(descend(&s, table, &children));
+    /* This comes first, so that ddl_loses_column_with knows which children keep the column. */
+    for (uint32_t i = 0; s.only && i < children.count; i++) {
+        if (is_only_inherited(alter_table_now(d, children.data[i]), is_column, name))
+            TRY(mark(d, children.data[i], is_column, name, false));
+    }
     TRY(s.action(d, table, s.command));
     for (uint32_t i = 0; i < children.count; i++) {
         Oid child = children.data[i];
 
-        if (!is_only_inherited(alter_table_now(d, child), is_column, name))
-            continue;
-        if (s.only)
-            TRY(mark(d, child, is_column, name, false));
-        else if (providers(d, child, is_column, name) == 0)
+        if (is_only_inherited(alter_table_now(d, child), is_column, name) &&
+            providers(d, child, is_column, name) == 0)
             TRY(drop_part(s, child, is_column));
     }
 done:
     return st;
+}
+
+/* `losers`: the tables that are known to lose the column. */
+static bool loses_column(Ddl *d, const Table *table, Str name, OidList *losers)
+{
+    Oid oid = table->object.oid;
+    const Table *partitioned = catalog_partition_parent(d->catalog, d->scope, oid);
+
+    for (uint32_t i = 0; i < losers->count; i++) {
+        if (losers->data[i] == oid)
+            return true;
+    }
+    if (partitioned)
+        return loses_column(d, partitioned, name, losers);
+    if (!is_only_inherited(table, true, name) || providers(d, oid, true, name) == 0)
+        return false;
+    Tables parents = inheritance_parents(d->catalog, d->scope, oid);
+
+    for (uint32_t i = 0; i < parents.count; i++) {
+        if (table_column_named(parents.data[i], name) &&
+            !loses_column(d, parents.data[i], name, losers))
+            return false;
+    }
+    array_push(d->scope, losers, oid);
+    return true;
+}
+
+bool ddl_loses_column_with(Ddl *d, const Table *table, const Table *top, Str name)
+{
+    OidList losers = {0};
+
+    array_push(d->scope, &losers, top->object.oid);
+    return loses_column(d, table, name, &losers);
 }
 
 static Status change_type(const Descent *s, Oid table)

@@ -55,6 +55,8 @@ Status ddl_check_child_check(Ddl *d, const Table *child, const CheckConstraint *
 
 /* True if the table has parents or children. */
 bool ddl_is_in_family(Ddl *d, Oid table);
+/* Whether dropping the column from `top` drops it from `table`: itself, a partition or an heir. */
+bool ddl_loses_column_with(Ddl *d, const Table *table, const Table *top, Str name);
 /* These run the command on such a table and, where it is inherited, on its descendants. */
 Status ddl_alter_family(Ddl *d, Oid table, const AstAlterCommand *command, bool only,
                         AlterAction action);

@@ -115,19 +115,49 @@ done:
     return st;
 }
 
-/* A condition that ALTER POLICY keeps is defined again from its text, only for its dependencies:
- * casts and operators that were made since could give that text another meaning. */
+static bool depends_on(const ClassObject *object, Dependency on)
+{
+    for (uint32_t i = 0; i < object->depends_count; i++) {
+        if (object->depends[i].oid == on.oid && object->depends[i].attnum == on.attnum)
+            return true;
+    }
+    return false;
+}
+
+/* A condition that ALTER POLICY keeps is defined again from its text, only to tell which of the
+ * `old` dependencies are its own: casts and operators that were made since could give that text
+ * another meaning. */
 static Status set_condition(Ddl *d, const Object *table, AstNode *given, PolicyCondition *condition,
-                            Policy *policy)
+                            const ClassObject *old, ClassObject *used)
 {
     Status st = OK;
+    ClassObject again = {0};
 
     if (given)
-        return define_condition(d, table, given, condition, &policy->head);
+        return define_condition(d, table, given, condition, used);
     if (condition->query_sql.len == 0)
         return OK;
     TRY(ddl_policy_condition(d->ctx, d->scope, d->bind, (const Table *)table, condition, &given));
-    TRY(define_condition(d, table, given, &(PolicyCondition){0}, &policy->head));
+    TRY(define_condition(d, table, given, &(PolicyCondition){0}, &again));
+    for (uint32_t i = 0; i < again.depends_count; i++) {
+        if (depends_on(old, again.depends[i]))
+            class_depend(d->scope, used, again.depends[i]);
+    }
+done:
+    return st;
+}
+
+static Status set_conditions(Ddl *d, const Object *table, const AstPolicy *ast, Policy *policy)
+{
+    Status st = OK;
+    ClassObject old = policy->head;
+
+    if (ast->visible == NULL && ast->check == NULL)
+        return OK;
+    if (ast->alters)
+        policy->head.depends_count = 0;
+    TRY(set_condition(d, table, ast->visible, &policy->visible, &old, &policy->head));
+    TRY(set_condition(d, table, ast->check, &policy->check, &old, &policy->head));
 done:
     return st;
 }
@@ -179,15 +209,13 @@ Status ddl_policy(Ddl *d, const AstPolicy *ast)
                         &(AstObject){.name = ast->table->name, .member = ast->name}, &old));
         catalog_pin(d->catalog, d->scope);
         policy = *(const Policy *)old;
-        policy.head.depends_count = 0;
     } else {
         policy.head = ddl_class_new_part(d, OBJECT_ROW_POLICY, table, ast->name);
     }
     TRY(check_clauses(d, ast, policy.command));
     if (ast->roles.count)
         TRY(set_roles(d, &ast->roles, &policy));
-    TRY(set_condition(d, table, ast->visible, &policy.visible, &policy));
-    TRY(set_condition(d, table, ast->check, &policy.check, &policy));
+    TRY(set_conditions(d, table, ast, &policy));
     TRY(ddl_class_put(d, &policy.head));
 done:
     return st;

@@ -219,9 +219,39 @@ static const ClassObject *find_member(Ddl *d, Oid publication, const Object *pub
     return NULL;
 }
 
+typedef struct MemberChange {
+    const Publication *publication;
+    bool drops;
+    OidList seen; /* by this statement, which may name an object twice */
+} MemberChange;
+
+static Status change_member(Ddl *d, MemberChange *change, const AstPublished *item,
+                            const Object *published)
+{
+    const Object *head = &change->publication->head.object;
+    const ClassObject *member = find_member(d, head->oid, published);
+    bool is_restricted = item->filter || item->columns.count, is_repeated = false;
+
+    if (change->drops && is_restricted)
+        return error_raise(d->ctx, E_SYNTAX,
+                           "a table is removed from a publication without WHERE or a column list");
+    for (uint32_t i = 0; i < change->seen.count; i++)
+        is_repeated |= change->seen.data[i] == published->oid;
+    array_push(d->scope, &change->seen, published->oid);
+    if (is_repeated && !is_restricted && !(member && restricts((const PublicationMember *)member)))
+        return OK;
+    if (change->drops && !member)
+        return error_raise(d->ctx, E_UNDEFINED_OBJECT, "%s is not part of the publication",
+                           ddl_describe(d, published));
+    if (!change->drops && member)
+        return error_raise(d->ctx, E_DUPLICATE_OBJECT, "%s is already member of publication \"%s\"",
+                           ddl_describe(d, published), head->name.ptr);
+    return change->drops ? remove_member(d, member)
+                         : add_member(d, change->publication, published, item);
+}
+
 /* Without ONLY, a table stands for the descendants that it has now, too. */
-static Status change_descendants(Ddl *d, const Publication *publication, const AstPublished *item,
-                                 Oid table, bool drops)
+static Status change_descendants(Ddl *d, MemberChange *change, const AstPublished *item, Oid table)
 {
     Status st = OK;
     OidList below = {0};
@@ -229,14 +259,10 @@ static Status change_descendants(Ddl *d, const Publication *publication, const A
     TRY(ddl_open_descendants(d, table, TABLE_SHARE_UPDATE_EXCLUSIVE, &below));
     for (uint32_t i = 0; i < below.count; i++) {
         const Object *child = catalog_by_oid(d->catalog, below.data[i]);
-        const ClassObject *member = find_member(d, publication->head.object.oid, child);
 
-        if (drops && member) {
-            TRY(remove_member(d, member));
-        } else if (!drops && !member) {
+        if (!change->drops)
             TRY(ddl_check_owner(d, child));
-            TRY(add_member(d, publication, child, item));
-        }
+        TRY(change_member(d, change, item, child));
     }
 done:
     return st;
@@ -247,7 +273,7 @@ static Status change_members(Ddl *d, const Publication *publication, const AstRe
     Status st = OK;
     const Object *head = &publication->head.object, *published = NULL;
     ClassObjects old = class_dependents(d->catalog, d->scope, OBJECT_PUBLICATION_MEMBER, head->oid);
-    bool drops = ast->change == AST_LIST_DROP;
+    MemberChange change = {publication, .drops = ast->change == AST_LIST_DROP};
 
     if (publication->all_tables)
         FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "publication \"%s\" is defined as FOR ALL TABLES",
@@ -256,25 +282,10 @@ static Status change_members(Ddl *d, const Publication *publication, const AstRe
         TRY(remove_member(d, old.data[i]));
     for (const AstPublished *item = ast->objects; item < ast->objects + ast->objects_count;
          item++) {
-        TRY(open_published(d, item, drops, &published));
-        const ClassObject *member = find_member(d, head->oid, published);
-        bool is_restricted = item->filter || item->columns.count;
-        if (drops && is_restricted)
-            FAIL(d->ctx, E_SYNTAX,
-                 "a table is removed from a publication without WHERE or a column list");
-        if (drops && !member)
-            FAIL(d->ctx, E_UNDEFINED_OBJECT, "%s is not part of the publication",
-                 ddl_describe(d, published));
-        if (!drops && member &&
-            (ast->change == AST_LIST_ADD || is_restricted ||
-             restricts((const PublicationMember *)member)))
-            FAIL(d->ctx, E_DUPLICATE_OBJECT, "%s is already member of publication \"%s\"",
-                 ddl_describe(d, published), head->name.ptr);
-        TRY(drops    ? remove_member(d, member)
-            : member ? OK
-                     : add_member(d, publication, published, item));
+        TRY(open_published(d, item, change.drops, &published));
+        TRY(change_member(d, &change, item, published));
         if (item->table && !item->table->only)
-            TRY(change_descendants(d, publication, item, published->oid, drops));
+            TRY(change_descendants(d, &change, item, published->oid));
     }
 done:
     return st;

@@ -437,7 +437,7 @@ static Status set_identity(Ddl *d, Column *column, const AstList *options)
         column->generated = word == 'a' ? GENERATED_ALWAYS_IDENTITY : GENERATED_BY_DEFAULT_IDENTITY;
     }
     if (rest.count) {
-        TRY(ddl_lock(d, column->sequence, TABLE_SHARE_ROW_EXCLUSIVE));
+        TRY(ddl_lock_sequence(d, column->sequence));
         Sequence sequence = *(const Sequence *)catalog_by_oid(d->catalog, column->sequence);
         TRY(ddl_sequence_options(d, &sequence, &rest, false));
         TRY(catalog_put(d->ctx, d->catalog, &sequence.object));

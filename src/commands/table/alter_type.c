@@ -172,7 +172,6 @@ static Status check_users(Ddl *d, const Table *table, uint32_t at, bool changes)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
     if (changes)
         TRY(alter_check_column_views(d, table, column));
-    TRY(attribute_check_retype(d, &table->object, at));
 done:
     return st;
 }
@@ -305,6 +304,7 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     TableChange *change = alter_change(d, table);
     const Table *now = alter_table_now(d, table);
     const Conversion *conversion = change->conversions.data;
+    RetypedChecks checks = {0};
     TableDraft draft;
     uint32_t at;
 
@@ -335,10 +335,12 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     TRY(check_users(d, now, at,
                     !conversion->keeps_bytes || !type_equal(was->type, column->type) ||
                         was->domain != column->domain || was->collation != column->collation));
+    TRY(attribute_check_retype(d, &now->object, at, &checks));
     TRY(check_generated_users(d, change, now, column));
     alter_forget_statistics(d, &draft, column->id);
     change->rewrites |= !conversion->keeps_bytes;
     TRY(alter_put(d, &draft, conversion->keeps_bytes));
+    TRY(attribute_rebind_checks(d, &checks));
 done:
     return st;
 }
@@ -448,6 +450,22 @@ static bool is_any_retyped(const TableChange *change, const uint32_t *columns, u
     return false;
 }
 
+static bool references_retyped(const TableChange *change, const ForeignKey *key)
+{
+    return key->references == change->before->object.oid &&
+           is_any_retyped(change, key->referenced_columns, key->columns_count);
+}
+
+/* Other referrers stay open to writers: their checks wait for the lock on this table. */
+static Status lock_if_concerned(Ddl *d, const TableChange *change, const Table *referrer)
+{
+    for (uint32_t i = 0; !d->defers_copy && i < referrer->foreign_keys_count; i++) {
+        if (references_retyped(change, &referrer->foreign_keys[i]))
+            return ddl_lock(d, referrer->object.oid, TABLE_SHARE_ROW_EXCLUSIVE);
+    }
+    return OK;
+}
+
 static Status rebind_foreign_keys(Ddl *d, const TableChange *change, const Table *now)
 {
     Status st = OK;
@@ -458,14 +476,12 @@ static Status rebind_foreign_keys(Ddl *d, const TableChange *change, const Table
             TRY(ddl_check_foreign_key_types(d, now, key));
     }
     for (uint32_t i = 0; i < now->referrers_count; i++) {
-        if (!d->defers_copy)
-            TRY(ddl_lock(d, now->referrers[i], TABLE_SHARE_ROW_EXCLUSIVE));
+        TRY(lock_if_concerned(d, change, alter_table_now(d, now->referrers[i])));
         const Table *referrer = alter_table_now(d, now->referrers[i]);
 
         for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
             const ForeignKey *key = &referrer->foreign_keys[k];
-            if (key->references == now->object.oid &&
-                is_any_retyped(change, key->referenced_columns, key->columns_count))
+            if (references_retyped(change, key))
                 TRY(ddl_check_foreign_key_types(d, referrer, key));
         }
     }

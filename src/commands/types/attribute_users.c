@@ -7,6 +7,8 @@
 
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
+#include "commands/acl/privilege.h"
+#include "sql/parse/parse.h"
 #include "types/numeric.h"
 
 typedef struct Search {
@@ -103,16 +105,61 @@ Status attribute_find_users(Ddl *d, const AttributeChange *change, DefinitionOwn
     return ddl_visit_definitions(&search.visitor, &search.objects);
 }
 
-Status attribute_check_retype(Ddl *d, const Object *owner, uint32_t at)
+Status attribute_check_retype(Ddl *d, const Object *owner, uint32_t at, RetypedChecks *out)
 {
     Status st = OK;
     AttributeChange change = attribute_change(ATTRIBUTE_RETYPE, owner, at);
     DefinitionOwners users = {0};
 
     TRY(attribute_find_users(d, &change, &users));
-    if (users.count)
-        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used by %s",
-             ddl_describe(d, users.data[0].object));
+    for (uint32_t i = 0; i < users.count; i++) {
+        const DefinitionOwner *user = &users.data[i];
+        const StoredExpr *expr = &user->expr;
+
+        if (user->object->kind != OBJECT_TYPE || !expr->check ||
+            !catalog_type_contains(d->catalog, ((const UserType *)user->object)->base.oid,
+                                   change.type))
+            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used by %s",
+                 ddl_describe(d, user->object));
+        array_push(d->scope, out,
+                   (RetypedCheck){user->object->oid, expr->check->oid,
+                                  ddl_show_expr(d, expr->table, *expr->sql)});
+    }
+done:
+    return st;
+}
+
+static Status rebind_check(Ddl *d, const RetypedCheck *check)
+{
+    Status st = OK;
+    const Object *domain = catalog_by_oid(d->catalog, check->domain);
+    StoredExprs exprs = domain ? ddl_stored_exprs(d, d->scope, domain) : (StoredExprs){0};
+    AstNode *ast;
+
+    for (uint32_t i = 0; i < exprs.count; i++) {
+        const StoredExpr *expr = &exprs.data[i];
+
+        if (!expr->check || expr->check->oid != check->check)
+            continue;
+        TRY(sql_parse_expr(d->ctx, d->scope, check->shown, &ast));
+        TRY(ddl_store_expr(d, ast, expr->table, expr->target, expr->sql));
+        TRY(catalog_put(d->ctx, d->catalog, exprs.copy));
+    }
+done:
+    if (st != OK)
+        d->ctx->error.position = 0; /* the client has not seen this text */
+    return st;
+}
+
+Status attribute_rebind_checks(Ddl *d, const RetypedChecks *checks)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < checks->count; i++) {
+        ddl_permit(d, checks->data[i].domain);
+        TRY(ddl_lock(d, checks->data[i].domain, TABLE_ACCESS_EXCLUSIVE));
+        TRY(rebind_check(d, &checks->data[i]));
+    }
 done:
     return st;
 }

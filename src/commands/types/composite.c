@@ -131,6 +131,7 @@ static Status alter_attribute(Ddl *d, const AstAlterCommand *command, UserType *
 {
     Status st = OK;
     Column *columns = edit_columns(d, type);
+    RetypedChecks checks = {0};
     uint32_t at;
 
     if (command->kind == AST_ALTER_ADD_COLUMN) {
@@ -148,10 +149,11 @@ static Status alter_attribute(Ddl *d, const AstAlterCommand *command, UserType *
         TRY(find_attribute(d, type, command->name, &at));
         if (command->kind == AST_ALTER_DROP_COLUMN)
             return ddl_drop_attribute(d, type->object.oid, columns[at].id, command->cascade);
-        TRY(attribute_check_retype(d, &type->object, at));
+        TRY(attribute_check_retype(d, &type->object, at, &checks));
         TRY(set_type(d, command->column, &columns[at]));
     }
     TRY(catalog_put(d->ctx, d->catalog, &type->object));
+    TRY(attribute_rebind_checks(d, &checks));
 done:
     return st;
 }

@@ -7,6 +7,7 @@
 #include "base/scratch.h"
 #include "exec/agg/agg_files.h"
 #include "exec/agg/distinct.h"
+#include "exec/demand/pace.h"
 #include "exec/guard.h"
 
 typedef struct Counts {
@@ -228,6 +229,7 @@ Status build_setop(Query *query, const Plan *plan, Stage *to)
         return build_counted(query, plan, to);
     for (int i = 0; i < 2; i++)
         TRY(plan->setop.of_partitions ? build_unless_pruned(query, plan->children[i], to)
+            : i > 0                   ? build_unless_satisfied(query, plan->children[i], to)
                                       : build_plan(query, plan->children[i], to));
 done:
     return st;

@@ -41,6 +41,38 @@ bool pace_plan_has_effects(const Plan *plan)
                     pace_plan_has_effects(plan->children[1]));
 }
 
+typedef struct LaterInput {
+    const Stage *to;
+    Step *guard;
+    Step **behind; /* the link that follows its steps */
+} LaterInput;
+
+static Status skip_if_satisfied(Query *query, void *arg)
+{
+    const LaterInput *self = arg;
+    const Stage *last = self->to;
+
+    while (last->next)
+        last = last->next;
+    if (limit_is_reached(self->to) || (last == query->early_end && query->has_enough))
+        self->guard->next = *self->behind;
+    return OK;
+}
+
+Status build_unless_satisfied(Query *query, const Plan *plan, Stage *to)
+{
+    if (!query->below_limit || !pace_plan_has_effects(plan))
+        return build_plan(query, plan, to);
+    LaterInput *self = scope_new(query->scope, LaterInput);
+    Step **link = query->steps_end;
+    query_add_step(query, skip_if_satisfied, self);
+    self->to = to;
+    self->guard = *link;
+    Status st = build_plan(query, plan, to);
+    self->behind = query->steps_end;
+    return st;
+}
+
 // --- one by one ---------------------------------------------------------------------------------
 
 static Status single_rows_open(Worker *worker, Stage *stage UNUSED, void **row_scope)

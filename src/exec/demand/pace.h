@@ -16,6 +16,9 @@ uint64_t pace_rows(const Query *query, const Stage *stage);
 /* Whether any node of the plan has an effect. Errors in a scan's own conditions do not count. */
 bool pace_plan_has_effects(const Plan *plan);
 
+/* build_plan for rows that follow others into `to`. The plan does not run if those were enough. */
+Status build_unless_satisfied(Query *query, const Plan *plan, Stage *to);
+
 /* `to` is a stage of `node`. Returns where the node's input is to be pushed. */
 Stage *pace_before(Query *query, const Plan *node, Stage *to);
 /* Whether `node` must fetch its input from a producer, so that its query can pause at any row. */

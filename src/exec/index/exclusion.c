@@ -224,6 +224,8 @@ static Status check_entry(Check *c, const Claim *claim, Str entry)
         TRY(txn_await_writers(c->call.ctx, c->env->txn, &row, &verdict));
     c->is_stale = verdict == TXN_RETRY;
     TRY(verdict_status(verdict));
+    if (!c->building)
+        TRY(txn_check_late_writes(c->call.ctx, c->env->txn, TIMESTAMP_MAX));
     if (c->met_row)
         strbuf_append_str(c->met_row, row.key);
     st = violation(c, claim->values, other);

@@ -3,9 +3,11 @@
 // INSERT … ON CONFLICT, one row at a time: the row is inserted unless a live one is in the way;
 // then it is left out, or that one is locked, read and updated. If the row in the way is newer
 // than the snapshot, READ COMMITTED takes the row's turn again at a newer one; other levels fail.
+// On shards each turn takes a round trip, so a batch is first tried as if all its rows were new.
 #include "base/map.h"
 #include "catalog/row_stamp.h"
 #include "exec/modify/modify_int.h"
+#include "exec/modify/row_shards.h"
 #include "sql/plan/recheck.h"
 #include "txn/delegated.h"
 #include "txn/rows/row_lock.h"
@@ -335,22 +337,30 @@ done:
     return st;
 }
 
-static Status take_turn(Conflict *self, const Batch *row, uint64_t *written)
+static Status note_inserted(Conflict *self, const Batch *rows, uint64_t *written)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
+
+    for (uint32_t i = 0; i < rows->rows_count; i++)
+        TRY(mark_touched(self, byte_list_at(&writer->keys, i)));
+    TRY(row_writer_check_views(writer, rows));
+    TRY(row_writer_after(writer, MODIFY_INSERT, rows));
+    *written += rows->rows_count;
+    if (self->returning)
+        TRY(returning_add(writer, self->returning, rows));
+done:
+    return st;
+}
+
+static Status take_turn(Conflict *self, const Batch *row, uint64_t *written)
+{
+    Status st = OK;
     const Index *hit;
 
     self->is_stale = false;
-    TRY(row_writer_try_insert(writer, row, &hit));
-    if (hit)
-        return meet(self, hit, row, written);
-    TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
-    TRY(row_writer_check_views(writer, row));
-    TRY(row_writer_after(writer, MODIFY_INSERT, row));
-    (*written)++;
-    if (self->returning)
-        TRY(returning_add(writer, self->returning, row));
+    TRY(row_writer_try_insert(self->writer, row, &hit));
+    st = hit ? meet(self, hit, row, written) : note_inserted(self, row, written);
 done:
     return st;
 }
@@ -375,15 +385,25 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
+    bool is_tried =
+        row_shards_may_try(writer, rows) && !row_writer_has_before(writer, MODIFY_INSERT);
+    bool is_done;
     Batch row;
 
     *written = 0;
+    if (is_tried) {
+        TRY(row_writer_check(writer, rows, POLICY_INSERTED_ROW));
+        TRY(row_writer_try_insert_all(writer, rows, &is_done));
+        if (is_done)
+            return note_inserted(self, rows, written);
+    }
     for (uint32_t i = 0; i < rows->rows_count; i++) {
         batch_range(&row, writer->worker->batch, rows, i, 1);
         TRY(row_writer_before(writer, MODIFY_INSERT, &row));
         if (row.rows_count == 0)
             continue;
-        TRY(row_writer_check(writer, &row, POLICY_INSERTED_ROW));
+        if (!is_tried)
+            TRY(row_writer_check(writer, &row, POLICY_INSERTED_ROW));
         TRY(insert_row(self, &row, written));
     }
 done:

@@ -38,6 +38,7 @@ typedef struct Applied {
 Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied);
 /* The same for rows whose BEFORE triggers have run. */
 Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied);
+bool row_writer_has_before(const RowWriter *writer, ModifyKind kind);
 /* The triggers alone, for ON CONFLICT. The first may change the row, or skip it (no rows left). */
 Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row);
 Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows);

@@ -12,7 +12,7 @@ static uint32_t event_of(ModifyKind kind)
                                    : TRIGGER_DELETE;
 }
 
-static bool has_before_row(const RowWriter *writer, ModifyKind kind)
+bool row_writer_has_before(const RowWriter *writer, ModifyKind kind)
 {
     return writer->triggers && (writer->plan->triggers->before_row & event_of(kind));
 }
@@ -65,7 +65,7 @@ Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row)
 {
     Status st = OK;
 
-    if (!has_before_row(writer, kind))
+    if (!row_writer_has_before(writer, kind))
         return OK;
     Snapshot seen = *query_written(writer->worker->query);
     if (seen.own)
@@ -155,7 +155,7 @@ Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
 
     if (writer->plan->routing)
         return row_route_apply(writer, rows, applied);
-    if (!has_before_row(writer, writer->plan->kind) || rows->rows_count == 0)
+    if (!row_writer_has_before(writer, writer->plan->kind) || rows->rows_count == 0)
         return row_writer_write(writer, rows, applied);
     if (rows->rows_count == 1)
         return apply_row(writer, rows, 0, applied);

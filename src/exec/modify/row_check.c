@@ -285,12 +285,36 @@ done:
     return st;
 }
 
+/* ON CONFLICT DO UPDATE cannot move a row to another partition. `rows` holds one row. */
+static Status check_stays(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+    Ctx *ctx = writer->worker->ctx;
+    const Vector *v;
+
+    for (uint32_t i = 0; i < writer->plan->checks_count; i++) {
+        if (!writer->plan->checks[i].of_partition)
+            continue;
+        TRY(eval_run(writer->worker, writer->checks[i], rows, &v));
+        if (eval_bool_at(v, 0) == 0) {
+            st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "invalid ON UPDATE specification");
+            error_detail(ctx, "The result tuple would appear in a different partition than the "
+                              "original tuple.");
+            break;
+        }
+    }
+done:
+    return st;
+}
+
 /* Domains check their values before there is a row. */
 Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
 {
     Status st = OK;
 
     TRY(run_checks(writer, rows, stage, true));
+    if (writer->plan->conflict && stage == POLICY_UPDATED_ROW)
+        TRY(check_stays(writer, rows));
     if (stage != POLICY_NONE)
         TRY(row_writer_check_policies(writer, stage, rows));
     TRY(check_not_null(writer, rows));

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "catalog/table_shards.h"
+#include "catalog/types/index_method.h"
 
 Status row_shards_encode_keys(RowWriter *writer, const Batch *rows)
 {
@@ -66,6 +67,44 @@ Status row_shards_batch(RowWriter *writer, const Batch *rows,
 {
     return txn_run_batched(writer->worker->ctx, writer->txn, run_step,
                            &(Batched){writer, rows, step});
+}
+
+/* The entries of a row that conflicts are not computed, so their expressions must not fail for it.
+ */
+static bool is_plain(const IndexWriter *index)
+{
+    for (uint32_t i = 0; i < index->index->columns_count; i++) {
+        if (index->column_at[i] == UINT32_MAX)
+            return false;
+    }
+    return !index->predicate && !index_is_checked_later(index->index) &&
+           !index_is_inverted(index->index);
+}
+
+bool row_shards_may_try(const RowWriter *writer, const Batch *rows)
+{
+    enum { ROWS_MIN = 3 }; /* a failure costs two round trips */
+
+    if (rows->rows_count < ROWS_MIN || !txn_wants_batch(writer->txn, writer->table->relation_id))
+        return false;
+    for (uint32_t i = 0; i < writer->indexes_count; i++) {
+        if (!is_plain(&writer->indexes[i]))
+            return false;
+    }
+    return true;
+}
+
+static Status insert_with_entries(RowWriter *writer, const Batch *rows)
+{
+    Status st = row_writer_insert_rows(writer, rows);
+
+    return st == OK ? row_writer_insert_entries(writer, rows) : st;
+}
+
+Status row_shards_try_insert(RowWriter *writer, const Batch *rows, bool *is_done)
+{
+    return txn_try_batch(writer->worker->ctx, writer->txn, run_step,
+                         &(Batched){writer, rows, insert_with_entries}, is_done);
 }
 
 Status row_shards_rewritten(Worker *worker, RelationId relation, const Vector *keys, uint32_t count,

@@ -21,6 +21,10 @@ static inline bool row_shards_wants_batch(const RowWriter *writer, const Batch *
 /* Calls `step` under txn_run_batched. */
 Status row_shards_batch(RowWriter *writer, const Batch *rows,
                         Status (*step)(RowWriter *writer, const Batch *rows));
+/* Whether an INSERT … ON CONFLICT should first try all these rows at once. */
+bool row_shards_may_try(const RowWriter *writer, const Batch *rows);
+/* Writes the rows and their index entries, or nothing if any key is taken or locked. */
+Status row_shards_try_insert(RowWriter *writer, const Batch *rows, bool *is_done);
 /* By row: whether another part of the statement has written its key, which is in `keys`. */
 Status row_shards_rewritten(Worker *worker, RelationId relation, const Vector *keys, uint32_t count,
                             bool *out);

@@ -513,6 +513,22 @@ done:
     return st;
 }
 
+Status row_writer_try_insert_all(RowWriter *writer, const Batch *rows, bool *is_done)
+{
+    Status st = OK;
+
+    TRY(row_shards_try_insert(writer, rows, is_done));
+    if (!*is_done)
+        goto done;
+    TRY(charge_quota(writer, rows));
+    count_rows(writer, USAGE_INSERTED, rows->rows_count);
+    TRY(log_changes(writer, MODIFY_INSERT, rows));
+    if (writer->referential)
+        TRY(referential_added(writer->referential, rows, &writer->keys));
+done:
+    return st;
+}
+
 // --- updating -----------------------------------------------------------------------------------
 
 static Str key_column_at(const Vector *v, uint32_t row)

@@ -52,14 +52,21 @@ struct DeferredKeys {
     ARRAY(DeferredEvent *) events;
     ARRAY(DeferredClaims *) claims;
     ARRAY(NotedRows *) noted;
+    DeferredTriggers triggers;
+    uint32_t hooked_count; /* of the imported events */
 };
 
 DeferredKeys *deferred_keys_new(Scope *transaction)
 {
     DeferredKeys *self = scope_new(transaction, DeferredKeys);
 
-    self->scope = transaction;
+    self->scope = self->triggers.scope = transaction;
     return self;
+}
+
+DeferredTriggers *deferred_keys_triggers(DeferredKeys *self)
+{
+    return &self->triggers;
 }
 
 static void uncheck(void *flag, Timestamp commit_ts UNUSED)
@@ -72,7 +79,8 @@ void deferred_keys_set(DeferredKeys *self, Txn *txn, Oid key, bool is_deferred)
     Mode *mode = scope_new(self->scope, Mode);
 
     *mode = (Mode){key, is_deferred, true};
-    txn_on_end(txn, uncheck, &mode->holds);
+    if (txn)
+        txn_on_end(txn, uncheck, &mode->holds);
     array_push(self->scope, &self->modes, mode);
 }
 
@@ -115,7 +123,12 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
 
 bool deferred_keys_pending(const DeferredKeys *self)
 {
-    return self->claims.count || self->events.count || self->modes.count || self->noted.count;
+    return self->claims.count || self->events.count || self->noted.count || self->triggers.first;
+}
+
+bool deferred_keys_has_modes(const DeferredKeys *self)
+{
+    return self->modes.count > 0;
 }
 
 /* A rollback to a savepoint may bring back the violation that a check found repaired. */
@@ -328,8 +341,10 @@ static void put_batch(StrBuf *out, const DeferredEvent *event, const Batch *keys
 
 void deferred_keys_export(const DeferredKeys *self, StrBuf *out)
 {
-    ASSERT(self->modes.count == 0 && self->noted.count == 0);
+    ASSERT(self->noted.count == 0);
     for (uint32_t i = 0; i < self->claims.count; i++) {
+        if (self->claims.data[i]->checked)
+            continue;
         bytes_put_u32(out, self->claims.data[i]->index);
         bytes_put_u32(out, self->claims.data[i]->relation);
         bytes_put_str(out, strbuf_str(&self->claims.data[i]->claims));
@@ -338,13 +353,14 @@ void deferred_keys_export(const DeferredKeys *self, StrBuf *out)
     for (uint32_t i = 0; i < self->events.count; i++) {
         const DeferredEvent *event = self->events.data[i];
 
-        for (uint32_t k = 0; event->is_live && k < event->keys.batches.count; k++)
+        for (uint32_t k = 0; event->is_live && !event->checked && k < event->keys.batches.count;
+             k++)
             put_batch(out, event, &event->keys.batches.data[k]);
     }
     bytes_put_u32(out, 0);
 }
 
-static Status take_batch(Ctx *ctx, DeferredKeys *self, Txn *txn, Oid table, ByteReader *reader)
+static Status take_batch(Ctx *ctx, DeferredKeys *self, Oid table, ByteReader *reader)
 {
     Status st = OK;
     Scope *scratch = scope_open(self->scope, "deferred keys");
@@ -362,13 +378,12 @@ static Status take_batch(Ctx *ctx, DeferredKeys *self, Txn *txn, Oid table, Byte
     row_store_init(&event->keys, self->scope, types, keys.columns_count);
     TRY(row_store_append(ctx, &event->keys, &keys));
     array_push(self->scope, &self->events, event);
-    txn_on_end(txn, uncheck, &event->is_live);
 done:
     scope_close(scratch);
     return st;
 }
 
-Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, Txn *txn, ByteReader *reader)
+Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, ByteReader *reader)
 {
     Status st = OK;
 
@@ -381,16 +396,38 @@ Status deferred_keys_import(Ctx *ctx, DeferredKeys *self, Txn *txn, ByteReader *
         array_push(self->scope, &self->claims, added);
     }
     for (Oid table; (table = bytes_take_u32(reader)) != 0;)
-        TRY(take_batch(ctx, self, txn, table, reader));
+        TRY(take_batch(ctx, self, table, reader));
 done:
     return st;
 }
 
-uint32_t deferred_keys_count_hooks(const DeferredKeys *self, WriteMark savepoint)
+void deferred_keys_export_triggers(const DeferredKeys *self, StrBuf *out)
 {
-    uint32_t count = 0;
+    for (uint32_t i = 0; i < self->modes.count; i++) {
+        if (!self->modes.data[i]->holds)
+            continue;
+        bytes_put_u8(out, true);
+        bytes_put_u32(out, self->modes.data[i]->key);
+        bytes_put_u8(out, self->modes.data[i]->is_deferred);
+    }
+    bytes_put_u8(out, false);
+    deferred_triggers_export(&self->triggers, out);
+}
 
-    while (count < self->events.count && self->events.data[count]->mark <= savepoint)
-        count++;
-    return count;
+Status deferred_keys_import_triggers(Ctx *ctx, DeferredKeys *self, ByteReader *reader)
+{
+    while (bytes_take_u8(reader)) {
+        Oid key = bytes_take_u32(reader);
+
+        deferred_keys_set(self, NULL, key, bytes_take_u8(reader));
+    }
+    return deferred_triggers_import(ctx, &self->triggers, reader);
+}
+
+void deferred_keys_hook(DeferredKeys *self, Txn *txn, WriteMark savepoint)
+{
+    while (self->hooked_count < self->events.count &&
+           self->events.data[self->hooked_count]->mark <= savepoint)
+        txn_on_end(txn, uncheck, &self->events.data[self->hooked_count++]->is_live);
+    deferred_triggers_hook(&self->triggers, txn, savepoint);
 }

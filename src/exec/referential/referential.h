@@ -14,6 +14,7 @@
 #include "exec/exec_int.h"
 #include "exec/modify/byte_list.h"
 #include "exec/row_store.h"
+#include "exec/trigger/deferred_triggers.h"
 
 typedef struct Referential Referential;
 
@@ -56,22 +57,30 @@ typedef struct ReferentialEvent {
    Some rolled back work stays in it: checking it once more does no harm. */
 typedef struct DeferredKeys DeferredKeys;
 DeferredKeys *deferred_keys_new(Scope *transaction);
-/* SET CONSTRAINTS: of one constraint (its oid), or of all (0). */
+DeferredTriggers *deferred_keys_triggers(DeferredKeys *deferred);
+/* SET CONSTRAINTS: of one constraint (its oid), or of all (0). `txn` may be NULL if it has no
+   savepoint. */
 void deferred_keys_set(DeferredKeys *deferred, Txn *txn, Oid key, bool is_deferred);
 /* Whether a deferrable constraint of any kind is deferred now. */
 bool deferred_keys_mode(const DeferredKeys *deferred, Oid constraint, bool initially);
+bool deferred_keys_has_modes(const DeferredKeys *deferred);
+/* Whether anything may be left to check or to fire. */
 bool deferred_keys_pending(const DeferredKeys *deferred);
 /* Whether a write to the table has left a foreign key to be checked. `deferred` may be NULL. */
 bool deferred_keys_concern(const DeferredKeys *deferred, const Catalog *catalog, Oid table);
 /* Checks what the named constraint (0: all) has deferred; it is done with then. */
 Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key);
 
-/* For a transaction that moves to another node. REQUIRES: it has neither set constraints nor noted
-   rows, and the new transaction has no hooks. */
+/* For a transaction that moves to another node. REQUIRES: it has not noted rows, nor set
+   constraints after a savepoint. */
 void deferred_keys_export(const DeferredKeys *deferred, StrBuf *out);
-Status deferred_keys_import(Ctx *ctx, DeferredKeys *deferred, Txn *txn, ByteReader *reader);
-/* Just after the import: how many of its hooks come before that savepoint. */
-uint32_t deferred_keys_count_hooks(const DeferredKeys *deferred, WriteMark savepoint);
+Status deferred_keys_import(Ctx *ctx, DeferredKeys *deferred, ByteReader *reader);
+/* The same for its triggers and for what SET CONSTRAINTS has said. */
+void deferred_keys_export_triggers(const DeferredKeys *deferred, StrBuf *out);
+Status deferred_keys_import_triggers(Ctx *ctx, DeferredKeys *deferred, ByteReader *reader);
+/* After the import, for each savepoint from the outermost on, and then for UINT64_MAX: makes the
+   transaction's hooks for what came before it. */
+void deferred_keys_hook(DeferredKeys *deferred, Txn *txn, WriteMark savepoint);
 
 /* After the last check, before the commit. */
 void deferred_keys_finish(DeferredKeys *deferred, Txn *txn);

@@ -173,8 +173,11 @@ static Status count_comments(Ctx *ctx, Search *s, uint32_t *out)
         return OK;
     --*out;
     Str above = *out ? head->starts[*out - 1] : (Str){0};
+    bool is_numbered =
+        last.len > 1 && last.ptr[1] >= '0' && last.ptr[1] <= '9'; /* as in "#1,Ann" */
     if (above.len > 1 && above.ptr[1] != ' ' && above.ptr[1] != '#' &&
-        head->widths[*out - 1] == head->width && evidence_at(s, *out) != ONLY_CAPTIONS)
+        head->widths[*out - 1] == head->width &&
+        (is_numbered || evidence_at(s, *out) != ONLY_CAPTIONS))
         return ambiguous(ctx, "the lines that begin with \"#\" could be comments or data",
                          "Use skip => n for the number of comment lines, or header => false.");
     return OK;

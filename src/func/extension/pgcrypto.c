@@ -140,6 +140,9 @@ DATUM_KERNEL(func_gen_salt)
     int32_t rounds = call->args_count > 1 && arg[1].int32 ? arg[1].int32 : kinds[at].rounds;
     TRY(need_library(call->ctx));
     TRY(random_entropy(call->ctx, entropy, sizeof entropy));
+    if (!crypt_salt(kinds[at].prefix, 0, entropy, sizeof entropy, salt, sizeof salt))
+        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "gen_salt: this system's libxcrypt lacks %s",
+             kinds[at].name);
     if (rounds < kinds[at].rounds_min || rounds > kinds[at].rounds_max ||
         !crypt_salt(kinds[at].prefix, (unsigned long)rounds, entropy, sizeof entropy, salt,
                     sizeof salt))

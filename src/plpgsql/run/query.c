@@ -107,6 +107,7 @@ Status pl_run_sql(PlRun *r, const PlStatement *s)
                        pl_check_is_on(r->session, r->program, PL_TOO_MANY_ROWS);
     NestedResult result = {.scope = r->scratch,
                            .keep = s->targets.count == 0      ? KEEP_NONE
+                                   : s->source.dynamic        ? KEEP_FIRST_OF_ALL
                                    : s->strict || checks_rows ? KEEP_ONLY
                                                               : KEEP_FIRST};
     Command command;

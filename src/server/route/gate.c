@@ -407,6 +407,7 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .is_client_on_leader = route->twin.is_from_leader,
                                       .can_rewind = message.ptr[0] != 'E' || route->bind.len,
                                       .carries_checks = protocol >= PROTOCOL_CHECKS,
+                                      .carries_triggers = protocol >= PROTOCOL_TRIGGERS,
                                       .may_steer = !route->origin && !route->relay.stays_left});
 }
 

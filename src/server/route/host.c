@@ -94,7 +94,7 @@ static Status on_found(void *arg UNUSED, Ctx *ctx, Node *node)
 static void on_session(void *arg, LinkSocket socket, NodeId from)
 {
     Server *server = arg;
-    Loop *loop = &server->loops[server->cluster->next_loop++ % server->loops_count];
+    Loop *loop = spread_add_trunk(server, from);
     Arrival *arrival = mem_alloc(sizeof *arrival);
 
     mutex_lock(&loop->mutex);

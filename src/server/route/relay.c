@@ -7,8 +7,6 @@
 #include "os/clock.h"
 #include "server/route/route_int.h"
 
-#include <stdio.h>
-
 #define RETRY_NS          (20 * ROUTE_MS_NS)
 /* For the answers and the goodbye of a leader that has a successor. */
 #define GRACE_NS          (500 * ROUTE_MS_NS)
@@ -241,8 +239,9 @@ static Status take_state(Ctx *ctx, Conn *conn, WireReader *payload)
 
     if (relay->ahead_count == 0) {
         relay->allows_shortcuts = flags & TWIN_ALLOWS_SHORTCUTS;
-        snprintf(relay->savepoint, sizeof relay->savepoint, "%.*s", (int)savepoint.len,
-                 savepoint.ptr);
+        size_t bytes = MIN(savepoint.len, sizeof relay->savepoint - 1);
+        memcpy(relay->savepoint, savepoint.ptr, bytes);
+        relay->savepoint[bytes] = '\0';
     }
     relay->is_bound = flags & TWIN_IS_BOUND;
     if (relay->is_bound && relay->is_visit) { /* it is the leader's, and the session stays there */

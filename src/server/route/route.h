@@ -19,6 +19,9 @@ struct TlsContext *server_cluster_tls(Server *server);
 void loop_cluster_woken(Loop *loop);
 void loop_cluster_close(Loop *loop);
 
+/* spread.c: for a new client. The first loop's thread. */
+bool spread_prefers_first_loop(Server *server);
+
 /* trunk.c: at the end of each turn of the loop. */
 void trunks_flush(Loop *loop);
 /* Refuses new sessions of other nodes, and holds the loop until they know. */

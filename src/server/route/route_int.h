@@ -133,8 +133,9 @@ struct ServerCluster {
     /* With an object store: connections whose work a rebase would fail, and whether one is due. */
     _Atomic uint32_t busy;
     _Atomic bool is_draining;
-    uint32_t next_loop; /* the Raft thread's */
-    Mutex mutex;        /* guards the rest */
+    _Atomic uint32_t trunks_counts[MEMBERS_MAX]; /* incoming, by their node's id modulo that */
+    uint32_t next_loop;                          /* the Raft thread's */
+    Mutex mutex;                                 /* guards the rest */
     Condition released;
     bool is_attached;
     uint32_t attached_loops;
@@ -183,6 +184,10 @@ void relay_settle(Conn *conn);
 
 /* shortcut.c. True: it has answered the next request. REQUIRES: there is input. */
 bool shortcut_take(Conn *conn);
+
+/* spread.c: the loop for an incoming trunk, on the Raft thread; and when that has gone. */
+Loop *spread_add_trunk(Server *server, NodeId from);
+void spread_remove_trunk(Server *server, NodeId from);
 
 /* errand.c */
 void errand_end(Conn *conn);

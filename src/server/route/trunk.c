@@ -387,6 +387,8 @@ static void free_trunk(Trunk **at)
 
     ASSERT(trunk->streams_count == 0);
     *at = trunk->next;
+    if (trunk->is_incoming)
+        spread_remove_trunk(trunk->loop->server, trunk->node);
     link_close(trunk->link);
     mem_free(trunk->slots);
     mem_free(trunk);

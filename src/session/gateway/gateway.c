@@ -5,6 +5,7 @@
 #include "session/gateway/gateway.h"
 
 #include "catalog/acl.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/property/property.h"
 #include "session/session_int.h"
 #include "txn/delegated.h"
@@ -72,25 +73,25 @@ bool session_recycle(Session *session, uint32_t statements_count)
            has_initial_settings(session);
 }
 
-bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, Str **out,
-                         uint32_t *count)
+bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, PrimaryKey *out)
 {
     catalog_refresh(session->catalog);
     const Object *object =
         session_find_relation(session, &(AstName){.schema = schema, .name = name});
     const Table *table = object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
 
-    *count = 0;
+    *out = (PrimaryKey){
+        .has_children = table && inheritance_has_children(session->catalog, scope, object->oid)};
     for (uint32_t i = 0; table && i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
 
         if (!index->primary)
             continue;
-        *out = scope_new_array(scope, Str, index->columns_count);
+        out->names = scope_new_array(scope, Str, index->columns_count);
         for (uint32_t k = 0; k < index->columns_count; k++) {
             for (uint32_t at = 0; at < table->columns_count; at++) {
                 if (table->columns[at].id == index->columns[k].column)
-                    (*out)[(*count)++] = str_copy(scope, table->columns[at].name);
+                    out->names[out->count++] = str_copy(scope, table->columns[at].name);
             }
         }
     }

@@ -22,9 +22,15 @@ bool node_has_shards(Node *node);
 /* Prepares the session for an unrelated request. False if it differs from a new one by more than
  * `statements_count` statements that the protocol prepared. */
 bool session_recycle(Session *session, uint32_t statements_count);
-/* The names of the primary key's columns, if there is one. False: no such relation is known. */
-bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, Str **out,
-                         uint32_t *count);
+
+typedef struct PrimaryKey {
+    Str *names; /* of its columns */
+    uint32_t count;
+    bool has_children; /* whose rows it does not cover */
+} PrimaryKey;
+
+/* `count` is 0 if there is none. False: no such relation is known. */
+bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, PrimaryKey *out);
 /* The name of the schema in which the session finds the relation; empty if it finds none. */
 Str session_relation_schema(Session *session, Scope *scope, Str schema, Str name);
 

@@ -69,8 +69,9 @@ DeclaredType nested_result_type(Session *session, const NestedQuery *query);
 
 typedef enum NestedKeep {
     KEEP_NONE,
-    KEEP_FIRST, /* a query stops after its first row */
-    KEEP_ONLY,  /* the first row; a query stops after its second */
+    KEEP_FIRST,        /* a query stops after its first row */
+    KEEP_ONLY,         /* the first row; a query stops after its second */
+    KEEP_FIRST_OF_ALL, /* the first row; a query runs to its end */
     KEEP_ALL,
 } NestedKeep;
 

@@ -351,13 +351,18 @@ Status nested_keep_rows(void *result, Ctx *ctx, const Batch *batch)
     return OK;
 }
 
+static bool stops_early(const NestedResult *result)
+{
+    return result->keep == KEEP_FIRST || result->keep == KEEP_ONLY;
+}
+
 static Status keep_enough(void *arg, Ctx *ctx, const Batch *batch)
 {
     const NestedResult *result = arg;
     Status st = nested_keep_rows(arg, ctx, batch);
     bool has_enough = result->first && result->count > (result->keep == KEEP_ONLY);
 
-    return st == OK && has_enough ? STATUS_ENOUGH : st;
+    return st == OK && has_enough && stops_early(result) ? STATUS_ENOUGH : st;
 }
 
 Status nested_reach_row(const Session *session, NestedResult *result, uint64_t at)
@@ -472,8 +477,7 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
     if (is_paced && open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, NULL, 0, &env);
-    env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) &&
-                           (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY);
+    env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) && stops_early(result);
     /* lock_tables has audited it, since the paths above read the tables too. */
     InternalStatement statement = {.plan = &plan->statement,
                                    .role = INTERNAL_CURRENT_ROLE,
@@ -525,9 +529,11 @@ done:
 static Status run_planned(Execution *e, NestedResult *result)
 {
     Session *session = e->session;
+    size_t noticed = session->routing.notices.len;
     Status st;
 
     while ((st = attempt(e, result)) == STATUS_RETRY || st == STATUS_LOCK_WAIT) {
+        session->routing.notices.len = noticed;
         error_clear(&session->ctx);
         TRY(st == STATUS_RETRY ? ctx_check_cancel(&session->ctx)
                                : session->nested.waiter.wait(session, &session->ctx));

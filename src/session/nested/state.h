@@ -23,7 +23,6 @@ typedef struct NestedState {
     Oid synced_table;     /* it is being written on behalf of another site */
     StrMap *epochs;       /* role, search path and planner settings -> plan_epoch */
     struct RoutineCache *cache;
-    struct DeferredTriggers *deferred;
 } NestedState;
 
 void nested_init(Session *session);

@@ -53,7 +53,7 @@ static Status check_allowed(Session *session, const AstNode *ast)
         return OK;
     const Portal *portal = strmap_get(
         session->portals, ast->kind == AST_CLOSE ? close->cursor : ((const AstFetch *)ast)->cursor);
-    if (portal && (portal->cursor == NULL || portal->cursor->fetching))
+    if (portal && (portal->cursor == NULL || portal->fetching))
         FAIL(&session->ctx, E_INVALID_CURSOR_STATE, "portal \"%s\" is active", portal->name.ptr);
 done:
     return st;

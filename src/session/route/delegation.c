@@ -19,6 +19,7 @@
 #include "sql/plan/traits.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
+#include "txn/undo.h"
 
 #define CATCH_UP_POLL_NS 2000000
 
@@ -307,12 +308,26 @@ Status delegation_begin_call(Session *session)
 {
     Status st = OK;
 
+    session_settle_sequences(session, OK);
     TRY(delegation_enter_unplanned(session));
     move_offer(session, &session->request.run, NULL);
     if (session_coordinates(session))
         TRY(txn_begin_delegated_statement(&session->ctx, session->txn,
                                           &(DelegatedStatement){.runs_routines = true}));
 done:
+    return st;
+}
+
+/* No statement encloses those of the routines, so their work is undone here if it moves. */
+Status delegation_end_call(Session *session, TxnSavepoint start, Status st)
+{
+    if (session->txn) /* a failed COMMIT leaves none */
+        st = delegation_end(session, st);
+    if (st == STATUS_MOVE) {
+        txn_undo_writes(session->txn, start);
+        txn_undo_hooks(session->txn, (uint32_t)start.hooks);
+        session_settle_sequences(session, st);
+    }
     return st;
 }
 
@@ -400,5 +415,6 @@ Status delegation_end(Session *session, Status st)
         st = txn_fix_delegated_snapshot(&session->ctx, session->txn);
     txn_offer_route(session->txn, false);
     txn_end_delegated_statement(session->txn);
+    session_settle_notices(session, st);
     return st;
 }

@@ -33,8 +33,10 @@ bool delegation_holds_rows(const Session *session, const PlannedStatement *plan)
 /* After txn_statement_begin, and after the statement's work, whatever `st` it ended with. */
 Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan);
 Status delegation_end(Session *session, Status st);
-/* The steps before delegation_end for CALL, and for a statement of a routine. */
+/* Around routines that no statement encloses: those of CALL, and deferred triggers. */
 Status delegation_begin_call(Session *session);
+Status delegation_end_call(Session *session, TxnSavepoint start, Status st);
+/* Before a statement of a routine; delegation_end follows it. */
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan);
 /* Before a statement that a foreign key runs. */
 Status delegation_admit_consequence(Session *session, const PlannedStatement *plan);

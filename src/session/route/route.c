@@ -10,6 +10,7 @@
 #include "session/notify/notify.h"
 #include "session/route/cursors.h"
 #include "session/route/delegation.h"
+#include "session/session_constraints.h"
 #include "session/session_int.h"
 #include "sql/plan/traits.h"
 #include "txn/replica.h"

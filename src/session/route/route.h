@@ -23,6 +23,7 @@ typedef struct RouteContext {
     bool can_rewind;          /* the server can start the request again, on any node */
     bool may_steer;           /* a transaction may begin on the node that leads its rows */
     bool carries_checks;      /* deferred checks can go along to every other node */
+    bool carries_triggers;    /* and so can deferred triggers and SET CONSTRAINTS */
     uint32_t node;            /* this one */
 } RouteContext;
 

@@ -29,6 +29,8 @@ typedef struct Routing {
     bool has_arrived;          /* the transaction has moved here and is not adopted yet */
     bool is_first;             /* the running statement has found the transaction untouched */
     bool needs_leader;         /* it has reached something that only the leader has */
+    StrBuf notices;            /* that are held, since noticed_ns */
+    int64_t noticed_ns;
     struct RemoteTxn *departed;
     Timestamp shard_ts; /* as seen_ts, for sharded tables */
     _Atomic bool used_sequence;
@@ -48,6 +50,9 @@ struct Prepared *route_find_prepared(Session *session, Str name);
 struct Prepared *session_prepared_new(Session *session, Str name, Str text);
 /* Raises 0A000: a prepared statement's result is no longer what the client was told. */
 Status session_result_changed(Session *session);
+
+/* session_notice.c: after an attempt of a statement. Held notices are sent if it stands. */
+void session_settle_notices(Session *session, Status outcome);
 
 Consistency route_consistency(const Session *session);
 bool route_has_named_portals(const Session *session);

@@ -18,7 +18,8 @@
 
 #define STATE_FORMAT 6u
 
-enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2 /* only if the route carries them */ };
+/* The last two are set only if the route carries such things. */
+enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2, TXN_HAS_TRIGGERS = 4 };
 
 static Status malformed(Ctx *ctx)
 {
@@ -343,10 +344,16 @@ static RemoteTxn *put_transaction(StrBuf *out, Session *session)
     bytes_put_u64(out, txn_export_writer_id(session->txn));
     bool is_distributed = session_is_distributed(session);
     bool has_checks = is_distributed && deferred_keys_pending(session->deferred);
-    bytes_put_u8(out,
-                 (is_distributed ? TXN_IS_DISTRIBUTED : 0) | (has_checks ? TXN_HAS_CHECKS : 0));
+    bool has_triggers = deferred_keys_has_modes(session->deferred) ||
+                        deferred_keys_triggers(session->deferred)->first;
+    has_triggers &= session->routing.context.carries_triggers;
+    bytes_put_u8(out, (is_distributed ? TXN_IS_DISTRIBUTED : 0) |
+                          (has_checks ? TXN_HAS_CHECKS : 0) |
+                          (has_triggers ? TXN_HAS_TRIGGERS : 0));
     if (has_checks)
         deferred_keys_export(session->deferred, out);
+    if (has_triggers)
+        deferred_keys_export_triggers(session->deferred, out);
     return is_distributed ? txn_depart(session->txn, out) : NULL;
 }
 
@@ -391,11 +398,30 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     routing->departed = departed;
 }
 
+static void hook_deferred(Session *session)
+{
+    ARRAY(Savepoint *) all = {0};
+
+    for (Savepoint *at = session->savepoints; at; at = at->outer)
+        array_push(session->txn_scope, &all, at);
+    while (all.count > 0) {
+        Savepoint *outermost = all.data[--all.count];
+
+        deferred_keys_hook(session->deferred, session->txn, outermost->mark.writes);
+        outermost->mark.hooks = txn_savepoint(session->txn).hooks;
+    }
+    deferred_keys_hook(session->deferred, session->txn, UINT64_MAX);
+}
+
 static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, int64_t start_us)
 {
     int64_t left_ns = (int64_t)bytes_take_u64(reader); /* of transaction_timeout; 0: no limit */
     Status st = session_txn_ensure(session);
 
+    if (st != OK && session->txn) { /* it lacks its past here, which each statement will report */
+        error_clear(&session->ctx);
+        st = OK;
+    }
     error_adopt(ctx, &session->ctx);
     TRY(st);
     TRY(take_savepoints(ctx, reader, session));
@@ -404,9 +430,10 @@ static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, i
     txn_import_writer_id(session->txn, bytes_take_u64(reader));
     uint8_t flags = bytes_take_u8(reader);
     if (flags & TXN_HAS_CHECKS)
-        TRY(deferred_keys_import(ctx, session->deferred, session->txn, reader));
-    for (Savepoint *at = session->savepoints; at; at = at->outer)
-        at->mark.hooks = deferred_keys_count_hooks(session->deferred, at->mark.writes);
+        TRY(deferred_keys_import(ctx, session->deferred, reader));
+    if (flags & TXN_HAS_TRIGGERS)
+        TRY(deferred_keys_import_triggers(ctx, session->deferred, reader));
+    hook_deferred(session);
     session->routing.has_arrived = flags & TXN_IS_DISTRIBUTED;
     if (session->routing.has_arrived) {
         session->routing.has_led = true;

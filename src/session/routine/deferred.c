@@ -1,36 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Queues the events of deferred constraint triggers until the commit or SET CONSTRAINTS.
-// Transaction end hooks undo queueing and firing when a savepoint is rolled back.
+// Queues deferred constraint triggers, and fires them at the commit or at SET CONSTRAINTS. On a
+// follower they fire like the statements of a procedure, and are undone if one of them moves.
+#include "catalog/replica.h"
 #include "exec/referential/referential.h"
+#include "session/route/delegation.h"
 #include "session/route/move.h"
 #include "session/routine/routine_int.h"
 
-typedef struct DeferredEvent {
-    struct DeferredEvent *next;
-    bool pending;
-    Oid trigger;
-    uint32_t event, columns_count;
-    const Datum *rows[2];
-    Datum values[];
-} DeferredEvent;
-
-typedef struct DeferredTriggers {
-    DeferredEvent *first, *last;
-} DeferredTriggers;
-
-static void undo(void *arg, Timestamp commit_ts UNUSED)
-{
-    DeferredEvent *event = arg;
-
-    event->pending = !event->pending;
-}
-
-static void toggle(Session *session, DeferredEvent *event)
-{
-    event->pending = !event->pending;
-    txn_on_end(session->txn, undo, event);
-}
+/* An event loop copies them when the transaction moves. */
+#define PORTABLE_BYTES_MAX (4u << 20)
 
 static bool is_deferred(const Session *session, const Trigger *trigger)
 {
@@ -42,50 +21,35 @@ Status routine_fire(void *session, Scope *scope, TriggerFiring *firing)
 {
     Status st = OK;
     Session *self = session;
-    uint32_t count = firing->shape->count;
-    void *memory;
 
     if (!is_deferred(self, firing->trigger))
         return routine_fire_now(self, scope, firing);
-    if (self->role_state
-            .maintenance) /* it would run later with the privileges of whoever commits */
+    /* It would run later with the privileges of whoever commits. */
+    if (self->role_state.maintenance)
         FAIL(&self->ctx, E_INSUFFICIENT_PRIVILEGE,
              "cannot fire deferred trigger within security-restricted operation");
-    TRY(move_to_leader(self, &self->ctx));
-    TRY(scope_alloc_data(&self->ctx, self->txn_scope,
-                         sizeof(DeferredEvent) + sizeof(Datum) * 2 * count, &memory));
-    DeferredEvent *event = memory;
-    *event = (DeferredEvent){.trigger = firing->trigger->head.object.oid,
-                             .event = firing->event,
-                             .columns_count = count};
-    for (size_t side = 0; side < 2; side++) {
-        Datum *row = firing->rows[side] ? event->values + side * count : NULL;
-        for (uint32_t i = 0; row && i < count; i++)
-            row[i] = datum_copy(self->txn_scope, &firing->rows[side][i]);
-        event->rows[side] = row;
-    }
-    if (self->nested.deferred == NULL)
-        self->nested.deferred = scope_new(self->txn_scope, DeferredTriggers);
-    DeferredTriggers *queue = self->nested.deferred;
-    *(queue->last ? &queue->last->next : &queue->first) = event;
-    queue->last = event;
-    toggle(self, event);
+    DeferredTriggers *queue = deferred_keys_triggers(self->deferred);
+    TRY(deferred_triggers_add(&self->ctx, queue, self->txn, firing));
+    /* Only COMMIT can run again elsewhere; the commit of a lone statement cannot. */
+    if (self->block != BLOCK_EXPLICIT || !self->routing.context.carries_triggers ||
+        queue->bytes > PORTABLE_BYTES_MAX)
+        TRY(move_to_leader(self, &self->ctx));
 done:
     return st;
 }
 
 static Status fire(Session *session, Scope *scope, const Trigger *trigger,
-                   const DeferredEvent *event)
+                   const DeferredFiring *deferred)
 {
     const Object *table = catalog_by_oid(session->catalog, trigger->head.parent);
     RowShape shape = row_shape_of_relation(table);
-    const Datum *row = event->rows[event->rows[0] == NULL];
-    bool fits = shape.count == event->columns_count;
+    const Datum *row = deferred->rows[deferred->rows[0] == NULL];
+    bool fits = shape.count == deferred->columns_count;
     TriggerFiring firing = {.trigger = trigger,
                             .relation = table,
                             .shape = &shape,
-                            .event = event->event,
-                            .rows = {event->rows[0], event->rows[1]}};
+                            .event = deferred->event,
+                            .rows = {deferred->rows[0], deferred->rows[1]}};
 
     for (uint32_t i = 0; fits && i < shape.count; i++)
         fits = type_equal(row[i].type, shape.columns[i].type);
@@ -100,38 +64,46 @@ static Status fire(Session *session, Scope *scope, const Trigger *trigger,
 bool routine_has_deferred(void *session, Oid table)
 {
     const Session *self = session;
-    const DeferredTriggers *queue = self->nested.deferred;
 
-    for (const DeferredEvent *event = queue ? queue->first : NULL; event; event = event->next) {
-        const Object *trigger =
-            event->pending ? catalog_by_oid(self->catalog, event->trigger) : NULL;
+    return self->deferred &&
+           deferred_triggers_concern(deferred_keys_triggers(self->deferred), self->catalog, table);
+}
 
-        if (trigger && ((const Trigger *)trigger)->head.parent == table)
-            return true;
+static Status fire_due(Session *session, const DeferredTriggers *queue, bool at_commit)
+{
+    Status st = OK;
+    Scope *scope = scope_open(session->scope, "deferred trigger");
+
+    for (DeferredFiring *at = queue->first; at; at = at->next, scope_reset(scope)) {
+        const Trigger *trigger = (const Trigger *)catalog_by_oid(session->catalog, at->trigger);
+
+        if (!at->is_pending || trigger == NULL || (!at_commit && is_deferred(session, trigger)))
+            continue;
+        deferred_triggers_take(session->txn, at);
+        TRY(fire(session, scope, trigger, at));
     }
-    return false;
+done:
+    scope_close(scope);
+    return st;
 }
 
 Status routine_fire_deferred(Session *session, bool at_commit)
 {
     Status st = OK;
+    DeferredTriggers *queue = session->deferred ? deferred_keys_triggers(session->deferred) : NULL;
 
-    if (session->nested.deferred == NULL)
+    if (queue == NULL || queue->first == NULL)
         return OK;
-    Scope *scope = scope_open(session->scope, "deferred trigger");
-    for (DeferredEvent *event = session->nested.deferred->first; event; event = event->next) {
-        const Trigger *trigger = (const Trigger *)catalog_by_oid(session->catalog, event->trigger);
-        if (!event->pending || trigger == NULL || (!at_commit && is_deferred(session, trigger)))
-            continue;
-        toggle(session, event);
-        scope_reset(scope);
-        TRY(fire(session, scope, trigger, event));
+    if (session_coordinates(session)) {
+        TxnSavepoint start = txn_savepoint(session->txn);
+
+        catalog_begin_statement(session->catalog);
+        st = delegation_begin_call(session);
+        st = delegation_end_call(session, start, st ? st : fire_due(session, queue, at_commit));
+    } else {
+        st = fire_due(session, queue, at_commit);
     }
-    if (at_commit) {
-        txn_forget_hooks(session->txn, undo);
-        session->nested.deferred = NULL;
-    }
-done:
-    scope_close(scope);
+    if (st == OK && at_commit)
+        deferred_triggers_finish(queue, session->txn);
     return st;
 }

@@ -87,23 +87,14 @@ done:
     return st;
 }
 
-/* No statement encloses the procedure's, so their writes are undone here if it moves. */
 static Status run_in_cluster(Session *session, NestedQuery *query, Arguments *args,
                              NestedResult *result)
 {
     TxnSavepoint start = txn_savepoint(session->txn);
     Status st = delegation_begin_call(session);
 
-    session_settle_sequences(session, OK);
-    if (st == OK)
-        st = run_in_frame(session, query, args, result);
-    if (session->txn) /* a failed COMMIT leaves none */
-        st = delegation_end(session, st);
-    if (st == STATUS_MOVE) {
-        txn_undo_writes(session->txn, start);
-        session_settle_sequences(session, st);
-    }
-    return st;
+    return delegation_end_call(session, start,
+                               st ? st : run_in_frame(session, query, args, result));
 }
 
 Status routine_run_statement(Session *session, Run *run)

@@ -3,6 +3,7 @@
 // The coordinator's life cycle and its clock.
 // See coordinator.h.
 #include "shard/balance/blocks.h"
+#include "shard/coord/map_cache.h"
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
 #include "shard/health/notes.h"
@@ -37,6 +38,7 @@ Coordinator *coordinator_new(ShardService *service, Node *node)
     self->grantor = grantor_new(self);
     self->holder = holder_new(self);
     self->blocks = blocks_new(self);
+    self->maps = map_cache_new(node->scope);
     txn_manager_set_remote(node->txns, &remote_txn_ops, self);
     storage_set_sharded_size(node->storage, status_size, self);
     Ctx ctx;

@@ -72,6 +72,7 @@ struct Coordinator {
     _Atomic bool may_have_orphans[SETS_MAX]; /* pieces that no map names */
     _Atomic uint64_t table_version, fence_version;
     struct Blocks *blocks;
+    struct MapCache *maps;
     Mutex edit_mutex; /* held while the set table is changed */
     Thread director, mover;
 

@@ -2,6 +2,7 @@
 //
 // The shard maps of one transaction. Readers use the map of their snapshot and take no lock; the
 // old piece of a shard stays until the horizon has passed its move. Writers lock the newest map.
+#include "shard/coord/map_cache.h"
 #include "shard/coord/remote_txn.h"
 #include "txn/lock.h"
 
@@ -36,7 +37,7 @@ static Status load(Ctx *ctx, RemoteTxn *self, RelationId relation, Timestamp ts,
     Snapshot snapshot = {.read_ts = ts,
                          .own = txn_profile(self->txn).writes,
                          .view = storage_view_pin(self->coordinator->node->storage)};
-    ShardMap *map = NULL;
+    const ShardMap *map = NULL;
     bool found;
     Str row;
 
@@ -44,7 +45,7 @@ static Status load(Ctx *ctx, RemoteTxn *self, RelationId relation, Timestamp ts,
                   &found));
     bool is_known = found && known && str_equal(known->encoded, row);
     if (found && !is_known)
-        TRY(shard_map_decode(ctx, self->scope, row, &map));
+        TRY(map_cache_decode(ctx, self->coordinator->maps, self->scope, relation, row, &map));
     *out = is_known ? known : map;
 done:
     storage_view_unpin(snapshot.view);

@@ -154,9 +154,11 @@ static bool is_bulk_batch(const RemoteTxn *self)
 {
     size_t bytes = 0;
 
-    for (SetId set = 1; self->batch_relation && set <= self->last_set; set++)
+    if (!self->batch_relation || self->batch_failed)
+        return false;
+    for (SetId set = 1; set <= self->last_set; set++)
         bytes += self->branches[set] ? self->branches[set]->ops.len : 0;
-    return bytes >= BULK_BYTES_MIN && self->batch_only_adds && !self->batch_failed;
+    return (bytes >= BULK_BYTES_MIN && self->batch_only_adds) || txn_profile(self->txn).only_tries;
 }
 
 Status remote_settle_batch(Ctx *ctx, RemoteTxn *self)

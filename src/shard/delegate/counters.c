@@ -12,6 +12,8 @@
 #define SEQUENCE_BIT    (UINT64_C(1) << 32)
 /* With fewer recent draws, each value is asked for by itself. */
 #define BUSY_DRAWS      64u
+/* What a draw counts for after one by another session, which expects no order from it. */
+#define SHARED_WEIGHT   16u
 /* The end of a loan leaves a gap, so only a sequence with this many recent draws gets one. */
 #define LOAN_DRAWS      256u
 #define LOAN_COUNT_MAX  1000u
@@ -25,6 +27,7 @@ typedef struct Supply {
     Block block;
     uint64_t draws; /* halved for each HALF_LIFE_NS that had passed at `halved_ns` */
     int64_t halved_ns;
+    int32_t pid;             /* of the session that has drawn last */
     const RemoteTxn *drawer; /* asks the leader for the next block; the others wait for that */
     uint32_t waiters_count;  /* that have come since the last block was asked for */
     /* Of a sequence without a CACHE. */
@@ -229,6 +232,14 @@ done:
     return st;
 }
 
+static void count_draw_locked(Supply *supply, const Draw *draw, int32_t pid)
+{
+    bool is_shared = !draw->is_ordered && supply->pid != pid && supply->draws < BUSY_DRAWS;
+
+    supply->draws += is_shared ? SHARED_WEIGHT : 1;
+    supply->pid = pid;
+}
+
 static Status take(Ctx *ctx, RemoteTxn *self, Draw draw, uint64_t block_count, uint64_t *first)
 {
     Status st = OK;
@@ -250,7 +261,7 @@ static Status take(Ctx *ctx, RemoteTxn *self, Draw draw, uint64_t block_count, u
             shared->drawer = self;
     }
     if (is_taken || refills)
-        shared->draws++;
+        count_draw_locked(shared, &draw, txn_profile(self->txn).pid);
     mutex_unlock(&holder->mutex);
     if (st == OK && !is_taken)
         st = ask_leader(ctx, self, &draw, first);

@@ -170,6 +170,12 @@ typedef struct Access {
     int attnum;          /* 0: any column; -1: the whole relation */
 } Access;
 
+/* The text does not show the name of (SELECT * ...), which is that of the subquery's column. */
+typedef struct StarName {
+    const AstSublink *sublink;
+    const char *name;
+} StarName;
+
 typedef struct Binder {
     Ctx *ctx;
     Scope *scope;
@@ -181,10 +187,12 @@ typedef struct Binder {
     uint32_t sources_bound; /* items of FROM other than joins */
     uint64_t nodes_repeated;
     uint32_t views_depth;
-    const View *view;  /* whose text is being bound: it knows what its names mean */
-    uint32_t sublinks; /* subqueries in expressions around the work */
-    bool in_with;      /* a common table expression is being bound */
-    Cte *ctes_around;  /* what a data-modifying one may refer to */
+    const View *view;            /* whose text is being bound: it knows what its names mean */
+    uint32_t sublinks;           /* subqueries in expressions around the work */
+    const AstNode *exists_query; /* that of the innermost of them, if it is an EXISTS */
+    struct StarName *star_name;  /* of the target that is being bound; may be NULL */
+    bool in_with;                /* a common table expression is being bound */
+    Cte *ctes_around;            /* what a data-modifying one may refer to */
     bool stored; /* the tree comes from the catalog: its locations mean nothing to the client */
     uint32_t stored_depth;           /* stored texts entered from the tree that was given */
     struct InheritedLock *next_lock; /* for the query that is bound next */

@@ -199,47 +199,20 @@ static AstNode *make_call(Binder *b, const char *name, AstList args, int32_t loc
     return &call->node;
 }
 
-/* generate_series(1::int8, greatest(cardinality(a), cardinality(b))): numbers unnest's rows. */
-static AstNode *make_ordinality(Binder *b, const AstList *arrays, int32_t location)
-{
-    AstMinMax *greatest = ast_new(b->scope, AST_MIN_MAX, AstMinMax, location);
-    AstConst *one = ast_new(b->scope, AST_CONST, AstConst, location);
-    AstCast *cast = ast_new(b->scope, AST_CAST, AstCast, location);
-    AstNode **ends = scope_new_array(b->scope, AstNode *, 2);
-
-    greatest->args = (AstList){scope_new_array(b->scope, AstNode *, arrays->count), arrays->count};
-    for (uint32_t i = 0; i < arrays->count; i++)
-        greatest->args.items[i] =
-            make_call(b, "cardinality", (AstList){&arrays->items[i], 1}, location);
-    one->kind = AST_CONST_INT;
-    one->integer = 1;
-    cast->arg = &one->node;
-    cast->type = ast_new(b->scope, AST_TYPE_NAME, AstTypeName, location);
-    cast->type->name = (AstName){.schema = STR("pg_catalog"), .name = STR("int8")};
-    ends[0] = &cast->node;
-    ends[1] = &greatest->node;
-    return make_call(b, "generate_series", (AstList){ends, 2}, location);
-}
-
 static AstList side_by_side(Binder *b, const AstRangeFunction *ast)
 {
     const AstRowsFromItem *first = (const AstRowsFromItem *)ast->functions.items[0];
     const AstFuncCall *wide = is_wide_unnest(ast) ? (const AstFuncCall *)first->function : NULL;
     uint32_t count = wide ? wide->args.count : ast->functions.count;
-    AstList targets = {scope_new_array(b->scope, AstNode *, count + 1),
-                       count + (ast->ordinality && wide)};
+    AstList targets = {scope_new_array(b->scope, AstNode *, count), count};
 
     for (uint32_t i = 0; i < targets.count; i++) {
         AstTarget *target = ast_new(b->scope, AST_TARGET, AstTarget, ast->node.location);
-        if (i == count && wide)
-            target->value = make_ordinality(b, &wide->args, ast->node.location);
-        else if (wide)
+        if (wide)
             target->value =
                 make_call(b, "unnest", (AstList){&wide->args.items[i], 1}, ast->node.location);
         else
             target->value = ((const AstRowsFromItem *)ast->functions.items[i])->function;
-        if (i == count)
-            target->name = STR("ordinality");
         targets.items[i] = &target->node;
     }
     return targets;
@@ -345,7 +318,7 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
         item->alias->name = ast_target_name((const AstTarget *)select->targets.items[0]);
     }
     item->lateral = true;
-    Status st = ast->ordinality && !is_wide_unnest(ast) ? number_rows(b, item) : OK;
+    Status st = ast->ordinality ? number_rows(b, item) : OK;
     return st == OK ? bind_subselect_item(b, level, item, out) : st;
 }
 

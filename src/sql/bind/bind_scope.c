@@ -368,13 +368,21 @@ static Status check_column_clause(Binder *b, const Level *level, int32_t locatio
 
 static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t location)
 {
-    if ((item->table == NULL && item->tableoid == NULL) || !str_is(name, "tableoid"))
-        return bind_row_identity(b, item, name);
+    bool needs_grant =
+        item->table && location >= 0 && !b->stored && b->stored_depth == 0 && !b->is_expression;
+
+    if ((item->table == NULL && item->tableoid == NULL) || !str_is(name, "tableoid")) {
+        Expr *identity = bind_row_identity(b, item, name);
+
+        if (identity && needs_grant)
+            bind_need(b, item->table->object.oid, ACL_SELECT);
+        return identity;
+    }
     if (item->table && item->columns_count && !b->stored) /* the row counts as read for policies */
         bind_note_named(b, &(Expr){.kind = EXPR_COLUMN,
                                    .column = item->columns[0].expr->column,
                                    .location = location});
-    if (item->table && location >= 0 && !b->stored && b->stored_depth == 0 && !b->is_expression)
+    if (needs_grant)
         bind_need_tableoid(b, item->table->object.oid);
     if (item->tableoid)
         return expr_copy(b->scope, item->tableoid);

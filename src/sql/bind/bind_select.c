@@ -102,6 +102,24 @@ done:
     return st;
 }
 
+/* As in PostgreSQL, EXISTS does not compute a select list that cannot change its result. Only
+   volatile calls need to go here; the optimiser drops the other unused columns. */
+static void drop_volatile_targets(Binder *b, Select *select)
+{
+    const Level *level = select->level;
+    Tail *tail = &select->tail;
+
+    if (level->aggs.count || select->having || level->has_grouping_sets ||
+        level->window_calls.count || level->sets.count || select->ast->locking.count ||
+        tail->offset || (tail->limit && tail->limit->kind != EXPR_CONST))
+        return;
+    for (uint32_t i = 0; i < tail->targets.count; i++) {
+        Target *target = &tail->targets.data[i];
+        if (expr_is_volatile(target->expr))
+            target->expr = expr_null(b->scope, target->expr->type);
+    }
+}
+
 Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unknown,
                    BoundQuery *out)
 {
@@ -109,12 +127,15 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     Select select = {
         .ast = ast, .level = level, .tail = {.ast = ast, .keep_unknown = keep_unknown}};
     Level early = {0};
+    bool is_in_exists = b->exists_query == &ast->node;
 
     level->joins_open = true;
     TRY(bind_clauses(b, &select));
     level->joins_open = false;
     take_grouped_sets(b, &select, &early);
     TRY(regroup_all(b, &select));
+    if (is_in_exists && early.sets.count == 0)
+        drop_volatile_targets(b, &select);
     for (uint32_t i = 0; select.grouping.sets.count && i < select.grouping.groups.count; i++) {
         Expr *group = select.grouping.groups.data[i];
         if (bind_equality_key(b, group) != group)

@@ -86,19 +86,6 @@ static const AstColumnRef *star_of_row(Binder *b, const AstNode *value)
     return ref;
 }
 
-/* The text does not show the name of (SELECT * ...), which is that of the subquery's column. */
-static Str name_behind_star(const Expr *expr)
-{
-    while (expr->kind == EXPR_CAST)
-        expr = expr->args[0];
-    const Plan *plan = expr->kind == EXPR_SUBQUERY ? expr->subquery.plan : NULL;
-    for (uint32_t i = 0; plan && i < plan->columns_count; i++) {
-        if (plan->columns[i].id == expr->subquery.outputs[0] && plan->columns[i].name)
-            return str_from(plan->columns[i].name);
-    }
-    return STR("?column?");
-}
-
 static Status bind_target(Binder *b, Level *level, const AstTarget *ast, TargetList *out)
 {
     Status st = OK;
@@ -115,9 +102,15 @@ static Status bind_target(Binder *b, Level *level, const AstTarget *ast, TargetL
 
     if (is_star(ast->value))
         return bind_star(b, level, (const AstColumnRef *)ast->value, out);
-    TRY(bind_expr(b, level, ast->value, &expr));
-    Str name = ast->name.ptr ? ast->name : ast_target_name(ast);
-    push_target(b, out, expr, name.ptr ? name : name_behind_star(expr));
+    Str name = ast_target_name(ast);
+    StarName star = {name.ptr ? NULL : ast_naming_sublink(ast->value), "?column?"};
+    StarName *outer = b->star_name;
+
+    b->star_name = &star;
+    st = bind_expr(b, level, ast->value, &expr);
+    b->star_name = outer;
+    TRY(st);
+    push_target(b, out, expr, name.ptr ? name : str_from(star.name));
 done:
     return st;
 }

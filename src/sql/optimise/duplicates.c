@@ -4,6 +4,8 @@
 // expression if they matter to none of its readers. See duplicates.h.
 #include "sql/optimise/duplicates.h"
 
+#include "sql/optimise/paced.h"
+
 #define BUILD_FACTOR 4
 
 typedef struct Walk {
@@ -76,7 +78,7 @@ static void make_semi(Optimiser *o, Plan *plan, const IdSet *used)
     Plan *kept = plan->children[keeps_right], *other = plan->children[!keeps_right];
 
     if ((keeps_right && idset_overlaps(used, &left)) ||
-        plan->rows_estimate <= kept->rows_estimate || plan_is_volatile(plan))
+        plan->rows_estimate <= kept->rows_estimate || plan_is_volatile(plan) || plan_is_paced(plan))
         return;
     if (keeps_right) {
         ExprList keys = join->left_keys;

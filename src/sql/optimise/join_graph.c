@@ -6,10 +6,14 @@
 // two relations share are looked at together.
 #include "sql/optimise/join_order.h"
 
+#include "sql/optimise/paced.h"
+
 #include <math.h>
 
 #define SPILL_ROWS 10000.0
 #define COST_PAIR  0.02 /* gathered, looked at, dropped */
+/* A paced input is read whole only if that spares hashing so many rows. */
+#define PACED_ROWS 1e6
 #define ROWS_MAX   1e100L
 
 static RelMask class_mask(const EqualClass *class)
@@ -125,6 +129,7 @@ void graph_init(JoinGraph *g, Block *b)
             connect(g, b->conds.data[i].mask);
     }
     for (uint32_t i = 0; i < b->rels_count; i++) {
+        g->paced |= plan_is_paced(b->rels[i].plan) ? rel_bit(i) : 0;
         if (b->rels[i].op == JOIN_INNER)
             continue;
         g->operators |= rel_bit(i);
@@ -248,6 +253,12 @@ static double hash_cost(double build, double probe)
     return build * (COST_BUILD_ROW + penalty * 0.01) + probe * (COST_PROBE_ROW + penalty * 0.006);
 }
 
+/* Of reading all rows of a side before the join gives any. */
+static double collecting_penalty(const JoinGraph *g, const JoinNode *side)
+{
+    return side->set & g->paced ? hash_cost(PACED_ROWS, 0) : 0;
+}
+
 static bool has_equality(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
 {
     const Block *b = g->b;
@@ -319,6 +330,7 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     JoinType op = right->operand ? g->b->rels[__builtin_ctzll(right->set)].op : JOIN_INNER;
     double both = left->cost + right->cost;
     bool mirrored = op == JOIN_INNER || op == JOIN_LEFT || op == JOIN_SEMI || op == JOIN_ANTI;
+    bool is_symmetric = !right->operand && !left->operand && op == JOIN_INNER;
 
     if (paths_are_forced(g->b->o))
         both += COST_FORCED * left->rows;
@@ -328,16 +340,22 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->set = left->set | right->set;
     if (has_equality(g, left, right)) {
         both += (pairs_met(g, left, right, out->rows) - out->rows) * COST_PAIR;
-        offer(out, left, right, JOIN_HASH, false, both + hash_cost(right->rows, left->rows));
+        offer(out, left, right, JOIN_HASH, false,
+              both + hash_cost(right->rows, left->rows) + collecting_penalty(g, right));
         if (mirrored)
-            offer(out, left, right, JOIN_HASH, true, both + hash_cost(left->rows, right->rows));
+            offer(out, left, right, JOIN_HASH, true,
+                  both + hash_cost(left->rows, right->rows) + collecting_penalty(g, left));
     } else {
-        double pairs = left->rows * right->rows;
+        both += left->rows * right->rows * COST_NESTED_PAIR;
         offer(out, left, right, JOIN_NESTED_LOOP, false,
-              both + pairs * COST_NESTED_PAIR + right->rows * COST_BUILD_ROW);
+              both + right->rows * COST_BUILD_ROW + collecting_penalty(g, right));
+        if (is_symmetric && (right->set & g->paced))
+            offer(out, right, left, JOIN_NESTED_LOOP, false,
+                  both + left->rows * COST_BUILD_ROW + collecting_penalty(g, left));
     }
-    lookup_offer(g, left, right, out);
-    if (!right->operand && !left->operand && op == JOIN_INNER)
+    if (!(right->set & g->paced))
+        lookup_offer(g, left, right, out);
+    if (is_symmetric && !(left->set & g->paced))
         lookup_offer(g, right, left, out);
     if (op == JOIN_SEMI)
         lookup_offer_reversed(g, left, right, out);

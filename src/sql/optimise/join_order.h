@@ -36,6 +36,7 @@ typedef struct JoinGraph {
     RelMask neighbours[BLOCK_RELATIONS_MAX]; /* by classes and conditions over two relations */
     ARRAY(JoinBond) bonds;
     RelMask operators; /* relations that are right sides of operators */
+    RelMask paced;     /* see paced.h */
     bool cross;        /* cross products are allowed */
 } JoinGraph;
 

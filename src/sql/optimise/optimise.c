@@ -8,6 +8,7 @@
 #include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/duplicates.h"
 #include "sql/optimise/locking/locking.h"
+#include "sql/optimise/paced.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/nearest.h"
 #include "sql/optimise/unread.h"
@@ -30,6 +31,7 @@ typedef struct Survey {
     Ctx *ctx;
     uint32_t depth;
     uint32_t cte_max;
+    bool has_limit;
     Status status;
 } Survey;
 
@@ -57,6 +59,7 @@ static void survey_plan(Survey *s, const Plan *plan)
         error_hint(s->ctx, "The statement's plan is more than %d nodes deep.", OPTIMISE_DEPTH_MAX);
         return;
     }
+    s->has_limit |= plan->kind == PLAN_LIMIT;
     if (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE)
         s->cte_max = MAX(s->cte_max, plan->cte.id);
     plan_each_expr((Plan *)plan, survey_expr, s);
@@ -390,6 +393,8 @@ static Status rewrite_logical(Optimiser *o)
     TRY(verify_step(o, "binding"));
     TRY(normalise(o, slot));
     TRY(verify_step(o, "normalisation"));
+    if (o->cte_next > 1 || o->has_limit)
+        paced_mark(o, *slot);
     if (!o->env->planner.as_written) {
         TRY(unnest(o, slot));
         TRY(verify_step(o, "unnesting"));
@@ -430,6 +435,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     survey_plan(&survey, statement->plan);
     TRY(survey.status);
     o.cte_next = survey.cte_max + 1;
+    o.has_limit = survey.has_limit;
     locking_plan(&o);
     TRY(rewrite_logical(&o));
     origins_note(&o, statement->plan);

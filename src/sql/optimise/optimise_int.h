@@ -59,6 +59,7 @@ typedef struct Optimiser {
     IdSet two_valued;    /* marks whose UNKNOWN counts as false */
     uint32_t trials;     /* subtrees planned once more, to compare costs */
     double page_rows;    /* while unnesting: the LIMIT above the node; 0: none */
+    bool has_limit;      /* somewhere in the statement as it was bound */
     bool has_guards;     /* some partition is pruned at run time */
     const char *broken;  /* the first invariant that a rewrite found broken; NULL: none */
 } Optimiser;

@@ -113,6 +113,17 @@ static void push_through_window(LeafPush *p, const ExprList *conds)
     push_substituted(p, conds, map, &pure, 0);
 }
 
+/* As in PostgreSQL, rows that a condition outside a locking subquery rejects are not locked. The
+   condition also stays above, where it tests the newer version of a row that was waited for. */
+static void push_through_lock(LeafPush *p, const ExprList *conds)
+{
+    for (uint32_t i = 0; i < conds->count; i++) {
+        if (!expr_is_volatile(conds->data[i]) && !expr_has_subquery(conds->data[i]))
+            array_push(p->o->scope, &p->below[0], expr_copy(p->o->scope, conds->data[i]));
+    }
+    push_above(p, conds);
+}
+
 // --- joins that are no part of a block ---------------------------------------------------------
 
 /* FULL: NULLs of a side that nobody lets pass need not be made. */
@@ -193,6 +204,7 @@ static void split(LeafPush *p, const ExprList *conds)
             array_push(p->o->scope, passes ? &p->below[0] : &p->above, conds->data[i]);
         }
         break;
+    case PLAN_LOCK_ROWS: push_through_lock(p, conds); break;
     case PLAN_SETOP: push_through_setop(p, conds); break;
     case PLAN_WINDOW: push_through_window(p, conds); break;
     case PLAN_CTE: list_append(p->o->scope, &p->below[1], conds); break;

@@ -165,6 +165,7 @@ struct Plan {
     double rows_estimate;
     double cost;
     uint32_t node_id; /* for EXPLAIN ANALYZE's counters; dense from 0, set by plan_resolve */
+    bool is_paced;    /* see optimise/paced.h */
     union {
         ScanPlan scan;
         VirtualPlan virtual_table;

@@ -278,7 +278,7 @@ static void resolve_target(Resolver *r, AstTarget *target)
     for (uint32_t i = 0; i < target->indirection.count; i++)
         ast_walk(&target->indirection.items[i], visit, r);
     if (r->status == OK && target->name.ptr == NULL && !str_equal(name, ast_target_name(target)))
-        target->name = name.ptr ? name : STR("?column?");
+        target->name = name.ptr ? name : ast_target_name(target); /* its star is expanded now */
 }
 
 static bool visit(void *arg, AstNode **node)

@@ -16,12 +16,16 @@ char *wal_segment_path(const Wal *wal, uint32_t number)
     return mem_printf(WAL_SEGMENT_PATH, wal->dir, number);
 }
 
+/* Past the page cache, like the records that will replace them. */
 static Status write_zeros(Ctx *ctx, File *file, uint64_t bytes)
 {
     Status st = OK;
-    char *zeros = mem_alloc_zero(ZERO_BYTES);
+    char *zeros = mem_try_alloc_aligned(BLOCK_WRITER_BLOCK_BYTES, ZERO_BYTES);
 
+    ASSERT(zeros != NULL && "out of memory");
+    memset(zeros, 0, ZERO_BYTES);
     TRY(file_allocate(ctx, file, bytes));
+    file_write_directly(file);
     for (uint64_t at = 0; at < bytes; at += ZERO_BYTES) {
         TRY(file_write(ctx, file, zeros, (size_t)MIN(bytes - at, (uint64_t)ZERO_BYTES), at));
         /* In small portions: a long sync would hold up the commits beside it. */

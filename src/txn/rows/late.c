@@ -55,26 +55,24 @@ bool txn_may_lock_late(Txn *txn, RelationId relation)
     return true;
 }
 
-/* TXN-6 */
-Status txn_lock_writes(Ctx *ctx, Txn *txn)
+/* Fails if another transaction has changed a written row. With `locks`, also if one holds it. */
+static Status validate(Ctx *ctx, Txn *txn, bool locks)
 {
     Status st = OK;
-    Scope *scope = NULL;
+    Scope *scope = scope_open(NULL, "late locks");
+    WriteIter *iter = writeset_iter_new(scope, txn->writes);
     Timestamp newest;
     WriteItem item;
     bool live;
 
-    if (txn->late_count == 0 || !txn_has_written(txn))
-        return OK;
-    scope = scope_open(NULL, "late locks");
-    WriteIter *iter = writeset_iter_new(scope, txn->writes);
     while (writeset_iter_next(iter, &item)) {
         if (item.relation < RELATION_ID_USER_MIN || item.seen_ts == TIMESTAMP_MAX)
             continue;
         newest = TIMESTAMP_MAX;
-        bool is_granted;
-        TRY(txn_try_key(ctx, txn, &(KeyPlace){item.relation, item.key},
-                        item.tombstone ? ROW_WRITTEN : ROW_WRITTEN_NO_KEY, &is_granted));
+        bool is_granted = true;
+        if (locks)
+            TRY(txn_try_key(ctx, txn, &(KeyPlace){item.relation, item.key},
+                            item.tombstone ? ROW_WRITTEN : ROW_WRITTEN_NO_KEY, &is_granted));
         if (is_granted)
             TRY(storage_newest(ctx, txn->manager->storage, item.relation, item.key, &newest,
                                &live));
@@ -88,8 +86,33 @@ Status txn_lock_writes(Ctx *ctx, Txn *txn)
         error_hint(ctx, "The transaction might succeed if retried.");
         goto done;
     }
-    txn->late_count = 0;
 done:
     scope_close(scope);
+    return st;
+}
+
+/* TXN-6 */
+Status txn_lock_writes(Ctx *ctx, Txn *txn)
+{
+    if (txn->late_count == 0 || !txn_has_written(txn))
+        return OK;
+    Status st = validate(ctx, txn, true);
+
+    if (st == OK)
+        txn->late_count = 0;
+    return st;
+}
+
+Status txn_check_late_writes(Ctx *ctx, Txn *txn, Timestamp met_ts)
+{
+    Timestamp installed_ts = storage_installed_ts(txn->manager->storage);
+
+    if (txn->late_count == 0 || !txn_has_written(txn) ||
+        MIN(met_ts, installed_ts) <= txn->late_checked_ts)
+        return OK;
+    Status st = validate(ctx, txn, false);
+
+    if (st == OK)
+        txn->late_checked_ts = installed_ts;
     return st;
 }

@@ -337,12 +337,15 @@ Status bind_sublink(Binder *b, Level *level, const AstSublink *ast, Expr **out)
 {
     Status st = OK;
     int32_t location = ast->node.location;
+    const AstNode *outer_exists = b->exists_query;
     BoundQuery query;
 
     TRY(check_subquery_clause(b, level, location));
+    b->exists_query = ast->kind == AST_SUBLINK_EXISTS ? ast->query : NULL;
     b->sublinks++;
     st = bind_query(b, level, ast->query, false, &query);
     b->sublinks--;
+    b->exists_query = outer_exists;
     TRY(st);
     switch (ast->kind) {
     case AST_SUBLINK_EXISTS:
@@ -352,6 +355,8 @@ Status bind_sublink(Binder *b, Level *level, const AstSublink *ast, Expr **out)
         TRY(check_one_column(b, &query, location));
         *out = make_subquery(b, SUBQUERY_SCALAR, &query, query.columns[0].type, 0);
         (*out)->typmod_use = query.columns[0].declared ? TYPMOD_REPORTED : TYPMOD_HIDDEN;
+        if (b->star_name && b->star_name->sublink == ast)
+            b->star_name->name = bind_c(b, query.columns[0].name);
         break;
     case AST_SUBLINK_ARRAY:
         TRY(check_one_column(b, &query, location));

@@ -7,6 +7,8 @@
 
 #include "sql/optimise/distribute/distribute.h"
 
+#include "sql/optimise/paced.h"
+
 /* The copies of a broadcast; a plan outlives changes of the cluster's size. */
 #define BROADCAST_COPIES 3.0
 /* An input from the coordinator is held in its memory. */
@@ -110,7 +112,8 @@ static void offer(JoinPlacement *best, const Plan *join, const Spread sides[2], 
     if (share_a_shard(sides) || distribute_lies_by(&sides[!stays], sides[stays].table, &keys))
         cost = -1;
     else if ((!sides[!stays].table && values_of(moved) > INPUT_VALUES_MAX) ||
-             plan_is_volatile(moved) || (keys.count == 0 && is_preserved(join->join.type, !stays)))
+             plan_is_volatile(moved) || plan_is_paced(moved) ||
+             (keys.count == 0 && is_preserved(join->join.type, !stays)))
         return;
     if (cost < best->cost)
         *best = (JoinPlacement){.cost = cost, .stays = stays, .keys = keys};

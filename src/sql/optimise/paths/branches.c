@@ -71,13 +71,12 @@ static bool add_arms(Split *split, const ExprList *conjuncts, uint32_t at, uint3
             array_push(scope, &split->path->branches, (ScanBranch){.matches_all = any->args[i]});
             continue;
         }
-        ExprList arm = {0};
-        list_append(scope, &arm, conjuncts);
-        arm.data[at] = expr_bool(scope, true);
-        expr_conjuncts(scope, any->args[i], &arm);
-        bool is_nested = array_last(&arm)->kind == EXPR_OR && depth < NESTING_MAX;
-        if (!(is_nested ? add_arms(split, &arm, arm.count - 1, depth + 1)
-                        : add_branch(split, &arm)))
+        ExprList *arm = scope_new(scope, ExprList); /* the search keeps it */
+        list_append(scope, arm, conjuncts);
+        arm->data[at] = expr_bool(scope, true);
+        expr_conjuncts(scope, any->args[i], arm);
+        bool is_nested = array_last(arm)->kind == EXPR_OR && depth < NESTING_MAX;
+        if (!(is_nested ? add_arms(split, arm, arm->count - 1, depth + 1) : add_branch(split, arm)))
             return false;
     }
     return true;

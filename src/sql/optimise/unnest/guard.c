@@ -4,6 +4,7 @@
 // subquery for every outer row and over every inner row, also those that a CASE branch or the
 // correlation would have excluded. Expressions that can fail are therefore wrapped in CASE WHEN
 // guard THEN ... END, which still allows a hash join.
+#include "sql/optimise/paced.h"
 #include "sql/optimise/unnest/unnest_int.h"
 #include "sql/plan/effects.h"
 
@@ -164,7 +165,8 @@ static bool add_gate(Unnest *u, Expr *subquery, Expr *guard)
 {
     Scope *scope = u->o->scope;
 
-    if (guard == NULL || u->o->column_next > GATE_COLUMNS_MAX || plan_is_volatile(u->child))
+    if (guard == NULL || u->o->column_next > GATE_COLUMNS_MAX || plan_is_volatile(u->child) ||
+        plan_is_paced(u->child))
         return false;
     ExprList conditions = {0};
     expr_conjuncts(scope, guard, &conditions);

@@ -5,6 +5,7 @@
 // values at once and joined; where a row finds none, count is 0 and every other aggregate NULL, and
 // what the subquery computes of it is computed above the join, so that the "count bug" cannot
 // happen.
+#include "sql/optimise/paced.h"
 #include "sql/optimise/paths/probe.h"
 #include "sql/optimise/unnest/unnest_int.h"
 #include "sql/plan/effects.h"
@@ -157,7 +158,8 @@ static Plan *join_aggregate(Pull *p, Plan *child, ScalarAggregate *s)
 
     if (aggregate_is_free(p, s->aggregate))
         join = join_keyed(p, child, s->aggregate);
-    else if (domain_is_possible(p, s->aggregate) && !probing_is_cheaper(p, child, s->aggregate))
+    else if (domain_is_possible(p, s->aggregate) && !plan_is_paced(child) &&
+             !probing_is_cheaper(p, child, s->aggregate))
         join = domain_join(p, child, s->aggregate);
     else
         return NULL;

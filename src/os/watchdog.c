@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A thread that sleeps until the session's deadline. It is woken only for an earlier one, so a
+// A thread that sleeps until the next deadline. It is woken only for an earlier one, so a
 // series of short statements costs no system calls. See watchdog.h.
-#include "session/watchdog.h"
+#include "os/watchdog.h"
 
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
 struct Watchdog {
-    Session *session;
+    WatchdogCheck check;
+    void *arg;
     Thread thread;
     Mutex mutex; /* guards the rest */
     Condition changed;
@@ -24,12 +25,10 @@ static void watch(void *arg)
     mutex_lock(&self->mutex);
     while (!self->is_closing) {
         int64_t now_ns = clock_mono_ns();
-        if (self->is_armed) {
-            session_cancel_overdue(self->session, now_ns);
-            self->wakes_ns = session_deadline_ns(self->session);
-        } else if (self->wakes_ns <= now_ns) {
+        if (self->is_armed)
+            self->wakes_ns = self->check(self->arg, now_ns);
+        else if (self->wakes_ns <= now_ns)
             self->wakes_ns = INT64_MAX;
-        }
         if (self->wakes_ns == INT64_MAX)
             condition_wait(&self->changed, &self->mutex);
         else
@@ -48,14 +47,14 @@ static void start(Watchdog *self)
         error_clear(&ctx);
 }
 
-void watchdog_arm(Watchdog **watchdog, Session *session)
+void watchdog_arm(Watchdog **watchdog, WatchdogCheck check, void *arg)
 {
-    int64_t deadline_ns = session_deadline_ns(session);
     Watchdog *self = *watchdog;
 
     if (self == NULL) {
         self = *watchdog = mem_alloc_zero(sizeof *self);
-        self->session = session;
+        self->check = check;
+        self->arg = arg;
         self->wakes_ns = INT64_MAX;
         mutex_init(&self->mutex);
         condition_init(&self->changed);
@@ -64,7 +63,7 @@ void watchdog_arm(Watchdog **watchdog, Session *session)
         start(self);
     mutex_lock(&self->mutex);
     self->is_armed = true;
-    session_cancel_overdue(session, clock_mono_ns()); /* a transaction may have idled too long */
+    int64_t deadline_ns = check(arg, clock_mono_ns()); /* one may have passed already */
     if (deadline_ns < self->wakes_ns) {
         self->wakes_ns = deadline_ns;
         condition_signal(&self->changed);
