@@ -20,7 +20,9 @@ TARGET = 0.8
 # Each run has a share of the time.
 RUNS = [(3, "queries/run.py"), (1, "queries/run.py", "--mode", "plans"), (1, "queries/run.py", "--mode", "tiers"),
         (1, "queries/run.py", "--mode", "sharded"), (4, "schemas/schemas.py"), (1, "schemas/schemas.py", "--sharded"),
-        (1, "interleavings/run.py"), (2, "objects/run.py"), (1, "objects/run.py", "--forms")]
+        (1, "interleavings/run.py"), (2, "objects/run.py"), (1, "objects/run.py", "--forms"),
+        (0.7, "objects/run.py", "--features"), (0.7, "objects/run.py", "--restore", "--template"),
+        (0.7, "objects/run.py", "--forms", "--version-18")]
 
 
 def generate(build, seconds):
@@ -59,7 +61,7 @@ def share(lines, prefix):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", nargs="?", type=lambda text: Path(text).resolve(), default=ROOT / "build/coverage")
-    parser.add_argument("--seconds", type=float, default=900, help="for all generators; 0 reports the last run")
+    parser.add_argument("--seconds", type=float, default=1020, help="for all generators; 0 reports the last run")
     parser.add_argument("--files", type=int, default=20, help="list this many files with the most missed lines")
     options = parser.parse_args()
     if options.seconds:

@@ -75,6 +75,9 @@ INTENDED = {
     "view-default": Intended(
         "Views have no defaults of their own, and NULL is never what was meant.",
         "sql.md", "`SET column = DEFAULT` through a view takes the table's default"),
+    "typed-row-literal": Intended(
+        "The other operand gives it its type, as for any other literal. PostgreSQL has not implemented that.",
+        "sql.md", "A composite value can be compared with a string literal that has no cast"),
     "domain-operators": Intended(
         "A domain's values have the type below it.",
         "sql.md", "have the operators of their base types"),
@@ -87,6 +90,12 @@ INTENDED = {
     "unchanged-foreign-key": Intended(
         "PostgreSQL checks it, and locks the parent, if the same transaction wrote the old version of the row.",
         "transactions.md", "A foreign key that keeps its value is not checked"),
+    "checks-in-one-batch": Intended(
+        "One query looks up all the keys. PostgreSQL runs one for each row, in the order of the writes.",
+        "transactions.md", "A foreign key's pending checks run together"),
+    "actions-keep-snapshot": Intended(
+        "An action is a write like any other, so the first updater wins. PostgreSQL passes over the row, which the transaction then sees as an orphan.",
+        "transactions.md", "a foreign key's action fails with 40001 if another transaction has since deleted the referencing row"),
     "lock-before-check": Intended(
         "PostgreSQL first checks the row that it computes from the snapshot, and can fail for a version that it would never write.",
         "transactions.md", "An `UPDATE` locks its row before it checks the new version"),
@@ -120,6 +129,9 @@ INTENDED = {
     "row-queue": Intended(
         "PostgreSQL also queues it if the row's header still names a stronger lock of a transaction that has ended.",
         "transactions.md", "A request that conflicts with no holder of the row is granted at once"),
+    "wait-ends-with-lock": Intended(
+        "Once the savepoint that took a row lock is released, PostgreSQL waits for the whole transaction, even if the lock is undone.",
+        "transactions.md", "A wait for a row ends as soon as a rollback to a savepoint frees it"),
     "early-deadlock": Intended(
         "PostgreSQL waits for the holders of a shared row lock one by one, and finds the same cycle later.",
         "transactions.md", "A request waits for all holders of a row at once"),
@@ -181,6 +193,9 @@ INTENDED = {
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",
         "values.md", "one plan may raise an error that another never reaches"),
+    "fewer-restrictions": Intended(
+        "The query is valid, and PostgreSQL only lacks a way to run it.",
+        "sql.md", "Some queries run that PostgreSQL refuses as unsupported (0A000)"),
     "outer-grouping": Intended(
         "Its meaning is the same as outside the subquery, and the released versions accept it.",
         "sql.md", "`GROUPING` in a subquery accepts any grouped expression of the outer query"),
@@ -235,6 +250,9 @@ INTENDED = {
     "merge-moves-as-update": Intended(
         "PostgreSQL hides such a row from the triggers on UPDATE, and from all if the MERGE neither inserts nor deletes.",
         "partitioning.md", "A row that `MERGE` moves is in the transition tables of `UPDATE`"),
+    "lost-moved-row": Intended(
+        "PostgreSQL runs no action and no check for such a row, and so leaves orphans.",
+        "partitioning.md", "Foreign keys act on a moved row even if a `BEFORE INSERT` trigger then skips it"),
     "moved-generated": Intended(
         "The trigger may still change what the column is computed from.",
         "partitioning.md", "Generated columns are NULL in the `BEFORE INSERT` triggers of a row that moves"),
@@ -244,6 +262,34 @@ INTENDED = {
     "assignment-through-text": Intended(
         "The released versions accept such statements.",
         "routines.md", "A cast to a string type that is only explicit leaves assignments to the type's own text"),
+    # Faults of PostgreSQL 15
+    "default-partition-rows": Intended(
+        "With a NULL in the list, it looks only for NULLs there.",
+        "sql.md", "`ATTACH PARTITION` checks the default partition for all values of a list"),
+    "partitions-not-null": Intended(
+        "Its partitions only lose the constraint, or get the actions in another order.",
+        "sql.md", "The actions of one `ALTER TABLE` have the same effect on partitions as on their parent"),
+    "generated-in-upsert": Intended(
+        "It counts every generated column as updated; PostgreSQL 18 does not.",
+        "sql.md", "In an upsert, `UPDATE OF` a generated column fires only if the column's inputs are assigned"),
+    "generated-domain-view": Intended(
+        "It gives the column its domain's default, and then refuses the row.",
+        "sql.md", "A view over a generated column of a domain accepts inserts"),
+    "orphaned-check-count": Intended(
+        "It still counts such checks as inherited.",
+        "sql.md", "If a child keeps a column that its parent drops, the checks on it are no longer inherited"),
+    "column-grant-circle": Intended(
+        "It sees a circle of grants where there is none.",
+        "sql.md", "A grant option on a column can rest on one for the table"),
+    "sort-key-overwrites": Intended(
+        "It appends to the output column itself.",
+        "sql.md", "A sort key's `||` does not change an array beside a set-returning function"),
+    "folded-collation": Intended(
+        "It takes the collation of the branch that a constant condition leaves, except WITH NO DATA.",
+        "sql.md", "A column that `CREATE TABLE AS` or a materialized view makes from a `CASE` has the collation of the whole expression"),
+    "internal-errors": Intended(
+        "An internal error, or a dump that does not restore, is no behaviour to copy.",
+        "sql.md", "Statements on which PostgreSQL fails internally, and dumps that it cannot restore, can succeed"),
 }
 
 

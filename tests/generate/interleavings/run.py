@@ -52,6 +52,11 @@ class Comparison:
         self.blockers = set()  # before the step at hand
         self.writes_child = set()  # the connections whose transactions may have
         self.rewrites_child = False  # a transaction may have updated a row of child that it had written
+        self.checks = collections.Counter()  # by connection: its transaction's statements that may have deferred a check
+        self.has_action = False  # the foreign key of child has one
+        self.unlinkers = set()  # the connections that may have taken a row of child from its parent
+        self.has_released = set()  # the connections whose transactions have released a savepoint
+        self.xact_lockers = set()  # the connections that may hold an advisory lock until their transactions end
         self.has_cursor = set()  # the connections that may have one open
         self.keeps_snapshot = set()  # the connections above READ COMMITTED
         self.freed_keys = set()  # of (connection, table): it may have deleted a key
@@ -68,8 +73,18 @@ class Comparison:
     def _queues_for_row(self):
         return self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'tuple' AND NOT granted")
 
+    def _tries_during_release(self, step, ours, theirs):
+        """Whether only woken statements differ that try an advisory lock, which their waker may be about to release.
+
+        A transaction releases its locks one after another, so a waiter that the first wakes can still find the last held."""
+        return all("pg_try" in self.last[name] and name != step.name and self.xact_lockers - {name}
+                   and kind_of(ours[name]) == kind_of(theirs[name]) == "result"
+                   for name in theirs if ours[name] != theirs[name])
+
     def _note(self, step):
         self.last[step.name] = step.text
+        if "advisory_xact_lock" in step.text:
+            self.xact_lockers.add(step.name)
         step = Step(step.name, step.text.removeprefix("COPY ("))
         self.is_serializable |= "SERIALIZABLE" in step.text
         self.blockers = {blocker for _, blocker in self.theirs.edges}
@@ -78,6 +93,15 @@ class Comparison:
             self.writes_child.add(step.name)
         elif step.text in ("COMMIT", "ROLLBACK"):
             self.writes_child.discard(step.name)
+        if step.text.startswith("BEGIN"):
+            self.checks[step.name] = 0
+            self.has_released.discard(step.name)
+            self.xact_lockers.discard(step.name)
+        if step.text.startswith("RELEASE"):
+            self.has_released.add(step.name)
+        self.checks[step.name] += bool(re.search(r"(INSERT INTO|UPDATE) (book|child)\b", step.text))
+        if re.match(r"DELETE FROM child|UPDATE child SET parent = \d", step.text):
+            self.unlinkers.add(step.name)
         if step.text.startswith(("DECLARE", "BIND")):
             self.has_cursor.add(step.name)
         self._note_keys(step)
@@ -112,6 +136,23 @@ class Comparison:
         return wanted and any(re.search(rf"parent VALUES \(\d, {wanted[1] or wanted[2]},.*ON CONFLICT \(code\)", self.last[name])
                               for name in self.theirs.pending if name != step.name)
 
+    def _checks_several_keys(self, name, *outcomes):
+        """Whether one server waits and the other finds an orphan, among the deferred checks of several rows."""
+        return (self.checks[name] > 1 and self.last[name].startswith(("COMMIT", "SET CONSTRAINTS"))
+                and "ERROR 23503" in outcomes and (WAITS in outcomes or "ERROR 40P01" in outcomes))
+
+    def _acts_on_unlinked_row(self, name, own, other):
+        """Whether only dbaspot fails to serialize the removal of a parent, whose child another connection may have taken away."""
+        return (own == "ERROR 40001" != other and self.has_action and name in self.keeps_snapshot and self.unlinkers - {name}
+                and re.search(r"DELETE FROM parent|THEN DELETE|parent .*SET (id|code) = (\d|excluded)", self.last[name]))
+
+    def _awaits_undone_lock(self, step, differing, theirs):
+        """Whether a rollback to a savepoint leaves only PostgreSQL's waiters waiting, for a transaction with a released savepoint."""
+        is_undo = step.text.startswith("ROLLBACK TO") or "ERROR" in theirs[step.name]
+        return (is_undo and step.name in self.has_released and step.name not in differing
+                and any(theirs[name] == WAITS and (name, step.name) in self.theirs.edges for name in differing)
+                and self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted"))
+
     def _deadlocks_later(self):
         """Whether PostgreSQL reports a deadlock once the connections that do not wait have rolled back."""
         others = [name for name in sorted(self.last) if name not in self.theirs.pending]
@@ -132,6 +173,12 @@ class Comparison:
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
         differing = {name for name in theirs if ours.get(name) != theirs[name]}
+        if self._awaits_undone_lock(step, differing, theirs):
+            return intended("wait-ends-with-lock")
+        if any(self._checks_several_keys(name, ours.get(name), theirs[name]) for name in differing):
+            return intended("checks-in-one-batch")
+        if any(self._acts_on_unlinked_row(name, kind_of(ours[name]), kind_of(theirs[name])) for name in differing):
+            return intended("actions-keep-snapshot")
         if any("pg_try" in self.last[name] and name in self.blockers and ours[name] != WAITS for name in differing):
             return intended("holder-goes-first")  # it has waited for a row first
         tries_no_row = is_attempt and ("pg_try" in step.text or "FOR " not in step.text)
@@ -156,6 +203,7 @@ class Comparison:
     def step(self, step):
         """Returns a Difference or None. A connection that waits skips its turn."""
         if step.name == SETUP:
+            self.has_action |= bool(re.search("ON DELETE (CASCADE|SET NULL)", step.text))
             ours, theirs = (outcome_of(side.control.run(step.text)) for side in (self.ours, self.theirs))
             return None if ours == theirs else harness.Difference("setup", ours, theirs)
         if step.name in self.theirs.pending:
@@ -169,7 +217,7 @@ class Comparison:
             raise Race
         if ours == theirs:
             return None
-        if self._is_intended(step, ours, theirs):
+        if self._tries_during_release(step, ours, theirs) or self._is_intended(step, ours, theirs):
             raise Race
         name = next(name for name in sorted(theirs) if ours[name] != theirs[name])
         return harness.Difference(f"{self.last[name].split()[0]}: {kind_of(ours[name])}, not {kind_of(theirs[name])}",

@@ -30,6 +30,8 @@ CONTENTS = {
     "booking": "SELECT id, room, during FROM booking",
     "ticket": "SELECT id, parent FROM ticket",
     "paper": "SELECT id, owner, v FROM paper",
+    "shelf": "SELECT id, v FROM shelf",
+    "book": "SELECT id, shelf FROM book",
 }
 
 
@@ -42,6 +44,8 @@ CREATE TABLE part_1 PARTITION OF part FOR VALUES IN (1); CREATE TABLE part_2 PAR
 CREATE TABLE booking (id int PRIMARY KEY, room int, during int4range, EXCLUDE USING gist (room WITH =, during WITH &&));
 CREATE TABLE ticket (id serial PRIMARY KEY, parent int UNIQUE);
 CREATE TABLE paper (id int PRIMARY KEY, owner text, v int); ALTER TABLE paper ENABLE ROW LEVEL SECURITY;
+CREATE TABLE shelf (id int PRIMARY KEY, v int); INSERT INTO shelf VALUES (1, 10), (2, 20);
+CREATE TABLE book (id int PRIMARY KEY, shelf int REFERENCES shelf DEFERRABLE INITIALLY DEFERRED);
 GRANT USAGE ON SCHEMA work TO clerk; GRANT ALL ON paper, parent TO clerk;
 INSERT INTO paper VALUES (1, 'clerk', 10), (2, 'clerk', 20), (3, 'boss', 30);
 CREATE VIEW parent_view AS SELECT id, code, v FROM parent WHERE v < 40; CREATE SEQUENCE counter;
@@ -86,6 +90,7 @@ def row_locks(c):
         f"SELECT id, v FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1 {locking(c)}",
         f"SELECT id, v FROM parent_view WHERE {rows(c)} ORDER BY id {locking(c)}",
         f"SELECT s.w FROM (SELECT id, v + 1 AS w FROM parent WHERE {rows(c)}) s ORDER BY id {locking(c)}",
+        f"SELECT id, v FROM (SELECT * FROM parent ORDER BY id {locking(c)}) s WHERE {rows(c)}",
         f"SELECT p.v, c.v FROM parent p JOIN child c ON c.parent = p.id WHERE {rows(c, 'p.')} ORDER BY p.id, c.id "
         f"FOR {c.pick(STRENGTHS)} OF {c.pick(['p', 'c', 'p, c'])}",
         f"SELECT p.v, c.v FROM parent p LEFT JOIN child c ON c.v = p.v WHERE p.id = {key(c)} FOR UPDATE OF p",
@@ -189,6 +194,7 @@ def advisory_locks(c):
 def sequences(c):
     return c.pick([
         "SELECT nextval('counter')",
+        "SELECT currval('counter')",
         f"SELECT setval('counter', {10 * key(c)})",
         f"ALTER SEQUENCE counter {c.pick(['RESTART WITH 100', 'INCREMENT BY 5'])}",
         f"INSERT INTO ticket (parent) VALUES ({key(c)}) {c.pick(['', 'ON CONFLICT DO NOTHING'])} RETURNING id",
@@ -211,6 +217,17 @@ def definitions(c):
         "TRUNCATE child",
         "CLUSTER child USING child_pkey",
     ])
+
+
+def rewrites(c):
+    """A deferred check takes its first lock on the referenced table, which may have got new storage by then."""
+    if c.chance(45):
+        return f"INSERT INTO book VALUES ({1 + c.below(20)}, {c.pick([1, 1, 2, 3])})"
+    rewrite = c.pick(["ALTER TABLE shelf ALTER v TYPE bigint USING v + 1", "CLUSTER shelf USING shelf_pkey",
+                      f"ALTER TABLE shelf ADD IF NOT EXISTS noise_{c.below(3)} float DEFAULT random()"])
+    write = c.pick([f"DELETE FROM shelf WHERE id = {key(c)}", f"UPDATE shelf SET id = 3 WHERE id = {key(c)}",
+                    "INSERT INTO shelf VALUES (3, 30)"])
+    return c.pick([rewrite, write, f"{rewrite}; {write}", f"{rewrite}; {write}", "SET CONSTRAINTS ALL IMMEDIATE"])
 
 
 def cursors(c):
@@ -282,4 +299,4 @@ def savepoints(c):
 
 
 FEATURES = [row_locks, updates, foreign_keys, upserts, merges, savepoints, partitions, exclusions, table_locks,
-            advisory_locks, sequences, definitions, cursors, current_rows, portals, laterals, policies, copies]
+            advisory_locks, sequences, definitions, rewrites, cursors, current_rows, portals, laterals, policies, copies]

@@ -3,6 +3,7 @@
 of PostgreSQL 16 to 18. The notation is that of grammar.py.
 
 In PostgreSQL 15 the actions of a foreign key between two collations leave orphans, so only keys with one collation get actions.
+It also finds the children of a deterministic key by their own collation, so that key gets no nondeterministic children.
 """
 
 from differences import intended
@@ -99,13 +100,17 @@ partial:
     {n > 1|n > 5|n = 7|n IS NOT NULL|live|live = true|NOT live|live = false|s = 'a'|s IN ('a', 'b')|(live OR n > 1)|live AND n > 1}
 
 collated_key:
-    ALTER TABLE usage ADD CONSTRAINT {one|two} FOREIGN KEY (@spelled) REFERENCES word (@spelled){|| NOT VALID}
+    ALTER TABLE usage ADD CONSTRAINT {one|two} FOREIGN KEY @spelled_key{|| NOT VALID}
     ALTER TABLE usage ADD CONSTRAINT {one|two} FOREIGN KEY {(exact) REFERENCES word (exact)|(caseless) REFERENCES word (caseless)} ON DELETE {CASCADE|SET NULL|RESTRICT}
     ALTER TABLE usage {DROP|VALIDATE} CONSTRAINT {one|two}
     INSERT INTO usage (id, @spelled) VALUES (@key, @spelling)
     INSERT INTO usage (id, @spelled) VALUES (@key, @spelling)
     INSERT INTO word (id, @spelled) VALUES (@key, @spelling)
     {DELETE FROM word WHERE id = @key|DELETE FROM usage WHERE id = @key|TABLE usage}
+spelled_key:
+    (exact) REFERENCES word (exact)
+    (@spelled) REFERENCES word (caseless)
+    (@spelled) REFERENCES word (bare)
 spelled:
     {exact|caseless|bare}
 spelling:

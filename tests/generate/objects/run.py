@@ -106,7 +106,7 @@ def is_of_extension(function):
 
 
 def is_excused(steps, ours, theirs):
-    """For the last of the steps. XX000 is a fault of PostgreSQL."""
+    """For the last of the steps."""
     statement = steps[-1]
     if not ours.error and theirs.error == "42P07" and "ALTER TYPE pair RENAME TO renamed" in steps:
         return "renamed" in theirs.message and intended("shared-type-names")
@@ -120,16 +120,20 @@ def is_excused(steps, ours, theirs):
     child = re.match(r'cannot (?:update|delete from) table "(\w*kid|side)"', theirs.message or "")
     if child and not ours.error and not re.search(rf"(UPDATE|FROM|INTO) (ONLY )?{child[1]}\b", statement):
         return intended("unwritten-children")
-    # A fault of PostgreSQL: it sees a circle if a grant option on a column rests on one for the table.
+    if statement.startswith("UPDATE whole") and theirs.tag == b"UPDATE 0" and (ours.message or "").startswith('cannot update table "kid"'):
+        return intended("lost-moved-row")
     if "granted back to your own grantor" in (theirs.message or "") and not ours.error and "(id)" in statement:
-        return True
+        return intended("column-grant-circle")
     denied = re.fullmatch(r"permission denied for function (\w+)", theirs.message or "")
     if denied and not ours.error and "CREATE EXTENSION" in statement and is_of_extension(denied[1]):
         return intended("extension-privileges")
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
-    return theirs.error == "XX000" or counts_dropped_checks(steps, ours, theirs) or (
-        not ours.error and bool(theirs.error) and any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE))
+    if theirs.error == "XX000":
+        return intended("internal-errors")
+    if counts_dropped_checks(steps, ours, theirs):
+        return intended("orphaned-check-count")
+    return not ours.error and bool(theirs.error) and any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE)
 
 
 class Objects:

@@ -54,6 +54,7 @@ class Connection:
     def send(self, step):
         """Sends everything at once, so that two servers work at the same time."""
         messages = [wire.query("begin" + "".join(f"; set local {setting}" for setting in step.settings))]
+        names = {}
         for text in step.texts():
             if step.protocol == "simple":
                 messages.append(wire.query(text))
@@ -61,9 +62,11 @@ class Connection:
             if step.protocol == "describe":
                 messages += [wire.parse(text), wire.describe("S"), wire.SYNC]
                 continue
-            messages += [wire.parse(text, types=[self.type_oids.get(kind, 0) for kind, _ in step.parameters]),
-                         wire.bind([value and value.encode() if value != "" else b"" for _, value in step.parameters],
-                                   results=[int(step.protocol == "binary")]),
+            if not step.caches or text not in names:
+                names[text] = f"cached{len(names)}" if step.caches else ""
+                messages.append(wire.parse(text, names[text], [self.type_oids.get(kind, 0) for kind, _ in step.parameters]))
+            messages += [wire.bind([value and value.encode() if value != "" else b"" for _, value in step.parameters],
+                                   statement=names[text], results=[int(step.protocol == "binary")]),
                          wire.describe("P"), wire.execute(), wire.SYNC]
         self.client.send(*messages)
 
@@ -152,14 +155,14 @@ def compare_errors(ours, theirs):
     if isinstance(ours, Error) and ours.code.startswith("XX"):
         return f"internal error: {without_names(ours.message)}"
     errors = [outcome for outcome in (ours, theirs) if isinstance(outcome, Error)]
-    # A statement with several faults may report any of them.
-    if len(errors) == 2 or is_excused(errors[0]):
+    if (len(errors) == 2 and intended("first-error")) or is_excused(errors[0]):
         return None
-    # PostgreSQL cannot plan every FULL JOIN, nor hash every type.
-    if errors[0] is theirs and theirs.code in ("0A000", "XX000"):
+    if errors[0] is theirs and theirs.code == "0A000" and intended("fewer-restrictions"):
+        return None
+    if errors[0] is theirs and theirs.code == "XX000" and intended("internal-errors"):
         return None
     # Its EXECUTE fails if folding the parameters changes a type modifier of the result.
-    if errors[0] is theirs and theirs.message == "query result type does not match portal result type":
+    if errors[0] is theirs and theirs.message == "query result type does not match portal result type" and intended("folded-modifiers"):
         return None
     if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
         return None
@@ -186,7 +189,7 @@ def overwrites_array(ours, theirs, step):
                                 other.startswith(own[:-1] + b","))
 
     return (re.search(r"(generate_series|unnest)\(.* order by \(+\w+\.\w+\)* \|\| ", str(step)) and len(ours) == len(theirs) and
-            all(all(map(is_extended, a, b)) for a, b in zip(ours, theirs, strict=True)))
+            all(all(map(is_extended, a, b)) for a, b in zip(ours, theirs, strict=True)) and intended("sort-key-overwrites"))
 
 
 def compare(ours, theirs, step):

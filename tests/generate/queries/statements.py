@@ -11,6 +11,13 @@ from values import is_key_type, quoted, type_name
 
 FETCHES = ["fetch 2", "fetch next", "fetch prior", "fetch last", "fetch absolute 3", "fetch relative -2", "move 1",
            "fetch backward 2", "fetch first", "fetch all", "move backward all"]
+# The ways in which PL/pgSQL takes a query's rows. `r` is a record, `k` a number and `c` a cursor.
+# ROW_COUNT is defined only after a command, so one follows each expression.
+CONSUMERS = ["§ into r", "§ into strict r", "execute $q$ § $q$ into r", "execute $q$ § $q$ into strict r", "execute $q$ § $q$",
+             "perform * from (§) q", "k = (select q.n from (§) q limit 1); perform k", "if exists (§) then k = 1; end if; perform k",
+             "for r in § loop exit; end loop", "for r in execute $q$ § $q$ loop k = k + 1; exit when k = 12; end loop",
+             "open c no scroll for §; fetch c into r", "open c no scroll for execute $q$ § $q$; move forward 3 in c",
+             "return query select q.n::text from (§) q", "return query execute $q$ select q.n::text from (§) q $q$"]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -21,6 +28,7 @@ class Step:
     role: str = "query"  # "setup" and "change" are committed; "own" runs on the tested server only
     settings: tuple = ()  # of the tested server
     protocol: str = "simple"  # or the extended protocol with "text" or "binary" results, or only to "describe"
+    caches: bool = False  # like a driver, it parses each text only once
     parameters: tuple = ()  # (type, value)
     label: str = ""
     database: str = "postgres"  # of the setup, and so of the whole case
@@ -36,7 +44,8 @@ class Step:
         lines = [f"\\connect {self.database}"] * (self.database != "postgres")
         lines += [f"set {setting};" for setting in self.settings] + [f"{text};" for text in self.texts()]
         if self.protocol != "simple":
-            lines.append(f"-- extended protocol, {self.protocol} results, parameters {list(self.parameters)}")
+            lines.append(f"-- extended protocol, {self.protocol} results, parameters {list(self.parameters)}"
+                         + ", each text parsed once" * self.caches)
         return "\n".join(lines)
 
     def simpler(self, tried):
@@ -100,7 +109,11 @@ class Statements(Idioms):
         if any(field.kind == "bpchar" for field in query.fields) and intended("char-without-length"):
             kind = "view"
         keys = [field.name for field in query.fields if field.kind in ("text", "varchar")][:1]
-        statements = [sql(f"create {kind} v as §", query.node.but(ordered=False)), optional("table v")]
+        source = query.node.but(ordered=False)
+        statements = [sql(f"create {kind} v as §", source), optional("table v")]
+        if kind != "view" and keys and "case " in str(source) and intended("folded-collation"):
+            fill = sql("insert into v (§)", source) if kind == "table" else sql("refresh materialized view v")
+            statements[:1] = [sql(f"create {kind} v as § with no data", source), fill]
         statements += [optional(f"select {key}, rank() over (order by {key}) from v") for key in keys]
         if kind == "view":
             statements.append(optional("do $$ begin execute 'create view again as ' || "
@@ -111,6 +124,13 @@ class Statements(Idioms):
     def cursor(self):
         return step(sql("declare c scroll cursor for §", self.ordered((), 1).node),
                     *[optional(f"{self.pick(FETCHES)} from c") for _ in range(4)])
+
+    def reused_name(self):
+        """A statement that is parsed once names a cursor or a prepared statement, which is then replaced."""
+        make, use, drop = self.pick([("declare c cursor for §", "fetch all from c", "close c"),
+                                     ("prepare q as §", "execute q", "deallocate q")])
+        first, second = (sql(make, self.query(Scope(), 1).node.but(ordered=False)) for _ in range(2))
+        return step(first, use, drop, second, use, protocol=self.pick(["binary", "text"]), caches=True)
 
     def volatile(self):
         """Calls that observe each other, over rows in a known order. The sequence shows how many were made."""
@@ -123,6 +143,25 @@ class Statements(Idioms):
         query = sql("select §, * from §§", some(calls), source.node, self.pick(["", " limit 2", " limit 2 offset 1"]))
         uses = self.pick([[query], [sql("declare c no scroll cursor for §", query), "fetch 2 from c"]])
         return step("create sequence s", "select nextval('s')", *uses, "select currval('s')")
+
+    def consumed(self):
+        """A routine takes some rows of a query. The sequence shows how many were computed."""
+        rows = f"generate_series(1, {self.pick([0, 1, 2, 5, 70])})"
+        lookup = f"(select count(*) from generate_series(1, 90) j where j {self.pick(['=', '<'])} n)"
+        query = self.pick([f"select nextval('s') as n from {rows}", f"select i as n from {rows} i where nextval('s') % 2 = 0",
+                           f"select nextval('s') + i as n from {rows} i order by i desc",
+                           f"select nextval('s') as n from {rows} union all select nextval('s')",
+                           f"select i as n from {rows} i union all (select nextval('s') from {rows} order by 1) limit 2",
+                           f"with w as (select nextval('s') as n from {rows}) select n from w",
+                           f"with w as (select nextval('s') as n from {rows}) select n, {lookup} from w limit 2",
+                           f"select n, {lookup} from (select nextval('s') as n from {rows}) w limit 2"])
+        body = sql(self.pick(CONSUMERS), sql(query))
+        return step("create sequence s", "select nextval('s')",
+                    sql("create function f() returns setof text language plpgsql as $body$ "
+                        "declare r record; k bigint = 0; c refcursor; counted bigint; begin §; get diagnostics counted = row_count; "
+                        "return next concat_ws(' ', k, found, counted); "
+                        "exception when too_many_rows or no_data_found then return next sqlstate; end $body$", body),
+                    "select * from f()", "select currval('s')")
 
     def in_order(self):
         """A subquery over rows in a known order, which the array shows."""
@@ -181,5 +220,6 @@ class Statements(Idioms):
 
     def any_step(self):
         makers = [self.simple] * 9 + [self.extended] * 4 + [self.prepared, self.stored, self.returning] * 2 + [
-            self.cursor, self.volatile, self.in_order, self.function, self.explained, self.change] + [self.described] * 3
+            self.cursor, self.reused_name, self.volatile, self.consumed, self.in_order, self.function, self.explained,
+            self.change] + [self.described] * 3
         return self.pick(makers)()

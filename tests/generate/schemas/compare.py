@@ -22,6 +22,7 @@ ONLY_THEY_REFUSE = {
     r"cannot alter type .* because constraint \w+ uses": intended("stored-types-change"),  # another domain's
     "infinite recursion detected in policy": intended("policy-recursion"),
     "foreign key constraint .* cannot be implemented": intended("wider-foreign-key"),
+    "input of anonymous composite types is not implemented": intended("typed-row-literal"),
     "unsafe use of new value": intended("new-enum-label"),
     "does not support deferrable unique": intended("first-arbiter"),
 }
@@ -141,7 +142,7 @@ def fires_for_generated(steps, ours, theirs):
     if "DO UPDATE" not in str(steps[-1]) or ours.outcome.error or not theirs.contents:
         return False
     generated = {row[2] for row in theirs.catalog["columns"] if row[6]}
-    made = re.findall(r"TRIGGER (\w+) AFTER .*UPDATE OF (\w+) .* kept\.(\w+)", "\n".join(map(str, steps)))
+    made = re.findall(r"TRIGGER (\w+) .*UPDATE OF (\w+) .* kept\.(\w+)", "\n".join(map(str, steps)))
     functions = {name: function for name, column, function in made if column in generated}
     if theirs.outcome.error:
         return theirs.outcome.message == "refused" and "refuse" in functions.values()
@@ -176,6 +177,12 @@ def has_rival_actions(steps, theirs):
     keys = collections.Counter((row[0], *re.match(r"FOREIGN KEY (.*) REFERENCES (\w+)", row[5]).groups())
                                for row in theirs.catalog.get("constraints", []) if row[2] == "f" and row[0] in detached)
     return bool(written) and any(count > 1 and referenced == written[1] for (_, _, referenced), count in keys.items())
+
+
+def omits_through_views(steps):
+    """Whether the step inserts through a view of a view, which may hide a column whose domain has a default."""
+    view, script = re.search(r"(?:INSERT|MERGE) INTO (v\d+)", str(steps[-1])), "\n".join(map(str, steps))
+    return view and re.search(rf"VIEW {view[1]}\b.* FROM v\d", script) and re.search(r"DOMAIN dom\d+ .*DEFAULT", script)
 
 
 def is_excused(steps, ours, theirs):
@@ -213,25 +220,25 @@ def is_excused(steps, ours, theirs):
         return not ours.outcome.error and intended("written-casts")  # their argument always has a cast
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
+    if omits_through_views(steps) and not (ours.outcome.error or "").startswith("XX"):
+        return intended("view-default")
     if merge_moves_rows(step, ours, theirs):
         return intended("merge-moves-as-update")
     if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):
         return intended("action-order")
-    if (strands_default_rows(step, ours, theirs) or leaves_partitions_nullable(step, ours, theirs)
-            or fires_for_generated(steps, ours, theirs)):
-        return True
-    # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
-    if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
-        return True
-    # Another: it fails internally when it rebuilds a foreign key on a composite type.
-    if theirs.outcome.error == "XX000" and message.startswith("could not find cast from") and not ours.outcome.error:
-        return True
-    # Another: a view gives a generated column the default of its domain, so that no row can be inserted through it.
+    if strands_default_rows(step, ours, theirs):
+        return intended("default-partition-rows")
+    if leaves_partitions_nullable(step, ours, theirs) or (
+            re.search(r'column "\w+" of relation "p\d+" does not exist', message) and ours.outcome.tag == "ALTER TABLE"):
+        return intended("partitions-not-null")
+    if fires_for_generated(steps, ours, theirs):
+        return intended("generated-in-upsert")
+    # With generated columns of domains in partitioned tables, and when it rebuilds a foreign key on a composite type.
+    if theirs.outcome.error == "restore" or "of type record has wrong type" in message or (
+            theirs.outcome.error == "XX000" and message.startswith("could not find cast from") and not ours.outcome.error):
+        return intended("internal-errors")
     generated = re.fullmatch(r'cannot insert a non-DEFAULT value into column "(\w+)"', message)
     if generated and re.search(r"INSERT INTO v\d", str(step)) and not re.search(rf"\b{generated[1]}\b", str(step)):
-        return True
-    # Another: the partitions get one ALTER TABLE's actions in another order than their parent.
-    if re.search(r'column "\w+" of relation "p\d+" does not exist', message) and ours.outcome.tag == "ALTER TABLE":
-        return True
+        return intended("generated-domain-view")
     return (any(re.search(pattern, message) for pattern in ONLY_THEY_REFUSE)
             or any(re.search(pattern, ours.outcome.message) for pattern in ONLY_WE_REFUSE))

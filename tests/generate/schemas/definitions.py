@@ -51,6 +51,8 @@ class Definitions(Expressions):
                                         self.pure_function) if self.chance(40))
         for _ in range(1 + self.below(3)):
             yield self.partitioned_table if self.chance(25) else self.table
+        if self.chance(30):
+            yield self.dependent_table
         for _ in range(self.below(9)):
             yield self.any_object()
 
@@ -58,7 +60,8 @@ class Definitions(Expressions):
         return self.weighted({
             self.index: 8, self.trigger: 10, self.policy: 4, self.view: 6, self.materialized_view: 1,
             self.incremental_view: 4, self.partition: 4, self.grant: 2, self.row_function: 2, self.table: 2,
-            self.table_from_table: 1, self.view_trigger: 2, self.domain: 1, self.ordered_trigger: 2})
+            self.table_from_table: 1, self.view_trigger: 2, self.domain: 1, self.ordered_trigger: 2,
+            self.dependent_table: 2})
 
     # Types and routines
 
@@ -184,6 +187,21 @@ class Definitions(Expressions):
         name = self.name("t")
         columns = [Column("id", "int"), Column(self.name("c"), "int")]
         return [Step(f"CREATE TABLE {name} (", self.elements(columns), ")"), *self.grant_all(name)]
+
+    def dependent_table(self):
+        """A table with a row for each of another's, whose foreign key's actions fire a trigger."""
+        parent = self.one_of(table for table in self.catalog.tables if self.catalog.constraints(table.name, "p"))
+        columns = [parent.column(name) for name in self.catalog.constraints(parent.name, "p")[0].columns]
+        name, own = self.name("t"), [self.name("c") for _ in columns]
+        keys = ", ".join(column.name for column in columns)
+        on_delete, on_update = (self.pick(("CASCADE", "CASCADE", "SET NULL")) for _ in range(2))
+        parts = ("id int PRIMARY KEY", *(f"{each} {column.type}" for each, column in zip(own, columns, strict=True)),
+                 f"CONSTRAINT {self.name('k')} FOREIGN KEY ({', '.join(own)}) REFERENCES {parent.name} "
+                 f"ON DELETE {on_delete} ON UPDATE {on_update}")
+        return [Step(f"CREATE TABLE {name} (", parts, ")"), *self.grant_all(name),
+                Step(f"INSERT INTO {name} SELECT row_number() OVER (ORDER BY {keys}), {keys} FROM {parent.name}", effect=Effect.ROWS),
+                Step(f"CREATE TRIGGER {self.name('g')} {self.pick(('BEFORE', 'AFTER'))} UPDATE OR DELETE ON {name} "
+                     "FOR EACH ROW EXECUTE FUNCTION kept.log_row()")]
 
     def grant_all(self, name):
         return [Step(f"GRANT ALL ON {name} TO alice", effect=Effect.NOTHING)] if self.chance(80) else []

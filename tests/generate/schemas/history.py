@@ -28,6 +28,11 @@ class History(Writes):
         position = [column.name for column in self.catalog.relations[name].columns].index(columns.split(", ")[at])
         return self.pick(rows)[position] if rows else None
 
+    def stored_values(self, relation, names):
+        """What one of the relation's rows has in these columns."""
+        row = self.one_of(self.database.contents.get(relation.name, ()))
+        return [row[relation.columns.index(relation.column(name))] for name in names]
+
     def run(self, maker):
         try:
             steps = maker()

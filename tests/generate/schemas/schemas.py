@@ -20,7 +20,7 @@ from differences import intended
 from history import History
 from step import Effect, Step
 
-SHUFFLES = 6
+SHUFFLES = 16
 
 
 class Schemas:
@@ -35,7 +35,7 @@ class Schemas:
         self.options = options
         self.ours = self.start()
         self.reference = servers.Reference()
-        self.made = None
+        self.made = self.last = None
 
     def start(self):
         return (servers.Sharded if self.options.sharded else servers.Single)(self.options.program)
@@ -62,15 +62,17 @@ class Schemas:
 
     def depends_on_order(self, steps, theirs):
         """Whether PostgreSQL's own result for the last step changes with the order of its rows."""
-        return isinstance(steps[-1], Step) and intended("row-order") and any(
-            compare(steps[-1], self.expected(steps, seed)[-1], theirs) for seed in range(SHUFFLES))
+        def varies(other):
+            return compare(steps[-1], other, theirs) or (other.outcome.error != theirs.outcome.error and is_excused(steps, self.last, other))
+
+        return isinstance(steps[-1], Step) and intended("row-order") and any(varies(self.expected(steps, seed)[-1]) for seed in range(SHUFFLES))
 
     def first_difference(self, steps, expected, is_new):
         """Returns it, and the number of steps up to it."""
         with contextlib.closing(Database(self.ours)) as database:
             for at, (step, theirs) in enumerate(zip(steps, expected, strict=True), 1):
                 database.run(step, observes=is_new or at == len(steps))
-                ours = database.observations[-1]
+                ours = self.last = database.observations[-1]
                 difference = compare(step, ours, theirs)
                 if difference:
                     # The two databases have parted, so the case ends here even if that is intended.

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The statements that write and read rows."""
 
-from catalog import Column
+import re
+
+from catalog import Column, names_in
 from changes import Changes
 from definitions import ROLES
 from differences import intended
@@ -18,7 +20,7 @@ class Writes(Changes):
     def any_write(self):
         return self.weighted({self.insert: 22, self.upsert: 9, self.insert_query: 4, self.copy: 7, self.update: 22,
                               self.delete: 8, self.merge: 9, self.move: 2, self.caught: 2,
-                              self.stamped: 2, self.select: 10})
+                              self.stamped: 2, self.referenced_write: 8, self.select: 10})
 
     def target(self, kinds="rpv"):
         return self.one_of(each for each in self.catalog.of_kind(kinds)
@@ -136,6 +138,18 @@ class Writes(Changes):
         if relation.column("id") and self.chance(15):
             tail = f" USING {self.source(relation, 3)[0]} WHERE x.id = s.key"
         return self.write(f"DELETE FROM {relation.name} x{tail}{self.returning(relation, 'x.')}")
+
+    def referenced_write(self):
+        """Deletes referenced rows or changes their keys. RETURNING has its rows before the foreign key's actions run."""
+        child, _, _, _, _, definition = self.one_of(row for row in self.catalog.rows["constraints"]
+                                                    if row[2] == "f" and re.search("CASCADE|SET ", row[5]))
+        name, key = re.search(r"REFERENCES (?:\w+\.)?(\w+)(.*)", definition).groups()
+        parent, keys = self.catalog.relations[name], names_in(key)
+        column = parent.column(self.pick(keys))
+        head = self.pick((f"DELETE FROM {name} x", f"UPDATE {name} x SET {column.name} = {self.literal(column.type)}"))
+        values = self.stored_values(self.catalog.relations[child], names_in(definition))
+        by_key = " AND ".join(f"x.{each} = {quote(value)}" for each, value in zip(keys, values, strict=True))
+        return self.write(f"{head}{f' WHERE {by_key}' if self.chance(75) else self.where(parent)} RETURNING x.*")
 
     def numbers_rows(self, relation):
         """Whether the order of insertions shows."""
