@@ -33,6 +33,12 @@ def await_value(cluster, text, wanted):
     wait_for(lambda: cluster.value(text) == wanted, f"{wanted} from {text}", 90)
 
 
+def catch_up_survivor(cluster, lost):
+    """Kills one of two other replicas of `t`, after which a commit needs the survivor. The reported lag may be too old to tell."""
+    lost.kill()
+    cluster.rows("UPDATE t SET u = u")
+
+
 def sets_on_disk(node):
     return sorted(path.name for path in (node.data / "sets").iterdir())
 
@@ -106,12 +112,11 @@ def test_a_set_is_repaired_from_its_survivor(program):
         fail(cluster, "has a quorum", "cluster", "repair", first.url, "1", "--force")
         survivor, *lost = data
         ids = [node.id() for node in lost]
+        catch_up_survivor(cluster, lost[0])
         # The survivor has prepared a transaction that commits without it.
         with cluster.stopped_at(first, "decision-logged", lambda: first.connect().run(
                 "INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g; INSERT INTO plain VALUES (1)")):
-            await_value(cluster, "SELECT max(lag) FROM dbaspot.sets", "0")
-            for node in lost:
-                node.kill()
+            lost[1].kill()
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "3")
         fail(cluster, "cluster repair", "cluster", "remove", first.url, ids[0])
         said = succeed(cluster, "cluster", "repair", first.url)
@@ -194,8 +199,8 @@ def test_a_repair_passes_over_empty_sets(program):
         first.rows("SELECT pg_create_logical_replication_slot('keeps_empty_sets', 'pgoutput')")
         first.rows(TABLE.format("t", "regions = 'data'") + ";" + TABLE.format("single", "regions = 'data', replicas = 1"))
         cluster.await_health()
-        for node in lost:
-            node.kill()
+        catch_up_survivor(cluster, lost[0])
+        lost[1].kill()
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "5")
         fail(cluster, "no live node has a replica", "cluster", "repair", first.url, "--force", "--from", "replica")
         expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "5")
