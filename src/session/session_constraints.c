@@ -225,10 +225,12 @@ Status session_check_deferred(Session *session)
     return st;
 }
 
-/* Without a savepoint nothing undoes a mode, so it needs no hook and can go along to any node. */
+/* Outside savepoints and routines nothing undoes a mode, so it needs no hook and can go along to
+ * any node. */
 static bool modes_are_portable(const Session *session)
 {
-    return session->routing.context.carries_triggers && !session->savepoints;
+    return session->routing.context.carries_triggers && !session->savepoints &&
+           !session->nested.frame;
 }
 
 static void set_mode(Session *session, Oid constraint, bool is_deferred)
@@ -380,9 +382,8 @@ Status session_set_constraints(Session *session, const AstSetConstraints *ast)
         return OK;
     }
     TRY(session_txn_ensure(session));
-    TRY(modes_are_portable(session) && !session->nested.frame
-            ? delegation_enter_checks(session)
-            : move_to_leader(session, &session->ctx));
+    TRY(modes_are_portable(session) ? delegation_enter_checks(session)
+                                    : move_to_leader(session, &session->ctx));
     if (ast->constraints.count == 0) {
         set_mode(session, 0, ast->deferred);
         TRY(routine_fire_deferred(session, false));

@@ -330,7 +330,6 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
     Status st = OK;
     Timestamp durable_ts = 0;
-    bool early = prepared == NULL && acknowledges_early(session);
 
     if (waits)
         *waits = false;
@@ -348,6 +347,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
         return st;
     }
     open_queries_end(session);
+    bool early = prepared == NULL && acknowledges_early(session);
     bool notifies = notify_is_pending(session->notify);
     if (session->txn)
         st = finish_txn(session, prepared, &durable_ts, waits);

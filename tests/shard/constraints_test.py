@@ -184,9 +184,11 @@ def test_set_constraints_goes_along(server):
     with table.visit(table.first, table.second) as client:
         client.rows("SET CONSTRAINTS ALL DEFERRED; INSERT INTO moded_child VALUES (1, 77)")
         expect_error(client, "SET CONSTRAINTS ALL IMMEDIATE", "23503")
-    with table.visit(table.first, table.second) as client:
-        client.rows("SAVEPOINT s; SET CONSTRAINTS ALL DEFERRED; ROLLBACK TO s")
-        expect_error(client, "INSERT INTO moded_child VALUES (1, 77)", "23503")
+    for undone in ("SAVEPOINT s; SET CONSTRAINTS ALL DEFERRED; ROLLBACK TO s",
+                   "DO 'BEGIN SET CONSTRAINTS ALL DEFERRED; RAISE division_by_zero; EXCEPTION WHEN division_by_zero THEN END'"):
+        with table.visit(table.first, table.second) as client:
+            client.rows(undone)
+            expect_error(client, "INSERT INTO moded_child VALUES (1, 77)", "23503")
 
 
 def test_set_constraints_fires_triggers_once(server):
