@@ -18,6 +18,7 @@ typedef enum Protocol {
     PROTOCOL_LOANS,      /* in an object store, shards move by the names of their files */
     PROTOCOL_CHECKS, /* calls share lines; deferred checks move; loans; relays answer savepoints */
     PROTOCOL_TRIGGERS, /* deferred triggers and SET CONSTRAINTS move */
+    PROTOCOL_LOSSES,   /* a branch says whether an optimistic write has lost */
     PROTOCOLS_END
 } Protocol;
 

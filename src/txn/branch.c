@@ -54,9 +54,7 @@ Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
     switch (op->kind) {
     case ROW_OP_PUT: return txn_put_unlocked(ctx, txn, op->relation, op->key, op->row);
     case ROW_OP_ERASE: return txn_delete_unlocked(ctx, txn, op->relation, op->key);
-    case ROW_OP_INSERT:
-        txn->is_late_in_shards = op->mode != 0;
-        return txn_insert(ctx, txn, op->relation, op->key, op->row, flag, verdict);
+    case ROW_OP_INSERT: return txn_insert(ctx, txn, op->relation, op->key, op->row, flag, verdict);
     case ROW_OP_UPDATE:
         return txn_update(ctx, txn, op->relation, op->key, op->row, op->mode, verdict);
     case ROW_OP_DELETE: return txn_delete(ctx, txn, op->relation, op->key, verdict);

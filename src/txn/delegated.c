@@ -189,6 +189,7 @@ void txn_arrive(Txn *txn, ByteReader *state)
     writeset_skip_to(txn->writes, bytes_take_u64(state));
     remote->mark = bytes_take_u64(state);
     remote->first_write = bytes_take_u64(state);
+    remote->may_have_lost = remote->first_write != 0;
     remote->has_arrived = true;
     ops_of(txn->manager)->arrive(txn_remote(txn), state);
     remote->arrived_ts = bytes_take_u64(state);

@@ -68,7 +68,6 @@ void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
 {
     Timestamp earlier_ts = txn->snapshot.cluster_ts;
 
-    txn_catch_up(txn);
     Timestamp published_ts = txn_published_ts(txn->manager);
     snapshot->read_ts = storage_installed_ts(txn->manager->storage);
     txn_stamp_snapshot(txn, snapshot, published_ts);
@@ -80,13 +79,8 @@ void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
 
 void txn_note_remote_commit(Txn *txn, Timestamp ts)
 {
-    txn->remote.met_ts = MAX(txn->remote.met_ts, ts);
-}
-
-void txn_catch_up(Txn *txn)
-{
     if (!txn->is_pinned)
-        txn_manager_publish(txn->manager, txn->remote.met_ts);
+        txn_manager_publish(txn->manager, ts);
 }
 
 // --- the RemoteTxn ------------------------------------------------------------------------------
@@ -146,6 +140,15 @@ void txn_end_remote(Txn *txn)
     txn->manager->remote.ops->end(txn->remote.txn);
     txn->remote.txn = NULL;
     txn->remote.first_write = 0;
+    txn->remote.may_have_lost = false;
+}
+
+Status txn_check_remote_writes(Ctx *ctx, Txn *txn)
+{
+    if (!txn->remote.may_have_lost)
+        return OK;
+    return txn->manager->remote.ops->check_writes(ctx, txn->remote.txn,
+                                                  txn_manager_cluster_ts(txn->manager));
 }
 
 void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks)
@@ -221,7 +224,8 @@ Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
     if (!is_batching(txn))
         txn->remote.mark = mark;
     txn->is_optimist |= writes && txn->late_max;
-    txn->is_late_in_shards |= writes && op->kind >= ROW_OP_UPDATE && txn->late_max;
+    txn->remote.may_have_lost |=
+        writes && txn->late_max && (op->kind >= ROW_OP_UPDATE || txn->late_max == TXN_ALWAYS_LATE);
     TRY(txn->manager->remote.ops->row(ctx, txn_remote(txn), op, &is_flagged, &answer));
     if (writes && !txn->remote.first_write)
         txn->remote.first_write = txn->remote.mark;

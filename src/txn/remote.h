@@ -19,7 +19,7 @@ typedef struct RemoteTxn RemoteTxn;
 typedef enum RowOpKind {
     ROW_OP_PUT = 1,
     ROW_OP_ERASE = 2,
-    ROW_OP_INSERT = 3, /* with a mode if the transaction has overwritten a row without its lock */
+    ROW_OP_INSERT = 3,
     ROW_OP_UPDATE = 4,
     ROW_OP_DELETE = 5,
     ROW_OP_CLAIM = 6,
@@ -73,6 +73,8 @@ typedef struct RemoteOps {
     Status (*row)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, bool *flag, TxnVerdict *verdict);
     /* Sends the batch, or with `discards` forgets it. *is_clean false: an assumption was wrong. */
     Status (*flush)(Ctx *ctx, RemoteTxn *remote, bool discards, bool *is_clean);
+    /* txn_check_late_writes in each branch, once it has the commits up to `ts`. */
+    Status (*check_writes)(Ctx *ctx, RemoteTxn *remote, Timestamp ts);
     Status (*command)(Ctx *ctx, RemoteTxn *remote, const ShardCommand *command);
     void (*undo)(RemoteTxn *remote, WriteMark mark, bool releases_locks);
     /* Before the local commit: commits the only participant, or prepares all of them and adds the
@@ -163,10 +165,9 @@ TxnProfile txn_profile(const Txn *txn);
 /* Started on first use; any thread. */
 RemoteTxn *txn_remote(Txn *txn);
 RemoteTxn *snapshot_remote(const Snapshot *snapshot);
-/* A lock that it was granted may have been released by a commit as late as this. */
+/* A lock that it was granted may have been released by a commit as late as this, which its own
+   coordinator may not have published yet (TXN-12). */
 void txn_note_remote_commit(Txn *txn, Timestamp ts);
-/* Publishes those commits. */
-void txn_catch_up(Txn *txn);
 /* What txn_expect_row has announced; only once. */
 RowOp txn_take_expected_row(Txn *txn);
 /* Uses up a write number and returns it. */

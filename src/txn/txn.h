@@ -95,10 +95,9 @@ void txn_lock_late(Txn *txn, uint64_t rows_max);
 /* True if it has written rows by these terms: so it may lose where a pessimist would have waited.
  */
 bool txn_is_optimist(const Txn *txn);
-/* Before reporting a conflict with a row that was committed at `met_ts` or earlier: 40001 if such a
-   write has already lost. The conflict may only follow from that, as when a counter gave the key.
- */
-Status txn_check_late_writes(Ctx *ctx, Txn *txn, Timestamp met_ts);
+/* Before reporting a violated constraint: 40001 if such a write has already lost, in any shard. The
+   violation may only follow from that, as when a counter gave the key. */
+Status txn_check_late_writes(Ctx *ctx, Txn *txn);
 
 /* Takes the statement's snapshot (READ COMMITTED: a new one; else the first call's) and a mark.
    `reads_only`: the whole transaction is this read (autocommit SELECT), so durable_ts serves. */

@@ -160,8 +160,7 @@ void txn_restart(Txn *txn)
     txn->has_read = false;
     txn->is_stale = txn->runs_again = false;
     ASSERT(txn->kept_snapshots == 0);
-    txn->late_count = 0;
-    txn->is_late_in_shards = false;
+    txn->late_count = txn->late_checked_rows = 0;
     txn->hidden = (HiddenVersions){0};
     txn->is_optimist = false;
     txn->is_restarted = true;

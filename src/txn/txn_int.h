@@ -41,7 +41,6 @@ typedef struct RemoteState {
     RemoteReader reader;
     _Atomic(RemoteTxn *) txn;
     WriteMark mark, first_write;
-    Timestamp met_ts;
     int64_t lock_timeout_ms;
     RowOp expected;        /* see txn_expect_row; kind 0: none */
     DurableWaiter *waiter; /* see txn_offer_waiter */
@@ -53,6 +52,7 @@ typedef struct RemoteState {
     bool is_delegated, has_arrived, has_lost_snapshot;
     bool runs_routines; /* see DelegatedStatement */
     bool is_small;
+    bool may_have_lost; /* a branch may have written a row without its lock */
     _Atomic bool offers_route;
     enum { BATCH_NONE, BATCH_QUEUES, BATCH_TRIES, BATCH_REPEATS } batch;
 } RemoteState;
@@ -130,10 +130,10 @@ struct Txn {
     LockOwner owner;
     uint64_t releases; /* how often locks were given back before the end */
     HeldTable last_table;
-    uint64_t late_max;         /* how many rows may be written before they are locked */
-    uint64_t late_count;       /* how many were */
-    Timestamp late_checked_ts; /* none of them has lost to a commit up to here */
-    bool is_late_in_shards; /* it has overwritten such a row in some shard; a branch is told so */
+    uint64_t late_max;          /* how many rows may be written before they are locked */
+    uint64_t late_count;        /* how many were */
+    Timestamp late_checked_ts;  /* none of them has lost to a commit up to here */
+    uint64_t late_checked_rows; /* visited by txn_check_late_writes */
     HiddenVersions hidden;
     bool is_optimist;      /* it has written where that was allowed */
     struct KeyGaps *gaps;  /* storage/write/gap.h; NULL: few keys were inserted */
@@ -200,6 +200,7 @@ Status txn_take_sharded_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_
                                 uint64_t *first);
 void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks);
 void txn_end_remote(Txn *txn);
+Status txn_check_remote_writes(Ctx *ctx, Txn *txn);
 
 /* Takes a lock or says how to go on; E_DEADLOCK is an error. */
 Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerdict *verdict);

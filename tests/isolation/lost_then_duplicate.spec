@@ -101,13 +101,6 @@ read committed, repeatable read, serializable
     b5 ERROR 23505
     bc ROLLBACK
     check 1 1 | 11 11
-sharded repeatable read, serializable
-    a2 INSERT 0 1
-    b5 waits
-    ac COMMIT
-    b5 ERROR 40001
-    bc ROLLBACK
-    check 1 1 | 11 11
 
 run a2 ac b6 bc
 read committed, repeatable read, serializable

@@ -136,6 +136,23 @@ def test_a_lone_commit_outlasts_a_transfer(program):
         expect_equal(cluster.value("SELECT count(*) FROM t"), "90")
 
 
+def test_a_lock_shows_the_commit_that_released_it(program):
+    """The set has released the locks, but the commit's coordinator has not heard of it yet."""
+    with ShardedCluster(program, size=1, flags=("--replication-factor", "1")) as cluster:
+        node = cluster.leader()
+        for table in ("gate", "counter"):
+            node.rows(f"CREATE TABLE {table} (k int PRIMARY KEY, v int) WITH (shards = 1); INSERT INTO {table} VALUES (1, 0)")
+        cluster.await_shards()
+        for number, lock in enumerate(("SELECT FROM gate FOR SHARE", "BEGIN; SELECT FROM gate FOR UPDATE", "BEGIN; DELETE FROM gate"), 1):
+            with node.connect() as holder, node.connect() as successor:
+                holder.rows(f"BEGIN; SELECT FROM gate FOR UPDATE; UPDATE counter SET v = {number}")
+                node.rows(f"COMMENT ON SCHEMA public IS '{number}'")  # an idle cluster commits in two phases
+                with cluster.stopped_at(node, "commit-logged", lambda holder=holder: holder.rows("COMMIT")) as outcome:
+                    successor.rows(lock)
+                    expect_equal((lock, successor.value("SELECT max(v) FROM counter")), (lock, str(number)))
+                outcome.result()
+
+
 def test_a_large_commit_is_sent_ahead(program):
     """Between its prepare and its commit, others commit, take its place in the stream, or lose their leader."""
     insert = "INSERT INTO t SELECT g, repeat(md5(g::text), 100) FROM generate_series({0} + 1, {0} + {1}) g"

@@ -34,6 +34,7 @@ typedef struct Check {
     const Table *table;
     const Snapshot *snapshot;
     bool building;
+    bool is_probe;
     bool is_stale;   /* a conflicting row has changed since the snapshot */
     StrBuf *met_row; /* gets the key of the conflicting row; may be NULL */
 } Check;
@@ -224,8 +225,8 @@ static Status check_entry(Check *c, const Claim *claim, Str entry)
         TRY(txn_await_writers(c->call.ctx, c->env->txn, &row, &verdict));
     c->is_stale = verdict == TXN_RETRY;
     TRY(verdict_status(verdict));
-    if (!c->building)
-        TRY(txn_check_late_writes(c->call.ctx, c->env->txn, TIMESTAMP_MAX));
+    if (!c->building && !c->is_probe)
+        TRY(txn_check_late_writes(c->call.ctx, c->env->txn));
     if (c->met_row)
         strbuf_append_str(c->met_row, row.key);
     st = violation(c, claim->values, other);
@@ -355,10 +356,13 @@ Status exclusion_check(Ctx *ctx, Scope *scope, const ExecEnv *env, const Index *
                         claims);
 }
 
-Status exclusion_finish(RowWriter *writer, IndexWriter *index)
+Status exclusion_finish(RowWriter *writer, IndexWriter *index, bool is_probe)
 {
     Worker *worker = writer->worker;
-    Check check = {.env = worker->query->env, .index = index->index, .met_row = &index->met_row};
+    Check check = {.env = worker->query->env,
+                   .index = index->index,
+                   .is_probe = is_probe,
+                   .met_row = &index->met_row};
     Str claims = strbuf_str(&index->claims);
 
     strbuf_clear(&index->claims);

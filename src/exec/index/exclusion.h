@@ -14,8 +14,9 @@
 Status exclusion_append_entry(FuncCall *call, IndexWriter *index, Str row_key, uint32_t row);
 /* Adds the claim of a row of the batch at hand to index->claims. */
 Status exclusion_note(RowWriter *writer, IndexWriter *index, Str row_key, uint32_t row);
-/* Checks index->claims, or hands them to the transaction if the constraint is deferred. */
-Status exclusion_finish(RowWriter *writer, IndexWriter *index);
+/* Checks index->claims, or hands them to the transaction if the constraint is deferred. With
+   `is_probe`, the caller does not report the violation. */
+Status exclusion_finish(RowWriter *writer, IndexWriter *index, bool is_probe);
 
 /* 23P01 or 23505. `building`: the index is new, and a table lock keeps writers out. */
 Status exclusion_check(Ctx *ctx, Scope *scope, const ExecEnv *env, const Index *index, Str claims,

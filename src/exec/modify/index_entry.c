@@ -239,8 +239,11 @@ Status index_violation(RowWriter *writer, const Index *index, const Vector *cons
     const char *name = str_to_c(scope, index->object.name);
     StrBuf text;
 
-    Status st = error_raise(ctx, E_UNIQUE_VIOLATION,
-                            "duplicate key value violates unique constraint \"%s\"", name);
+    Status st = txn_check_late_writes(ctx, writer->txn);
+    if (st != OK)
+        return st;
+    st = error_raise(ctx, E_UNIQUE_VIOLATION,
+                     "duplicate key value violates unique constraint \"%s\"", name);
     writer->failed_row = row + 1;
     strbuf_init(&text);
     index_key_text(writer, index, values, row, &text);

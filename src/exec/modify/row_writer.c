@@ -198,7 +198,7 @@ Status row_writer_finish(RowWriter *writer)
     for (int deferrable = 0; deferrable < 2; deferrable++) { /* in PostgreSQL's order */
         for (uint32_t i = 0; i < writer->indexes_count; i++) {
             if (writer->indexes[i].index->deferrable == deferrable)
-                TRY(exclusion_finish(writer, &writer->indexes[i]));
+                TRY(exclusion_finish(writer, &writer->indexes[i], false));
         }
     }
     if (writer->referential)
@@ -447,7 +447,7 @@ static Status try_insert_entry(RowWriter *writer, IndexWriter *index, const Batc
             FAIL(writer->worker->ctx, E_NOT_IN_PREREQUISITE_STATE,
                  "ON CONFLICT does not support deferrable unique constraints/exclusion constraints "
                  "as arbiters");
-        st = exclusion_finish(writer, index);
+        st = exclusion_finish(writer, index, true);
         exists = st == E_EXCLUSION_VIOLATION;
         if (exists)
             error_clear(writer->worker->ctx);

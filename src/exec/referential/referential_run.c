@@ -93,7 +93,7 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
     if (run->is_crosscheck)
         return error_raise(ctx, E_SERIALIZATION_FAILURE,
                            "could not serialize access due to concurrent update");
-    st = txn_check_late_writes(ctx, run->env->txn, TIMESTAMP_MAX);
+    st = txn_check_late_writes(ctx, run->env->txn);
     if (st != OK)
         return st;
     if (run->event->added)

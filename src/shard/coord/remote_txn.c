@@ -65,6 +65,7 @@ const RemoteOps remote_txn_ops = {
     .is_spread = is_spread,
     .row = remote_row,
     .flush = remote_flush,
+    .check_writes = remote_check_writes,
     .command = remote_command,
     .undo = remote_undo,
     .prepare = remote_prepare,

@@ -145,6 +145,7 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
 /* Serves a look-up that txn_expect_row has announced; *found false: read it as usual. */
 Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *row, bool *found);
 Status remote_flush(Ctx *ctx, RemoteTxn *self, bool discards, bool *is_clean);
+Status remote_check_writes(Ctx *ctx, RemoteTxn *self, Timestamp ts);
 void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks);
 
 /* remote_read.c. The last two read the given shards, whatever the request's relation. */

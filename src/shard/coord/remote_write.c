@@ -4,6 +4,7 @@
 // next call to their set. A batch is sent one relation and one set at a time,
 // so that equal statements take their locks in the same order; only bulk inserts go to all
 // sets at once.
+#include "cluster/protocol.h"
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
 
@@ -232,7 +233,6 @@ Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *r
     routed.relation = shard->piece;
     remote_queue(self, shard->set, &routed, txn_take_mark(self->txn));
     TRY(send_queue(ctx, self, shard->set, &result));
-    txn_catch_up(self->txn);
     *found = result.stop == ROWS_DONE;
     if (!*found)
         goto done;
@@ -295,11 +295,33 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
     TRY(self->batch_relation ? remote_settle_batch(ctx, self)
                              : send_queue(ctx, self, shard->set, &result));
     *flag |= result.stop == ROWS_FLAGGED;
-    if (result.stop == ROWS_RETRY || (*flag && op->kind == ROW_OP_INSERT))
-        txn_catch_up(self->txn);
 done:
     *verdict = st == STATUS_RETRY || result.stop == ROWS_RETRY ? TXN_RETRY : TXN_GRANTED;
     return remote_leave(self, st == STATUS_RETRY ? OK : st);
+}
+
+Status remote_check_writes(Ctx *ctx, RemoteTxn *self, Timestamp ts)
+{
+    Status st = OK;
+
+    if (cluster_protocol(*self->coordinator->service->home) < PROTOCOL_LOSSES)
+        return OK;
+    TRY(remote_enter(ctx, self));
+    TRY(remote_settle_batch(ctx, self));
+    if (self->batch_failed) /* it is repeated row by row, and asks then */
+        goto done;
+    if (self->role == REMOTE_DELEGATED) { /* constraints have snapshots of their own */
+        Timestamp seen_ts = self->coordinator->holder->floor_ts;
+        ts = MAX(ts, seen_ts);
+    }
+    for (SetId set = 1; set <= self->last_set; set++) {
+        const RemoteBranch *branch = self->branches[set];
+        if (branch && branch->first_write && branch->call->call.is_open)
+            bytes_put_u64(remote_request(self, set, CALL_CHECK_WRITES, 0, NULL), ts);
+    }
+    TRY(remote_exchange(ctx, self));
+done:
+    return remote_leave(self, st);
 }
 
 void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks)

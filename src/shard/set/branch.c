@@ -355,6 +355,20 @@ Status branch_serve_rows(Ctx *ctx, Served *call)
     return st;
 }
 
+/* The winner may be visible in another set while it is still prepared in this one. */
+Status branch_serve_check_writes(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Timestamp ts = bytes_take_u64(&call->body);
+
+    call->body.bad |= !call->branch->number;
+    TRY(call_check(ctx, &call->body));
+    TRY(participant_await_installed(ctx, call->participant, ts, &(KeyPlace){0}, 1));
+    TRY(txn_check_late_writes(ctx, call->branch->txn));
+done:
+    return st;
+}
+
 Status branch_serve_blockers(Ctx *ctx UNUSED, Served *call)
 {
     int32_t pids[BLOCKERS_MAX];

@@ -219,7 +219,7 @@ static bool writes_into(const Prepare *prepare, const KeyPlace *places, uint32_t
     Str row;
 
     for (uint32_t i = 0; i < count; i++) {
-        if (writeset_has_load(writes, places[i].relation))
+        if (!places[i].relation || writeset_has_load(writes, places[i].relation))
             return true;
         if (places[i].key.ptr
                 ? writeset_get(writes, places[i].relation, places[i].key, &row) != WRITE_ABSENT

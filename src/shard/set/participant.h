@@ -117,7 +117,7 @@ Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWin
 bool participant_is_pending_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
                                    uint32_t count);
 /* Waits until the places hold exactly the commits up to `ts`. A key with a NULL pointer stands for
-   its whole relation. */
+   its whole relation, and relation 0 for all. */
 Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
                                uint32_t count);
 /* The same for a branch with writes, whose own commit will follow those that it sees. */

@@ -6,6 +6,10 @@
 
 /* After a loss, so many writes of rows to the same relation are locked at once. */
 #define CONTENDED_WRITES 65536u
+/* Limits the checks before violations, or a loop that catches them would take quadratic time. A
+   loss that they miss still fails the commit. */
+#define CHECKED_ROWS_MIN ((uint64_t)1 << 20)
+#define CHECKS_PER_ROW   16u
 
 void txn_lock_late(Txn *txn, uint64_t rows_max)
 {
@@ -68,6 +72,8 @@ static Status validate(Ctx *ctx, Txn *txn, bool locks)
     while (writeset_iter_next(iter, &item)) {
         if (item.relation < RELATION_ID_USER_MIN || item.seen_ts == TIMESTAMP_MAX)
             continue;
+        if (!locks)
+            TRY(ctx_check_cancel(ctx));
         newest = TIMESTAMP_MAX;
         bool is_granted = true;
         if (locks)
@@ -103,16 +109,19 @@ Status txn_lock_writes(Ctx *ctx, Txn *txn)
     return st;
 }
 
-Status txn_check_late_writes(Ctx *ctx, Txn *txn, Timestamp met_ts)
+Status txn_check_late_writes(Ctx *ctx, Txn *txn)
 {
+    Status st = OK;
     Timestamp installed_ts = storage_installed_ts(txn->manager->storage);
+    uint64_t rows = txn->late_count && txn->writes ? writeset_rows(txn->writes) : 0;
 
-    if (txn->late_count == 0 || !txn_has_written(txn) ||
-        MIN(met_ts, installed_ts) <= txn->late_checked_ts)
-        return OK;
-    Status st = validate(ctx, txn, false);
-
-    if (st == OK)
+    if (rows && installed_ts > txn->late_checked_ts &&
+        txn->late_checked_rows < MAX(CHECKED_ROWS_MIN, rows * CHECKS_PER_ROW)) {
+        txn->late_checked_rows += rows;
+        TRY(validate(ctx, txn, false));
         txn->late_checked_ts = installed_ts;
+    }
+    TRY(txn_check_remote_writes(ctx, txn));
+done:
     return st;
 }

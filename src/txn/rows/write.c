@@ -59,13 +59,8 @@ static Status meet_duplicate(Ctx *ctx, Txn *txn, const KeyPlace *at, Timestamp n
     ReadObserver *observer = txn->snapshot.observer;
 
     txn_unlock_key(txn, at, 1u << ROW_INSERTED);
-    /* Other sets cannot be asked whether a write has lost, so a retry has to tell. */
-    if (txn->is_late_in_shards && txn_has_one_snapshot(txn) && newest > txn->snapshot.read_ts)
-        return txn_newer_row(ctx, true);
-    Status st = txn_check_late_writes(ctx, txn, newest);
-
-    if (st != OK || observer == NULL)
-        return st;
+    if (observer == NULL)
+        return OK;
     if (newest > txn->snapshot.read_ts && serial_has_read(txn->serial, at->relation, at->key))
         return txn_newer_row(ctx, true);                    /* it has seen that the key was free */
     observer->note(observer, at->relation, NULL, &at->key); /* the client may act on it */
@@ -76,9 +71,8 @@ static Status meet_duplicate(Ctx *ctx, Txn *txn, const KeyPlace *at, Timestamp n
 static Status insert_remote(Ctx *ctx, Txn *txn, const KeyPlace *at, Str row, bool *exists,
                             TxnVerdict *verdict)
 {
-    bool is_late = txn->is_late_in_shards || txn->late_count;
-    RowOp op = {ROW_OP_INSERT, is_late ? ROW_UPDATE : 0, at->relation, at->key, row};
-    Status st = txn_remote_row(ctx, txn, &op, exists, verdict);
+    Status st = txn_remote_row(ctx, txn, &(RowOp){ROW_OP_INSERT, 0, at->relation, at->key, row},
+                               exists, verdict);
 
     if (st == OK && *verdict == TXN_GRANTED && !*exists)
         note_change(txn, KEY_REUSED, at, (Str){0});

@@ -4,11 +4,13 @@
 
 Commits are synced, and a read is sent together with the request for its lock, so that it comes while the last holder still commits.
 
-Then they draw numbers from the counter and store them under a unique key, in any mode of locking. Only 40001 may fail a draw.
+Then they draw numbers from the counter and store them under a unique key, or use up the parent row that has the number,
+in any mode of locking. Only a retryable error may fail a draw.
 """
 
 import collections
 import concurrent.futures
+import itertools
 import pathlib
 import sys
 
@@ -18,12 +20,17 @@ sys.dont_write_bytecode = True
 import harness
 
 # isort: split
+from sharded import ShardedServer
 from statements import LEVELS
 from wire import Client, Server, error_of, query
 
 CLIENTS = "abcd"
 TURNS = 12
-TABLES = """DROP TABLE IF EXISTS counter, gate, ballast, drawn; CREATE TABLE counter (id int PRIMARY KEY, v int); CREATE TABLE ballast (s text);
+RETRYABLE = ("40001", "40P01")
+TABLES = """DROP TABLE IF EXISTS counter, gate, ballast, drawn, claim, ticket;
+CREATE TABLE counter (id int PRIMARY KEY, v int); CREATE TABLE ballast (s text);
+CREATE TABLE ticket (id int PRIMARY KEY); CREATE TABLE claim (id int PRIMARY KEY, ticket int REFERENCES ticket ON DELETE CASCADE);
+INSERT INTO ticket SELECT generate_series(1, 100);
 CREATE TABLE gate (id int PRIMARY KEY); INSERT INTO counter VALUES (1, 0); INSERT INTO gate VALUES (1);
 CREATE TABLE drawn (id int PRIMARY KEY, code int UNIQUE, span int4range, EXCLUDE USING gist (span WITH &&))"""
 UNLOCK = "SELECT pg_advisory_unlock_all()"
@@ -36,8 +43,10 @@ LOCKS = [
     (["BEGIN; SELECT FROM gate FOR UPDATE", "BEGIN; UPDATE gate SET id = id"], ["BEGIN; SELECT FROM gate FOR SHARE"]),
 ]
 READS = ["SELECT v FROM counter WHERE id = 1", "SELECT max(v) FROM counter", "SELECT v FROM counter"]
-# How each key of `drawn` gets the number v. The other keys get values that never repeat.
-STORES = ["v, NULL, NULL", "-nextval('spare'), v, NULL", "-nextval('spare'), NULL, int4range(v, v + 1)"]
+# What is done with the number v. Each key of `drawn` gets it, while the other keys get values that never repeat.
+STORES = [*(f"INSERT INTO drawn SELECT {values} FROM counter"
+            for values in ("v, NULL, NULL", "-nextval('spare'), v, NULL", "-nextval('spare'), NULL, int4range(v, v + 1)")),
+          "INSERT INTO claim SELECT nextval('spare'), v FROM counter; DELETE FROM ticket WHERE id = (SELECT v FROM counter)"]
 
 # `ballast` is the number of other rows that a writer inserts, which makes its commit slow. It is None for a reader.
 Turn = collections.namedtuple("Turn", "name lock read ballast")
@@ -47,8 +56,14 @@ Draw = collections.namedtuple("Draw", "name mode level store")
 class Handover:
     name = "handover"
 
+    @staticmethod
+    def add_arguments(parser):
+        parser.add_argument("--sharded", action="store_true", help="shard every table over three nodes, and connect to all of them")
+
     def __init__(self, options):
-        self.server = Server(options.program)
+        self.server = (ShardedServer if options.sharded else Server)(options.program)
+        nodes = self.server.cluster.roles() if options.sharded else [self.server]
+        self.nodes = dict(zip(CLIENTS, itertools.cycle(nodes)))
         with Client(self.server) as client:
             client.rows("CREATE SEQUENCE spare")
         self.written = 0  # the lock under test protects it
@@ -63,18 +78,17 @@ class Handover:
 
     def draw(self, name, draws):
         """Makes the draws of one connection, and returns what went wrong."""
-        with Client(self.server) as client:
+        with Client(self.nodes[name]) as client:
             for draw in (draw for draw in draws if draw.name == name):
                 client.rows(f"SET dbaspot.concurrency = {draw.mode}; BEGIN ISOLATION LEVEL {draw.level}")
-                errors = [error_of(client.run(text)) for text in (
-                    "UPDATE counter SET v = v + 1", f"INSERT INTO drawn SELECT {draw.store} FROM counter", "COMMIT")]
-                if next(filter(None, errors), "40001") != "40001":
+                errors = [error_of(client.run(text)) for text in ("UPDATE counter SET v = v + 1", draw.store, "COMMIT")]
+                if next(filter(None, errors), "40001") not in RETRYABLE:
                     return f"{draw}: {errors}"
         return None
 
     def play(self, name, turns):
         """Takes the turns of one connection, and returns what went wrong."""
-        with Client(self.server) as client:
+        with Client(self.nodes[name]) as client:
             for turn in (turn for turn in turns if turn.name == name):
                 client.send(query(turn.lock), query(turn.read))
                 answer = client.until_ready() + (read := client.until_ready())
