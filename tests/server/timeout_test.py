@@ -40,11 +40,13 @@ def ended(client, code, message, started):
 
 def test_cancel_query(server):
     """A long query, a sleep, and the same in the extended protocol."""
-    with Client(server) as c:
+    with Client(server) as c, Client(server) as watcher:
+        running = (f"SELECT FROM pg_stat_activity WHERE pid = {c.pid} AND state = 'active' "
+                   "AND query_start < clock_timestamp() - interval '0.2 s'")
         for start in (query(LONG), query("SELECT pg_sleep(100)"),
                       parse(LONG) + bind() + execute() + SYNC):
             c.send(start)
-            time.sleep(0.2)  # it must be running: nothing tells us that it is
+            wait_for(lambda: watcher.rows(running), "the statement")  # an earlier cancel is ignored
             started = time.monotonic()
             cancel(server, c)
             ended(c, "57014", "canceling statement due to user request", started)
@@ -99,7 +101,7 @@ def test_cancel_lock_wait(server):
             holder.run("BEGIN")
             holder.run(hold)
             waiter.send(query(wait))
-            time.sleep(0.2)
+            wait_for(lambda: holder.value(f"SELECT pg_blocking_pids({waiter.pid})") == f"{{{holder.pid}}}", "the wait")
             started = time.monotonic()
             cancel(server, waiter)
             ended(waiter, "57014", "canceling statement due to user request", started)
@@ -137,9 +139,9 @@ def test_statement_timeout(server):
         c.run("SET statement_timeout = '150ms'")
         for start in (query("SELECT pg_sleep(100)"), query(LONG), query(MANY_FROM_FEW),
                       parse("SELECT pg_sleep(100)") + bind() + execute() + SYNC):
+            started = time.monotonic()  # not later than the server's clock begins
             c.send(start)
-            took = ended(c, "57014", "canceling statement due to statement timeout",
-                         time.monotonic())
+            took = ended(c, "57014", "canceling statement due to statement timeout", started)
             expect(took > 0.1, f"it took only {took:.3f} s")
         c.rows("SET statement_timeout = '2s'")
         expect(error_of(c.run("SELECT pg_sleep(0.1);" * 21)) is None, "the statements shared their time")
@@ -201,9 +203,10 @@ def test_idle_in_transaction_timeout(server):
 
 def test_authentication_timeout(server):
     """A client that says nothing is cut off."""
-    with Server(server.program, "--authentication-timeout", "1s") as strict, Client(strict, start=False) as c:
+    with Server(server.program, "--authentication-timeout", "1s") as strict:
         started = time.monotonic()
-        c.until_closed()
+        with Client(strict, start=False) as c:
+            c.until_closed()
         expect(0.5 < time.monotonic() - started < PATIENCE_SECONDS, "not after a second")
 
 
