@@ -323,7 +323,8 @@ def test_statements_wait_for_the_sets_of_a_branch(program):
         node.rows("SELECT dbaspot_create_branch('spread')")
         node.kill()
         cluster.nodes.clear()
-        spread = cluster.add("--branch", "spread", "--cluster-timeout", "100ms")
+        cluster.add("--branch", "spread", "--cluster-timeout", "100ms")
+        spread = cluster.leader()  # the node answers before it leads, and that timeout also limits the wait for a leader
         expect_equal(spread.rows(SUMMARY.format("s")), [["100", "7"]])
 
 
