@@ -11,9 +11,9 @@ sys.path[:0] = [str(Path(__file__).resolve().parent.parent / name) for name in (
 sys.dont_write_bytecode = True
 
 from fixture import SEED, Client, case, expect, kill, sql, url, value, wait_for, wire
-from sharded import ShardedCluster
+from sharded import STEADY, ShardedCluster
 
-__all__ = ["SEED", "Client", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
+__all__ = ["SEED", "STEADY", "Client", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
 
 SOAK = bool(os.environ.get("SOAK"))
 LOST = (OSError, EOFError, wire.Failed)

@@ -5,8 +5,8 @@
 import random
 import subprocess
 
-from audited import (SEED, AuditedCluster, Client, case, code, entries, expect, having, holding, kill, same, sql, start, url,
-                     value, wait_for, wire)
+from audited import (SEED, STEADY, AuditedCluster, Client, case, code, entries, expect, having, holding, kill, same, sql, start,
+                     url, value, wait_for, wire)
 
 FAST = ("--retention-interval", "50ms")
 POLICY = "with (expire_column = at, expire_after = '30 days')"
@@ -551,7 +551,7 @@ def test_erase_reports_and_resumes(site):
 
 
 def test_cluster(program):
-    with AuditedCluster(program, flags=FAST) as cluster:
+    with AuditedCluster(program, flags=(*STEADY, *FAST)) as cluster:
         words = [planted() for _ in range(8)]
         for name, options in (("t", ""), ("s", ", shards = 4")):
             cluster.rows(f"create table if not exists {name} (id text primary key, at date) {POLICY[:-1]}{options})")

@@ -7,12 +7,12 @@
 
 from pathlib import Path
 
-from fixture import Cluster, Workload, archived, case, expect, sql, url, value, wait_for, wire
+from fixture import STEADY, Cluster, Workload, archived, case, expect, sql, url, value, wait_for, wire
 
 
 @case
 def test_failovers_leave_no_gap(site):
-    with Cluster(site.program, flags=("--archive", site.dest)) as cluster:
+    with Cluster(site.program, flags=(*STEADY, "--archive", site.dest)) as cluster:
         leader, follower, _ = cluster.roles()
         work = Workload(leader)
         cluster.settle()
@@ -44,7 +44,7 @@ def test_an_archive_that_cannot_be_restored_is_reported(site):
         wait_for(lambda: value(cluster.leader(), "SELECT state FROM dbaspot.archive") == state, state)
 
     store, away = Path(site.dest), site.root / "away"
-    with Cluster(site.program, flags=("--archive", store, "--archive-timeout", "100ms", "--cluster-election-timeout", "5s")) as cluster:
+    with Cluster(site.program, flags=("--archive", store, "--archive-timeout", "100ms", *STEADY)) as cluster:
         leader, follower, _ = cluster.roles()
         work = Workload(leader)
         await_problems("backup_missing")

@@ -16,10 +16,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "server"))
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
 
 import wire
-from nodes import Cluster
+from nodes import STEADY, Cluster
 from wire import Client, Server, expect, wait_for
 
-__all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url",
+__all__ = ["STEADY", "Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url",
            "value", "wait_for", "wire"]
 
 SEED = int(os.environ.get("DBASPOT_SEED", "1"))

@@ -5,7 +5,7 @@
     tests/backup/objects_test.py DBASPOT
 """
 
-from fixture import Cluster, case, expect, sql, wire
+from fixture import STEADY, Cluster, case, expect, sql, wire
 
 SCHEMA = """
 CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION btree_gist; CREATE EXTENSION file_fdw;
@@ -40,7 +40,7 @@ WHERE j @> '7' AND words @@ 'run' AND (p).name = 'ADA' AND (p).tags ? 'a' AND 'a
 @case
 def test_objects_survive(site):
     (site.root / "outside.csv").write_text("50000\n")
-    with Cluster(site.program, flags=("--log-segment-size", "2MB", "--cluster-timeout", "30s")) as cluster:
+    with Cluster(site.program, flags=(*STEADY, "--log-segment-size", "2MB", "--cluster-timeout", "30s")) as cluster:
         leader = cluster.leader()
         expect(sql(leader, SCHEMA % (site.root / "outside.csv"), USE) == [["1"] * 3], "before the failover")
         site.backup(leader)

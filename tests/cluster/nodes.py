@@ -27,6 +27,9 @@ __all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
 CLIENT_PORT, CLUSTER_PORT, HTTP_PORT = 25432, 27432, 28080
 EVENTUAL = "-c dbaspot.consistency=eventual"
 UNREACHABLE = (OSError, EOFError, Failed)
+# For tests that expect no election but their own. By default, a leader that is not scheduled for 0.8 s is replaced, and its
+# transactions fail. A killed leader is still replaced at once, since its host refuses connections.
+STEADY = ("--cluster-election-timeout", "5s")
 # For a minute after a follower has coordinated a transaction, the cluster and each set log ten empty commits a second, so all
 # lags may never be 0 at once. A node that stays within a few of those for long enough has applied all that came before.
 TICKS_BEHIND_MAX, TICKING_SECONDS = 5, 3

@@ -12,7 +12,7 @@ import struct
 from pathlib import Path
 
 import support
-from nodes import CLUSTER_PORT
+from nodes import CLUSTER_PORT, STEADY
 from support import Client, Cluster, Recorder, case, expect, files_below, find_secrets, key_file, sql, wait_for
 
 WORD = "x" + secrets.token_hex(12)
@@ -59,7 +59,7 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
     master = site.root / "master"
     flags = ("--encryption-key", key_file(master))
     small = ("--log-segment-size", "1MB", "--row-group-rows", "1000", "--cluster-timeout", "30s", "--archive-timeout", "50ms")
-    with Cluster(site.program, 0, small) as cluster, contextlib.ExitStack() as stack:
+    with Cluster(site.program, 0, (*STEADY, *small)) as cluster, contextlib.ExitStack() as stack:
         recorders = []
 
         def add():

@@ -38,7 +38,7 @@ def check_burst(node, token):
 
 
 def test_cluster(program):
-    with web.Cluster(program) as cluster:
+    with web.Cluster(program, flags=web.STEADY) as cluster:
         first, second, third = cluster.roles()
         api, revoked = Api(third), Api(second)
         api.rows("CREATE TABLE t (id int PRIMARY KEY)")

@@ -12,7 +12,7 @@ from web import ROOT
 
 
 def test_packed_driver(program):
-    with web.Cluster(program) as cluster:
+    with web.Cluster(program, flags=web.STEADY) as cluster:
         home, nodes = cluster.directory, cluster.roles()
         web.install_driver(home)
         web.expect((home / "node_modules/dbaspot/dist/index.d.ts").exists(), "the package has no types")

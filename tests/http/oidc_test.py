@@ -153,7 +153,7 @@ def test_transport_of_keys(program):
 
 
 def test_policies_on_every_node(program):
-    with Provider() as provider, web.Cluster(program, flags=provider.flags("*=member")) as cluster:
+    with Provider() as provider, web.Cluster(program, flags=(*web.STEADY, *provider.flags("*=member"))) as cluster:
         nodes, users = cluster.roles(), ("ann", "bob")
         nodes[0].rows(SETUP)
         nodes[0].rows(SETUP.split(";", 1)[1].replace("note", "shard_note").replace(

@@ -15,9 +15,9 @@ sys.path.insert(0, str(ROOT / "tests/cluster"))
 sys.dont_write_bytecode = True
 
 import nodes
-from nodes import expect, wait_for, wire
+from nodes import STEADY, expect, wait_for, wire
 
-__all__ = ["ROOT", "Api", "Cluster", "Server", "Socket", "equal", "expect", "nodes", "wait_for", "wire"]
+__all__ = ["ROOT", "STEADY", "Api", "Cluster", "Server", "Socket", "equal", "expect", "nodes", "wait_for", "wire"]
 
 PASSWORD = "s\u00e9same"
 ROLES = f"ALTER ROLE postgres PASSWORD '{PASSWORD}'; CREATE ROLE clerk LOGIN PASSWORD '{PASSWORD}'"

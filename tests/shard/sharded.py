@@ -9,12 +9,11 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
 sys.dont_write_bytecode = True
 
-from nodes import SHARD_ALL, SHARDING, TESTS, UNREACHABLE, Cluster, Failed, expect, wait_for, wire
+from nodes import SHARD_ALL, SHARDING, STEADY, TESTS, UNREACHABLE, Cluster, Failed, expect, wait_for, wire
 
 __all__ = ["TESTS", "Failed", "expect", "wait_for", "wire"]
 
 SMALL = ("--log-segment-size", "2MB", "--delta-generation-size", "4MB", "--cluster-timeout", "30s")
-STEADY = ("--cluster-election-timeout", "5s")
 BACKGROUND = concurrent.futures.ThreadPoolExecutor(8)
 
 

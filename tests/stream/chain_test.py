@@ -10,7 +10,7 @@ import os
 import random
 import threading
 
-from streams import BACKGROUND, UNREACHABLE, ShardedCluster, expect_equal, lone_node, peer, wait_for, wire
+from streams import BACKGROUND, STEADY, UNREACHABLE, ShardedCluster, expect_equal, lone_node, peer, wait_for, wire
 
 ROUNDS = 10 if os.environ.get("SOAK") else 1
 SCHEMA = """CREATE TABLE account (k int PRIMARY KEY, balance int, note text); CREATE TABLE entry (amount int);
@@ -84,7 +84,7 @@ def test_one_node(program):
 
 
 def test_sharded(program):
-    with ShardedCluster(program, flags=("--dbaspot-shard-new-tables=on",)) as cluster:
+    with ShardedCluster(program, flags=(*STEADY, "--dbaspot-shard-new-tables=on")) as cluster:
         counts = iter([5, 2] * ROUNDS)
 
         def reshard():

@@ -10,9 +10,9 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for n
 sys.dont_write_bytecode = True
 
 import postgres
-from sharded import BACKGROUND, UNREACHABLE, ShardedCluster, ShardedServer, expect, expect_equal, expect_error, wait_for, wire
+from sharded import BACKGROUND, STEADY, UNREACHABLE, ShardedCluster, ShardedServer, expect, expect_equal, expect_error, wait_for, wire
 
-__all__ = ["BACKGROUND", "UNREACHABLE", "ShardedCluster", "ShardedServer", "expect", "expect_equal", "expect_error",
+__all__ = ["BACKGROUND", "STEADY", "UNREACHABLE", "ShardedCluster", "ShardedServer", "expect", "expect_equal", "expect_error",
            "postgres", "wait_for", "wire"]
 
 
