@@ -13,7 +13,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
 
 from graphs import same, statement  # noqa: E402
-from nodes import Cluster  # noqa: E402
+from nodes import STEADY, Cluster  # noqa: E402
 from wire import Client, main, wait_for  # noqa: E402
 
 REACHED = statement("MATCH ({n: 0})-[*]->(b) RETURN count(DISTINCT b)")
@@ -24,7 +24,7 @@ def extend(node, n):
 
 
 def test_cluster(program):
-    with Cluster(program) as cluster:
+    with Cluster(program, flags=STEADY) as cluster:
         leader, follower, other = cluster.roles()
         follower.rows("SELECT create_graph('g')")
         for n, writer in enumerate(cluster.nodes):

@@ -14,7 +14,7 @@ import time
 from vectors import Points, copy, exact, plan, rows_fetched
 
 from answers import equal, fails  # isort: skip
-from fixture import Cluster, case, kill, sql, url
+from fixture import STEADY, Cluster, case, kill, sql, url
 from label_test import tool
 from wire import Client, expect, files_with, main, wait_for
 
@@ -285,7 +285,7 @@ def test_a_standby_keeps_graphs_without_searches(site):
 
 
 def test_shards_build_their_graphs(program):
-    with Cluster(program) as cluster:
+    with Cluster(program, flags=STEADY) as cluster:
         leader = cluster.leader()
         with leader.connect() as c:
             load(c, ", shards = 2", 18000)  # so many that a replica moves them into files at once

@@ -15,7 +15,7 @@ from models import (BOOL, DOUBLE, FLOAT, FLOAT16, INT64, STRING, UINT8, attribut
                     port, runtime_flag, tensor, unary)
 
 from answers import column, equal, fails, outcome  # isort: skip
-from fixture import Cluster, case, sql
+from fixture import STEADY, Cluster, case, sql
 from label_test import literal as quoted, tool
 from wire import Client, Server, bind, error_of, execute, expect, main, message, parse, wait_for
 
@@ -271,7 +271,7 @@ def test_models_survive_failover_and_restore(site):
                    [tensor("table", FLOAT, [width], bytes(4 * width - 4) + struct.pack("<f", 7))])
     use = f"""SET ROLE ann; SELECT predict('big', {width - 1}), predict('m', v), predict('m@1', v) FROM item
               WHERE predict('m', v) > 0 ORDER BY v <-> '[3,3]' LIMIT 1"""
-    with Cluster(site.program, flags=(RUNTIME, "--cluster-timeout", "30s")) as cluster:
+    with Cluster(site.program, flags=(*STEADY, RUNTIME, "--cluster-timeout", "30s")) as cluster:
         leader = cluster.leader()
         with leader.connect() as c:
             c.send(parse("SELECT dbaspot.create_model('big', $1)"), bind([lookup], formats=[1]), execute(), message("S"))

@@ -14,7 +14,7 @@ import random
 from vectors import Points, copy, exact, plan
 
 from wire import Client, Server, expect, main  # isort: skip
-from fixture import Cluster
+from fixture import STEADY, Cluster
 
 SEED = int(os.environ.get("DBASPOT_SEED", "1"))
 ROUNDS = 60 if os.environ.get("SOAK") else 4
@@ -131,7 +131,7 @@ def test_one_server(program):
 
 
 def test_sharded_tables(program):
-    with Cluster(program, flags=("--cluster-timeout", "30s")) as cluster, cluster.leader().connect() as client:
+    with Cluster(program, flags=(*STEADY, "--cluster-timeout", "30s")) as cluster, cluster.leader().connect() as client:
         run_histories(client, ["sharded"] * (ROUNDS // 4))
 
 

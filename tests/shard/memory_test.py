@@ -7,7 +7,7 @@
 import pathlib
 import re
 
-from sharded import BACKGROUND, ShardedCluster, expect, expect_equal, wire
+from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, wire
 
 LIMIT_MB, SETS, ROWS, BATCH = 256, 8, 48000, 2000
 
@@ -17,7 +17,7 @@ def megabytes(node, field):
 
 
 def test_eight_sets_stay_within_the_limit(program):
-    with ShardedCluster(program, size=0, flags=("--memory-limit", f"{LIMIT_MB}MB", "--threads", "2")) as cluster:
+    with ShardedCluster(program, size=0, flags=(*STEADY, "--memory-limit", f"{LIMIT_MB}MB", "--threads", "2")) as cluster:
         node = cluster.add()
         program_mb = megabytes(node, "VmRSS")
         for number in range(1, SETS + 1):  # each number of replicas has its own sets

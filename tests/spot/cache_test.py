@@ -12,7 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "backup"))
 
-from fixture import ROUNDS, SEED, Client, Cluster, case, expect, kill, sql, wait_for, wire
+from fixture import ROUNDS, SEED, STEADY, Client, Cluster, case, expect, kill, sql, wait_for, wire
 
 TINY = ("--cache-limit", "1MB")
 ROWS = 12000
@@ -161,7 +161,7 @@ def test_predictors(site):
 
 
 def test_warming_after_failover(program):
-    with Cluster(program, flags=("--row-group-rows", "1000", "--autovacuum=off", *TINY)) as cluster:
+    with Cluster(program, flags=(*STEADY, "--row-group-rows", "1000", "--autovacuum=off", *TINY)) as cluster:
         leader = cluster.leader()
         for statement in WIDE:
             leader.rows(statement)

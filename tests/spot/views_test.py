@@ -13,7 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "backup"))
 
-from fixture import ROUNDS, SEED, Client, Cluster, case, expect, kill, sql, url, wait_for, wire
+from fixture import ROUNDS, SEED, STEADY, Client, Cluster, case, expect, kill, sql, url, wait_for, wire
 
 TABLES = """
     create table a (id int primary key, g int, n int, x numeric, f float8, s text, pad int);
@@ -304,7 +304,7 @@ def test_a_transaction_that_alternates_writes_and_reads(program):
 
 
 def test_failover(program):
-    with Cluster(program) as cluster:
+    with Cluster(program, flags=STEADY) as cluster:
         leader = cluster.leader()
         for statement in schema():
             leader.rows(statement)
