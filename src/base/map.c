@@ -21,6 +21,7 @@ typedef struct Table {
     uint32_t cap;
     uint32_t used; /* live and removed */
     uint32_t live;
+    uint32_t first, end; /* no slot outside is live, so a lone key is found without a scan */
 } Table;
 
 struct StrMap {
@@ -67,6 +68,7 @@ static void table_grow(Table *table)
         grown.live++;
     }
     grown.used = grown.live;
+    grown.end = grown.cap;
     *table = grown;
 }
 
@@ -83,6 +85,9 @@ static void table_put(Table *table, const Slot *probe)
         table_grow(table);
     Slot *slot = table_find(table, probe);
     if (slot->value == NULL) {
+        uint32_t at = (uint32_t)(slot - table->slots);
+        table->first = table->live ? MIN(table->first, at) : at;
+        table->end = table->live ? MAX(table->end, at + 1) : at + 1;
         table->used++;
         table->live++;
     }
@@ -109,7 +114,8 @@ static void *table_remove(Table *table, const Slot *probe)
 
 static const Slot *table_next(const Table *table, uint32_t *at)
 {
-    while (table->live && *at < table->cap) {
+    *at = MAX(*at, table->first);
+    while (table->live && *at < table->end) {
         const Slot *slot = &table->slots[(*at)++];
         if (slot->value && slot->value != &removed_mark)
             return slot;

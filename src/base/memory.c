@@ -64,7 +64,8 @@ void *mem_try_alloc_aligned(size_t align, size_t bytes)
 
 void mem_free(void *ptr)
 {
-    free(ptr);
+    if (ptr) /* jemalloc takes its slow path for NULL */
+        free(ptr);
 }
 
 /* jemalloc's door to its settings, where the program has it. */

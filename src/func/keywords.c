@@ -5,6 +5,8 @@
 #include "func/func_int.h"
 #include "func/quote.h"
 
+#define KEYWORD_LENGTH_MAX 31u
+
 typedef struct Keyword {
     const char *word;
     char category;
@@ -29,11 +31,37 @@ static inline int compare_word(Str name, const char *word)
                                                        : 1;
 }
 
+/* By the first and the last letter. */
+static uint8_t bucket_of(Str word)
+{
+    return (uint8_t)(word.ptr[0] * 27 + word.ptr[word.len - 1]);
+}
+
+/* Bit n: the bucket has a word of n letters that needs quotes. Bit 0 is always set. */
+static uint32_t reserved_lengths(uint8_t bucket)
+{
+    static _Atomic uint32_t known[UINT8_MAX + 1];
+    uint32_t lengths = atomic_load_explicit(&known[bucket], memory_order_relaxed);
+
+    if (lengths)
+        return lengths;
+    for (size_t i = 0; i < ARRAY_COUNT(keywords); i++) {
+        Str word = str_make(keywords[i].word, strlen(keywords[i].word));
+        if (keywords[i].category != 'U' && bucket_of(word) == bucket)
+            lengths |= 1u << word.len;
+    }
+    atomic_store_explicit(&known[bucket], lengths | 1, memory_order_relaxed);
+    return lengths | 1;
+}
+
 bool quote_is_reserved(Str name)
 {
     size_t low = 0;
     size_t high = ARRAY_COUNT(keywords);
 
+    if (name.len == 0 || name.len > KEYWORD_LENGTH_MAX ||
+        !(reserved_lengths(bucket_of(name)) >> name.len & 1))
+        return false;
     while (low < high) {
         size_t middle = (low + high) / 2;
         int order = compare_word(name, keywords[middle].word);

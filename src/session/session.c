@@ -945,16 +945,13 @@ SessionStep session_step(Session *session, bool on_pool)
 {
     const Str *outer_statement = crash_statement;
     const _Atomic bool *outer_cancel = file_wait_watch(&session->cancel);
-    SessionStep step;
 
     crash_statement = &session->request.run.text;
-    if (LIKELY(session->tenancy.cpu == NULL)) {
-        step = step_request(session, on_pool);
-    } else {
-        CpuAccount *before = cpu_share_switch(session->tenancy.cpu);
-        step = step_request(session, on_pool);
+    bool is_metered = UNLIKELY(session->tenancy.cpu != NULL);
+    CpuAccount *before = is_metered ? cpu_share_switch(session->tenancy.cpu) : NULL;
+    SessionStep step = step_request(session, on_pool);
+    if (is_metered)
         cpu_share_switch(before);
-    }
     crash_statement = outer_statement;
     file_wait_watch(outer_cancel);
     return step;

@@ -10,6 +10,8 @@
 
 #include <stdlib.h>
 
+#define PLAIN_LENGTH_MAX 18u
+
 #define IO_ARGS                                                                                   \
     Ctx *ctx, Scope *scope UNUSED, SqlType type UNUSED, Str text, const TypeIoContext *io UNUSED, \
         Datum *out
@@ -49,8 +51,32 @@ static Status parse_digits(Ctx *ctx, Str text, Str digits, int64_t low, int64_t 
     return OK;
 }
 
+/* The usual form: too few digits to overflow, and perhaps a minus sign. */
+static inline bool parse_plain(Str text, int64_t *out)
+{
+    size_t first = text.len > 0 && text.ptr[0] == '-';
+    int64_t value = 0;
+
+    if (text.len == first || text.len > PLAIN_LENGTH_MAX)
+        return false;
+    for (size_t i = first; i < text.len; i++) {
+        unsigned digit = (unsigned)(text.ptr[i] - '0');
+        if (digit > 9)
+            return false;
+        value = value * 10 + digit;
+    }
+    *out = first ? -value : value;
+    return true;
+}
+
 Status io_parse_int64(Ctx *ctx, Str text, int64_t low, int64_t high, const char *name, int64_t *out)
 {
+    int64_t plain;
+
+    if (parse_plain(text, &plain) && plain >= low && plain <= high) {
+        *out = plain;
+        return OK;
+    }
     StrBuf decimal = {0};
     bool is_rewritten = number_text_to_decimal(text, &decimal);
     Status st =

@@ -13,15 +13,27 @@
 #include "sql/bind/partition/partition.h"
 #include "sql/plan/ctid.h"
 
-static bool text_mentions(Str text, Str word)
+/* Looks only where the word's first letter stands, in the given case. */
+static bool mentions_with(Str text, Str word, int first)
 {
     for (size_t i = 0; i + word.len <= text.len; i++) {
-        if ((text.ptr[i] | 0x20) == word.ptr[0] &&
-            str_equal_nocase((Str){text.ptr + i, word.len}, word) &&
-            (i == 0 || !isalpha((unsigned char)text.ptr[i - 1])))
+        const char *at = memchr(text.ptr + i, first, text.len - word.len + 1 - i);
+
+        if (at == NULL)
+            break;
+        i = (size_t)(at - text.ptr);
+        if ((i == 0 || !isalpha((unsigned char)at[-1])) &&
+            str_equal_nocase((Str){at, word.len}, word))
             return true;
     }
     return false;
+}
+
+/* REQUIRES: `word` begins with a letter in lower case. */
+static bool text_mentions(Str text, Str word)
+{
+    return mentions_with(text, word, word.ptr[0]) ||
+           mentions_with(text, word, word.ptr[0] - 'a' + 'A');
 }
 
 static bool mentions(const Binder *b, Str word)
@@ -29,24 +41,15 @@ static bool mentions(const Binder *b, Str word)
     return text_mentions(b->view ? b->view->query_sql : b->env->text, word);
 }
 
-/* Faster than `mentions`, and false for most statements. */
-static bool has_x(const Binder *b)
-{
-    Str text = b->view ? b->view->query_sql : b->env->text;
-
-    return text.len && (memchr(text.ptr, 'x', text.len) || memchr(text.ptr, 'X', text.len));
-}
-
 bool bind_may_use_ctid(const Binder *b)
 {
-    return mentions(b, STR("ctid")) || mentions(b, STR("tableoid")) ||
-
-           (has_x(b) && (mentions(b, STR("xmin")) || mentions(b, STR("xmax"))));
+    return mentions(b, STR("ctid")) || mentions(b, STR("tableoid")) || mentions(b, STR("xmin")) ||
+           mentions(b, STR("xmax"));
 }
 
 bool bind_may_use_xmin(const Binder *b, const Table *table)
 {
-    bool found = has_x(b) && mentions(b, STR("xmin"));
+    bool found = mentions(b, STR("xmin"));
 
     if (found || table->object.properties.len == 0 ||
         !property_is_true(&table->object, PROPERTY_ROW_SECURITY))
