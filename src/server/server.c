@@ -506,6 +506,8 @@ void server_stop(Server *server)
         waker_set(&server->loops[i].waker);
 }
 
+static const int signal_numbers[] = {SIGTERM, SIGINT, SIGHUP};
+
 static void on_signal(uv_signal_t *handle, int number)
 {
     Server *server = handle->data;
@@ -520,17 +522,35 @@ static void on_signal(uv_signal_t *handle, int number)
         server_stop(server);
 }
 
+static void ignore_signal(uv_signal_t *handle UNUSED, int number UNUSED)
+{
+}
+
+/* Once its last handle is closed, a signal would end the process before the node is closed or its
+   branch released. This loop never runs. */
+static void outlast_signals(void)
+{
+    static uv_loop_t loop;
+    static uv_signal_t handles[ARRAY_COUNT(signal_numbers)];
+
+    if (handles[0].loop || uv_loop_init(&loop) != 0)
+        return;
+    for (uint32_t i = 0; i < ARRAY_COUNT(signal_numbers); i++) {
+        if (uv_signal_init(&loop, &handles[i]) == 0)
+            uv_signal_start(&handles[i], ignore_signal, signal_numbers[i]);
+    }
+}
+
 static Status serve(Ctx *ctx, Server *server)
 {
     Status st = OK;
-    static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
-    uv_signal_t signals[ARRAY_COUNT(numbers)];
+    uv_signal_t signals[ARRAY_COUNT(signal_numbers)];
     uint32_t started = 1;
 
-    for (uint32_t i = 0; i < ARRAY_COUNT(numbers); i++) {
+    for (uint32_t i = 0; i < ARRAY_COUNT(signal_numbers); i++) {
         uv_signal_init(&server->loops[0].uv, &signals[i]);
         signals[i].data = server;
-        uv_signal_start(&signals[i], on_signal, numbers[i]);
+        uv_signal_start(&signals[i], on_signal, signal_numbers[i]);
     }
     if (server->options->front_end)
         TRY(server->options->front_end->open(ctx, server));
@@ -552,6 +572,7 @@ done:
         waker_set(&server->loops[i].waker);
         thread_join(&server->loops[i].thread);
     }
+    outlast_signals();
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_close(&server->loops[i]); /* while the signals' handles still exist */
     if (server->front_end)

@@ -177,13 +177,16 @@ def test_sigterm_with_a_client_that_does_not_read(program):
 
 
 def test_sigterm_twice(program):
-    """The second signal changes nothing."""
+    """Further signals change nothing, in any phase of the shutdown."""
     with Server(program) as server:
         with Client(server) as c:
             c.send(query("SELECT pg_sleep(1000)"))
-            time.sleep(0.1)
-            server.process.send_signal(signal.SIGTERM)
-            server.stop()
+            deadline = time.monotonic() + 60
+            while server.process.poll() is None and time.monotonic() < deadline:
+                for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+                    server.process.send_signal(number)
+                time.sleep(0.002)
+            expect(server.process.poll() == 0, f"the server ended with code {server.process.poll()}")
 
 
 def test_settings_come_from_everywhere(program):

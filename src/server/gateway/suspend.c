@@ -66,21 +66,6 @@ static bool is_needed(const Loop *loop)
            shard_may_have_sets(server->node);
 }
 
-static void ignore_signal(uv_signal_t *handle UNUSED, int number UNUSED)
-{
-}
-
-/* A gateway that stops does not know that this server is stopping too. Its signal would count as a
-   second one, and end the process before the branch is released. This loop never runs. */
-static void outlast_signal(void)
-{
-    static uv_loop_t loop;
-    static uv_signal_t handle;
-
-    if (!handle.loop && uv_loop_init(&loop) == 0 && uv_signal_init(&loop, &handle) == 0)
-        uv_signal_start(&handle, ignore_signal, SIGTERM);
-}
-
 static void look(uv_timer_t *timer)
 {
     Loop *loop = timer->data;
@@ -97,7 +82,6 @@ static void look(uv_timer_t *timer)
         return;
     server_say(server, LOG_LEVEL_LOG, "suspending: the server has been idle for %g s",
                (double)after_ms / 1000);
-    outlast_signal();
     if (server->cluster)
         server_cluster_retire(server);
     else
