@@ -138,6 +138,9 @@ INTENDED = {
     "unused-portal": Intended(
         "Nothing can read from it, so its locks and its snapshot would serve nobody.",
         "values.md", "A portal that ends without an Execute outside a transaction block takes no locks"),
+    "refused-bind": Intended(
+        "A portal locks its tables when it opens. Waiting earlier would only delay the same error.",
+        "values.md", "A Bind that is refused fails at once"),
     "serializable-validation": Intended(
         "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
         "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),

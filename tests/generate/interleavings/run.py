@@ -163,6 +163,8 @@ class Comparison:
         is_attempt = any(word in step.text for word in ("NOWAIT", "SKIP LOCKED", "pg_try"))
         if self.is_serializable and "ERROR 40001" in f"{ours}{theirs}":
             return intended("serializable-validation")
+        if step.text.startswith("BIND") and own == "ERROR 42P03" and other in (WAITS, "ERROR 40P01"):
+            return intended("refused-bind")
         if own != WAITS == other and self._queues_for_row():
             return intended("row-queue")
         if own != WAITS and other in (WAITS, "ERROR 40P01") and is_attempt and "KEY SHARE" in step.text:
