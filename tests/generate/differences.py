@@ -247,6 +247,9 @@ INTENDED = {
     "keys-after-dropped-attribute": Intended(
         "PostgreSQL leaves the index with duplicates, and its dump cannot be restored.",
         "types.md", "`DROP ATTRIBUTE` fails if two rows would then have the same key"),
+    "rewrite-checks-deferred-keys": Intended(
+        "A rewrite builds the table's indexes anew. PostgreSQL needs none here, and refuses its own while checks are pending.",
+        "types.md", "a duplicate whose check is still deferred fails the statement"),
     "literal-domains": Intended(
         "A domain's conditions are expressions of the plan, not a part of the type's input function.",
         "sql.md", "The domains inside a literal of an array or row type are checked when its value is used"),

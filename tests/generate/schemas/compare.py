@@ -185,6 +185,12 @@ def omits_through_views(steps):
     return view and re.search(rf"VIEW {view[1]}\b.* FROM v\d", script) and re.search(r"DOMAIN dom\d+ .*DEFAULT", script)
 
 
+def rebuilds_deferred_key(ours, theirs):
+    """Whether we could not build the index of a deferrable constraint."""
+    index = re.fullmatch(r'could not create (?:unique index|exclusion constraint) "(\w+)"', ours.outcome.message)
+    return index and any(row[1] == index[1] and row[3] == "t" for row in theirs.catalog.get("constraints", []))
+
+
 def is_excused(steps, ours, theirs):
     """Whether two observations, after the last of the steps, differ as the manual says."""
     step, message = steps[-1], theirs.outcome.message
@@ -212,6 +218,8 @@ def is_excused(steps, ours, theirs):
         return intended("referenced-partition-index")
     if "DROP ATTRIBUTE" in str(step) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
         return intended("keys-after-dropped-attribute")
+    if "ADD ATTRIBUTE" in str(step) and not theirs.outcome.error and rebuilds_deferred_key(ours, theirs):
+        return intended("rewrite-checks-deferred-keys")
     if theirs.outcome.error == "23503" and not ours.outcome.error and retypes_in_vain(step, ours, theirs):
         return intended("same-type-keeps-keys")
     if not ours.outcome.error and rechecks_old_orphan(ours, theirs):
