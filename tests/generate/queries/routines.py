@@ -30,7 +30,7 @@ LEFT_OUT = [
     r"age\(\w+\)$",  # It depends on the date.
     r"(float[48]|interval|numeric)_?(larger|smaller)",  # Either of two equal arguments may be returned.
     intended("char-without-length") and r"bpchar_(larger|smaller)",
-    intended("comparison-sign") and r"(bt(int2|char|name|text|nametext|textname)|bit|varbit|bytea|bpchar|network_|uuid_)cmp",
+    intended("comparison-sign") and r"(bt(int2|char|name|text|nametext|textname)|bit|varbit|bytea|bpchar|jsonb_|network_|uuid_)cmp",
     intended("text-search-order") and r"(ts\w+_(eq|ne|cmp)|=|<>)\(tsquery",
     intended("abbreviated-networks") and r"abbrev\(cidr",
     intended("float-rounding") and r"date_part|ts_rank|point\(|.*\(point",
