@@ -122,7 +122,8 @@ static Status finish(Ctx *ctx, EncryptJob *job, const char *dir)
     if (is_begun)
         TRY(convert_files(ctx, files_os(), dir, job->provider));
     if (is_member)
-        TRY(log_keys_encrypt(ctx, &(RaftLogOptions){files_os(), dir, job->provider}));
+        TRY(log_keys_encrypt(
+            ctx, &(RaftLogOptions){.files = files_os(), .dir = dir, .keys = job->provider}));
     if (is_begun) {
         TRY(convert_finish(ctx, files_os(), dir));
     } else if (is_encrypted) {

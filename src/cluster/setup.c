@@ -11,6 +11,8 @@
 
 #include <stdio.h>
 
+/* Of memory_limit, for the recent entries of all Raft logs. */
+#define LOG_CACHES_SHARE           32
 #define BACKLOG                    512
 #define SECRET_BYTES_ADVISED       16u
 #define REPLICATION_FACTOR_DEFAULT 3u
@@ -27,7 +29,8 @@ RaftLogOptions setup_disk(Scope *scope, const Settings *settings)
 {
     return (RaftLogOptions){.files = files_os(),
                             .dir = files_absolute(scope, text_of(settings, SETTING_DATA_DIRECTORY)),
-                            .keys = kms_provider_from_settings(scope, settings)};
+                            .keys = kms_provider_from_settings(scope, settings),
+                            .all_caches_bytes = node_memory_limit(settings) / LOG_CACHES_SHARE};
 }
 
 // --- the network --------------------------------------------------------------------------------

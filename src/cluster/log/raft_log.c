@@ -14,6 +14,7 @@
 #include "storage/wal/record.h"
 
 #define CACHE_BYTES_MAX      ((size_t)16 << 20)
+#define CACHE_BYTES_MIN      ((size_t)256 << 10) /* whatever the other logs hold */
 #define ENTRY_OVERHEAD_BYTES 112u                /* on disk */
 #define LAZY_NS              INT64_C(1000000000) /* every append syncs by itself */
 #define ERASE_GRACE_NS       INT64_C(3000000000)
@@ -50,6 +51,8 @@ struct RaftLog {
     int64_t erase_due_ns;
 };
 
+static _Atomic size_t all_cached_bytes;
+
 // --- the index ----------------------------------------------------------------------------------
 
 static uint64_t last_locked(const RaftLog *log)
@@ -72,15 +75,26 @@ static LogPoint point_locked(const RaftLog *log, uint64_t index)
 
 static void drop_cached(RaftLog *log, Slot *slot)
 {
-    log->cached_bytes -= slot->cached ? slot->bytes : 0;
+    if (!slot->cached)
+        return;
+    log->cached_bytes -= slot->bytes;
+    all_cached_bytes -= slot->bytes;
     mem_free(slot->cached);
     slot->cached = NULL;
+}
+
+static bool caches_too_much(const RaftLog *log)
+{
+    size_t all_max = log->options.all_caches_bytes;
+
+    return log->cached_bytes >
+           (all_max && all_cached_bytes > all_max ? CACHE_BYTES_MIN : CACHE_BYTES_MAX);
 }
 
 static void uncache_locked(RaftLog *log, uint64_t index)
 {
     while (log->uncached_index < last_locked(log) &&
-           (log->uncached_index < index || log->cached_bytes > CACHE_BYTES_MAX))
+           (log->uncached_index < index || caches_too_much(log)))
         drop_cached(log, slot_locked(log, ++log->uncached_index));
 }
 
@@ -136,6 +150,7 @@ static Status index_locked(Ctx *ctx, RaftLog *log, const RaftEntry *entry, LogPo
     if (log->wal && slot.bytes) {
         slot.cached = memcpy(mem_alloc(slot.bytes), entry->data.ptr, slot.bytes);
         log->cached_bytes += slot.bytes;
+        all_cached_bytes += slot.bytes;
     }
     push_locked(log, &slot);
 done:

@@ -15,6 +15,7 @@ typedef struct RaftLogOptions {
     Files *files;
     const char *dir; /* the data directory */
     KeyProvider keys;
+    size_t all_caches_bytes; /* for the logs of the process together; 0: no such limit */
 } RaftLogOptions;
 
 /* Makes the directory a member's, with an empty log after `base`. */
