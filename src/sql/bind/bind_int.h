@@ -281,6 +281,8 @@ Status bind_find_column_here(Binder *b, Level *level, Str name, int32_t location
 
 /* True if the expression uses the result of one of the level's set-returning calls. */
 bool bind_uses_set(const Level *level, Expr *expr);
+/* True if the node is one of the level's aggregates or GROUPING calls, or a subquery with one. */
+bool bind_reads_aggregate(const Level *level, const Expr *node);
 
 /* What the view under work says of a name in its text; NULL if it says nothing. */
 const ViewSource *bind_view_source(const Binder *b, const AstName *name);

@@ -197,16 +197,19 @@ typedef struct ComputedSearch {
 static bool find_computed(void *arg, Expr *expr)
 {
     ComputedSearch *search = arg;
+    const Level *level = search->level;
 
-    if (expr->kind != EXPR_COLUMN)
-        return true;
-    for (uint32_t i = 0; i < search->level->window_calls.count; i++)
-        search->window |= search->level->window_calls.data[i].id == expr->column.id;
-    for (uint32_t i = 0; i < search->level->aggs.count; i++) {
-        if (search->level->aggs.data[i].id != expr->column.id)
-            continue;
+    if (bind_reads_aggregate(level, expr)) {
         search->agg = true;
         search->location = expr->location;
+    }
+    if (expr->kind != EXPR_COLUMN)
+        return true;
+    for (uint32_t i = 0; i < level->window_calls.count; i++)
+        search->window |= level->window_calls.data[i].id == expr->column.id;
+    for (uint32_t i = 0; i < level->sets.count; i++) {
+        if (level->sets.data[i].id == expr->column.id)
+            expr_walk(level->sets.data[i].call, find_computed, search);
     }
     return true;
 }
@@ -217,8 +220,6 @@ static Status check_group(Binder *b, Level *level, Expr *expr)
     ComputedSearch search = {.level = level};
 
     expr_walk(expr, find_computed, &search);
-    for (uint32_t i = 0; i < level->sets.count && bind_uses_set(level, expr); i++)
-        expr_walk(level->sets.data[i].call, find_computed, &search);
     if (search.agg)
         BIND_FAIL(b, search.location, E_GROUPING,
                   "aggregate functions are not allowed in GROUP BY");

@@ -107,14 +107,22 @@ static bool reads_column(const Expr *node, ColumnId id)
     return node->kind == EXPR_COLUMN && node->column.id == id;
 }
 
+bool bind_reads_aggregate(const Level *level, const Expr *node)
+{
+    bool reads = false;
+
+    for (uint32_t i = 0; i < level->aggs.count; i++)
+        reads |= reads_column(node, level->aggs.data[i].id);
+    for (uint32_t i = 0; i < level->groupings.count; i++)
+        reads |= reads_column(node, level->groupings.data[i].id);
+    return reads;
+}
+
 static bool find_own_aggregate(void *arg, Expr *expr)
 {
     NestedSearch *search = arg;
 
-    for (uint32_t i = 0; i < search->level->aggs.count; i++)
-        search->found |= reads_column(expr, search->level->aggs.data[i].id);
-    for (uint32_t i = 0; i < search->level->groupings.count; i++)
-        search->found |= reads_column(expr, search->level->groupings.data[i].id);
+    search->found |= bind_reads_aggregate(search->level, expr);
     return !search->found;
 }
 
