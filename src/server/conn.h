@@ -103,7 +103,7 @@ struct Conn {
     size_t in_at;
     size_t read_bytes; /* of the next read: grows while reads fill it */
     StrBuf out;        /* being written: by the loop, or by the pool thread while CONN_POOL */
-    bool has_answer;   /* `out` holds a ReadyForQuery */
+    bool has_answer;   /* `out` holds a ReadyForQuery that the client waits for */
     uv_write_t write;
     StrBuf sending;
     bool is_sending;

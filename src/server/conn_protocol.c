@@ -111,7 +111,8 @@ static void send_ready(Conn *conn)
     if (conn->route)
         route_note_ready(conn, status);
     wire_ready(&conn->out, status);
-    conn->has_answer = true;
+    /* A twin gets a second request early only if the client's node has answered the first. */
+    conn->has_answer = !route_is_twin(conn);
     if (status == 'I')
         conn_formats_drop_named(conn);
     conn->idle_ns = clock_mono_ns();
@@ -657,8 +658,8 @@ void conn_process(Conn *conn)
     if (conn->at_eof && !goes_on && !(conn->route && route_is_waiting(conn)) &&
         conn->phase != CONN_POOL && conn->phase != CONN_WAIT)
         conn->wants_close = true;
-    if (conn->phase == CONN_WAIT ? session_awaits_log(conn->session)
-                                 : conn->phase == CONN_RELAYED && route_awaits_answer(conn))
+    if ((conn->phase == CONN_WAIT && session_awaits_log(conn->session)) ||
+        (conn->route && route_awaits_answer(conn)))
         return; /* the rest of the answer comes soon: one packet for all */
     conn_flush_soon(conn);
 }

@@ -524,8 +524,12 @@ bool route_awaits_answer(const Conn *conn)
 {
     const Relay *relay = &conn->route->relay;
 
-    return relay->awaited == 'S' && relay->departure.len && !relay->is_answered &&
-           !conn->has_answer && !conn->wants_close;
+    if (conn->has_answer || conn->wants_close)
+        return false;
+    if (conn->phase == CONN_WAIT)
+        return conn->route->errand.stream != NULL;
+    return conn->phase == CONN_RELAYED && relay->awaited == 'S' && relay->departure.len &&
+           !relay->is_answered;
 }
 
 void route_woken(Conn *conn)

@@ -54,8 +54,8 @@ bool route_is_twin(const Conn *conn);
 bool route_is_visit(const Conn *conn);
 /* It handles no input until something else happens. */
 bool route_is_waiting(const Conn *conn);
-/* It has just been relayed with a whole request, and `out` has only the first part of the answer.
- */
+/* `out` has only the first part of an answer, and another node will soon supply the rest: the
+   request has just been relayed whole, or it waits for an errand. */
 bool route_awaits_answer(const Conn *conn);
 /* A wake in the phase CONN_HELD or CONN_RELAYED: a cancel request. */
 void route_woken(Conn *conn);
