@@ -7,7 +7,6 @@
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
 #include "session/audit/audit.h"
-#include "session/custom_plan.h"
 #include "session/nested/assignment.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
@@ -15,6 +14,7 @@
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
 #include "txn/undo.h"
 
@@ -199,7 +199,7 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
 
     if (refs->count == 0 || generic->point || generic->statement.procedure ||
         generic->statement.reads_outside ||
-        !custom_plan_is_due(session, generic->planning, &generic->custom_misses))
+        !custom_plan_is_due(session->settings, generic->planning, &generic->custom_misses))
         return generic;
     for (uint32_t i = 0; i < refs->count; i++) {
         if (datum_stalls_loop(e->params[i])) /* copying it would cost too much */
@@ -216,7 +216,7 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
     if (sql_bind(&session->ctx, scope, &env, e->query->ast, &plan->statement) != OK ||
         plan->variables.count != refs->count || finish_plan(e, plan, &env) != OK || plan->scalars ||
         plan->needs_leader != generic->needs_leader ||
-        !custom_plan_pays(session, &plan->statement, &generic->statement)) {
+        !custom_plan_pays(session->settings, &plan->statement, &generic->statement)) {
         error_clear(&session->ctx);
         scope_close(scope);
         return generic;

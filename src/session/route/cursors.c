@@ -8,8 +8,7 @@
 #include "session/open_query.h"
 #include "session/route/move.h"
 #include "session/session_cursor.h"
-
-#include "sql/plan/cursor_key.h"
+#include "sql/plan/result_columns.h"
 #include "sql/plan/traits.h"
 
 /* Of all cursors of a session. An event loop copies them when the transaction moves. */
@@ -96,42 +95,6 @@ done:
 
 // --- on the network -----------------------------------------------------------------------------
 
-static void put_columns(StrBuf *out, const PlannedStatement *plan)
-{
-    bytes_put_u32(out, plan->result_columns_count);
-    for (uint32_t i = 0; i < plan->result_columns_count; i++) {
-        bytes_put_str(out, str_from(plan->result_columns[i].name));
-        bytes_put_u32(out, plan->result_columns[i].type.oid);
-        bytes_put_u32(out, (uint32_t)plan->result_columns[i].type.typmod);
-        bytes_put_u32(out, plan->result_tables[i]);
-        bytes_put_u32(out, (uint16_t)plan->result_attnums[i]);
-    }
-    bytes_put_u32(out, plan->cursor_keys.count);
-    for (uint32_t i = 0; i < plan->cursor_keys.count; i++)
-        bytes_put_u32(out, plan->cursor_keys.data[i].relation);
-}
-
-static void take_columns(ByteReader *reader, Scope *scope, PlannedStatement *plan)
-{
-    uint32_t count = plan->result_columns_count = bytes_take_count(reader, 20);
-
-    plan->returns_rows = true;
-    plan->result_columns = scope_new_array(scope, PlanColumn, count + 1);
-    plan->result_tables = scope_new_array(scope, Oid, count + 1);
-    plan->result_attnums = scope_new_array(scope, int16_t, count + 1);
-    for (uint32_t i = 0; i < count; i++) {
-        plan->result_columns[i].name = str_to_c(scope, bytes_take_str(reader));
-        plan->result_columns[i].type.oid = bytes_take_u32(reader);
-        plan->result_columns[i].type.typmod = (int32_t)bytes_take_u32(reader);
-        plan->result_tables[i] = bytes_take_u32(reader);
-        plan->result_attnums[i] = (int16_t)bytes_take_u32(reader);
-    }
-    for (count = bytes_take_count(reader, 4); count > 0; count--) {
-        CursorKey key = {.relation = bytes_take_u32(reader)};
-        array_push(scope, &plan->cursor_keys, key);
-    }
-}
-
 /* How many of the session's savepoints were set after the cursor was declared. */
 static uint32_t count_later_savepoints(const Session *session, const Portal *portal)
 {
@@ -164,7 +127,7 @@ void cursors_export(const Session *session, StrBuf *out)
         bytes_put_u64(out, cursor->opened.mark);
         bytes_put_u64(out, portal->row_at);
         bytes_put_u32(out, count_later_savepoints(session, portal));
-        put_columns(out, &portal->prepared->plan);
+        result_columns_encode(out, &portal->prepared->plan);
         bytes_put_str(out, strbuf_str(cursor->packed));
     }
     bytes_put_u8(out, false);
@@ -191,7 +154,7 @@ void cursors_import(Session *session, ByteReader *reader)
         portal->savepoint = session->savepoints;
         for (uint32_t later = bytes_take_u32(reader); later > 0 && portal->savepoint; later--)
             portal->savepoint = portal->savepoint->outer;
-        take_columns(reader, prepared->scope, &prepared->plan);
+        result_columns_decode(reader, prepared->scope, &prepared->plan);
         prepared->plan.scope = scope_open(session->scope, "plan");
         cursors_make_portable(portal);
         strbuf_append_str(cursor->packed, bytes_take_str(reader));

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a custom plan is worth its time. A prepared statement has one plan for all parameter values.
+// If that plan is expensive, the statement is also planned with the values of one run, which can
+// match a partial index, drop an optional filter or reveal a narrow range. Any thread.
+#ifndef DBASPOT_SQL_PLAN_CUSTOM_PLAN_H
+#define DBASPOT_SQL_PLAN_CUSTOM_PLAN_H
+
+#include "base/settings.h"
+#include "sql/plan/plan.h"
+
+/* The costs and counts that decide, for one generic plan. */
+typedef struct CustomPlanning {
+    double generic_cost;
+    bool may_gain;
+} CustomPlanning;
+
+CustomPlanning custom_plan_assess(const PlannedStatement *generic);
+/* Whether to plan this run with its values. *misses counts the runs since that last paid. */
+bool custom_plan_is_due(const Settings *settings, CustomPlanning planning, uint32_t *misses);
+bool custom_plan_pays(const Settings *settings, const PlannedStatement *custom,
+                      const PlannedStatement *generic);
+
+/* For a client's statement, which unlike a routine's usually locks its tables for each run. */
+CustomPlanning custom_plan_assess_locking(const PlannedStatement *generic);
+bool custom_plan_locks_less(const PlannedStatement *custom, const PlannedStatement *generic);
+
+#endif
