@@ -19,6 +19,7 @@ typedef enum Protocol {
     PROTOCOL_CHECKS, /* calls share lines; deferred checks move; loans; relays answer savepoints */
     PROTOCOL_TRIGGERS, /* deferred triggers and SET CONSTRAINTS move */
     PROTOCOL_LOSSES,   /* a branch says whether an optimistic write has lost */
+    PROTOCOL_PORTALS,  /* portals of the wire protocol move, and so does a COPY that has begun */
     PROTOCOLS_END
 } Protocol;
 

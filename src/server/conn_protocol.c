@@ -10,6 +10,7 @@
 #include "server/fastpath/fastpath.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
+#include "session/route/route.h"
 #include "types/public_oid.h"
 
 #include <stdio.h>
@@ -359,10 +360,29 @@ static void handle_bind(Conn *conn, WireReader *reader)
     }
     session_start_bind(conn->session, portal, statement, params->values, params->formats,
                        params->count);
-    if (session_ctx(conn->session)->error.status != OK)
+    if (session_ctx(conn->session)->error.status != OK) {
         send_error(conn);
-    else if (!conn->route || !route_mutes_bind(conn))
+        return;
+    }
+    if (conn->route && portal.len) {
+        const PortalFormats *kept = conn_formats_find(conn, portal);
+        session_keep_formats(conn->session, portal,
+                             str_make((const char *)kept->formats, kept->count * sizeof(int16_t)));
+    }
+    if (!conn->route || !route_mutes_bind(conn))
         wire_empty(&conn->out, '2');
+}
+
+/* A named portal may have been bound on another node. */
+static const PortalFormats *formats_of(Conn *conn, Str portal)
+{
+    Str kept = conn->route && portal.len ? session_kept_formats(conn->session, portal) : (Str){0};
+
+    if (kept.ptr == NULL)
+        return conn_formats_find(conn, portal);
+    PortalFormats *formats = conn_formats_add(conn, portal, (uint32_t)(kept.len / sizeof(int16_t)));
+    memcpy(formats->formats, kept.ptr, formats->count * sizeof(int16_t));
+    return formats;
 }
 
 static void handle_describe(Conn *conn, WireReader *reader)
@@ -381,7 +401,7 @@ static void handle_describe(Conn *conn, WireReader *reader)
         statement = session_describe_statement(conn->session, name);
     } else {
         statement = session_describe_portal(conn->session, name);
-        formats = conn_formats_find(conn, name);
+        formats = formats_of(conn, name);
     }
     if (statement == NULL) {
         send_error(conn);
@@ -408,7 +428,7 @@ static void handle_execute(Conn *conn, WireReader *reader)
         protocol_error(conn, "invalid message format");
         return;
     }
-    conn->current = conn_formats_find(conn, portal);
+    conn->current = formats_of(conn, portal);
     begin_statement(conn, conn->config->log_min_duration_ms < 0
                               ? (Str){0}
                               : session_portal_text(conn->session, portal));

@@ -7,6 +7,7 @@
 #include "server/conn.h"
 #include "server/conn_encoding.h"
 #include "server/fastpath/fastpath.h"
+#include "server/route/route.h"
 #include "session/binary_cursor.h"
 #include "session/notify/notify.h"
 
@@ -147,6 +148,8 @@ static Status sink_copy_in(void *arg, Ctx *ctx, int format, uint32_t columns_cou
     Conn *conn = arg;
 
     (void)ctx;
+    if (conn->route && route_mutes_copy(conn))
+        return OK;
     wire_copy(&conn->out, session_is_streaming(conn->session) ? 'W' : 'G', format, columns_count);
     return OK;
 }

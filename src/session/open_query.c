@@ -40,12 +40,16 @@ static bool must_read_at_once(const Session *session, const PlannedStatement *st
     return plan_traits(statement->plan).has_virtual_table;
 }
 
-bool open_query_suits(const Session *session, const PlannedStatement *statement)
+bool open_query_pays(const Session *session, const PlannedStatement *statement)
 {
-    if (!exec_stream_fits(statement) || txn_is_delegated(session->txn))
-        return false;
     return exec_stream_matters(statement) ||
            (!statement->is_short && !must_read_at_once(session, statement));
+}
+
+bool open_query_suits(const Session *session, const PlannedStatement *statement)
+{
+    return exec_stream_fits(statement) && !txn_is_delegated(session->txn) &&
+           open_query_pays(session, statement);
 }
 
 static Status keep_rows(void *arg, Ctx *ctx, const Batch *batch)

@@ -28,6 +28,8 @@ Status session_cannot_run_again(Session *session);
 
 /* False if the SELECT had better run to its end at once. */
 bool open_query_suits(const Session *session, const PlannedStatement *statement);
+/* The same as far as the plan decides it, also on a follower. */
+bool open_query_pays(const Session *session, const PlannedStatement *statement);
 /* Within the statement whose snapshot it keeps. It is closed with `scope`. */
 Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *options,
                       const Snapshot *snapshot, OpenQuery **out);

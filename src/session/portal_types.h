@@ -53,7 +53,7 @@ typedef struct Cursor {
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
     TxnMoment opened;
-    StrBuf *packed; /* its rows, if it was declared on a follower (route/cursors.h); else NULL */
+    bool is_new; /* a routine of the running statement, which may yet move, has opened it */
 } Cursor;
 
 typedef struct Portal {
@@ -69,6 +69,8 @@ typedef struct Portal {
     bool fetching;   /* a FETCH or MOVE is computing its rows */
     Cursor *cursor;  /* NULL: Bind's */
     struct OpenQuery *query; /* may be NULL */
+    StrBuf *packed; /* its rows, if it can go along to the leader (route/cursors.h); else NULL */
+    Str formats;    /* see session_keep_formats */
     /* The innermost when its query began. A rollback to it closes a cursor or an open query. */
     const Savepoint *savepoint;
 } Portal;

@@ -22,6 +22,7 @@
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
+#include "session/route/delegation.h"
 #include "session/route/move.h"
 #include "session/security/residency.h"
 #include "storage/replica/gate.h"
@@ -216,6 +217,8 @@ void session_close(Session *session)
     settings_free(session->settings_before);
     settings_free(session->settings_after);
     ctx_free(&session->ctx);
+    strbuf_free(&session->routing.copied);
+    strbuf_free(&session->routing.notices);
     strbuf_free(&session->failed);
     strbuf_free(&session->reports.sent);
     strbuf_free(&session->slow_plan);
@@ -553,6 +556,8 @@ static SessionStep fail(Session *session)
     tell_reason(session);
     session->routing.starts_over = 0;
     session_audit_failure(session, text);
+    if (session->routing.keeps_copied)
+        delegation_fail_copy(session);
     if (session->request.running)
         free_run(session);
     session_txn_fail(session);

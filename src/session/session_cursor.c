@@ -212,6 +212,21 @@ bool session_fetches_binary(const Session *session)
     return portal && portal->cursor && portal->cursor->binary;
 }
 
+static Status execute_imported(Session *session, Run *run, Portal *portal)
+{
+    Status st = OK;
+
+    TRY(cursors_unpack_rows(session, &session->ctx, portal));
+    Fetch fetch = fetch_forward(result_store_rows(portal->rows), portal->row_at,
+                                run->rows_max ? run->rows_max : UINT64_MAX);
+    TRY(send_rows(session, run, portal, &fetch));
+    portal->row_at += fetch.count;
+    run->suspended = run->rows_max && fetch.count == run->rows_max;
+    snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)fetch.count);
+done:
+    return st;
+}
+
 Status session_fetch(Session *session, Run *run)
 {
     Status st = OK;
@@ -220,6 +235,8 @@ Status session_fetch(Session *session, Run *run)
 
     if (portal == NULL)
         return E_INVALID_CURSOR_NAME;
+    if (portal == run->portal && portal->packed)
+        return execute_imported(session, run, portal);
     if (portal->cursor == NULL && !portal->complete)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "FETCH from a portal that is not an open query is not supported");

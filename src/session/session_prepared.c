@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "exec/demand/stream.h"
 #include "session/audit/audit.h"
+#include "session/route/cursors.h"
 #include "types/cast.h"
 
 static Status revive(Session *session, Prepared *prepared);
@@ -299,6 +300,8 @@ void session_start_bind(Session *session, Str name, Str statement, const Str *va
     session_close_portal(session, name);
     portal->savepoint = session->savepoints;
     strmap_put(session->portals, portal->name, portal);
+    if (name.len && session->routing.delegates && route_carries_portal(session, &prepared->plan))
+        cursors_make_portable(portal);
     /* In a cluster, the unnamed portal is bound again on the node that executes it. */
     if (prepared->plan.plan && prepared->statement->body->kind == AST_SELECT &&
         (name.len || !session->routing.context.enabled))

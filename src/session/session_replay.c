@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "exec/referential/referential.h"
 #include "session/open_query.h"
+#include "sql/plan/traits.h"
 #include "txn/delegated.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
@@ -88,39 +89,6 @@ void replay_note_rows(Session *session, const Batch *batch, uint32_t columns_cou
 
 // --- what can be done twice --------------------------------------------------------------------
 
-static bool may_repeat_function(const FuncInfo *info)
-{
-    return info == NULL || info->volatility != VOLATILE || info->known == KNOWN_NEXTVAL ||
-           (info->touches != TOUCHES_ANYTHING && info->extension == NULL);
-}
-
-static void search_plan(const Plan *plan, bool *once);
-
-static bool search_node(void *arg, Expr *expr)
-{
-    bool *once = arg;
-
-    if (expr->kind == EXPR_SUBQUERY)
-        search_plan(expr->subquery.plan, once);
-    else if (expr->kind == EXPR_FUNC || expr->kind == EXPR_NULLIF || expr->kind == EXPR_ANY)
-        *once |= !may_repeat_function(expr->func.info);
-    return !*once;
-}
-
-static void search_expr(void *arg, Expr **expr)
-{
-    expr_walk(*expr, search_node, arg);
-}
-
-static void search_plan(const Plan *plan, bool *once)
-{
-    if (plan == NULL || *once)
-        return;
-    plan_each_expr((Plan *)plan, search_expr, once);
-    search_plan(plan->children[0], once);
-    search_plan(plan->children[1], once);
-}
-
 static const PlannedStatement *plan_of(const Run *run)
 {
     return run->prepared ? &run->prepared->plan : &run->plan;
@@ -131,9 +99,7 @@ static bool may_repeat(const Run *run)
     bool once = !statement_is_planned(run->ast->kind) || run->rows_max || run->declared ||
                 (run->portal && (run->portal->rows || run->portal->cursor));
 
-    if (!once)
-        search_plan(plan_of(run)->plan, &once);
-    return !once;
+    return !once && !plan_traits(plan_of(run)->plan).is_unrepeatable;
 }
 
 // --- keeping -----------------------------------------------------------------------------------

@@ -310,7 +310,7 @@ static Status keep_batch(void *arg, Ctx *ctx, const Batch *batch)
     RunSink *sink = arg;
     Portal *portal = sink->run->portal;
 
-    if (portal->cursor && portal->cursor->packed)
+    if (portal->packed)
         TRY(cursors_pack_rows(sink->session, ctx, portal, batch));
     TRY(result_store_add(ctx, portal->rows, batch,
                          sink->plan->result_columns_count + sink->plan->cursor_keys.count));
@@ -479,7 +479,7 @@ static bool runs_on_demand(const Session *session, const Run *run)
         return false;
     if (!session_coordinates(session))
         return open_query_suits(session, plan);
-    return cursor ? !cursors_suit_plan(plan) : !plan->is_small;
+    return run->portal->name.len ? !cursors_suit_plan(plan) : !plan->is_small;
 }
 
 static void free_plan(void *plan)
@@ -519,9 +519,9 @@ done:
 
 static Status fill_portal(Session *session, Run *run)
 {
-    if (!run->declared || !session_coordinates(session))
+    if (!(run->declared || run->portal->packed) || !session_coordinates(session))
         return execute_once(session, run);
-    cursors_make_portable(run->declared);
+    cursors_make_portable(run->portal);
     return cursors_defer_error(session, execute_once(session, run));
 }
 
@@ -531,6 +531,8 @@ static Status execute(Session *session, Run *run)
     bool suspended = false;
     Portal *portal = run->portal;
 
+    if (portal && !session_coordinates(session)) /* it will not move any more */
+        portal->packed = NULL;
     if (portal && portal->done) {
         if (!returns_rows(run))
             FAIL(&session->ctx, E_NOT_IN_PREREQUISITE_STATE, "portal \"%.*s\" cannot be run",

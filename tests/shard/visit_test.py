@@ -352,6 +352,61 @@ def test_copy_stays_unless_it_may_need_the_leader(server):
         expect_equal(client.rows("SELECT count(*), (SELECT count(*) FROM child), (TABLE at_home) FROM loaded"), [["4916", "0", "1"]])
 
 
+def test_copy_with_routines_stays_until_they_need_the_leader(server):
+    table = Table(server, "stamped")
+    table.nodes[table.home].rows("""CREATE TABLE lines (k int PRIMARY KEY, t text, n serial, node int) WITH (shards = 3);
+        SET dbaspot.shard_new_tables = off; CREATE TABLE alarms (k int);
+        CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            IF NEW.t = TG_WHEN THEN INSERT INTO alarms VALUES (NEW.k); END IF;
+            IF NEW.t = 'say' AND TG_WHEN = 'BEFORE' THEN RAISE NOTICE 'said'; UPDATE stamped SET v = v + 10; END IF;
+            NEW.node = dbaspot_cluster_node(); RETURN NEW; END $$;
+        CREATE TRIGGER early BEFORE INSERT ON lines FOR EACH ROW EXECUTE FUNCTION stamp();
+        CREATE TRIGGER late AFTER INSERT ON lines FOR EACH ROW EXECUTE FUNCTION stamp();
+        CREATE FUNCTION is_odd(k int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN k % 2 = 1; END'""")
+    statement, wide = "COPY lines (k, t) FROM STDIN", "x" * 300000
+
+    def copy(client, texts, is_extended, text=statement, end=wire.message("c")):
+        sync = [wire.SYNC] * is_extended
+        client.send(*([wire.parse(text), wire.bind(), wire.execute(), wire.SYNC] if is_extended else [wire.query(text)]))
+        client.until("G")
+        client.send(*(wire.message("d", f"{k}\t{t}\n".encode()) for k, t in enumerate(texts, 100)), end, *sync)
+        return client.until_ready()
+
+    def check(client, texts, is_extended, node):
+        before = int(client.value("SELECT sum(v) FROM stamped"))
+        answer = copy(client, texts, is_extended)
+        expect_equal(([m.kind for m in answer], answer[1].body), (["N", "C", "Z"], f"COPY {len(texts)}\0".encode()))
+        expect_equal(client.rows("SELECT count(*), sum(length(t)), min(node), max(node), (SELECT sum(v) FROM stamped) FROM lines"),
+                     [[str(len(texts)), str(sum(map(len, texts))), node, node, str(before + 160)]])
+        expect_equal(client.value("SELECT count(*) FROM alarms"), str(sum(t.isupper() for t in texts)))
+
+    for (texts, node), origin, is_extended in itertools.product((
+            (["say", wide, "b"], table.second), (["say", wide, "BEFORE", wide, "b"], table.home), (["say", "AFTER"], table.home),
+            (["say", *[wide] * 20], table.home)), table.nodes, (False, True)):
+        with table.visit(origin, table.second, LEVELS[is_extended]) as client:
+            check(client, texts, is_extended, node)
+    for where, node in (("k > 100", table.second), ("is_odd(k)", table.second), ("k > 100 AND pg_try_advisory_xact_lock(k)", table.home)):
+        with table.visit(table.first, table.second) as client:
+            expect_equal(wire.kinds(copy(client, [0, 7], False, f"COPY stamped FROM STDIN WHERE {where}")), "CZ")
+            expect_equal(client.rows("SELECT k, v, dbaspot_cluster_node() FROM stamped WHERE k >= 100"), [["101", "7", node]])
+    with table.visit(table.first, table.second) as client:
+        client.rows("SAVEPOINT s")
+        expect_equal(wire.error_of(copy(client, ["a"], False, end=wire.message("f", "no"))), "57014")
+        expect_equal(client.value("ROLLBACK TO s; SELECT dbaspot_cluster_node()"), table.second)
+        client.rows("SET LOCAL statement_timeout = 1000")
+        client.send(wire.query(statement), wire.message("d", b"1\tlost\n"))
+        time.sleep(1.5)
+        client.send(wire.message("c"))
+        expect_equal(wire.error_of(client.until_ready()), "57014")
+        client.rows("ROLLBACK TO s")
+        check(client, ["say", "AFTER"], False, table.home)
+    with table.nodes[table.first].connect() as client:
+        client.send(wire.query(f"{statement}; {statement}"), wire.message("d", b"1\ta\n"), wire.message("c"),
+                    wire.message("d", b"2\tBEFORE\n"), wire.message("c"))
+        expect_equal(wire.kinds(client.until_ready()), "GCGCZ")
+        expect_equal(client.rows("SELECT k, node FROM lines ORDER BY k"), [["1", table.first], ["2", table.home]])
+
+
 def test_copy_to_the_client_stays_too(server):
     table = Table(server, "exported")
     table.nodes[table.home].rows("SET dbaspot.shard_new_tables = off; CREATE TABLE kept AS SELECT 7 AS k")
@@ -410,6 +465,79 @@ def test_cursors_stay_and_go_along(server):
     with table.nodes[table.first].connect() as client:
         client.rows("BEGIN; DECLARE e CURSOR FOR SELECT k FROM pages ORDER BY k")
         expect_equal([client.value(text) for text in ("FETCH e", where, leave, "FETCH e", where)], ["1", table.first, "1", "2", table.home])
+
+
+def test_named_portals_stay_and_go_along(server):
+    table = Table(server, "paged")
+    where, leave = "SELECT dbaspot_cluster_node()", "SELECT count(*) FROM pg_locks"
+    ordered = "SELECT k FROM paged WHERE k > $1 ORDER BY k"
+
+    def bind(client, portal, text, *rest):
+        client.send(wire.parse(text), wire.bind([b"10"], portal, results=[1]), *rest, wire.SYNC)
+        return wire.kinds(client.until_ready())
+
+    def fetch(client, portal, count):
+        client.send(wire.describe("P", portal), wire.execute(portal, count), wire.SYNC)
+        answer = client.until_ready()
+        expect_equal(answer[0].body[-2:], wire.int16(1))
+        return [int.from_bytes(m.columns()[0], "big") for m in answer if m.kind == "D"], answer[-2].body or answer[-2].kind
+
+    for node, level, moves in itertools.product(table.nodes, LEVELS, (False, True)):
+        with table.visit(node, table.second, level) as client:
+            expect_equal([bind(client, "begun", ordered, wire.execute("begun", 2)), bind(client, "ended", ordered, wire.execute("ended")),
+                          bind(client, "bound", ordered)], ["12DDsZ", "12DDDDDDCZ", "12Z"])
+            client.rows("SAVEPOINT s")
+            bind(client, "inner", ordered)
+            expect_equal(client.value("INSERT INTO paged VALUES (17) RETURNING dbaspot_cluster_node()"), table.second)
+            if moves:
+                client.rows(leave)
+            expect_equal(client.value(where), table.home if moves else table.second)
+            expect_equal([fetch(client, *request) for request in (("begun", 4), ("begun", 1), ("ended", 0), ("inner", 1), ("bound", 0))],
+                         [([13, 14, 15, 16], "s"), ([], b"SELECT 0\0"), ([], b"SELECT 0\0"), ([11], "s"), ([*range(11, 17)], b"SELECT 6\0")])
+            client.rows("ROLLBACK TO s")
+            client.send(wire.execute("inner"), wire.SYNC)
+            expect_equal(wire.error_of(client.until_ready()), "34000")
+
+    large = "SELECT k, repeat(k::text, 1000000) FROM paged WHERE k > $1 ORDER BY k"
+    for node, text, executes in itertools.product((table.first, table.second), (large, f"{ordered} FOR UPDATE"), (False, True)):
+        with table.visit(node, table.second) as client:
+            expect_equal(bind(client, "p", text, *[wire.execute("p", 1)] * executes), "12DsZ" if executes else "12Z")
+            client.rows("DELETE FROM paged WHERE k = 12 AND " + str(text == large))
+            expect_equal((fetch(client, "p", 1), client.value(where)), (([11 + executes], "s"), table.home))
+    with table.visit(table.first, table.second) as client:
+        client.send(wire.parse(ordered), wire.bind([b"15"]), wire.bind([b"14"], "p"), wire.execute(), wire.execute("p"), wire.SYNC)
+        expect_equal(wire.kinds(client.until_ready()), "122DCDDCZ")
+    with table.nodes[table.first].connect() as client:
+        client.rows("BEGIN")
+        expect_equal((bind(client, "p", ordered), client.value(where), fetch(client, "p", 1)), ("12Z", table.first, ([11], "s")))
+
+
+def test_cursors_of_a_routine_stay_if_they_end_with_it(server):
+    table = Table(server, "walked")
+    table.nodes[table.home].rows("""CREATE FUNCTION walk(closes bool, leaves bool) RETURNS text LANGUAGE plpgsql AS $$
+        DECLARE c CURSOR FOR SELECT k FROM walked ORDER BY k; d CURSOR FOR SELECT k FROM walked; total int; BEGIN
+            OPEN c; MOVE 2 IN c; FETCH c INTO total;
+            UPDATE walked SET v = 1000 WHERE CURRENT OF c;
+            FOR r IN d LOOP total = total + r.k; END LOOP;
+            IF leaves THEN PERFORM FROM pg_locks; END IF;
+            IF closes THEN CLOSE c; END IF;
+            RETURN total || ' ' || dbaspot_cluster_node(); END $$;
+        CREATE FUNCTION step(c refcursor) RETURNS int LANGUAGE plpgsql AS 'DECLARE k int; BEGIN FETCH c INTO k; PERFORM FROM pg_locks; RETURN k; END';
+        CREATE FUNCTION endless() RETURNS bigint LANGUAGE plpgsql AS $$
+        DECLARE c CURSOR FOR SELECT generate_series(1, 1e15::bigint); n bigint; BEGIN OPEN c; FETCH c INTO n; CLOSE c; RETURN n; END $$""")
+
+    for level, closes, leaves in itertools.product(LEVELS, (True, False), (False, True)):
+        with table.visit(table.first, table.second, level) as client:
+            expect_equal(client.value(f"SELECT walk({closes}, {leaves})"), f"139 {table.second if closes and not leaves else table.home}")
+            expect_equal(client.rows("SELECT k FROM walked WHERE v = 1000"), [["3"]])
+            if closes:
+                expect_error(client, "FETCH c", "34000")
+            else:
+                expect_equal(client.value("FETCH c"), "4")
+    with table.visit(table.first, table.second) as client:
+        expect_equal(client.value("DECLARE c CURSOR FOR SELECT k FROM walked ORDER BY k; SELECT step('c')"), "1")
+    with table.visit(table.first, table.second) as client:
+        expect_equal(client.value("SELECT endless()"), "1")
 
 
 def test_new_statistics_move_no_transaction(server):

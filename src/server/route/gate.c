@@ -11,7 +11,6 @@
 /* Without a quorum, logins go on with the roles that this node has. */
 #define LOGIN_WAIT_NS     (1000 * ROUTE_MS_NS)
 #define LED_LOGIN_WAIT_NS (5000 * ROUTE_MS_NS)
-#define QUERY_BYTES_KEPT  ((size_t)32 << 10)
 /* Backend process ids are unique across nodes, as long as each stays within its range. */
 #define PID_RANGES        200
 #define PID_RANGE         10000000
@@ -71,67 +70,6 @@ void route_set_busy(Conn *conn, bool is_busy)
         return;
     atomic_fetch_add(&route_host(conn)->busy, is_busy ? 1 : UINT32_MAX);
     conn->route->is_busy = is_busy;
-}
-
-// --- input --------------------------------------------------------------------------------------
-
-Str route_peek(Conn *conn)
-{
-    Str payload;
-    char type;
-
-    if (!conn_next_message(conn, &type, &payload))
-        return (Str){0};
-    conn->in_at -= MESSAGE_HEADER_BYTES + payload.len;
-    return str_make(conn->in.ptr + conn->in_at, MESSAGE_HEADER_BYTES + payload.len);
-}
-
-void route_unread(Conn *conn, Str messages)
-{
-    size_t rest = conn->in.len - conn->in_at;
-
-    if (messages.len == 0)
-        return;
-    if (conn->in_at < messages.len) {
-        strbuf_reserve(&conn->in, messages.len);
-        memmove(conn->in.ptr + messages.len, conn->in.ptr + conn->in_at, rest);
-        conn->in_at = messages.len;
-        conn->in.len = messages.len + rest;
-    }
-    conn->in_at -= messages.len;
-    memcpy(conn->in.ptr + conn->in_at, messages.ptr, messages.len);
-}
-
-static void forget(StrBuf *message)
-{
-    strbuf_clear(message);
-    if (message->cap > QUERY_BYTES_KEPT)
-        strbuf_free(message);
-}
-
-static bool binds_unnamed_portal(Str message)
-{
-    return message.len > MESSAGE_HEADER_BYTES && message.ptr[0] == 'B' &&
-           message.ptr[MESSAGE_HEADER_BYTES] == '\0';
-}
-
-void route_repeat_bind(Conn *conn)
-{
-    ConnRoute *route = conn->route;
-
-    if (route->bind.len && !binds_unnamed_portal(route_peek(conn))) {
-        route_unread(conn, strbuf_str(&route->bind));
-        route->mutes_bind = true;
-    }
-    forget(&route->bind);
-}
-
-bool route_mutes_bind(Conn *conn)
-{
-    bool mutes = conn->route->mutes_bind;
-
-    conn->route->mutes_bind = false;
-    return mutes;
 }
 
 // --- holding ------------------------------------------------------------------------------------
@@ -321,8 +259,7 @@ static Route route_message(Conn *conn, Str message)
     StrBuf decoded = {0};
 
     conn->route->verdict = ROUTE_HERE;
-    if (conn->route->bind.len && (message.ptr[0] == 'P' || message.ptr[0] == 'C') &&
-        session_route_change(conn->session) == ROUTE_LEADER)
+    if (route_loses_bind(conn, message) && session_route_change(conn->session) == ROUTE_LEADER)
         return ROUTE_LEADER;
     if (message.ptr[0] == 'E' && verdict == ROUTE_HERE)
         return session_route_execute(conn->session);
@@ -351,16 +288,9 @@ static Gate pass(Conn *conn, Str message)
     route->last_type = message.ptr[0];
     if (route->last_type == 'F') /* it runs as a simple query */
         route->last_type = 'Q';
-    if (route->last_type == 'Q' || route->last_type == 'E') {
-        strbuf_clear(&route->query);
-        strbuf_append_str(&route->query, message);
-    }
     if (route->last_type != 'Q')
         route->give_up_ns = 0;
-    if (route->bind.len && strchr("QPBC", route->last_type))
-        forget(&route->bind);
-    if (binds_unnamed_portal(message) && session_may_be_undone(conn->session))
-        strbuf_append_str(&route->bind, message);
+    route_remember(conn, message);
     return GATE_PASS;
 }
 
@@ -408,6 +338,8 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .can_rewind = message.ptr[0] != 'E' || route->bind.len,
                                       .carries_checks = protocol >= PROTOCOL_CHECKS,
                                       .carries_triggers = protocol >= PROTOCOL_TRIGGERS,
+                                      .carries_portals = protocol >= PROTOCOL_PORTALS &&
+                                                         !route_loses_bind(conn, message),
                                       .may_steer = !route->origin && !route->relay.stays_left});
 }
 
@@ -472,30 +404,12 @@ Gate route_gate(Conn *conn)
     return message.len ? gate_message(conn, message) : GATE_STOP;
 }
 
-bool route_rewind(Conn *conn)
-{
-    ConnRoute *route = conn->route;
-    bool has_advanced;
-
-    route->verdict = session_take_route(conn->session, &has_advanced);
-    if (has_advanced)
-        route->give_up_ns = 0;
-    if (route->verdict != ROUTE_HERE) {
-        route_unread(conn, strbuf_str(&route->query));
-        route->covered = route->covered_before;
-    } else {
-        forget(&route->bind);
-    }
-    forget(&route->query);
-    return route->verdict != ROUTE_HERE;
-}
-
 void route_note_ready(Conn *conn, char status)
 {
     conn->route->last_type = 0;
     conn->route->give_up_ns = 0;
     if (status != 'T')
-        forget(&conn->route->bind);
+        route_forget_bind(conn);
     relay_note_ready(conn, status);
     if (conn->route->origin)
         twin_send_state(conn);

@@ -203,7 +203,7 @@ void relay_note_ready(Conn *conn, char status)
         stream_flush(returned);
     }
     relay->returned_from = 0;
-    conn->route->mutes_bind = false;
+    conn->route->mutes_bind = conn->route->mutes_copy = false;
     conn->route->give_up_ns = 0;
     if (status != 'I')
         return;
@@ -257,7 +257,9 @@ static Status take_return(Ctx *ctx, Conn *conn, Str payload)
     Relay *relay = &conn->route->relay;
     ByteReader reader = {.rest = payload};
 
-    conn->route->mutes_bind |= bytes_take_u8(&reader);
+    uint8_t flags = bytes_take_u8(&reader);
+    conn->route->mutes_bind |= flags & RETURN_MUTES_BIND;
+    conn->route->mutes_copy |= flags & RETURN_MUTES_COPY;
     route_unread(conn, bytes_take_str(&reader));
     relay->returned_from = relay->stream->node;
     stay_longer(relay);
@@ -318,7 +320,8 @@ static Status answer(Ctx *ctx, Conn *conn, Str message)
     forget_unanswered(relay);
     if (type == RELAY_STATE)
         return take_state(ctx, conn, &payload);
-    strbuf_append_str(&conn->out, message);
+    if (type != 'G' || !route_mutes_copy(conn))
+        strbuf_append_str(&conn->out, message);
     if (type == 'Z') {
         note_ready(conn, (char)wire_read_byte(&payload));
     } else if (type == 'E') {

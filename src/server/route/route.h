@@ -40,10 +40,6 @@ void route_free(Conn *conn);
 Gate route_gate(Conn *conn);
 /* False: the StartupMessage is held until this node knows the current roles. */
 bool route_admit_login(Conn *conn);
-/* After a simple query or an Execute. True: it stopped early, and is the next message again. */
-bool route_rewind(Conn *conn);
-/* True if the Bind is a repetition, whose answer the client has already. */
-bool route_mutes_bind(Conn *conn);
 /* Before every ReadyForQuery. */
 void route_note_ready(Conn *conn, char status);
 /* After input was handled. */
@@ -65,6 +61,14 @@ bool route_shutdown(Conn *conn);
 bool route_is_timeless(const Conn *conn);
 int64_t route_deadline_ns(const Conn *conn);
 void route_timeout(Conn *conn);
+
+/* rewind.c */
+/* After a simple query or an Execute. True: it stopped early, and is the next message again. */
+bool route_rewind(Conn *conn);
+/* True if the Bind, or the start of the COPY, is a repetition whose answer the client has already.
+ */
+bool route_mutes_bind(Conn *conn);
+bool route_mutes_copy(Conn *conn);
 
 /* errand.c: after every step on the loop. True: the statement waits, in place of going to the
    pool. */

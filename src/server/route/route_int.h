@@ -35,6 +35,9 @@ typedef enum RelayMessage {
 
 typedef enum RelayFlags { RELAY_IS_VISIT = 1, RELAY_FROM_LEADER = 2 } RelayFlags;
 
+/* In front of a RELAY_RETURN: the answers that the client has already. */
+typedef enum ReturnFlags { RETURN_MUTES_BIND = 1, RETURN_MUTES_COPY = 2 } ReturnFlags;
+
 /* In front of a twin's RELAY_STATE. With the second, its innermost savepoint follows. */
 typedef enum TwinFlags { TWIN_IS_BOUND = 1, TWIN_ALLOWS_SHORTCUTS = 2 } TwinFlags;
 
@@ -93,8 +96,9 @@ struct ConnRoute {
     size_t covered, covered_before;
     /* The request. */
     StrBuf query;    /* a copy of the simple query or Execute that runs */
-    StrBuf bind;     /* of the Bind of the unnamed portal, until that has run */
+    StrBuf bind;     /* of the last Bind, until its portal has run */
     bool mutes_bind; /* see route_mutes_bind */
+    bool mutes_copy; /* see route_mutes_copy */
     Route verdict;   /* of the request, when it is rewound */
     char last_type;  /* 0 after ReadyForQuery */
     bool is_leading; /* its transaction counts in ServerCluster.transactions */
@@ -156,14 +160,21 @@ Gate route_hold(Conn *conn);
 /* A held connection goes on. */
 void route_retry(Conn *conn);
 void route_unhold(Conn *conn);
-/* The next whole message with its header, left in the input; empty: there is none. */
-Str route_peek(Conn *conn);
-void route_unread(Conn *conn, Str messages);
-/* The session is about to move: the portal that has yet to run must be bound again there. */
-void route_repeat_bind(Conn *conn);
 void route_set_deadline(Conn *conn, int64_t at_ns);
 void route_set_leading(Conn *conn, bool is_leading);
 void route_set_busy(Conn *conn, bool is_busy);
+
+/* rewind.c */
+/* The next whole message with its header, left in the input; empty: there is none. */
+Str route_peek(Conn *conn);
+void route_unread(Conn *conn, Str messages);
+/* Keeps what is needed to start the message again. */
+void route_remember(Conn *conn, Str message);
+/* Whether the Bind of a portal that has yet to run could not be repeated after the message. */
+bool route_loses_bind(const Conn *conn, Str message);
+/* The session is about to move: the portal that has yet to run must be bound again there. */
+void route_repeat_bind(Conn *conn);
+void route_forget_bind(Conn *conn);
 
 /* relay.c: the end at the client's node. */
 Gate relay_depart(Conn *conn, NodeId leader);

@@ -179,7 +179,8 @@ static void send_return(Conn *conn)
     Twin *twin = &conn->route->twin;
     size_t start = wire_begin(&conn->out, RELAY_RETURN);
 
-    bytes_put_u8(&conn->out, route_mutes_bind(conn));
+    bytes_put_u8(&conn->out, (route_mutes_bind(conn) ? RETURN_MUTES_BIND : 0) |
+                                 (route_mutes_copy(conn) ? RETURN_MUTES_COPY : 0));
     bytes_put_str(&conn->out, strbuf_str(&twin->unrun));
     session_export(conn->session, 0, false, true, &conn->out);
     wire_end(&conn->out, start);

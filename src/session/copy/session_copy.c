@@ -83,8 +83,6 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     }
     session_bind_env(session, &env, NULL, 0);
     TRY(copy_in_bind_defaults(copy, &env));
-    TRY(delegation_admit_copy(session, &copy->target,
-                              copy_in_draws_singly(copy, session->catalog)));
     if (ast->where) {
         session_bind_env(session, &env, NULL, 0);
         env.text = run->text;
@@ -92,9 +90,10 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
                           &copy->where));
         TRY(copy_check_filter(&session->ctx, copy->table, copy->where));
     }
+    TRY(delegation_admit_copy(session, &copy->target, copy));
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     copy->has_statement = true;
-    TRY(delegation_begin_copy(session, &copy->target));
+    TRY(delegation_begin_copy(session, &copy->target, copy));
     session_exec_env(session, snapshot, NULL, 0, &copy->env);
     session_bind_env(session, &env, NULL, 0);
     TRY(copy_in_start(copy, &env));
@@ -121,6 +120,7 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
             session_copy_free(run);
         return session_answer(session, status);
     }
+    status = delegation_end_copy(session, run, status);
     if (status != OK) {
         if (copy->has_statement)
             txn_statement_finish(session->txn, status);
@@ -257,7 +257,7 @@ static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
     TRY(sink->copy_in(sink->arg, &session->ctx, run->copy_in->options.format == COPY_BINARY,
                       run->copy_in->columns_count));
     run->phase = RUN_COPY;
-    run->rows_sent = true; /* it can be neither moved nor run again */
+    run->rows_sent = true; /* it cannot run again without its input */
     return RUN_COPY_IN;
 done:
     if (run->copy_in)
@@ -273,6 +273,7 @@ RunAnswer session_copy_continue(Session *session, Run *run)
     if (copy->fail_reason.ptr)
         FAIL(&session->ctx, E_QUERY_CANCELED, "COPY from stdin failed: %.*s",
              (int)copy->fail_reason.len, copy->fail_reason.ptr);
+    TRY(delegation_check_copied(session));
     if (copy->client_done)
         copy_parser_finish(copy->parser);
     TRY(copy_in_drain(copy));
@@ -295,6 +296,8 @@ void session_copy_data(Session *session, Str data)
     CopyIn *copy = current_copy(session);
     if (copy)
         copy_parser_feed(copy->parser, data);
+    if (copy && session->routing.keeps_copied)
+        strbuf_append_str(&session->routing.copied, data);
 }
 
 void session_copy_batch(Session *session, const Batch *rows)
@@ -460,7 +463,7 @@ static Status copy_as_coordinator(Session *session, Run *run, CopyOut *out,
 
     if (st != OK)
         return st;
-    TRY(delegation_begin_copy(session, plan));
+    TRY(delegation_begin_copy(session, plan, NULL));
     TRY(begin_output(session, run, out));
     session_exec_env(session, snapshot, NULL, 0, &env);
     TRY(exec_run_internal(&session->ctx, run->scope, &env, &statement, NULL));
@@ -490,7 +493,7 @@ static Status run_copy_to(Session *session, Run *run, CopyOut *out, const Planne
     Status st = OK;
     const SessionSink *sink = &session->options.sink;
 
-    TRY(delegation_admit_copy(session, plan, !plan->reads_only));
+    TRY(delegation_admit_copy(session, plan, NULL));
     st = (session_coordinates(session) ? copy_as_coordinator : copy_rows)(session, run, out, plan);
     if (st == STATUS_RETRY)
         st = session_cannot_run_again(session);

@@ -472,7 +472,9 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         return nested_keep_rows(result, &session->ctx, &found);
     }
     bool is_paced = result->pace != PACE_AT_ONCE && ast_is(e->query->ast, AST_SELECT);
-    if (is_paced && move_is_possible(session) && exec_stream_matters(&plan->statement))
+    if (is_paced && move_is_possible(session) &&
+        (((const AstSelect *)e->query->ast)->for_cursor ? open_query_pays(session, &plan->statement)
+                                                        : exec_stream_matters(&plan->statement)))
         TRY(move_to_leader(session, &session->ctx)); /* which computes rows on demand */
     if (is_paced && open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);

@@ -4,6 +4,7 @@
 // the client's sink set aside, and opens cursors. See nested.h.
 #include "session/audit/audit.h"
 #include "session/open_query.h"
+#include "session/route/cursors.h"
 #include "session/route/move.h"
 #include "session/session_int.h"
 #include "sql/parse/parse.h"
@@ -118,7 +119,8 @@ Status nested_run_utility(Session *session, const NestedQuery *query, Variables 
     Block block = session->block;
 
     TRY(check_allowed(session, query->ast));
-    TRY(move_to_leader(session, &session->ctx));
+    if (!cursors_has_new(session, query->ast))
+        TRY(move_to_leader(session, &session->ctx));
     Objects used = relations_in_use(session, result->scope, query->ast->kind);
     Run run = {.scope = scope_open(result->scope, "nested statement"),
                .text = query->text,
@@ -209,7 +211,8 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
                            .pace = cursor->pinned ? PACE_ON_DEMAND_HELD : PACE_AT_ONCE_OR_NOT};
 
     session_prepared_unref(prepared);
-    TRY(move_to_leader(session, &session->ctx));
+    if (!ast_is(query->ast, AST_SELECT))
+        TRY(move_to_leader(session, &session->ctx));
     TRY(run_for_cursor(session, query, variables, &result));
     if (result.rows == NULL)
         TRY(open_own_query(session, prepared->text, variables, &result));
@@ -229,8 +232,10 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     *portal->cursor = (Cursor){.statement = prepared->text,
                                .scroll = cursor->scroll,
                                .kept = cursor->pinned,
+                               .is_new = move_is_possible(session),
                                .created_us = session->info.statement_start_us,
                                .opened = txn_moment(session->txn)};
+    session->routing.has_new_cursors |= portal->cursor->is_new;
     strmap_put(session->portals, portal->name, portal);
     cursor->name = portal->name;
     return OK;

@@ -14,10 +14,7 @@
 /* Of all cursors of a session. An event loop copies them when the transaction moves. */
 #define PACKED_BYTES_MAX (4u << 20)
 
-static StrBuf *packed_rows(const Portal *portal)
-{
-    return portal->cursor ? portal->cursor->packed : NULL;
-}
+enum { EXPORTS_CURSOR = 1, EXPORTS_PORTAL = 2 /* since PROTOCOL_PORTALS */ };
 
 bool cursors_suit_plan(const PlannedStatement *plan)
 {
@@ -27,8 +24,8 @@ bool cursors_suit_plan(const PlannedStatement *plan)
 
 void cursors_make_portable(Portal *portal)
 {
-    portal->cursor->packed = scope_new(portal->scope, StrBuf);
-    strbuf_init_in(portal->cursor->packed, portal->scope);
+    portal->packed = scope_new(portal->scope, StrBuf);
+    strbuf_init_in(portal->packed, portal->scope);
 }
 
 static uint32_t stored_columns(const Portal *portal)
@@ -39,14 +36,14 @@ static uint32_t stored_columns(const Portal *portal)
 Status cursors_pack_rows(Session *session, Ctx *ctx, Portal *portal, const Batch *batch)
 {
     Scope *scratch = scope_open(portal->scope, "packed rows");
-    Status st = batch_encode(ctx, scratch, batch, stored_columns(portal), packed_rows(portal));
-    size_t bytes = packed_rows(portal)->len;
+    Status st = batch_encode(ctx, scratch, batch, stored_columns(portal), portal->packed);
+    size_t bytes = portal->packed->len;
     void *other;
     Str name;
 
     scope_close(scratch);
     for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &other);)
-        bytes += packed_rows(other) ? packed_rows(other)->len : 0;
+        bytes += ((Portal *)other)->packed ? ((Portal *)other)->packed->len : 0;
     return st == OK && bytes > PACKED_BYTES_MAX ? move_to_leader(session, ctx) : st;
 }
 
@@ -66,7 +63,7 @@ bool cursors_are_portable(const Session *session)
     Str name;
 
     for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &portal);) {
-        if (name.len && !packed_rows(portal))
+        if (name.len && !((Portal *)portal)->packed)
             return false;
     }
     return true;
@@ -76,9 +73,9 @@ Status cursors_unpack_rows(Session *session, Ctx *ctx, Portal *portal)
 {
     Status st = OK;
 
-    if (portal->rows || !packed_rows(portal))
+    if (portal->rows || !portal->packed)
         return OK;
-    ByteReader reader = {.rest = strbuf_str(packed_rows(portal))};
+    ByteReader reader = {.rest = strbuf_str(portal->packed)};
     ResultStore *rows = session_result_store(session, portal->scope);
     Scope *scratch = scope_open(portal->scope, "packed rows");
     for (Batch batch; reader.rest.len; scope_reset(scratch)) {
@@ -91,6 +88,55 @@ Status cursors_unpack_rows(Session *session, Ctx *ctx, Portal *portal)
 done:
     scope_close(scratch);
     return st;
+}
+
+void session_keep_formats(Session *session, Str name, Str formats)
+{
+    Portal *portal = strmap_get(session->portals, name);
+
+    if (portal && portal->packed)
+        portal->formats = str_copy(portal->scope, formats);
+}
+
+Str session_kept_formats(const Session *session, Str name)
+{
+    const Portal *portal = strmap_get(session->portals, name);
+
+    return portal ? portal->formats : (Str){0};
+}
+
+// --- of routines --------------------------------------------------------------------------------
+
+bool cursors_has_new(const Session *session, const AstNode *ast)
+{
+    Str name = ast_is(ast, AST_FETCH)   ? ((const AstFetch *)ast)->cursor
+               : ast_is(ast, AST_CLOSE) ? ((const AstClose *)ast)->cursor
+                                        : (Str){0};
+    const Portal *portal = name.ptr ? strmap_get(session->portals, name) : NULL;
+
+    return portal && portal->cursor && portal->cursor->is_new;
+}
+
+Status cursors_settle_new(Session *session, Status outcome)
+{
+    void *value;
+    Str name;
+
+    session->routing.has_new_cursors = false;
+    for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &value);) {
+        Cursor *cursor = ((Portal *)value)->cursor;
+
+        if (!cursor || !cursor->is_new)
+            continue;
+        cursor->is_new = false;
+        if (outcome == OK)
+            outcome = move_to_leader(session, &session->ctx);
+        if (outcome != OK) {
+            session_close_portal(session, name);
+            at = 0;
+        }
+    }
+    return outcome;
 }
 
 // --- on the network -----------------------------------------------------------------------------
@@ -106,6 +152,28 @@ static uint32_t count_later_savepoints(const Session *session, const Portal *por
     return count;
 }
 
+static void put_cursor(StrBuf *out, const Cursor *cursor)
+{
+    bytes_put_u8(out, cursor->binary);
+    bytes_put_u8(out, cursor->scroll);
+    bytes_put_u64(out, (uint64_t)cursor->created_us);
+    bytes_put_u64(out, cursor->opened.read_ts);
+    bytes_put_u64(out, cursor->opened.mark);
+}
+
+static void take_cursor(ByteReader *reader, Session *session, Portal *portal)
+{
+    Cursor *cursor = portal->cursor = scope_new(portal->scope, Cursor);
+
+    cursor->statement = portal->prepared->text;
+    cursor->binary = bytes_take_u8(reader);
+    cursor->scroll = bytes_take_u8(reader);
+    cursor->created_us = (int64_t)bytes_take_u64(reader);
+    cursor->opened = txn_moment(session->txn);
+    cursor->opened.read_ts = bytes_take_u64(reader);
+    cursor->opened.mark = bytes_take_u64(reader);
+}
+
 void cursors_export(const Session *session, StrBuf *out)
 {
     void *value;
@@ -115,40 +183,48 @@ void cursors_export(const Session *session, StrBuf *out)
         const Portal *portal = value;
         const Cursor *cursor = portal->cursor;
 
-        if (!packed_rows(portal))
+        if (!portal->packed || !(portal->complete || portal->done)) /* its Bind is repeated */
             continue;
-        bytes_put_u8(out, true);
+        bytes_put_u8(out, cursor ? EXPORTS_CURSOR : EXPORTS_PORTAL);
         bytes_put_str(out, name);
-        bytes_put_str(out, cursor->statement);
-        bytes_put_u8(out, cursor->binary);
-        bytes_put_u8(out, cursor->scroll);
-        bytes_put_u64(out, (uint64_t)cursor->created_us);
-        bytes_put_u64(out, cursor->opened.read_ts);
-        bytes_put_u64(out, cursor->opened.mark);
+        bytes_put_str(out, cursor ? cursor->statement : portal->prepared->text);
+        if (cursor)
+            put_cursor(out, cursor);
+        else
+            bytes_put_str(out, portal->formats);
         bytes_put_u64(out, portal->row_at);
         bytes_put_u32(out, count_later_savepoints(session, portal));
         result_columns_encode(out, &portal->prepared->plan);
-        bytes_put_str(out, strbuf_str(cursor->packed));
+        bytes_put_str(out, strbuf_str(portal->packed));
     }
     bytes_put_u8(out, false);
 }
 
+/* What an Execute of an imported portal runs. */
+static const AstStatement *fetch_from(Scope *scope, Str name)
+{
+    AstStatement *statement = ast_new(scope, AST_STATEMENT, AstStatement, -1);
+    AstFetch *fetch = ast_new(scope, AST_FETCH, AstFetch, -1);
+
+    fetch->cursor = name;
+    fetch->direction = AST_FETCH_FORWARD;
+    statement->body = &fetch->node;
+    return statement;
+}
+
 void cursors_import(Session *session, ByteReader *reader)
 {
-    while (bytes_take_u8(reader)) {
+    for (uint8_t kind; (kind = bytes_take_u8(reader));) {
         Str name = bytes_take_str(reader);
         Prepared *prepared = session_prepared_new(session, name, bytes_take_str(reader));
         Portal *portal = session_portal_new(session, name, prepared);
-        Cursor *cursor = portal->cursor = scope_new(portal->scope, Cursor);
 
         session_prepared_unref(prepared); /* the portal's reference is enough */
-        cursor->statement = prepared->text;
-        cursor->binary = bytes_take_u8(reader);
-        cursor->scroll = bytes_take_u8(reader);
-        cursor->created_us = (int64_t)bytes_take_u64(reader);
-        cursor->opened = txn_moment(session->txn);
-        cursor->opened.read_ts = bytes_take_u64(reader);
-        cursor->opened.mark = bytes_take_u64(reader);
+        prepared->statement = fetch_from(prepared->scope, prepared->name);
+        if (kind == EXPORTS_CURSOR)
+            take_cursor(reader, session, portal);
+        else
+            portal->formats = str_copy(portal->scope, bytes_take_str(reader));
         portal->row_at = bytes_take_u64(reader);
         portal->complete = true;
         portal->savepoint = session->savepoints;
@@ -157,7 +233,7 @@ void cursors_import(Session *session, ByteReader *reader)
         result_columns_decode(reader, prepared->scope, &prepared->plan);
         prepared->plan.scope = scope_open(session->scope, "plan");
         cursors_make_portable(portal);
-        strbuf_append_str(cursor->packed, bytes_take_str(reader));
+        strbuf_append_str(portal->packed, bytes_take_str(reader));
         session_close_portal(session, name);
         strmap_put(session->portals, portal->name, portal);
     }

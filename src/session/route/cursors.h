@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Cursors of a transaction that a follower coordinates. Their rows are computed at DECLARE and also
-// kept in encoded form, so that the cursors can go along when the transaction moves to the leader.
-// The session's thread.
+// Cursors and named portals of a transaction that a follower coordinates. Their rows are computed
+// at once and also kept in encoded form, so that they can go along when the transaction moves to
+// the leader. A routine's cursors stay only if they end with its statement. The session's thread.
 #ifndef DBASPOT_SESSION_ROUTE_CURSORS_H
 #define DBASPOT_SESSION_ROUTE_CURSORS_H
 
@@ -11,7 +11,7 @@
 
 /* True if nobody can tell that the query's rows were computed before they were fetched. */
 bool cursors_suit_plan(const PlannedStatement *plan);
-/* Before the first row of a cursor that is declared on a follower. */
+/* Before the first row of a cursor or portal on a follower. */
 void cursors_make_portable(Portal *portal);
 /* STATUS_MOVE if the session's cursors have grown too large to go along. */
 Status cursors_pack_rows(Session *session, Ctx *ctx, Portal *portal, const Batch *batch);
@@ -19,6 +19,11 @@ Status cursors_pack_rows(Session *session, Ctx *ctx, Portal *portal, const Batch
 Status cursors_defer_error(Session *session, Status outcome);
 /* True if no portal with a name ties the session to this node. */
 bool cursors_are_portable(const Session *session);
+
+/* Whether it is a FETCH or CLOSE of a cursor that is closed if the running statement is undone. */
+bool cursors_has_new(const Session *session, const AstNode *ast);
+/* After that statement. It moves to the leader if such a cursor outlives it. */
+Status cursors_settle_new(Session *session, Status outcome);
 
 /* REQUIRES: cursors_are_portable. The savepoints are imported first. */
 void cursors_export(const Session *session, StrBuf *out);

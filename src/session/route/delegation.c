@@ -14,6 +14,7 @@
 #include "catalog/table_shards.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
+#include "session/route/cursors.h"
 #include "session/route/move.h"
 #include "session/session_concurrency.h"
 #include "sql/plan/traits.h"
@@ -22,6 +23,8 @@
 #include "txn/undo.h"
 
 #define CATCH_UP_POLL_NS 2000000
+/* An event loop copies this input when its COPY moves. */
+#define COPIED_BYTES_MAX (4u << 20)
 
 static const Table *find_table(const Catalog *catalog, Oid oid)
 {
@@ -276,7 +279,7 @@ static Status begin_statement(Session *session, Scope *scope, const PlannedState
     }
     statement.relations = relations.data;
     statement.relations_count = relations.count;
-    statement.runs_routines = plan->runs_routines;
+    statement.runs_routines |= plan->runs_routines;
     return txn_begin_delegated_statement(&session->ctx, session->txn, &statement);
 }
 
@@ -347,13 +350,32 @@ done:
     return st;
 }
 
-Status delegation_admit_copy(Session *session, const PlannedStatement *plan, bool prefers_leader)
+static bool copy_runs_routines(const PlannedStatement *plan, const CopyIn *in)
+{
+    return plan->runs_routines || (in && in->where && expr_traits(in->where).has_routine);
+}
+
+/* The notices of rows that ON_ERROR skips are sent at once, so such a COPY cannot run again. */
+static bool suits_copy(const Session *session, const PlannedStatement *plan, const CopyIn *in)
+{
+    const RouteContext *node = &session->routing.context;
+
+    if (in == NULL)
+        return plan->reads_only && !plan->runs_routines;
+    if (copy_runs_routines(plan, in) &&
+        (!node->carries_portals || !node->can_rewind || in->options.skips_errors))
+        return false;
+    return !copy_in_draws_singly(in, session->catalog) &&
+           !(in->where && expr_traits(in->where).has_placed_builtin);
+}
+
+Status delegation_admit_copy(Session *session, const PlannedStatement *plan, const CopyIn *in)
 {
     Status st = OK;
 
     if (!session_coordinates(session))
         return OK;
-    if (prefers_leader || plan->runs_routines || !delegation_suits_plan(session, plan))
+    if (!suits_copy(session, plan, in) || !delegation_suits_plan(session, plan))
         return move_to_leader(session, &session->ctx);
     TRY(session_lock_tables(session, plan));
     TRY(lock_referenced(session, plan));
@@ -365,11 +387,49 @@ done:
     return st;
 }
 
-Status delegation_begin_copy(Session *session, const PlannedStatement *plan)
+Status delegation_begin_copy(Session *session, const PlannedStatement *plan, const CopyIn *in)
 {
-    return session_coordinates(session) ? begin_statement(session, session->request.scope, plan,
-                                                          (DelegatedStatement){.is_final = true})
-                                        : OK;
+    bool may_move = copy_runs_routines(plan, in);
+
+    if (!session_coordinates(session))
+        return OK;
+    session_settle_sequences(session, OK);
+    Status st =
+        begin_statement(session, session->request.scope, plan,
+                        (DelegatedStatement){.runs_routines = may_move, .is_final = !may_move});
+    session->routing.keeps_copied = may_move && st == OK;
+    return st;
+}
+
+Status delegation_check_copied(Session *session)
+{
+    return session->routing.copied.len > COPIED_BYTES_MAX ? move_to_leader(session, &session->ctx)
+                                                          : OK;
+}
+
+Status delegation_end_copy(Session *session, Run *run, Status st)
+{
+    Routing *routing = &session->routing;
+
+    if (!session_coordinates(session) || !txn_runs_delegated_routines(session->txn))
+        return st;
+    st = delegation_end(session, st);
+    session_settle_sequences(session, st);
+    routing->copy_has_ended = run->copy_in->client_done;
+    routing->keeps_copied &= st == STATUS_MOVE && run->rows_sent && cursors_are_portable(session);
+    if (routing->keeps_copied)
+        run->rows_sent = false;
+    else
+        strbuf_free(&routing->copied);
+    return st;
+}
+
+void delegation_fail_copy(Session *session)
+{
+    session->routing.keeps_copied = false;
+    strbuf_free(&session->routing.copied);
+    if (session->txn)
+        (void)delegation_end(session, E_QUERY_CANCELED);
 }
 
 Status delegation_admit_consequence(Session *session, const PlannedStatement *plan)
@@ -413,6 +473,8 @@ Status delegation_end(Session *session, Status st)
         return st;
     if (st == OK && session_coordinates(session))
         st = txn_fix_delegated_snapshot(&session->ctx, session->txn);
+    if (session->routing.has_new_cursors)
+        st = cursors_settle_new(session, st);
     txn_offer_route(session->txn, false);
     txn_end_delegated_statement(session->txn);
     session_settle_notices(session, st);

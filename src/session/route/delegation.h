@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SESSION_ROUTE_DELEGATION_H
 #define DBASPOT_SESSION_ROUTE_DELEGATION_H
 
+#include "copy/copy_in.h"
 #include "session/session_int.h"
 #include "txn/delegated.h"
 
@@ -52,9 +53,15 @@ static inline bool session_coordinates(const Session *session)
 
 /* For CALL and COPY, before they look at the catalog. */
 Status delegation_enter_unplanned(Session *session);
-/* COPY cannot move once it has begun with the client, so all that might need the leader moves it
-   now. The second function follows txn_statement_begin. */
-Status delegation_admit_copy(Session *session, const PlannedStatement *plan, bool prefers_leader);
-Status delegation_begin_copy(Session *session, const PlannedStatement *plan);
+/* A COPY that runs routines keeps its input, and starts again on the leader if they need that or
+   the input grows too large. Any other cannot move once it has begun with the client, so the first
+   function moves it if it might have to. The second follows txn_statement_begin. `in` is NULL for
+   COPY TO. */
+Status delegation_admit_copy(Session *session, const PlannedStatement *plan, const CopyIn *in);
+Status delegation_begin_copy(Session *session, const PlannedStatement *plan, const CopyIn *in);
+Status delegation_check_copied(Session *session);
+Status delegation_end_copy(Session *session, Run *run, Status st);
+/* Its request has failed between two pieces of input, which it still keeps. */
+void delegation_fail_copy(Session *session);
 
 #endif

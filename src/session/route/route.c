@@ -277,6 +277,17 @@ static bool coordinates_here(Session *session, const Routed *routed)
     return true;
 }
 
+bool route_carries_portal(Session *session, const PlannedStatement *plan)
+{
+    return session->routing.context.carries_portals && plan->plan && cursors_suit_plan(plan);
+}
+
+static bool binds_portably(Session *session, const Routed *routed)
+{
+    return routed->is_direct && ast_is(routed->prepared->statement->body, AST_SELECT) &&
+           test_plan(session, routed, route_carries_portal, false);
+}
+
 static bool must_leave(const Session *session)
 {
     return session->routing.wants_leader || session->routing.has_arrived;
@@ -294,7 +305,9 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
 
     if (can_move && must_leave(session))
         return ROUTE_LEADER;
-    if (can_move && (keeps_snapshot || need == NEED_STAY) && !routed->names_portal &&
+    if (can_move &&
+        (routed->names_portal ? binds_portably(session, routed)
+                              : keeps_snapshot || need == NEED_STAY) &&
         coordinates_here(session, routed))
         return ROUTE_HERE;
     if (can_move && (has_portal || keeps_snapshot) &&
@@ -332,8 +345,7 @@ static bool is_direct(const AstNode *ast)
     const AstCopy *copy = ast_is(ast, AST_COPY) ? (const AstCopy *)ast : NULL;
 
     if (copy)
-        return !copy->filename.ptr && !copy->where &&
-               (!copy->query || copy->query->kind == AST_SELECT);
+        return !copy->filename.ptr && (!copy->query || copy->query->kind == AST_SELECT);
     if (ast_is(ast, AST_DECLARE_CURSOR))
         return !((const AstDeclareCursor *)ast)->hold;
     return ast && (statement_is_planned(ast->kind) || ast->kind == AST_CALL);
@@ -432,6 +444,18 @@ Route session_take_route(Session *session, bool *has_advanced)
     session->routing.has_advanced = false;
     session->routing.verdict = ROUTE_HERE;
     return verdict;
+}
+
+bool session_take_copied(Session *session, StrBuf *data, bool *has_ended)
+{
+    Routing *routing = &session->routing;
+    bool has_begun = routing->keeps_copied;
+
+    *data = routing->copied;
+    *has_ended = routing->copy_has_ended;
+    routing->copied = (StrBuf){0};
+    routing->keeps_copied = false;
+    return has_begun;
 }
 
 uint32_t session_route_node(const Session *session)

@@ -24,6 +24,7 @@ typedef struct RouteContext {
     bool may_steer;           /* a transaction may begin on the node that leads its rows */
     bool carries_checks;      /* deferred checks can go along to every other node */
     bool carries_triggers;    /* and so can deferred triggers and SET CONSTRAINTS */
+    bool carries_portals;     /* and named portals, and the input of a COPY */
     uint32_t node;            /* this one */
 } RouteContext;
 
@@ -39,12 +40,19 @@ void session_set_route(Session *session, const RouteContext *context);
 Route session_route_parse(Session *session, Str text);
 Route session_route_bind(Session *session, Str portal, Str statement);
 Route session_route_execute(Session *session);
-/* Before a message that may replace the statement of a portal which has yet to run. */
+/* Before a message after which the Bind of a portal that has yet to run could not be repeated. */
 Route session_route_change(Session *session);
 /* After a simple query or an Execute has ended. Other than ROUTE_HERE: it stopped before some
    statement, and continues there when it is started again, here or after a move. */
 Route session_take_route(Session *session, bool *has_advanced);
 uint32_t session_route_node(const Session *session);
+/* After session_take_route. True: the statement is a COPY that had begun. Its input so far is
+   in *data, which the caller frees, and *has_ended tells whether the client has sent it all. */
+bool session_take_copied(Session *session, StrBuf *data, bool *has_ended);
+/* The result formats of a named portal, as the server encodes them. They go along with the portal.
+   ptr NULL: it has never been on a follower. */
+void session_keep_formats(Session *session, Str portal, Str formats);
+Str session_kept_formats(const Session *session, Str portal);
 /* Whether a statement may turn out to belong elsewhere while it runs. */
 bool session_may_be_undone(const Session *session);
 /* The rest of the transaction runs on the leader. */

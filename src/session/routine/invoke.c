@@ -8,6 +8,7 @@
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
 #include "os/clock.h"
+#include "session/open_query.h"
 #include "session/route/move.h"
 #include "session/routine/hold.h"
 #include "session/routine/routine_int.h"
@@ -213,7 +214,8 @@ static Status call_once(const FuncCall *call, const Datum *args, uint32_t args_c
         invocation->columns = defined;
     }
     if (site->info.set)
-        invocation->set = set_result_new(session, invocation->result_scope, site->result.base);
+        invocation->set = set_result_new(invocation->result_scope, site->result.base,
+                                         session_result_store(session, invocation->result_scope));
     return routine_invoke(session, invocation, NULL);
 }
 

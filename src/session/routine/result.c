@@ -1,74 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Converts what a routine returns to its declared type. The rows of a set are collected in full
-// batches, which go to a temporary file beyond work_mem.
+// Converts what a routine returns to its declared type.
 #include "catalog/sync/versions.h"
 #include "exec/eval/scalar.h"
-#include "session/open_query.h"
 #include "session/routine/routine_int.h"
-
-struct SetResult {
-    SqlType type;
-    ResultStore *full;
-    Scope *scope; /* of `last` */
-    ARRAY(Datum) last;
-    uint64_t read_at;
-};
-
-SetResult *set_result_new(Session *session, Scope *scope, SqlType type)
-{
-    SetResult *set = scope_new(scope, SetResult);
-
-    set->type = type;
-    set->full = session_result_store(session, scope);
-    set->scope = scope_open(scope, "set rows");
-    return set;
-}
-
-static Batch last_batch(const SetResult *set)
-{
-    Vector *column = scope_new(set->scope, Vector);
-
-    vector_init_flat(column, set->scope, set->type, set->last.count);
-    for (uint32_t i = 0; i < set->last.count; i++)
-        scalar_store(set->scope, &set->last.data[i], i, set->last.count, column);
-    return (Batch){set->last.count, 1, column};
-}
-
-void set_result_clear(SetResult *set)
-{
-    scope_reset(set->scope);
-    set->last.count = set->last.cap = 0;
-    set->read_at = 0;
-}
-
-static Status add_to_set(Ctx *ctx, SetResult *set, const Datum *value)
-{
-    Status st = OK;
-
-    array_push(set->scope, &set->last, *value);
-    if (set->last.count < BATCH_ROWS_MAX)
-        return OK;
-    Batch batch = last_batch(set);
-    TRY(result_store_add(ctx, set->full, &batch, 1));
-    set_result_clear(set);
-done:
-    return st;
-}
-
-Status set_result_read(Ctx *ctx, Scope *scope, SetResult *set, Batch *out, bool *done)
-{
-    Status st = OK;
-
-    *done = set->read_at == result_store_rows(set->full);
-    if (!*done)
-        TRY(result_store_read(ctx, scope, set->full, set->read_at, out));
-    else if (set->last.count)
-        *out = last_batch(set);
-    set->read_at += out->rows_count;
-done:
-    return st;
-}
 
 static Status deliver(Invocation *invocation, Scope *scratch, Datum value)
 {
@@ -77,10 +12,11 @@ static Status deliver(Invocation *invocation, Scope *scratch, Datum value)
     TRY(nested_cast(invocation->session, scratch, invocation->call->result, &value));
     if (!value.is_null)
         TRY(value_own(invocation->ctx,
-                      invocation->set ? invocation->set->scope : invocation->result_scope,
+                      invocation->set ? set_result_scope(invocation->set)
+                                      : invocation->result_scope,
                       type_phys(value.type), value.bytes));
     if (invocation->set)
-        return add_to_set(invocation->ctx, invocation->set, &value);
+        return set_result_add(invocation->ctx, invocation->set, &value);
     invocation->result = value;
 done:
     return st;

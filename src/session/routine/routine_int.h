@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SESSION_ROUTINE_ROUTINE_INT_H
 #define DBASPOT_SESSION_ROUTINE_ROUTINE_INT_H
 
+#include "exec/set_result.h"
 #include "session/routine/language.h"
 #include "session/session_int.h"
 
@@ -22,14 +23,5 @@ const Language *routine_language(const Routine *routine);
 
 /* invoke.c. Runs invocation->call, or the trigger's function. `compiled` NULL: from the cache. */
 Status routine_invoke(Session *session, Invocation *invocation, Compiled *compiled);
-
-/* result.c */
-typedef struct SetResult SetResult;
-SetResult *set_result_new(Session *session, Scope *scope, SqlType type);
-/* The next batch; all but the last are full. */
-Status set_result_read(Ctx *ctx, Scope *scope, SetResult *set, Batch *out, bool *done);
-
-/* Forgets the rows that were read. REQUIRES: they did not fill a batch. */
-void set_result_clear(SetResult *set);
 
 #endif

@@ -23,6 +23,9 @@ static void add_function(PlanTraits *traits, const FuncInfo *info)
     if (info == NULL)
         return;
     traits->has_placement[info->placement] = true;
+    traits->is_unrepeatable |= info->volatility == VOLATILE && info->known != KNOWN_NEXTVAL &&
+                               (info->touches == TOUCHES_ANYTHING || info->extension != NULL);
+    traits->has_routine |= info->is_routine;
     traits->has_placed_builtin |= !info->is_routine && info->placement != ON_ANY_NODE;
     traits->needs_session_thread |= info->volatility == VOLATILE || info->parallel != PARALLEL_SAFE;
 }
@@ -100,5 +103,13 @@ PlanTraits plan_traits(const Plan *plan)
     PlanTraits traits = {0};
 
     add_plan(&traits, plan);
+    return traits;
+}
+
+PlanTraits expr_traits(Expr *expr)
+{
+    PlanTraits traits = {0};
+
+    expr_walk(expr, add_node, &traits);
     return traits;
 }
