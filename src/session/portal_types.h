@@ -53,7 +53,8 @@ typedef struct Cursor {
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
     TxnMoment opened;
-    bool is_new; /* a routine of the running statement, which may yet move, has opened it */
+    /* Of the running routine that has opened it, if its statement may yet move; else NULL. */
+    const NestedFrame *opener;
 } Cursor;
 
 typedef struct Portal {

@@ -143,7 +143,8 @@ static bool is_better_on_leader(const Session *session, const Sequence *sequence
     enum { SINGLE_DRAWS_MAX = 16 };
     const Run *run = &session->request.run;
 
-    return sequence->cache == 1 && session->request.running && !run->rows_sent &&
+    return sequence->cache == 1 && session->request.running &&
+           (!run->rows_sent || session->routing.keeps_copied) &&
            (txn_drawn_count(session->txn) >= SINGLE_DRAWS_MAX || run->ast->kind == AST_CALL) &&
            !txn_borrows_sequence(session->txn, sequence->object.oid);
 }

@@ -300,7 +300,7 @@ void session_start_bind(Session *session, Str name, Str statement, const Str *va
     session_close_portal(session, name);
     portal->savepoint = session->savepoints;
     strmap_put(session->portals, portal->name, portal);
-    if (name.len && session->routing.delegates && route_carries_portal(session, &prepared->plan))
+    if (name.len && session->routing.delegates && !session->routing.context.is_leader)
         cursors_make_portable(portal);
     /* In a cluster, the unnamed portal is bound again on the node that executes it. */
     if (prepared->plan.plan && prepared->statement->body->kind == AST_SELECT &&

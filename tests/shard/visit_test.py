@@ -358,11 +358,13 @@ def test_copy_with_routines_stays_until_they_need_the_leader(server):
         SET dbaspot.shard_new_tables = off; CREATE TABLE alarms (k int);
         CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
             IF NEW.t = TG_WHEN THEN INSERT INTO alarms VALUES (NEW.k); END IF;
+            IF NEW.t = 'hang' THEN PERFORM pg_sleep(600); END IF;
             IF NEW.t = 'say' AND TG_WHEN = 'BEFORE' THEN RAISE NOTICE 'said'; UPDATE stamped SET v = v + 10; END IF;
             NEW.node = dbaspot_cluster_node(); RETURN NEW; END $$;
         CREATE TRIGGER early BEFORE INSERT ON lines FOR EACH ROW EXECUTE FUNCTION stamp();
         CREATE TRIGGER late AFTER INSERT ON lines FOR EACH ROW EXECUTE FUNCTION stamp();
-        CREATE FUNCTION is_odd(k int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN k % 2 = 1; END'""")
+        CREATE FUNCTION is_odd(k int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN k % 2 = 1; END';
+        CREATE DOMAIN odd AS int CHECK (is_odd(VALUE))""")
     statement, wide = "COPY lines (k, t) FROM STDIN", "x" * 300000
 
     def copy(client, texts, is_extended, text=statement, end=wire.message("c")):
@@ -385,7 +387,8 @@ def test_copy_with_routines_stays_until_they_need_the_leader(server):
             (["say", *[wide] * 20], table.home)), table.nodes, (False, True)):
         with table.visit(origin, table.second, LEVELS[is_extended]) as client:
             check(client, texts, is_extended, node)
-    for where, node in (("k > 100", table.second), ("is_odd(k)", table.second), ("k > 100 AND pg_try_advisory_xact_lock(k)", table.home)):
+    for where, node in (("k > 100", table.second), ("is_odd(k)", table.second), ("pg_input_is_valid(k::text, 'odd')", table.second),
+                        ("k > 100 AND pg_try_advisory_xact_lock(k)", table.home)):
         with table.visit(table.first, table.second) as client:
             expect_equal(wire.kinds(copy(client, [0, 7], False, f"COPY stamped FROM STDIN WHERE {where}")), "CZ")
             expect_equal(client.rows("SELECT k, v, dbaspot_cluster_node() FROM stamped WHERE k >= 100"), [["101", "7", node]])
@@ -393,9 +396,9 @@ def test_copy_with_routines_stays_until_they_need_the_leader(server):
         client.rows("SAVEPOINT s")
         expect_equal(wire.error_of(copy(client, ["a"], False, end=wire.message("f", "no"))), "57014")
         expect_equal(client.value("ROLLBACK TO s; SELECT dbaspot_cluster_node()"), table.second)
-        client.rows("SET LOCAL statement_timeout = 1000")
-        client.send(wire.query(statement), wire.message("d", b"1\tlost\n"))
-        time.sleep(1.5)
+        client.rows("SET LOCAL statement_timeout = 200")
+        client.send(wire.query(statement), wire.message("d", b"1\thang\n"))
+        time.sleep(0.5)  # so the time usually runs out between two pieces of input
         client.send(wire.message("c"))
         expect_equal(wire.error_of(client.until_ready()), "57014")
         client.rows("ROLLBACK TO s")
@@ -507,6 +510,9 @@ def test_named_portals_stay_and_go_along(server):
     with table.visit(table.first, table.second) as client:
         client.send(wire.parse(ordered), wire.bind([b"15"]), wire.bind([b"14"], "p"), wire.execute(), wire.execute("p"), wire.SYNC)
         expect_equal(wire.kinds(client.until_ready()), "122DCDDCZ")
+    with table.visit(table.first, table.second, setup=f"PREPARE locks AS {leave}") as client:
+        expect_equal(bind(client, "p", ordered, wire.describe("S", "locks"), wire.execute("p", 1)), "12tTDsZ")
+        expect_equal((fetch(client, "p", 1), client.value(where)), (([12], "s"), table.home))
     with table.nodes[table.first].connect() as client:
         client.rows("BEGIN")
         expect_equal((bind(client, "p", ordered), client.value(where), fetch(client, "p", 1)), ("12Z", table.first, ([11], "s")))
@@ -522,7 +528,12 @@ def test_cursors_of_a_routine_stay_if_they_end_with_it(server):
             IF leaves THEN PERFORM FROM pg_locks; END IF;
             IF closes THEN CLOSE c; END IF;
             RETURN total || ' ' || dbaspot_cluster_node(); END $$;
-        CREATE FUNCTION step(c refcursor) RETURNS int LANGUAGE plpgsql AS 'DECLARE k int; BEGIN FETCH c INTO k; PERFORM FROM pg_locks; RETURN k; END';
+        CREATE FUNCTION advance(c refcursor) RETURNS int LANGUAGE plpgsql AS 'DECLARE k int; BEGIN FETCH c INTO k; PERFORM FROM pg_locks; RETURN k; END';
+        CREATE FUNCTION next_k(c refcursor) RETURNS int LANGUAGE plpgsql AS 'DECLARE k int; BEGIN FETCH c INTO k; RETURN k; END';
+        CREATE FUNCTION lend() RETURNS int[] LANGUAGE plpgsql AS $$
+        DECLARE c CURSOR FOR SELECT k FROM walked ORDER BY k; keys int[]; BEGIN OPEN c;
+            FOR i IN 1 .. 8 LOOP keys = keys || (SELECT max(k) FROM walked WHERE k + 0 = (SELECT next_k(c))); END LOOP;
+            CLOSE c; RETURN keys; END $$;
         CREATE FUNCTION endless() RETURNS bigint LANGUAGE plpgsql AS $$
         DECLARE c CURSOR FOR SELECT generate_series(1, 1e15::bigint); n bigint; BEGIN OPEN c; FETCH c INTO n; CLOSE c; RETURN n; END $$""")
 
@@ -535,9 +546,11 @@ def test_cursors_of_a_routine_stay_if_they_end_with_it(server):
             else:
                 expect_equal(client.value("FETCH c"), "4")
     with table.visit(table.first, table.second) as client:
-        expect_equal(client.value("DECLARE c CURSOR FOR SELECT k FROM walked ORDER BY k; SELECT step('c')"), "1")
-    with table.visit(table.first, table.second) as client:
-        expect_equal(client.value("SELECT endless()"), "1")
+        expect_equal(client.value("DECLARE c CURSOR FOR SELECT k FROM walked ORDER BY k; SELECT advance('c')"), "1")
+    for call, result in (("endless()", "1"), ("lend()", "{1,2,3,4,5,6,7,8}")):
+        with table.visit(table.first, table.second) as client:
+            client.rows("SET LOCAL dbaspot.fragment_rows = 0")
+            expect_equal((client.value(f"SELECT {call}"), client.value("SELECT dbaspot_cluster_node()")), (result, table.home))
 
 
 def test_new_statistics_move_no_transaction(server):

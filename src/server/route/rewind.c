@@ -90,6 +90,8 @@ void route_repeat_bind(Conn *conn)
     if (bind.len && !(binds_unnamed_portal(bind) && binds_unnamed_portal(route_peek(conn)))) {
         route_unread(conn, bind);
         route->mutes_bind = true;
+        if (!binds_unnamed_portal(bind))
+            session_close_portal(conn->session, portal_of(bind));
     }
     forget(&route->bind);
 }

@@ -27,6 +27,7 @@ typedef struct NestedFrame {
     TxnFrame txn;
     bool inherits;
     Snapshot inherited;
+    bool has_own_cursors; /* see Cursor.opener */
 } NestedFrame;
 
 /* The caller sets read_only, may_commit and trigger. 54001 if the stack is too deep. */

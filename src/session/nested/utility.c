@@ -119,7 +119,7 @@ Status nested_run_utility(Session *session, const NestedQuery *query, Variables 
     Block block = session->block;
 
     TRY(check_allowed(session, query->ast));
-    if (!cursors_has_new(session, query->ast))
+    if (!cursors_is_own(session, query->ast))
         TRY(move_to_leader(session, &session->ctx));
     Objects used = relations_in_use(session, result->scope, query->ast->kind);
     Run run = {.scope = scope_open(result->scope, "nested statement"),
@@ -232,10 +232,10 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     *portal->cursor = (Cursor){.statement = prepared->text,
                                .scroll = cursor->scroll,
                                .kept = cursor->pinned,
-                               .is_new = move_is_possible(session),
+                               .opener = move_is_possible(session) ? session->nested.frame : NULL,
                                .created_us = session->info.statement_start_us,
                                .opened = txn_moment(session->txn)};
-    session->routing.has_new_cursors |= portal->cursor->is_new;
+    session->nested.frame->has_own_cursors |= portal->cursor->opener != NULL;
     strmap_put(session->portals, portal->name, portal);
     cursor->name = portal->name;
     return OK;

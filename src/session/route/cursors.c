@@ -107,28 +107,28 @@ Str session_kept_formats(const Session *session, Str name)
 
 // --- of routines --------------------------------------------------------------------------------
 
-bool cursors_has_new(const Session *session, const AstNode *ast)
+bool cursors_is_own(const Session *session, const AstNode *ast)
 {
     Str name = ast_is(ast, AST_FETCH)   ? ((const AstFetch *)ast)->cursor
                : ast_is(ast, AST_CLOSE) ? ((const AstClose *)ast)->cursor
                                         : (Str){0};
     const Portal *portal = name.ptr ? strmap_get(session->portals, name) : NULL;
 
-    return portal && portal->cursor && portal->cursor->is_new;
+    return portal && portal->cursor && portal->cursor->opener == session->nested.frame;
 }
 
-Status cursors_settle_new(Session *session, Status outcome)
+Status cursors_settle_own(Session *session, Status outcome)
 {
     void *value;
     Str name;
 
-    session->routing.has_new_cursors = false;
+    session->nested.frame->has_own_cursors = false;
     for (uint32_t at = 0; strmap_next(session->portals, &at, &name, &value);) {
         Cursor *cursor = ((Portal *)value)->cursor;
 
-        if (!cursor || !cursor->is_new)
+        if (!cursor || cursor->opener != session->nested.frame)
             continue;
-        cursor->is_new = false;
+        cursor->opener = NULL;
         if (outcome == OK)
             outcome = move_to_leader(session, &session->ctx);
         if (outcome != OK) {

@@ -2,7 +2,7 @@
 //
 // Cursors and named portals of a transaction that a follower coordinates. Their rows are computed
 // at once and also kept in encoded form, so that they can go along when the transaction moves to
-// the leader. A routine's cursors stay only if they end with its statement. The session's thread.
+// the leader. A routine's cursors stay only if they end with it. The session's thread.
 #ifndef DBASPOT_SESSION_ROUTE_CURSORS_H
 #define DBASPOT_SESSION_ROUTE_CURSORS_H
 
@@ -20,10 +20,11 @@ Status cursors_defer_error(Session *session, Status outcome);
 /* True if no portal with a name ties the session to this node. */
 bool cursors_are_portable(const Session *session);
 
-/* Whether it is a FETCH or CLOSE of a cursor that is closed if the running statement is undone. */
-bool cursors_has_new(const Session *session, const AstNode *ast);
-/* After that statement. It moves to the leader if such a cursor outlives it. */
-Status cursors_settle_new(Session *session, Status outcome);
+/* Whether it is a FETCH or CLOSE of a cursor that the innermost routine has opened. Whatever is
+   undone and run again then includes all uses of that cursor, or none. */
+bool cursors_is_own(const Session *session, const AstNode *ast);
+/* When that routine ends. Its statement moves to the leader if it leaves one open. */
+Status cursors_settle_own(Session *session, Status outcome);
 
 /* REQUIRES: cursors_are_portable. The savepoints are imported first. */
 void cursors_export(const Session *session, StrBuf *out);

@@ -473,8 +473,6 @@ Status delegation_end(Session *session, Status st)
         return st;
     if (st == OK && session_coordinates(session))
         st = txn_fix_delegated_snapshot(&session->ctx, session->txn);
-    if (session->routing.has_new_cursors)
-        st = cursors_settle_new(session, st);
     txn_offer_route(session->txn, false);
     txn_end_delegated_statement(session->txn);
     session_settle_notices(session, st);

@@ -78,8 +78,6 @@ static void rewind_request(Session *session, Route verdict, bool starts_over)
         txn_start_over(session->txn);
         routing->has_led = false;
     }
-    if (request->only_opens) /* the server repeats its Bind */
-        session_close_portal(session, request->name);
     session_rest(session);
 }
 

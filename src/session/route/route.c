@@ -277,15 +277,16 @@ static bool coordinates_here(Session *session, const Routed *routed)
     return true;
 }
 
-bool route_carries_portal(Session *session, const PlannedStatement *plan)
+static bool carries_portal(Session *session, const PlannedStatement *plan)
 {
     return session->routing.context.carries_portals && plan->plan && cursors_suit_plan(plan);
 }
 
+/* A portal with a name stays only if it can go along. */
 static bool binds_portably(Session *session, const Routed *routed)
 {
     return routed->is_direct && ast_is(routed->prepared->statement->body, AST_SELECT) &&
-           test_plan(session, routed, route_carries_portal, false);
+           test_plan(session, routed, carries_portal, false);
 }
 
 static bool must_leave(const Session *session)

@@ -31,8 +31,7 @@ typedef struct Routing {
     bool needs_leader;         /* it has reached something that only the leader has */
     StrBuf notices;            /* that are held, since noticed_ns */
     int64_t noticed_ns;
-    bool has_new_cursors; /* see Cursor.is_new */
-    bool keeps_copied;    /* the COPY under way may yet move, with its input */
+    bool keeps_copied; /* the COPY under way may yet move, with its input */
     bool copy_has_ended;
     StrBuf copied;
     struct RemoteTxn *departed;
@@ -59,7 +58,6 @@ Status session_result_changed(Session *session);
 void session_settle_notices(Session *session, Status outcome);
 
 Consistency route_consistency(const Session *session);
-bool route_carries_portal(Session *session, const PlannedStatement *plan);
 bool route_has_named_portals(const Session *session);
 /* False: the statement of a simple query must not run here now. */
 bool route_admit(Session *session, const AstNode *ast, Str text);

@@ -9,6 +9,7 @@
 #include "exec/row_store.h"
 #include "os/clock.h"
 #include "session/open_query.h"
+#include "session/route/cursors.h"
 #include "session/route/move.h"
 #include "session/routine/hold.h"
 #include "session/routine/routine_int.h"
@@ -173,6 +174,8 @@ Status routine_invoke(Session *session, Invocation *invocation, Compiled *compil
     TRY(nested_enter(session, &invocation->frame));
     st = is_tracked(session, compiled) ? run_tracked(invocation, compiled)
                                        : run_body(invocation, compiled);
+    if (UNLIKELY(invocation->frame.has_own_cursors))
+        st = cursors_settle_own(session, st);
     nested_leave(session);
     if (st == STATUS_MOVE && session->routing.needs_leader)
         compiled->leader_calls = LEADER_CALLS;

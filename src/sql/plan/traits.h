@@ -12,7 +12,7 @@ typedef struct PlanTraits {
     bool has_table, has_virtual_table, is_recursive, reads_cte;
     /* Something in it changes state or asks the session, which belongs to one thread. */
     bool needs_session_thread;
-    bool has_routine;
+    bool has_routine;        /* or a function that may call one */
     bool is_unrepeatable;    /* a function has effects that a rollback may not undo */
     bool has_placed_builtin; /* a function that is neither ON_ANY_NODE nor a routine */
     bool removes_keys;       /* it deletes rows, or may change a unique key */
