@@ -212,19 +212,16 @@ bool session_fetches_binary(const Session *session)
     return portal && portal->cursor && portal->cursor->binary;
 }
 
-static Status execute_imported(Session *session, Run *run, Portal *portal)
+void session_cursor_make_executable(Portal *portal)
 {
-    Status st = OK;
+    Scope *scope = portal->prepared->scope;
+    AstStatement *statement = ast_new(scope, AST_STATEMENT, AstStatement, -1);
+    AstFetch *fetch = ast_new(scope, AST_FETCH, AstFetch, -1);
 
-    TRY(cursors_unpack_rows(session, &session->ctx, portal));
-    Fetch fetch = fetch_forward(result_store_rows(portal->rows), portal->row_at,
-                                run->rows_max ? run->rows_max : UINT64_MAX);
-    TRY(send_rows(session, run, portal, &fetch));
-    portal->row_at += fetch.count;
-    run->suspended = run->rows_max && fetch.count == run->rows_max;
-    snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)fetch.count);
-done:
-    return st;
+    fetch->cursor = str_copy(scope, portal->name);
+    fetch->direction = AST_FETCH_FORWARD;
+    statement->body = &fetch->node;
+    portal->prepared->statement = statement;
 }
 
 Status session_fetch(Session *session, Run *run)
@@ -235,8 +232,10 @@ Status session_fetch(Session *session, Run *run)
 
     if (portal == NULL)
         return E_INVALID_CURSOR_NAME;
-    if (portal == run->portal && portal->packed)
-        return execute_imported(session, run, portal);
+    bool is_execute = portal == run->portal; /* see session_cursor_make_executable */
+    AstFetch next = {
+        .direction = AST_FETCH_FORWARD, .all = !run->rows_max, .count = (int64_t)run->rows_max};
+    ast = is_execute ? &next : ast;
     if (portal->cursor == NULL && !portal->complete)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "FETCH from a portal that is not an open query is not supported");
@@ -251,8 +250,9 @@ Status session_fetch(Session *session, Run *run)
     if (!ast->move)
         TRY(send_rows(session, run, portal, &fetch));
     portal->row_at = fetch.end;
-    snprintf(run->tag, sizeof run->tag, "%s %llu", ast->move ? "MOVE" : "FETCH",
-             (unsigned long long)fetch.count);
+    run->suspended = is_execute && run->rows_max && fetch.count == run->rows_max;
+    snprintf(run->tag, sizeof run->tag, "%s %llu",
+             is_execute ? "SELECT" : ast_command_tag(run->ast), (unsigned long long)fetch.count);
 done:
     return st;
 }

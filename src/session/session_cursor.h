@@ -11,6 +11,8 @@
 Status session_declare_cursor(Session *session, Run *run);
 /* The query has run: the cursor stands. */
 Status session_cursor_ready(Session *session, Run *run);
+/* For a portal that has only rows and no statement: Execute then fetches from it. */
+void session_cursor_make_executable(Portal *portal);
 Status session_fetch(Session *session, Run *run);
 Status session_close_cursor(Session *session, const AstClose *ast);
 /* 34000 if there is none. */

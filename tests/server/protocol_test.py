@@ -221,6 +221,22 @@ def test_fetch_and_move_share_a_portal_with_execute(server):
         c.run("ROLLBACK")
 
 
+def test_routines_and_the_protocol_share_portals(server):
+    with Client(server) as c:
+        c.rows("""BEGIN;
+            CREATE FUNCTION opened(c refcursor) RETURNS refcursor LANGUAGE plpgsql AS 'BEGIN OPEN c FOR SELECT generate_series(1, 4); RETURN c; END';
+            CREATE FUNCTION fetched(c refcursor) RETURNS int LANGUAGE plpgsql AS 'DECLARE n int; BEGIN FETCH c INTO n; RETURN n; END';
+            SELECT opened('c')""")
+        c.send(execute("c", 2), SYNC, query("FETCH c"), execute("c"), SYNC,
+               parse("SELECT generate_series(5, 9)"), bind(portal="p"), SYNC, query("SELECT fetched('p')"), execute("p", 1), SYNC)
+        seen = [m for _ in range(6) for m in c.until_ready()]
+        expect_kinds(seen, "DDsZTDCZDCZ12ZTDCZDsZ")
+        expect([int(m.columns()[0]) for m in seen if m.kind == "D"] == [1, 2, 3, 4, 5, 6], f"{seen}")
+        c.send(parse("SELECT fetched('own')"), bind(portal="own"), execute("own", 1), SYNC)
+        expect(error_of(c.until_ready()) == "24000", "a portal has fetched from itself")
+        c.run("ROLLBACK")
+
+
 def test_portal_runs_once(server):
     """Execute on a finished portal: no rows again, and never the insert a second time."""
     with Client(server) as c:

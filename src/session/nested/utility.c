@@ -6,6 +6,7 @@
 #include "session/open_query.h"
 #include "session/route/cursors.h"
 #include "session/route/move.h"
+#include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "sql/parse/parse.h"
 
@@ -54,7 +55,7 @@ static Status check_allowed(Session *session, const AstNode *ast)
         return OK;
     const Portal *portal = strmap_get(
         session->portals, ast->kind == AST_CLOSE ? close->cursor : ((const AstFetch *)ast)->cursor);
-    if (portal && (portal->cursor == NULL || portal->fetching))
+    if (portal && (!portal->complete || portal->fetching || portal == session->request.run.portal))
         FAIL(&session->ctx, E_INVALID_CURSOR_STATE, "portal \"%s\" is active", portal->name.ptr);
 done:
     return st;
@@ -224,6 +225,7 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     nested_describe(prepared->scope, result.shape, &prepared->plan);
     prepared->plan.cursor_keys = result.cursor_keys;
     prepared->plan.scope = scope_open(session->scope, "plan");
+    session_cursor_make_executable(portal);
     portal->rows = result.rows;
     portal->query = result.query;
     portal->savepoint = session->savepoints;

@@ -200,18 +200,6 @@ void cursors_export(const Session *session, StrBuf *out)
     bytes_put_u8(out, false);
 }
 
-/* What an Execute of an imported portal runs. */
-static const AstStatement *fetch_from(Scope *scope, Str name)
-{
-    AstStatement *statement = ast_new(scope, AST_STATEMENT, AstStatement, -1);
-    AstFetch *fetch = ast_new(scope, AST_FETCH, AstFetch, -1);
-
-    fetch->cursor = name;
-    fetch->direction = AST_FETCH_FORWARD;
-    statement->body = &fetch->node;
-    return statement;
-}
-
 void cursors_import(Session *session, ByteReader *reader)
 {
     for (uint8_t kind; (kind = bytes_take_u8(reader));) {
@@ -220,7 +208,7 @@ void cursors_import(Session *session, ByteReader *reader)
         Portal *portal = session_portal_new(session, name, prepared);
 
         session_prepared_unref(prepared); /* the portal's reference is enough */
-        prepared->statement = fetch_from(prepared->scope, prepared->name);
+        session_cursor_make_executable(portal);
         if (kind == EXPORTS_CURSOR)
             take_cursor(reader, session, portal);
         else

@@ -67,6 +67,31 @@ public class JdbcTest {
         return "no error";
     }
 
+    static void callableStatements(Connection db) throws Exception {
+        db.setAutoCommit(false);
+        run(db, "CREATE FUNCTION halves(n int, OUT low int, OUT high int) LANGUAGE sql AS 'SELECT n / 2, n - n / 2'",
+            "CREATE FUNCTION upto(n int) RETURNS refcursor LANGUAGE plpgsql AS "
+                + "'DECLARE c refcursor; BEGIN OPEN c FOR SELECT generate_series(1, n) AS g; RETURN c; END'");
+        for (int n = 1; n < 9; n++) { // the driver prepares them from the fifth run on
+            try (CallableStatement abs = db.prepareCall("{? = call abs(?)}"); CallableStatement halves = db.prepareCall("{call halves(?, ?, ?)}");
+                 CallableStatement upto = db.prepareCall("{? = call upto(2)}")) {
+                abs.registerOutParameter(1, Types.INTEGER);
+                abs.setInt(2, -n);
+                abs.execute();
+                expect(abs.getInt(1), n, "a result");
+                halves.setInt(1, 2 * n + 1);
+                halves.registerOutParameter(2, Types.INTEGER);
+                halves.registerOutParameter(3, Types.INTEGER);
+                halves.execute();
+                expect(List.of(halves.getInt(2), halves.getInt(3)), List.of(n, n + 1), "OUT parameters");
+                upto.registerOutParameter(1, Types.REF_CURSOR);
+                upto.execute();
+                expect(rows((ResultSet) upto.getObject(1), "g"), List.of("1", "2"), "a cursor");
+            }
+        }
+        db.rollback();
+    }
+
     static void metadataOfTables(Connection db) throws Exception {
         DatabaseMetaData meta = db.getMetaData();
         run(db, "CREATE SCHEMA jdbc",
@@ -248,6 +273,7 @@ public class JdbcTest {
         CASES.put("copies", JdbcTest::copies);
         CASES.put("timeoutsCancel", JdbcTest::timeoutsCancel);
         CASES.put("simpleProtocol", JdbcTest::simpleProtocol);
+        CASES.put("callableStatements", JdbcTest::callableStatements);
         int failed = 0;
         for (Map.Entry<String, Case> test : CASES.entrySet()) {
             try (Connection db = connect("")) {

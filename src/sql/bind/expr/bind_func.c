@@ -515,10 +515,38 @@ static const AstFuncCall *resolve_own_schema(Binder *b, const AstFuncCall *ast)
     return count ? call : ast;
 }
 
+static bool is_void_param(const Binder *b, const AstNode *node)
+{
+    int64_t number = ast_is(node, AST_PARAM) ? ((const AstParam *)node)->number : 0;
+
+    return number > 0 && number <= b->env->params_count && !b->stored &&
+           b->env->params[number - 1].oid == OID_VOID;
+}
+
+/* pgJDBC writes a function's results among its arguments, as parameters of type void. */
+static const AstFuncCall *without_void_params(Binder *b, const AstFuncCall *ast)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ast->args.count; i++)
+        count += !is_void_param(b, ast->args.items[i]);
+    if (count == ast->args.count || ast->within_group)
+        return ast;
+    AstFuncCall *call = scope_new(b->scope, AstFuncCall);
+    *call = *ast;
+    call->args = (AstList){.items = scope_new_array(b->scope, AstNode *, count + 1)};
+    for (uint32_t i = 0; i < ast->args.count; i++) {
+        if (!is_void_param(b, ast->args.items[i]))
+            call->args.items[call->args.count++] = ast->args.items[i];
+    }
+    return call;
+}
+
 Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
-    ast = resolve_own_schema(b, ast);
+    const AstFuncCall *written = ast;
+    ast = without_void_params(b, resolve_own_schema(b, ast));
     Str schema = ast->name.schema;
     uint32_t aggs_count, windows_count;
     Call call = {.schema = schema,
@@ -534,6 +562,8 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     if (ast->json && !ast->json->is_plain)
         return bind_json(b, level, ast, out);
     TRY(bind_routine_call(b, level, ast, out));
+    if (b->last_call == ast)
+        b->last_call = written;
     if (*out == NULL && ast->json)
         return bind_json(b, level, ast, out);
     if (*out == NULL)
