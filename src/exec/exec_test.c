@@ -809,7 +809,7 @@ static Plan *upsert(Fixture *f, const int32_t *numbers, uint32_t count, bool upd
     conflict->do_update = update;
     if (!update)
         return plan;
-    conflict->arbiter = f->table.indexes[0];
+    array_push(f->scope, &conflict->arbiters, f->table.indexes[0]);
     conflict->existing = scope_new_array(f->scope, ColumnId, 3);
     conflict->excluded = scope_new_array(f->scope, ColumnId, 3);
     for (uint32_t i = 0; i < 3; i++) {

@@ -233,8 +233,8 @@ INTENDED = {
         "PostgreSQL rounds intermediate results more often.", "values.md",
         "can differ from PostgreSQL's in the last digits"),
     "first-arbiter": Intended(
-        "One of several equal keys decides as well as all of them.",
-        "sql.md", "`ON CONFLICT` uses the first key that matches"),
+        "The other key finds the same conflicts, and the released versions accept it.",
+        "sql.md", "`ON CONFLICT` passes over a deferrable key"),
     "new-enum-label": Intended(
         "A rollback removes the label together with the rows and index entries that have it.",
         "sql.md", "A new enum label can be used before its transaction commits"),

@@ -80,6 +80,23 @@ done:
     return st;
 }
 
+static bool is_arbiter(const RowWriter *writer, const Index *index)
+{
+    const ConflictPlan *conflict = writer->plan->conflict;
+
+    for (uint32_t i = 0; conflict && i < conflict->arbiters.count; i++) {
+        if (conflict->arbiters.data[i] == index)
+            return true;
+    }
+    return false;
+}
+
+/* Whether ON CONFLICT deals with a duplicate in that index. */
+static bool may_conflict(const RowWriter *writer, const Index *index)
+{
+    return writer->plan->conflict->arbiters.count == 0 || is_arbiter(writer, index);
+}
+
 static Status init_indexes(RowWriter *writer)
 {
     Status st = OK;
@@ -102,11 +119,10 @@ static Status init_indexes(RowWriter *writer)
                              .predicate =
                                  plan->index_predicates ? plan->index_predicates[i] : NULL};
         TRY(index_writer_init(writer, &source, to));
-        /* The arbiter's entry is the first to be written. */
-        if (index == writer->arbiter && writer->indexes_count > 0) {
-            IndexWriter moved = *to;
-            memmove(writer->indexes + 1, writer->indexes, sizeof moved * writer->indexes_count);
-            writer->indexes[0] = moved;
+        if (is_arbiter(writer, index)) {
+            IndexWriter moved = *to, *place = &writer->indexes[writer->arbiters_count++];
+            memmove(place + 1, place, sizeof moved * (size_t)(to - place));
+            *place = moved;
         }
         writer->indexes_count++;
     }
@@ -155,7 +171,6 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     writer->table = table;
     writer->plan = plan;
     writer->txn = worker->query->env->txn;
-    writer->arbiter = plan->conflict ? plan->conflict->arbiter : NULL;
     if (writer->txn == NULL)
         FAIL(worker->ctx, E_INTERNAL, "a modification needs a transaction");
     for (uint32_t i = 0; i < table->key_columns_count; i++)
@@ -419,7 +434,7 @@ static Status try_insert_row(RowWriter *writer, const Batch *rows, const Index *
                    byte_list_at(&writer->keys, 0), byte_list_at(&writer->rows, 0), &exists,
                    &verdict));
     TRY(verdict_status(verdict));
-    if (exists && writer->arbiter && writer->arbiter != writer->clustered)
+    if (exists && !may_conflict(writer, writer->clustered))
         TRY(key_violation(writer, rows, 0));
     TRY(check_reinsert(writer, 0));
     *hit = exists ? writer->clustered : NULL;
@@ -441,8 +456,7 @@ static Status try_insert_entry(RowWriter *writer, IndexWriter *index, const Batc
      * taken. */
     for (uint32_t i = 0; !index->index->nulls_not_distinct && i < index->index->columns_count; i++)
         exists &= !vector_is_null(index->values[i], 0);
-    if (index_is_checked_later(index->index) &&
-        (!writer->arbiter || writer->arbiter == index->index)) {
+    if (index_is_checked_later(index->index) && may_conflict(writer, index->index)) {
         if (index->index->deferrable)
             FAIL(writer->worker->ctx, E_NOT_IN_PREREQUISITE_STATE,
                  "ON CONFLICT does not support deferrable unique constraints/exclusion constraints "
@@ -453,7 +467,7 @@ static Status try_insert_entry(RowWriter *writer, IndexWriter *index, const Batc
             error_clear(writer->worker->ctx);
         TRY(exists ? OK : st);
     }
-    if (exists && writer->arbiter && writer->arbiter != index->index)
+    if (exists && !may_conflict(writer, index->index))
         TRY(index_violation(writer, index->index, index->values, 0));
     *hit = exists ? index->index : NULL;
 done:
@@ -488,19 +502,18 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
 {
     Status st = OK;
     TxnSavepoint savepoint = txn_savepoint(writer->txn);
-    uint32_t first = writer->indexes_count && writer->arbiter == writer->indexes[0].index;
 
     ASSERT(rows->rows_count == 1);
     *hit = NULL;
     TRY(charge_quota(writer, rows));
     TRY(row_writer_encode(writer, rows));
-    if (writer->arbiter == NULL)
+    if (writer->plan->conflict->arbiters.count == 0)
         TRY(probe_keys(writer, rows, hit));
-    if (first)
-        TRY(try_insert_entry(writer, &writer->indexes[0], rows, hit));
+    for (uint32_t i = 0; i < writer->arbiters_count && *hit == NULL; i++)
+        TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
     if (*hit == NULL)
         TRY(try_insert_row(writer, rows, hit));
-    for (uint32_t i = first; i < writer->indexes_count && *hit == NULL; i++)
+    for (uint32_t i = writer->arbiters_count; i < writer->indexes_count && *hit == NULL; i++)
         TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
     count_rows(writer, USAGE_INSERTED, *hit == NULL);
     if (*hit == NULL)

@@ -52,7 +52,7 @@ typedef struct RowWriter {
     const Snapshot *rechecked_at; /* shows the old row at hand; NULL: the statement's does */
     ByteList keys, rows;
     Referential *referential; /* NULL: no foreign key is concerned */
-    const Index *arbiter;     /* its entry is written first, and a live one is no error */
+    uint32_t arbiters_count;  /* the first `indexes`: a live entry in one is no error */
     uint64_t inserted;        /* rows so far, by this statement */
     uint32_t failed_row; /* of the batch at hand, from 1: the last error is about it; 0: unknown */
     RowLoad load;

@@ -150,28 +150,24 @@ done:
     return st;
 }
 
-static Status infer_index(Binder *b, const AstOnConflict *ast, Inference *in, const Index **out)
+static Status infer_index(Binder *b, const AstOnConflict *ast, Inference *in, Arbiters *out)
 {
     Status st = OK;
     const Table *table = in->table;
 
     TRY(read_inference(b, ast, in));
-    *out = NULL;
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
-        /* An index of all rows also finds the conflicts of a partial one. */
-        bool is_better = *out == NULL || ((*out)->predicate_sql.len && !index->predicate_sql.len &&
-                                          !index->deferrable);
         bool keys, predicate;
-        if (!index_is_unique(index) || !is_better)
+        if (!index_is_unique(index) || (index->deferrable && out->count))
             continue;
         TRY(keys_match(b, in, index, &keys));
         TRY(predicate_matches(b, in, index, &predicate));
         if (keys && predicate)
-            *out = index;
+            array_push(b->scope, out, index);
     }
     /* A dump creates routines before the keys that their bodies need. */
-    if (*out == NULL && !(b->env->defines && b->env->variables))
+    if (out->count == 0 && !(b->env->defines && b->env->variables))
         BIND_FAIL(b, -1, E_INVALID_COLUMN_REFERENCE,
                   "there is no unique or exclusion constraint matching the ON CONFLICT "
                   "specification");
@@ -192,14 +188,15 @@ static Status named_index(Binder *b, const Table *table, Str name, const Index *
                        STR_ARGS(table->object.name));
 }
 
-static Status find_arbiter(Binder *b, const AstOnConflict *ast, Inference *in, const Index **out)
+static Status find_arbiters(Binder *b, const AstOnConflict *ast, Inference *in, Arbiters *out)
 {
     Status st = OK;
+    const Index *named = NULL;
 
-    *out = NULL;
     if (ast->constraint.ptr) {
-        TRY(named_index(b, in->table, ast->constraint, out));
-        if ((*out)->exclusion && ast->update)
+        TRY(named_index(b, in->table, ast->constraint, &named));
+        array_push(b->scope, out, named);
+        if (named->exclusion && ast->update)
             FAIL(b->ctx, E_WRONG_OBJECT_TYPE,
                  "ON CONFLICT DO UPDATE not supported with exclusion constraints");
         return OK;
@@ -214,6 +211,16 @@ static Status find_arbiter(Binder *b, const AstOnConflict *ast, Inference *in, c
     TRY(bind_at(b, ast->node.location, st));
 done:
     return st;
+}
+
+/* All have the same keys. One without a predicate asks for no privilege on other columns. */
+static const Index *plainest(const Arbiters *arbiters)
+{
+    uint32_t at = 0;
+
+    while (at + 1 < arbiters->count && arbiters->data[at]->predicate_sql.len)
+        at++;
+    return arbiters->data[at];
 }
 
 static ColumnId *new_ids(Binder *b, Level *level, uint32_t count)
@@ -332,11 +339,11 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
     }
     if (view)
         TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
-    TRY(find_arbiter(b, clause, &in, &plan->arbiter));
-    if (plan->arbiter && view) /* its columns are compared with those that are there */
+    TRY(find_arbiters(b, clause, &in, &plan->arbiters));
+    if (plan->arbiters.count && view) /* its columns are compared with those that are there */
         need_arbiter_columns(b, view, clause);
-    else if (plan->arbiter)
-        bind_need_index(b, plan->arbiter);
+    else if (plan->arbiters.count)
+        bind_need_index(b, plainest(&plan->arbiters));
     if (clause->update && view == NULL)
         bind_need_targets(b, &table->object, &clause->set, ACL_UPDATE);
     if (clause->update)

@@ -8,9 +8,11 @@
 #include "catalog/object.h"
 #include "sql/plan/expr.h"
 
+typedef ARRAY(const Index *) Arbiters;
+
 typedef struct ConflictPlan {
-    bool do_update;       /* else DO NOTHING */
-    const Index *arbiter; /* NULL: any unique index (DO NOTHING only) */
+    bool do_update;    /* else DO NOTHING */
+    Arbiters arbiters; /* none: any unique index (DO NOTHING only) */
     /* For DO UPDATE: expressions over [existing row's columns][its stamp][excluded row's]. */
     ColumnId *existing, *excluded; /* one a table column */
     ColumnId stamp;

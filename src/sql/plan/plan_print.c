@@ -684,9 +684,12 @@ static void print_modify(PlanPrinter *p, const Plan *plan, ExplainNode *parent, 
     if (modify->conflict) {
         add_text(p, node, "Conflict Resolution",
                  str_from(modify->conflict->do_update ? "UPDATE" : "NOTHING"));
-        if (modify->conflict->arbiter)
-            add_list_of_one(p, node, "Conflict Arbiter Indexes",
-                            str_from(quoted(p, modify->conflict->arbiter->object.name)));
+        const Arbiters *arbiters = &modify->conflict->arbiters;
+        ExplainTexts names = {0};
+        for (uint32_t i = 0; i < arbiters->count; i++)
+            array_push(p->scope, &names, str_from(quoted(p, arbiters->data[i]->object.name)));
+        if (names.count)
+            add_list(p, node, "Conflict Arbiter Indexes", names);
     }
     print_filter(p, node, NULL, above);
     print_children(p, plan, node);

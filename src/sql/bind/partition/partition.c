@@ -366,8 +366,8 @@ static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, const Partit
     AstOnConflict clause = *ast.on_conflict;
     AstAlias alias = {.name = root->table->object.name};
     const Index *arbiter =
-        root->conflict->arbiter
-            ? partition_matching_index(root->table, root->conflict->arbiter, leaf->table)
+        root->conflict->arbiters.count
+            ? partition_matching_index(root->table, root->conflict->arbiters.data[0], leaf->table)
             : NULL;
 
     table.alias = table.alias ? table.alias : &alias;

@@ -346,7 +346,7 @@ static Status check_insert(Subject s, ModifyPlan *modify, bool reads)
 {
     Status st = OK;
 
-    reads |= modify->conflict && modify->conflict->arbiter;
+    reads |= modify->conflict && modify->conflict->arbiters.count;
     TRY(add_checks(s, modify, POLICY_INSERTED_ROW, POLICY_INSERT, reads));
     if (modify->conflict && modify->conflict->do_update) {
         TRY(add_checks(s, modify, POLICY_OLD_ROW, POLICY_UPDATE, reads));
