@@ -173,6 +173,10 @@ def run(cluster, arguments):
     cluster.leader().rows("CREATE TABLE last () WITH (reference)")
     for node in cluster.nodes:
         wait_for(lambda n=node: n.local("SELECT 1 FROM pg_class WHERE relname = 'last'"), "the last commit")
+    if arguments.sharded:  # a node's eventual reads are as old as its slowest replica
+        cluster.leader().rows("UPDATE bank SET balance = -1")
+        for node in cluster.nodes:
+            wait_for(lambda n=node: n.local("SELECT max(balance) FROM bank") == [["-1"]], "the last commit in the sets")
     cluster.stop()
     cluster.expect_equal(cluster.nodes)
 

@@ -6,6 +6,7 @@
     set               inserts; none that was acknowledged is lost, none that was refused appears, and
                       reads other than eventual ones see all that was acknowledged before they began"""
 
+import contextlib
 import itertools
 import random
 import threading
@@ -115,10 +116,18 @@ class Workloads:
         if known and level != "eventual":  # by key, so that one set chooses the timestamp
             newest = self.added[-1]
             expect(ask(client, f"SELECT v FROM elements WHERE v = {newest}"), f"stale look-up of {newest} at {level}")
-        total, count = ask(client, "SELECT sum(balance), (SELECT count(*) FROM large) FROM bank")[0]
-        expect(int(total) == ACCOUNTS * BALANCE and int(count) in (0, LARGE_ROWS),
-               f"torn read at {level}: a total of {total}, and {count} rows")
+        total, count, node = ask(client, "SELECT sum(balance), (SELECT count(*) FROM large), dbaspot_cluster_node() FROM bank")[0]
+        if int(total) != ACCOUNTS * BALANCE or int(count) not in (0, LARGE_ROWS):
+            when = time.strftime("%X")
+            raise wire.Failed(f"torn read at {level} on node {node} at {when}: a total of {total}, and {count} rows; later {self.later_total()}")
         self.reads += 1
+
+    def later_total(self):
+        """Tells a wrong read from wrong data."""
+        while client := self.connect(level="linearizable"):
+            with client, contextlib.suppress(Aborted, Lost):
+                return ask(client, "SELECT sum(balance) FROM bank")[0][0]
+        return None
 
     def repeat(self, step, node, level):
         while client := self.connect(node, level):

@@ -5,12 +5,13 @@ participant take turns; with it, each is killed at every step.
 
     tests/shard/crash_test.py PROGRAM [TEST...]"""
 
+import concurrent.futures
 import json
 import os
 import shutil
 import time
 
-from sharded import STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
+from sharded import BACKGROUND, STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
 COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
 ANCHOR = 0
@@ -151,6 +152,40 @@ def test_a_lock_shows_the_commit_that_released_it(program):
                     successor.rows(lock)
                     expect_equal((lock, successor.value("SELECT max(v) FROM counter")), (lock, str(number)))
                 outcome.result()
+
+
+def test_writers_wait_for_a_commit_that_only_a_table_lock_guarded(program):
+    """Such a commit has no row locks in its sets, and its table lock ends even if they have not heard of the decision."""
+    with ShardedCluster(program, size=1, flags=("--replication-factor", "1")) as cluster:
+        node = cluster.leader()
+        lost = node.disk / "decisions-lost"
+        node.rows("CREATE TABLE t (k int PRIMARY KEY, u int, v int) WITH (shards = 1); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0)")
+        cluster.await_shards()
+
+        def write(text):
+            with node.connect() as client:
+                return wire.error_of(client.run(text))
+
+        def race(text):
+            outcome = BACKGROUND.submit(write, text)
+            concurrent.futures.wait([outcome], 1)
+            lost.unlink()
+            return outcome.result()
+
+        lost.touch()
+        node.rows("BEGIN; CREATE UNIQUE INDEX ON t (u); COMMIT")
+        expect_equal(race("INSERT INTO t VALUES (3, 1, 0)"), "23505")
+
+        # The switch of a move copies the rows that were written last.
+        with cluster.stopped_at(node, "move-caught-up", lambda: node.rows("ALTER TABLE t SET (shards = 2)")):
+            node.rows("UPDATE t SET v = 10; INSERT INTO t VALUES (4, 4, 10)")
+            (node.disk / "move-switched").touch()
+            lost.touch()
+        wait_for(lambda: "failpoint move-switched" in node.text(), "the switch")
+        duplicate = BACKGROUND.submit(write, "INSERT INTO t VALUES (4, 5, 0)")
+        expect_equal((race("UPDATE t SET v = v + 1 WHERE k = 1"), duplicate.result()), (None, "23505"))
+        (node.disk / "move-switched").unlink()
+        expect_equal(node.rows("SELECT k, v FROM t ORDER BY k"), [["1", "11"], ["2", "10"], ["4", "10"]])
 
 
 def test_a_large_commit_is_sent_ahead(program):

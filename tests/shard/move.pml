@@ -2,8 +2,10 @@
 
    A shard move (src/shard/balance/move.c) beside two writers, which each increment a row, and a
    reader. Commits are atomic here; commit.pml shows that they are. A writer may release its lock in
-   the home group before its set has installed its commit. The source and the coordinator each fail
-   over once. -DBUG=n plants a bug that must be found. */
+   the home group before its set has installed its commit, and so may the mover, whose last rows
+   have no locks. A writer either reads at a snapshot or fetches its row under the lock. The source
+   and the coordinator each fail over once.
+   -DBUG=n plants a bug that must be found. */
 #define KEYS 2
 #define ROW(piece, key) rows[(piece) * KEYS + (key)]
 
@@ -14,18 +16,23 @@ byte intents;         /* writers with the map's lock */
 bool is_locked;       /* by the mover */
 bool row_locked[2 * KEYS], uninstalled[2 * KEYS];
 bool is_watching, is_dirty[KEYS], is_abandoned, is_dropped;
+byte staged[KEYS];    /* the switch's rows for the target */
+bool is_staged[KEYS];
+#define SETTLED(piece, key) (!uninstalled[(piece) * KEYS + (key)] && !((piece) && is_staged[key]))
 byte old_snapshots;   /* from before the switch */
 
 active [2] proctype writer()
 {
-    bit seen, piece, key;
+    bit seen, piece, key, fetches;
     byte value;
 
     if :: key = 0 :: key = 1 fi;
+    if :: fetches = 0 :: fetches = 1 fi;
 again:
-    atomic { !uninstalled[map * KEYS + key] -> seen = map; value = ROW(map, key) };
+    atomic { fetches || SETTLED(map, key) -> seen = map; value = ROW(map, key) };
     atomic { !is_locked -> intents++; piece = (BUG == 1 -> seen : map) };
-    atomic { !row_locked[piece * KEYS + key] ->
+    atomic { !row_locked[piece * KEYS + key] && (!(piece && is_staged[key]) || BUG == 7) -> /* SHARD-19 */
+        value = (fetches -> ROW(piece, key) : value);
         if
         :: piece != seen || ROW(piece, key) != value -> intents--; goto again
         :: else -> row_locked[piece * KEYS + key] = true
@@ -39,11 +46,17 @@ active proctype reader()
 {
     bit piece;
 
-    atomic { !uninstalled[map * KEYS] -> piece = map; old_snapshots = !map; assert(ROW(piece, 0) == truth[0]) };
+    atomic { SETTLED(map, 0) -> piece = map; old_snapshots = !map; assert(ROW(piece, 0) == truth[0]) };
     atomic { assert(piece || !is_dropped); old_snapshots = 0 }
 }
 
-inline copy(key) { atomic { !uninstalled[key] -> value = ROW(0, key) }; ROW(1, key) = value }
+inline copy(key)
+{
+    atomic { !uninstalled[key] -> value = ROW(0, key) };
+    if :: atomic { is_switching -> staged[key] = value; is_staged[key] = true } :: else -> ROW(1, key) = value fi
+}
+
+inline install(key) { ROW(1, key) = (is_staged[key] -> staged[key] : ROW(1, key)); is_staged[key] = false }
 
 inline catch_up()
 {
@@ -56,7 +69,7 @@ inline catch_up()
 
 active proctype mover()
 {
-    bool keys[KEYS];
+    bool keys[KEYS], is_switching;
     byte value;
 
     do
@@ -65,9 +78,10 @@ active proctype mover()
         copy(0); copy(1);
         is_watching = is_watching || BUG == 4;
         catch_up();
-        atomic { intents == 0 || BUG == 5 -> is_locked = true };
+        atomic { intents == 0 || BUG == 5 -> is_locked = true; is_switching = true };
         catch_up();
-        atomic { map = !is_abandoned; is_locked = false }
+        atomic { map = !is_abandoned; is_locked = false; is_switching = false };
+        atomic { install(0); install(1) }
     :: else -> break
     od;
     atomic { old_snapshots == 0 || BUG == 6 -> is_dropped = true }

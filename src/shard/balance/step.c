@@ -118,6 +118,7 @@ Status step_lock_writers(Ctx *ctx, MoveStep *step, const struct LockTag *tag, ui
             coordinator_rest(step->coordinator, SWITCH_LOCK_NS);
             continue;
         }
+        TRY(step_reach(ctx, step, "move-caught-up"));
         TRY(step_begin(ctx, step));
         if (txn_lock_here(ctx, step->txn, tag, mode, clock_mono_ns() + SWITCH_LOCK_NS,
                           &is_granted) == OK)

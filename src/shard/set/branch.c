@@ -236,6 +236,12 @@ static Status apply_checked(Ctx *ctx, Served *call, const RowOp *op, RowsStop *s
     const Snapshot *snapshot;
     bool flag = false;
 
+    if (*stop != ROWS_WAIT &&
+        !participant_await_unlocked_writes(call->participant, &(KeyPlace){op->relation, op->key},
+                                           LOCK_POLL_NS)) {
+        *stop = ROWS_WAIT;
+        return OK;
+    }
     if (!txn_profile(txn).snapshot->view)
         TRY(branch_snapshot(ctx, call, 0, &snapshot));
     while (verdict == TXN_WAIT && (*stop != ROWS_WAIT || await_grant(call->branch))) {

@@ -216,6 +216,8 @@ Status prepares_serve_decide(Ctx *ctx, Served *call)
     Timestamp after_ts = ts ? bytes_take_u64(&call->body) : TIMESTAMP_MAX;
 
     TRY(call_check(ctx, &call->body));
+    if (shard_failpoint_is_set(self->service, "decisions-lost"))
+        return storage_leader_changed(ctx);
     mutex_lock(&self->mutex);
     order_learn(&self->order, name, ts ? OUTCOME_COMMITTED : OUTCOME_ABORTED, ts);
     while (call->body.rest.len && !call->body.bad) {
@@ -274,7 +276,7 @@ static Status resolve_locked(Ctx *ctx, Participant *self)
         if (entry->outcome == OUTCOME_OPEN && ((const Prepare *)entry)->since_ns < old_ns)
             ts = MAX(ts, entry->ts);
     }
-    if (ts && !self->is_pushing)
+    if (ts && !self->is_pushing && !shard_failpoint_is_set(self->service, "decisions-lost"))
         push_locked(self, ts);
     for (const OrderEntry *entry = self->order.entries; entry;) {
         if (!is_decided(entry)) {
@@ -296,6 +298,7 @@ static Status tick_locked(Ctx *ctx, Participant *self)
     Timestamp ts;
 
     if (self->order.last_ts >= window.floor_ts + 1 ||
+        shard_failpoint_is_set(self->service, "decisions-lost") ||
         cluster_view(self->group).role != CLUSTER_LEADING)
         return OK;
     mutex_unlock(&self->mutex);
