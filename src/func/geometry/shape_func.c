@@ -39,7 +39,7 @@ DATUM_KERNEL(func_bound_box)
 {
     Shape first = shape_of(&arg[0]), second = shape_of(&arg[1]);
     Box a = shape_bounds(&first), b = shape_bounds(&second);
-    Box both = {box_between(a.high, b.high).high, box_between(a.low, b.low).low};
+    Box both = {box_between(a.high, b.high).high, box_between(b.low, a.low).low};
 
     return shape_make(call->ctx, call->scope, &both, 4, out);
 }

@@ -32,11 +32,16 @@ Box box_between(Point a, Point b)
 Box shape_bounds(const Shape *shape)
 {
     Point first = shape_point(shape, 0);
-    double radius = shape->type == OID_CIRCLE ? shape_radius(shape) : 0;
-    Box box = {{first.x + radius, first.y + radius}, {first.x - radius, first.y - radius}};
+    Box box = {first, first};
 
-    for (uint32_t i = 1; i < shape->count; i++) {
-        box.high = box_between(box.high, shape_point(shape, i)).high;
+    if (shape->type == OID_CIRCLE) {
+        double radius = shape_radius(shape);
+        return (Box){{first.x + radius, first.y + radius}, {first.x - radius, first.y - radius}};
+    }
+    if (shape->type == OID_BOX)
+        return (Box){first, shape_point(shape, 1)};
+    for (uint32_t i = 1; i < shape->count; i++) { /* of 0 and -0, the first stays */
+        box.high = box_between(shape_point(shape, i), box.high).high;
         box.low = box_between(box.low, shape_point(shape, i)).low;
     }
     return box;
