@@ -4,7 +4,11 @@
 // The contract is in branch.h.
 #include "txn/branch.h"
 
+#include "storage/write/load.h"
 #include "txn/rows/rows_int.h"
+
+/* Of one row that are looked at. With more, an operation may wait where it need not. */
+#define HOLDERS_MAX 16u
 
 void txn_manager_follow_horizon(TxnManager *manager, const _Atomic Timestamp *horizon)
 {
@@ -79,6 +83,50 @@ Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
                             verdict);
     }
     return error_raise(ctx, E_PROTOCOL_VIOLATION, "unknown row operation %d", (int)op->kind);
+}
+
+static uint8_t lock_mode_of(const RowOp *op)
+{
+    switch (op->kind) {
+    case ROW_OP_INSERT: return ROW_INSERTED;
+    case ROW_OP_UPDATE:
+    case ROW_OP_FETCH: return written_mode(op->mode);
+    case ROW_OP_DELETE: return ROW_WRITTEN;
+    case ROW_OP_REFERENCE:
+    case ROW_OP_REQUIRE: return ROW_KEY_SHARE;
+    default: return op->mode ? (uint8_t)op->mode : ROW_UPDATE;
+    }
+}
+
+static bool would_block(const Txn *prepared, const KeyPlace *row, uint8_t mode)
+{
+    LockOwnerName holders[HOLDERS_MAX];
+    uint32_t count =
+        lock_conflicting(prepared->manager->locks,
+                         &(LockTag){.kind = LOCK_ROW, .object = row->relation, .key = row->key},
+                         mode, holders, HOLDERS_MAX);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (holders[i].id == prepared->owner.id)
+            return true;
+    }
+    return bulk_blocks(prepared, row, mode);
+}
+
+bool txn_branch_would_miss(const Txn *prepared, const RowOp *op, bool is_live)
+{
+    KeyPlace row = {op->relation, op->key};
+    Str bytes;
+    WriteFound written = writeset_get(prepared->writes, row.relation, row.key, &bytes);
+
+    if (written == WRITE_ABSENT && (!writeset_has_load(prepared->writes, row.relation) ||
+                                    bulk_loads_elsewhere(prepared, &row)))
+        return false;
+    if (op->kind <= ROW_OP_ERASE)
+        return true;
+    if (is_live && written == WRITE_ROW && row_op_only_refers(op))
+        return false;
+    return !would_block(prepared, &row, lock_mode_of(op));
 }
 
 WriteSet *txn_branch_writes(Txn *txn)

@@ -32,11 +32,26 @@ Status txn_branch_decide(Ctx *ctx, Txn *txn, Timestamp ts);
 /* A new leader knows nothing of the SERIALIZABLE commits so far. */
 void txn_manager_begin_term(TxnManager *manager);
 
+static inline bool row_op_only_refers(const RowOp *op)
+{
+    return op->kind == ROW_OP_REFERENCE || op->kind == ROW_OP_REQUIRE;
+}
+
+/* True if the prepared branch has written the operation's row, and none of its locks would make the
+   operation wait for that. `is_live`: the row is known to exist without that write. */
+bool txn_branch_would_miss(const Txn *prepared, const RowOp *op, bool is_live);
+
 /* branch_load.c: moves a validated branch's large runs of new rows into column files, where the
    piece has nothing among their keys and no other transaction is writing to it. */
 typedef bool (*DescribePiece)(Storage *storage, const WriteSet *own, Scope *scope, RelationId piece,
                               StorageTable *out);
-Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe);
+typedef struct LoadTarget {
+    DescribePiece describe;
+    /* False if a prepared transaction may have written the piece or its definition. */
+    bool (*is_settled)(void *arg, RelationId piece);
+    void *arg;
+} LoadTarget;
+Status txn_branch_load(Ctx *ctx, Txn *txn, LoadTarget target);
 /* Adds the files of a load image, for a piece that nobody else writes to. */
 Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image, Str borrowed);
 

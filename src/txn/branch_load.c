@@ -16,7 +16,7 @@
 typedef struct Conversion {
     Txn *txn;
     const WriteSet *rows; /* the old one */
-    DescribePiece describe;
+    LoadTarget target;
     Scope *batch;
     RelationId relation;
     TableLoad *load; /* NULL: they stay rows */
@@ -101,8 +101,8 @@ static Status begin_load(Ctx *ctx, Scope *scope, Conversion *self)
     Storage *storage = self->txn->manager->storage;
     StorageTable *table = scope_new(scope, StorageTable);
 
-    self->is_new = !self->describe(storage, NULL, scope, self->relation, table);
-    if (!self->describe(storage, self->rows, scope, self->relation, table))
+    self->is_new = !self->target.describe(storage, NULL, scope, self->relation, table);
+    if (!self->target.describe(storage, self->rows, scope, self->relation, table))
         return OK;
     uint32_t count = relation_schema(table->relation)->columns_count;
     uint32_t *columns = scope_new_array(scope, uint32_t, count + 1);
@@ -110,6 +110,13 @@ static Status begin_load(Ctx *ctx, Scope *scope, Conversion *self)
         columns[i] = i;
     self->codec = row_codec_new(scope, table->relation, columns, count);
     return txn_load(ctx, self->txn, table, !self->is_new, &self->load);
+}
+
+/* A load hides older rows among its keys. Others write rows without a lock, such as those with a
+   row id, even in a locked range. */
+static bool may_load(const Conversion *self, const WriteItem *item)
+{
+    return !item->tombstone && (self->is_new || item->seen_ts != TIMESTAMP_MAX);
 }
 
 static Status end_load(Ctx *ctx, Conversion *self)
@@ -122,7 +129,7 @@ static Status end_load(Ctx *ctx, Conversion *self)
     return st;
 }
 
-Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe)
+Status txn_branch_load(Ctx *ctx, Txn *txn, LoadTarget target)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "branch load");
@@ -137,7 +144,7 @@ Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe)
     Conversion *self = scope_new(scope, Conversion);
     self->txn = txn;
     self->rows = rows;
-    self->describe = describe;
+    self->target = target;
     self->batch = scope_open(scope, "batch");
     txn->writes = NULL;
     txn_open_writes(txn);
@@ -146,10 +153,11 @@ Status txn_branch_load(Ctx *ctx, Txn *txn, DescribePiece describe)
         if (item.relation != self->relation) {
             TRY(end_load(ctx, self));
             self->relation = item.relation;
-            if (u64map_get(candidates, item.relation))
+            if (u64map_get(candidates, item.relation) &&
+                target.is_settled(target.arg, item.relation))
                 TRY(begin_load(ctx, scope, self));
         }
-        if (!self->load || item.tombstone)
+        if (!self->load || !may_load(self, &item))
             TRY(keep_write(ctx, txn, &item));
         else
             self->items[self->count++] = item;

@@ -5,13 +5,12 @@ participant take turns; with it, each is killed at every step.
 
     tests/shard/crash_test.py PROGRAM [TEST...]"""
 
-import concurrent.futures
 import json
 import os
 import shutil
 import time
 
-from sharded import BACKGROUND, STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
+from sharded import STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
 COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
 ANCHOR = 0
@@ -154,38 +153,49 @@ def test_a_lock_shows_the_commit_that_released_it(program):
                 outcome.result()
 
 
-def test_writers_wait_for_a_commit_that_only_a_table_lock_guarded(program):
-    """Such a commit has no row locks in its sets, and its table lock ends even if they have not heard of the decision."""
+def test_writers_do_not_pass_a_commit_whose_decision_was_lost(program):
+    """None of these commits has a row lock in the set that would make the next writer wait."""
     with ShardedCluster(program, size=1, flags=("--replication-factor", "1")) as cluster:
         node = cluster.leader()
-        lost = node.disk / "decisions-lost"
-        node.rows("CREATE TABLE t (k int PRIMARY KEY, u int, v int) WITH (shards = 1); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0)")
-        cluster.await_shards()
+        lost, switched = node.disk / "decisions-lost", node.disk / "move-switched"
+        node.rows("CREATE TABLE home (k int)")
+
+        def create(name):
+            node.rows(f"CREATE TABLE {name} (k int PRIMARY KEY, v int) WITH (shards = 1); INSERT INTO {name} VALUES (1, 0), (2, 0)")
+            cluster.await_shards()
 
         def write(text):
+            """Reads would ask for the decision, so there are none before it."""
             with node.connect() as client:
-                return wire.error_of(client.run(text))
-
-        def race(text):
-            outcome = BACKGROUND.submit(write, text)
-            concurrent.futures.wait([outcome], 1)
+                error = wire.error_of(client.run(text))
             lost.unlink()
-            return outcome.result()
+            switched.unlink(missing_ok=True)
+            return error
 
-        lost.touch()
-        node.rows("BEGIN; CREATE UNIQUE INDEX ON t (u); COMMIT")
-        expect_equal(race("INSERT INTO t VALUES (3, 1, 0)"), "23505")
+        def move(name):
+            """Its switch copies the rows that were written last."""
+            seen = node.text().count("failpoint move-switched")
+            with cluster.stopped_at(node, "move-caught-up", lambda: node.rows(f"ALTER TABLE {name} SET (shards = 2)")):
+                node.rows(f"UPDATE {name} SET v = 10; INSERT INTO {name} VALUES (20000, 10)")
+                switched.touch()
+                lost.touch()
+            wait_for(lambda: node.text().count("failpoint move-switched") > seen, "the switch")
 
-        # The switch of a move copies the rows that were written last.
-        with cluster.stopped_at(node, "move-caught-up", lambda: node.rows("ALTER TABLE t SET (shards = 2)")):
-            node.rows("UPDATE t SET v = 10; INSERT INTO t VALUES (4, 4, 10)")
-            (node.disk / "move-switched").touch()
+        many = "SELECT k, 0 FROM generate_series(10, 40000) k WHERE k <> 20000; INSERT INTO home VALUES (1)"
+        for name, text, error, count, total in (("updated", "UPDATE updated SET v = v + 1 WHERE k = 1", None, 3, 31),
+                                                ("repeated", "INSERT INTO repeated VALUES (20000, 0)", "23505", 3, 30),
+                                                ("loaded", f"INSERT INTO loaded {many}", None, 39993, 30)):
+            create(name)
+            move(name)
+            expect_equal((write(text), node.rows(f"SELECT count(*), sum(v) FROM {name}")), (error, [[str(count), str(total)]]))
+
+        create("parent")
+        node.rows("CREATE TABLE child (k int REFERENCES parent) WITH (shards = 1)")
+        for first, second in (("INSERT INTO parent VALUES (3, 0)", "INSERT INTO child VALUES (3)"),
+                              ("ALTER TABLE parent ADD COLUMN w int", f"INSERT INTO parent {many}")):
             lost.touch()
-        wait_for(lambda: "failpoint move-switched" in node.text(), "the switch")
-        duplicate = BACKGROUND.submit(write, "INSERT INTO t VALUES (4, 5, 0)")
-        expect_equal((race("UPDATE t SET v = v + 1 WHERE k = 1"), duplicate.result()), (None, "23505"))
-        (node.disk / "move-switched").unlink()
-        expect_equal(node.rows("SELECT k, v FROM t ORDER BY k"), [["1", "11"], ["2", "10"], ["4", "10"]])
+            node.rows(f"{first}; INSERT INTO home VALUES (1)")  # the home group makes it commit in two phases
+            expect_equal((second, write(second)), (second, None))
 
 
 def test_a_large_commit_is_sent_ahead(program):

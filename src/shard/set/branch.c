@@ -5,6 +5,7 @@
 // only reads leaves nothing behind.
 #include "shard/set/participant.h"
 #include "storage/export/cursor.h"
+#include "storage/overflow/overflow.h"
 #include "storage/replica/replica.h"
 #include "txn/hidden.h"
 #include "txn/lock.h"
@@ -234,11 +235,11 @@ static Status apply_checked(Ctx *ctx, Served *call, const RowOp *op, RowsStop *s
     Txn *txn = call->branch->txn;
     TxnVerdict verdict = TXN_WAIT;
     const Snapshot *snapshot;
-    bool flag = false;
+    bool flag = false, is_pending = false;
 
-    if (*stop != ROWS_WAIT &&
-        !participant_await_unlocked_writes(call->participant, &(KeyPlace){op->relation, op->key},
-                                           LOCK_POLL_NS)) {
+    if (*stop != ROWS_WAIT)
+        TRY(unlocked_await(ctx, call->participant, op, LOCK_POLL_NS, &is_pending));
+    if (is_pending) {
         *stop = ROWS_WAIT;
         return OK;
     }
@@ -276,6 +277,17 @@ done:
     return st;
 }
 
+/* A write compares them with the installed ones. On an event loop its row is new or locked. */
+static Status await_large_values(Ctx *ctx, Served *call, const RowOp *op)
+{
+    Status st = OK;
+    bool is_pending = overflow_may_exist(op->relation) && !shard_on_event_loop();
+
+    while (st == OK && is_pending)
+        st = unlocked_await(ctx, call->participant, op, LOCK_POLL_NS, &is_pending);
+    return st;
+}
+
 static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
 {
     Status st = OK;
@@ -292,6 +304,7 @@ static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
         undo(branch, mark, (int)op.kind == BRANCH_OP_ROLLBACK);
         result->stop = ROWS_DONE;
     } else if (op.kind <= ROW_OP_ERASE) {
+        TRY(await_large_values(ctx, call, &op));
         TRY(txn_branch_row(ctx, branch->txn, &op, &flag, &verdict));
     } else {
         if (result->stop != ROWS_WAIT) /* else it is noted, and a grant may be adding a lock */

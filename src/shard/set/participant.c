@@ -7,7 +7,6 @@
 #include "storage/replica/replica.h"
 #include "storage/sharded/shard_storage.h"
 #include "storage/write/load.h"
-#include "txn/lock.h"
 
 #define RETRY_NS (20 * SHARD_MS_NS)
 
@@ -242,51 +241,6 @@ bool participant_is_pending_locked(const Participant *self, Timestamp ts, const 
             return true;
     }
     return false;
-}
-
-static bool is_row_locked(const Participant *self, const KeyPlace *row)
-{
-    LockTable *locks = txn_manager_locks(self->node->txns);
-    LockTag tag = {.kind = LOCK_ROW, .object = row->relation, .key = row->key};
-    LockOwnerName holder;
-
-    return lock_conflicting(locks, &tag, ROW_UPDATE, &holder, 1) ||
-           lock_conflicting(locks, &tag, ROW_INSERTED, &holder, 1) ||
-           lock_conflicting(locks, &(LockTag){.kind = LOCK_BULK, .object = row->relation},
-                            BULK_INTENT, &holder, 1);
-}
-
-/* The writes of the one that is being installed cannot be looked at. */
-static bool has_prepared_write_locked(const Participant *self, const KeyPlace *row)
-{
-    const OrderEntry *entry = NULL;
-
-    while ((entry = order_blocker(&self->order, entry, TIMESTAMP_MAX)) != NULL) {
-        if (entry->ts == self->installing_ts || writes_into((const Prepare *)entry, row, 1))
-            return true;
-    }
-    return false;
-}
-
-/* Whoever holds a lock on the row has either written it, or waited here before. */
-bool participant_await_unlocked_writes(Participant *self, const KeyPlace *row, int64_t patience_ns)
-{
-    bool is_pending;
-
-    mutex_lock(&self->mutex);
-    for (int64_t until_ns = 0;
-         (is_pending = has_prepared_write_locked(self, row) && !is_row_locked(self, row));) {
-        if (!self->is_writing || self->writes_much) {
-            if (shard_on_event_loop())
-                break;
-            shard_note_wait();
-        }
-        until_ns = until_ns ? until_ns : clock_mono_ns() + patience_ns;
-        if (!condition_wait_until(&self->changed, &self->mutex, until_ns))
-            break;
-    }
-    mutex_unlock(&self->mutex);
-    return !is_pending;
 }
 
 /* A commit that covers the one-phase commits up to `ts`; 0: there is none. */

@@ -116,8 +116,6 @@ Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWin
 /* Whether a transaction that writes into the places may yet be installed at or below `ts`. */
 bool participant_is_pending_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
                                    uint32_t count);
-/* SHARD-19: before a row is locked. False: the time is up, or this is an event loop. */
-bool participant_await_unlocked_writes(Participant *self, const KeyPlace *row, int64_t patience_ns);
 /* Waits until the places hold exactly the commits up to `ts`. A key with a NULL pointer stands for
    its whole relation, and relation 0 for all. */
 Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
@@ -195,5 +193,11 @@ void fragment_run_end(Branch *branch);
 
 /* log.c: moves the slot of a replica to ShardService.standby_ts. */
 void log_keep_for_standbys(const ShardService *service, Storage *storage);
+
+/* unlocked.c. Before a row operation; *is_pending: call again, since the time is up. */
+Status unlocked_await(Ctx *ctx, Participant *self, const RowOp *op, int64_t patience_ns,
+                      bool *is_pending);
+/* LoadTarget.is_settled */
+bool unlocked_is_settled(void *participant, RelationId piece);
 
 #endif

@@ -69,7 +69,8 @@ static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp 
     RowKey key;
 
     if (!watch_is_active(self)) /* a load would make the move start again */
-        TRY(txn_branch_load(ctx, prepare->txn, piece_describe_own));
+        TRY(txn_branch_load(ctx, prepare->txn,
+                            (LoadTarget){piece_describe_own, unlocked_is_settled, self}));
     TRY(txn_branch_encode(ctx, prepare->txn, &image));
     for (ByteReader unlogged = {.rest = strbuf_str(&image)}; unlogged.rest.len;) {
         Str part = bytes_take(&unlogged, MIN(unlogged.rest.len, ROW_BYTES));

@@ -90,14 +90,19 @@ static void add_key(Escalation *self, Str key, uint8_t mode)
     *slot |= hash | 1u << mode;
 }
 
+static bool is_in_range(const Escalation *self, Str key)
+{
+    return self->has_range && str_compare(strbuf_str(&self->low), key) <= 0 &&
+           str_compare(key, strbuf_str(&self->high)) <= 0;
+}
+
 static bool conflicts(const Escalation *self, Str key, uint8_t mode)
 {
     uint8_t modes = self->has_all_keys ? self->modes : 0;
 
     if (self->slots)
         modes = (uint8_t)(*find_slot(self, hash_str(key) & ~MODES_MASK) & MODES_MASK);
-    if (self->has_range && str_compare(strbuf_str(&self->low), key) <= 0 &&
-        str_compare(key, strbuf_str(&self->high)) <= 0)
+    if (is_in_range(self, key))
         modes |= 1u << ROW_INSERTED;
     return modes & lock_conflicts_of(LOCK_ROW, mode);
 }
@@ -292,6 +297,27 @@ bool bulk_find_blocker(Txn *txn, BulkState *state, Str key, uint8_t mode, LockTa
             return true;
     }
     return false;
+}
+
+bool bulk_blocks(const Txn *owner, const KeyPlace *row, uint8_t mode)
+{
+    const Escalation *at = owner->bulk.owned;
+
+    while (at && !(at->relation == row->relation && conflicts(at, row->key, mode)))
+        at = at->next_owned;
+    return at != NULL;
+}
+
+bool bulk_loads_elsewhere(const Txn *owner, const KeyPlace *row)
+{
+    bool has_range = false;
+
+    for (const Escalation *at = owner->bulk.owned; at; at = at->next_owned) {
+        if (at->relation == row->relation && is_in_range(at, row->key))
+            return false;
+        has_range |= at->relation == row->relation && at->has_range;
+    }
+    return has_range;
 }
 
 static void leave_newest(BulkLocks *bulk)

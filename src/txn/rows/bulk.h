@@ -56,6 +56,10 @@ void bulk_count_lock(Txn *txn, BulkState *state);
 /* True if another transaction's escalation conflicts with the row lock. It ends when *out can be
    locked in mode BULK_INTENT. */
 bool bulk_find_blocker(Txn *txn, BulkState *state, Str key, uint8_t mode, LockTag *out);
+/* Of a prepared transaction: whether its escalations conflict with the row lock, and whether the
+   key lies outside the ranges that it has locked for its load. */
+bool bulk_blocks(const Txn *owner, const KeyPlace *row, uint8_t mode);
+bool bulk_loads_elsewhere(const Txn *owner, const KeyPlace *row);
 /* Releases the transaction's lock number `at`, which is no LOCK_BULK. */
 void bulk_release_at(Txn *txn, uint32_t at);
 /* After the locks beyond the first `keep` were released. */
