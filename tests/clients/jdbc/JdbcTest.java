@@ -70,11 +70,17 @@ public class JdbcTest {
     static void callableStatements(Connection db) throws Exception {
         db.setAutoCommit(false);
         run(db, "CREATE FUNCTION halves(n int, OUT low int, OUT high int) LANGUAGE sql AS 'SELECT n / 2, n - n / 2'",
+            "CREATE PROCEDURE twice(n int, OUT doubled int, INOUT word text) LANGUAGE sql AS $$SELECT 2 * n, coalesce(word, 'none')$$",
             "CREATE FUNCTION upto(n int) RETURNS refcursor LANGUAGE plpgsql AS "
                 + "'DECLARE c refcursor; BEGIN OPEN c FOR SELECT generate_series(1, n) AS g; RETURN c; END'");
         for (int n = 1; n < 9; n++) { // the driver prepares them from the fifth run on
             try (CallableStatement abs = db.prepareCall("{? = call abs(?)}"); CallableStatement halves = db.prepareCall("{call halves(?, ?, ?)}");
-                 CallableStatement upto = db.prepareCall("{? = call upto(2)}")) {
+                 CallableStatement upto = db.prepareCall("{? = call upto(2)}"); CallableStatement twice = db.prepareCall("call twice(?, ?, ?)")) {
+                twice.setInt(1, n);
+                twice.registerOutParameter(2, Types.INTEGER);
+                twice.registerOutParameter(3, Types.VARCHAR);
+                twice.execute();
+                expect(List.of(twice.getInt(2), twice.getString(3)), List.of(2 * n, "none"), "a procedure's OUT parameters");
                 abs.registerOutParameter(1, Types.INTEGER);
                 abs.setInt(2, -n);
                 abs.execute();

@@ -515,7 +515,7 @@ static const AstFuncCall *resolve_own_schema(Binder *b, const AstFuncCall *ast)
     return count ? call : ast;
 }
 
-static bool is_void_param(const Binder *b, const AstNode *node)
+bool bind_is_void_param(const Binder *b, const AstNode *node)
 {
     int64_t number = ast_is(node, AST_PARAM) ? ((const AstParam *)node)->number : 0;
 
@@ -529,14 +529,14 @@ static const AstFuncCall *without_void_params(Binder *b, const AstFuncCall *ast)
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < ast->args.count; i++)
-        count += !is_void_param(b, ast->args.items[i]);
+        count += !bind_is_void_param(b, ast->args.items[i]);
     if (count == ast->args.count || ast->within_group)
         return ast;
     AstFuncCall *call = scope_new(b->scope, AstFuncCall);
     *call = *ast;
     call->args = (AstList){.items = scope_new_array(b->scope, AstNode *, count + 1)};
     for (uint32_t i = 0; i < ast->args.count; i++) {
-        if (!is_void_param(b, ast->args.items[i]))
+        if (!bind_is_void_param(b, ast->args.items[i]))
             call->args.items[call->args.count++] = ast->args.items[i];
     }
     return call;

@@ -98,6 +98,7 @@ Status bind_condition(Binder *b, Level *level, Clause clause, const AstNode *nod
 /* bind_const.c */
 Status bind_const(Binder *b, const AstConst *ast, Expr **out);
 Status bind_param(Binder *b, const AstParam *ast, Expr **out);
+bool bind_is_void_param(const Binder *b, const AstNode *node);
 Status bind_param_type(Binder *b, Expr *param, Oid type);
 Expr *bind_unknown_literal(Binder *b, Str text, int32_t location);
 Expr *bind_int4(Binder *b, int32_t value);

@@ -344,7 +344,13 @@ Status bind_procedure_call(Binder *b, const AstCall *ast, BoundQuery *out)
     CallSite site;
     Expr *expr;
 
-    level->clause = CLAUSE_LIMIT; /* no aggregates, windows or sets */
+    level->clause = CLAUSE_LIMIT;                   /* no aggregates, windows or sets */
+    for (uint32_t i = 0; i < written->count; i++) { /* the driver's OUT parameters */
+        const AstNode *arg = written->items[i];
+        arg = ast_is(arg, AST_NAMED_ARG) ? ((const AstNamedArg *)arg)->arg : arg;
+        if (bind_is_void_param(b, arg))
+            b->env->params[((const AstParam *)arg)->number - 1] = sql_type(OID_UNKNOWN);
+    }
     TRY(bind_call_site(b, level, ast->function, &site));
     site.is_procedure = true;
     TRY(bind_find_visible(b, OBJECT_ROUTINE, &site.name, &routines));
