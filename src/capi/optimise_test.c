@@ -163,6 +163,14 @@ static void make_small(void)
     run("INSERT INTO i VALUES (1, 1, 5), (2, 1, 7), (3, 2, 20), (4, NULL, 1)");
 }
 
+static void dates_and_times_are_hash_keys(void **state UNUSED)
+{
+    expect(plan_of("SELECT 1 FROM o JOIN i ON to_timestamp(o.v) = current_date + i.v"),
+           "Hash Join");
+    expect(plan_of("SELECT 1 FROM o JOIN i ON to_timestamp(o.v)::timestamp = to_timestamp(i.v)"),
+           "Hash Join");
+}
+
 static void subqueries_become_joins(void **state UNUSED)
 {
     static const struct {
@@ -455,6 +463,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_points_and_ranges),
         cmocka_unit_test(keys_give_orders),
+        cmocka_unit_test(dates_and_times_are_hash_keys),
         cmocka_unit_test(subqueries_become_joins),
         cmocka_unit_test(subqueries_answer_as_before),
         cmocka_unit_test(conditions_move),

@@ -10,7 +10,9 @@
 #include "types/numeric.h"
 
 #define FUNC(oid, name, result, kernel, ...) Status kernel(KERNEL_PARAMS);
+#define STATE_FUNC                           FUNC
 #include "func/compare.def"
+#undef STATE_FUNC
 #undef FUNC
 
 static ALWAYS_INLINE int float_compare(double x, double y)
@@ -93,6 +95,11 @@ static int64_t moment(const Vector *v, uint32_t row, bool as_instant, const Time
         return us;
     return us - timezone_offset_local(zone, us) * US_PER_SECOND;
 }
+
+KERNEL_ROWS(func_moment_key, {
+    ((int64_t *)out->values)[i] =
+        moment(args[0], i, out->type.oid == OID_TIMESTAMPTZ, call->io ? call->io->zone : NULL);
+})
 
 #define MOMENT_KERNEL(name, op)                                                                  \
     Status name(KERNEL_PARAMS)                                                                   \

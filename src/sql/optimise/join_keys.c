@@ -14,7 +14,7 @@ static SqlType common_type(SqlType a, SqlType b)
 {
     static const Oid chains[][3] = {{OID_INT2, OID_INT4, OID_INT8},
                                     {OID_FLOAT4, OID_FLOAT8, OID_INVALID},
-                                    {OID_DATE, OID_TIMESTAMP, OID_INVALID},
+                                    {OID_DATE, OID_TIMESTAMP, OID_TIMESTAMPTZ},
                                     {OID_NAME, OID_TEXT, OID_INVALID},
                                     {OID_VARCHAR, OID_TEXT, OID_INVALID}};
 
@@ -34,8 +34,20 @@ static SqlType common_type(SqlType a, SqlType b)
 
 static Expr *in_type(Optimiser *o, Expr *expr, SqlType type)
 {
+    /* Their casts fail for values that a comparison accepts. */
+    static const Oid conversions[] = {14801, 14802, 14803};
+
     if (expr->type.oid == type.oid)
         return expr;
+    for (size_t i = 0; i < ARRAY_COUNT(conversions); i++) {
+        const FuncInfo *info = func_by_oid(conversions[i]);
+        if (info->args[0] != expr->type.oid || info->result != type.oid)
+            continue;
+        Expr *call = expr_new(o->scope, EXPR_FUNC, type, 1);
+        call->func.info = info;
+        call->args[0] = expr;
+        return call;
+    }
     Expr *cast = expr_new(o->scope, EXPR_CAST, type, 1);
     cast->args[0] = expr;
     return cast;

@@ -19,6 +19,7 @@ VALUES["_text"] += ["{B,a}", "{ä,Z}"]
 
 # The ends of the integers upset code that subtracts the least value from the greatest.
 ENDS = {f"int{size}": [str(-2 ** (8 * size - 1)), str(2 ** (8 * size - 1) - 1)] for size in (2, 4, 8)}
+ENDS["date"] = ["5874897-12-31"]  # it compares with a timestamp, but cannot be cast to one
 
 COMMON = ["int4"] * 8 + ["text"] * 5 + ["int8", "numeric", "bool", "float8", "date", "timestamp", "varchar"] * 2 + [
     "int2", "timestamptz", "interval", "mood", "_int4", "_text", "jsonb", "pair", "bpchar"]
