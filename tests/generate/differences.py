@@ -63,6 +63,9 @@ INTENDED = {
     "policy-recursion": Intended(
         "Only the conditions that a statement uses are bound.",
         "sql.md", "only if the statement evaluates a condition that recurs"),
+    "merge-skips-policies": Intended(
+        "PostgreSQL demands the privileges of policies that it never evaluates, and the released versions do not.",
+        "sql.md", "`MERGE` binds only the policies of its own actions"),
     "copy-checks-domains": Intended(
         "PostgreSQL would store a NULL that the domain forbids.",
         "sql.md", "`COPY` checks the domain of a column that it leaves out"),

@@ -191,6 +191,16 @@ def rebuilds_deferred_key(ours, theirs):
     return index and any(row[1] == index[1] and row[3] == "t" for row in theirs.catalog.get("constraints", []))
 
 
+def merge_skips_policy(steps, theirs):
+    """Whether PostgreSQL denies a MERGE a table that a policy for one of its missing actions reads."""
+    denied = re.fullmatch(r"permission denied for table (\w+)", theirs.outcome.message)
+    if not denied or "MERGE INTO" not in str(steps[-1]):
+        return False
+    missing = [action for action in ("INSERT", "UPDATE", "DELETE") if f"THEN {action}" not in str(steps[-1])]
+    unused = [f"FOR {action} " for action in missing] + ["FOR ALL .*WITH CHECK"] * ({"INSERT", "UPDATE"} <= set(missing))
+    return any(re.match(rf"CREATE POLICY .*{pattern}.*FROM {denied[1]} ", str(step)) for pattern in unused for step in steps)
+
+
 def is_excused(steps, ours, theirs):
     """Whether two observations, after the last of the steps, differ as the manual says."""
     step, message = steps[-1], theirs.outcome.message
@@ -207,6 +217,8 @@ def is_excused(steps, ours, theirs):
         return intended("copy-filters-first")
     if message.startswith("permission denied for table") and re.match(r"SET ROLE \w+; COPY .* WHERE ", str(step)):
         return intended("copy-where-privilege")
+    if merge_skips_policy(steps, theirs):
+        return intended("merge-skips-policies")
     if "must be marked IMMUTABLE" in message and not ours.outcome.error and re.search(RETYPE_TO_TEXT, str(step)):
         return intended("immutable-text-casts")
     if theirs.outcome.error == "2BP01" and re.fullmatch(r"(constraint \w+ on table (\w+) depends on column \w+ of table \2\n?)+",
