@@ -4,6 +4,7 @@
 // relations, which take the place of the old ones when the transaction commits. One thread asks;
 // the query may use workers.
 #include "commands/materialized.h"
+#include "catalog/property/stale.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "sql/parse/parse.h"
 
@@ -39,7 +40,7 @@ static Status check_concurrent(Ddl *d, const AstRefresh *ast, const Table *table
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "CONCURRENTLY cannot be used when the materialized view is not populated");
     if (incremental_state_relation(&table->object))
-        return OK;
+        return view_check_fresh(d->ctx, table);
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (table->indexes[i]->unique && table->indexes[i]->predicate_sql.len == 0)
             return OK;
@@ -121,6 +122,7 @@ Status ddl_refresh(Ddl *d, const AstRefresh *ast)
     definition.populated = !ast->with_no_data;
     changed.definition = &definition;
     TRY(ddl_empty_table(d, &changed));
+    TRY(table_set_stale(d->ctx, d->scope, d->catalog, table->object.oid, false));
     if (is_incremental)
         return incremental_ddl_populate(d, table->object.oid);
     if (ast->with_no_data)

@@ -8,7 +8,7 @@ import json
 import shutil
 import time
 
-from sharded import ShardedCluster, expect, expect_equal, wait_for, wire
+from sharded import ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 FLAGS = ("--cluster-election-timeout", "2s", "--cluster-replace-after", "2s", "--archive-timeout", "100ms",
          "--autovacuum=off")
@@ -441,6 +441,37 @@ def test_rows_that_are_older_than_their_constraints(program):
                 expect_equal(cluster.value("SELECT count(*) FROM a WHERE k NOT IN (SELECT v FROM a)"), "0")
             first.rows(f"DELETE FROM {table} WHERE {violation}")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
+
+
+def test_incremental_views_follow_the_rows_that_are_left(program):
+    """One of them cannot be computed from the old rows, which holds the repair up."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1", "--cluster-timeout", "5s")) as cluster:
+        backups = cluster.directory / "backups"
+        first, data = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        first.rows("CREATE TABLE t (k int PRIMARY KEY, v int) WITH (shard_key = 'k', regions = 'data', replicas = 1);"
+                   "INSERT INTO t SELECT g, g % 2 FROM generate_series(1, 100) g")
+        succeed(cluster, "backup", first.url, "--to", backups)
+        first.rows("UPDATE t SET v = 2; CREATE MATERIALIZED VIEW counted WITH (incremental) AS SELECT v, count(*) FROM t GROUP BY v;"
+                   "CREATE INDEX ON counted (v); CREATE MATERIALIZED VIEW divided WITH (incremental) AS SELECT sum(6 / v) FROM t")
+        data.kill()
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        succeed(cluster, "backup", first.url, "--to", backups, "--allow-partial")
+        restored = cluster.directory / "restored"
+        said = succeed(cluster, "restore", "--from", backups, "--data", restored, "--stale-sets", "1")
+        expect("run REFRESH MATERIALIZED VIEW on postgres.public.divided" in said, said)
+        expect_equal(succeed(cluster, "shell", restored, "-Atc", "TABLE counted ORDER BY v").split(), ["0|50", "1|50"])
+        first.rows(f"SELECT dbaspot_cluster_repair(1, 'backup', '{backups}')")
+        with first.connect() as client:
+            wait_for(lambda: not wire.error_of(client.run("TABLE counted")), "the refresh", 90)
+            expect_equal(client.rows("TABLE counted ORDER BY v"), [["0", "50"], ["1", "50"]])
+            client.rows("REINDEX TABLE divided")
+            expect_error(client, "TABLE divided", "57P03")
+            expect_error(client, "REFRESH MATERIALIZED VIEW CONCURRENTLY divided", "57P03")
+        first.rows("DELETE FROM t WHERE v = 0")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
+        expect_equal(cluster.rows("SELECT * FROM counted, divided"), [["1", "50", "300"]])
 
 
 def test_a_replica_whose_members_have_all_left(program):

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The mark is a property of the object, so replicas and backups have it too.
-// shard/balance/repair.c sets it, and REINDEX clears it. See stale.h.
+// shard/balance/repair.c sets it, and REINDEX or REFRESH clears it. See stale.h.
 #include "catalog/property/stale.h"
 
 #define PROPERTY_STALE "stale"
@@ -48,4 +48,16 @@ Status table_set_stale(Ctx *ctx, Scope *scope, Catalog *catalog, Oid table, bool
     Table after = *before;
     property_set(scope, &after.object, "", (Property){PROPERTY_STALE, is_stale ? "true" : NULL});
     return catalog_put(ctx, catalog, &after.object);
+}
+
+Status view_check_fresh(Ctx *ctx, const Table *view)
+{
+    if (!table_is_stale(view))
+        return OK;
+    error_raise(ctx, E_CANNOT_CONNECT_NOW,
+                "materialized view \"%.*s\" has not been refreshed since shards were lost",
+                (int)view->object.name.len, view->object.name.ptr);
+    error_hint(ctx, "\"dbaspot cluster status\" shows what the repair waits for. REFRESH "
+                    "MATERIALIZED VIEW computes the view again.");
+    return E_CANNOT_CONNECT_NOW;
 }

@@ -58,7 +58,7 @@ Status ddl_revalidate(Ddl *d, Oid table)
 {
     Validation validation = {d, (const Table *)catalog_by_oid(d->catalog, table)};
 
-    if (!table_is_stale(validation.table))
+    if (!table_is_stale(validation.table) || validation.table->definition)
         return OK;
     Status st = ddl_run_as_owner(d, &validation.table->object, validate, &validation);
     return st == OK ? table_set_stale(d->ctx, d->scope, d->catalog, table, false) : st;

@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/property/stale.h"
 #include "os/clock.h"
 #include "session/own_session.h"
 #include "txn/spot/append.h"
@@ -78,7 +79,8 @@ static bool fold_view(void *arg, const Object *object)
     Round *round = arg;
     SpotUpkeep *self = round->self;
 
-    if (!incremental_state_relation(object) || !((const Table *)object)->definition->populated)
+    if (!incremental_state_relation(object) || !((const Table *)object)->definition->populated ||
+        table_is_stale((const Table *)object))
         return true;
     self->has_views = true;
     ViewState *state = u64map_get(self->views, object->oid);

@@ -142,7 +142,8 @@ done:
     return st == OK ? storage_wait_durable(ctx, merge->node->storage, ts) : st;
 }
 
-/* Of the sharded tables: those that may lack rows, and those whose indexes are in doubt. */
+/* Of the sharded tables: those that may lack rows, and those whose indexes are in doubt,
+   followed by their incremental views. */
 static Status find_suspects(Ctx *ctx, Merge *merge, TableList *lacking, TableList *doubted)
 {
     Status st = OK;
@@ -162,11 +163,12 @@ static Status find_suspects(Ctx *ctx, Merge *merge, TableList *lacking, TableLis
         if (is_lacking || !merge->source->is_consistent || table_is_stale(all.data[i]))
             array_push(merge->scope, doubted, all.data[i]);
     }
+    contents_add_views(merge->scope, catalog, doubted);
 done:
     return st;
 }
 
-static Status repair_indexes(Ctx *ctx, Merge *merge, const TableList *lacking,
+static Status repair_doubted(Ctx *ctx, Merge *merge, const TableList *lacking,
                              const TableList *doubted)
 {
     const ShardRestore *shards = merge->source->shards;
@@ -178,9 +180,10 @@ static Status repair_indexes(Ctx *ctx, Merge *merge, const TableList *lacking,
                      scope_printf(scope, "these tables may lack rows, or have old ones: %s",
                                   contents_name_tables(scope, catalog, lacking)));
     for (uint32_t i = 0; i < doubted->count; i++) {
-        if (contents_repair_indexes(ctx, merge->node, catalog, doubted->data[i]) != OK)
+        if (contents_repair(ctx, merge->node, catalog, doubted->data[i]) != OK)
             shards->warn(shards->arg,
-                         scope_printf(scope, "run REINDEX (REPAIR) on %s: %s",
+                         scope_printf(scope, "run %s on %s: %s",
+                                      contents_repair_command(doubted->data[i]),
                                       table_full_name(catalog, scope, doubted->data[i]),
                                       ctx->error.message));
         error_clear(ctx);
@@ -236,7 +239,7 @@ Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
     TRY(roll_back_held(ctx, &merge));
     TRY(find_suspects(ctx, &merge, &lacking, &doubted));
     TRY(merge_all(ctx, &merge, table));
-    TRY(repair_indexes(ctx, &merge, &lacking, &doubted));
+    TRY(repair_doubted(ctx, &merge, &lacking, &doubted));
 done:
     writeset_free(merge.rows);
     scope_close(merge.scope);

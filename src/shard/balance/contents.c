@@ -4,6 +4,8 @@
 // dbaspot.set_contents use it to say which tables a set affects. See contents.h.
 #include "shard/balance/contents.h"
 
+#include "base/map.h"
+#include "catalog/incremental/incremental.h"
 #include "catalog/property/stale.h"
 #include "session/own_session.h"
 #include "shard/coord/shard_map.h"
@@ -109,9 +111,28 @@ const char *contents_name_tables(Scope *scope, const Catalog *catalog, const Tab
     return str_to_c(scope, strbuf_str(names));
 }
 
-Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
+void contents_add_views(Scope *scope, const Catalog *catalog, TableList *tables)
 {
-    bool has_work = table_is_stale(table);
+    U64Map *seen = u64map_new(scope);
+    Oid view;
+
+    for (uint32_t i = 0, count = tables->count; i < count; i++) {
+        for (Str rest = tables->data[i]->object.properties; incremental_next_view(&rest, &view);) {
+            if (!u64map_get(seen, view))
+                array_push(scope, tables, (const Table *)catalog_by_oid(catalog, view));
+            u64map_put(seen, view, seen);
+        }
+    }
+}
+
+const char *contents_repair_command(const Table *table)
+{
+    return table->definition ? "REFRESH MATERIALIZED VIEW" : "REINDEX (REPAIR) TABLE";
+}
+
+Status contents_repair(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
+{
+    bool has_work = table_is_stale(table) || table->definition;
     OwnSession own = {.caller_cancel = ctx->cancel};
 
     for (uint32_t i = 0; i < table->indexes_count; i++)
@@ -124,7 +145,7 @@ Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, con
     if (st != OK)
         return st;
     TRY(session_parameter(ctx, own.session, STR("lock_timeout"), STR("5s")));
-    st = own_session_run(&own, "REINDEX (REPAIR) TABLE",
+    st = own_session_run(&own, contents_repair_command(table),
                          catalog_by_oid(catalog, table->object.schema), &table->object);
     error_adopt(ctx, session_ctx(own.session));
 done:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The tables that have shards in given sets, and rebuilding their indexes when those sets have lost
-// commits. Blocks the calling thread.
+// The tables that have shards in given sets, and rebuilding their indexes and incremental views
+// when those sets have lost commits. Blocks the calling thread.
 #ifndef DBASPOT_SHARD_BALANCE_CONTENTS_H
 #define DBASPOT_SHARD_BALANCE_CONTENTS_H
 
@@ -21,7 +21,11 @@ void contents_note_sharding(Scope *scope, Table *table, RelationId to);
 RelationId contents_former_relation(const Table *table);
 /* Their full names, separated by commas. */
 const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables);
-/* An index's entries can be in other sets than their rows. */
-Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table);
+/* Appends the incremental views that read them, each once. */
+void contents_add_views(Scope *scope, const Catalog *catalog, TableList *tables);
+/* The statement that makes a table's indexes, or a view, agree with the rows again. */
+const char *contents_repair_command(const Table *table);
+/* Runs it. An index's entries, and a view's rows, can be in other sets than the table's rows. */
+Status contents_repair(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table);
 
 #endif

@@ -117,8 +117,9 @@ static Status mark_stale(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
     TRY(step_begin(ctx, &step));
     Catalog *catalog = catalog_open(self->node->catalogs, step.scope, 0, step.txn);
     TRY(contents_find_tables(ctx, step.scope, self->node->storage, catalog, sets, &tables));
+    contents_add_views(step.scope, catalog, &tables);
     for (const Table *const *table = tables.data; table < tables.data + tables.count; table++) {
-        for (uint32_t i = 0; i < (*table)->indexes_count; i++) {
+        for (uint32_t i = 0; i < (*table)->indexes_count && !(*table)->definition; i++) {
             const Index *index = (*table)->indexes[i];
 
             if (!index->clustered)
@@ -331,8 +332,8 @@ static Status mark_ready(Ctx *ctx UNUSED, void *set, SetTable *table)
 }
 
 /* One table's duplicate keys must not hold up the others. */
-static Status rebuild_indexes(Ctx *ctx, Coordinator *self, const Catalog *catalog,
-                              const TableList *tables)
+static Status rebuild_stale(Ctx *ctx, Coordinator *self, const Catalog *catalog,
+                            const TableList *tables)
 {
     Ctx attempt = {.cancel = ctx->cancel};
 
@@ -341,7 +342,7 @@ static Status rebuild_indexes(Ctx *ctx, Coordinator *self, const Catalog *catalo
 
         for (uint32_t i = 0; i < (*table)->indexes_count; i++)
             is_stale |= index_is_stale((*table)->indexes[i]);
-        if (is_stale && contents_repair_indexes(&attempt, self->node, catalog, *table) != OK &&
+        if (is_stale && contents_repair(&attempt, self->node, catalog, *table) != OK &&
             ctx->error.status == OK)
             error_adopt(ctx, &attempt);
         error_clear(&attempt);
@@ -372,13 +373,15 @@ Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, bool 
     if (!*has_pieces) /* the rows that a refill has added may be ahead of this node's clock */
         TRY(coordinator_tick(ctx, self, find_durable_ts(self, set)));
     *has_pieces = true;
-    TRY(rebuild_indexes(ctx, self, catalog, &tables));
+    const char *names = contents_name_tables(scope, catalog, &tables);
+    contents_add_views(scope, catalog, &tables);
+    TRY(rebuild_stale(ctx, self, catalog, &tables));
     self->may_have_orphans[set] = true;
     TRY(director_edit(ctx, self, mark_ready, &set));
     shard_log(self->service, "set %u is repaired", set);
     events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
                "repaired set %u%s%.2000s", set, tables.count ? ", which has shards of " : "",
-               contents_name_tables(scope, catalog, &tables));
+               names);
 done:
     return st;
 }

@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/postgres18/shapes.h"
+#include "catalog/property/stale.h"
 #include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "sql/bind/access.h"
@@ -286,7 +287,7 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     }
     /* Reading it may read its tables: they are locked, and the owner's privileges are checked. */
     if (incremental_state_relation(&table->object) && !b->env->defines &&
-        bind_incremental_sources(b, table) != OK)
+        (view_check_fresh(b->ctx, table) != OK || bind_incremental_sources(b, table) != OK))
         return b->ctx->error.status;
     /* In a routine's body, dropping a column would shift the names of the alias. */
     for (uint32_t i = 0; b->env->variables && ast->alias &&
