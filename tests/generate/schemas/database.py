@@ -167,10 +167,11 @@ class Database:
     def shuffle(self, seed):
         """Changes the order in which PostgreSQL visits rows, by writing each row again without triggers."""
         self.observe()
-        self.ask("SET session_replication_role = replica; SET enable_indexscan = off; SET enable_bitmapscan = off;"
-                 f"SET enable_{('hashjoin', 'nestloop')[seed % 2]} = off")
+        self.ask("SET session_replication_role = replica; SET enable_indexscan = off; SET enable_bitmapscan = off")
+        for at, method in enumerate(("nestloop", "hashjoin", "mergejoin")):  # each gives a join's rows in its own order
+            self.ask(f"SET enable_{method} = {at == seed % 3}")
         for table in self.catalog.of_kind("r"):
-            order = ("id", "id DESC", f"md5(t::text || '{seed}')")[min(seed, 2)]
+            order = ("id", "id DESC", f"md5(t::text || '{seed}')")[min(seed // 3, 2)]
             for ctid, in self.client.rows(f"SELECT ctid FROM {table.name} t ORDER BY {order}"):
                 self.ask(f"DO $$ BEGIN UPDATE {table.name} SET id = id WHERE ctid = '{ctid}';"
                          "EXCEPTION WHEN OTHERS THEN NULL; END $$")

@@ -20,7 +20,7 @@ from differences import intended
 from history import History
 from step import Effect, Step
 
-SHUFFLES = 16
+SHUFFLES = 21
 
 
 class Schemas:
