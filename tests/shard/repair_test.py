@@ -474,6 +474,31 @@ def test_incremental_views_follow_the_rows_that_are_left(program):
         expect_equal(cluster.rows("SELECT * FROM counted, divided"), [["1", "50", "300"]])
 
 
+def test_a_restore_that_mixes_old_and_new_keys(program):
+    """The rows exchange their unique values. One set comes from an older backup, so some values occur twice."""
+    with ShardedCluster(program, size=3, flags=(*FLAGS, "--cluster-timeout", "5s")) as cluster:
+        first, backups, restored = cluster.leader(), cluster.directory / "backups", cluster.directory / "restored"
+        first.rows(TABLE.format("t", "replicas = 1, shards = 6"))
+        cluster.await_shards()
+        succeed(cluster, "backup", first.url, "--to", backups)
+        first.rows("UPDATE t SET u = k; UPDATE t SET u = k - 301")
+        lost = next(node for node in cluster.nodes if node is not first)
+        stale = cluster.value(f"SELECT id FROM dbaspot.sets WHERE leader = {lost.id()}")
+        lost.kill()
+        succeed(cluster, "backup", first.url, "--to", backups, "--allow-partial")
+        said = succeed(cluster, "restore", "--from", backups, "--data", restored, "--stale-sets", stale)
+        expect("run REINDEX (REPAIR) TABLE on postgres.public.t" in said, said)
+
+        def shell(text):
+            return succeed(cluster, "shell", restored, "-qAtc", text).split()
+
+        lookups = "; ".join(f"SELECT k FROM t WHERE u = {-u}" for u in range(1, 301))
+        expect_equal(sorted(map(int, shell(lookups))), list(range(1, 301)))
+        fail(cluster, "has not been rebuilt", "shell", restored, "-c", "INSERT INTO t VALUES (0, -1)")
+        shell("DELETE FROM t USING t other WHERE t.u = other.u AND t.k > other.k; REINDEX (REPAIR) TABLE t; INSERT INTO t VALUES (0, 0)")
+        succeed(cluster, "check", restored)
+
+
 def test_a_replica_whose_members_have_all_left(program):
     """Nobody that it knows can tell it that it was removed, and its node is needed again."""
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:

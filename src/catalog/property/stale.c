@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The mark is a property of the object, so replicas and backups have it too.
-// shard/balance/repair.c sets it, and REINDEX or REFRESH clears it. See stale.h.
+// shard/balance/contents.c sets it, and REINDEX or REFRESH clears it. See stale.h.
 #include "catalog/property/stale.h"
 
 #define PROPERTY_STALE "stale"

@@ -113,7 +113,7 @@ static Status delete_row(Ctx *ctx, void *arg, Str key, Str row UNUSED)
     return txn_delete_unlocked(ctx, merge->txn, merge->relation, key);
 }
 
-static Status merge_all(Ctx *ctx, Merge *merge, const SetTable *table)
+static Status merge_all(Ctx *ctx, Merge *merge, const SetTable *table, const TableList *doubted)
 {
     static const RelationId obsolete[] = {RELATION_SHARD_MAP, RELATION_SHARD_STATE,
                                           RELATION_SHARD_OUTCOMES,
@@ -127,6 +127,7 @@ static Status merge_all(Ctx *ctx, Merge *merge, const SetTable *table)
     merge->catalog = catalog_open(merge->node->catalogs, merge->scope, 0, merge->txn);
     catalog_each(merge->catalog, OBJECT_TABLE, plan_table, merge);
     TRY(ctx->error.status);
+    TRY(contents_mark_stale(ctx, merge->scope, merge->catalog, doubted));
     txn_statement_end(merge->txn);
     TRY(merge->source->copy_sets(ctx, merge->source->arg, merge, table, merge->is_used));
     for (size_t i = 0; i < ARRAY_COUNT(obsolete); i++) {
@@ -238,7 +239,7 @@ Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
     TRY(node_quiesce(ctx, node));
     TRY(roll_back_held(ctx, &merge));
     TRY(find_suspects(ctx, &merge, &lacking, &doubted));
-    TRY(merge_all(ctx, &merge, table));
+    TRY(merge_all(ctx, &merge, table, &doubted));
     TRY(repair_doubted(ctx, &merge, &lacking, &doubted));
 done:
     writeset_free(merge.rows);

@@ -125,6 +125,24 @@ void contents_add_views(Scope *scope, const Catalog *catalog, TableList *tables)
     }
 }
 
+/* Even an index whose entries lie with their rows may be newer than the rows' source. */
+Status contents_mark_stale(Ctx *ctx, Scope *scope, Catalog *catalog, const TableList *tables)
+{
+    Status st = OK;
+
+    for (const Table *const *table = tables->data; table < tables->data + tables->count; table++) {
+        for (uint32_t i = 0; i < (*table)->indexes_count && !(*table)->definition; i++) {
+            const Index *index = (*table)->indexes[i];
+
+            if (!index->clustered)
+                TRY(index_set_stale(ctx, scope, catalog, index->object.oid, true));
+        }
+        TRY(table_set_stale(ctx, scope, catalog, (*table)->object.oid, true));
+    }
+done:
+    return st;
+}
+
 const char *contents_repair_command(const Table *table)
 {
     return table->definition ? "REFRESH MATERIALIZED VIEW" : "REINDEX (REPAIR) TABLE";
@@ -132,16 +150,11 @@ const char *contents_repair_command(const Table *table)
 
 Status contents_repair(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
 {
-    bool has_work = table_is_stale(table) || table->definition;
     OwnSession own = {.caller_cancel = ctx->cancel};
-
-    for (uint32_t i = 0; i < table->indexes_count; i++)
-        has_work |= !table->indexes[i]->clustered;
-    if (!has_work)
-        return OK;
     Status st = own_session_open(ctx, node, own_session_role(catalog),
                                  catalog_by_oid(catalog, table->object.database)->name,
                                  STR("repair"), &(SessionSink){0}, &own);
+
     if (st != OK)
         return st;
     TRY(session_parameter(ctx, own.session, STR("lock_timeout"), STR("5s")));

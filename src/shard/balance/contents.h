@@ -23,6 +23,8 @@ RelationId contents_former_relation(const Table *table);
 const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables);
 /* Appends the incremental views that read them, each once. */
 void contents_add_views(Scope *scope, const Catalog *catalog, TableList *tables);
+/* In the catalog's transaction; see catalog/property/stale.h. */
+Status contents_mark_stale(Ctx *ctx, Scope *scope, Catalog *catalog, const TableList *tables);
 /* The statement that makes a table's indexes, or a view, agree with the rows again. */
 const char *contents_repair_command(const Table *table);
 /* Runs it. An index's entries, and a view's rows, can be in other sets than the table's rows. */

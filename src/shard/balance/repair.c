@@ -105,7 +105,6 @@ done:
     return st;
 }
 
-/* Even an index whose entries lie with their rows may be newer than the repair's source. */
 static Status mark_stale(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
 {
     Status st = OK;
@@ -118,15 +117,7 @@ static Status mark_stale(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
     Catalog *catalog = catalog_open(self->node->catalogs, step.scope, 0, step.txn);
     TRY(contents_find_tables(ctx, step.scope, self->node->storage, catalog, sets, &tables));
     contents_add_views(step.scope, catalog, &tables);
-    for (const Table *const *table = tables.data; table < tables.data + tables.count; table++) {
-        for (uint32_t i = 0; i < (*table)->indexes_count && !(*table)->definition; i++) {
-            const Index *index = (*table)->indexes[i];
-
-            if (!index->clustered)
-                TRY(index_set_stale(ctx, step.scope, catalog, index->object.oid, true));
-        }
-        TRY(table_set_stale(ctx, step.scope, catalog, (*table)->object.oid, true));
-    }
+    TRY(contents_mark_stale(ctx, step.scope, catalog, &tables));
     TRY(step_commit(ctx, &step));
 done:
     step_abort(&step);
