@@ -459,6 +459,11 @@ Timestamp storage_installed_ts(const Storage *storage)
     return wal_installed_ts(storage->wal);
 }
 
+void storage_await_installed(Storage *storage, Timestamp commit_ts)
+{
+    wal_await_installed(storage->wal, commit_ts);
+}
+
 int64_t storage_flush_ns(const Storage *storage)
 {
     return wal_flush_ns(storage->wal);

@@ -88,6 +88,8 @@ struct OutsideFiles *storage_outside_files(Storage *storage);
 MemoryPool *storage_pool(Storage *storage);
 
 Timestamp storage_installed_ts(const Storage *storage);
+/* For a commit of which storage_newest has shown a version: returns when all of it can be seen. */
+void storage_await_installed(Storage *storage, Timestamp commit_ts);
 Timestamp storage_durable_ts(const Storage *storage);
 
 /* Called inside the commit's critical section, before the commit can be seen, in commit order;

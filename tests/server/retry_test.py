@@ -135,5 +135,23 @@ def test_many_at_one_row(server):
         client.close()
 
 
+def test_a_loser_meets_a_commit_that_is_half_installed(server):
+    """It finds the winner's key, and must hear of its loss. The order of installation depends on the relations' ids."""
+    with Client(server) as winner, Client(server) as loser:
+        winner.rows("SET dbaspot.concurrency = optimistic")
+        loser.rows("SET dbaspot.concurrency = optimistic; SET dbaspot.retry = off")
+        for number in range(8):
+            winner.rows(f"CREATE TABLE counter{number} (v int); INSERT INTO counter{number} VALUES (0);"
+                        f"CREATE TABLE drawn{number} (code int PRIMARY KEY); INSERT INTO drawn{number} VALUES (0)")
+            draw = f"BEGIN; UPDATE counter{number} SET v = v - 1; INSERT INTO drawn{number} TABLE counter{number}"
+            winner.rows(f"{draw}; INSERT INTO drawn{number} SELECT generate_series(1, 20000)")
+            winner.send(query("COMMIT"))
+            while loser.value(f"TABLE counter{number}") == "0":
+                error = error_of(loser.run(draw))
+                expect(error in (None, "40001"), f"round {number}: {error}")
+                loser.rows("ROLLBACK")
+            expect(not error_of(winner.until_ready()), "the winner's commit")
+
+
 if __name__ == "__main__":
     main(start)

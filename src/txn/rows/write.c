@@ -59,6 +59,8 @@ static Status meet_duplicate(Ctx *ctx, Txn *txn, const KeyPlace *at, Timestamp n
     ReadObserver *observer = txn->snapshot.observer;
 
     txn_unlock_key(txn, at, 1u << ROW_INSERTED);
+    if (txn->late_count) /* txn_check_late_writes must see the rest of that commit */
+        storage_await_installed(txn->manager->storage, newest);
     if (observer == NULL)
         return OK;
     if (newest > txn->snapshot.read_ts && serial_has_read(txn->serial, at->relation, at->key))
