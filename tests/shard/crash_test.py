@@ -281,6 +281,29 @@ def test_one_survivor_is_recovered(program):
         expect_equal(cluster.value("SELECT sum(v) FROM u"), "5050")
 
 
+def test_recovery_refuses_a_replica_from_before_a_split(program):
+    with ShardedCluster(program, size=1, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        node, old, new = cluster.leader(), cluster.directory / "old", cluster.directory / "new"
+        replica = node.data / "sets" / "1"
+        node.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 1); INSERT INTO t SELECT generate_series(1, 100)")
+        node.stop()
+        shutil.copytree(replica, old)
+        node.start().ready()
+        cluster.await_health()
+        node.rows("ALTER TABLE t SET (shards = 4); DELETE FROM t WHERE k > 90")
+        wait_for(lambda: cluster.value("SELECT count(*) FROM dbaspot.shards") == "4", "the split")
+        node.stop()
+        replica.rename(new)
+        old.rename(replica)
+        result = cluster.run("cluster", "recover", "--data", node.data, "--force")
+        expect(result.returncode == 1 and "set 1 lacks a shard" in result.stderr, result.stderr)
+        shutil.rmtree(replica)
+        new.rename(replica)
+        result = cluster.run("cluster", "recover", "--data", node.data, "--force")
+        expect(result.returncode == 0, result.stderr)
+        expect_equal(cluster.run("shell", node.data, "-Atc", "SELECT count(*) FROM t").stdout, "90\n")
+
+
 def test_recovery_without_a_current_replica(program):
     """One set was repaired after its node was lost, and the node of its new replica is lost too."""
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:

@@ -29,8 +29,9 @@ Status index_check_fresh(Ctx *ctx, const Index *index)
     error_raise(ctx, E_CANNOT_CONNECT_NOW,
                 "index \"%.*s\" has not been rebuilt since its shards were lost",
                 (int)index->object.name.len, index->object.name.ptr);
-    error_hint(ctx, "\"dbaspot cluster status\" shows what the repair waits for. REINDEX (REPAIR) "
-                    "rebuilds the index.");
+    error_hint(ctx,
+               "REINDEX (REPAIR) rebuilds it. During a repair, \"dbaspot cluster status\" shows "
+               "what that waits for.");
     return E_CANNOT_CONNECT_NOW;
 }
 
@@ -57,7 +58,7 @@ Status view_check_fresh(Ctx *ctx, const Table *view)
     error_raise(ctx, E_CANNOT_CONNECT_NOW,
                 "materialized view \"%.*s\" has not been refreshed since shards were lost",
                 (int)view->object.name.len, view->object.name.ptr);
-    error_hint(ctx, "\"dbaspot cluster status\" shows what the repair waits for. REFRESH "
-                    "MATERIALIZED VIEW computes the view again.");
+    error_hint(ctx, "REFRESH MATERIALIZED VIEW computes it again. During a repair, \"dbaspot "
+                    "cluster status\" shows what that waits for.");
     return E_CANNOT_CONNECT_NOW;
 }

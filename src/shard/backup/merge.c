@@ -86,10 +86,39 @@ static Status copy_row(Ctx *ctx, void *arg, Str key, Str row)
     return st == OK && writeset_bytes(merge->rows) >= COMMIT_BYTES ? commit_rows(ctx, merge) : st;
 }
 
+/* If only one of the two replicas has a move's commit, even old rows would be missing. */
+static Status check_pieces(Ctx *ctx, Merge *merge, SetId set, Storage *from)
+{
+    Status st = OK;
+    bool is_found = true;
+    Timestamp ts;
+
+    for (uint32_t i = 0; i < merge->relations.count; i++) {
+        const ShardMap *map = merge->relations.data[i].map;
+        for (uint32_t k = 0; is_found && k < map->count; k++) {
+            if (map->shards[k].set == set)
+                TRY(storage_newest(ctx, from, RELATION_SHARD_PIECES,
+                                   relation_key(&map->shards[k].piece), &ts, &is_found));
+        }
+    }
+    if (is_found)
+        return OK;
+    st = error_raise(ctx, E_CONFIG_FILE,
+                     "the replica of set %u lacks a shard that this node expects there", set);
+    error_hint(ctx,
+               "Copy in a newer replica and repeat the command, or recover a newer node. With "
+               "--stale-sets %u that shard stays empty.",
+               set);
+done:
+    return st;
+}
+
 Status merge_copy_set(Ctx *ctx, Merge *merge, SetId set, Storage *from)
 {
     Status st = OK;
 
+    if (!merge->source->is_consistent && !merge->source->shards->is_stale[set])
+        TRY(check_pieces(ctx, merge, set, from));
     for (uint32_t i = 0; i < merge->relations.count; i++) {
         const ShardMap *map = merge->relations.data[i].map;
         merge->relation = merge->relations.data[i].to;
