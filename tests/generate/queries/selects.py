@@ -5,6 +5,7 @@ LIMIT and DISTINCT ON follow an ORDER BY of all output columns. A window whose f
 ordered by all columns of its input. Values that are grouped or sorted are in their exact form (values.INEXACT)."""
 
 import collections
+import re
 
 from expressions import COMPARISONS, DIRECTIONS, Scope
 from sources import Sources
@@ -76,11 +77,12 @@ class Selects(Sources):
         targets, fields = self.targets(values, names)
         group = sql(" group by §", self.group_by(keys)) if keys else " group by ()"
         having = optional(" having §", self.expression("bool", scope, 1)) if self.chance(25) else ""
+        # PostgreSQL 15 does not sort by a key that equals a constant, although a grouping set makes it NULL. Nor do its windows.
+        may_skip_sort = " = " in str(clauses) and any(word in str(group) for word in ("rollup", "cube", "grouping sets"))
+        if may_skip_sort and re.search(r" over \((partition|order) by", str(targets)):
+            group = sql(" group by §", listed(keys))
         query = sql("select §§§§", targets, clauses, group, having, kind="query")
-        # PostgreSQL 15 does not sort by a key that equals a constant, although a grouping set makes it NULL.
-        if " = " in str(clauses) and any(word in str(group) for word in ("rollup", "cube", "grouping sets")):
-            query = sql("select * from (§ offset 0) as g", query, kind="query")
-        return Query(query, fields)
+        return Query(sql("select * from (§ offset 0) as g", query, kind="query") if may_skip_sort else query, fields)
 
     def frame(self, mode, offset):
         bounds = ["unbounded preceding", f"{offset} preceding", "current row", f"{offset} following",
