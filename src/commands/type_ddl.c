@@ -11,6 +11,7 @@
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/ddl_int.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/options.h"
 #include "commands/stored/stored.h"
 
@@ -484,6 +485,7 @@ static Status validate_users(Ddl *d, const UserType *type)
 
     catalog_each(d->catalog, OBJECT_TABLE, add_domain_user, &users);
     for (uint32_t i = 0; i < users.tables.count; i++) {
+        TRY(incremental_ddl_recompute(d, users.tables.data[i]));
         TRY(ddl_lock(d, users.tables.data[i], TABLE_SHARE));
         const Table *table = (const Table *)catalog_by_oid(d->catalog, users.tables.data[i]);
         ddl_permit(d, users.tables.data[i]);

@@ -284,6 +284,23 @@ def test_types_and_query_forms(site):
                     client.rows(f"refresh materialized view concurrently v{number}")
 
 
+def test_a_domain_is_checked_on_the_rows_that_the_view_has_now(program):
+    """Within a transaction no fold can bring its stored rows up to date."""
+    with wire.Server(program) as server, Client(server) as client:
+        client.rows("create role keeper; create domain word as text; alter domain word owner to keeper;"
+                    "create table t (id int primary key, w word, s text); insert into t values (1, 'a', 'b'), (2, 'c', 'c');"
+                    + CREATE.format("v", "select id, w, s::word from t"))
+        for change, value, error, rows in (("delete from t where id = 1", "a", None, 1), ("delete from t where id = 1", "b", None, 1),
+                                           ("truncate t", "a", None, 0), ("insert into t values (3, 'c', 'd')", "d", "23514", None)):
+            client.rows(f"begin; {change}; set local role keeper")
+            found = wire.error_of(client.run(f"alter domain word add check (value <> '{value}'); reset role"))
+            expect(found == error, f"{change}, {value}: {found}")
+            if not error:
+                client.rows("insert into t values (4, 'e', 'e')")
+                expect(client.value("select count(*) from v") == str(rows + 1), f"the rows after {change}")
+            client.rows("rollback")
+
+
 def test_a_transaction_that_alternates_writes_and_reads(program):
     """Each read extends the overlay of the one before, unless a rollback or a cursor is in the way."""
     writes = ["insert into a values ({i}, {g}, {n}, {n}.5, {n}, 's{n}')", "insert into b values ({i}, {g}, {n}, '1 day')",

@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/partition/inheritance.h"
 #include "catalog/table_layout.h"
+#include "commands/materialized.h"
 
 #include "commands/acl/privilege.h"
 #include "commands/table/alter_int.h"
@@ -107,6 +108,18 @@ done:
     return st;
 }
 
+static Status fill(Ddl *d, const Table *view)
+{
+    Status st = subscribe(d, view, view->definition->populated);
+
+    if (st != OK || !view->definition->populated)
+        return st;
+    TRY(incremental_ddl_fold(d, view));
+    TRY(count_rows(d, view));
+done:
+    return st;
+}
+
 Status incremental_ddl_populate(Ddl *d, Oid oid)
 {
     Status st = OK;
@@ -116,11 +129,7 @@ Status incremental_ddl_populate(Ddl *d, Oid oid)
     for (uint32_t i = 0; i < definition->sources_count; i++)
         TRY(check_source(d, definition->sources[i].oid));
     TRY(incremental_check(d->ctx, d->scope, &d->env->exec, view, NULL));
-    TRY(subscribe(d, view, definition->populated));
-    if (definition->populated) {
-        TRY(incremental_ddl_fold(d, view));
-        TRY(count_rows(d, view));
-    }
+    TRY(fill(d, view));
 done:
     return st;
 }
@@ -139,6 +148,23 @@ Status incremental_ddl_lock_sources(Ddl *d, const Table *view)
     catalog_pin(d->catalog, d->scope);
     catalog_refresh(d->catalog);
     return OK;
+}
+
+Status incremental_ddl_recompute(Ddl *d, Oid oid)
+{
+    Status st = OK;
+
+    if (!incremental_state_relation(catalog_by_oid(d->catalog, oid)))
+        return OK;
+    TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
+    const Table *view = (const Table *)catalog_by_oid(d->catalog, oid);
+    if (!view || !view->definition->populated)
+        return OK;
+    ddl_permit(d, oid);
+    TRY(ddl_empty_table(d, view));
+    TRY(fill(d, alter_table_now(d, oid)));
+done:
+    return st;
 }
 
 Status incremental_ddl_drop(Ddl *d, const Object *object)

@@ -12,6 +12,9 @@
 void incremental_ddl_prepare(Ddl *d, Table *view);
 /* After CREATE or REFRESH has left the view empty: fills it, unless it is WITH NO DATA. */
 Status incremental_ddl_populate(Ddl *d, Oid oid);
+/* Computes a populated view anew, so that its stored rows are those of its query. Does nothing for
+   any other table. */
+Status incremental_ddl_recompute(Ddl *d, Oid oid);
 /* REFRESH CONCURRENTLY: locks the tables without waiting (55P03), then folds the change log. */
 Status incremental_ddl_lock_sources(Ddl *d, const Table *view);
 Status incremental_ddl_fold(Ddl *d, const Table *view);
