@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See set_result.h.
+// Values fill one batch, which goes to the store when it is full. Reading takes the store's
+// batches, and then that last one. See set_result.h.
 #include "exec/set_result.h"
 
 #include "exec/eval/scalar.h"

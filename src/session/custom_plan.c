@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See custom_plan.h.
+// A run of a prepared statement calls this before it executes. The statement's own plan stays as it
+// is. See custom_plan.h.
 #include "session/custom_plan.h"
 
 #include "sql/plan/custom_plan.h"

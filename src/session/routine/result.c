@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Converts what a routine returns to its declared type.
+// Converts what a routine returns to its declared type, and checks the shape of returned rows.
+// The languages' RETURN statements call it, on the session's thread.
 #include "catalog/sync/versions.h"
 #include "exec/eval/scalar.h"
 #include "session/routine/routine_int.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See result_columns.h.
+// The node that hands a cursor over encodes the description, and the one that takes it decodes it
+// into a statement without a plan. See result_columns.h.
 #include "sql/plan/result_columns.h"
 
 #include "sql/plan/cursor_key.h"
