@@ -202,6 +202,9 @@ INTENDED = {
     "fewer-restrictions": Intended(
         "The query is valid, and PostgreSQL only lacks a way to run it.",
         "sql.md", "Some queries run that PostgreSQL refuses as unsupported (0A000)"),
+    "bytea-extremes": Intended(
+        "PostgreSQL 18 has them.",
+        "postgresql-18.md", "`min` and `max` of `bytea`"),
     "outer-grouping": Intended(
         "Its meaning is the same as outside the subquery, and the released versions accept it.",
         "sql.md", "`GROUPING` in a subquery accepts any grouped expression of the outer query"),

@@ -201,6 +201,9 @@ def compare(ours, theirs, step):
     if (isinstance(theirs, Error) and not isinstance(ours, Error) and theirs.message.startswith("arguments to GROUPING") and
             step.protocol == "describe" and re.search(r"\(select .*grouping\(", str(step)) and intended("outer-grouping")):
         return None
+    if isinstance(theirs, Error) and re.fullmatch(r"function (min|max)\(bytea\) does not exist", theirs.message) and (
+            not isinstance(ours, Error) and intended("bytea-extremes")):
+        return None
     if isinstance(ours, Error) or isinstance(theirs, Error):
         kind = compare_errors(ours, theirs)
         return kind and (kind, ours, theirs)
