@@ -367,11 +367,11 @@ def test_copy_with_routines_stays_until_they_need_the_leader(server):
         CREATE DOMAIN odd AS int CHECK (is_odd(VALUE))""")
     statement, wide = "COPY lines (k, t) FROM STDIN", "x" * 300000
 
-    def copy(client, texts, is_extended, text=statement, end=wire.message("c")):
+    def copy(client, texts, is_extended, text=statement, end=None):
         sync = [wire.SYNC] * is_extended
         client.send(*([wire.parse(text), wire.bind(), wire.execute(), wire.SYNC] if is_extended else [wire.query(text)]))
         client.until("G")
-        client.send(*(wire.message("d", f"{k}\t{t}\n".encode()) for k, t in enumerate(texts, 100)), end, *sync)
+        client.send(*(wire.message("d", f"{k}\t{t}\n".encode()) for k, t in enumerate(texts, 100)), end or wire.message("c"), *sync)
         return client.until_ready()
 
     def check(client, texts, is_extended, node):

@@ -51,8 +51,8 @@ uint32_t session_route_node(const Session *session);
 bool session_take_copied(Session *session, StrBuf *data, bool *has_ended);
 /* The result formats of a named portal, as the server encodes them. They go along with the portal.
    ptr NULL: it has never been on a follower. */
-void session_keep_formats(Session *session, Str portal, Str formats);
-Str session_kept_formats(const Session *session, Str portal);
+void session_keep_formats(Session *session, Str name, Str formats);
+Str session_kept_formats(const Session *session, Str name);
 /* Whether a statement may turn out to belong elsewhere while it runs. */
 bool session_may_be_undone(const Session *session);
 /* The rest of the transaction runs on the leader. */
