@@ -118,6 +118,11 @@ void error_object(Ctx *ctx, const char *schema, const char *table, const char *c
     set_name(&ctx->error.constraint_name, constraint);
 }
 
+void error_datatype(Ctx *ctx, const char *name)
+{
+    set_name(&ctx->error.datatype_name, name);
+}
+
 void error_position(Ctx *ctx, int32_t position)
 {
     if (ctx->error.position == 0 && position > 0)

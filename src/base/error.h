@@ -61,6 +61,8 @@ void error_add_context(Ctx *ctx, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Names the object an integrity error is about; each may be NULL. */
 void error_object(Ctx *ctx, const char *schema, const char *table, const char *column,
                   const char *constraint);
+/* Names the type that it is about. */
+void error_datatype(Ctx *ctx, const char *name);
 /* Sets the position if none is set yet; 0 is ignored. */
 void error_position(Ctx *ctx, int32_t position);
 /* Swallows the error on purpose. */

@@ -167,6 +167,7 @@ void wire_error(StrBuf *out, const char *severity, const Error *error)
     put_field(out, 's', error->schema_name);
     put_field(out, 't', error->table_name);
     put_field(out, 'c', error->column_name);
+    put_field(out, 'd', error->datatype_name);
     put_field(out, 'n', error->constraint_name);
     put_field(out, 'R', error->routine);
     strbuf_append_char(out, '\0');

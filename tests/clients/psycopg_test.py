@@ -120,6 +120,15 @@ def test_transactions_and_savepoints():
         conn.execute("DROP TABLE p3_txn")
 
 
+def test_domain_violation_names_its_domain():
+    """The error has the fields of PostgreSQL's."""
+    with connect() as conn:
+        conn.execute("CREATE DOMAIN p3_size AS int CONSTRAINT positive CHECK (VALUE > 0)")
+        diag = raises(psycopg.errors.CheckViolation, conn.execute, "SELECT 0::p3_size").diag
+        expect((diag.schema_name, diag.datatype_name, diag.constraint_name), ("public", "p3_size", "positive"))
+        conn.execute("DROP DOMAIN p3_size")
+
+
 def nested_insert(conn):
     """Breaks the key of p3_txn inside a savepoint."""
     with conn.transaction():

@@ -2,6 +2,7 @@
 //
 // Defines partition keys and attaches partitions: bounds are evaluated once, must not overlap, and
 // are checked against the rows of the new and the default partition.
+#include "catalog/constraint/violation.h"
 #include "catalog/external/external.h"
 #include "catalog/partition/key_class.h"
 #include "catalog/routine/routine.h"
@@ -370,10 +371,14 @@ static Status check_rows(Ddl *d, Oid table, const char *subject)
     for (uint32_t i = 0; i < tables.count; i++) {
         TRY(ddl_open_partitions(d, tables.data[i], TABLE_ACCESS_EXCLUSIVE, &tables));
         TRY(ddl_any_row(d, table_of(d, tables.data[i]), violation, &found));
-        if (found)
-            FAIL(d->ctx, E_CHECK_VIOLATION,
-                 "partition constraint of %s \"%s\" is violated by some row", subject,
-                 table_of(d, tables.data[i])->object.name.ptr);
+        if (!found)
+            continue;
+        const Object *violated = &table_of(d, tables.data[i])->object;
+        st = error_raise(d->ctx, E_CHECK_VIOLATION,
+                         "partition constraint of %s \"%s\" is violated by some row", subject,
+                         violated->name.ptr);
+        violation_in_table(d->ctx, d->catalog, violated, NULL, NULL);
+        break;
     }
 done:
     return st;

@@ -7,6 +7,7 @@
 #include "commands/materialized.h"
 
 #include "base/memory.h"
+#include "catalog/constraint/violation.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/row_stamp.h"
 #include "catalog/types/domain.h"
@@ -284,8 +285,7 @@ Status ddl_validate_check(Ddl *d, const Table *table, const CheckConstraint *che
     st = error_raise(d->ctx, E_CHECK_VIOLATION,
                      "check constraint \"%.*s\" of relation \"%.*s\" is violated by some row",
                      STR_ARGS(check->name), STR_ARGS(table->object.name));
-    error_object(d->ctx, str_to_c(d->scope, catalog_by_oid(d->catalog, table->object.schema)->name),
-                 str_to_c(d->scope, table->object.name), NULL, str_to_c(d->scope, check->name));
+    violation_in_table(d->ctx, d->catalog, &table->object, NULL, str_to_c(d->scope, check->name));
 done:
     return st;
 }
@@ -323,8 +323,7 @@ Status ddl_contains_nulls(Ddl *d, const Table *table, Str column)
                             "column \"%.*s\" of relation \"%.*s\" contains null values",
                             STR_ARGS(column), STR_ARGS(table->object.name));
 
-    error_object(d->ctx, str_to_c(d->scope, catalog_by_oid(d->catalog, table->object.schema)->name),
-                 str_to_c(d->scope, table->object.name), str_to_c(d->scope, column), NULL);
+    violation_in_table(d->ctx, d->catalog, &table->object, str_to_c(d->scope, column), NULL);
     return st;
 }
 

@@ -6,6 +6,7 @@
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
 #include "catalog/acl/column_acl.h"
+#include "catalog/constraint/violation.h"
 #include "catalog/partition/partition.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
@@ -397,8 +398,7 @@ static Status raise_orphan(void *arg, Ctx *ctx, const Batch *batch)
     error_detail(ctx, "Key %s) is not present in table \"%.*s\".", strbuf_c(&text),
                  STR_ARGS(referenced->object.name));
     strbuf_free(&text);
-    error_object(ctx, str_to_c(d->scope, catalog_by_oid(d->catalog, table->object.schema)->name),
-                 str_to_c(d->scope, table->object.name), NULL, str_to_c(d->scope, key->name));
+    violation_in_table(ctx, d->catalog, &table->object, NULL, str_to_c(d->scope, key->name));
     return st;
 }
 

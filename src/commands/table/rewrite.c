@@ -4,6 +4,7 @@
 // value of another. Only generated columns, which are computed last, read the new row.
 #include "commands/table/rewrite.h"
 
+#include "catalog/constraint/violation.h"
 #include "catalog/fill_time.h"
 #include "catalog/row_stamp.h"
 #include "commands/materialized.h"
@@ -138,8 +139,7 @@ static Status rewrite_error(Ddl *d, const Table *table, Status st)
     st = error_raise(d->ctx, E_UNIQUE_VIOLATION, "could not create unique index \"%s\"", name);
     if (tail)
         error_detail(d->ctx, "%s is duplicated.", detail);
-    error_object(d->ctx, str_to_c(d->scope, catalog_by_oid(d->catalog, table->object.schema)->name),
-                 str_to_c(d->scope, table->object.name), NULL, name);
+    violation_in_table(d->ctx, d->catalog, &table->object, NULL, name);
     return st;
 }
 

@@ -3,8 +3,10 @@
 // NOT NULL and CHECK over a batch of new rows, and the text of a row that fails. Of a batch the
 // first row that breaks NOT NULL is reported, then the first that breaks a CHECK.
 #include "catalog/acl.h"
+#include "catalog/constraint/violation.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_writer.h"
+#include "func/domain.h"
 #include "sql/plan/routine_call.h"
 #include "storage/overflow/overflow.h"
 #include "types/compare.h"
@@ -101,13 +103,8 @@ static void add_row_detail(RowWriter *writer, const Batch *rows, uint32_t row)
 
 void row_writer_error_object(RowWriter *writer, const char *column, const char *constraint)
 {
-    const Catalog *catalog = writer->worker->query->env->catalog;
-    const Object *table = &writer->table->object;
-    const Object *schema = catalog ? catalog_by_oid(catalog, table->schema) : NULL;
-    Scope *scope = writer->worker->batch;
-
-    error_object(writer->worker->ctx, schema ? str_to_c(scope, schema->name) : NULL,
-                 str_to_c(scope, table->name), column, constraint);
+    violation_in_table(writer->worker->ctx, writer->worker->query->env->catalog,
+                       &writer->table->object, column, constraint);
 }
 
 static const char *text_of(RowWriter *writer, Str name)
@@ -176,13 +173,8 @@ static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch
     writer->failed_row = row + 1;
     if (check->not_null)
         return raise_null(writer, check->not_null, rows, row);
-    if (check->domain && check->name == NULL)
-        return error_raise(ctx, E_NOT_NULL_VIOLATION, "domain %s does not allow null values",
-                           check->domain);
     if (check->domain)
-        return error_raise(ctx, E_CHECK_VIOLATION,
-                           "value for domain %s violates check constraint \"%s\"", check->domain,
-                           check->name);
+        return domain_violation(ctx, check->domain, check->name);
     if (check->of_view) {
         st = error_raise(ctx, E_WITH_CHECK_OPTION_VIOLATION,
                          "new row violates check option for view \"%s\"", check->name);

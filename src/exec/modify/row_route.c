@@ -3,6 +3,7 @@
 // Sends each row of a partitioned table to a leaf's writer: a new row by its key values, an old one
 // by the prefix of its row key. An UPDATE that changes the leaf is a DELETE and an INSERT.
 #include "catalog/acl.h"
+#include "catalog/constraint/violation.h"
 #include "exec/eval/scalar.h"
 #include "exec/modify/modify_int.h"
 #include "exec/trigger/trigger.h"
@@ -114,6 +115,7 @@ static Status no_partition(RowWriter *root, const RoutingNode *node, const Datum
 
     error_raise(root->worker->ctx, E_CHECK_VIOLATION,
                 "no partition of relation \"%s\" found for row", node->table->object.name.ptr);
+    violation_in_table(root->worker->ctx, env->catalog, &node->table->object, NULL, NULL);
     strbuf_clear(text);
     for (uint32_t i = 0; i < node->key->columns_count; i++)
         strbuf_printf(text, "%s%s", i ? ", " : "(", node->key->columns[i].sql.ptr);

@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "catalog/class/class.h"
+#include "catalog/constraint/violation.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/stale.h"
 #include "catalog/table_reach.h"
@@ -251,7 +252,8 @@ done:
 
 // --- rows that reference ------------------------------------------------------------------------
 
-Status referential_mixed_nulls(Ctx *ctx, const Table *table, const ForeignKey *key)
+Status referential_mixed_nulls(Ctx *ctx, const Catalog *catalog, const Table *table,
+                               const ForeignKey *key)
 {
     Status st = error_raise(ctx, E_FOREIGN_KEY_VIOLATION,
                             "insert or update on table \"%.*s\" violates foreign key constraint "
@@ -260,6 +262,7 @@ Status referential_mixed_nulls(Ctx *ctx, const Table *table, const ForeignKey *k
                             key->name.ptr);
 
     error_detail(ctx, "MATCH FULL does not allow mixing of null and nonnull key values.");
+    violation_in_table(ctx, catalog, &table->object, NULL, key->name.ptr);
     return st;
 }
 
@@ -465,7 +468,8 @@ static Status check_mixed(Referential *self, Reference *reference, const Batch *
         return OK;
     return is_put_off(self, reference) && !reference->key->has_period
                ? keep_missing(self, reference, row)
-               : referential_mixed_nulls(self->worker->ctx, self->table, reference->key);
+               : referential_mixed_nulls(self->worker->ctx, self->worker->query->env->catalog,
+                                         self->table, reference->key);
 }
 
 static Status check_row(Referential *self, Reference *reference, const Batch *row)

@@ -110,7 +110,8 @@ bool noted_rows_has(const NotedRows *noted, Str row_key);
 Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
                                 const ReferentialEvent *event, ReferentialEvent *out);
 /* Raises the error of such a key. */
-Status referential_mixed_nulls(Ctx *ctx, const Table *table, const ForeignKey *key);
+Status referential_mixed_nulls(Ctx *ctx, const Catalog *catalog, const Table *table,
+                               const ForeignKey *key);
 bool deferred_keys_defers(const DeferredKeys *deferred, const ForeignKey *key);
 /* Works off one event; what follows from it goes to env->referential. */
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event);

@@ -5,6 +5,7 @@
 // rows that it sees may be gone; a second look at the newest state finds out, and the transaction
 // fails as in PostgreSQL.
 #include "catalog/acl.h"
+#include "catalog/constraint/violation.h"
 #include "catalog/partition/inheritance.h"
 #include "exec/internal.h"
 #include "exec/referential/foreign_key_sql.h"
@@ -89,7 +90,7 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
     if (batch->rows_count == 0)
         return OK;
     if (run->seeks_mixed)
-        return referential_mixed_nulls(ctx, run->event->table, run->event->key);
+        return referential_mixed_nulls(ctx, run->env->catalog, run->event->table, run->event->key);
     if (run->is_crosscheck)
         return error_raise(ctx, E_SERIALIZATION_FAILURE,
                            "could not serialize access due to concurrent update");
@@ -115,9 +116,7 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
     else
         error_detail(ctx, "%s is still referenced from table \"%s\".", strbuf_c(&text), table_name);
     strbuf_free(&text);
-    const Object *schema = catalog_by_oid(run->env->catalog, subject->schema);
-    error_object(ctx, schema ? str_to_c(run->scope, schema->name) : NULL,
-                 str_to_c(run->scope, table->name), NULL, name);
+    violation_in_table(ctx, run->env->catalog, table, NULL, name);
     return st;
 }
 

@@ -4,6 +4,8 @@
 // See protocol.h.
 #include "shard/rpc/protocol.h"
 
+#include "base/memory.h"
+
 void claim_encode(StrBuf *out, const Claim *claim)
 {
     bytes_put_u64(out, claim->term);
@@ -156,6 +158,24 @@ void call_error_encode(StrBuf *out, const Error *error)
     bytes_put_str(out, str_from(error->message));
     bytes_put_str(out, str_from(error->detail));
     bytes_put_str(out, str_from(error->hint));
+    bytes_put_str(out, str_from(error->schema_name));
+    bytes_put_str(out, str_from(error->table_name));
+    bytes_put_str(out, str_from(error->column_name));
+    bytes_put_str(out, str_from(error->constraint_name));
+    bytes_put_str(out, str_from(error->datatype_name));
+}
+
+/* A node of an older release sends no names, and ignores them. */
+static char *take_name(ByteReader *reader)
+{
+    Str name = reader->rest.len ? bytes_take_str(reader) : STR("");
+    char *copy = name.len ? mem_alloc(name.len + 1) : NULL;
+
+    if (copy) {
+        memcpy(copy, name.ptr, name.len);
+        copy[name.len] = '\0';
+    }
+    return copy;
 }
 
 Status call_error_decode(Ctx *ctx, ByteReader *reader)
@@ -173,6 +193,11 @@ Status call_error_decode(Ctx *ctx, ByteReader *reader)
         error_detail(ctx, "%.*s", (int)detail.len, detail.ptr);
     if (hint.len)
         error_hint(ctx, "%.*s", (int)hint.len, hint.ptr);
+    ctx->error.schema_name = take_name(reader);
+    ctx->error.table_name = take_name(reader);
+    ctx->error.column_name = take_name(reader);
+    ctx->error.constraint_name = take_name(reader);
+    ctx->error.datatype_name = take_name(reader);
     return status;
 }
 

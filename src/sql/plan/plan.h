@@ -75,11 +75,11 @@ typedef struct AggregatePlan {
 } AggregatePlan;
 
 typedef struct CheckExpr {
-    bool of_view;         /* WITH CHECK OPTION of the view `name`: NULL fails too */
-    const char *name;     /* NULL: the domain's NOT NULL */
-    const char *domain;   /* whose condition it is; NULL: the table's */
-    Expr *expr;           /* over ModifyPlan.new_columns */
-    bool of_partition;    /* the bound of a partition */
+    bool of_view;                     /* WITH CHECK OPTION of the view `name`: NULL fails too */
+    const char *name;                 /* NULL: the domain's NOT NULL */
+    const struct DomainNames *domain; /* whose condition it is; NULL: the table's */
+    Expr *expr;                       /* over ModifyPlan.new_columns */
+    bool of_partition;                /* the bound of a partition */
     PolicyStage policy;   /* of the restrictive policy `name`, or of the permissive ones */
     const char *not_null; /* the column, if it stands for a NOT NULL that is not valid yet */
     uint32_t unassigned;  /* from 1: a column whose domain applies only if a trigger changes it */

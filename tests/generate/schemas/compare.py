@@ -62,6 +62,9 @@ def compare(step, ours, theirs):
     if ours.outcome != theirs.outcome and not has_several_faults(step, ours.outcome, theirs.outcome):
         return Difference(f"{words}: {ours.outcome.error} in place of {theirs.outcome.error}", ours.outcome,
                           theirs.outcome)
+    if ours.outcome.message == theirs.outcome.message and (theirs.outcome.error or "").startswith("23") and (
+            ours.outcome.names != theirs.outcome.names):
+        return Difference(f"{words}: names of {theirs.outcome.error}", ours.outcome.names, theirs.outcome.names)
     for what in theirs.catalog:
         own, other = plain(what, ours.catalog[what]), plain(what, theirs.catalog[what])
         if own != other:

@@ -13,6 +13,7 @@ from differences import intended
 from step import Effect, Event
 
 SETTINGS = {"search_path": "public, other", "TimeZone": "UTC"}
+NAME_FIELDS = "stcdn"  # of an ErrorResponse: schema, table, column, data type, constraint
 
 
 @dataclasses.dataclass
@@ -23,6 +24,7 @@ class Outcome:
     message: str = dataclasses.field(default="", compare=False)
     detail: str = dataclasses.field(default="", compare=False, repr=False)
     is_located: bool = dataclasses.field(default=False, compare=False, repr=False)  # the error is in the text
+    names: dict = dataclasses.field(default_factory=dict, compare=False, repr=False)  # of what it is about
 
 
 @dataclasses.dataclass
@@ -36,7 +38,8 @@ def outcome_of(answer):
     for message in answer:
         if message.kind == "E":
             fields = message.fields()
-            return Outcome(fields["C"], message=fields["M"], detail=fields.get("D", ""), is_located="P" in fields)
+            return Outcome(fields["C"], message=fields["M"], detail=fields.get("D", ""), is_located="P" in fields,
+                           names={field: fields[field] for field in NAME_FIELDS if field in fields})
     rows = [[value and value.decode() if value != b"" else "" for value in message.columns()]
             for message in answer if message.kind == "D"]
     tags = [message.body[:-1].decode() for message in answer if message.kind == "C"]

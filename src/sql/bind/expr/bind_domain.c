@@ -4,6 +4,7 @@
 // cast checks them at once; columns have them among the table's (bind_row_checks). One thread.
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
+#include "func/domain.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -38,8 +39,20 @@ static void check_each_element(Binder *b, const Expr *array, uint32_t first, Che
             expr_each_element(b->scope, expr_copy(b->scope, array), checks->data[i].expr);
 }
 
+static const DomainNames *names_of(Binder *b, const Object *domain)
+{
+    const Object *schema = catalog_by_oid(b->env->catalog, domain->schema);
+    DomainNames *names = scope_new(b->scope, DomainNames);
+
+    *names = (DomainNames){.shown = bind_type_name(b, domain->oid),
+                           .schema = schema ? bind_c(b, schema->name) : NULL,
+                           .name = bind_c(b, domain->name)};
+    return names;
+}
+
 /* Those of the domains below come first, told as the outermost one's. */
-static Status add_checks(Binder *b, Oid domain, const char *name, const Expr *value, CheckList *out)
+static Status add_checks(Binder *b, Oid domain, const DomainNames *name, const Expr *value,
+                         CheckList *out)
 {
     Status st = OK;
     const UserType *type =
@@ -53,7 +66,7 @@ static Status add_checks(Binder *b, Oid domain, const char *name, const Expr *va
     }
     if (type == NULL)
         return OK;
-    name = name ? name : bind_type_name(b, type->object.oid);
+    name = name ? name : names_of(b, &type->object);
     TRY(add_checks(b, type->base_domain, name, value, out));
     value_level(b, level, type, (Expr *)value);
     if (type->not_null) {
@@ -138,11 +151,13 @@ Status bind_domain_value(Binder *b, Oid domain, Expr *value, Expr **out)
         TRY(bind_domain_checks(b, domain, value, &checks));
     }
     for (uint32_t i = 0; i < checks.count; i++) {
-        Expr *call = expr_new(b->scope, EXPR_FUNC, value->type, 4);
+        Expr *call = expr_new(b->scope, EXPR_FUNC, value->type, 6);
         call->args[0] = value;
         call->args[1] = checks.data[i].expr;
-        call->args[2] = text_const(b, checks.data[i].domain);
+        call->args[2] = text_const(b, checks.data[i].domain->shown);
         call->args[3] = text_const(b, checks.data[i].name);
+        call->args[4] = text_const(b, checks.data[i].domain->schema);
+        call->args[5] = text_const(b, checks.data[i].domain->name);
         call->func.info = func_by_oid(DOMAIN_FUNC_OID);
         call->location = location;
         value = call;
