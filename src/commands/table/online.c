@@ -154,7 +154,9 @@ done:
 }
 
 /* One long transaction is outwaited with short attempts. A succession of overlapping ones would
- * never leave a gap, so each new blocker makes the attempts longer. */
+ * never leave a gap, so each new blocker makes the attempts longer. So does a failure without one:
+ * the followers' leases took longer to recall, and they are granted again before the next attempt.
+ */
 static Status catch_up_and_lock(Online *online, TableLock mode)
 {
     Status st = OK;
@@ -173,7 +175,7 @@ static Status catch_up_and_lock(Online *online, TableLock mode)
         waited_ns += clock_mono_ns() - start_ns;
         if (env->lock_timeout_ms && waited_ns >= env->lock_timeout_ms * NS_PER_MS)
             FAIL(online->d->ctx, E_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
-        if (previous && blocker != previous)
+        if (blocker == UINT64_MAX || (previous && blocker != previous))
             wait_ns += wait_ns / 2;
     }
 done:
