@@ -105,6 +105,10 @@ INTENDED = {
     "nowait-never-waits": Intended(
         "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
         "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),
+    "update-keeps-strength": Intended(
+        "PostgreSQL counts such an update as a change of the key too, but not if the version once had a second locker, "
+        "since its multixact then lists the lock and the update apart.",
+        "transactions.md", "An update of a row that its transaction holds `FOR UPDATE` counts as a change of the key"),
     "holder-goes-first": Intended(
         "PostgreSQL 15 refuses such a request, although it grants the same one at once if it may wait.",
         "transactions.md", "A holder goes before those who wait for it, also with `NOWAIT` or a `pg_try_` function"),

@@ -62,6 +62,8 @@ class Comparison:
         self.freed_keys = set()  # of (connection, table): it may have deleted a key
         self.reuses_key = set()  # the connections of keeps_snapshot that may have written such a key
         self.refilled = set()  # of (connection, table, key): it may have deleted the key and written it again
+        self.key_sharers = []  # the connection of each FOR KEY SHARE so far
+        self.locks_for_update = set()  # the connections whose transactions have used FOR UPDATE
 
     def _may_race(self):
         """Whether one release could wake several connections."""
@@ -97,6 +99,11 @@ class Comparison:
             self.checks[step.name] = 0
             self.has_released.discard(step.name)
             self.xact_lockers.discard(step.name)
+            self.locks_for_update.discard(step.name)
+        if "FOR UPDATE" in step.text:
+            self.locks_for_update.add(step.name)
+        if "FOR KEY SHARE" in step.text:
+            self.key_sharers.append(step.name)
         if step.text.startswith("RELEASE"):
             self.has_released.add(step.name)
         self.checks[step.name] += bool(re.search(r"(INSERT INTO|UPDATE) (book|child)\b", step.text))
@@ -153,6 +160,12 @@ class Comparison:
                 and any(theirs[name] == WAITS and (name, step.name) in self.theirs.edges for name in differing)
                 and self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted"))
 
+    def _awaited_shared_version(self, step, name, *outcomes):
+        """Whether a FOR KEY SHARE has waited for the commit of a FOR UPDATE, on a row that an earlier one may have locked."""
+        return (step.text == "COMMIT" and step.name in self.locks_for_update and name != step.name
+                and "FOR KEY SHARE" in self.last[name] and sum(sharer != step.name for sharer in self.key_sharers) > 1
+                and all(kind_of(outcome) == "result" for outcome in outcomes))
+
     def _deadlocks_later(self):
         """Whether PostgreSQL reports a deadlock once the connections that do not wait have rolled back."""
         others = [name for name in sorted(self.last) if name not in self.theirs.pending]
@@ -177,6 +190,8 @@ class Comparison:
         differing = {name for name in theirs if ours.get(name) != theirs[name]}
         if self._awaits_undone_lock(step, differing, theirs):
             return intended("wait-ends-with-lock")
+        if all(self._awaited_shared_version(step, name, ours[name], theirs[name]) for name in differing):
+            return intended("update-keeps-strength")
         if any(self._checks_several_keys(name, ours.get(name), theirs[name]) for name in differing):
             return intended("checks-in-one-batch")
         if any(self._acts_on_unlinked_row(name, kind_of(ours[name]), kind_of(theirs[name])) for name in differing):
