@@ -112,6 +112,10 @@ def is_excused(steps, ours, theirs):
         return "renamed" in theirs.message and intended("shared-type-names")
     if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
         return intended("aliases-after-renaming")
+    if re.search(r"ALTER TABLE \w+ RENAME \w+ TO.*LIKE \w+ INCLUDING", " ".join(steps)) and ours.rows and theirs.rows:
+        own, other = (sorted(re.sub(r"\bw_\w+_(key|idx)\b", r"w_\1", str(row)) for row in side.rows) for side in (ours, theirs))
+        if own == other:
+            return intended("copied-index-names")
     if not ours.error and theirs.error == "42P13" and " SET " in statement and "return type" in theirs.message:
         return intended("late-body-check")
     if "pg_get_functiondef" in statement and any(s.startswith("ALTER TYPE pair ADD") for s in steps):
