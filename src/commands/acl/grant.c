@@ -143,7 +143,8 @@ static Status put_list(Edit *edit)
     if (kept == 0 && head.kind == OBJECT_COLUMN_ACL)
         return catalog_remove(edit->d->ctx, edit->d->catalog, head.oid);
     head.acl_count = kept;
-    head.acl = edit->items.data;
+    /* An empty list grants nothing, whereas none at all stands for the defaults. */
+    head.acl = edit->items.data ? edit->items.data : scope_new(edit->d->scope, AclItem);
     return ddl_put_head(edit->d, edit->object, &head);
 }
 
