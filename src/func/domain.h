@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The error for a value that its domain does not allow. Any thread.
+// The error for a value that its domain does not allow, with the names that drivers read from its
+// fields. Both casts and the checks of stored rows raise it. Any thread.
 #ifndef DBASPOT_FUNC_DOMAIN_H
 #define DBASPOT_FUNC_DOMAIN_H
 
