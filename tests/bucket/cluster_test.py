@@ -100,7 +100,8 @@ def test_replicas_share_one_copy(program):
         joiner = cluster.add()
         await_rows(joiner, "t", 100000)
         expect("sending a snapshot" not in leader.text(), "files were sent")
-        expect_equal(status(joiner, "local_bytes"), 0)
+        # A follower's own flush writes about 1 kB even if no row has changed.
+        expect(status(joiner, "local_bytes") < 10000, "the joiner has its own copy")
 
         # The next leader continues the same log, so the history survives.
         before = leader.rows("SELECT clock_timestamp()")[0][0]
