@@ -213,7 +213,7 @@ def is_excused(steps, ours, theirs):
         return intended("domain-after-trigger")
     if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
         return intended("evaluation-order")  # a constant that no row needs
-    is_in_literal = theirs.outcome.is_located or re.match(r"(CREATE|ALTER) .* (DEFAULT |GENERATED .*|CHECK .*)'[{(]", str(step))
+    is_in_literal = theirs.outcome.is_located or re.match(r"(CREATE|ALTER) .* (DEFAULT |(GENERATED|CHECK|USING) .*)'[{(]", str(step))
     if re.search(r"domain dom\d", message) and is_in_literal and may_leave_literal_unused(step):
         return intended("literal-domains")
     if re.search(r"domain dom\d", message) and re.match(r"(SET ROLE \w+; )?COPY .* WHERE ", str(step)):
