@@ -58,7 +58,8 @@ class Timer:
         start = time.clock_gettime(self.clock)
         failure = self.sqlstate(text)
         spent = (time.clock_gettime(self.clock) - start) * 1000
-        self.client.run("rollback")
+        while self.sqlstate("rollback"):  # a timeout that fires as the statement ends cancels the next one
+            pass
         return Time(spent, failure == "57014") if failure in (None, "57014") else None
 
 
@@ -137,6 +138,7 @@ def main():
     parser.add_argument("--rows", type=int, default=200000, help="of the large tables")
     parser.add_argument("--ratio", type=float, default=5, help="report what takes over so many times as long")
     parser.add_argument("--shapes", default="", metavar="REGEX", help="only the shapes that match")
+    parser.add_argument("--verbose", action="store_true", help="also print each slow statement when it is found")
     options = parser.parse_args()
     chosen = [shape for shape in shapes.ALL if re.search(options.shapes, shape)]
     worst, passed, failed, seed = {}, 0, 0, options.seed
@@ -152,6 +154,8 @@ def main():
             failed += finding.exceeds(FAILING_RATIO)
             passed += not finding.exceeds(FAILING_RATIO)
             if finding.exceeds(options.ratio):
+                if options.verbose:
+                    print(finding, file=sys.stderr, flush=True)
                 worst[shape] = max(worst.get(shape, finding), finding, key=Finding.ratio)
     for finding in sorted(worst.values(), key=Finding.ratio, reverse=True):
         print(finding)
