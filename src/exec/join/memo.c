@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Rows are kept when their values come for the second time, so distinct outer rows cost only a
-// hash. The memo stops growing at its budget, and is given up if few values repeat. See memo.h.
+// hash. The memo stops growing at its budget, and is then given up if few values repeat. See
+// memo.h.
 #include "exec/join/memo.h"
 
 #include "base/bytes.h"
@@ -12,8 +13,7 @@
 #include "sql/plan/traits.h"
 
 #define RUNS_MIN      16 /* fewer do not pay for the set-up */
-#define TRIAL_RUNS    4096
-#define REPEAT_SHARE  32 /* after the trial, one in so many runs must have been a repeat */
+#define REPEAT_SHARE  32 /* once it is full, one in so many runs must have been a repeat */
 #define KEY_BYTES_MAX 512
 #define ROWS_MAX      256
 #define BYTES_MAX     ((size_t)16 << 20)
@@ -81,7 +81,6 @@ const RowStore *memo_find(Worker *worker, Memo *memo, const NestedRun *run)
     memo->wanted = NULL;
     if (++memo->runs == RUNS_MIN)
         open_memo(worker, memo, run);
-    memo->is_off |= memo->runs > TRIAL_RUNS && memo->repeats < memo->runs / REPEAT_SHARE;
     if (memo->runs < RUNS_MIN || memo->is_off || !make_key(memo, run->row))
         return NULL;
     uint64_t hash = hash_str(strbuf_str(&memo->key)) | 1;
@@ -90,8 +89,10 @@ const RowStore *memo_find(Worker *worker, Memo *memo, const NestedRun *run)
     memo->repeats += found != NULL;
     if (entry)
         return str_equal(entry->key, strbuf_str(&memo->key)) ? &entry->rows : NULL;
-    if (is_full(worker, memo))
+    if (is_full(worker, memo)) {
+        memo->is_off = memo->repeats < memo->runs / REPEAT_SHARE;
         return NULL;
+    }
     memo->bytes += ENTRY_BYTES;
     memo->wanted = found ? scope_new(memo->scope, MemoEntry) : NULL;
     u64map_put(memo->entries, hash, found ? memo->wanted : (void *)&seen_once);
