@@ -8,6 +8,7 @@
 #include "exec/eval/value_set.h"
 #include "exec/row_store.h"
 
+#include "exec/fast_paths.h"
 #include "exec/join/look_ahead.h"
 #include "exec/join/memo.h"
 #include "func/datum_kernel.h"
@@ -17,14 +18,17 @@
 
 /* Memory for one value of a hashed IN: its copy, its hash and its slots. */
 #define SET_ENTRY_BYTES (2 * sizeof(Datum) + 24)
+/* ANY and ALL try so many rows of a subquery before they read all, if there are many more. */
+#define FIRST_ROWS      256
 
 struct SharedSubquery {
     SharedSubquery *next;
     const Expr *expr;
     Scope *scope; /* a root: opened and closed by different threads */
     Mutex lock;   /* held while it is run */
-    bool done;
+    bool done, has_first_rows;
     RowStore rows;
+    RowStore first_rows; /* of ANY and ALL, which these often decide */
 };
 
 typedef struct SubqueryState {
@@ -36,6 +40,7 @@ typedef struct SubqueryState {
     uint32_t *slots; /* of the outputs in the plan's columns */
     FuncCall *calls; /* ANY, ALL: one operator a column */
     ValueSet *set;   /* of a shared IN; NULL: not hashed */
+    bool tries_first_rows;
     LookAhead look_ahead;
     Memo memo;
 } SubqueryState;
@@ -122,7 +127,8 @@ static Status run_subquery(Worker *worker, const Eval *eval, NestedRun *run, Row
     return st;
 }
 
-static Status shared_run(Worker *worker, Eval *eval, const RowStore **out)
+/* With `first_only`, *out may be only some of its rows. */
+static Status shared_run(Worker *worker, Eval *eval, bool first_only, const RowStore **out)
 {
     Status st = OK;
     SubqueryState *state = eval->special;
@@ -130,17 +136,25 @@ static Status shared_run(Worker *worker, Eval *eval, const RowStore **out)
     const Plan *plan = eval->expr->subquery.plan;
 
     mutex_lock(&shared->lock);
-    if (!shared->done) {
+    first_only &= !shared->done;
+    RowStore *rows = first_only ? &shared->first_rows : &shared->rows;
+    bool *is_filled = first_only ? &shared->has_first_rows : &shared->done;
+
+    if (!*is_filled) {
         if (state->run_scope == NULL)
             state->run_scope = scope_open(worker->scope, "subquery");
-        NestedRun run = {
-            .plan = plan, .scope = state->run_scope, .rows_max = rows_needed(eval->expr)};
-        row_store_init(&shared->rows, shared->scope, plan_types(shared->scope, plan),
-                       plan->columns_count);
-        TRY(run_subquery(worker, eval, &run, &shared->rows));
+        NestedRun run = {.plan = plan,
+                         .scope = state->run_scope,
+                         .rows_max = first_only ? FIRST_ROWS : rows_needed(eval->expr)};
+        row_store_init(rows, shared->scope, plan_types(shared->scope, plan), plan->columns_count);
+        TRY(run_subquery(worker, eval, &run, rows));
+        *is_filled = true;
+    }
+    if (first_only && rows->rows_count < FIRST_ROWS) { /* the estimate was wrong */
+        shared->rows = *rows;
         shared->done = true;
     }
-    *out = &shared->rows;
+    *out = rows;
 done:
     mutex_unlock(&shared->lock);
     return st;
@@ -355,6 +369,45 @@ done:
     return st;
 }
 
+/* Whether its first rows cost little, and are among those of a second run. */
+static bool streams(const Plan *plan)
+{
+    if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL)
+        return streams(plan->children[0]) && streams(plan->children[1]);
+    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        return streams(plan->children[0]);
+    return plan->kind == PLAN_SCAN;
+}
+
+static bool tries_first_rows(const Query *query, const Expr *expr)
+{
+    const Plan *plan = expr->subquery.plan;
+
+    return expr->args_count && query_has_fast_paths(query) && !subquery_is_hashable(expr) &&
+           plan->rows_estimate >= 2 * FIRST_ROWS && streams(plan) && !plan_is_volatile(plan);
+}
+
+/* One match decides ANY, and one mismatch ALL. Clears tries_first_rows, and leaves the result
+   incomplete, if the subquery's first rows do not decide for some row. */
+static Status decide_by_first_rows(Worker *worker, Eval *eval, uint32_t rows_count)
+{
+    Status st = OK;
+    SubqueryState *state = eval->special;
+    const RowStore *rows;
+    Datum datum;
+
+    TRY(shared_run(worker, eval, true, &rows));
+    eval_result_flat(worker, eval, rows_count);
+    for (uint32_t row = 0; row < rows_count && state->tries_first_rows; row++) {
+        TRY(any_result(worker, eval, rows, row, &datum));
+        set_row(worker, eval, row, &datum);
+        state->tries_first_rows =
+            !datum.is_null && datum.boolean == (eval->expr->subquery.kind == SUBQUERY_ANY);
+    }
+done:
+    return st;
+}
+
 static Status run_shared(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
@@ -365,8 +418,13 @@ static Status run_shared(Worker *worker, Eval *eval, const Batch *in, const Vect
 
     eval->foldable = true;
     TRY(eval_args(worker, eval, in, &constant));
-    TRY(shared_run(worker, eval, &rows));
     *out = &eval->result;
+    if (state->tries_first_rows && !constant) {
+        TRY(decide_by_first_rows(worker, eval, in->rows_count));
+        if (state->tries_first_rows)
+            goto done;
+    }
+    TRY(shared_run(worker, eval, false, &rows));
     if (constant) {
         TRY(one_result(worker, eval, rows, 0, &datum));
         eval_result_const(worker, eval, datum.is_null ? NULL : datum.bytes);
@@ -475,5 +533,6 @@ Status eval_init_subquery(Worker *worker, Eval *eval, const Visible *visible)
     eval->fn = correlated ? run_correlated : run_shared;
     if (!correlated)
         state->shared = shared_get(worker->query, expr);
+    state->tries_first_rows = !correlated && tries_first_rows(worker->query, expr);
     return OK;
 }

@@ -382,6 +382,37 @@ static Expr *share_volatile(Binder *b, Expr *sides[2])
     return shared.count ? make_row(b, &shared, -1) : NULL;
 }
 
+static bool find_volatile_query(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_SUBQUERY && plan_is_volatile(expr->subquery.plan);
+    return true;
+}
+
+/* (a, b) < (SELECT x, y) implies a <= x, which can bound an index. The optimiser finds the bounds
+   in the arms of an OR itself, but not if they have subqueries. `op` is <, <=, > or >=. */
+static Status add_leading_bound(Binder *b, const RowComparison *c, Str op, Expr **test)
+{
+    Status st = OK;
+    Expr *sides[2], *bound;
+    bool is_volatile = expr_is_volatile(*test);
+
+    expr_walk(*test, find_volatile_query, &is_volatile);
+    if (is_volatile)
+        return OK;
+    TRY(bind_sides(b, c, 0, sides));
+    ImpliedOperator in = implied_at(c, op.ptr[0] == '<' ? STR("<=") : STR(">="), 0, sides);
+
+    /* A correlated subquery would run once more for each row. */
+    if (sides[0]->kind != EXPR_COLUMN || sides[1]->kind != EXPR_SUBQUERY ||
+        sides[1]->subquery.outer_count)
+        return OK;
+    if (compare_sides(b, &in, false, &bound) == OK)
+        *test = bind_bool_expr(b, EXPR_AND, bound, *test, c->rows->location);
+    error_clear(b->ctx); /* the type may lack that operator */
+done:
+    return st;
+}
+
 /* From the last column outwards: strict(i) OR (equal(i) AND rest). */
 static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out)
 {
@@ -416,6 +447,8 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
             rest = expr_with_operand(b->scope, shared, rest);
     }
     *out = rest;
+    if (c->rows->right == NULL && c->left.count > 1 && op.ptr[0] != '~')
+        TRY(add_leading_bound(b, c, op, out));
 done:
     return st;
 }
@@ -446,12 +479,6 @@ static Status compare_entries(Binder *b, const RowComparison *c, Str op, Expr **
                   STR_ARGS(op));
 done:
     return st;
-}
-
-static bool find_volatile_query(void *found, Expr *expr)
-{
-    *(bool *)found |= expr->kind == EXPR_SUBQUERY && plan_is_volatile(expr->subquery.plan);
-    return true;
 }
 
 bool bind_is_lone_star(const AstRow *row)
