@@ -4,6 +4,7 @@
 // is. See custom_plan.h.
 #include "session/custom_plan.h"
 
+#include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
 
@@ -31,7 +32,7 @@ Status custom_plan_try(Session *session, Run *run)
     env.param_values = run->params;
     *plan = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
     catalog_pin(session->catalog, plan->scope);
-    Status st = sql_bind(&session->ctx, plan->scope, &env, prepared->statement->body, plan);
+    Status st = sql_bind_to_run(&session->ctx, plan->scope, &env, prepared->statement->body, plan);
     if (st == OK &&
         sql_optimise(&session->ctx, plan->scope, &env, session->node->storage, plan) == OK)
         run->has_plan = custom_plan_locks_less(plan, &prepared->plan) ||

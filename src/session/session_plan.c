@@ -11,6 +11,7 @@
 #include "session/session_spot.h"
 #include "sql/cypher/graph.h"
 #include "sql/ident.h"
+#include "sql/optimise/partition_trial.h"
 
 #define SEARCH_PATH_MAX  64
 /* So many operators of a tenant fit in its memory quota before they spill. */
@@ -200,7 +201,7 @@ static Status plan_statement(Session *session, const Prepared *prepared, const A
         session_bind_env(session, &env, *params, *params_count);
     env.text = text;
     env.on_loop = session->request.on_loop;
-    TRY(sql_bind(&session->ctx, out->scope, &env, ast, out));
+    TRY(sql_bind_to_run(&session->ctx, out->scope, &env, ast, out));
     TRY(optimise(session, &env, out));
     out->catalog_version = catalog_version(session->catalog);
     *params = out->params;

@@ -14,6 +14,7 @@
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
 #include "txn/undo.h"
@@ -171,7 +172,7 @@ static Status make_plan(Execution *e)
     catalog_refresh(session->catalog);
     NestedPlan *plan = new_plan(e, &env);
     Scope *scope = plan->statement.scope;
-    st = sql_bind(&session->ctx, scope, &env, e->query->ast, &plan->statement);
+    st = sql_bind_to_run(&session->ctx, scope, &env, e->query->ast, &plan->statement);
     if (st != OK && session_coordinates(session)) { /* it may name one of the leader's files */
         error_clear(&session->ctx);
         st = move_to_leader(session, &session->ctx);
@@ -213,7 +214,7 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
         array_push(scope, &plan->variables, refs->data[i]);
     }
     env.param_values = values;
-    if (sql_bind(&session->ctx, scope, &env, e->query->ast, &plan->statement) != OK ||
+    if (sql_bind_to_run(&session->ctx, scope, &env, e->query->ast, &plan->statement) != OK ||
         plan->variables.count != refs->count || finish_plan(e, plan, &env) != OK || plan->scalars ||
         plan->needs_leader != generic->needs_leader ||
         !custom_plan_pays(session->settings, &plan->statement, &generic->statement)) {

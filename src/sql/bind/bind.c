@@ -6,6 +6,7 @@
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
+#include "sql/bind/partition/surveyed.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -216,11 +217,18 @@ static void fill_results(Binder *b, const BoundQuery *query, PlannedStatement *o
 Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
                 PlannedStatement *out)
 {
+    return bind_surveyed(ctx, scope, env, statement, NULL, out);
+}
+
+Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
+                     PartitionSurvey *survey, PlannedStatement *out)
+{
     Status st = OK;
     Binder b;
     BoundQuery query = {0};
 
     binder_init(&b, ctx, scope, env);
+    b.survey = survey;
     TRY(bind_statement(&b, statement, &query));
     TRY(check_params(&b));
     if (!env->defines)

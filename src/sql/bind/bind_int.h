@@ -211,8 +211,9 @@ typedef struct Binder {
     Oid role; /* whose privileges are asked for */
     ARRAY(Access) accesses;
     const struct PolicyFrame *policies;
-    struct KnownView *known_view; /* partition/partition.h; of the view that is being bound */
-    const Expr *merge_action;     /* in the RETURNING list of MERGE, else NULL */
+    struct PartitionSurvey *survey; /* plan/partition_survey.h; may be NULL */
+    struct KnownView *known_view;   /* partition/partition.h; of the view that is being bound */
+    const Expr *merge_action;       /* in the RETURNING list of MERGE, else NULL */
 } Binder;
 
 typedef struct BoundColumn {

@@ -11,6 +11,7 @@
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/deparse.h"
+#include "sql/plan/partition_survey.h"
 
 void level_init(Level *level, Level *up)
 {
@@ -382,6 +383,8 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
         bind_note_named(b, &(Expr){.kind = EXPR_COLUMN,
                                    .column = item->columns[0].expr->column,
                                    .location = location});
+    if (b->survey)
+        b->survey->is_void = true;
     if (needs_grant)
         bind_need_tableoid(b, item->table->object.oid);
     if (item->tableoid)

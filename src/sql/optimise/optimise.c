@@ -411,35 +411,60 @@ done:
     return st;
 }
 
+static Optimiser optimiser_new(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage,
+                               PlannedStatement *statement)
+{
+    return (Optimiser){.ctx = ctx,
+                       .scope = scope,
+                       .env = env,
+                       .storage = storage,
+                       .statement = statement,
+                       .bound = plan_output(scope, statement->plan),
+                       .column_next = MAX(statement->columns_next, 1),
+                       .origins = u64map_new(scope),
+                       .tables = u64map_new(scope),
+                       .ctes = u64map_new(scope),
+                       .keys = u64map_new(scope),
+                       .joins = u64map_new(scope),
+                       .done = u64map_new(scope),
+                       .tried = u64map_new(scope)};
+}
+
+static Status plan_statement(Optimiser *o)
+{
+    Status st = OK;
+    Survey survey = {.ctx = o->ctx};
+    IdSet none = {0};
+
+    survey_plan(&survey, o->statement->plan);
+    TRY(survey.status);
+    o->cte_next = survey.cte_max + 1;
+    o->has_limit = survey.has_limit;
+    locking_plan(o);
+    TRY(rewrite_logical(o));
+    origins_note(o, o->statement->plan);
+    TRY(plan_query(o, &o->statement->plan, &none, true));
+done:
+    return st;
+}
+
+Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStatement *statement)
+{
+    /* Without storage, since an estimate may have to wait for an object store. */
+    Optimiser o = optimiser_new(ctx, scope, env, NULL, statement);
+    Status st = plan_statement(&o);
+
+    /* Some passes skip their work once the statement is cancelled. */
+    return st == OK ? ctx_check_cancel(ctx) : st;
+}
+
 Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage,
                     PlannedStatement *statement)
 {
     Status st = OK;
-    Optimiser o = {.ctx = ctx,
-                   .scope = scope,
-                   .env = env,
-                   .storage = storage,
-                   .statement = statement,
-                   .bound = plan_output(scope, statement->plan),
-                   .column_next = MAX(statement->columns_next, 1),
-                   .origins = u64map_new(scope),
-                   .tables = u64map_new(scope),
-                   .ctes = u64map_new(scope),
-                   .keys = u64map_new(scope),
-                   .joins = u64map_new(scope),
-                   .done = u64map_new(scope),
-                   .tried = u64map_new(scope)};
-    Survey survey = {.ctx = ctx};
-    IdSet none = {0};
+    Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
 
-    survey_plan(&survey, statement->plan);
-    TRY(survey.status);
-    o.cte_next = survey.cte_max + 1;
-    o.has_limit = survey.has_limit;
-    locking_plan(&o);
-    TRY(rewrite_logical(&o));
-    origins_note(&o, statement->plan);
-    TRY(plan_query(&o, &statement->plan, &none, true));
+    TRY(plan_statement(&o));
     drop_duplicates(&o, statement->plan);
     TRY(verify_step(&o, "removing duplicates"));
     for (uint32_t i = 0; !o.distributed && i < statement->tables_count; i++) {

@@ -281,6 +281,11 @@ double wanted_rows(const Expr *limit, const Expr *offset);
 /* Splits conditions into hash keys and the rest, and settles the method. */
 void join_choose_keys(Optimiser *o, Plan *join);
 
+// --- the passes in order (optimise.c) ---
+
+/* As far as is needed to push conditions into all scans. The statement cannot be run afterwards. */
+Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStatement *statement);
+
 // --- columns that nobody reads (prune.c) ---
 
 /* Takes away what is not needed. `exact`: the plan's columns stay as they are. */

@@ -70,10 +70,10 @@ static bool is_ranged_by(const Plan *scan, const Goal *goal)
 {
     const ScanPartition *level = scan->scan.partition;
 
-    if (level == NULL || level->above || level->key->strategy != PARTITION_RANGE ||
-        level->key->columns_count != 1 || level->partition->is_default ||
-        partition_key_locale(level->key, 0).len || level->keys[0]->kind != EXPR_PARAM ||
-        goal->keys_count == 0)
+    if (level == NULL || level->surveyed || level->above ||
+        level->key->strategy != PARTITION_RANGE || level->key->columns_count != 1 ||
+        level->partition->is_default || partition_key_locale(level->key, 0).len ||
+        level->keys[0]->kind != EXPR_PARAM || goal->keys_count == 0)
         return false;
     for (uint32_t i = 0; i + scan->scan.with_key < scan->columns_count; i++) {
         if (expr_is_column(goal->keys[0].expr, scan->columns[i].id))

@@ -2,11 +2,12 @@
 //
 // Derives from a partition's filters a guard: a condition on parameters and outer rows that must
 // hold if the partition has a matching row. A constant false guard removes the scan; others are
-// tested when it starts.
+// tested when it starts. In a trial (plan/partition_survey.h), the filters are only noted.
 #include "sql/optimise/optimise_int.h"
 #include "sql/plan/collation_key.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/partition.h"
+#include "sql/plan/partition_survey.h"
 
 typedef struct Pruning {
     Optimiser *o;
@@ -228,8 +229,35 @@ static Plan *prune_scan(Optimiser *o, Plan *scan)
     return scan;
 }
 
+/* The columns of outer rows get the id 0. */
+static Expr *to_position(void *arg, Expr *expr)
+{
+    const Plan *scan = arg;
+    uint32_t at = 0;
+
+    if (expr->kind != EXPR_COLUMN)
+        return expr;
+    while (at < scan->columns_count && scan->columns[at].id != expr->column.id)
+        at++;
+    expr->column.id = at < scan->columns_count ? scan->scan.column_at[at] + 1 : 0;
+    return expr;
+}
+
+static Plan *note_filters(Optimiser *o, Plan *scan)
+{
+    const ExprList *filters = &scan->scan.filters;
+    Expr *all = filters->count ? expr_and(o->scope, filters->data, filters->count)
+                               : expr_bool(o->scope, true);
+
+    list_add_once(o, &scan->scan.partition->surveyed->conditions,
+                  expr_rewrite(o->scope, all, to_position, scan));
+    return scan;
+}
+
 Plan *prune_partitions(Optimiser *o, Plan *plan)
 {
+    if (plan->kind == PLAN_SCAN && plan->scan.partition && plan->scan.partition->surveyed)
+        return note_filters(o, plan);
     if (plan->kind == PLAN_SCAN && plan->scan.partition && !paths_are_off(o))
         return prune_scan(o, plan);
     for (int side = 0; plan->kind == PLAN_SETOP && plan->setop.of_partitions && side < 2; side++) {

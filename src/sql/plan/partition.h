@@ -20,6 +20,8 @@ typedef struct ScanPartition {
     const Partition *partition;
     ClassObjects siblings;
     Expr **keys; /* over the leaf's columns as parameters, by position */
+    /* If this is set, nothing else is: the scan stands in for all leaves (partition_survey.h). */
+    struct SurveyedTable *surveyed;
 } ScanPartition;
 
 typedef struct PartitionLeaf {

@@ -11,6 +11,7 @@ Field = collections.namedtuple("Field", "name kind exact")
 Relation = collections.namedtuple("Relation", "name fields is_large", defaults=[False])
 
 LARGE_ROWS = 2500  # more than one vector
+PARTITION_KEYS = ["hash (id)", "range (id)", "range (id)", "range (text_0)", "list (int4_0)", "range (int4_0)"]
 # (result type, call, argument types, definition)
 USER_FUNCTIONS = [
     ("bool", "is_before(§, §)", "text text",
@@ -53,8 +54,8 @@ class Schema:
         names = [f"{kind.replace('_', 'arr')}_{kinds[:at].count(kind)}" for at, kind in enumerate(kinds)]
         fields, columns = zip(*map(self.column, [name] * len(kinds), names, kinds), strict=True)
         key = choices.pick(["", " primary key", " primary key", " not null"])
-        partitioned = choices.pick(["hash (id)", "range (id)", "range (text_0)"]) if choices.chance(15) else ""
-        key = "" if "text" in partitioned else key
+        partitioned = choices.pick(PARTITION_KEYS) if choices.chance(20) else ""
+        key = key if not partitioned or "(id)" in partitioned else ""
         parts = [sql(f"create table {name} (id int§, §)§", optional(key), listed(columns),
                      optional(f" partition by {partitioned}", tag=name) if partitioned else "")]
         parts += [optional(f"create table {name}_{at} partition of {name} {bound}", tag=name)
@@ -94,5 +95,7 @@ class Schema:
 def partition_bounds(key):
     if key.startswith("hash"):
         return [f"for values with (modulus 2, remainder {at})" for at in range(2)]
+    if key.startswith("list"):
+        return ["for values in (0, 1)", "for values in (2, null)", "for values in (3)", "default"]
     low, high = ("'a'", "'b'") if "text" in key else (2, 5)
     return [f"for values from (minvalue) to ({low})", f"for values from ({low}) to ({high})", "default"] * bool(key)

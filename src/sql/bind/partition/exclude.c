@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Excludes partitions before they are bound or locked, from comparisons of a plain key column with
-// constants, also from those on the columns of a view. The optimiser prunes what is left by more
-// general conditions (partition_prune.c).
+// constants. These come from the statement's text, also through a view, or from a trial of the
+// query (plan/partition_survey.h). The optimiser prunes what is left by more general conditions
+// (partition_prune.c).
 #include "func/hash/partition_hash.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/partition/partition.h"
@@ -40,6 +41,7 @@ static bool survey_node(void *arg, AstNode **node)
     case AST_ARRAY:
     case AST_BOOL_EXPR:
     case AST_BETWEEN:
+    case AST_ROW:
     case AST_IN_LIST: break;
     case AST_COLUMN_REF: survey->is_simple &= !is_doubtful(survey, (AstColumnRef *)*node); break;
     case AST_PARAM:
@@ -228,6 +230,9 @@ typedef struct Search {
     Binder *b;
     const PartitionKey *key;
     ColumnId column;
+    /* The condition applies to the table's own rows. In WHERE, IS NULL may instead be about the
+       NULLs of an outer join or a grouping set. */
+    bool is_at_scan;
     ClassObjects partitions;
     PartitionSpans spans; /* each target is the partition's place in `partitions` */
 } Search;
@@ -325,6 +330,17 @@ static void mark_any(const Search *s, const char *op, const Expr *operand, bool 
     }
 }
 
+static void mark_null(const Search *s, bool *marks)
+{
+    for (uint32_t i = 0; i < s->partitions.count; i++) {
+        const Partition *partition = (const Partition *)s->partitions.data[i];
+
+        marks[i] = partition->is_default || partition->modulus;
+        for (uint32_t k = 0; k < partition->values_count; k++)
+            marks[i] |= partition->values[k].kind == BOUND_NULL;
+    }
+}
+
 static bool is_key(const Search *s, const Expr *test, uint32_t side)
 {
     const Expr *operand = expr_without_text_cast(test->args[side]);
@@ -349,6 +365,10 @@ static bool *test_condition(const Search *s, const Expr *test)
     } else if (test->kind == EXPR_IN && !test->test.negated && is_key(s, test, 0)) {
         for (uint32_t i = 1; i < test->args_count; i++)
             mark_comparison(s, "=", test->args[i], marks);
+    } else if (test->kind == EXPR_IS_NULL && !test->test.negated && s->is_at_scan &&
+               is_key(s, test, 0) &&
+               !type_is_row(test->args[0]->type.oid)) { /* a row of NULLs IS NULL too */
+        mark_null(s, marks);
     } else if (test->kind == EXPR_ANY && !test->func.all && test->func.op &&
                test->func.op->oid < OID_USER_MIN && is_key(s, test, 0)) {
         mark_any(s, test->func.op->name, test->args[1], marks);
@@ -358,6 +378,27 @@ static bool *test_condition(const Search *s, const Expr *test)
     } else {
         memset(marks, true, count);
     }
+    return marks;
+}
+
+/* `at` is the position of the key's first column. */
+static const bool *test_known(Search *s, const KnownRows *known, uint32_t at)
+{
+    Expr all = {
+        .kind = EXPR_AND, .args = known->conditions.data, .args_count = known->conditions.count};
+    Expr any = {.kind = EXPR_OR, .args = known->surveyed.data, .args_count = known->surveyed.count};
+
+    s->column = known->ids ? known->ids[at] : 0;
+    bool *marks = test_condition(s, &all);
+
+    if (any.args_count == 0)
+        return marks;
+    s->column = at + 1;
+    s->is_at_scan = true;
+    const bool *passes = test_condition(s, &any);
+
+    for (uint32_t i = 0; i < s->partitions.count; i++)
+        marks[i] &= passes[i];
     return marks;
 }
 
@@ -382,7 +423,8 @@ const bool *partitions_needed(Binder *b, const KnownRows *known, const Partition
     uint32_t at = key_position(b, known->table, key);
     const Plan *values = known->values;
 
-    if (at >= known->table->columns_count || (!values && known->conditions.count == 0))
+    if (at >= known->table->columns_count ||
+        (!values && known->conditions.count == 0 && known->surveyed.count == 0))
         return NULL;
     for (uint32_t i = 0; i < partitions.count; i++) {
         uint32_t first = s.spans.count;
@@ -390,11 +432,8 @@ const bool *partitions_needed(Binder *b, const KnownRows *known, const Partition
         while (first < s.spans.count)
             s.spans.data[first++].target = &partitions.data[i];
     }
-    if (values == NULL) {
-        s.column = known->ids[at];
-        return test_condition(&s,
-                              expr_and(b->scope, known->conditions.data, known->conditions.count));
-    }
+    if (values == NULL)
+        return test_known(&s, known, at);
     bool *marks = scope_new_array(b->scope, bool, partitions.count + 1);
     for (uint32_t row = 0; row < values->values.rows_count; row++)
         mark_comparison(&s, "=", values->values.rows[row].data[at], marks);

@@ -4,7 +4,11 @@
 // on the table that the statement names. See sql/plan/partition.h.
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
+#include "sql/plan/partition_survey.h"
 #include "sql/plan/recheck.h"
+
+/* Planning fewer partitions than this costs less than a trial of the query. */
+#define TRIAL_PARTITIONS_MIN 16u
 
 /* A partition that is being detached stays for older snapshots, but not for foreign keys. */
 static bool is_visible(const Binder *b, const Partition *partition)
@@ -79,6 +83,8 @@ typedef struct Expansion {
     uint32_t columns_count;
     ARRAY(Plan *) arms;
     KnownRows known;
+    uint32_t arms_max; /* in a trial, the expansion is given up beyond it; else UINT32_MAX */
+    bool is_given_up;
 } Expansion;
 
 static Plan *new_node(Expansion *e, PlanKind kind)
@@ -144,7 +150,12 @@ static Status add_scans(Expansion *e, Oid table, const ScanPartition *above)
     bind_use_table(b, table, TABLE_ACCESS_SHARE);
     step.siblings = catalog_all_partitions(b->env->catalog, b->scope, table);
     const bool *needed = partitions_needed(b, &e->known, step.key, step.siblings);
-    for (uint32_t i = 0; i < step.siblings.count; i++) {
+    uint32_t arms_count = e->arms.count;
+
+    for (uint32_t i = 0; i < step.siblings.count; i++)
+        arms_count += !needed || needed[i];
+    e->is_given_up |= arms_count > e->arms_max;
+    for (uint32_t i = 0; i < step.siblings.count && !e->is_given_up; i++) {
         step.partition = (const Partition *)step.siblings.data[i];
         if ((!needed || needed[i]) && is_visible(b, step.partition))
             TRY(add_scans(e, step.partition->table, &step));
@@ -182,6 +193,38 @@ static Plan *union_of(Expansion *e, Plan **arms, uint32_t count)
     return plan;
 }
 
+/* In a trial, returns the table's entry in the survey. After it, adds what the trial has found to
+   what is known. A scan with system columns takes no part, since these differ in a stand-in. */
+static SurveyedTable *join_survey(Expansion *e)
+{
+    Binder *b = e->b;
+    PartitionSurvey *survey = b->survey;
+    const Table *table = e->item->table;
+
+    if (survey == NULL || e->item->key || e->item->stamp)
+        return NULL;
+    uint32_t at = survey->bound_count++;
+    if (!survey->is_trial) {
+        if (at < survey->tables.count && survey->tables.data[at]->table == table)
+            e->known.surveyed = survey->tables.data[at]->conditions;
+        return NULL;
+    }
+    SurveyedTable *surveyed = scope_new(b->scope, SurveyedTable);
+    surveyed->table = table;
+    array_push(b->scope, &survey->tables, surveyed);
+    e->arms_max = b->env->planner.fast_paths == FAST_PATHS_FORCE ? 0 : TRIAL_PARTITIONS_MIN - 1;
+    return surveyed;
+}
+
+static void leave_stand_in(Binder *b, Plan *scan, SurveyedTable *surveyed)
+{
+    ScanPartition *whole = scope_new(b->scope, ScanPartition);
+
+    whole->surveyed = surveyed;
+    scan->scan.partition = whole;
+    b->survey->has_stand_ins = true;
+}
+
 Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableRef *ref)
 {
     Status st = OK;
@@ -200,14 +243,19 @@ Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableR
                    .level = level,
                    .item = item,
                    .columns = scope_new_array(b->scope, PlanColumn, count + 1),
-                   .columns_count = count + 1};
+                   .columns_count = count + 1,
+                   .arms_max = UINT32_MAX};
     for (uint32_t i = 0; i < count; i++)
         e.columns[i] = item->scan->columns[i];
     e.columns[count] = (PlanColumn){bind_new_column(b, level), sql_type(OID_OID), "tableoid"};
     if (is_partitioned)
         e.known = partition_rows_wanted(b, level, item, ref);
+    SurveyedTable *surveyed = is_partitioned ? join_survey(&e) : NULL;
+
     TRY(is_partitioned ? add_scans(&e, table, NULL) : add_family_scans(&e, ref->only));
-    if (e.arms.count == 0)
+    if (e.is_given_up)
+        leave_stand_in(b, item->scan, surveyed);
+    if (e.is_given_up || e.arms.count == 0)
         return OK;
     item->scan = union_of(&e, e.arms.data, e.arms.count);
     item->scan->columns = e.columns;

@@ -23,6 +23,7 @@ typedef struct KnownRows {
     const Table *table;
     ColumnId *ids; /* of its columns in `conditions` */
     ExprList conditions;
+    ExprList surveyed;  /* SurveyedTable.conditions */
     const Plan *values; /* or the rows themselves */
 } KnownRows;
 
