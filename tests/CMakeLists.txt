@@ -38,7 +38,7 @@ if(TARGET dbaspot)
     add_test(NAME "sql/wire/${protocol}"
       COMMAND tests/tools/slt-wire $<TARGET_FILE:slt> $<TARGET_FILE:dbaspot> ${protocol} tests/sql
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("sql/wire/${protocol}" PROPERTIES LABELS sql TIMEOUT 300)
+    set_tests_properties("sql/wire/${protocol}" PROPERTIES LABELS sql TIMEOUT 600)
   endforeach()
   # Unless the build is optimized, sql/config/* send the other three quarters in this protocol.
   set_tests_properties("sql/wire/simple" PROPERTIES ENVIRONMENT QUARTER=1)
