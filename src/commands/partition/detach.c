@@ -14,7 +14,7 @@ static const Table *table_of(const Ddl *d, Oid oid)
     return (const Table *)catalog_by_oid(d->catalog, oid);
 }
 
-static Status check_own_referrers(Ddl *d, const Table *table)
+static Status check_own_referrers(Ddl *d, const Table *table, Oid detached)
 {
     Status st = OK;
 
@@ -24,21 +24,23 @@ static Status check_own_referrers(Ddl *d, const Table *table)
         const Table *referrer = table_of(d, table->referrers[i]);
         for (uint32_t k = 0; referrer && k < referrer->foreign_keys_count; k++) {
             if (referrer->foreign_keys[k].references == table->object.oid)
-                TRY(ddl_validate_foreign_key(d, referrer, &referrer->foreign_keys[k]));
+                TRY(ddl_check_detached_references(d, referrer, &referrer->foreign_keys[k],
+                                                  table_of(d, detached)));
         }
     }
 done:
     return st;
 }
 
-/* No row may still reference a partition that has left the table. */
-static Status check_referrers(Ddl *d, Oid parent)
+/* No row may still reference a partition that has left the table. Other rows may lack their match,
+   under a key that is deferred or not valid. */
+static Status check_referrers(Ddl *d, Oid parent, Oid detached)
 {
     Status st = OK;
 
     for (const Table *above = table_of(d, parent); above;
          above = catalog_partition_parent(d->catalog, d->scope, above->object.oid))
-        TRY(check_own_referrers(d, above));
+        TRY(check_own_referrers(d, above, detached));
 done:
     return st;
 }
@@ -108,7 +110,7 @@ static Status mark_pending(Ddl *d, Oid parent, const AstPartitionBound *ast)
     Partition marked = *partition;
     property_set(d->scope, &marked.head.object, "", (Property){PROPERTY_DETACH_PENDING, "true"});
     TRY(ddl_class_put(d, &marked.head));
-    TRY(check_referrers(d, parent));
+    TRY(check_referrers(d, parent, marked.table));
     d->env->goes_on = true;
 done:
     return st;
@@ -150,8 +152,10 @@ Status ddl_detach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast)
         return mark_pending(d, parent, ast);
     TRY(ddl_lock(d, parent, TABLE_ACCESS_EXCLUSIVE));
     TRY(open_partition(d, parent, ast, TABLE_ACCESS_EXCLUSIVE, &partition));
+    Oid detached = partition->table;
+
     TRY(unlink_partition(d, partition));
-    TRY(check_referrers(d, parent));
+    TRY(check_referrers(d, parent, detached));
 done:
     return st;
 }

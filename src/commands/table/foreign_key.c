@@ -473,6 +473,12 @@ done:
 
 Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *key)
 {
+    return ddl_check_detached_references(d, table, key, NULL);
+}
+
+Status ddl_check_detached_references(Ddl *d, const Table *table, const ForeignKey *key,
+                                     const Table *detached)
+{
     Status st = OK;
     Timestamp snapshot_ts = d->bind->snapshot_ts;
     AstList parsed;
@@ -480,9 +486,12 @@ Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *ke
     d->bind->snapshot_ts = 0; /* the query reads a new snapshot */
     TRY(ddl_lock(d, key->references, TABLE_ROW_SHARE));
     TRY(open_referenced_partitions(d, key->references));
+    if (detached)
+        TRY(open_referenced_partitions(d, detached->object.oid));
     KeyDraft k = {
         .d = d, .table = table, .referenced = alter_table_now(d, key->references), .key = *key};
-    ForeignKeyTables tables = {.catalog = d->catalog, .table = table, .referenced = k.referenced};
+    ForeignKeyTables tables = {
+        .catalog = d->catalog, .table = table, .referenced = k.referenced, .detached = detached};
 
     TRY(sql_parse(d->ctx, d->scope,
                   foreign_key_sql(d->scope, &tables, key, FOREIGN_KEY_VALIDATE, false), &parsed));

@@ -14,6 +14,9 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
 Status ddl_check_foreign_key_types(Ddl *d, const Table *table, const ForeignKey *key);
 /* 23503 if a row has no match. */
 Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *key);
+/* The same for only those rows that reference `detached`, which has left the referenced table. */
+Status ddl_check_detached_references(Ddl *d, const Table *table, const ForeignKey *key,
+                                     const Table *detached);
 /* Puts a changed one back into its table. */
 Status ddl_put_foreign_key(Ddl *d, Oid table, const ForeignKey *key);
 Status ddl_drop_foreign_key(Ddl *d, Oid table, Oid key);

@@ -267,6 +267,25 @@ static void end_search(Writer *w)
     strbuf_printf(&w->out, "%s FOR KEY SHARE OF fk", w->tables->lists_rows ? "" : " LIMIT 1");
 }
 
+/* A detached partition has the column names of its former parent. */
+static void end_validate(Writer *w)
+{
+    uint32_t last = w->key->columns_count - 1;
+
+    if (w->tables->detached) {
+        strbuf_append_c(&w->out, " AND EXISTS (SELECT 1 FROM ");
+        add_table(w, w->tables->detached, "pk");
+        for (uint32_t i = 0; i <= last; i++) {
+            strbuf_append_c(&w->out, i ? " AND " : " WHERE ");
+            add_referenced(w, i);
+            strbuf_append_c(&w->out, i == last && w->key->has_period ? OVERLAPS : EQUALS);
+            add_converted(w, i);
+        }
+        strbuf_append_char(&w->out, ')');
+    }
+    strbuf_append_c(&w->out, " LIMIT 1");
+}
+
 static void add_validate_period(Writer *w)
 {
     add_list(w, "SELECT ", w->key->columns_count, add_own);
@@ -276,7 +295,7 @@ static void add_validate_period(Writer *w)
     add_has_reference(w);
     strbuf_append_c(&w->out, " AND ");
     add_has_gap(w, false);
-    strbuf_append_c(&w->out, " LIMIT 1");
+    end_validate(w);
 }
 
 /* The keys are new references, or referenced rows that went. */
@@ -316,7 +335,7 @@ static void add_validate(Writer *w)
     add_referenced(w, 0);
     strbuf_append_c(&w->out, " IS NULL AND ");
     add_has_reference(w);
-    strbuf_append_c(&w->out, " LIMIT 1");
+    end_validate(w);
 }
 
 static void add_search_mixed(Writer *w)

@@ -25,6 +25,7 @@ typedef struct ForeignKeyTables {
     const Catalog *catalog;
     const Table *table;      /* that references */
     const Table *referenced; /* may be the same */
+    const Table *detached;   /* a validation takes only the references to its rows; may be NULL */
     bool of_one_writer;      /* a search takes only the referencing rows whose xmin is $n+1 */
     bool lists_rows; /* a search returns a key for each referencing row, and then its ctid */
 } ForeignKeyTables;
