@@ -87,6 +87,8 @@ class Database:
             outcome, effect = self.undergo(step), Effect.SCHEMA
         else:
             outcome, effect = self.execute(step), step.effect
+        if outcome.error and self.status == "I" and not was_idle:  # a failed PREPARE TRANSACTION rolls back
+            effect = Effect.SCHEMA
         self.is_catalog_stale |= effect == Effect.SCHEMA and not (outcome.error and was_idle)
         # A prepared transaction holds its locks, and a failed one answers nothing.
         if self.status != "E" and not self.is_prepared and effect != Effect.NOTHING:

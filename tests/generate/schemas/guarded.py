@@ -132,6 +132,8 @@ class Held(Guarded):
     def close(self):
         """A hold keeps its database from being dropped."""
         self.ask("ROLLBACK")
+        if self.is_prepared:
+            self.ask("ROLLBACK PREPARED 'x'")
         for table, in self.client.rows(HELD_TABLE):
             self.client.rows(f"DROP TRIGGER hold ON {table}")
         super().close()
