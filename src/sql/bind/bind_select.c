@@ -58,18 +58,16 @@ done:
     return st;
 }
 
-/* Moves the set-returning calls that GROUP BY uses to `early`: they run before the aggregate. A
-   call is listed after those in its arguments. */
-static void take_grouped_sets(Binder *b, Select *select, Level *early)
+/* Moves the set-returning calls that `keys` use to `early`: they run before the aggregate or window
+   that has these keys. A call is listed after those in its arguments. */
+static void take_sets(Binder *b, Level *level, const ExprList *keys, Level *early)
 {
-    Level *level = select->level;
-
     for (uint32_t i = level->sets.count; i-- > 0;) {
         SetEntry *entry = &level->sets.data[i];
         Level one = {.sets = {entry, 1, 1}};
         bool used = false;
-        for (uint32_t k = 0; k < select->grouping.groups.count; k++)
-            used |= bind_uses_set(&one, select->grouping.groups.data[k]);
+        for (uint32_t k = 0; k < keys->count; k++)
+            used |= bind_uses_set(&one, keys->data[k]);
         for (uint32_t k = 0; k < early->sets.count; k++)
             used |= bind_uses_set(&one, early->sets.data[k].call);
         if (!used)
@@ -78,6 +76,22 @@ static void take_grouped_sets(Binder *b, Select *select, Level *early)
         array_push(b->scope, &early->sets, *entry);
         memmove(entry, entry + 1, (--level->sets.count - i) * sizeof *entry);
     }
+}
+
+/* Of the windows that some call uses. */
+static ExprList window_keys(Binder *b, const Level *level)
+{
+    ExprList keys = {0};
+
+    for (uint32_t i = 0; level->sets.count && i < level->window_calls.count; i++) {
+        const Window *window = &level->windows.data[level->window_calls.data[i].window];
+
+        for (uint32_t k = 0; k < window->partition_count; k++)
+            array_push(b->scope, &keys, window->partition[k].expr);
+        for (uint32_t k = 0; k < window->order_count; k++)
+            array_push(b->scope, &keys, window->order[k].expr);
+    }
+    return keys;
 }
 
 /* BIND-3: everything above the aggregate speaks of its outputs. */
@@ -126,13 +140,13 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     Status st = OK;
     Select select = {
         .ast = ast, .level = level, .tail = {.ast = ast, .keep_unknown = keep_unknown}};
-    Level early = {0};
+    Level early = {0}, windowed = {0};
     bool is_in_exists = b->exists_query == &ast->node;
 
     level->joins_open = true;
     TRY(bind_clauses(b, &select));
     level->joins_open = false;
-    take_grouped_sets(b, &select, &early);
+    take_sets(b, level, &select.grouping.groups, &early);
     TRY(regroup_all(b, &select));
     if (is_in_exists && early.sets.count == 0)
         drop_volatile_targets(b, &select);
@@ -148,6 +162,10 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
         plan = bind_aggregate_plan(b, &select.grouping, plan);
     TRY(bind_grouping_plan(b, &select.grouping, &plan));
     plan = bind_filter(b, plan, select.having);
+    ExprList keys = window_keys(b, level);
+
+    take_sets(b, level, &keys, &windowed);
+    plan = bind_sets_plan(b, &windowed, plan);
     TRY(bind_window_plan(b, level, &plan));
     TRY(bind_tail_plan(b, level, &select.tail, plan, out));
 done:

@@ -532,6 +532,7 @@ static Status check_sets_allowed(Binder *b, const Level *level, int32_t location
     case CLAUSE_TARGETS:
     case CLAUSE_GROUP:
     case CLAUSE_DISTINCT_ON:
+    case CLAUSE_WINDOW:
     case CLAUSE_ORDER: break;
     default:
         BIND_FAIL(b, location, E_FEATURE_NOT_SUPPORTED,

@@ -288,11 +288,32 @@ typedef struct ColumnSearch {
     bool found;
 } ColumnSearch;
 
+/* The aggregate, window or set-returning call whose result the column is; else NULL. */
+static Expr *call_behind(const Level *level, ColumnId id)
+{
+    for (uint32_t i = 0; i < level->aggs.count; i++) {
+        if (level->aggs.data[i].id == id)
+            return level->aggs.data[i].agg;
+    }
+    for (uint32_t i = 0; i < level->window_calls.count; i++) {
+        if (level->window_calls.data[i].id == id)
+            return level->window_calls.data[i].call;
+    }
+    for (uint32_t i = 0; i < level->sets.count; i++) {
+        if (level->sets.data[i].id == id)
+            return level->sets.data[i].call;
+    }
+    return NULL;
+}
+
 static bool find_column(void *arg, Expr *expr)
 {
     ColumnSearch *search = arg;
+    Expr *call = expr->kind == EXPR_COLUMN ? call_behind(search->level, expr->column.id) : NULL;
 
-    if (expr->kind == EXPR_COLUMN)
+    if (call) /* count(*) has no column */
+        expr_walk(call, find_column, search);
+    else if (expr->kind == EXPR_COLUMN)
         search->found |= bind_column_info(search->b, expr->column.id)->level == search->level;
     for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
         search->found |=
