@@ -48,6 +48,9 @@ INTENDED = {
     "partition-index-names": Intended(
         "The indexes are rebuilt, not dropped and created.",
         "partitioning.md", "Changing a column's type keeps the names of the partitions' indexes"),
+    "partition-index-direction": Intended(
+        "Stored indexes are linked by their definitions, so a looser match would link an existing database's indexes differently.",
+        "partitioning.md", "only if the sort directions agree too"),
     "referenced-partition-index": Intended(
         "PostgreSQL drops the partition's index to make it anew, and overlooks the foreign key that needs it.",
         "partitioning.md", "A column's type can change while a foreign key references it in one partition"),

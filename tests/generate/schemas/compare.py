@@ -194,6 +194,16 @@ def rebuilds_deferred_key(ours, theirs):
     return index and any(row[1] == index[1] and row[3] == "t" for row in theirs.catalog.get("constraints", []))
 
 
+def adopts_reversed_index(steps, ours, theirs):
+    """Whether only we gave a partition a new index, where it or its parent has one with a descending key."""
+    if ours.outcome != theirs.outcome or not re.search("CREATE (UNIQUE )?INDEX|ATTACH PARTITION", str(steps[-1])):
+        return False
+    mine, others = ({tuple(row) for row in each.catalog.get("indexes", [])} for each in (ours, theirs))
+    reversed_on = set(re.findall(r"INDEX .*ON (\w+) \(.* DESC\b", "\n".join(map(str, steps))))
+    named = set(re.findall(r"(?:ON|TABLE) (\w+)", str(steps[-1])))
+    return others < mine and all(reversed_on & {table, *named} and any(row[0] == table for row in others) for table, *_ in mine - others)
+
+
 def merge_skips_policy(steps, theirs):
     """Whether PostgreSQL denies a MERGE a table that a policy for one of its missing actions reads."""
     denied = re.fullmatch(r"permission denied for table (\w+)", theirs.outcome.message)
@@ -209,6 +219,8 @@ def is_excused(steps, ours, theirs):
     step, message = steps[-1], theirs.outcome.message
     if re.search(r"ALTER \w+ TYPE", str(step)) and ours.outcome == theirs.outcome and differ_in_index_names(ours, theirs):
         return intended("partition-index-names")
+    if adopts_reversed_index(steps, ours, theirs):
+        return intended("partition-index-direction")
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
     if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
