@@ -263,6 +263,9 @@ INTENDED = {
     "rewrite-checks-deferred-keys": Intended(
         "A rewrite builds the table's indexes anew. PostgreSQL needs none here, and refuses its own while checks are pending.",
         "types.md", "a duplicate whose check is still deferred fails the statement"),
+    "stale-domain-cache": Intended(
+        "PostgreSQL keeps a derived domain's constraints cached, and gives our answer in a new connection.",
+        "sql.md", "on a domain apply at once to the domains over it"),
     "literal-domains": Intended(
         "A domain's conditions are expressions of the plan, not a part of the type's input function.",
         "sql.md", "The domains inside a literal of an array or row type are checked when its value is used"),

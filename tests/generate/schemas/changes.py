@@ -135,7 +135,11 @@ class Changes(Definitions):
                  f"SET DEFAULT {self.literal(name)}",
                  *(f"{verb} CONSTRAINT {each.name}" for each in self.catalog.constraints(name)
                    for verb in ("DROP", "VALIDATE"))]
-        return [Step(f"ALTER DOMAIN {name} {self.pick(forms)}")]
+        change = f"ALTER DOMAIN {name} {self.pick(forms)}"
+        if change.endswith(" NOT NULL") and intended("stale-domain-cache"):  # a change of pg_constraint empties that cache
+            return [Step(change, reference=f"{change}; ALTER DOMAIN {name} ADD CONSTRAINT refresh CHECK (true) NOT VALID; "
+                                           f"ALTER DOMAIN {name} DROP CONSTRAINT refresh")]
+        return [Step(change)]
 
     def alter_composite(self):
         row = self.one_of(self.catalog.of_kind("c"))
