@@ -37,16 +37,18 @@ typedef struct Parent {
 /* A foreign key of the table. */
 typedef struct Reference {
     const ForeignKey *key;
-    const Index *index;     /* that its columns are looked up in */
-    uint32_t *column_at;    /* positions in the table, in the key's order */
-    uint32_t *index_at;     /* by index column: which column of the key */
-    const SqlType *targets; /* by index column */
+    const Index *index;         /* that its columns are looked up in */
+    uint32_t *column_at;        /* positions in the table, in the key's order */
+    uint32_t *index_at;         /* by index column: which column of the key */
+    const SqlType *targets;     /* by index column */
+    const uint32_t *own_key_at; /* the referenced columns, if the writer may change them too */
     ARRAY(Parent) parents;
     uint64_t catalog_version; /* that they were found in */
     bool is_sharded;          /* one of them is */
     bool is_entered;          /* the referenced table is locked */
     bool checks_now;          /* even if the constraint is deferred */
     bool has_mixed;           /* a key with some NULLs has come, under MATCH FULL */
+    bool follows_actions;     /* a row refers to the key that it has given up itself */
     uint32_t recent;          /* which of them had the last key */
     RowStore missing;
     StrBuf entry, last; /* the index entry looked for, and the last one found */
@@ -207,6 +209,19 @@ static void add_referrers(Referential *self, const Table *target, const Table *t
     }
 }
 
+static void find_own_key(Referential *self, Reference *reference)
+{
+    const ForeignKey *key = reference->key;
+
+    for (uint32_t i = 0; i < self->referrers.count; i++) {
+        const ForeignKey *other = self->referrers.data[i].key;
+        if (other->references == key->references && other->columns_count == key->columns_count &&
+            memcmp(other->referenced_columns, key->referenced_columns,
+                   key->columns_count * sizeof *key->referenced_columns) == 0)
+            reference->own_key_at = self->referrers.data[i].column_at;
+    }
+}
+
 static void free_buffers(void *arg)
 {
     Referential *self = arg;
@@ -242,6 +257,8 @@ Status referential_new(Worker *worker, const Table *table, const bool *updated, 
     }
     if (self->references.count + self->referrers.count == 0)
         return OK;
+    for (uint32_t i = 0; i < self->references.count; i++)
+        find_own_key(self, &self->references.data[i]);
     if (self->referrers.count) /* who refers to a key that goes must meet its lock */
         txn_lock_late(worker->query->env->txn, 0);
     scope_defer(worker->scope, free_buffers, self);
@@ -507,6 +524,25 @@ bool rows_agree(const Vector *a, const Vector *b, uint32_t row)
     return vector_compare(a, row, b, row) == 0;
 }
 
+/* PostgreSQL runs the actions of a row's old key before it checks the row, and they may change it.
+ */
+static Status note_own_old_key(Referential *self, Reference *reference, const Batch *row,
+                               const Batch *old, uint32_t at)
+{
+    uint32_t count = reference->key->columns_count;
+    Vector *values = scope_new_array(self->worker->batch, Vector, count);
+    bool is_own;
+    Status st = entry_values(self, reference, row, values, &is_own);
+
+    for (uint32_t i = 0; st == OK && is_own && i < count; i++) {
+        const Vector *key = &old->columns[reference->own_key_at[reference->index_at[i]]];
+        is_own = !vector_is_null(key, at) && !vector_is_null(&values[i], 0) &&
+                 vector_compare(key, at, &values[i], 0) == 0;
+    }
+    reference->follows_actions |= is_own;
+    return st;
+}
+
 static Status check_added(const AddedRows *added, Reference *reference, uint32_t at)
 {
     Status st = OK;
@@ -527,8 +563,11 @@ static Status check_added(const AddedRows *added, Reference *reference, uint32_t
     if (row.rows_count > 1)
         batch_range(&row, self->worker->batch, added->rows, at, 1);
     TRY(check_row(self, reference, &row));
-    if (deferred_keys_notes_rows(key) && env->deferred && added->row_keys &&
-        reference->missing.rows_count > missing_count)
+    if (reference->missing.rows_count == missing_count)
+        goto done;
+    if (added->old && reference->own_key_at && !reference->follows_actions)
+        TRY(note_own_old_key(self, reference, &row, added->old, at));
+    if (deferred_keys_notes_rows(key) && env->deferred && added->row_keys)
         TRY(deferred_keys_note_row(self->worker->ctx, env, self->table->relation_id, key->oid,
                                    byte_list_at(added->row_keys, at)));
 done:
@@ -714,18 +753,29 @@ done:
     return st;
 }
 
-static Status enqueue_all(Referential *self, ReferentialQueue *queue)
+static Status enqueue_checks(Referential *self, ReferentialQueue *queue, bool after_actions)
 {
     Status st = OK;
 
     for (uint32_t i = 0; i < self->references.count; i++) {
         Reference *reference = &self->references.data[i];
+        if (reference->follows_actions != after_actions)
+            continue;
         TRY(enqueue(self, queue,
                     &(ReferentialEvent){.table = self->table,
                                         .key = reference->key,
                                         .added = true,
                                         .keys = &reference->missing}));
     }
+done:
+    return st;
+}
+
+static Status enqueue_all(Referential *self, ReferentialQueue *queue)
+{
+    Status st = OK;
+
+    TRY(enqueue_checks(self, queue, false));
     for (uint32_t i = 0; i < self->referrers.count; i++) {
         Referrer *referrer = &self->referrers.data[i];
         TRY(enqueue(self, queue,
@@ -734,6 +784,7 @@ static Status enqueue_all(Referential *self, ReferentialQueue *queue)
                                         .deleted = referrer->deleted,
                                         .keys = &referrer->gone}));
     }
+    TRY(enqueue_checks(self, queue, true));
 done:
     return st;
 }
@@ -744,7 +795,7 @@ static void start_over(Referential *self)
     for (uint32_t i = 0; i < self->references.count; i++) {
         row_store_clear(&self->references.data[i].missing);
         strbuf_clear(&self->references.data[i].last);
-        self->references.data[i].is_entered = false;
+        self->references.data[i].is_entered = self->references.data[i].follows_actions = false;
     }
     for (uint32_t i = 0; i < self->referrers.count; i++)
         row_store_clear(&self->referrers.data[i].gone);
