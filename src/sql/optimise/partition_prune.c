@@ -229,7 +229,7 @@ static Plan *prune_scan(Optimiser *o, Plan *scan)
     return scan;
 }
 
-/* The columns of outer rows get the id 0. */
+/* The row's key and the columns of outer rows get the id 0. */
 static Expr *to_position(void *arg, Expr *expr)
 {
     const Plan *scan = arg;
@@ -239,7 +239,8 @@ static Expr *to_position(void *arg, Expr *expr)
         return expr;
     while (at < scan->columns_count && scan->columns[at].id != expr->column.id)
         at++;
-    expr->column.id = at < scan->columns_count ? scan->scan.column_at[at] + 1 : 0;
+    expr->column.id =
+        at + scan->scan.with_key < scan->columns_count ? scan->scan.column_at[at] + 1 : 0;
     return expr;
 }
 

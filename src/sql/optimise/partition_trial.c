@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Binds a query, and if that leaves stand-ins for partitioned tables, optimises it as a trial and
-// binds it again. The trial only informs: whatever goes wrong in it, the query is bound without it,
-// which raises a real error again. See partition_trial.h.
+// Binds a statement, and if that leaves stand-ins for partitioned tables, optimises it as a trial
+// and binds it again. The trial only informs: whatever goes wrong in it, the statement is bound
+// without it, which raises a real error again. See partition_trial.h.
 #include "sql/optimise/partition_trial.h"
 
 #include "sql/bind/partition/surveyed.h"
 #include "sql/optimise/optimise_int.h"
 
-static bool is_worth_trying(const BindEnv *env, const AstNode *statement)
+static bool is_worth_trying(const BindEnv *env)
 {
-    if (statement->kind == AST_STATEMENT)
-        statement = ((const AstStatement *)statement)->body;
-    return statement->kind == AST_SELECT && !env->defines && !env->planner.as_written &&
-           env->planner.fast_paths != FAST_PATHS_OFF;
+    return !env->defines && !env->planner.as_written && env->planner.fast_paths != FAST_PATHS_OFF;
 }
 
 Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
@@ -21,15 +18,14 @@ Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *stat
 {
     PartitionSurvey survey = {.is_trial = true};
 
-    if (!is_worth_trying(env, statement))
+    if (!is_worth_trying(env))
         return sql_bind(ctx, scope, env, statement, out);
     Status st = bind_surveyed(ctx, scope, env, statement, &survey, out);
 
     if (!survey.has_stand_ins || st == STATUS_TO_POOL)
         return st;
     Scope *trial = scope_open(scope, "trial plan");
-    bool is_sound = st == OK && !survey.is_void && out->reads_only &&
-                    optimise_trial(ctx, trial, env, out) == OK;
+    bool is_sound = st == OK && !survey.is_void && optimise_trial(ctx, trial, env, out) == OK;
 
     error_clear(ctx);
     survey.is_trial = false;

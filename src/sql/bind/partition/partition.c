@@ -194,14 +194,14 @@ static Plan *union_of(Expansion *e, Plan **arms, uint32_t count)
 }
 
 /* In a trial, returns the table's entry in the survey. After it, adds what the trial has found to
-   what is known. A scan with system columns takes no part, since these differ in a stand-in. */
+   what is known. */
 static SurveyedTable *join_survey(Expansion *e)
 {
     Binder *b = e->b;
     PartitionSurvey *survey = b->survey;
     const Table *table = e->item->table;
 
-    if (survey == NULL || e->item->key || e->item->stamp)
+    if (survey == NULL)
         return NULL;
     uint32_t at = survey->bound_count++;
     if (!survey->is_trial) {
