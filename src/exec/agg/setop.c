@@ -225,6 +225,8 @@ Status build_setop(Query *query, const Plan *plan, Stage *to)
         all->node_id = UINT32_MAX;
         return build_aggregate(query, distinct_plan(query, plan, all), to);
     }
+    if (plan->setop.op == SETOP_ENOUGH)
+        return build_enough(query, plan, to);
     if (plan->setop.op != SETOP_UNION_ALL)
         return build_counted(query, plan, to);
     for (int i = 0; i < 2; i++)

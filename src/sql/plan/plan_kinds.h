@@ -50,7 +50,8 @@ typedef enum SetOp {
     SETOP_INTERSECT,
     SETOP_INTERSECT_ALL,
     SETOP_EXCEPT,
-    SETOP_EXCEPT_ALL
+    SETOP_EXCEPT_ALL,
+    SETOP_ENOUGH /* the left rows if they reach the LIMIT that is their top node, else the right */
 } SetOp;
 typedef enum ModifyKind { MODIFY_INSERT, MODIFY_UPDATE, MODIFY_DELETE, MODIFY_MERGE } ModifyKind;
 

@@ -662,11 +662,12 @@ static void print_setop(PlanPrinter *p, const Plan *plan, ExplainNode *parent, c
         [SETOP_INTERSECT_ALL] = "HashSetOp Intersect All",
         [SETOP_EXCEPT] = "HashSetOp Except",
         [SETOP_EXCEPT_ALL] = "HashSetOp Except All",
+        [SETOP_ENOUGH] = "First With Enough Rows",
     };
     ExplainNode *node = print_head(p, plan, parent, titles[plan->setop.op], above);
 
     print_filter(p, node, NULL, above);
-    if (plan->setop.op != SETOP_UNION_ALL)
+    if (plan->setop.op != SETOP_UNION_ALL && plan->setop.op != SETOP_ENOUGH)
         node = print_head(p, plan, node, "Append", NULL);
     print_children(p, plan, node);
 }

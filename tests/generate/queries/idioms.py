@@ -23,6 +23,10 @@ SHAPES = [
     "select {x}, {z}, count(*) from A group by 2, 1 order by 3 desc, 1, 2 limit {n}",
     "select {x}, sum(count(*)) over (order by {x}), rank() over (order by count(*) desc) from A group by 1",
     "select * from (select a.id, {rank}() over (partition by {x} order by {z}{dir}, a.id) as r from A) s where r <= {n}",
+    "select {x}, count(*), min(a.id) from A where {p} group by 1 having count(*) {op} {n} order by 1{dir} limit {n}",
+    "select count(*) from (select {x} from A group by 1 having max(a.id) % 3 {op} 1 limit {n}) s",
+    "select k, id from (select {x} as k, a.id, row_number() over (partition by {x} order by a.id{dir}) as r from A) s "
+    "where r = {n} order by k{dir} limit {n} offset {n} - 1",
     "select * from (select a.id, {x} as k, count(*) over (partition by {x}) from A) s where k {op} {v} and id > {n}",
     "select a.id from A order by row_number() over (order by {x}{dir}, a.id) desc limit {n}",
     "select a.id, b.id from A {join} B on {on} where {p} order by 1, 2 limit {n}",

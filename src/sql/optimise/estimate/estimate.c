@@ -175,9 +175,10 @@ static void estimate_setop(Plan *plan)
         return;
     }
     plan->cost = plan->children[0]->cost + plan->children[1]->cost;
-    if (plan->setop.op != SETOP_UNION_ALL)
+    if (plan->setop.op != SETOP_UNION_ALL && plan->setop.op != SETOP_ENOUGH)
         plan->cost += (left + right) * COST_GROUP_ROW;
     switch (plan->setop.op) {
+    case SETOP_ENOUGH: plan->rows_estimate = right; break;
     case SETOP_UNION_ALL: plan->rows_estimate = left + right; break;
     case SETOP_UNION: plan->rows_estimate = MAX((left + right) / 2, 1); break;
     case SETOP_INTERSECT:

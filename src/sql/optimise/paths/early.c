@@ -72,7 +72,7 @@ static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
     return limit;
 }
 
-static Plan *cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)
+Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)
 {
     if (goal->needs_ties || goal->keys_count == 0)
         return NULL;
@@ -182,7 +182,7 @@ static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
     return order_rebuild(o, plan, cut(o, plan->children[0], &below));
 }
 
-static Plan *cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
+Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
 {
     Goal below;
     ExprList groups;
@@ -218,12 +218,13 @@ static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal)
     own.share = MIN(
         MAX(goal->counts_groups ? goal->share : 0, goal->rows / MAX(plan->rows_estimate, 1)), 1);
     Plan *best = plan->kind == PLAN_SETOP && !goal->is_in_union ? cut_stream(o, plan, &own) : NULL;
-    if (best && (sorted_cost(best) < COST_PARTITIONS_FEW || paths_are_forced(o)))
+    if ((best && (sorted_cost(best) < COST_PARTITIONS_FEW || paths_are_forced(o))) ||
+        (plan->kind == PLAN_SETOP && goal->keeps_unions))
         return best;
-    best = cheaper(best, cut_below(o, plan, &own));
+    best = cheaper(best, early_cut_below(o, plan, &own));
     if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_SETOP)
         best = cheaper(best, cut_stream(o, plan, &own));
-    return cheaper(best, cut_by_sort(o, plan, &own));
+    return cheaper(best, early_cut_by_sort(o, plan, &own));
 }
 
 // --- LIMIT ---
@@ -292,11 +293,16 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         cost = streamed;
     }
     bool appends = *slot != plan && plan_guarded(*slot)->kind == PLAN_SETOP;
-    if (!goal.limit || !goal.keys_count || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
+    if (!goal.limit || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
         return cost;
     IdSet columns = idset_of_plan(o->scope, input);
     goal = order_goal_within(o, &goal, &columns);
-    Plan *few = input == plan ? cut_below(o, input, &goal) : cut(o, input, &goal);
+    Plan *tried = *slot == plan ? early_add_trials(o, input, &goal) : input;
+    if (tried != input)
+        *slot = input == plan ? tried : order_rebuild(o, plan, tried);
+    if (tried != input || !goal.keys_count)
+        return cost;
+    Plan *few = input == plan ? early_cut_below(o, input, &goal) : cut(o, input, &goal);
     if (!pays(o, sorted_cost(few), cost) || (*slot != plan && sorted_cost(few) >= cost))
         return cost;
     *slot = input == plan ? few : order_rebuild(o, plan, few);

@@ -19,6 +19,7 @@ typedef struct Goal {
     bool needs_all_keys;   /* an order by the first keys only is of no use */
     bool spans_partitions; /* of an arm of a union: the first key must order the partitions */
     bool is_in_union;      /* of an arm of a union that is cut arm by arm */
+    bool keeps_unions;     /* a union is read in order or not at all, never cut arm by arm */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
@@ -54,6 +55,11 @@ ExprList ordered_fixed_exprs(Optimiser *o, const Plan *scan);
 
 /* early.c. Chooses the input of a LIMIT, and estimates it. */
 void early_limit(Optimiser *o, Plan *limit);
+/* Some of the plan's rows in any order, the wanted ones among them, by cutting its input short.
+   NULL: there is no such plan. */
+Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal);
+/* Just the wanted rows, in order. NULL if the goal has no keys or needs ties. */
+Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal);
 /* LIMIT + OFFSET, without overflow; NULL if they cannot be evaluated twice. Negative values are
    left for the LIMIT itself to refuse. */
 Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset);
@@ -61,5 +67,8 @@ Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset);
 void early_min_max(Optimiser *o, Plan *aggregate);
 /* LIMIT 1 over the plan. */
 Plan *early_first_row(Optimiser *o, Plan *plan);
+
+/* early_trial.c. Returns the plan itself if no trial pays. REQUIRES: the goal has a `limit`. */
+Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal);
 
 #endif

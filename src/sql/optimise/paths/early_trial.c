@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A LIMIT over conditions on groups or windows, as in HAVING. No number of groups is sure to give
+// enough rows, so the first few are tried, then some more, and only then all (SETOP_ENOUGH). Where
+// the conditions are rarely true, this wastes a small share of the work, while reading everything
+// in the order of an index could take many times as long. See early.h.
+#include "sql/optimise/paths/early.h"
+
+#include <math.h>
+
+/* Of the cost of the whole plan. */
+#define TRIAL_COST_SHARE_MAX 0.1
+/* Below this, planning a trial costs more than it could save. */
+#define WHOLE_COST_MIN       200.0
+#define WANTED_ROWS_MAX      1e6
+/* The rows of the first trial for each wanted row, and those of a trial for each of the last. */
+#define FIRST_FACTOR         2.0
+#define NEXT_FACTOR_MIN      3.0
+#define NEXT_FACTOR_MAX      12.0
+#define TRIALS_MAX           3u
+
+/* Such a plan can be copied, and is not divided among shards later.
+ */
+static bool is_open(const Plan *plan)
+{
+    switch (plan->kind) {
+    case PLAN_SCAN:
+        return plan->scan.method == SCAN_METHOD_NONE &&
+               !relation_is_sharded(plan->scan.table->relation_id);
+    case PLAN_SETOP:
+        return plan->setop.of_partitions && is_open(plan->children[0]) &&
+               is_open(plan->children[1]);
+    case PLAN_PROJECT:
+    case PLAN_FILTER:
+    case PLAN_AGGREGATE:
+    case PLAN_WINDOW: return is_open(plan->children[0]);
+    default: return false;
+    }
+}
+
+static bool reads_partitions(const Plan *plan)
+{
+    return plan && (plan->kind == PLAN_SETOP || reads_partitions(plan->children[0]));
+}
+
+/* Where any rows will do: the cheapest cut by one of the keys of the groups or of the window. */
+static Plan *cut_by_any_key(Optimiser *o, const Plan *plan, Goal *goal)
+{
+    uint32_t count = plan->kind == PLAN_AGGREGATE ? plan->aggregate.groups.count
+                     : plan->kind == PLAN_WINDOW  ? MIN(plan->window.keys_count, 1)
+                                                  : 0;
+    SortKey *keys = scope_new_array(o->scope, SortKey, count + 1);
+    Plan *best = NULL;
+    Goal own = *goal;
+
+    own.keys_count = 1;
+    for (uint32_t i = 0; i < count; i++) {
+        keys[i] = plan->kind == PLAN_WINDOW
+                      ? plan->window.keys[i]
+                      : (SortKey){.expr = plan_column_expr(o->scope, &plan->columns[i])};
+        own.keys = &keys[i];
+        Plan *few = early_cut_below(o, plan, &own);
+        if (few && (best == NULL || few->cost < best->cost)) {
+            best = few;
+            *goal = own;
+        }
+    }
+    return best;
+}
+
+/* The wanted rows, if they are among the first `rows` of the filter's input; else fewer rows. */
+static Plan *make_trial(Optimiser *o, const Plan *filter, const Goal *goal, double rows)
+{
+    Plan *copy = plan_clone(o, filter, NULL), *input = copy->children[0];
+    Plan both = {.columns = filter->columns, .columns_count = filter->columns_count};
+
+    origins_note(o, copy);
+    both.children[0] = copy;
+    Goal first = order_goal_of_arm(o, goal, &both, 0);
+    first.rows = rows;
+    first.keeps_unions = true;
+    first.share = MIN(rows / MAX(input->rows_estimate, 1), 1);
+    first.limit =
+        expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)rows});
+    Plan *few =
+        first.keys_count ? early_cut_below(o, input, &first) : cut_by_any_key(o, input, &first);
+    /* A cut may give further rows, and promises no order. */
+    few = few ? order_rebuild(o, copy, early_cut_by_sort(o, few, &first)) : NULL;
+    if (few == NULL)
+        return NULL;
+    Plan *limit = plan_over(o->scope, PLAN_LIMIT, few);
+    limit->limit.limit = goal->limit;
+    estimate_node(o, limit);
+    return limit;
+}
+
+static Plan *enough_or(Optimiser *o, Plan *trial, Plan *rest)
+{
+    Plan *either = plan_over(o->scope, PLAN_SETOP, rest);
+
+    either->setop.op = SETOP_ENOUGH;
+    either->children[0] = trial;
+    either->children[1] = rest;
+    estimate_node(o, either);
+    return either;
+}
+
+/* Partitions take long to plan, so they get one trial of a middle size. */
+static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
+{
+    bool is_forced = paths_are_forced(o), is_single = reads_partitions(filter);
+    double budget = is_forced ? INFINITY : filter->cost * TRIAL_COST_SHARE_MAX;
+    double factor = is_single && !is_forced ? FIRST_FACTOR * NEXT_FACTOR_MAX : FIRST_FACTOR;
+    double rows = goal->rows;
+    Plan *trials[TRIALS_MAX], *all = filter;
+    uint32_t count = 0;
+
+    while (count < (is_single ? 1 : TRIALS_MAX) && (count == 0 || factor >= NEXT_FACTOR_MIN)) {
+        rows *= factor;
+        Plan *trial = make_trial(o, filter, goal, rows);
+        if (trial == NULL || (count == 0 && trial->cost > budget))
+            break;
+        trials[count++] = trial;
+        /* Tests have few rows, and their trials should fail too. */
+        factor = is_forced ? NEXT_FACTOR_MIN : MIN(budget / trial->cost, NEXT_FACTOR_MAX);
+    }
+    while (count > 0)
+        all = enough_or(o, trials[--count], all);
+    return all;
+}
+
+Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    if (goal->needs_ties || goal->rows > WANTED_ROWS_MAX ||
+        (plan->cost < WHOLE_COST_MIN && !paths_are_forced(o)))
+        return plan;
+    if (plan->kind != PLAN_PROJECT)
+        return plan->kind == PLAN_FILTER && is_open(plan) ? add_to_filter(o, plan, goal) : plan;
+    Goal below = order_goal_below(o, goal, plan, &plan->project.exprs);
+    Plan *input = early_add_trials(o, plan->children[0], &below);
+    return input == plan->children[0] ? plan : order_rebuild(o, plan, input);
+}
