@@ -52,6 +52,19 @@ def test_selective_statements_read_few_rows(program):
             expect(read < 300, f"{read} rows read: {sql}")
 
 
+def test_partitions_are_not_probed_one_by_one_for_each_outer_row(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows("CREATE TABLE p (id int PRIMARY KEY, k int) PARTITION BY RANGE (id); CREATE INDEX ON p (k)")
+        for at in range(50):
+            c.rows(f"CREATE TABLE p{at} PARTITION OF p FOR VALUES FROM ({at * 400}) TO ({at * 400 + 400})")
+        c.rows("INSERT INTO p SELECT g, g % 2000 FROM generate_series(0, 19999) g")
+        c.rows("CREATE TABLE s AS SELECT generate_series(-150, 149) AS k; ANALYZE")
+        plan = str(c.rows("EXPLAIN SELECT FROM s WHERE NOT EXISTS (SELECT FROM p WHERE p.k = s.k)"))
+        expect("Nested Loop" not in plan, plan[:500])
+        plan = str(c.rows("EXPLAIN SELECT id FROM p GROUP BY id HAVING max(k) > 0 LIMIT 2"))
+        expect("First With Enough Rows" in plan, plan[:500])
+
+
 def test_a_search_for_a_parameter_is_taken_to_be_selective(program):
     """Else every run would be planned again with its value."""
     with Server(program) as server, Client(server) as c:

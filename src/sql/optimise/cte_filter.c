@@ -29,19 +29,11 @@ static void search(ReaderSearch *s, Plan *plan, const CarriedList *carried);
 static ColumnId single_column(Optimiser *o, const Expr *cond)
 {
     IdSet used = idset_of_expr(o->scope, cond);
-    ColumnId found = 0;
+    ColumnId found = idset_next(&used, 0);
 
     if (expr_is_volatile(cond) || expr_has_subquery(cond) || expr_can_fail(cond))
         return 0;
-    for (uint32_t i = 0; i < used.words_count; i++) {
-        uint64_t word = used.words[i];
-        if (word == 0)
-            continue;
-        if (found || (word & (word - 1)))
-            return 0;
-        found = i * 64 + (uint32_t)__builtin_ctzll(word);
-    }
-    return found;
+    return idset_next(&used, found) ? 0 : found;
 }
 
 static void carry(Optimiser *o, CarriedList *to, const ExprList *conds)

@@ -1,43 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sets of column ids as bitmaps, and the columns that plans make and expressions use. Memory comes
-// from the statement's scope; sets are small (one bit a column of the query).
+// from the statement's scope. A bitmap covers only the range of its ids, since a query over many
+// partitions has tens of thousands, and those of one node lie close together.
 #include "sql/optimise/optimise_int.h"
 
-static void grow(Scope *scope, IdSet *set, uint32_t words)
+static uint32_t end_word(const IdSet *set)
 {
-    if (words <= set->words_count)
+    return set->first_word + set->words_count;
+}
+
+static uint64_t word_at(const IdSet *set, uint32_t at)
+{
+    return at - set->first_word < set->words_count ? set->words[at - set->first_word] : 0;
+}
+
+/* Makes room for the words from `first` to before `end`. */
+static void grow(Scope *scope, IdSet *set, uint32_t first, uint32_t end)
+{
+    if (set->words_count == 0)
+        set->first_word = first;
+    if (first >= set->first_word && end <= end_word(set))
         return;
-    words = (uint32_t)align_up(words, 4);
-    uint64_t *grown = scope_new_array(scope, uint64_t, words);
+    first = MIN(first, set->first_word);
+    end = end > end_word(set) ? end + MAX(set->words_count, 1) : end_word(set);
+    uint64_t *grown = scope_new_array(scope, uint64_t, end - first);
     if (set->words_count)
-        memcpy(grown, set->words, set->words_count * sizeof *grown);
-    set->words = grown;
-    set->words_count = words;
+        memcpy(grown + (set->first_word - first), set->words, set->words_count * sizeof *grown);
+    *set = (IdSet){grown, first, end - first};
 }
 
 void idset_add(Scope *scope, IdSet *set, ColumnId id)
 {
-    grow(scope, set, id / 64 + 1);
-    set->words[id / 64] |= UINT64_C(1) << (id % 64);
+    grow(scope, set, id / 64, id / 64 + 1);
+    set->words[id / 64 - set->first_word] |= UINT64_C(1) << (id % 64);
 }
 
 void idset_union(Scope *scope, IdSet *set, const IdSet *other)
 {
-    grow(scope, set, other->words_count);
+    if (other->words_count)
+        grow(scope, set, other->first_word, end_word(other));
     for (uint32_t i = 0; i < other->words_count; i++)
-        set->words[i] |= other->words[i];
+        set->words[other->first_word + i - set->first_word] |= other->words[i];
 }
 
 void idset_subtract(IdSet *set, const IdSet *other)
 {
-    for (uint32_t i = 0; i < MIN(set->words_count, other->words_count); i++)
-        set->words[i] &= ~other->words[i];
+    for (uint32_t i = 0; i < set->words_count; i++)
+        set->words[i] &= ~word_at(other, set->first_word + i);
 }
 
 bool idset_has(const IdSet *set, ColumnId id)
 {
-    return id / 64 < set->words_count && (set->words[id / 64] >> (id % 64) & 1);
+    return word_at(set, id / 64) >> (id % 64) & 1;
+}
+
+ColumnId idset_next(const IdSet *set, ColumnId after)
+{
+    for (uint32_t at = MAX(after / 64, set->first_word); at < end_word(set); at++) {
+        uint64_t word = word_at(set, at);
+        if (at == after / 64)
+            word &= ~UINT64_C(1) << (after % 64);
+        if (word)
+            return at * 64 + (uint32_t)__builtin_ctzll(word);
+    }
+    return 0;
 }
 
 bool idset_empty(const IdSet *set)
@@ -52,7 +79,7 @@ bool idset_empty(const IdSet *set)
 bool idset_within(const IdSet *a, const IdSet *b)
 {
     for (uint32_t i = 0; i < a->words_count; i++) {
-        if (a->words[i] & ~(i < b->words_count ? b->words[i] : 0))
+        if (a->words[i] & ~word_at(b, a->first_word + i))
             return false;
     }
     return true;
@@ -60,8 +87,9 @@ bool idset_within(const IdSet *a, const IdSet *b)
 
 bool idset_overlaps(const IdSet *a, const IdSet *b)
 {
-    for (uint32_t i = 0; i < MIN(a->words_count, b->words_count); i++) {
-        if (a->words[i] & b->words[i])
+    for (uint32_t at = MAX(a->first_word, b->first_word); at < MIN(end_word(a), end_word(b));
+         at++) {
+        if (word_at(a, at) & word_at(b, at))
             return true;
     }
     return false;

@@ -43,6 +43,8 @@ static void sets_agree_with_a_model(void **state)
             overlaps |= in_a[i] && in_b[i];
             assert_int_equal(idset_has(&a, i), in_a[i]);
         }
+        for (uint32_t i = IDS_MAX, next = 0; i-- > 0; next = in_a[i] ? i : next)
+            assert_int_equal(idset_next(&a, i), next);
         assert_int_equal(idset_within(&a, &b), within);
         assert_int_equal(idset_overlaps(&a, &b), overlaps);
         idset_union(scope, &b, &a);

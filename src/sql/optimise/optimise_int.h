@@ -19,6 +19,7 @@
 /* Grows as needed; zeroed is empty. */
 typedef struct IdSet {
     uint64_t *words;
+    uint32_t first_word; /* words[0] has the ids from 64 times this */
     uint32_t words_count;
 } IdSet;
 
@@ -26,6 +27,8 @@ void idset_add(Scope *scope, IdSet *set, ColumnId id);
 void idset_union(Scope *scope, IdSet *set, const IdSet *other);
 void idset_subtract(IdSet *set, const IdSet *other);
 bool idset_has(const IdSet *set, ColumnId id);
+/* The least id above `after`; 0: there is none. */
+ColumnId idset_next(const IdSet *set, ColumnId after);
 bool idset_empty(const IdSet *set);
 /* All of `a` are in `b`. */
 bool idset_within(const IdSet *a, const IdSet *b);

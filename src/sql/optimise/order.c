@@ -97,7 +97,8 @@ static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal)
             return (Stream){0};
         copy.children[i ^ goal->keys[0].descending] = arm.plan;
         both.sorted = MIN(both.sorted, arm.sorted);
-        both.share = MAX(both.share, arm.share);
+        double part = plan->children[i]->rows_estimate / MAX(plan->rows_estimate, 1);
+        both.share = MAX(both.share, arm.share * MIN(part, 1));
     }
     both.plan = order_rebuild(o, &copy, copy.children[0]);
     return both;

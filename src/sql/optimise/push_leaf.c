@@ -30,17 +30,13 @@ static void push_all_below(LeafPush *p, const ExprList *conds)
 static void push_substituted(LeafPush *p, const ExprList *conds, const U64Map *map,
                              const IdSet *pure, int child)
 {
-    IdSet own = idset_of_plan(p->o->scope, p->plan);
+    IdSet fixed = idset_of_plan(p->o->scope, p->plan);
 
+    idset_subtract(&fixed, pure);
     for (uint32_t i = 0; i < conds->count; i++) {
         Expr *cond = conds->data[i];
         IdSet used = idset_of_expr(p->o->scope, cond);
-        bool moves = !expr_is_volatile(cond);
-        for (uint32_t j = 0; j < used.words_count && moves; j++) {
-            uint64_t mine = used.words[j] & (j < own.words_count ? own.words[j] : 0);
-            moves = (mine & ~(j < pure->words_count ? pure->words[j] : 0)) == 0;
-        }
-        if (moves)
+        if (!expr_is_volatile(cond) && !idset_overlaps(&used, &fixed))
             array_push(p->o->scope, &p->below[child], expr_substitute(p->o, cond, map));
         else if (child == 0)
             array_push(p->o->scope, &p->above, cond);
@@ -156,12 +152,8 @@ static void push_into_join(LeafPush *p, const ExprList *conds)
     Plan *plan = p->plan;
     JoinType type = plan->join.type;
     IdSet left = idset_of_plan(p->o->scope, plan->children[0]);
-    IdSet own = idset_of_plan(p->o->scope, plan);
-    IdSet others = own;
+    IdSet others = idset_of_plan(p->o->scope, plan);
 
-    others.words = scope_new_array(p->o->scope, uint64_t, own.words_count + 1);
-    if (own.words_count)
-        memcpy(others.words, own.words, own.words_count * sizeof *own.words);
     idset_subtract(&others, &left);
     for (uint32_t i = 0; i < conds->count; i++) {
         Expr *cond = conds->data[i];

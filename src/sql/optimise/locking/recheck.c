@@ -362,10 +362,8 @@ static Recheck *keep_needed(Deriver *d, Plan *input)
         if (keeps[i] && step->value)
             idset_add_expr(scope, &needed, step->value);
     }
-    for (ColumnId id = 1; id < needed.words_count * 64; id++) {
-        if (idset_has(&needed, id))
-            carry(d->o, input, id);
-    }
+    for (ColumnId id = idset_next(&needed, 0); id; id = idset_next(&needed, id))
+        carry(d->o, input, id);
     for (uint32_t i = 0; i < d->all.steps.count; i++) {
         RecheckStep step = d->all.steps.data[i];
         if (!keeps[i])

@@ -111,9 +111,9 @@ static bool are_same(const ExprList *a, const ExprList *b)
     return same;
 }
 
-/* Of the sources that no outer value narrows. A probe that finds nothing reads them to their end.
- */
-static double unbounded_cost(Optimiser *o, const Plan *plan)
+/* A probe that finds nothing starts each of its scans, and reads those to their end that no outer
+   value narrows. */
+static double miss_cost(Optimiser *o, const Plan *plan)
 {
     AccessPath path;
 
@@ -122,14 +122,14 @@ static double unbounded_cost(Optimiser *o, const Plan *plan)
     if (plan->kind == PLAN_CTE_REF)
         return plan->cost;
     if (plan->kind != PLAN_SCAN) {
-        double left = unbounded_cost(o, plan->children[0]),
-               right = unbounded_cost(o, plan->children[1]);
+        double left = miss_cost(o, plan->children[0]), right = miss_cost(o, plan->children[1]);
         return plan->kind == PLAN_SETOP && plan->setop.picks_one ? MAX(left, right) : left + right;
     }
     if (plan->scan.method != SCAN_METHOD_NONE)
-        return 0;
+        return COST_LOOKUP;
     access_choose(o, plan, &plan->scan.filters, &path);
-    return path.method == SCAN_FULL && !path.terms && !path.branches.count ? plan->cost : 0;
+    return path.method == SCAN_FULL && !path.terms && !path.branches.count ? plan->cost
+                                                                           : COST_LOOKUP;
 }
 
 static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
@@ -157,7 +157,7 @@ static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
             o, needs_one_match(rel->op) ? early_first_row(o, logical) : logical, &(ExprList){0});
     if (probe->plan && probe->plan->kind == PLAN_LIMIT && needs_one_match(rel->op))
         probe->plan->cost =
-            MAX(probe->plan->cost, MISS_SHARE * unbounded_cost(o, probe->plan->children[0]));
+            MAX(probe->plan->cost, MISS_SHARE * miss_cost(o, probe->plan->children[0]));
     return probe->plan;
 }
 
