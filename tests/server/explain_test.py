@@ -54,6 +54,16 @@ def test_subplans_are_no_inputs(server):
         expect([child["Parent Relationship"] for child in filtered[0]["Plans"]] == ["InitPlan"], filtered)
 
 
+def test_a_subquery_of_many_partitions_is_shown_once(server):
+    with Client(server) as c:
+        c.rows("CREATE TABLE shared (k int, n int) PARTITION BY LIST (k); CREATE TABLE source (n int)")
+        for k in range(3):
+            c.rows(f"CREATE TABLE shared_{k} PARTITION OF shared FOR VALUES IN ({k})")
+        text = str(c.rows("EXPLAIN SELECT * FROM shared WHERE n > (SELECT max(n) FROM source)"))
+        expect(text.count("Scan on source") == 1 and text.count("Same As: InitPlan 1") == 2, text)
+        c.rows("DROP TABLE shared, source")
+
+
 def leaves(value, path=()):
     """Each scalar with the keys that lead to it."""
     if isinstance(value, dict):

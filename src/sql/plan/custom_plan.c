@@ -4,6 +4,8 @@
 // is trivial beside its cost. See custom_plan.h.
 #include "sql/plan/custom_plan.h"
 
+#include "sql/plan/seen_plans.h"
+
 /* Costs are roughly microseconds, and planning takes about 50. */
 #define GENERIC_COST_MIN    400.0
 #define GENERIC_COST_ALWAYS 20000.0
@@ -22,33 +24,40 @@ static bool adapts_itself(const Plan *plan)
     return plan->kind == PLAN_SCAN && plan->scan.method == SCAN_FULL && plan->scan.branches.count;
 }
 
-static bool add_subquery(void *cost, Expr *expr);
+typedef struct Total {
+    double cost;
+    SeenPlans seen;
+} Total;
 
-static void add_subqueries(void *cost, Expr **expr)
+static bool add_subquery(void *arg, Expr *expr);
+
+static void add_subqueries(void *total, Expr **expr)
 {
-    expr_walk(*expr, add_subquery, cost);
+    expr_walk(*expr, add_subquery, total);
 }
 
 /* A node's cost leaves out the subqueries in its expressions. */
-static void add_nested(double *cost, Plan *plan)
+static void add_nested(Total *total, Plan *plan)
 {
-    plan_each_expr(plan, add_subqueries, cost);
+    plan_each_expr(plan, add_subqueries, total);
     for (int i = 0; i < 2 && plan->children[i]; i++)
-        add_nested(cost, plan->children[i]);
+        add_nested(total, plan->children[i]);
 }
 
 static double total_cost(Plan *plan)
 {
-    double cost = plan->cost;
+    Total total = {.cost = plan->cost};
 
-    add_nested(&cost, plan);
-    return cost;
+    add_nested(&total, plan);
+    return total.cost;
 }
 
-static bool add_subquery(void *cost, Expr *expr)
+static bool add_subquery(void *arg, Expr *expr)
 {
-    if (expr->kind == EXPR_SUBQUERY)
-        *(double *)cost += total_cost(expr->subquery.plan);
+    Total *total = arg;
+
+    if (expr->kind == EXPR_SUBQUERY && seen_plans_add(&total->seen, expr->subquery.plan))
+        total->cost += total_cost(expr->subquery.plan);
     return true;
 }
 

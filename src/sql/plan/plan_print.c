@@ -6,6 +6,7 @@
 #include "sql/plan/explain_tree.h"
 #include "sql/plan/print_int.h"
 
+#include "base/map.h"
 #include "sql/deparse.h"
 #include "sql/plan/nearest.h"
 #include "sql/plan/term_plan.h"
@@ -19,6 +20,7 @@ typedef struct PlanPrinter {
     bool qualified;
     const ExecCounters *counters, *marks;
     uint32_t subplans_count;
+    U64Map *subplans; /* the first node of each; NULL: none yet */
 } PlanPrinter;
 
 /* What the nodes above leave for the line of the node below. */
@@ -89,10 +91,22 @@ static ExprPrinter begin_line(PlanPrinter *p)
         .out = p->out, .qualified = p->qualified, .scope = p->scope, .named = p->subplans_count};
 }
 
+static ExplainNode *print_head(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                               const char *type, const Above *above);
+
+/* Partitions share the subqueries of their conditions, which are shown in full only once. */
 static void add_subplan(PlanPrinter *p, ExplainNode *node, const Plan *plan, ExplainRole role,
                         const char *name)
 {
-    print_node(p, plan, node, (Above){0});
+    p->subplans = p->subplans ? p->subplans : u64map_new(p->scope);
+    const ExplainNode *first = u64map_get(p->subplans, (uintptr_t)plan);
+
+    if (first) {
+        add_text(p, print_head(p, plan, node, "Result", NULL), "Same As", str_from(first->name));
+    } else {
+        print_node(p, plan, node, (Above){0});
+        u64map_put(p->subplans, (uintptr_t)plan, array_last(&node->children));
+    }
     array_last(&node->children)->role = role;
     array_last(&node->children)->name = name;
 }

@@ -89,7 +89,7 @@ static bool survey_expr(void *arg, Expr *expr)
 
     if (expr->kind == EXPR_FUNC)
         note_call(survey, expr);
-    if (expr->kind == EXPR_SUBQUERY) {
+    if (expr->kind == EXPR_SUBQUERY && !expr->subquery.is_stable) {
         survey->touches_while_writing |=
             survey->node->kind == PLAN_MODIFY && plan_is_volatile(expr->subquery.plan);
         survey_plan(survey, expr->subquery.plan);

@@ -7,8 +7,14 @@
 #include "catalog/system_views.h"
 #include "catalog/table_shards.h"
 #include "sql/plan/routine_call.h"
+#include "sql/plan/seen_plans.h"
 
-static void add_plan(PlanTraits *traits, const Plan *plan);
+typedef struct Walk {
+    PlanTraits traits;
+    SeenPlans seen;
+} Walk;
+
+static void add_plan(Walk *walk, const Plan *plan);
 
 /* The text of such a value is, or may hold, a name from the catalog. */
 static bool is_named_type(Oid oid)
@@ -32,21 +38,22 @@ static void add_function(PlanTraits *traits, const FuncInfo *info)
 
 static bool add_node(void *arg, Expr *expr)
 {
-    PlanTraits *traits = arg;
+    Walk *walk = arg;
+    PlanTraits *traits = &walk->traits;
 
     if (expr->kind == EXPR_FUNC || expr->kind == EXPR_NULLIF || expr->kind == EXPR_ANY)
         add_function(traits, expr->func.info);
     else if (expr->kind == EXPR_CAST)
         traits->needs_session_thread |=
             is_named_type(expr->type.oid) || is_named_type(expr->args[0]->type.oid);
-    else if (expr->kind == EXPR_SUBQUERY)
-        add_plan(traits, expr->subquery.plan);
+    else if (expr->kind == EXPR_SUBQUERY && seen_plans_add(&walk->seen, expr->subquery.plan))
+        add_plan(walk, expr->subquery.plan);
     return true;
 }
 
-static void add_expr(void *traits, Expr **expr)
+static void add_expr(void *walk, Expr **expr)
 {
-    expr_walk(*expr, add_node, traits);
+    expr_walk(*expr, add_node, walk);
 }
 
 static bool changes_unique_key(const Table *table, const bool *updated)
@@ -70,19 +77,21 @@ static bool removes_keys(const ModifyPlan *modify)
            changes_unique_key(modify->table, modify->updated);
 }
 
-static void add_modification(PlanTraits *traits, const ModifyPlan *modify)
+static void add_modification(Walk *walk, const ModifyPlan *modify)
 {
     const TriggerSet *set = modify->triggers;
 
-    traits->removes_keys |= removes_keys(modify);
+    walk->traits.removes_keys |= removes_keys(modify);
     for (uint32_t i = 0; set && i < set->triggers.count; i++) {
         if (set->triggers.data[i].when)
-            expr_walk(set->triggers.data[i].when, add_node, traits);
+            expr_walk(set->triggers.data[i].when, add_node, walk);
     }
 }
 
-static void add_plan(PlanTraits *traits, const Plan *plan)
+static void add_plan(Walk *walk, const Plan *plan)
 {
+    PlanTraits *traits = &walk->traits;
+
     if (plan == NULL)
         return;
     if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.view)
@@ -92,24 +101,24 @@ static void add_plan(PlanTraits *traits, const Plan *plan)
     traits->is_recursive |= plan->kind == PLAN_RECURSIVE;
     traits->reads_cte |= plan->kind == PLAN_CTE_REF;
     if (plan->kind == PLAN_MODIFY)
-        add_modification(traits, &plan->modify);
-    plan_each_expr((Plan *)plan, add_expr, traits);
-    add_plan(traits, plan->children[0]);
-    add_plan(traits, plan->children[1]);
+        add_modification(walk, &plan->modify);
+    plan_each_expr((Plan *)plan, add_expr, walk);
+    add_plan(walk, plan->children[0]);
+    add_plan(walk, plan->children[1]);
 }
 
 PlanTraits plan_traits(const Plan *plan)
 {
-    PlanTraits traits = {0};
+    Walk walk = {0};
 
-    add_plan(&traits, plan);
-    return traits;
+    add_plan(&walk, plan);
+    return walk.traits;
 }
 
 PlanTraits expr_traits(Expr *expr)
 {
-    PlanTraits traits = {0};
+    Walk walk = {0};
 
-    expr_walk(expr, add_node, &traits);
-    return traits;
+    expr_walk(expr, add_node, &walk);
+    return walk.traits;
 }
