@@ -52,15 +52,17 @@ def test_selective_statements_read_few_rows(program):
             expect(read < 300, f"{read} rows read: {sql}")
 
 
-def test_partitions_are_not_probed_one_by_one_for_each_outer_row(program):
+def test_plans_on_many_partitions_avoid_needless_scans(program):
     with Server(program) as server, Client(server) as c:
-        c.rows("CREATE TABLE p (id int PRIMARY KEY, k int) PARTITION BY RANGE (id); CREATE INDEX ON p (k)")
+        c.rows("CREATE TABLE p (id int PRIMARY KEY, k int, n int) PARTITION BY RANGE (id); CREATE INDEX ON p (k)")
         for at in range(50):
             c.rows(f"CREATE TABLE p{at} PARTITION OF p FOR VALUES FROM ({at * 400}) TO ({at * 400 + 400})")
-        c.rows("INSERT INTO p SELECT g, g % 2000 FROM generate_series(0, 19999) g")
-        c.rows("CREATE TABLE s AS SELECT generate_series(-150, 149) AS k; ANALYZE")
-        plan = str(c.rows("EXPLAIN SELECT FROM s WHERE NOT EXISTS (SELECT FROM p WHERE p.k = s.k)"))
+        c.rows("INSERT INTO p SELECT g, g % 2000, g % 777 FROM generate_series(0, 19999) g")
+        c.rows("CREATE TABLE s AS SELECT generate_series(1, 30) AS k; ANALYZE")
+        plan = str(c.rows("EXPLAIN SELECT FROM s WHERE (k, k) IN (SELECT k, n FROM p)"))
         expect("Nested Loop" not in plan, plan[:500])
+        plan = str(c.rows("EXPLAIN SELECT FROM p a JOIN p b USING (id) WHERE a.id IS NULL ORDER BY a.id LIMIT 2"))
+        expect("Scan" not in plan, plan[:500])
         plan = str(c.rows("EXPLAIN SELECT id FROM p GROUP BY id HAVING max(k) > 0 LIMIT 2"))
         expect("First With Enough Rows" in plan, plan[:500])
 

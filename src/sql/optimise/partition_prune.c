@@ -255,8 +255,16 @@ static Plan *note_filters(Optimiser *o, Plan *scan)
     return scan;
 }
 
+/* So the binder marks a table of which it has ruled out every partition. */
+static bool is_ruled_out(const Plan *scan)
+{
+    return scan->scan.filters.count && expr_is_false(scan->scan.filters.data[0]);
+}
+
 Plan *prune_partitions(Optimiser *o, Plan *plan)
 {
+    if (plan->kind == PLAN_SCAN && is_ruled_out(plan))
+        return plan_empty(o->scope, plan);
     if (plan->kind == PLAN_SCAN && plan->scan.partition && plan->scan.partition->surveyed)
         return note_filters(o, plan);
     if (plan->kind == PLAN_SCAN && plan->scan.partition && !paths_are_off(o))

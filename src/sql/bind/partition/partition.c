@@ -255,6 +255,8 @@ Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableR
     TRY(is_partitioned ? add_scans(&e, table, NULL) : add_family_scans(&e, ref->only));
     if (e.is_given_up)
         leave_stand_in(b, item->scan, surveyed);
+    else if (e.arms.count == 0 && (e.known.conditions.count || e.known.surveyed.count))
+        array_push(b->scope, &item->scan->scan.filters, expr_bool(b->scope, false));
     if (e.is_given_up || e.arms.count == 0)
         return OK;
     item->scan = union_of(&e, e.arms.data, e.arms.count);
