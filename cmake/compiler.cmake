@@ -14,10 +14,11 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # ASSERT is on in every build; NDEBUG turns off ASSERT_SLOW. No -ffast-math: results are PostgreSQL's to the bit.
+# -fno-plt saves a jump and a page for each call into a shared library.
 foreach(language C CXX)
   set(CMAKE_${language}_FLAGS_DEBUG "-O1 -g")
   set(CMAKE_${language}_FLAGS_OPTIMIZED "-O1")
-  set(CMAKE_${language}_FLAGS_RELEASE "-O3 -g -DNDEBUG")
+  set(CMAKE_${language}_FLAGS_RELEASE "-O3 -g -DNDEBUG -fno-plt")
 endforeach()
 
 find_program(CCACHE_PROGRAM ccache)
