@@ -61,6 +61,10 @@ def test_plans_on_many_partitions_avoid_needless_scans(program):
         c.rows("CREATE TABLE s AS SELECT generate_series(1, 30) AS k; ANALYZE")
         plan = str(c.rows("EXPLAIN SELECT FROM s WHERE (k, k) IN (SELECT k, n FROM p)"))
         expect("Nested Loop" not in plan, plan[:500])
+        for condition in "n BETWEEN 9 AND 8", "n IS NULL AND n <> 3", "n < 2 AND k > 0 AND n = 5":
+            expect("Scan" not in str(c.rows(f"EXPLAIN SELECT FROM p WHERE {condition}")), condition)
+        for condition in "n BETWEEN 8 AND 8", "n IS NOT NULL AND n = 8", "n = 8 AND k >= 0 AND n < 9":
+            expect(c.value(f"SELECT count(*) FROM p WHERE {condition}") == "26", condition)
         plan = str(c.rows("EXPLAIN SELECT FROM p a JOIN p b USING (id) WHERE a.id IS NULL ORDER BY a.id LIMIT 2"))
         expect("Scan" not in plan, plan[:500])
         plan = str(c.rows("EXPLAIN SELECT id FROM p GROUP BY id HAVING max(k) > 0 LIMIT 2"))

@@ -27,8 +27,7 @@ void idset_add(Scope *scope, IdSet *set, ColumnId id);
 void idset_union(Scope *scope, IdSet *set, const IdSet *other);
 void idset_subtract(IdSet *set, const IdSet *other);
 bool idset_has(const IdSet *set, ColumnId id);
-/* The least id above `after`; 0: there is none. */
-ColumnId idset_next(const IdSet *set, ColumnId after);
+ColumnId idset_next(const IdSet *set, ColumnId after); /* the least above `after`; 0: none */
 bool idset_empty(const IdSet *set);
 /* All of `a` are in `b`. */
 bool idset_within(const IdSet *a, const IdSet *b);

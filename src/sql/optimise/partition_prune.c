@@ -3,6 +3,7 @@
 // Derives from a partition's filters a guard: a condition on parameters and outer rows that must
 // hold if the partition has a matching row. A constant false guard removes the scan; others are
 // tested when it starts. In a trial (plan/partition_survey.h), the filters are only noted.
+#include "sql/optimise/implication.h"
 #include "sql/optimise/optimise_int.h"
 #include "sql/plan/collation_key.h"
 #include "sql/plan/effects.h"
@@ -209,6 +210,8 @@ static Plan *prune_scan(Optimiser *o, Plan *scan)
     Pruning p = {.o = o, .scan = scan, .own = idset_of_plan(o->scope, scan)};
     ExprList guards = {0};
 
+    if (conjuncts_contradict(&scan->scan.filters))
+        return plan_empty(o->scope, scan);
     scan->scan.is_picked = true;
     for (p.level = scan->scan.partition; p.level; p.level = p.level->above) {
         bool is_point = false;
