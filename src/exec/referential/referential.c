@@ -359,6 +359,16 @@ static Status make_entry(Ctx *ctx, Reference *reference, const Vector *values)
     return index_check_order(ctx, index);
 }
 
+/* Only the partition that has the key, as the others would be pruned in PostgreSQL. */
+static Status lock_partition(Worker *worker, const Table *table)
+{
+    TxnVerdict verdict;
+    Status st = txn_lock_table(worker->ctx, worker->query->env->txn, table->object.oid,
+                               TABLE_ROW_SHARE, false, &verdict);
+
+    return st == OK && verdict != TXN_GRANTED ? STATUS_LOCK_WAIT : st;
+}
+
 static Status search_parents(Worker *worker, Reference *reference, const Vector *values,
                              bool *found)
 {
@@ -382,7 +392,10 @@ static Status search_parents(Worker *worker, Reference *reference, const Vector 
     }
     if (sees_newest)
         txn_consequence_end(txn, &outer);
-    return st;
+    if (st != OK || !*found)
+        return st;
+    const Table *table = reference->parents.data[reference->recent].table;
+    return table->object.oid == reference->key->references ? OK : lock_partition(worker, table);
 }
 
 /* Until it was locked, the table may have got other storage or partitions. Its key has stayed,

@@ -8,6 +8,7 @@
 #include "sql/bind/access.h"
 #include "sql/bind/security/policies.h"
 #include "sql/plan/cursor_key.h"
+#include "sql/plan/partition.h"
 
 static const struct {
     const char *words;
@@ -130,6 +131,20 @@ static void keep_key(Binder *b, ColumnId key, TargetList *targets)
     array_push(b->scope, targets, (Target){.expr = expr, .name = STR("ctid"), .junk = true});
 }
 
+/* The partitions or children that the table has been expanded to, and the levels between. */
+static void lock_scanned_tables(Binder *b, const Plan *plan)
+{
+    if (plan == NULL)
+        return;
+    if (plan->kind == PLAN_SCAN) {
+        bind_use_table(b, plan->scan.table->object.oid, TABLE_ROW_SHARE);
+        for (const ScanPartition *at = plan->scan.partition; at && at->key; at = at->above)
+            bind_use_table(b, at->key->head.parent, TABLE_ROW_SHARE);
+    }
+    lock_scanned_tables(b, plan->children[0]);
+    lock_scanned_tables(b, plan->children[1]);
+}
+
 static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *item,
                         TargetList *targets)
 {
@@ -157,6 +172,7 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
                   STR_ARGS(item->table->object.name));
     keep_key(b, item->key, targets);
     bind_use_table(b, item->table->object.oid, TABLE_ROW_SHARE);
+    lock_scanned_tables(b, item->scan);
     bind_need_any_column(b, item->table->object.oid, ACL_UPDATE);
     TRY(bind_lock_policies(b, item));
     b->writes = true;
