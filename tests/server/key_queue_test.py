@@ -52,6 +52,13 @@ def test_without_arbiter(server):
     check(server, "(10 + {}, 9) ON CONFLICT DO NOTHING")
 
 
+def test_waiters_for_two_keys_do_not_deadlock(server):
+    """One that is granted the second key must not keep it while it waits for the first. Few rounds interleave so."""
+    for _ in range(100):
+        errors = race(server, "(9, 9) ON CONFLICT DO NOTHING", "ROLLBACK")
+        expect(errors == [], f"{errors}")
+
+
 def test_behind_a_row_that_conflicts(server):
     check(server, "(1, 1), (9, 9) ON CONFLICT (id) DO NOTHING")
     check(server, "({}, NULL), (9, 9) ON CONFLICT (id) DO UPDATE SET v = 1")

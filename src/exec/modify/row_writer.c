@@ -485,6 +485,7 @@ static Status probe_keys(RowWriter *writer, const Batch *rows, const Index **hit
         keys_count += writer->indexes[i].index->unique || writer->indexes[i].index->exclusion;
     if (keys_count < 2 || relation_is_sharded(writer->table->relation_id))
         return OK;
+    txn_undo_insert(writer->txn, savepoint); /* frees a key that an earlier attempt waited for */
     if (writer->clustered)
         TRY(try_insert_row(writer, rows, hit));
     txn_undo_insert(writer->txn, savepoint);
