@@ -162,17 +162,22 @@ static bool has_before_update(ClassObjects triggers)
     return false;
 }
 
-/* UPDATE OF counts a generated column if one of its sources is set, or could be by a trigger. */
-static bool updates_listed_column(const ModifyPlan *modify, const TriggerSet *set, ClassObjects all,
-                                  const Trigger *trigger)
+/* UPDATE OF counts a generated column if one of its sources is set, or could be by a trigger. That
+   MERGE counts all of them holds only for tables that have rows. */
+static bool updates_listed_column(const Binder *b, const ModifyPlan *modify, const TriggerSet *set,
+                                  ClassObjects all, const Trigger *trigger)
 {
+    bool has_no_rows = modify->assigned && trigger->columns_count &&
+                       catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid);
     SourceSearch search = {modify->conflict ? modify->conflict->updated : modify->updated, false};
 
     for (uint32_t i = 0; search.updated && i < modify->table->columns_count; i++) {
         for (uint32_t k = 0; k < trigger->columns_count; k++) {
             if (trigger->columns[k] != modify->table->columns[i].id)
                 continue;
-            search.found |= search.updated[i] || (set->generated[i] && has_before_update(all));
+            const bool *named =
+                has_no_rows && set->generated[i] ? modify->assigned : search.updated;
+            search.found |= named[i] || (set->generated[i] && has_before_update(all));
             if (set->generated[i])
                 expr_walk(set->generated[i], find_updated_source, &search);
         }
@@ -200,7 +205,7 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
     for (uint32_t i = 0; i < all.count; i++) {
         const Trigger *trigger = (const Trigger *)all.data[i];
         BoundTrigger bound = {.trigger = trigger, .events = trigger->type & set->events};
-        if (!updates_listed_column(modify, set, all, trigger))
+        if (!updates_listed_column(b, modify, set, all, trigger))
             bound.events &= ~(uint32_t)TRIGGER_UPDATE;
         if (bound.events == 0 || trigger->mode == TRIGGER_DISABLED)
             continue;
