@@ -2,6 +2,7 @@
 //
 // ORDER BY, one item of GROUP BY, DISTINCT ON: items that may be output names, positions or
 // expressions (PostgreSQL's findTargetlistEntrySQL92); LIMIT and OFFSET.
+#include "sql/bind/expr/same_key.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
 
@@ -112,6 +113,10 @@ static Status find_target(Binder *b, const Lookup *in, const AstNode *node, uint
     TRY(bind_expr_in(b, in->level, in->clause, node, &expr));
     TRY(bind_resolve_unknown(b, &expr));
     *out = find_equal(targets, expr);
+    for (uint32_t i = 0; *out == NO_TARGET && i < targets->count; i++) {
+        if (bind_is_same_key(b, in->level, expr, targets->data[i].expr))
+            *out = i;
+    }
     if (*out == NO_TARGET && in->names_only)
         TRY(names_only_error(b, ast_start(node)));
     if (*out == NO_TARGET) {

@@ -5,6 +5,7 @@
 // arguments are all of an enclosing query belongs to that query.
 #include "func/adapt/adapt.h"
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/expr/same_key.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
@@ -180,13 +181,18 @@ done:
 }
 
 /* The same values are sorted and made distinct: ORDER BY may only name arguments. */
-static Status check_distinct_order(Binder *b, const Expr *agg)
+static Status check_distinct_order(Binder *b, Level *level, Expr *agg)
 {
     for (uint32_t i = 0; agg->agg.distinct && i < agg->agg.order_count; i++) {
         const Expr *key = agg->agg.order[i].expr;
         bool found = false;
         for (uint32_t j = 0; j < agg->args_count; j++)
             found |= expr_equal(key, agg->args[j]);
+        for (uint32_t j = 0; !found && j < agg->args_count; j++) {
+            found = bind_is_same_key(b, level, key, agg->args[j]);
+            if (found)
+                agg->agg.order[i].expr = expr_copy(b->scope, agg->args[j]);
+        }
         if (!found)
             return bind_at(b, key->location,
                            error_raise(b->ctx, E_INVALID_COLUMN_REFERENCE,
@@ -489,7 +495,7 @@ Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     level->in_aggregate = nested;
     level->no_sets = no_sets;
     TRY(st);
-    TRY(check_distinct_order(b, agg));
+    TRY(check_distinct_order(b, level, agg));
     TRY(bind_collate_aggregate(b, agg));
     if (ast->distinct)
         TRY(bind_rendered_distinct(b, agg));

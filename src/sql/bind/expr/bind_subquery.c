@@ -3,6 +3,7 @@
 // Subqueries in expressions: scalar, EXISTS, IN/ANY/ALL, ARRAY. The query is bound one level down;
 // what it takes from outside is noted for the optimiser, which unnests it.
 #include "sql/bind/derived/derived.h"
+#include "sql/bind/expr/same_key.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
@@ -329,6 +330,37 @@ static Expr *match_earlier(Binder *b, Level *level, const AstNode *ast, Expr *ex
     }
     array_push(b->scope, &level->sublinks, entry);
     return expr;
+}
+
+typedef struct Sublinks {
+    Binder *b;
+    Level *level;
+} Sublinks;
+
+static Expr *use_first_alike(void *arg, Expr *expr)
+{
+    const Sublinks *in = arg;
+    SublinkEntry *all = in->level->sublinks.data, *own = NULL;
+
+    for (uint32_t i = in->level->sublinks.count; expr->kind == EXPR_SUBQUERY && i-- > 0;) {
+        if (all[i].expr->kind != EXPR_SUBQUERY)
+            continue;
+        if (own ? str_equal(entry_text(in->b, own), entry_text(in->b, &all[i]))
+                : all[i].expr->subquery.plan == expr->subquery.plan)
+            own = &all[i];
+    }
+    if (own)
+        expr->subquery.plan = own->expr->subquery.plan;
+    return expr;
+}
+
+bool bind_is_same_key(Binder *b, Level *level, const Expr *key, const Expr *earlier)
+{
+    Sublinks in = {b, level};
+
+    return level->sublinks.count > 1 && key->kind == earlier->kind &&
+           expr_equal(expr_rewrite(b->scope, key, use_first_alike, &in),
+                      expr_rewrite(b->scope, earlier, use_first_alike, &in));
 }
 
 // --- by kind -----------------------------------------------------------------------------------
