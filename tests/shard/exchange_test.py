@@ -103,6 +103,32 @@ def test_a_cancel_frees_the_outboxes(server):
         wait_for(lambda: not temporary_files(server), "the end of the outboxes")
 
 
+def test_a_planned_transfer_waits_for_a_query(server):
+    cluster = server.cluster
+    with connect(server) as client, connect(server) as other:
+        wanted = client.rows(JOIN)
+        home = cluster.leader()
+        node = next(node for node in cluster.nodes if node is not home and node.address != server.address)
+        led = f"SELECT count(*) FROM dbaspot.shards WHERE leader = {node.id()}"
+
+        def outlives_the_request():  # unless the query takes longer than a transfer waits, or runs elsewhere
+            cluster.await_shards("count(DISTINCT leader) = 3")
+            seen = node.text().count("handing leadership over")
+            client.rows("ROLLBACK; BEGIN; SELECT FROM whole.a LIMIT 1")
+            with cluster.stopped_at(cluster.nodes, "chunk-wanted", lambda: client.run(JOIN)) as outcome:
+                home.admin("drain", node.id())
+                wait_for(lambda: node.text().count("handing leadership over") > seen, "the request")
+                begun = len(node.text())
+                other.rows("SELECT pg_sleep(0.5)")
+                has_waited = "is the leader" not in node.text()[begun:] and other.value(led) != "0"
+            rows = [[value.decode() for value in m.columns()] for m in outcome.result() if m.kind == "D"]
+            wait_for(lambda: other.value(led) == "0", "the transfer")
+            home.admin("resume", node.id())
+            return has_waited and rows == wanted
+        wait_for(outlives_the_request, "a query that outlives the request")
+    cluster.await_shards("count(DISTINCT leader) = 3")
+
+
 def test_a_lost_outbox_fails_the_statement(server):
     cluster = server.cluster
     with connect(server) as client:

@@ -19,7 +19,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path.append(str(HERE.parent / "shard"))
 
-from sharded import STEADY, Failed, ShardedCluster, expect, expect_equal, expect_error, wait_for  # noqa: E402
+from sharded import STEADY, Failed, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire  # noqa: E402
 
 OLDEST = "5"
 TABLES = """CREATE TABLE plain (k int PRIMARY KEY);
@@ -91,11 +91,19 @@ class Load:
                 client.result()
 
     def check(self, node):
-        for table, keys in self.done.items():
+        """A node that returns takes its sets back, which can end a transaction block as the manual says."""
+        def read(table, keys):
             with node.connect() as client:
                 client.rows("BEGIN ISOLATION LEVEL REPEATABLE READ")
-                expect_equal(client.rows(f"SELECT k FROM {table} WHERE k = {keys[-1]}"), [[str(keys[-1])]])
-                expect_equal([int(row[0]) for row in client.rows(f"SELECT k FROM {table} ORDER BY k")], sorted(keys))
+                for text, wanted in ((f"WHERE k = {keys[-1]}", keys[-1:]), ("ORDER BY k", sorted(keys))):
+                    answer = client.run(f"SELECT k FROM {table} {text}")
+                    if wire.error_of(answer) == "40001":
+                        return False
+                    expect(not wire.error_of(answer), f"{table}: {answer}")
+                    expect_equal([int(message.columns()[0]) for message in answer if message.kind == "D"], wanted)
+            return True
+        for table, keys in self.done.items():
+            expect(any(read(table, keys) for _ in range(4)), f"{table} is never read")  # more often than there are sets
 
 
 def start_as(node, build):

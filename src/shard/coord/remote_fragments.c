@@ -118,7 +118,7 @@ static Status send_tasks(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, Fr
 
     for (FragmentTask *task = tasks; task < tasks + count; task++) {
         SetCall *call = task->call;
-        header = (SetHeader){.read_ts = snapshot->cluster_ts};
+        header = (SetHeader){.pid = txn_profile(self->txn).pid, .read_ts = snapshot->cluster_ts};
         read_time_stamp(self, task->set, &header);
         if (call->replica) {
             strbuf_append_str(set_call_begin(call, CALL_SYNC, header), strbuf_str(&task->pieces));
@@ -131,6 +131,7 @@ static Status send_tasks(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, Fr
         SetCall *call = task->call;
         if (call->replica && set_call_finish(ctx, call) == OK)
             send_task(task, (SetHeader){.flags = HEADER_ANY_REPLICA,
+                                        .pid = header.pid,
                                         .read_ts = header.read_ts,
                                         .synced_ts = bytes_take_u64(&call->call.reply)});
     }

@@ -88,6 +88,7 @@ void fragment_run_end(Branch *branch)
         outboxes_remove(run->service->outboxes, run->outbox_id);
     branch->fragment = NULL;
     branch->participant->service->fragments_count--;
+    branch->participant->leader->fragments--;
     ctx_free(&run->ctx);
     strbuf_free(&run->queued);
     condition_free(&run->changed);
@@ -147,6 +148,34 @@ Status fragment_serve_sync(Ctx *ctx, Served *call)
     return storage_leader_changed(ctx);
 }
 
+static bool has_other_branch(Participant *participant, const Branch *own)
+{
+    mutex_lock(&participant->mutex);
+    const Branch *other = participant->branches;
+    while (other && (other == own || other->pid != own->pid || !own->pid))
+        other = other->next;
+    mutex_unlock(&participant->mutex);
+    return other != NULL;
+}
+
+/* Counts the fragment, before it reads the role, so that a planned transfer of the leadership waits
+   for it. Once the transfer waits for nothing but fragments, a new query goes to the successor. */
+static bool admit(const Served *call)
+{
+    Participant *leader = call->participant->leader;
+
+    leader->fragments++;
+    if (!leader->is_serving)
+        return true;
+    ClusterRole role = cluster_view(leader->group).role;
+    if (role == CLUSTER_LEADING ||
+        (role == CLUSTER_HANDING_OVER &&
+         (leader->transactions || has_other_branch(call->participant, call->branch))))
+        return true;
+    leader->fragments--;
+    return false;
+}
+
 Status fragment_serve_start(Ctx *ctx, Served *call)
 {
     Status st = OK;
@@ -164,6 +193,8 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
         TRY(await_pieces(ctx, call, pieces));
     TRY(branch_snapshot(ctx, call, 0, &snapshot));
     TRY(hidden_check(ctx, snapshot, UINT64_MAX));
+    if (!admit(call))
+        return storage_leader_changed(ctx);
     FragmentRun *run = call->branch->fragment =
         run_new(call->participant, snapshot, pieces, call->body.rest);
     call->service->fragments_count++;

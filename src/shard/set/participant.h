@@ -45,7 +45,10 @@ typedef struct Participant {
        that its storage can read. Otherwise zeros. */
     _Atomic Timestamp restored_ts, founded_ts;
     _Atomic bool is_serving, is_stopping;
-    _Atomic uint32_t transactions; /* open branches, for a planned transfer */
+    /* What a planned transfer waits for: branches with writes or locks, and query fragments. A
+       reader's are counted in `leader`, the replica's other participant; else it is this one. */
+    _Atomic uint32_t transactions, fragments;
+    struct Participant *leader;
     Thread resolver;
 
     Mutex mutex;

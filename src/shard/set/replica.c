@@ -82,7 +82,10 @@ static void on_event(void *arg UNUSED)
 
 static uint32_t count_transactions(void *arg)
 {
-    return ((Replica *)arg)->participant.transactions;
+    const Participant *leader = &((Replica *)arg)->participant;
+    uint32_t transactions = leader->transactions; /* first, since they let fragments in */
+
+    return transactions + leader->fragments;
 }
 
 static uint32_t drain(void *arg, bool drains)
@@ -465,6 +468,7 @@ void replica_init(Replica *self, ShardService *service, SetId id, const char *se
     participant_init(&self->participant, service);
     participant_init(&self->reader, service);
     self->reader.is_reader = true;
+    self->reader.leader = self->participant.leader = &self->participant;
 }
 
 Status replica_find_on_disk(Ctx *ctx, Replica *self, Scope *scratch)
