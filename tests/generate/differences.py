@@ -37,7 +37,7 @@ INTENDED = {
         "The constraint goes with its column, as a partial index does. The released versions accept it.",
         "sql.md", "needs no `CASCADE` for an exclusion constraint that has the column only in its `WHERE`"),
     "pending-events": Intended(
-        "A key that has its match is checked at once, so nothing is left to do for it.",
+        "A key that has its match is checked at once, so nothing is left to do for it. A new index changes no pending check.",
         "sql.md", "only while a deferred check could still fail"),
     "lenient-partitions": Intended(
         "These statements take their locks on all partitions, so they need no restriction.",

@@ -211,6 +211,8 @@ class Comparison:
             return intended("concurrent-creation")
         if any(theirs.get(name) == "ERROR 55006" for name in self.has_cursor):
             return intended("alter-with-cursor")
+        if any(theirs[name] == "ERROR 55006" for name in differing):
+            return intended("pending-events")
         if all(name != step.name and self._awaited_refilled_key(name) for name in differing):
             return intended("key-lookup-runs-again")
         if differing & self.reuses_key & self.keeps_snapshot:
