@@ -221,8 +221,7 @@ Status incremental_overlays(Ctx *ctx, Scope *scope, const PlannedStatement *stat
     bool is_behind;
 
     *out = NULL;
-    /* A statement that reads such a view also lists the view's tables. */
-    if (statement->tables_count < 2 || !statement->authorized || !env->catalog || !env->snapshot)
+    if (!statement->reads_incremental || !statement->authorized || !env->catalog || !env->snapshot)
         return OK;
     for (uint32_t i = 0; i < statement->tables_count; i++) {
         const Object *object = catalog_by_oid(env->catalog, statement->tables[i]);

@@ -249,13 +249,6 @@ static const StageOps modify_ops = {.name = "modify", .open = modify_open, .push
 
 // --- building -----------------------------------------------------------------------------------
 
-static bool has_join(const Plan *plan)
-{
-    if (plan == NULL)
-        return false;
-    return plan->kind == PLAN_JOIN || has_join(plan->children[0]) || has_join(plan->children[1]);
-}
-
 static void note_subquery(void *arg, Expr **expr)
 {
     *(bool *)arg |= (*expr)->kind != EXPR_COLUMN && expr_has_subquery(*expr);
@@ -309,38 +302,12 @@ static RowStore **store_ref(Query *query, RowStore *store)
     return ref;
 }
 
-static bool note_cursor_key(void *found, Expr *expr)
-{
-    if (expr->kind == EXPR_FUNC && expr->func.info == &cursor_key_func)
-        *(Expr **)found = expr;
-    return true;
-}
-
-static void search_cursor_key(void *found, Expr **expr)
-{
-    if ((*expr)->kind != EXPR_COLUMN)
-        expr_walk(*expr, note_cursor_key, found);
-}
-
-/* A call that WHERE CURRENT OF has become; NULL if there is none. */
-static const Expr *find_cursor_key(const Plan *plan)
-{
-    const Expr *found = NULL;
-
-    plan_each_expr((Plan *)plan, search_cursor_key, (void *)&found);
-    for (int i = 0; i < 2 && plan->children[i] && found == NULL; i++)
-        found = find_cursor_key(plan->children[i]);
-    return found;
-}
-
 /* Runs before the first row, so that a broken expression or a cursor that stands on no row fails
    even if no row comes. */
 static Status modify_prepare(Query *query, void *arg)
 {
     Status st = OK;
-    const Plan *plan = ((const ModifyStage *)arg)->plan;
-    const Expr *cursor_key =
-        plan->modify.kind == MODIFY_INSERT ? NULL : find_cursor_key(plan->children[0]);
+    const Expr *cursor_key = ((const ModifyStage *)arg)->plan->modify.cursor_key;
     Eval *eval;
     Datum key;
 
@@ -369,7 +336,7 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     }
     self->plan = plan;
     self->joins = modify->kind != MODIFY_INSERT && modify->table->object.kind == OBJECT_TABLE &&
-                  has_join(child);
+                  modify->has_join;
     /* A routine sees the rows written before its call; the statement itself does not. */
     if (query_runs_routines(query))
         buffered = false;

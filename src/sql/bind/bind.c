@@ -3,6 +3,7 @@
 // The binder's doors: statements and stored expressions. It makes the Binder, hands over to the
 // statement's file, and fills in what a finished statement tells besides its plan.
 #include "catalog/external/external.h"
+#include "catalog/incremental/incremental.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
@@ -253,6 +254,9 @@ Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statem
     out->tables = b.tables.data;
     out->table_modes = b.table_modes.data;
     out->tables_count = b.tables.count;
+    for (uint32_t i = 0; b.tables.count > 1 && i < b.tables.count; i++) /* it comes with a source */
+        out->reads_incremental |=
+            incremental_state_relation(catalog_by_oid(env->catalog, b.tables.data[i])) != 0;
 done:
     return st;
 }

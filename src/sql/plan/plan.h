@@ -124,6 +124,9 @@ typedef struct ModifyPlan {
     PlanColumn *returned;
     uint32_t returned_count;
     bool has_unmatched_target; /* MERGE: WHEN NOT MATCHED BY SOURCE */
+    /* What plan_resolve has found below, unless this is an INSERT. */
+    bool has_join;
+    const Expr *cursor_key; /* a call that WHERE CURRENT OF has become; NULL: none */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */
@@ -259,6 +262,7 @@ typedef struct PlannedStatement {
     bool runs_routines;     /* calls user-defined code or fires triggers */
     bool waits_in_place;    /* for row locks, instead of running again */
     bool reads_outside;     /* files or servers, as they were described for this one execution */
+    bool reads_incremental; /* an incremental view is among its tables */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
     uint64_t catalog_version;            /* stale when the catalog's differs */
     uint64_t joins_tried;                /* while it was planned */

@@ -272,6 +272,29 @@ static void resolve_exprs(Resolver *r, Plan *plan, const Visible *index)
     }
 }
 
+static bool note_cursor_key(void *modify, Expr *expr)
+{
+    if (expr->kind == EXPR_FUNC && expr->func.info == &cursor_key_func)
+        ((ModifyPlan *)modify)->cursor_key = expr;
+    return true;
+}
+
+static void search_cursor_key(void *modify, Expr **expr)
+{
+    if ((*expr)->kind != EXPR_COLUMN)
+        expr_walk(*expr, note_cursor_key, modify);
+}
+
+/* Once for the plan, since an execution may build only one of a thousand partitions. */
+static void survey_source(ModifyPlan *modify, Plan *source)
+{
+    modify->has_join |= source->kind == PLAN_JOIN;
+    if (!modify->cursor_key)
+        plan_each_expr(source, search_cursor_key, modify);
+    for (int i = 0; i < 2 && source->children[i]; i++)
+        survey_source(modify, source->children[i]);
+}
+
 static void resolve_plan(Resolver *r, Plan *plan, const Enclosing *enclosing, const Visible *index)
 {
     if (r->status != OK || u64map_get(r->seen, (uintptr_t)plan))
@@ -282,6 +305,8 @@ static void resolve_plan(Resolver *r, Plan *plan, const Enclosing *enclosing, co
     resolve_exprs(r, plan, index);
     if (plan->children[0])
         resolve_plan(r, plan->children[0], enclosing, index);
+    if (plan->kind == PLAN_MODIFY && plan->modify.kind != MODIFY_INSERT && r->status == OK)
+        survey_source(&plan->modify, plan->children[0]);
     if (plan->children[1] == NULL || r->status != OK)
         return;
     Visible left = view_of(plan->children[0]);
