@@ -97,7 +97,8 @@ static uint64_t *bitmap_range(Scope *scope, const uint64_t *bits, uint32_t first
 
 void batch_range(Batch *out, Scope *scope, const Batch *batch, uint32_t first, uint32_t rows)
 {
-    Vector *columns = scope_new_array(scope, Vector, batch->columns_count);
+    Vector *columns = scope_new_scratch(scope, Vector, batch->columns_count);
+    uint64_t *one_null = rows == 1 ? scope_new(scope, uint64_t) : NULL;
 
     ASSERT(first + rows <= batch->rows_count);
     for (uint32_t i = 0; i < batch->columns_count; i++) {
@@ -108,7 +109,9 @@ void batch_range(Batch *out, Scope *scope, const Batch *batch, uint32_t first, u
         if (v->form != VECTOR_FLAT)
             continue;
         v->values = (char *)v->values + (size_t)first * phys_size[v->phys];
-        if (v->validity && (first & 63))
+        if (v->validity && one_null)
+            v->validity = bitmap_get(v->validity, first) ? NULL : one_null;
+        else if (v->validity && (first & 63))
             v->validity = bitmap_range(scope, v->validity, first, rows);
         else if (v->validity)
             v->validity += first >> 6;

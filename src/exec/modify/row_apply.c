@@ -138,9 +138,10 @@ done:
 static Status apply_row(RowWriter *writer, const Batch *rows, uint32_t at, Applied *applied)
 {
     Status st = OK;
-    Batch row;
+    Batch row = *rows;
 
-    batch_range(&row, writer->worker->batch, rows, at, 1);
+    if (rows->rows_count > 1)
+        batch_range(&row, writer->worker->batch, rows, at, 1);
     TRY(row_writer_before(writer, writer->plan->kind, &row));
     TRY(row_writer_write(writer, &row, applied));
 done:

@@ -4,6 +4,7 @@
 // columnar store per relation and event, which also is the transition table.
 #include "exec/trigger/trigger.h"
 
+#include "base/scratch.h"
 #include "catalog/routine/builtin.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
@@ -249,20 +250,33 @@ void trigger_queue_rewind(TriggerQueue *queue, const TriggerQueue *before)
     }
 }
 
+/* Of one row. Most columns come back from a trigger as they were. */
+static bool is_in_vector(const Datum *value, const Vector *column)
+{
+    uint32_t at = vector_index(column, 0);
+    size_t bytes = phys_size[column->phys];
+    bool is_null = column->validity && !bitmap_get(column->validity, at);
+
+    return type_equal(value->type, column->type) && value->is_null == is_null &&
+           (is_null || memcmp(value->bytes, (const char *)column->values + at * bytes, bytes) == 0);
+}
+
 static Status replace_values(const Triggers *self, Scope *scope, const Datum *values, Batch *row)
 {
     Status st = OK;
     uint32_t count = self->set->shape.count;
-    const Datum **params = scope_new_array(scope, const Datum *, count + 1);
+    const Datum **params = scope_new_scratch(scope, const Datum *, count + 1);
     ScalarEnv env = self->env;
 
-    row->columns = memcpy(scope_new_array(scope, Vector, row->columns_count + 1), row->columns,
+    row->columns = memcpy(scope_new_scratch(scope, Vector, row->columns_count + 1), row->columns,
                           row->columns_count * sizeof(Vector));
     env.params = params;
     env.params_count = count;
     for (uint32_t i = 0; i < count; i++)
         params[i] = &values[i];
     for (uint32_t i = 0; i < count; i++) {
+        if (!self->generated[i] && is_in_vector(&values[i], &row->columns[i]))
+            continue;
         Datum value = values[i];
         if (self->generated[i])
             TRY(scalar_run(&env, self->generated[i], &value));

@@ -105,10 +105,11 @@ static Status bind_trigger(PlRun *r, const TriggerFiring *firing)
         const Datum *row = i == PL_NEW   ? firing->rows[TRIGGER_NEW_ROW]
                            : i == PL_OLD ? firing->rows[TRIGGER_OLD_ROW]
                                          : NULL;
-        pl_define(r, i, r->program->variables.data[i]->type, i <= PL_OLD ? firing->shape : NULL);
-        slot->cell.value.is_null = row == NULL;
-        for (uint32_t k = 0; row && k < firing->shape->count; k++)
-            slot->fields[k].value = row[k];
+        DeclaredType type = r->program->variables.data[i]->type;
+        if (row)
+            pl_define_row(r, i, type, firing->shape, row);
+        else
+            pl_define(r, i, type, i <= PL_OLD ? firing->shape : NULL);
         if (texts[i].ptr)
             slot->cell.value = datum_string(slot->type.base.oid, texts[i]);
     }

@@ -57,6 +57,9 @@ Variables pl_variables(const PlProgram *program);
 Status pl_resolve_type(Session *session, PlProgram *program, PlVariable *variable);
 /* Gives a slot its type and makes it NULL. `shape` must outlive the call. */
 void pl_define(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape);
+/* The same with a value, whose fields it shares. */
+void pl_define_row(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape,
+                   const Datum *row);
 /* The same with the variable's declared type. */
 Status pl_reset(PlRun *r, uint32_t slot);
 Status pl_read(PlRun *r, Scope *scope, uint32_t slot, Datum *out);

@@ -2,6 +2,7 @@
 //
 // Stores variables and serves them to embedded SQL. A row variable is kept as separate fields, so
 // reading or assigning one does not touch the others.
+#include "base/scratch.h"
 #include "exec/eval/cell_change.h"
 #include "plpgsql/run/extra_checks.h"
 #include "plpgsql/run/run.h"
@@ -73,7 +74,7 @@ Status pl_read_fields(PlRun *r, Scope *scope, const PlSlot *slot, Datum **out)
 {
     Status st = OK;
 
-    *out = scope_new_array(scope, Datum, slot->shape->count + 1);
+    *out = scope_new_scratch(scope, Datum, slot->shape->count + 1);
     for (uint32_t i = 0; i < slot->shape->count; i++) {
         if (slot->fields[i].editor)
             TRY(scalar_cell_refresh(r->ctx, &slot->fields[i]));
@@ -124,6 +125,19 @@ void pl_define(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape
     to->type = type;
     to->shape = shape;
     clear(to);
+}
+
+void pl_define_row(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape,
+                   const Datum *row)
+{
+    PlSlot *to = &r->slots[slot];
+
+    pl_define(r, slot, type, NULL);
+    to->shape = shape;
+    to->fields = scope_new_scratch(scope_of(r, to), ScalarCell, shape->count + 1);
+    to->cell.value.is_null = false;
+    for (uint32_t i = 0; i < shape->count; i++)
+        to->fields[i] = (ScalarCell){.value = row[i]};
 }
 
 Status pl_resolve_type(Session *session, PlProgram *program, PlVariable *variable)

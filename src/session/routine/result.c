@@ -2,6 +2,7 @@
 //
 // Converts what a routine returns to its declared type, and checks the shape of returned rows.
 // The languages' RETURN statements call it, on the session's thread.
+#include "base/scratch.h"
 #include "catalog/sync/versions.h"
 #include "exec/eval/scalar.h"
 #include "session/routine/routine_int.h"
@@ -56,7 +57,7 @@ Status routine_return_row(Invocation *invocation, Scope *scratch, const RowShape
     const RowShape *wanted = invocation->columns ? invocation->columns : shape;
     TriggerFiring *trigger = invocation->trigger;
     Datum *values =
-        scope_new_array(trigger ? invocation->result_scope : scratch, Datum, shape->count + 1);
+        scope_new_scratch(trigger ? invocation->result_scope : scratch, Datum, shape->count + 1);
     Datum row;
 
     if (trigger || wanted->count != shape->count)
@@ -66,14 +67,12 @@ Status routine_return_row(Invocation *invocation, Scope *scratch, const RowShape
                     : "returned record type does not match expected record type"));
     for (uint32_t i = 0; i < shape->count; i++) {
         const Column *column = &wanted->columns[i];
+        Oid domain = column->domain == shape->columns[i].domain ? 0 : column->domain;
         values[i] = fields[i];
-        TRY(nested_cast(invocation->session, scratch,
-                        (DeclaredType){.base = column->type,
-                                       .domain = column->domain == shape->columns[i].domain
-                                                     ? 0
-                                                     : column->domain},
-                        &values[i]));
-        if (trigger)
+        if (domain || !type_equal(fields[i].type, column->type))
+            TRY(nested_cast(invocation->session, scratch,
+                            (DeclaredType){.base = column->type, .domain = domain}, &values[i]));
+        if (trigger && !values[i].is_null)
             values[i] = datum_copy(invocation->result_scope, &values[i]);
     }
     if (trigger) {
