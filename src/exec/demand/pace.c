@@ -103,10 +103,19 @@ done:
 static const StageOps single_rows_ops = {
     .name = "single rows", .open = single_rows_open, .push = single_rows_push};
 
+static bool observes_order(const Plan *node)
+{
+    if (node_is_volatile(node))
+        return true;
+    if (node->kind == PLAN_JOIN)
+        return plan_is_volatile(node->children[1]) ||
+               (node->join.dependent && plan_reads_settings(node->children[1]));
+    return node->kind == PLAN_PROJECT && node_reads_settings(node);
+}
+
 Stage *pace_before(Query *query, const Plan *node, Stage *to)
 {
-    if (!query->row_by_row || !(node_is_volatile(node) ||
-                                (node->kind == PLAN_JOIN && plan_is_volatile(node->children[1]))))
+    if (!query->row_by_row || !observes_order(node))
         return to;
     Stage *stage = scope_new(query->scope, Stage);
     stage->key_prefix = to->key_prefix;

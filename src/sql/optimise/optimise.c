@@ -31,7 +31,7 @@ typedef struct Survey {
     Ctx *ctx;
     uint32_t depth;
     uint32_t cte_max;
-    bool has_limit;
+    bool has_limit, has_subquery;
     Status status;
 } Survey;
 
@@ -39,8 +39,10 @@ static void survey_plan(Survey *s, const Plan *plan);
 
 static bool survey_node(void *arg, Expr *expr)
 {
-    if (expr->kind == EXPR_SUBQUERY)
+    if (expr->kind == EXPR_SUBQUERY) {
+        ((Survey *)arg)->has_subquery = true;
         survey_plan(arg, expr->subquery.plan);
+    }
     return ((Survey *)arg)->status == OK;
 }
 
@@ -60,6 +62,7 @@ static void survey_plan(Survey *s, const Plan *plan)
         return;
     }
     s->has_limit |= plan->kind == PLAN_LIMIT;
+    s->has_subquery |= plan->kind == PLAN_JOIN && plan->join.dependent;
     if (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE)
         s->cte_max = MAX(s->cte_max, plan->cte.id);
     plan_each_expr((Plan *)plan, survey_expr, s);
@@ -440,6 +443,7 @@ static Status plan_statement(Optimiser *o)
     TRY(survey.status);
     o->cte_next = survey.cte_max + 1;
     o->has_limit = survey.has_limit;
+    o->may_change_settings = survey.has_subquery && plan_may_change_settings(o->statement->plan);
     locking_plan(o);
     TRY(rewrite_logical(o));
     origins_note(o, o->statement->plan);

@@ -21,9 +21,11 @@ typedef struct StateUse {
 typedef struct Survey {
     StateUse uses[STATES_MAX];
     uint32_t uses_count;
-    const Plan *node; /* whose expressions are being visited */
+    const Plan *node;   /* whose expressions are being visited */
+    bool enters_stable; /* subqueries */
     bool is_shared;
     bool touches_while_writing;
+    bool touches_anything, reads_settings;
 } Survey;
 
 static void survey_plan(Survey *survey, const Plan *plan);
@@ -70,6 +72,8 @@ static void note_call(Survey *survey, const Expr *call)
 {
     const FuncInfo *info = call->func.info;
 
+    survey->reads_settings |=
+        info->volatility != IMMUTABLE && (info->is_routine || info->is_session_constant);
     if (info->volatility != VOLATILE || info->touches == TOUCHES_NOTHING)
         return;
     survey->touches_while_writing |= survey->node->kind == PLAN_MODIFY;
@@ -80,7 +84,7 @@ static void note_call(Survey *survey, const Expr *call)
     else if (info->touches == TOUCHES_CLOCK)
         note_state(survey, STATE_CLOCK);
     else
-        survey->is_shared = true;
+        survey->is_shared = survey->touches_anything = true;
 }
 
 static bool survey_expr(void *arg, Expr *expr)
@@ -89,7 +93,7 @@ static bool survey_expr(void *arg, Expr *expr)
 
     if (expr->kind == EXPR_FUNC)
         note_call(survey, expr);
-    if (expr->kind == EXPR_SUBQUERY && !expr->subquery.is_stable) {
+    if (expr->kind == EXPR_SUBQUERY && (!expr->subquery.is_stable || survey->enters_stable)) {
         survey->touches_while_writing |=
             survey->node->kind == PLAN_MODIFY && plan_is_volatile(expr->subquery.plan);
         survey_plan(survey, expr->subquery.plan);
@@ -107,7 +111,7 @@ static void survey_node(Survey *survey, const Plan *plan)
 {
     survey->node = plan;
     if (plan->kind == PLAN_MODIFY && modify_has_before_row(&plan->modify))
-        survey->is_shared = survey->touches_while_writing = true;
+        survey->is_shared = survey->touches_while_writing = survey->touches_anything = true;
     each_own_expr(plan, survey_slot, survey);
 }
 
@@ -149,6 +153,30 @@ RowOrder modify_row_order(const Plan *modify, Expr *const *exprs, uint32_t count
             expr_walk(exprs[i], survey_expr, &survey);
     }
     return order_of(&survey);
+}
+
+bool plan_may_change_settings(const Plan *plan)
+{
+    Survey survey = {0};
+
+    survey_plan(&survey, plan);
+    return survey.touches_anything;
+}
+
+bool plan_reads_settings(const Plan *plan)
+{
+    Survey survey = {.enters_stable = true};
+
+    survey_plan(&survey, plan);
+    return survey.reads_settings;
+}
+
+bool node_reads_settings(const Plan *plan)
+{
+    Survey survey = {.enters_stable = true};
+
+    survey_node(&survey, plan);
+    return survey.reads_settings;
 }
 
 static void find_volatile(void *found, Expr **expr)

@@ -13,7 +13,13 @@ RowOrder plan_row_order(const Plan *plan);
 /* The same for a modification whose rows `exprs` complete or filter. An entry may be NULL. */
 RowOrder modify_row_order(const Plan *modify, Expr *const *exprs, uint32_t count);
 
+/* A stable call can change its value within a statement: it reads a setting or the current role, or
+   is a routine that may, while a volatile call or a BEFORE trigger sets them. */
+bool plan_may_change_settings(const Plan *plan);
+bool plan_reads_settings(const Plan *plan);
+
 /* These look at the node's own expressions and their subqueries, but not at its children. */
+bool node_reads_settings(const Plan *plan);
 bool node_is_volatile(const Plan *plan);
 bool node_is_partial(const Plan *plan);
 

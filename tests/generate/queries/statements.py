@@ -18,6 +18,13 @@ CONSUMERS = ["§ into r", "§ into strict r", "execute $q$ § $q$ into r", "exec
              "for r in § loop exit; end loop", "for r in execute $q$ § $q$ loop k = k + 1; exit when k = 12; end loop",
              "open c no scroll for §; fetch c into r", "open c no scroll for execute $q$ § $q$; move forward 3 in c",
              "return query select q.n::text from (§) q", "return query execute $q$ select q.n::text from (§) q $q$"]
+SETTING_READERS = ["current_setting('my.k')::int", "inlined_k()", "called_k()"]
+SETTING_SETUP = [
+    "set local my.k = 0", "create table numbers as select n from generate_series(1, 90) n",
+    "create function set_k(k int) returns text language plpgsql as $$ begin return set_config('my.k', k::text, true); end $$",
+    "create function inlined_k() returns int stable language sql as $$ select current_setting('my.k')::int $$",
+    "create function called_k() returns int stable language plpgsql as $$ begin return current_setting('my.k'); end $$",
+    "create function noting() returns trigger language plpgsql as $$ begin perform set_k(new.id); return new; end $$"]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -134,6 +141,8 @@ class Statements(Idioms):
 
     def volatile(self):
         """Calls that observe each other, over rows in a known order. The sequence shows how many were made."""
+        if self.pick([False, False, True]):
+            return self.changing_setting()
         rows = self.ordered((), 1, limit=" limit 20")
         source = self.item("(§) as {}", [rows.node], rows.fields)
         condition = self.expression("bool", Scope(source.columns), 1)
@@ -143,6 +152,31 @@ class Statements(Idioms):
         query = sql("select §, * from §§", some(calls), source.node, self.pick(["", " limit 2", " limit 2 offset 1"]))
         uses = self.pick([[query], [sql("declare c no scroll cursor for §", query), "fetch 2 from c"]])
         return step("create sequence s", "select nextval('s')", *uses, "select currval('s')")
+
+    def changing_setting(self):
+        """Each row changes a setting, and stable calls read it. Only an order that PostgreSQL's plans all have is relied on."""
+        def setter(value):
+            return self.pick([f"set_config('my.k', {value}::text, true)", f"set_k({value})"])
+
+        def subquery(value):
+            tail = f"from numbers where n % 3 = {self.pick(SETTING_READERS)} and {self.pick(['n >=', 'n % 2 =', 'n <>'])} {value}"
+            return self.pick([f"select count(*) {tail}", f"select sum(n) {tail} having count(*) > 1", f"select n {tail} order by 1 limit 1",
+                              f"select max(n) {tail} group by n > 0"])
+        rows = f"generate_series(1, {self.pick([2, 5, 70])}) i"
+        reader = self.pick([*SETTING_READERS, f"({subquery('i')})", f"exists ({subquery('i')} offset 0)::int"])
+        uses = self.pick([
+            [f"select i, {setter('i')}, {reader} from {rows}"],
+            [f"select i, case when {setter('i')} is not null then {reader} end from {rows}"],
+            [f"select i, {reader} from (select i, {setter('i')} from {rows}) s"],
+            [f"select i, l.* from {rows}, {setter('i')} s {self.pick(['cross join lateral ({}) l', 'left join lateral ({}) l on true'])}"
+             .format(subquery("s::int"))],
+            [f"insert into noted (id) select i from {rows} returning *"],
+            [f"insert into noted select i, {reader} from {rows} returning *"],
+            [f"merge into noted using {rows} on false when not matched then insert (id) values (i)", "select * from noted order by 1"],
+            [f"select i from {rows} where exists (select from numbers where n = i and {setter('n')} is not null) limit 2"]])
+        return step(*SETTING_SETUP, f"create table noted (id int, k int default {self.pick(SETTING_READERS)})",
+                    "create trigger noting before insert on noted for each row execute function noting()",
+                    *uses, "select current_setting('my.k')")
 
     def consumed(self):
         """A routine takes some rows of a query. The sequence shows how many were computed."""

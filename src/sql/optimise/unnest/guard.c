@@ -188,7 +188,8 @@ bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode)
     for (uint32_t i = 0; i < subquery->args_count; i++)
         guard_outer_values(&g, &subquery->args[i]);
     if (plan_uses(u->o, subquery->subquery.plan, &g.outer)) {
-        if (plan_is_volatile(subquery->subquery.plan))
+        if (plan_is_volatile(subquery->subquery.plan) ||
+            unnest_meets_other_settings(u->o, subquery->subquery.plan))
             return false; /* it runs once for each outer row */
         subquery->subquery.plan = plan_copy(u->o, subquery->subquery.plan);
         guard_plan(&g, subquery->subquery.plan);

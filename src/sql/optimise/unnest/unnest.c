@@ -8,6 +8,7 @@
 // it row by row.
 #include "func/comparison.h"
 #include "sql/optimise/unnest/unnest_int.h"
+#include "sql/plan/row_order.h"
 
 static Status unnest_node(Optimiser *o, Plan **slot);
 
@@ -45,13 +46,21 @@ static bool is_correlated(Unnest *u, const Expr *subquery)
     return plan_uses(u->o, subquery->subquery.plan, &left);
 }
 
+static bool has_volatile_where(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT)
+        plan = plan->children[0];
+    return plan->kind == PLAN_FILTER && node_is_volatile(plan);
+}
+
 /* The subquery's plan without what it takes from the child, and those conditions; false: it cannot
    be freed of them. */
 static bool free_plan(Unnest *u, Plan *plan, Plan **out, ExprList *conds)
 {
     Pull p = {.o = u->o, .outer = idset_of_plan(u->o->scope, u->child)};
 
-    if (!pull_is_possible(&p, plan, false))
+    if ((has_volatile_where(plan) && plan_uses(u->o, plan, &p.outer)) ||
+        !pull_is_possible(&p, plan, false))
         return false;
     *out = pull_conditions(&p, plan);
     list_append(u->o->scope, conds, &p.conds);
@@ -423,6 +432,11 @@ static Status unnest_node(Optimiser *o, Plan **slot)
     unnest_exprs(o, slot);
 done:
     return st;
+}
+
+bool unnest_meets_other_settings(Optimiser *o, const Plan *correlated)
+{
+    return o->may_change_settings && plan_reads_settings(correlated);
 }
 
 Status unnest(Optimiser *o, Plan **plan)

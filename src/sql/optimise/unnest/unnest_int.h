@@ -23,6 +23,8 @@ typedef struct LiftMode {
 /* The expression with its subqueries replaced by columns of joins, as far as can be. */
 Expr *unnest_lift(Unnest *u, Expr *expr, LiftMode mode);
 bool unnest_conjunct(Unnest *u, Expr *conjunct);
+/* Whether each outer row may run the subquery under other settings, which a join could not do. */
+bool unnest_meets_other_settings(Optimiser *o, const Plan *correlated);
 Expr *unnest_exists_value(Unnest *u, Expr *subquery);
 Expr *unnest_any_value(Unnest *u, Expr *subquery, LiftMode mode);
 Expr *unnest_scalar_value(Unnest *u, Expr *subquery, LiftMode mode);

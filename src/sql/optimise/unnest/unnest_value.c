@@ -225,6 +225,15 @@ static bool lateral_aggregate(Optimiser *o, Plan **slot)
     return true;
 }
 
+/* PostgreSQL runs such a subquery for each row, and merges any other into the query. */
+static bool needs_all_rows(const Plan *plan)
+{
+    return plan &&
+           (plan->kind == PLAN_AGGREGATE || plan->kind == PLAN_DISTINCT ||
+            plan->kind == PLAN_WINDOW || plan->kind == PLAN_SORT || plan->kind == PLAN_LIMIT ||
+            needs_all_rows(plan->children[0]) || needs_all_rows(plan->children[1]));
+}
+
 void unnest_lateral(Optimiser *o, Plan **slot)
 {
     Plan *plan = *slot;
@@ -236,6 +245,7 @@ void unnest_lateral(Optimiser *o, Plan **slot)
         return;
     }
     if ((plan->join.type != JOIN_INNER && plan->join.type != JOIN_LEFT) ||
+        (unnest_meets_other_settings(o, plan->children[1]) && needs_all_rows(plan->children[1])) ||
         plan_is_volatile(plan->children[1]) || lateral_aggregate(o, slot) ||
         !pull_is_possible(&p, plan->children[1], false))
         return;
