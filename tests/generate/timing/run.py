@@ -31,6 +31,7 @@ WORSE_GROWTH = 4  # times PostgreSQL's; another order would be SCALE
 NOTICED_MS = 2  # shorter times are mostly noise
 REFERENCE_MS_MAX = 1500  # a statement that takes PostgreSQL longer is left out
 ATTEMPTS = 3
+REST_SECONDS, RESTS_MAX = 0.05, 60
 
 
 class Timer:
@@ -51,6 +52,14 @@ class Timer:
             tail = (tail + received)[-4096:]
         failure = re.search(rb"SERROR\0VERROR\0C(\w{5})\0", tail)
         return failure and failure[1].decode()
+
+    def await_rest(self):
+        """dbaspot's clock is that of its process, so it also counts merges that earlier statements have caused."""
+        for _ in range(RESTS_MAX):
+            start = time.clock_gettime(self.clock)
+            time.sleep(REST_SECONDS)
+            if time.clock_gettime(self.clock) - start < REST_SECONDS / 20:
+                return
 
     def milliseconds(self, text, limit_ms):
         """None if it fails. One that is cancelled counts as far as it got."""
@@ -94,8 +103,10 @@ class Finding:
 def measure(sizes, text, ratio):
     """The least of several times, if the first ones look slow. None if PostgreSQL fails or takes too long."""
     finding = Finding(text, [float("inf")] * 2, [float("inf")] * 2)
-    for _ in range(ATTEMPTS):
+    for attempt in range(ATTEMPTS):
         for at, (rows, ours, theirs) in enumerate(sizes):
+            if attempt:
+                ours.await_rest()
             sized = text.replace("@rows", str(rows // SCALE))
             reference = theirs.milliseconds(sized, REFERENCE_MS_MAX / (1 if at else SCALE))
             if reference is None or reference.is_cancelled:
