@@ -322,6 +322,19 @@ def test_rows_by_tier(program):
         expect("Rows from Cache: 2" in cached, cached)
 
 
+def test_an_empty_join_reads_no_more(program):
+    """The other side of a hash join is read only if its rows could be in the result."""
+    tables = """CREATE TABLE large AS SELECT i FROM generate_series(1, 5000) i;
+                CREATE TABLE small AS SELECT i FROM generate_series(1, 30) i; ANALYZE;"""
+    none = "(SELECT i FROM small WHERE i % 7 = 9) s"
+    for query, count in ((f"large JOIN {none} USING (i)", 0), (f"large WHERE i IN (SELECT i FROM {none})", 0),
+                         (f"(SELECT i FROM large ORDER BY 1 LIMIT 4000) l JOIN {none} USING (i)", 0),
+                         (f"large LEFT JOIN {none} USING (i)", 5000), (f"large WHERE i NOT IN (SELECT i FROM {none})", 5000)):
+        out, err = run(program, "-qAt", source=f"{tables} SELECT count(*) FROM {query}; EXPLAIN ANALYZE SELECT * FROM {query};")
+        expect(err == "" and out.startswith(f"{count}\n") and "Hash" in out, out + err)
+        expect(("Rows from Memory: 5000" in out) == bool(count), out)
+
+
 def test_another_directory(program):
     r"""A database that was named from here stays the same one after \cd."""
     with tempfile.TemporaryDirectory(prefix="dbaspot-cli-test-") as directory:

@@ -2,6 +2,7 @@
 //
 // Building: rows become tuples with their hash; those with a NULL key go apart, as they match
 // nothing, and are kept only where they still count (outer joins, NOT IN).
+#include "exec/demand/pace.h"
 #include "exec/join/hash_join.h"
 
 #include "base/scratch.h"
@@ -184,10 +185,9 @@ static KeySpan whole_span(const Query *query, const HashJoin *self)
     return span;
 }
 
-Status hash_build_complete(Query *query, void *arg)
+static Status make_table(Query *query, HashJoin *self)
 {
     Status st = OK;
-    HashJoin *self = arg;
 
     self->table.span = whole_span(query, self);
     for (uint32_t i = 0; hash_join_spilled(self) && i < query->workers_max; i++) {
@@ -329,6 +329,25 @@ static void init_spilling(Query *query, HashJoin *self)
     }
 }
 
+typedef struct ProbeSteps {
+    HashJoin *join;
+    Step *completion; /* of the build side; they follow it */
+    Step **behind;    /* the link that follows them */
+} ProbeSteps;
+
+/* Without rows to find, the probe side is not read. */
+static Status complete_build_side(Query *query, void *arg)
+{
+    const ProbeSteps *steps = arg;
+    const HashJoin *self = steps->join;
+    Status st = make_table(query, steps->join);
+
+    if (st == OK && !self->any_rows && hash_join_drops_unmatched(self) &&
+        !pace_plan_has_effects(self->probe_plan))
+        steps->completion->next = *steps->behind;
+    return st;
+}
+
 Status build_hash_join(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
@@ -346,10 +365,15 @@ Status build_hash_join(Query *query, const Plan *plan, Stage *to)
     self->rest = (Source){.ops = &hash_rest_ops, .cheap = true};
     TRY(build_plan(query, self->build_plan,
                    stage_init(query, &self->build, &hash_build_ops, NULL, false)));
-    query_add_step(query, hash_build_complete, self);
+    ProbeSteps *steps = scope_new(query->scope, ProbeSteps);
+    Step **link = query->steps_end;
+    query_add_step(query, complete_build_side, steps);
+    steps->join = self;
+    steps->completion = *link;
     join_filter_register(query, self);
     TRY(build_plan(query, self->probe_plan,
                    stage_init(query, &self->probe, &hash_probe_ops, to, false)));
+    steps->behind = query->steps_end;
     if (self->can_spill)
         query_add_step(query, hash_join_replay, self);
     if (self->mark_build)

@@ -42,6 +42,12 @@ typedef struct HashJoin {
     Pipeline replay;
 } HashJoin;
 
+/* Probe rows without a match leave no trace. */
+static inline bool hash_join_drops_unmatched(const HashJoin *join)
+{
+    return !join->keep_probe && (!join->marks || join->plan->join.type == JOIN_SEMI);
+}
+
 static inline bool hash_join_spilled(const HashJoin *self)
 {
     return atomic_load_explicit(&self->spilled, memory_order_relaxed);
@@ -64,8 +70,7 @@ static inline bool hash_join_builds_left(const Plan *plan)
 extern const StageOps hash_build_ops;
 extern const StageOps hash_probe_ops;
 extern const SourceOps hash_rest_ops;
-/* Steps: the table when the build side is complete; what was spilled when the probe is. */
-Status hash_build_complete(Query *query, void *arg);
+/* The step that joins what was spilled, when the probe is complete. */
 Status hash_join_replay(Query *query, void *arg);
 /* hash_spill.c: tuples of one worker's build side, or rows of its probe side, into their files. */
 Status hash_spill_build(Worker *worker, HashJoin *self, TupleBuffer *tuples);

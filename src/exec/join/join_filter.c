@@ -139,20 +139,13 @@ static void search_scans(const FilterSearch *search, const Plan *plan, const Col
     }
 }
 
-/* Probe rows without a match leave no trace. */
-static bool drops_unmatched(const HashJoin *join)
-{
-    if (join->keep_probe)
-        return false;
-    return !join->marks || join->plan->join.type == JOIN_SEMI;
-}
-
 void join_filter_register(Query *query, const HashJoin *join)
 {
     FilterSearch search = {.query = query, .join = join};
     ColumnId *ids = scope_new_array(query->scope, ColumnId, join->keys_count);
 
-    if (!query_has_fast_paths(query) || !drops_unmatched(join) || join->plan->join.null_safe)
+    if (!query_has_fast_paths(query) || !hash_join_drops_unmatched(join) ||
+        join->plan->join.null_safe)
         return;
     for (uint32_t i = 0; i < join->keys_count; i++) {
         if (join->probe_keys[i]->kind != EXPR_COLUMN)
