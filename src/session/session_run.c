@@ -275,6 +275,8 @@ static Status send_batch(void *arg, Ctx *ctx, const Batch *batch)
         txn_offer_route(sink->session->txn, false);
     if (st == OK && out->batch)
         st = out->batch(out->arg, ctx, batch, sink->plan->result_columns_count);
+    if (st == STATUS_TO_POOL) /* the sink has forgotten them */
+        sink->run->rows_sent = false;
     return st;
 }
 
@@ -393,6 +395,16 @@ static Status run_pipelines(Session *session, Run *run, const Snapshot *snapshot
     return st;
 }
 
+/* A foreign key's action fires triggers that the plan does not know of, after its last row. */
+static bool may_cause_actions(const PlannedStatement *statement)
+{
+    const Plan *plan = statement->plan;
+
+    return !statement->reads_only &&
+           (plan->kind != PLAN_MODIFY || plan->modify.kind != MODIFY_INSERT ||
+            (plan->modify.conflict && plan->modify.conflict->do_update));
+}
+
 static Status execute_once(Session *session, Run *run)
 {
     Status st = OK;
@@ -404,8 +416,9 @@ static Status execute_once(Session *session, Run *run)
                     .may_move = delegation_holds_rows(session, plan)};
     bool keeps = run->portal && run->portal->rows;
     /* A changed row can make it run again. On an event loop the executor holds such rows back.
-       What a write leads to, such as a foreign key's action, can move it after its last row. */
-    bool holds = sink.may_move || (plan->waits_in_place && !session->request.on_loop) ||
+       What a write leads to can move it after its last row, to the pool or to another node. */
+    bool holds = sink.may_move ||
+                 (session->request.on_loop ? may_cause_actions(plan) : plan->waits_in_place) ||
                  (!plan->reads_only && session_coordinates(session));
     ExecSink exec_sink = {.batch = keeps   ? keep_batch
                                    : holds ? hold_batch
@@ -437,6 +450,10 @@ static Status execute_once(Session *session, Run *run)
         st = delegation_end(session, st);
     if (st == STATUS_RETRY && run->rows_sent)
         st = session_cannot_run_again(session);
+    if ((st == STATUS_TO_POOL || st == STATUS_LOCK_WAIT) && run->rows_sent) {
+        error_clear(&session->ctx);
+        st = error_raise(&session->ctx, E_INTERNAL, "a statement that has sent rows cannot wait");
+    }
     if (st == OK)
         st = txn_check_reads(&session->ctx, session->txn);
     if (st == OK && sink.held)

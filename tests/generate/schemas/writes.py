@@ -146,9 +146,13 @@ class Writes(Changes):
         name, key = re.search(r"REFERENCES (?:\w+\.)?(\w+)(.*)", definition).groups()
         parent, keys = self.catalog.relations[name], names_in(key)
         column = parent.column(self.pick(keys))
-        head = self.pick((f"DELETE FROM {name} x", f"UPDATE {name} x SET {column.name} = {self.literal(column.type)}"))
+        assignment = f"SET {column.name} = {self.literal(column.type)}"
+        head = self.pick((f"DELETE FROM {name} x", f"UPDATE {name} x {assignment}", None))
         values = self.stored_values(self.catalog.relations[child], names_in(definition))
         by_key = " AND ".join(f"x.{each} = {quote(value)}" for each, value in zip(keys, values, strict=True))
+        if head is None:
+            return self.write(f"INSERT INTO {name} AS x ({', '.join(keys)}) VALUES ({', '.join(map(quote, values))}) "
+                              f"ON CONFLICT ({', '.join(keys)}) DO UPDATE {assignment} RETURNING x.*")
         return self.write(f"{head}{f' WHERE {by_key}' if self.chance(75) else self.where(parent)} RETURNING x.*")
 
     def numbers_rows(self, relation):
