@@ -158,6 +158,8 @@ static Status nth_span(Ctx *ctx, RegexWalk *walk, int32_t nth, int32_t group, Re
     }
     if ((uint32_t)group <= regex_groups(walk->regex))
         *out = spans[group];
+    else if (group == 1) /* a pattern without groups counts as one */
+        *out = spans[0];
 done:
     return st;
 }
