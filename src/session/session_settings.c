@@ -121,6 +121,16 @@ static void take_settings(Session *session, const Savepoint *savepoint, Settings
     }
 }
 
+void session_keep_custom_names(const Settings *from, Settings *to)
+{
+    Str name, value;
+
+    for (uint32_t i = 0; settings_custom_at(from, i, &name, &value); i++) {
+        if (settings_custom(to, name).ptr == NULL)
+            settings_set_custom(to, name, STR(""));
+    }
+}
+
 void session_settings_rollback(Session *session, Savepoint *savepoint)
 {
     Settings *settings, *after;
@@ -128,6 +138,7 @@ void session_settings_rollback(Session *session, Savepoint *savepoint)
     take_settings(session, savepoint, &settings, &after);
     if (settings == NULL)
         return;
+    session_keep_custom_names(session->settings, settings);
     settings_free(session->settings);
     settings_free(session->settings_after);
     session->settings = settings;

@@ -111,21 +111,10 @@ static void open_plain_catalog(Session *session)
     catalog_set_temp(session->catalog, session->temp);
 }
 
-/* As in PostgreSQL, a setting of the user's own that goes is empty from then on, not unknown. */
-static void keep_custom_names(const Settings *from, Settings *to)
-{
-    Str name, value;
-
-    for (uint32_t i = 0; settings_custom_at(from, i, &name, &value); i++) {
-        if (settings_custom(to, name).ptr == NULL)
-            settings_set_custom(to, name, STR(""));
-    }
-}
-
 static void keep_settings(Session *session, Settings *kept, Settings *dropped)
 {
     if (kept) {
-        keep_custom_names(session->settings, kept);
+        session_keep_custom_names(session->settings, kept);
         settings_free(session->settings);
         session->settings = kept;
         session_apply_settings(session);

@@ -21,6 +21,9 @@ struct Savepoint {
 
 #define CHOICE_READ_UNCOMMITTED 3 /* among the values of transaction_isolation */
 
+/* As in PostgreSQL, a setting of the user's own that goes is empty from then on, not unknown. */
+void session_keep_custom_names(const Settings *from, Settings *to);
+
 /* 25006 if the transaction is read-only and the plan writes or locks rows of a permanent table. */
 Status session_check_writes(Session *session, const PlannedStatement *plan, const AstNode *ast);
 
