@@ -41,6 +41,7 @@ AMBIGUOUS = [
     ("#1001,Ada,5\n#1002,Bob,7\n1003,Cy,2\n", "comments or data", "header => false", ["#1001", "Ada", "5"]),
     ("x1,Ada,5\n2,Bob,7\n3,Cy,2\n", "data or a header", "header => false", ["x1", "Ada", "5"]),
     *((f"Ada,{marker}\nBob,3\nCy,4\n", "data or a header", "header => false", ["Ada", None]) for marker in ("NULL", "n/a", "")),
+    ("id,t,v\n", "data or a header", "header => false", ["id", "t", "v"]),
     ("#ff0000,red\n#00ff00,green\n", "data or a header", "header => false", ["#ff0000", "red"]),
     ("Ann,ann@example.com\nBob,bob@example.org\n", "data or a header", "header => false", ["Ann", "ann@example.com"]),
     ("# name, city\nAnn,Paris\n", "comment or the header", "skip => 0", ["Ann", "Paris"]),

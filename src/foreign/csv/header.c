@@ -107,7 +107,7 @@ static bool resembles_next(Search *s, uint32_t at)
 static Evidence header_evidence(Search *s, uint32_t at, uint32_t end)
 {
     uint32_t captions = 0, values = 0, years = 0, steps = 0, odd_years = 0, fitting = 0,
-             missing = 0;
+             missing = 0, letters = 0;
     int previous = 0;
 
     summarize(s, at + 1, end);
@@ -120,6 +120,7 @@ static Evidence header_evidence(Search *s, uint32_t at, uint32_t end)
         int year = year_of(record->fields[i].text);
         captions += is_word && is_typed(below);
         values += !is_word && own != READS_ANYHOW;
+        letters += own == READS_BOOL && str_trim(record->fields[i].text).len == 1;
         years += year != 0;
         fitting += !is_word && !year && own != READS_ANYHOW && below != READS_ANYHOW &&
                    is_typed(own & below);
@@ -134,6 +135,8 @@ static Evidence header_evidence(Search *s, uint32_t at, uint32_t end)
         return fitting >= captions ? MAY_BE_DATA : values ? HAS_CAPTIONS : ONLY_CAPTIONS;
     if (values == 0)
         return missing || (at + 1 < end && resembles_next(s, at)) ? MAY_BE_DATA : ONLY_WORDS;
+    if (at + 1 == end && letters == values && values < record->count) /* "id,t" without rows */
+        return MAY_BE_DATA;
     if (years == values && steps + 1 == years && (steps > 1 || (steps && odd_years == years)))
         return HAS_CAPTIONS;
     return odd_years == values && values < record->count ? MAY_BE_YEAR : IS_DATA;
