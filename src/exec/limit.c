@@ -58,8 +58,8 @@ static Status limit_prepare(Query *query, void *arg)
     const Plan *plan = self->plan;
     Visible visible = visible_of(plan->children[0]);
 
-    TRY(eval_count(query, plan->limit.limit, false, &self->limit));
     TRY(eval_count(query, plan->limit.offset, true, &self->offset));
+    TRY(eval_count(query, plan->limit.limit, false, &self->limit));
     self->offset = MAX(self->offset, 0);
     if (self->limit == 0) /* the input is not evaluated at all */
         self->prepare->next = *self->behind_input;

@@ -35,8 +35,8 @@ static Status sort_prepare(Query *query, void *arg)
     const Plan *plan = self->plan;
     int64_t limit;
 
-    TRY(eval_count(query, plan->sort.limit, false, &limit));
     TRY(eval_count(query, plan->sort.offset, true, &self->offset));
+    TRY(eval_count(query, plan->sort.limit, false, &limit));
     self->offset = MAX(self->offset, 0);
     if (limit >= 0 && limit <= LIMIT_ROWS_MAX && self->offset <= LIMIT_ROWS_MAX)
         self->spec.limit = (uint64_t)MAX(limit + self->offset, 1);

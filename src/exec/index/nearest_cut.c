@@ -79,8 +79,8 @@ static Status run_attempts(Query *query, void *arg)
     int64_t limit, offset;
     uint32_t breadth;
 
-    TRY(eval_count(query, self->sort->sort.limit, false, &limit));
     TRY(eval_count(query, self->sort->sort.offset, true, &offset));
+    TRY(eval_count(query, self->sort->sort.limit, false, &limit));
     TRY(nearest_breadth(query->caller, &any, &breadth));
     cut.int64 =
         FIRST_FACTOR * (MIN(MAX(limit, 1), CUT_ROWS_MAX) + MIN(MAX(offset, 0), CUT_ROWS_MAX));
