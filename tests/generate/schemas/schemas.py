@@ -3,7 +3,10 @@
 """Schemas with histories, beside PostgreSQL. See README.md."""
 
 import contextlib
+import dataclasses
 import pathlib
+import random
+import re
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
@@ -21,6 +24,16 @@ from history import History
 from step import Effect, Step
 
 SHUFFLES = 21
+
+
+def with_shuffled_source(step, seed):
+    """The order in which a join with a VALUES list gives its rows depends on the plan."""
+    def shuffled(found):
+        rows = re.split(r"(?<=\)), (?=\(\d, )", found[0])
+        return ", ".join(random.Random(seed).sample(rows, len(rows)))
+
+    source = r"(?<=USING \(VALUES ).*?(?=\) s \(key, value\))"
+    return dataclasses.replace(step, head=re.sub(source, shuffled, step.head))
 
 
 class Schemas:
@@ -57,7 +70,8 @@ class Schemas:
             for at, step in enumerate(steps, 1):
                 if shuffle is not None and at == len(steps) and database.status != "E" and not database.is_prepared:
                     database.shuffle(shuffle)
-                database.run(step, observes=at == len(steps))
+                is_shuffled = shuffle and at == len(steps)
+                database.run(with_shuffled_source(step, shuffle) if is_shuffled else step, observes=at == len(steps))
         return database.observations
 
     def depends_on_order(self, steps, theirs):
