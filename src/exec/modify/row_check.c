@@ -214,7 +214,9 @@ static bool keeps_value(const RowWriter *writer, const Batch *rows, uint32_t row
     return datum_is_identical(&after, &before);
 }
 
-static Status run_checks(RowWriter *writer, const Batch *rows, PolicyStage stage, bool of_domains)
+typedef enum CheckKinds { DOMAIN_CHECKS = 1, TABLE_CHECKS = 2, BOUND_CHECKS = 4 } CheckKinds;
+
+static Status run_checks(RowWriter *writer, const Batch *rows, PolicyStage stage, unsigned kinds)
 {
     Status st = OK;
     bool has_old_rows = stage == POLICY_UPDATED_ROW || writer->plan->kind == MODIFY_UPDATE;
@@ -222,7 +224,10 @@ static Status run_checks(RowWriter *writer, const Batch *rows, PolicyStage stage
 
     for (uint32_t i = 0; i < writer->plan->checks_count; i++) {
         const CheckExpr *check = &writer->plan->checks[i];
-        if ((check->domain != NULL) != of_domains || check->policy || check->of_view)
+        CheckKinds kind = check->domain         ? DOMAIN_CHECKS
+                          : check->of_partition ? BOUND_CHECKS
+                                                : TABLE_CHECKS;
+        if (!(kind & kinds) || check->policy || check->of_view)
             continue;
         TRY(eval_run(writer->worker, writer->checks[i], rows, &v));
         for (uint32_t row = 0; row < rows->rows_count; row++) {
@@ -304,15 +309,22 @@ Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
 {
     Status st = OK;
 
-    TRY(run_checks(writer, rows, stage, true));
+    TRY(run_checks(writer, rows, stage, DOMAIN_CHECKS));
     if (writer->plan->conflict && stage == POLICY_UPDATED_ROW)
         TRY(check_stays(writer, rows));
     if (stage != POLICY_NONE)
         TRY(row_writer_check_policies(writer, stage, rows));
     TRY(check_not_null(writer, rows));
-    TRY(run_checks(writer, rows, stage, false));
+    TRY(run_checks(writer, rows, stage, TABLE_CHECKS | BOUND_CHECKS));
 done:
     return st;
+}
+
+Status row_writer_check_bound(RowWriter *writer, const Batch *rows)
+{
+    Status st = run_checks(writer, rows, POLICY_NONE, DOMAIN_CHECKS);
+
+    return st == OK ? run_checks(writer, rows, POLICY_NONE, BOUND_CHECKS) : st;
 }
 
 Status row_writer_check_views(RowWriter *writer, const Batch *rows)

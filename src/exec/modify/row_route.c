@@ -305,7 +305,7 @@ static Status check_root(RowWriter *root, const Batch *rows)
 {
     for (uint32_t i = 0; i < root->plan->checks_count; i++) {
         if (root->plan->checks[i].of_partition)
-            return row_writer_check(root, rows, POLICY_NONE);
+            return row_writer_check_bound(root, rows);
     }
     return OK;
 }

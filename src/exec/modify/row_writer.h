@@ -72,6 +72,8 @@ Status row_writer_finish(RowWriter *writer);
 
 /* The first columns of each batch are the table's. */
 Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage);
+/* Only the domains and the bound, for a partition that has partitions. Their triggers come next. */
+Status row_writer_check_bound(RowWriter *writer, const Batch *rows);
 /* The policies of the table that the statement names; row_writer_check includes them. */
 Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Batch *rows);
 /* WITH CHECK OPTION. It applies to rows as they were written, so after all else. */
