@@ -48,6 +48,7 @@ typedef struct Reference {
     bool is_entered;          /* the referenced table is locked */
     bool checks_now;          /* even if the constraint is deferred */
     bool has_mixed;           /* a key with some NULLs has come, under MATCH FULL */
+    bool fails_at_end;        /* of the statement, for such a key; its other errors come first */
     bool follows_actions;     /* a row refers to the key that it has given up itself */
     uint32_t recent;          /* which of them had the last key */
     RowStore missing;
@@ -496,10 +497,10 @@ static Status check_mixed(Referential *self, Reference *reference, const Batch *
     reference->has_mixed = true;
     if (reference->checks_now)
         return OK;
-    return is_put_off(self, reference) && !reference->key->has_period
-               ? keep_missing(self, reference, row)
-               : referential_mixed_nulls(self->worker->ctx, self->worker->query->env->catalog,
-                                         self->table, reference->key);
+    if (is_put_off(self, reference) && !reference->key->has_period)
+        return keep_missing(self, reference, row);
+    reference->fails_at_end = true;
+    return OK;
 }
 
 static Status check_row(Referential *self, Reference *reference, const Batch *row)
@@ -772,6 +773,9 @@ static Status enqueue_checks(Referential *self, ReferentialQueue *queue, bool af
 
     for (uint32_t i = 0; i < self->references.count; i++) {
         Reference *reference = &self->references.data[i];
+        if (reference->fails_at_end)
+            return referential_mixed_nulls(self->worker->ctx, self->worker->query->env->catalog,
+                                           self->table, reference->key);
         if (reference->follows_actions != after_actions)
             continue;
         TRY(enqueue(self, queue,
@@ -809,6 +813,7 @@ static void start_over(Referential *self)
         row_store_clear(&self->references.data[i].missing);
         strbuf_clear(&self->references.data[i].last);
         self->references.data[i].is_entered = self->references.data[i].follows_actions = false;
+        self->references.data[i].fails_at_end = false;
     }
     for (uint32_t i = 0; i < self->referrers.count; i++)
         row_store_clear(&self->referrers.data[i].gone);
