@@ -180,7 +180,7 @@ INTENDED = {
         "compatibility.md", "A view's `check_option` is the last of its `reloptions`"),
     "aliases-after-renaming": Intended(
         "The stored query keeps its words, and only its tables are looked up anew.",
-        "compatibility.md", "A table that was renamed after a view was created has its old name as an alias"),
+        "compatibility.md", "A table that was renamed after a view or policy was created has its old name as an alias"),
     "referenced-partitions": Intended(
         "PostgreSQL needs these rows for its triggers. Here one constraint serves all referenced partitions.",
         "partitioning.md", "has no further rows in `pg_constraint` for the referenced partitions"),

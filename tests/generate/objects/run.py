@@ -110,7 +110,7 @@ def is_excused(steps, ours, theirs):
     statement = steps[-1]
     if not ours.error and theirs.error == "42P07" and "ALTER TYPE pair RENAME TO renamed" in steps:
         return "renamed" in theirs.message and intended("shared-type-names")
-    if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
+    if re.search("pg_get_viewdef|pg_policies", statement) and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
         return intended("aliases-after-renaming")
     if re.search(r"ALTER TABLE \w+ RENAME \w+ TO.*LIKE \w+ INCLUDING", " ".join(steps)) and ours.rows and theirs.rows:
         own, other = (sorted(re.sub(r"\bw_\w+_(key|idx)\b", r"w_\1", str(row)) for row in side.rows) for side in (ours, theirs))
