@@ -330,14 +330,20 @@ Status ddl_contains_nulls(Ddl *d, const Table *table, Str column)
 Status ddl_validate_not_null(Ddl *d, const Table *table, const Column *column)
 {
     Status st = OK;
-    AstNullTest *test = ast_new(d->scope, AST_NULL_TEST, AstNullTest, -1);
-    bool found;
+    bool is_row = type_is_row(column->type.oid), found;
+    StrBuf text = {0};
+    AstNode *test;
 
-    test->arg = ddl_ast_column(d, column->name);
-    TRY(ddl_any_row(d, table, &test->node, &found));
+    /* IS NULL also holds for a composite value whose fields are all NULL. */
+    strbuf_append_c(&text, is_row ? "pg_catalog.num_nulls(" : "");
+    sql_quote_identifier(&text, column->name);
+    strbuf_append_c(&text, is_row ? ") OPERATOR(pg_catalog.=) 1" : " IS NULL");
+    TRY(sql_parse_expr(d->ctx, d->scope, str_copy(d->scope, strbuf_str(&text)), &test));
+    TRY(ddl_any_row(d, table, test, &found));
     if (found)
         TRY(ddl_contains_nulls(d, table, column->name));
 done:
+    strbuf_free(&text);
     return st;
 }
 
