@@ -14,6 +14,7 @@
 #include "sql/plan/expr.h"
 #include "sql/plan/key_bounds.h"
 #include "sql/plan/plan_kinds.h"
+#include "sql/plan/window_plan.h"
 
 typedef struct PlanColumn {
     ColumnId id;
@@ -128,26 +129,6 @@ typedef struct ModifyPlan {
     bool has_join;
     const Expr *cursor_key; /* a call that WHERE CURRENT OF has become; NULL: none */
 } ModifyPlan;
-
-/* The rows around the current one that a window function sees. */
-typedef struct WindowFrame {
-    uint32_t order_count; /* how many of the node's keys behind the partition are this window's */
-    AstFrameMode mode;
-    AstFrameBound start, end;
-    Expr *start_offset, *end_offset; /* without columns; NULL: none */
-    AstFrameExclude exclude;
-} WindowFrame;
-
-/* Windows over the same partitions whose orders are prefixes of one. Outputs: the child's columns,
-   then one a call. */
-typedef struct WindowPlan {
-    SortKey *keys; /* PARTITION BY, then the longest ORDER BY */
-    uint32_t keys_count, partition_count;
-    WindowFrame *frames;
-    uint32_t frames_count;
-    ExprList calls;     /* EXPR_WINDOW or EXPR_AGG */
-    uint32_t *frame_at; /* by call */
-} WindowPlan;
 
 typedef struct VirtualPlan {
     const struct SystemView *view;       /* catalog/system_views.h */
