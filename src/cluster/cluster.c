@@ -337,8 +337,10 @@ ClusterView cluster_view(const Cluster *cluster)
 
     view.term = atomic_load(&cluster->term);
     view.has_lease = lease_ns && clock_boot_ns() < lease_ns; /* CLUSTER-2 */
+    /* Before the role, which changes before a transfer's end clears this. */
+    bool is_handing_over = atomic_load(&cluster->leadership.is_handing_over);
     view.role = view.self ? engine_role(cluster->engine) : CLUSTER_CHANGING;
-    if (view.role == CLUSTER_LEADING && atomic_load(&cluster->leadership.is_handing_over))
+    if (view.role == CLUSTER_LEADING && is_handing_over)
         view.role = CLUSTER_HANDING_OVER;
     return view;
 }
