@@ -4,6 +4,7 @@
 
     tests/cluster/routing_test.py PROGRAM [TEST...]"""
 
+import concurrent.futures
 import contextlib
 import signal
 import subprocess
@@ -377,6 +378,30 @@ def test_planned_changes_fail_no_statement(program):
                 thread.join()
         same(failures, [])
         same(sorted(row[0] for row in gateway.rows("TABLE t")), sorted(written))
+
+
+def test_a_first_statement_follows_the_successor(program):
+    """The former leader closes its connection without a goodbye, when another node leads already."""
+    with Cluster(program) as cluster:
+        cluster.leader().rows("CREATE TABLE t (a int)")
+
+        def follows():  # unless the node has given up the former leader before it ends
+            cluster.settle()
+            leader, node, _ = cluster.roles()
+            with node.connect() as client, concurrent.futures.ThreadPoolExecutor(1) as pool:
+                client.rows("DELETE FROM t")
+                client.rows("BEGIN")
+                elections = node.text().count("is the leader")
+                leader.pause()
+                outcome = pool.submit(error, client, "INSERT INTO t VALUES (1)")
+                wait_for(lambda: node.text().count("is the leader") > elections, "a successor")
+                leader.kill()
+                expect(outcome.result() in (None, "40001"), outcome.result())
+                client.rows("COMMIT")
+            leader.start().ready()
+            return not outcome.result()
+        wait_for(follows, "a statement that runs again")
+        same(cluster.leader().rows("TABLE t"), [["1"]])
 
 
 def test_without_a_quorum(program):

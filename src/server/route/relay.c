@@ -370,6 +370,18 @@ static void on_received(Stream *stream)
         route_retry(conn);
 }
 
+/* A leader that stops can close a connection that it has only just accepted, without a goodbye. It
+   has a successor by then, unlike one that the statement has crashed. */
+static bool has_missed_goodbye(Conn *conn)
+{
+    const Relay *relay = &conn->route->relay;
+    NodeId leader = cluster_view(route_host(conn)->cluster).leader;
+
+    return leader && leader != relay->stream->node && relay->in_flight && relay->departure.len &&
+           !relay->is_visit && !relay->is_answered && !relay->is_bound &&
+           !relay_may_have_committed(conn);
+}
+
 static void on_failed(Stream *stream, bool was_refused)
 {
     Conn *conn = stream->owner;
@@ -380,7 +392,7 @@ static void on_failed(Stream *stream, bool was_refused)
         conn_lose(conn);
         return;
     }
-    lose(conn, stream, was_refused);
+    lose(conn, stream, was_refused || (is_in_use && has_missed_goodbye(conn)));
     if (is_in_use)
         route_retry(conn);
 }
