@@ -18,6 +18,9 @@ INTENDED = {
     "action-order": Intended(
         "PostgreSQL goes by the oids of internal triggers, which it does not document, and makes them anew in the order of names.",
         "sql.md", "`DETACH PARTITION` and a column's new type do not change that order"),
+    "key-order": Intended(
+        "PostgreSQL goes by the oids of indexes, which it does not document, and a rebuilt index gets a new one.",
+        "sql.md", "A column's new type does not change the order of its keys"),
     "row-order": Intended(
         "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
         "sql.md", "A statement visits rows in another order than PostgreSQL"),

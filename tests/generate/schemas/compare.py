@@ -182,6 +182,13 @@ def has_rival_actions(steps, theirs):
     return bool(written) and any(count > 1 and referenced == written[1] for (_, _, referenced), count in keys.items())
 
 
+def meets_retyped_key_first(steps, ours, theirs):
+    """Whether only we met a deferrable arbiter, on a column whose type has been altered."""
+    retyped = set(re.findall(r"ALTER (\w+) TYPE", "\n".join(map(str, steps))))
+    return "does not support deferrable" in ours.outcome.message and not theirs.outcome.error and any(
+        row[2] in "pux" and row[3] == "t" and retyped & set(re.findall(r"\w+", row[5])) for row in theirs.catalog["constraints"])
+
+
 def omits_through_views(steps):
     """Whether the step inserts through a view of a view, which may hide a column whose domain has a default."""
     view, script = re.search(r"(?:INSERT|MERGE) INTO (v\d+)", str(steps[-1])), "\n".join(map(str, steps))
@@ -261,6 +268,8 @@ def is_excused(steps, ours, theirs):
         return intended("merge-moves-as-update")
     if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):
         return intended("action-order")
+    if meets_retyped_key_first(steps, ours, theirs):
+        return intended("key-order")
     if strands_default_rows(step, ours, theirs):
         return intended("default-partition-rows")
     if leaves_partitions_nullable(step, ours, theirs) or (
