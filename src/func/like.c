@@ -22,6 +22,7 @@ typedef struct LikePattern {
     Str pattern; /* lower case for ILIKE */
     Str *pieces;
     uint32_t pieces_count;
+    Str sought; /* the longest piece that is not anchored; empty: there is none */
     bool open_start;
     bool open_end;
 } LikePattern;
@@ -57,6 +58,10 @@ static LikePattern *compile(Scope *scope, Str pattern)
         if (i > start)
             like->pieces[like->pieces_count++] = (Str){pattern.ptr + start, i - start};
         start = i + 1;
+    }
+    for (uint32_t i = !like->open_start; i + !like->open_end < like->pieces_count; i++) {
+        if (like->pieces[i].len > like->sought.len)
+            like->sought = like->pieces[i];
     }
     return like;
 }
@@ -165,14 +170,61 @@ static const LikePattern *like_of(FuncCall *call, const LikePattern *like, Str p
     return like;
 }
 
+/* The end of the rows from `first` on whose bytes follow each other, as in a column's page. */
+static uint32_t end_of_run(const StrView *texts, const Vector *out, uint32_t first, uint32_t rows)
+{
+    uint32_t end = first + 1;
+
+    while (end < rows && texts[end - 1].len > STRVIEW_INLINE_MAX && kernel_row_valid(out, end) &&
+           texts[end].len > STRVIEW_INLINE_MAX &&
+           texts[end].ptr == texts[end - 1].ptr + texts[end - 1].len)
+        end++;
+    return end;
+}
+
+/* A run is searched as one text, and only the rows in which the piece begins are matched. */
+static Status match_runs(FuncCall *call, const LikePattern *like, const StrView *texts,
+                         uint32_t rows, Vector *out, bool negated)
+{
+    Status st = OK;
+    uint8_t *results = out->values;
+
+    memset(results, negated, rows);
+    for (uint32_t row = 0, end = 0; row < rows; row++) {
+        if (!kernel_row_valid(out, row))
+            continue;
+        TRY(kernel_check_cancel(call));
+        if (row >= end)
+            end = end_of_run(texts, out, row, rows);
+        if (end - row > 1) {
+            const char *last = texts[end - 1].ptr + texts[end - 1].len;
+            const char *found =
+                str_find(str_make(texts[row].ptr, (size_t)(last - texts[row].ptr)), like->sought);
+
+            while (row + 1 < end && (found == NULL || found >= texts[row + 1].ptr))
+                row++;
+            if (found == NULL)
+                continue;
+        }
+        results[row] = chain_matches(like, strview_str(&texts[row])) != negated;
+    }
+done:
+    return st;
+}
+
 static Status like_rows(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out,
                         bool nocase, bool negated)
 {
     Status st = OK;
     bool constant = args[1]->form == VECTOR_CONST && !vector_is_null(args[1], 0);
     const LikePattern *like = call->state;
-    bool known = false; /* `like` is the constant's */
+    bool known = constant && !nocase; /* `like` is the constant's */
 
+    if (known)
+        like = like_of(call, like, strview_str(&vector_at(args[1], StrView, 0)), call->state_scope);
+    if (known && like->sought.len && args[0]->form == VECTOR_FLAT &&
+        args[0]->type.oid != OID_BPCHAR)
+        return match_runs(call, like, args[0]->values, rows, out, negated);
     for (uint32_t i = 0; i < rows; i++) {
         bool matches;
         if (!kernel_row_valid(out, i))
