@@ -267,7 +267,8 @@ static void end_search(Writer *w)
     strbuf_printf(&w->out, "%s FOR KEY SHARE OF fk", w->tables->lists_rows ? "" : " LIMIT 1");
 }
 
-/* A detached partition has the column names of its former parent. */
+/* There is no LIMIT, which would have the plan expect an early orphan and look up row after row.
+   The reader stops at the first. A detached partition has the column names of its former parent. */
 static void end_validate(Writer *w)
 {
     uint32_t last = w->key->columns_count - 1;
@@ -283,7 +284,6 @@ static void end_validate(Writer *w)
         }
         strbuf_append_char(&w->out, ')');
     }
-    strbuf_append_c(&w->out, " LIMIT 1");
 }
 
 static void add_validate_period(Writer *w)

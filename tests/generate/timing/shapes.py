@@ -57,6 +57,8 @@ CHANGES = [
     "create temp table scratch (id int primary key, note text); insert into scratch values (1, 'a'); "
     "select * from scratch; drop table scratch",
     "create index on item using gin (tags)",
+    "alter table item add foreign key (id) references item",
+    "alter table item add foreign key (int4_1) references small",
 ]
 # The declarations and the body of a loop over i.
 LOOPS = [
