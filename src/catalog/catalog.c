@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Versions, handles and their changes; see catalog.h. An object is decoded once into a scope of its
-// own and shared by reference count among versions, handles and pins. A version's maps are copied
-// by each DDL commit: O(objects), which DDL can afford. A handle's changes are an overlay with an
-// undo record per change, driven by the transaction's end hooks.
+// own and shared by reference count among versions, handles and pins. A handle's changes are an
+// overlay with an undo record per change, driven by the transaction's end hooks.
 #include "catalog/catalog.h"
 
 #include "base/array.h"
@@ -91,7 +90,7 @@ done:
 
 Status catalog_manager_promote(Ctx *ctx, CatalogManager *manager)
 {
-    if (u64map_count(manager->current->by_oid) == 0)
+    if (manager->current->objects_count == 0)
         return catalog_bootstrap(ctx, manager);
     return temp_drop_leftovers(ctx, manager);
 }
@@ -243,7 +242,7 @@ uint64_t catalog_version(const Catalog *catalog)
 
 uint32_t catalog_objects_count(const Catalog *catalog)
 {
-    return u64map_count(catalog->base->by_oid);
+    return catalog->base->objects_count;
 }
 
 Oid catalog_database_oid(const Catalog *catalog)
@@ -298,9 +297,9 @@ const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
     const Entry *entry = change ? change->entry : NULL;
 
     if (change == NULL && catalog->local)
-        entry = u64map_get(catalog->local->by_oid, oid);
+        entry = version_find(catalog->local, oid);
     if (change == NULL && entry == NULL)
-        entry = u64map_get(catalog->base->by_oid, oid);
+        entry = version_find(catalog->base, oid);
     if (entry && visible(catalog, entry->object))
         return entry->object;
     const Object *fixed = predefined_role_by_oid(oid);
@@ -341,9 +340,9 @@ static const Object *find_named(const Catalog *catalog, ObjectKind kind, Oid dat
         scope = scope_open(NULL, "name");
         key = name_key(scope, kind, database, schema, name);
     }
-    const Entry *entry = catalog->local ? strmap_get(catalog->local->by_name, key) : NULL;
+    const Entry *entry = catalog->local ? version_find_named(catalog->local, key) : NULL;
     if (entry == NULL)
-        entry = strmap_get(catalog->base->by_name, key);
+        entry = version_find_named(catalog->base, key);
     scope_close(scope);
     if (entry == NULL || find_change(catalog, entry->object->oid))
         return NULL; /* absent, or removed or renamed by this transaction */
@@ -413,11 +412,13 @@ static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind 
     uint32_t kept = 0;
 
     for (size_t i = 0; i < ARRAY_COUNT(versions) && versions[i]; i++) {
-        const GroupMember *member = u64map_get(versions[i]->groups, group_key(kind, parent, name));
-        for (; member; member = member->next) {
-            const Object *object = catalog_by_oid(catalog, member->oid);
-            if (object)
-                array_push(scope, &found, (const ClassObject *)object);
+        for (const CatalogVersion *part = versions[i]; part; part = part->base) {
+            const GroupMember *member = u64map_get(part->groups, group_key(kind, parent, name));
+            for (; member; member = member->next) {
+                const Object *object = catalog_by_oid(catalog, member->oid);
+                if (object)
+                    array_push(scope, &found, (const ClassObject *)object);
+            }
         }
     }
     for (uint32_t i = 0; i < catalog->changes.count; i++) {
@@ -461,23 +462,19 @@ typedef ARRAY(const Object *) ObjectList;
 static void collect(const Catalog *catalog, const CatalogVersion *version, ObjectKind kind,
                     Scope *scope, ObjectList *out)
 {
-    uint32_t at = 0;
-    uint64_t oid;
-    void *value;
+    VersionWalk walk = {.version = version};
 
-    if (kind_has_group(kind)) {
-        const GroupMember *member =
-            u64map_get(version->groups, group_key(kind, GROUP_ALL, STR("")));
+    for (const CatalogVersion *part = version; part && kind_has_group(kind); part = part->base) {
+        const GroupMember *member = u64map_get(part->groups, group_key(kind, GROUP_ALL, STR("")));
         for (; member; member = member->next) {
-            const Entry *entry = u64map_get(version->by_oid, member->oid);
+            const Entry *entry = version_find(version, member->oid);
             if (entry && visible(catalog, entry->object) && !find_change(catalog, member->oid))
                 array_push(scope, out, entry->object);
         }
-        return;
     }
-    while (u64map_next(version->by_oid, &at, &oid, &value)) {
-        const Object *object = ((const Entry *)value)->object;
-        if (is_kind(object, kind) && visible(catalog, object) && !find_change(catalog, (Oid)oid))
+    for (const Entry *entry; !kind_has_group(kind) && (entry = version_next(&walk));) {
+        const Object *object = entry->object;
+        if (is_kind(object, kind) && visible(catalog, object) && !find_change(catalog, object->oid))
             array_push(scope, out, object);
     }
 }
@@ -523,7 +520,7 @@ Oid catalog_temp_schema(const Catalog *catalog)
 
 bool catalog_has_temp_objects(const Catalog *catalog)
 {
-    return catalog_temp_schema(catalog) && u64map_count(catalog->temp->current->by_oid) > 1;
+    return catalog_temp_schema(catalog) && catalog->temp->current->objects_count > 1;
 }
 
 /* The schema is outside transactions: it costs nobody anything, and stays. */
@@ -589,7 +586,7 @@ void catalog_forget_at_commit(Catalog *catalog)
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < temp->actions.count; i++) {
-        if (temp->current && u64map_get(temp->current->by_oid, temp->actions.data[i].table))
+        if (temp->current && version_find(temp->current, temp->actions.data[i].table))
             temp->actions.data[kept++] = temp->actions.data[i];
     }
     temp->actions.count = kept;
@@ -602,7 +599,7 @@ static bool is_local(const Catalog *catalog, const Change *change)
     if (catalog->temp == NULL || catalog->temp->schema == 0)
         return false;
     return change->entry ? catalog_is_temp(catalog, change->entry->object)
-                         : u64map_get(catalog->temp->current->by_oid, change->oid) != NULL;
+                         : version_find(catalog->temp->current, change->oid) != NULL;
 }
 
 bool catalog_changes_temp_objects(const Catalog *catalog)
@@ -619,7 +616,7 @@ bool catalog_changes_shared_objects(const Catalog *catalog)
     for (uint32_t i = 0; i < catalog->changes.count; i++) {
         const Change *change = &catalog->changes.data[i];
         const Entry *entry =
-            change->entry ? change->entry : u64map_get(catalog->base->by_oid, change->oid);
+            change->entry ? change->entry : version_find(catalog->base, change->oid);
 
         if (entry && entry->object->database == 0)
             return true;

@@ -93,15 +93,14 @@ static uint32_t visit_uses(const Catalog *catalog, Oid role, Oid database)
     CatalogManager *manager = catalog_manager(catalog);
     Oid own = catalog_temp_schema(catalog);
     uint32_t count = 0;
-    uint64_t oid;
-    void *entry;
 
     mutex_lock(&manager->temps_mutex);
     for (TempCatalog *temp = manager->temps; temp; temp = temp->next) {
-        if (own && u64map_get(temp->current->by_oid, own))
+        if (own && version_find(temp->current, own))
             continue; /* the session's own */
-        for (uint32_t at = 0; u64map_next(temp->current->by_oid, &at, &oid, &entry);) {
-            const Object *object = ((const Entry *)entry)->object;
+        VersionWalk walk = {.version = temp->current};
+        for (const Entry *entry; (entry = version_next(&walk));) {
+            const Object *object = entry->object;
             uint64_t pair = (uint64_t)role << 32 | object->oid;
 
             if (!uses_role(object, role) || (temp->disowned && u64map_get(temp->disowned, pair)))

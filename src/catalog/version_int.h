@@ -19,7 +19,8 @@ typedef struct Entry {
     const Object *object;
 } Entry;
 
-/* Class objects that share a name or a parent. A member may be stale: readers check by_oid. */
+/* Class objects that share a name or a parent. A member may be stale or repeated, and a version's
+   base has further members. */
 typedef struct GroupMember {
     Oid oid;
     struct GroupMember *next;
@@ -44,7 +45,10 @@ struct CatalogVersion {
     uint64_t id;
     Timestamp commit_ts; /* that made it; 0: loaded at the start */
     Scope *scope;
-    U64Map *by_oid;  /* Entry */
+    /* With a base, the maps hold only what differs from it. A base has no base itself. */
+    CatalogVersion *base;
+    uint32_t objects_count;
+    U64Map *by_oid;  /* Entry; one without an object hides the base's */
     StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
     U64Map *groups;  /* group_key -> GroupMember */
 };
@@ -126,81 +130,35 @@ static inline Status entry_decode(Ctx *ctx, Str bytes, uint64_t version, Entry *
     return OK;
 }
 
-static inline CatalogVersion *version_new(uint64_t id)
-{
-    CatalogVersion *version = mem_alloc_zero(sizeof *version);
+CatalogVersion *version_new(uint64_t id);
+/* A version with the same objects, to be changed until it is published. */
+CatalogVersion *version_copy(CatalogVersion *from, uint64_t id);
+void version_unref(void *arg);
+/* Takes over the caller's reference. REQUIRES: the version has no object with that oid. */
+void version_add(CatalogVersion *version, Entry *entry);
+void version_remove(CatalogVersion *version, Oid oid);
 
-    atomic_init(&version->refs, 1);
-    version->id = id;
-    version->scope = scope_open(NULL, "catalog version");
-    version->by_oid = u64map_new(version->scope);
-    version->by_name = strmap_new(version->scope);
-    version->groups = u64map_new(version->scope);
-    return version;
+/* NULL: there is none. */
+static inline Entry *version_find(const CatalogVersion *version, Oid oid)
+{
+    Entry *entry = u64map_get(version->by_oid, oid);
+
+    if (entry)
+        return entry->object ? entry : NULL;
+    return version->base ? u64map_get(version->base->by_oid, oid) : NULL;
 }
 
-static inline void group_add(CatalogVersion *version, const Object *object, Oid parent)
-{
-    uint64_t key = group_key(object->kind, parent, object->name);
-    GroupMember *member = scope_new(version->scope, GroupMember);
+/* By a name_key. */
+const Entry *version_find_named(const CatalogVersion *version, Str key);
 
-    *member = (GroupMember){object->oid, u64map_get(version->groups, key)};
-    u64map_put(version->groups, key, member);
-}
+/* Walks a version's objects in no order; starts as {version}. */
+typedef struct VersionWalk {
+    const CatalogVersion *version;
+    uint32_t at, base_at;
+} VersionWalk;
 
-/* Takes over the caller's reference. */
-static inline void version_add(CatalogVersion *version, Entry *entry)
-{
-    u64map_put(version->by_oid, entry->object->oid, entry);
-    strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
-    if (kind_has_group(entry->object->kind))
-        group_add(version, entry->object, GROUP_ALL);
-    if (entry->object->kind > OBJECT_ANY_CLASS) {
-        const ClassObject *object = (const ClassObject *)entry->object;
-        group_add(version, entry->object, 0);
-        if (object->parent)
-            group_add(version, entry->object, object->parent);
-    }
-}
-
-static inline void version_remove(CatalogVersion *version, Oid oid)
-{
-    Entry *entry = u64map_remove(version->by_oid, oid);
-
-    if (entry == NULL)
-        return;
-    Str key = object_key(version->scope, entry->object);
-    if (strmap_get(version->by_name, key) == entry)
-        strmap_remove(version->by_name, key);
-    entry_unref(entry);
-}
-
-static inline void version_unref(void *arg)
-{
-    CatalogVersion *version = arg;
-    uint32_t at = 0;
-    uint64_t oid;
-    void *entry;
-
-    if (atomic_fetch_sub_explicit(&version->refs, 1, memory_order_acq_rel) != 1)
-        return;
-    while (u64map_next(version->by_oid, &at, &oid, &entry))
-        entry_unref(entry);
-    scope_close(version->scope);
-    mem_free(version);
-}
-
-static inline CatalogVersion *version_copy(const CatalogVersion *from, uint64_t id)
-{
-    CatalogVersion *version = version_new(id);
-    uint32_t at = 0;
-    uint64_t oid;
-    void *entry;
-
-    while (u64map_next(from->by_oid, &at, &oid, &entry))
-        version_add(version, entry_ref(entry));
-    return version;
-}
+/* NULL at the end. */
+Entry *version_next(VersionWalk *walk);
 
 static inline CatalogVersion *current_ref(CatalogManager *manager)
 {

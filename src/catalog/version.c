@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A version of a large catalog is a shared base and the changes since. A commit copies only those
+// changes, until they are so many that a new base is cheaper. That takes the square root of the
+// catalog's size on average. See version_int.h.
+#include "catalog/version_int.h"
+
+/* A smaller catalog is copied whole, which spares each look-up a second map. Test builds have
+   few objects, and should reach both forms. */
+#ifdef NDEBUG
+#define SHARED_OBJECTS_MIN 256
+#else
+#define SHARED_OBJECTS_MIN 16
+#endif
+/* A new base is made when the square of the changes' number is this multiple of the objects'. */
+#define CHANGES_FACTOR 4
+
+static Entry removed;
+
+CatalogVersion *version_new(uint64_t id)
+{
+    CatalogVersion *version = mem_alloc_zero(sizeof *version);
+
+    atomic_init(&version->refs, 1);
+    version->id = id;
+    version->scope = scope_open(NULL, "catalog version");
+    version->by_oid = u64map_new(version->scope);
+    version->by_name = strmap_new(version->scope);
+    version->groups = u64map_new(version->scope);
+    return version;
+}
+
+void version_unref(void *arg)
+{
+    CatalogVersion *version = arg;
+    uint32_t at = 0;
+    uint64_t oid;
+    void *entry;
+
+    if (atomic_fetch_sub_explicit(&version->refs, 1, memory_order_acq_rel) != 1)
+        return;
+    while (u64map_next(version->by_oid, &at, &oid, &entry)) {
+        if (entry != &removed)
+            entry_unref(entry);
+    }
+    if (version->base)
+        version_unref(version->base);
+    scope_close(version->scope);
+    mem_free(version);
+}
+
+static void group_add(CatalogVersion *version, const Object *object, Oid parent)
+{
+    uint64_t key = group_key(object->kind, parent, object->name);
+    GroupMember *member = scope_new(version->scope, GroupMember);
+
+    *member = (GroupMember){object->oid, u64map_get(version->groups, key)};
+    u64map_put(version->groups, key, member);
+}
+
+void version_add(CatalogVersion *version, Entry *entry)
+{
+    version->objects_count++;
+    u64map_put(version->by_oid, entry->object->oid, entry);
+    strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
+    if (kind_has_group(entry->object->kind))
+        group_add(version, entry->object, GROUP_ALL);
+    if (entry->object->kind > OBJECT_ANY_CLASS) {
+        const ClassObject *object = (const ClassObject *)entry->object;
+        group_add(version, entry->object, 0);
+        if (object->parent)
+            group_add(version, entry->object, object->parent);
+    }
+}
+
+void version_remove(CatalogVersion *version, Oid oid)
+{
+    if (version_find(version, oid) == NULL)
+        return;
+    Entry *entry = u64map_remove(version->by_oid, oid);
+
+    version->objects_count--;
+    if (version->base && u64map_get(version->base->by_oid, oid))
+        u64map_put(version->by_oid, oid, &removed);
+    if (entry == NULL)
+        return;
+    Str key = object_key(version->scope, entry->object);
+    if (strmap_get(version->by_name, key) == entry)
+        strmap_remove(version->by_name, key);
+    entry_unref(entry);
+}
+
+static bool is_hidden(const CatalogVersion *version, const Entry *of_base)
+{
+    return u64map_get(version->by_oid, of_base->object->oid) != NULL;
+}
+
+const Entry *version_find_named(const CatalogVersion *version, Str key)
+{
+    const Entry *entry = strmap_get(version->by_name, key);
+
+    if (entry || version->base == NULL)
+        return entry;
+    entry = strmap_get(version->base->by_name, key);
+    return entry && !is_hidden(version, entry) ? entry : NULL;
+}
+
+Entry *version_next(VersionWalk *walk)
+{
+    const CatalogVersion *version = walk->version;
+    uint64_t oid;
+    void *entry;
+
+    while (u64map_next(version->by_oid, &walk->at, &oid, &entry)) {
+        if (entry != &removed)
+            return entry;
+    }
+    while (version->base && u64map_next(version->base->by_oid, &walk->base_at, &oid, &entry)) {
+        if (u64map_get(version->by_oid, oid) == NULL)
+            return entry;
+    }
+    return NULL;
+}
+
+static void copy_changes(CatalogVersion *version, const CatalogVersion *from)
+{
+    uint64_t oid;
+    void *entry;
+
+    for (uint32_t at = 0; u64map_next(from->by_oid, &at, &oid, &entry);) {
+        if (entry == &removed)
+            u64map_put(version->by_oid, oid, entry);
+        else
+            version_add(version, entry_ref(entry));
+    }
+}
+
+CatalogVersion *version_copy(CatalogVersion *from, uint64_t id)
+{
+    CatalogVersion *version = version_new(id);
+    uint64_t changes = from->base ? u64map_count(from->by_oid) : 0;
+    VersionWalk walk = {.version = from};
+
+    if (from->objects_count < SHARED_OBJECTS_MIN ||
+        changes * changes > (uint64_t)CHANGES_FACTOR * from->objects_count) {
+        for (Entry *entry; (entry = version_next(&walk));)
+            version_add(version, entry_ref(entry));
+        ASSERT(version->objects_count == from->objects_count);
+        return version;
+    }
+    version->base = from->base ? from->base : from;
+    atomic_fetch_add_explicit(&version->base->refs, 1, memory_order_relaxed);
+    if (from->base)
+        copy_changes(version, from);
+    version->objects_count = from->objects_count;
+    return version;
+}
