@@ -103,11 +103,41 @@ static void guard_outer_values(void *arg, Expr **slot)
     }
 }
 
+static bool find_variable(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_COLUMN || expr->kind == EXPR_PARAM ||
+                      expr->kind == EXPR_SUBQUERY || expr_is_operand(expr);
+    return true;
+}
+
+static bool is_fixed(Expr *expr)
+{
+    bool found = expr_is_volatile(expr);
+
+    expr_walk(expr, find_variable, &found);
+    return !found;
+}
+
+/* A comparison with a value such as current_setting('app.user')::int needs no guard. PostgreSQL
+   computes that value while it plans, so no row of either side can spare the error. */
+static bool needs_guard(Expr *expr)
+{
+    if (!expr_is_partial(expr))
+        return false;
+    if (predicate_compare(expr) == COMPARE_NONE)
+        return true;
+    for (int i = 0; i < 2; i++) {
+        if (expr->args[i]->kind == EXPR_COLUMN && is_fixed(expr->args[1 - i]))
+            return false;
+    }
+    return true;
+}
+
 static void note_inner_partial(void *arg, Expr **expr)
 {
     Guarding *g = arg;
 
-    g->inner_partial |= expr_is_partial(*expr) && !expr_uses(g->o, *expr, &g->outer);
+    g->inner_partial |= needs_guard(*expr) && !expr_uses(g->o, *expr, &g->outer);
 }
 
 /* A partial condition behind a correlated one must see only the rows that match. */
@@ -128,7 +158,7 @@ static void guard_by_correlation(Guarding *g, ExprList *conditions)
             continue;
         if (expr_uses(g->o, cond, &g->outer))
             array_push(scope, &correlated, cond);
-        else if (correlated.count > 0 && expr_is_partial(cond))
+        else if (correlated.count > 0 && needs_guard(cond))
             conditions->data[i] = expr_guarded(
                 scope, expr_copy(scope, expr_and(scope, correlated.data, correlated.count)), cond);
     }
