@@ -31,6 +31,7 @@ typedef struct BlockRel {
     double rows, cost;
     double base_rows; /* before its conditions */
     double matches;   /* operators: matches of a left row, on average */
+    double tested;    /* and the rows with its keys, if further conditions test them; else 0 */
     uint64_t signature;
     const struct SampleShare
         *passing; /* conditions of a scan tried on its sample; NULL: cannot be */

@@ -33,24 +33,26 @@ static void connect(JoinGraph *g, RelMask mask)
     }
 }
 
-/* How many rows of an operator's right side a left row matches on average. */
-static double operator_matches(Block *b, const BlockRel *rel)
+static void count_matches(Block *b, BlockRel *rel)
 {
     IdSet own = idset_of_plan(b->o->scope, rel->plan), matched = {0};
-    double share = 1;
+    double share = 1, passing = 1;
+    bool has_others = false;
 
     for (uint32_t i = 0; i < rel->conds.count; i++) {
         Expr *inner, *outer;
         if (!condition_separates(b->o, rel->conds.data[i], &own, &inner, &outer)) {
-            share *= selectivity_of(b->o, rel->conds.data[i]);
+            passing *= selectivity_of(b->o, rel->conds.data[i]);
+            has_others = true;
             continue;
         }
         share /= MAX(expr_distinct(b->o, inner, rel->rows), expr_distinct(b->o, outer, INFINITY));
         if (inner->kind == EXPR_COLUMN)
             idset_add(b->o->scope, &matched, inner->column.id);
     }
-    double matches = rel->rows * share;
-    return plan_is_unique(b->o, rel->plan, &matched) ? MIN(matches, 1) : matches;
+    double most = plan_is_unique(b->o, rel->plan, &matched) ? 1 : INFINITY;
+    rel->matches = MIN(rel->rows * share * passing, most);
+    rel->tested = has_others ? MIN(rel->rows * share, most) : 0;
 }
 
 /* The relation's columns in these classes are a key of a table, which holds what others refer to;
@@ -133,7 +135,7 @@ void graph_init(JoinGraph *g, Block *b)
         if (b->rels[i].op == JOIN_INNER)
             continue;
         g->operators |= rel_bit(i);
-        b->rels[i].matches = operator_matches(b, &b->rels[i]);
+        count_matches(b, &b->rels[i]);
     }
 }
 
@@ -306,6 +308,17 @@ static double pairs_met(const JoinGraph *g, const JoinNode *left, const JoinNode
     return rows;
 }
 
+/* A semijoin or antijoin that probes with its left side stops at a row's first match. Mirrored, it
+   tests all pairs with equal keys. */
+static double mirroring_penalty(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
+{
+    const BlockRel *rel = &g->b->rels[__builtin_ctzll(right->set)];
+
+    if (!right->operand || rel->op == JOIN_LEFT || rel->matches <= 1)
+        return 0;
+    return left->rows * (rel->tested - rel->tested / rel->matches) * COST_PAIR;
+}
+
 void graph_offer(JoinNode *best, JoinNode node)
 {
     if (best->left && node.cost >= best->cost)
@@ -344,7 +357,8 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
               both + hash_cost(right->rows, left->rows) + collecting_penalty(g, right));
         if (mirrored)
             offer(out, left, right, JOIN_HASH, true,
-                  both + hash_cost(left->rows, right->rows) + collecting_penalty(g, left));
+                  both + hash_cost(left->rows, right->rows) + collecting_penalty(g, left) +
+                      mirroring_penalty(g, left, right));
     } else {
         both += left->rows * right->rows * COST_NESTED_PAIR;
         offer(out, left, right, JOIN_NESTED_LOOP, false,
