@@ -11,6 +11,7 @@
 #include "session/session_spot.h"
 #include "sql/cypher/graph.h"
 #include "sql/ident.h"
+#include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
 
 #define SEARCH_PATH_MAX  64
@@ -164,14 +165,15 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
 }
 
 /* An estimate that would have to wait for an object store comes out as zero. */
-static Status optimise(Session *session, BindEnv *env, PlannedStatement *plan)
+static Status optimise(Session *session, BindEnv *env, const AstNode *ast, PlannedStatement *plan)
 {
     static const bool never = false;
     FileWait outer = file_wait;
 
     file_wait.is_committed = env->on_loop ? &never : NULL;
     file_wait.has_refused = false;
-    Status st = sql_optimise(&session->ctx, plan->scope, env, session->node->storage, plan);
+    Status st = sql_optimise_first(&session->ctx, plan->scope, env, session->node->storage,
+                                   first_rows_of_query(ast), plan);
     if (file_wait.has_refused)
         st = STATUS_TO_POOL;
     file_wait = outer;
@@ -202,7 +204,7 @@ static Status plan_statement(Session *session, const Prepared *prepared, const A
     env.text = text;
     env.on_loop = session->request.on_loop;
     TRY(sql_bind_to_run(&session->ctx, out->scope, &env, ast, out));
-    TRY(optimise(session, &env, out));
+    TRY(optimise(session, &env, ast, out));
     out->catalog_version = catalog_version(session->catalog);
     *params = out->params;
     *params_count = out->params_count;

@@ -40,8 +40,11 @@ static Status open_command(PlRun *r, Scope *scope, const PlSource *source, Comma
         (Command){scope_new_array(scope, NestedQuery, parsed.count + 1), parsed.count,
                   &out->arguments.variables, routine_arguments(NULL, params, source->params.count)};
     out->arguments.types = types;
-    for (uint32_t i = 0; i < parsed.count; i++)
+    for (uint32_t i = 0; i < parsed.count; i++) {
         nested_query_init(&out->queries[i], scope, text, ((AstStatement *)parsed.items[i])->body);
+        out->queries[i].arguments = params;
+        out->queries[i].arguments_count = source->params.count;
+    }
 done:
     return st;
 }

@@ -60,6 +60,9 @@ typedef struct NestedQuery {
     const AstNode *ast;
     struct NestedPlan *plan;
     Oid integer_type; /* of its value, if nested_integer applies; else 0 */
+    /* May be set if it runs once, and its variables are these values as $1 and so on. */
+    const Datum *arguments;
+    uint32_t arguments_count;
 } NestedQuery;
 
 /* The plan is released when `scope` ends. */

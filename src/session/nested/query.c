@@ -14,6 +14,7 @@
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
@@ -48,6 +49,7 @@ typedef struct Execution {
     NestedQuery *query;
     Variables *variables;
     NestedAssignment assignment; /* without a target: it is none */
+    bool stops_early;            /* at its first or second row */
     const NestedPlan *attempted;
     const Datum **params;
     struct ArrayEditor **editors; /* see ScalarEnv */
@@ -155,12 +157,51 @@ static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *e
     if (env->planner.fast_paths != FAST_PATHS_OFF)
         compile_scalars(plan, env);
     if (plan->scalars == NULL) {
-        TRY(sql_optimise(&session->ctx, scope, env, session->node->storage, statement));
+        TRY(sql_optimise_first(&session->ctx, scope, env, session->node->storage,
+                               e->stops_early ? 2 : first_rows_of_query(e->query->ast), statement));
         plan->point = point_query_new(scope, statement, &session->info);
         plan->planning = custom_plan_assess(statement);
     }
 done:
     return st;
+}
+
+static void keep_plan(Execution *e, NestedPlan *plan)
+{
+    plan->integer = compile_integer(plan, e->variables->stride);
+    e->query->integer_type = plan->integer ? plan->shape.columns[0].type.oid : 0;
+    plan->epoch = plan->statement.reads_outside ? PLAN_EPOCH_NONE : e->session->plan_epoch;
+    release_plan(e->query->plan);
+    e->query->plan = plan;
+}
+
+/* A statement that runs once is planned for its arguments' values. If that fails, the generic plan
+   decides whether they matter. */
+static bool make_plan_for_arguments(Execution *e)
+{
+    const NestedQuery *query = e->query;
+    Ctx *ctx = &e->session->ctx;
+    BindEnv env;
+
+    for (uint32_t i = 0; i < query->arguments_count; i++) {
+        if (query->arguments[i].type.oid == OID_RECORD || datum_stalls_loop(&query->arguments[i]))
+            return false;
+    }
+    NestedPlan *plan = new_plan(e, &env);
+    Scope *scope = plan->statement.scope;
+    for (uint32_t i = 0; i < query->arguments_count; i++)
+        array_push(scope, &plan->variables,
+                   (VariableRef){.slot = i, .type = query->arguments[i].type});
+    env.param_values = query->arguments;
+    if (sql_bind_to_run(ctx, scope, &env, query->ast, &plan->statement) != OK ||
+        finish_plan(e, plan, &env) != OK) {
+        error_clear(ctx);
+        scope_close(scope);
+        return false;
+    }
+    ASSERT(plan->variables.count == query->arguments_count);
+    keep_plan(e, plan);
+    return true;
 }
 
 static Status make_plan(Execution *e)
@@ -170,6 +211,8 @@ static Status make_plan(Execution *e)
     BindEnv env;
 
     catalog_refresh(session->catalog);
+    if (e->query->arguments_count && e->query->ast->kind != AST_CALL && make_plan_for_arguments(e))
+        return OK;
     NestedPlan *plan = new_plan(e, &env);
     Scope *scope = plan->statement.scope;
     st = sql_bind_to_run(&session->ctx, scope, &env, e->query->ast, &plan->statement);
@@ -179,11 +222,7 @@ static Status make_plan(Execution *e)
     }
     TRY(st);
     TRY(finish_plan(e, plan, &env));
-    plan->integer = compile_integer(plan, e->variables->stride);
-    e->query->integer_type = plan->integer ? plan->shape.columns[0].type.oid : 0;
-    plan->epoch = plan->statement.reads_outside ? PLAN_EPOCH_NONE : session->plan_epoch;
-    release_plan(e->query->plan);
-    e->query->plan = plan;
+    keep_plan(e, plan);
     return OK;
 done:
     scope_close(scope);
@@ -198,8 +237,8 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
     const VariableRefs *refs = &generic->variables;
     BindEnv env;
 
-    if (refs->count == 0 || generic->point || generic->statement.procedure ||
-        generic->statement.reads_outside ||
+    if (refs->count == 0 || e->query->arguments_count || generic->point ||
+        generic->statement.procedure || generic->statement.reads_outside ||
         !custom_plan_is_due(session->settings, generic->planning, &generic->custom_misses))
         return generic;
     for (uint32_t i = 0; i < refs->count; i++) {
@@ -587,8 +626,11 @@ static Status run_in_frame(Execution *e, NestedResult *result)
 
 Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result)
 {
-    Execution e = {
-        .session = session, .scope = result->scope, .query = query, .variables = variables};
+    Execution e = {.session = session,
+                   .scope = result->scope,
+                   .query = query,
+                   .variables = variables,
+                   .stops_early = stops_early(result)};
 
     return run_in_frame(&e, result);
 }
@@ -629,6 +671,7 @@ Status nested_assigned_value(Session *session, Scope *scope, NestedQuery *query,
     e.query = query;
     e.variables = variables;
     e.assignment = assignment;
+    e.stops_early = false;
     TRY(prepare(&e));
     NestedPlan *plan = query->plan;
     if (plan->assignment.change)

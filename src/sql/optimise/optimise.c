@@ -7,6 +7,7 @@
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/duplicates.h"
+#include "sql/optimise/first_rows.h"
 #include "sql/optimise/locking/locking.h"
 #include "sql/optimise/paced.h"
 #include "sql/optimise/paths/early.h"
@@ -23,7 +24,8 @@
 #define SHORT_READ_MAX 5000.0
 #define CHEAP_COST_MAX 5000.0
 
-static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact);
+static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact,
+                         uint32_t first_rows);
 
 // --- limits ------------------------------------------------------------------------------------
 
@@ -302,7 +304,7 @@ static bool plan_subquery(void *arg, Expr *expr)
     bool exact = expr->subquery.kind != SUBQUERY_EXISTS;
     if (!exact && !o->env->planner.as_written && !plan_is_volatile(before))
         expr->subquery.plan = early_first_row(o, before);
-    nested->status = plan_query(o, &expr->subquery.plan, &need, exact);
+    nested->status = plan_query(o, &expr->subquery.plan, &need, exact, 0);
     u64map_put(o->done, (uintptr_t)before, expr);
     u64map_put(o->done, (uintptr_t)expr->subquery.plan, expr);
     subquery_renew_outer(o, expr);
@@ -364,7 +366,8 @@ static Status verify_query_step(Optimiser *o, Plan *const *slot, const char *ste
     return slot == &o->statement->plan ? verify_step(o, step) : OK;
 }
 
-static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact)
+static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact,
+                         uint32_t first_rows)
 {
     Status st = OK;
     ExprList none = {0};
@@ -375,6 +378,8 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
         columns_note_read(o, *slot);
     if (!o->env->planner.as_written)
         TRY(push_conditions(o, slot, &none));
+    if (first_rows && !o->env->planner.as_written)
+        early_first_rows(o, slot, first_rows);
     *slot = plan_shaped(o->scope, *slot, columns, count);
     TRY(verify_query_step(o, slot, "join ordering"));
     physical_plan(o, slot);
@@ -433,7 +438,7 @@ static Optimiser optimiser_new(Ctx *ctx, Scope *scope, const BindEnv *env, Stora
                        .tried = u64map_new(scope)};
 }
 
-static Status plan_statement(Optimiser *o)
+static Status plan_statement(Optimiser *o, uint32_t first_rows)
 {
     Status st = OK;
     Survey survey = {.ctx = o->ctx};
@@ -447,7 +452,7 @@ static Status plan_statement(Optimiser *o)
     locking_plan(o);
     TRY(rewrite_logical(o));
     origins_note(o, o->statement->plan);
-    TRY(plan_query(o, &o->statement->plan, &none, true));
+    TRY(plan_query(o, &o->statement->plan, &none, true, first_rows));
 done:
     return st;
 }
@@ -456,7 +461,7 @@ Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStateme
 {
     /* Without storage, since an estimate may have to wait for an object store. */
     Optimiser o = optimiser_new(ctx, scope, env, NULL, statement);
-    Status st = plan_statement(&o);
+    Status st = plan_statement(&o, 0);
 
     /* Some passes skip their work once the statement is cancelled. */
     return st == OK ? ctx_check_cancel(ctx) : st;
@@ -465,10 +470,16 @@ Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStateme
 Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage,
                     PlannedStatement *statement)
 {
+    return sql_optimise_first(ctx, scope, env, storage, 0, statement);
+}
+
+Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage,
+                          uint32_t rows, PlannedStatement *statement)
+{
     Status st = OK;
     Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
 
-    TRY(plan_statement(&o));
+    TRY(plan_statement(&o, rows));
     drop_duplicates(&o, statement->plan);
     TRY(verify_step(&o, "removing duplicates"));
     for (uint32_t i = 0; !o.distributed && i < statement->tables_count; i++) {

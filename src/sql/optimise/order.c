@@ -122,7 +122,7 @@ Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
     } else if (plan->kind == PLAN_JOIN && plan->join.dependent) {
         IdSet left = idset_of_plan(o->scope, plan->children[0]);
         below = order_goal_within(o, goal, &left);
-    } else if (plan->kind != PLAN_FILTER) {
+    } else if (plan->kind != PLAN_FILTER && !(plan->kind == PLAN_LIMIT && plan->limit.is_barrier)) {
         return (Stream){0};
     }
     Stream stream = order_stream(o, plan->children[0], &below);

@@ -299,6 +299,8 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
         early_limit(o, plan);
     else
         estimate_node(o, plan);
+    if (plan->kind == PLAN_WINDOW)
+        plan = early_numbered(o, plan, &p.above);
     plan = prune_partitions(o, plan);
     *slot = is_emptied(plan) ? plan_empty(o->scope, plan) : plan_filter(o->scope, plan, &p.above);
     if (p.above.count)

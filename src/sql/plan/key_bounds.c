@@ -22,10 +22,16 @@ void key_bounds_each_expr(KeyBounds *bounds, void (*visit)(void *arg, Expr **exp
 
 static Str regex_prefix(Str pattern)
 {
-    size_t end = 1;
-
     if (pattern.len == 0 || pattern.ptr[0] != '^' || memchr(pattern.ptr, '|', pattern.len))
         return STR("");
+    /* SIMILAR TO makes one group of the whole pattern. */
+    bool is_grouped = pattern.len > 5 && memcmp(pattern.ptr, "^(?:", 4) == 0 &&
+                      memchr(pattern.ptr, ')', pattern.len) == pattern.ptr + pattern.len - 2 &&
+                      pattern.ptr[pattern.len - 1] == '$';
+    if (is_grouped)
+        pattern = str_make(pattern.ptr + 3, pattern.len - 3);
+    size_t end = 1;
+
     while (end < pattern.len && !strchr("\\.[](){}*+?^$", pattern.ptr[end]))
         end++;
     /* A quantifier, also one behind a comment, makes the last character optional. */

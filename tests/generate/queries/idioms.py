@@ -29,6 +29,15 @@ SHAPES = [
     "where r = {n} order by k{dir} limit {n} offset {n} - 1",
     "select * from (select a.id, {x} as k, count(*) over (partition by {x}) from A) s where k {op} {v} and id > {n}",
     "select a.id from A order by row_number() over (order by {x}{dir}, a.id) desc limit {n}",
+    "select a.id, lead(a.id, {n}) over w, lag(a.id, {n} - 2) over w from A window w as (order by {x}{dir}, a.id) "
+    "order by {x}, a.id limit {n}",
+    "select a.id, lead({z}) over w, count(*) over (w rows between 1 preceding and {n} following) from A where {p} "
+    "window w as (order by a.id) limit {n} offset {n}",
+    "select {x}, count(*) over (order by {x} groups between current row and {n} following) from A order by 1 limit {n}",
+    "select * from (select a.id, {rank}() over (order by {x}{dir}, a.id) as r from A where {p}) s where r {op} {n} - 2",
+    "select a.id, generate_series(1, a.id % 3) from A order by {x}{dir}, a.id limit {n}",
+    "select a.id from A where a.id < 9 and {not}exists (select from B where {x} = {y} and a.id <> b.id)",
+    "select a.id from A where {p} or exists (select from B where {on} and b.id = current_setting('extra_float_digits')::int)",
     "select a.id, b.id from A {join} B on {on} where {p} order by 1, 2 limit {n}",
     "select a.id, b.id from A {join} B on {on} and {q} where {p} or {q}",
     "select a.id, b.id from A {join} B on {x} = {y} where ({p} and {q}) or ({p} and {q}) or {q}",

@@ -56,6 +56,8 @@ CHANGES = [
     "create temp table scratch as select * from A where {k}; select count(*) from scratch; drop table scratch",
     "create temp table scratch (id int primary key, note text); insert into scratch values (1, 'a'); "
     "select * from scratch; drop table scratch",
+    "do $$ declare r record; begin select * into r from A order by {z}{dir}; end $$",
+    "declare c cursor for select * from A order by {z}{dir}; fetch 10 from c",
     "create index on item using gin (tags)",
     "alter table item add foreign key (id) references item",
     "alter table item add foreign key (int4_1) references small",
@@ -68,6 +70,7 @@ LOOPS = [
     ("v text := ''", "v := v || i || ','"),
     ("v int", "select a.int4_0 into v from A where a.id = i"),
     ("v int", "select count(*) into v from A where (i is null or a.int4_0 = i) and i % 20 = 0"),
+    ("v int", "execute 'select a.int4_0 from A where a.id = $1' into v using i"),
     ("v int", "update T set int4_1 = 0 where a.id = i"),
     ("v int", "insert into T (id) values (100000000 + i)"),
     ("v int", "begin v := 1 / (i % 2); exception when division_by_zero then v := 0; end"),

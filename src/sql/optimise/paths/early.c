@@ -9,6 +9,7 @@
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/probe.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/exchange.h"
 #include "sql/plan/partition.h"
 
 #include <math.h>
@@ -17,6 +18,7 @@
 #define EARLY_RISK          1.5
 #define COST_PARTITIONS_FEW 100.0 /* cheaper than planning each partition again */
 #define COST_TRIVIAL        10.0  /* cheaper than planning it again */
+#define GROUPS_AHEAD_MAX    1e6
 
 static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal);
 
@@ -145,18 +147,39 @@ static Plan *cut_groups(Optimiser *o, const Plan *plan, const ExprList *groups, 
     return order_rebuild(o, plan, cut(o, plan->children[0], &below));
 }
 
-static bool looks_ahead(const WindowPlan *window, uint32_t at)
+/* An offset of a frame or of lead() or lag(); infinite if it is not known or negative. */
+static double offset_of(const Expr *offset)
+{
+    if (offset->kind != EXPR_CONST || offset->constant.is_null)
+        return INFINITY;
+    double value = offset->type.oid == OID_INT4   ? offset->constant.int32
+                   : offset->type.oid == OID_INT8 ? (double)offset->constant.int64
+                                                  : -1;
+    return value < 0 ? INFINITY : value;
+}
+
+/* How many groups of peers after a row's own the call may read. */
+static double groups_ahead(const WindowPlan *window, uint32_t at)
 {
     const Expr *call = window->calls.data[at];
     const WindowFrame *frame = &window->frames[window->frame_at[at]];
 
     if (frame->order_count < window->keys_count)
-        return true;
+        return INFINITY;
+    if (call->kind == EXPR_AGG && frame->end <= AST_BOUND_CURRENT_ROW)
+        return 0;
     if (call->kind == EXPR_AGG)
-        return frame->end > AST_BOUND_CURRENT_ROW;
-    return call->window->kind != WINDOW_ROW_NUMBER && call->window->kind != WINDOW_RANK &&
-           call->window->kind != WINDOW_DENSE_RANK &&
-           !(call->window->kind == WINDOW_LAG && call->args_count == 1);
+        return frame->end_offset && frame->mode != AST_FRAME_RANGE ? offset_of(frame->end_offset)
+                                                                   : INFINITY;
+    switch (call->window->kind) {
+    case WINDOW_ROW_NUMBER:
+    case WINDOW_RANK:
+    case WINDOW_DENSE_RANK: return 0;
+    case WINDOW_LAG:
+        return call->args_count == 1 || isfinite(offset_of(call->args[1])) ? 0 : INFINITY;
+    case WINDOW_LEAD: return call->args_count == 1 ? 1 : offset_of(call->args[1]);
+    default: return INFINITY;
+    }
 }
 
 /* Keeps whole partitions, or the start of the only one. */
@@ -165,10 +188,16 @@ static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
     const WindowPlan *window = &plan->window;
     uint32_t usable = window->partition_count ? window->partition_count : window->keys_count;
     Goal below = *goal;
+    double ahead = 0;
 
-    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++) {
-        if (looks_ahead(window, i))
-            return NULL;
+    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++)
+        ahead = MAX(ahead, groups_ahead(window, i));
+    if (ahead > GROUPS_AHEAD_MAX)
+        return NULL;
+    if (ahead > 0) {
+        below.limit = early_rows_needed(o, goal->limit, bigint(o, (int64_t)ahead));
+        below.rows += ahead;
+        below.counts_groups = true;
     }
     for (below.keys_count = 0; below.keys_count < MIN(usable, goal->keys_count);
          below.keys_count++) {
@@ -269,6 +298,20 @@ static bool pays(const Optimiser *o, double cost, double instead)
     return paths_are_forced(o) ? isfinite(cost) : cost * EARLY_RISK < instead;
 }
 
+/* A window without partitions gives its rows in its order, so the first ones need only the start of
+   its input. Returns the plan itself if that does not pay. */
+static Plan *cut_by_window_order(Optimiser *o, Plan *plan, Goal goal, double instead)
+{
+    IdSet columns = idset_of_plan(o->scope, plan->children[0]);
+
+    goal.keys = plan->window.keys;
+    goal.keys_count = plan->window.partition_count ? 0 : plan->window.keys_count;
+    goal.share = MIN(goal.rows / MAX(plan->rows_estimate, 1), 1);
+    goal = order_goal_within(o, &goal, &columns);
+    Plan *few = cut_window(o, plan, &goal);
+    return few && pays(o, few->cost, instead) ? few : plan;
+}
+
 /* Improves the plan in the slot, and returns the cost of its wanted rows. */
 static double improve(Optimiser *o, Plan **slot, Goal goal)
 {
@@ -295,6 +338,10 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     bool appends = *slot != plan && plan_guarded(*slot)->kind == PLAN_SETOP;
     if (!goal.limit || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
         return cost;
+    if (plan->kind == PLAN_WINDOW) {
+        *slot = cut_by_window_order(o, plan, goal, cost);
+        return *slot == plan ? cost : (*slot)->cost;
+    }
     IdSet columns = idset_of_plan(o->scope, input);
     goal = order_goal_within(o, &goal, &columns);
     Plan *tried = *slot == plan ? early_add_trials(o, input, &goal) : input;
@@ -309,13 +356,19 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     return sorted_cost(few);
 }
 
+static bool is_row_by_row(const Plan *plan)
+{
+    return plan->kind == PLAN_PROJECT || plan->kind == PLAN_PROJECT_SET ||
+           plan->kind == PLAN_LOCK_ROWS;
+}
+
 static double improve_below(Optimiser *o, Plan **slot, Goal goal)
 {
     Plan *plan = *slot;
 
-    if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_LOCK_ROWS)
+    if (!is_row_by_row(plan))
         return improve(o, slot, goal);
-    if (plan->kind == PLAN_LOCK_ROWS) /* it may skip any number of rows */
+    if (plan->kind != PLAN_PROJECT) /* it may skip any number of rows */
         goal.limit = NULL;
     double own = MAX(plan->cost - plan->children[0]->cost, 0) *
                  MIN(goal.rows / MAX(plan->rows_estimate, 1), 1);
@@ -337,6 +390,60 @@ void early_limit(Optimiser *o, Plan *limit)
                  .needs_ties = limit->limit.with_ties,
                  .limit = early_rows_needed(o, limit->limit.limit, limit->limit.offset)};
     limit->cost = improve_below(o, &limit->children[0], goal);
+}
+
+void early_first_rows(Optimiser *o, Plan **slot, double rows)
+{
+    const Plan *below = *slot;
+
+    while (is_row_by_row(below))
+        below = below->children[0];
+    if (is_plain_sort(below) && !paths_are_off(o))
+        improve_below(o, slot, (Goal){.rows = rows});
+}
+
+// --- numbered rows ---
+
+/* The bound of a condition that lets only the first rows of the window's order pass; else NULL. */
+static Expr *bound_of_number(Optimiser *o, const Plan *plan, const Expr *condition)
+{
+    const WindowPlan *window = &plan->window;
+    const PlanColumn *results = plan->columns + plan->children[0]->columns_count;
+    CompareOp op = predicate_compare(condition);
+
+    if (op != COMPARE_LT && op != COMPARE_LE && op != COMPARE_EQ)
+        return NULL;
+    Expr *bound = condition->args[1];
+    if ((bound->type.oid != OID_INT4 && bound->type.oid != OID_INT8) || !expr_is_invariant(bound) ||
+        !expr_is_immutable(bound) || expr_is_partial(bound))
+        return NULL;
+    for (uint32_t i = 0; i < window->calls.count; i++) {
+        const Expr *call = window->calls.data[i];
+        if (!expr_is_column(condition->args[0], results[i].id) || call->kind != EXPR_WINDOW ||
+            (call->window->kind != WINDOW_ROW_NUMBER && call->window->kind != WINDOW_RANK))
+            continue;
+        if (bound->type.oid == OID_INT8)
+            return bound;
+        Expr *cast = expr_new(o->scope, EXPR_CAST, sql_type(OID_INT8), 1);
+        cast->args[0] = bound;
+        return cast;
+    }
+    return NULL;
+}
+
+Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions)
+{
+    if (paths_are_off(o) || plan->window.partition_count || plan_is_volatile(plan))
+        return plan;
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        Expr *bound = bound_of_number(o, plan, conditions->data[i]);
+        if (bound == NULL)
+            continue;
+        bound = simplify(o, binary(o, EXPR_GREATEST, expr_copy(o->scope, bound), bigint(o, 0)));
+        Goal goal = {.rows = wanted_rows(bound, NULL), .limit = bound};
+        return cut_by_window_order(o, plan, goal, plan->cost);
+    }
+    return plan;
 }
 
 // --- min and max ---
@@ -379,8 +486,7 @@ static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
     test->args[0] = call->args[0];
     Plan *input = aggregate->children[0];
     bool may_be_null = !expr_is_not_null(input, call->args[0]);
-    if (expr_has_subquery(test) || expr_is_partial(test) ||
-        (may_be_null && aggregate->aggregate.groups.count))
+    if (expr_has_subquery(test) || (may_be_null && aggregate->aggregate.groups.count))
         return NULL;
     Plan *filter = plan_over(o->scope, PLAN_FILTER, input);
     array_push(o->scope, &filter->filter.conditions, test);

@@ -55,6 +55,10 @@ ExprList ordered_fixed_exprs(Optimiser *o, const Plan *scan);
 
 /* early.c. Chooses the input of a LIMIT, and estimates it. */
 void early_limit(Optimiser *o, Plan *limit);
+/* The same for a sorted query without a LIMIT, of which so many rows are likely to be read. */
+void early_first_rows(Optimiser *o, Plan **slot, double rows);
+/* The window node, with its input cut short if one of the conditions above it bounds a rank. */
+Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions);
 /* Some of the plan's rows in any order, the wanted ones among them, by cutting its input short.
    NULL: there is no such plan. */
 Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal);
