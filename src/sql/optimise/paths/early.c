@@ -147,15 +147,14 @@ static Plan *cut_groups(Optimiser *o, const Plan *plan, const ExprList *groups, 
     return order_rebuild(o, plan, cut(o, plan->children[0], &below));
 }
 
-/* An offset of a frame or of lead() or lag(); infinite if it is not known or negative. */
-static double offset_of(const Expr *offset)
+/* How far an offset reaches forwards, if it counts in that direction (1) or in the other (-1). */
+static double reach_of(const Expr *offset, int direction)
 {
-    if (offset->kind != EXPR_CONST || offset->constant.is_null)
+    if (offset->kind != EXPR_CONST || offset->constant.is_null ||
+        (offset->type.oid != OID_INT4 && offset->type.oid != OID_INT8))
         return INFINITY;
-    double value = offset->type.oid == OID_INT4   ? offset->constant.int32
-                   : offset->type.oid == OID_INT8 ? (double)offset->constant.int64
-                                                  : -1;
-    return value < 0 ? INFINITY : value;
+    int64_t value = offset->type.oid == OID_INT4 ? offset->constant.int32 : offset->constant.int64;
+    return MAX((double)value * direction, 0);
 }
 
 /* How many groups of peers after a row's own the call may read. */
@@ -169,15 +168,14 @@ static double groups_ahead(const WindowPlan *window, uint32_t at)
     if (call->kind == EXPR_AGG && frame->end <= AST_BOUND_CURRENT_ROW)
         return 0;
     if (call->kind == EXPR_AGG)
-        return frame->end_offset && frame->mode != AST_FRAME_RANGE ? offset_of(frame->end_offset)
+        return frame->end_offset && frame->mode != AST_FRAME_RANGE ? reach_of(frame->end_offset, 1)
                                                                    : INFINITY;
     switch (call->window->kind) {
     case WINDOW_ROW_NUMBER:
     case WINDOW_RANK:
     case WINDOW_DENSE_RANK: return 0;
-    case WINDOW_LAG:
-        return call->args_count == 1 || isfinite(offset_of(call->args[1])) ? 0 : INFINITY;
-    case WINDOW_LEAD: return call->args_count == 1 ? 1 : offset_of(call->args[1]);
+    case WINDOW_LAG: return call->args_count == 1 ? 0 : reach_of(call->args[1], -1);
+    case WINDOW_LEAD: return call->args_count == 1 ? 1 : reach_of(call->args[1], 1);
     default: return INFINITY;
     }
 }
