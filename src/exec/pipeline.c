@@ -3,6 +3,7 @@
 // Running a pipeline. Alone: the caller reads morsel after morsel and pushes each batch. In
 // parallel, workers take morsels by a counter. Where the chain has a sequential stage (a limit, the
 // result, a modification), a gate stands before it (gate.h).
+#include "exec/demand/pace.h"
 #include "exec/gate.h"
 #include "exec/limit.h"
 #include "exec/node_time.h"
@@ -178,8 +179,9 @@ static Status pipeline_run(Query *query, void *arg)
     Status st = OK;
     Pipeline *pipeline = arg;
 
-    /* An earlier arm of a UNION ALL has given a LIMIT its rows. */
-    if (limit_batch_rows(query->caller, pipeline->first, 0, 1) == 0)
+    /* An earlier arm of a UNION ALL has given a LIMIT, or the query's reader, its rows. */
+    if (limit_batch_rows(query->caller, pipeline->first, 0, 1) == 0 ||
+        pace_reader_is_done(query, pipeline->first))
         return OK;
     TRY(pipeline->source->ops->prepare(query, pipeline->source, &pipeline->morsels));
     if (pipeline->morsels == 0)

@@ -47,14 +47,20 @@ typedef struct LaterInput {
     Step **behind; /* the link that follows its steps */
 } LaterInput;
 
+bool pace_reader_is_done(const Query *query, const Stage *stage)
+{
+    if (!query->has_enough)
+        return false;
+    while (stage->next)
+        stage = stage->next;
+    return stage == query->early_end;
+}
+
 static Status skip_if_satisfied(Query *query, void *arg)
 {
     const LaterInput *self = arg;
-    const Stage *last = self->to;
 
-    while (last->next)
-        last = last->next;
-    if (limit_is_reached(self->to) || (last == query->early_end && query->has_enough))
+    if (limit_is_reached(self->to) || pace_reader_is_done(query, self->to))
         self->guard->next = *self->behind;
     return OK;
 }

@@ -16,6 +16,8 @@ uint64_t pace_rows(const Query *query, const Stage *stage);
 /* Whether any node of the plan has an effect. Errors in a scan's own conditions do not count. */
 bool pace_plan_has_effects(const Plan *plan);
 
+/* Whether the rows of `stage` go to a reader that wanted only the first, and has them. */
+bool pace_reader_is_done(const Query *query, const Stage *stage);
 /* build_plan for rows that follow others into `to`. The plan does not run if those were enough. */
 Status build_unless_satisfied(Query *query, const Plan *plan, Stage *to);
 
