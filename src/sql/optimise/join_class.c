@@ -15,7 +15,8 @@
 #define NAMED_MAX 1024
 #define MEMO_MAX  12 /* members of a class whose sums are remembered */
 
-/* Values of a member's column in its whole relation; *unique: it is a key. */
+/* Values of a member's column in its whole relation. *unique: it is a table's key, and so has all
+   the values that others refer to. A subquery can be unique and have only a few of them. */
 static double member_distinct(Block *b, const ClassMember *member, bool *unique)
 {
     const BlockRel *rel = &b->rels[member->rel];
@@ -26,8 +27,9 @@ static double member_distinct(Block *b, const ClassMember *member, bool *unique)
     IdSet alone = {0};
 
     idset_add(b->o->scope, &alone, member->column->column.id);
-    *unique = scan ? origin && origin->unique : plan_is_unique(b->o, rel->plan, &alone);
-    return *unique && !scan ? MIN(distinct, MAX(rel->base_rows, 1)) : distinct;
+    *unique = scan && origin && origin->unique;
+    return !scan && plan_is_unique(b->o, rel->plan, &alone) ? MIN(distinct, MAX(rel->base_rows, 1))
+                                                            : distinct;
 }
 
 static bool uses_other_column(const Expr *expr, ColumnId id)

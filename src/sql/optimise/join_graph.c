@@ -10,11 +10,14 @@
 
 #include <math.h>
 
-#define SPILL_ROWS 10000.0
-#define COST_PAIR  0.02 /* gathered, looked at, dropped */
+#define SPILL_ROWS     10000.0
+#define COST_PAIR      0.02 /* gathered, looked at, dropped */
 /* A paced input is read whole only if that spares hashing so many rows. */
-#define PACED_ROWS 1e6
-#define ROWS_MAX   1e100L
+#define PACED_ROWS     1e6
+#define ROWS_MAX       1e100L
+#define SHARE_LEAST    1e-9
+/* Nobody would test a mark that is always true. */
+#define MARK_SHARE_MAX 0.5
 
 static RelMask class_mask(const EqualClass *class)
 {
@@ -118,6 +121,41 @@ static void find_bonds(JoinGraph *g)
     }
 }
 
+/* As selectivity_of, but a mark is true as often as its join has a match. */
+static double share_with_marks(const Block *b, const Expr *cond)
+{
+    double missed = 1;
+
+    if (cond->kind == EXPR_IS_BOOL && cond->test.test == IS_TRUE && !cond->test.negated)
+        return share_with_marks(b, cond->args[0]);
+    if (cond->kind == EXPR_OR || cond->kind == EXPR_AND) {
+        double all = 1;
+        for (uint32_t i = 0; i < cond->args_count; i++) {
+            double share = share_with_marks(b, cond->args[i]);
+            all *= share;
+            missed *= 1 - share;
+        }
+        return cond->kind == EXPR_AND ? all : 1 - missed;
+    }
+    for (uint32_t i = 0; i < b->rels_count; i++) {
+        if (b->rels[i].op == JOIN_MARK && expr_is_column(cond, b->rels[i].mark))
+            return MIN(b->rels[i].matches, MARK_SHARE_MAX);
+    }
+    return selectivity_of(b->o, cond);
+}
+
+static void estimate_marks(Block *b)
+{
+    RelMask marks = 0;
+
+    for (uint32_t i = 0; i < b->rels_count; i++)
+        marks |= b->rels[i].op == JOIN_MARK ? rel_bit(i) : 0;
+    for (uint32_t i = 0; i < b->conds.count; i++) {
+        if (b->conds.data[i].mask & marks)
+            b->conds.data[i].share = MAX(share_with_marks(b, b->conds.data[i].expr), SHARE_LEAST);
+    }
+}
+
 void graph_init(JoinGraph *g, Block *b)
 {
     *g = (JoinGraph){.b = b};
@@ -137,6 +175,7 @@ void graph_init(JoinGraph *g, Block *b)
         g->operators |= rel_bit(i);
         count_matches(b, &b->rels[i]);
     }
+    estimate_marks(b);
 }
 
 void graph_leaf(const JoinGraph *g, uint32_t rel, JoinNode *out)
@@ -303,7 +342,7 @@ static double pairs_met(const JoinGraph *g, const JoinNode *left, const JoinNode
         const BlockCond *cond = &g->b->conds.data[i];
         if ((cond->mask & ~set) == 0 && (cond->mask & ~left->set) && (cond->mask & ~right->set) &&
             predicate_compare(cond->expr) != COMPARE_EQ)
-            rows /= MAX(cond->share, 1e-9);
+            rows /= MAX(cond->share, SHARE_LEAST);
     }
     return rows;
 }

@@ -17,6 +17,8 @@ QUERIES = [
     "select a.id, b.id from A left join B on b.int4_0 = a.id where {k}",
     "select a.id, (select max(b.id) from B where b.int4_0 = a.id) from A where {k}",
     "select a.id from A where a.id in (select b.int4_0 from B where b.id < 30)",
+    "select a.id from A where a.id in (select b.int4_0 from B where b.id < 9 union select 5) order by {z}{dir} limit 10",
+    "select a.id from A where {k} or a.id in (select b.int4_0 from B where b.id < 9) order by {z}{dir} limit 10",
     "select count(*) from A where a.id = any (array(select b.int4_0 from B where b.id < 200))",
     "select count(*) from A where a.int4_1 = any (array(select b.int4_0 from B where b.id < 200))",
     "select * from A where a.id = (select max(b.id) from B)",
