@@ -7,6 +7,7 @@
 
 #include "base/scratch.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/exchange.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -509,6 +510,36 @@ static Status init_kind(Worker *worker, Eval *eval, const Visible *visible)
                        (int)eval->expr->kind);
 }
 
+static Status run_for_one_row(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = OK;
+    Batch first = {MIN(in->rows_count, 1), in->columns_count, in->columns};
+
+    TRY(eval_run(worker, eval->special, &first, out));
+    if (in->rows_count > 1 && (*out)->form == VECTOR_FLAT) {
+        eval->result = **out;
+        eval->result.form = VECTOR_CONST;
+        *out = &eval->result;
+    }
+done:
+    return st;
+}
+
+/* A choice gives a value for each row, so all that is computed from it would be too. One among
+   settings, such as nullif(current_setting('app.user'), ''), becomes a constant vector. */
+static Eval *keep_constant(Worker *worker, Eval *eval)
+{
+    ExprKind kind = eval->expr->kind;
+
+    if ((kind != EXPR_CASE && kind != EXPR_COALESCE && kind != EXPR_NULLIF) ||
+        !expr_is_invariant(eval->expr))
+        return eval;
+    Eval *outer = scope_new(worker->scope, Eval);
+    *outer =
+        (Eval){.fn = run_for_one_row, .expr = eval->expr, .result = eval->result, .special = eval};
+    return outer;
+}
+
 Status eval_compile(Worker *worker, const Expr *expr, const Visible *visible, Eval **out)
 {
     Status st = OK;
@@ -526,7 +557,7 @@ Status eval_compile(Worker *worker, const Expr *expr, const Visible *visible, Ev
         TRY(eval_compile(worker, expr->args[i], visible, &eval->args[i]));
     }
     TRY(init_kind(worker, eval, visible));
-    *out = eval;
+    *out = keep_constant(worker, eval);
 done:
     return st;
 }
