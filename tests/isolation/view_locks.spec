@@ -10,9 +10,12 @@ session a
     a1  UPDATE test_view SET value = 0 WHERE id = 1
     a2  SELECT * FROM test_view WHERE id = 1 FOR UPDATE
     a3  SELECT mode FROM pg_locks WHERE relation = 'test_view'::regclass AND mode <> 'AccessShareLock'
+    a4  LOCK test
+    a5  SELECT mode FROM pg_locks WHERE relation = 'test_view'::regclass AND granted
     ac  COMMIT
 session b
     b1  LOCK test_view IN EXCLUSIVE MODE
+    b2  SELECT id FROM test_view WHERE id = 1
     bc  COMMIT
 run a1 a3 b1 ac bc
 read committed, repeatable read, serializable
@@ -31,5 +34,16 @@ read committed, repeatable read, serializable
     b1 waits
     ac COMMIT
     b1 LOCK TABLE
+    bc COMMIT
+    check 1 10 | 2 20
+
+# The view is locked first.
+run a4 b2 a5 ac bc
+read committed, repeatable read, serializable
+    a4 LOCK TABLE
+    b2 waits
+    a5 AccessShareLock
+    ac COMMIT
+    b2 1
     bc COMMIT
     check 1 10 | 2 20
