@@ -144,9 +144,9 @@ class Comparison:
                               for name in self.theirs.pending if name != step.name)
 
     def _checks_several_keys(self, name, *outcomes):
-        """Whether one server waits and the other finds an orphan, among the deferred checks of several rows."""
+        """Whether one server waits or fails to serialize and the other finds an orphan, among the deferred checks of several rows."""
         return (self.checks[name] > 1 and self.last[name].startswith(("COMMIT", "SET CONSTRAINTS"))
-                and "ERROR 23503" in outcomes and (WAITS in outcomes or "ERROR 40P01" in outcomes))
+                and "ERROR 23503" in outcomes and not {WAITS, "ERROR 40P01", "ERROR 40001"}.isdisjoint(outcomes))
 
     def _acts_on_unlinked_row(self, name, own, other):
         """Whether only dbaspot fails to serialize the removal of a parent, whose child another connection may have taken away."""
