@@ -221,6 +221,27 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
     return bind_surveyed(ctx, scope, env, statement, NULL, out);
 }
 
+/* In the order of locking. As in PostgreSQL, the relations that a query names come before those
+   that their views read, so applications that lock in that order meet no deadlock. */
+static void list_tables(const Binder *b, PlannedStatement *out)
+{
+    uint32_t count = b->tables.count, deepest = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        deepest = MAX(deepest, b->table_depths.data[i]);
+    out->tables = deepest ? scope_new_array(b->scope, Oid, count) : b->tables.data;
+    out->table_modes = deepest ? scope_new_array(b->scope, TableLock, count) : b->table_modes.data;
+    out->tables_count = 0;
+    for (uint32_t depth = 0; depth <= deepest; depth++) {
+        for (uint32_t i = 0; i < count; i++) {
+            if (b->table_depths.data[i] != depth)
+                continue;
+            out->tables[out->tables_count] = b->tables.data[i];
+            out->table_modes[out->tables_count++] = b->table_modes.data[i];
+        }
+    }
+}
+
 Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
                      PartitionSurvey *survey, PlannedStatement *out)
 {
@@ -251,9 +272,7 @@ Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statem
     out->procedure = b.procedure;
     out->catalog_version = catalog_version(env->catalog);
     out->columns_next = b.ids.count;
-    out->tables = b.tables.data;
-    out->table_modes = b.table_modes.data;
-    out->tables_count = b.tables.count;
+    list_tables(&b, out);
     for (uint32_t i = 0; b.tables.count > 1 && i < b.tables.count; i++) /* it comes with a source */
         out->reads_incremental |=
             incremental_state_relation(catalog_by_oid(env->catalog, b.tables.data[i])) != 0;

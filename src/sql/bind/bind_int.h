@@ -208,6 +208,7 @@ typedef struct Binder {
     bool collated; /* the default is an ICU collation, or another collation has been seen */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
+    ARRAY(uint32_t) table_depths; /* the fewest views through which each is reached */
     Oid role; /* whose privileges are asked for */
     ARRAY(Access) accesses;
     const struct PolicyFrame *policies;

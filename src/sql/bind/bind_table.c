@@ -28,11 +28,13 @@ void bind_use_table(Binder *b, Oid table, TableLock mode)
     for (uint32_t i = 0; i < b->tables.count; i++) {
         if (b->tables.data[i] == table) {
             b->table_modes.data[i] = MAX(b->table_modes.data[i], mode);
+            b->table_depths.data[i] = MIN(b->table_depths.data[i], b->views_depth);
             return;
         }
     }
     array_push(b->scope, &b->tables, table);
     array_push(b->scope, &b->table_modes, mode);
+    array_push(b->scope, &b->table_depths, b->views_depth);
 }
 
 // --- look-up -----------------------------------------------------------------------------------
@@ -453,8 +455,6 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         system ? NULL : bind_offer_lock(b, level, ast->alias ? ast->alias->name : ast->name.name);
     if (lock && is_foreign_table(&view->object))
         TRY(bind_unsupported(b, ast->node.location, "row locks on a foreign table are"));
-    if (!system) /* before its tables, which are locked in this order */
-        bind_use_table(b, view->object.oid, lock ? TABLE_ROW_SHARE : TABLE_ACCESS_SHARE);
     KnownView *around = b->known_view;
     b->known_view = partition_view_rows_wanted(b, level, view, ast);
     st = is_foreign_table(&view->object) ? bind_foreign_table(b, level, view, &query)
@@ -494,6 +494,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         if (system_view_is_table(system_view_by_oid(view->object.oid)))
             item->catalog_xmin = bind_fixed_system_column(b, item, OID_XID, ROW_STAMP_FROZEN);
     } else {
+        bind_use_table(b, view->object.oid, lock ? TABLE_ROW_SHARE : TABLE_ACCESS_SHARE);
         bind_need_scan(b, view->object.oid, item);
         if (lock)
             bind_need_any_column(b, view->object.oid, ACL_UPDATE);

@@ -132,7 +132,7 @@ Status bind_inline_table(Binder *b, const Expr *call, BoundQuery *query)
         b->sublinks = before.sublinks;
         b->in_with = before.in_with;
         b->accesses.count = before.accesses.count;
-        b->tables.count = b->table_modes.count = before.tables.count;
+        b->tables.count = b->table_modes.count = b->table_depths.count = before.tables.count;
         return ctx_check_cancel(b->ctx);
     }
     for (uint32_t i = 0; i < call->args_count; i++)
