@@ -456,6 +456,8 @@ Status session_prepare_statement(Session *session, Run *run)
         const UserType *domain;
         TRY(sql_bind_type(&session->ctx, run->scope, &env, (const AstTypeName *)ast->types.items[i],
                           &types[i], &domain));
+        if (domain == NULL) /* PostgreSQL ignores a parameter's length or precision */
+            types[i].typmod = -1;
     }
     if (strmap_get(session->prepared, ast->name))
         FAIL(&session->ctx, E_DUPLICATE_PREPARED, "prepared statement \"%.*s\" already exists",
