@@ -116,6 +116,11 @@ static Status build_parts(Query *query, const Plan *plan, Stage *to)
     Status st = OK;
     RowStore **rows = scope_new(query->scope, RowStore *);
 
+    if (query->early_end) { /* a routine keeps its row to itself, and must be able to stop */
+        TRY(build_plan(query, plan, to));
+        query_add_step(query, run_consequences, query->env->referential);
+        goto done;
+    }
     *rows = scope_new(query->scope, RowStore);
     row_store_init(*rows, query->scope, plan_column_types(query->scope, plan), plan->columns_count);
     TRY(build_plan(query, plan, store_stage_new(query, *rows)));
@@ -190,7 +195,7 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
         is_metered = true;
     }
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);
-    query->below_limit = env->wants_first_rows && !parts;
+    query->below_limit = env->wants_first_rows;
     query->early_end = query->below_limit ? &result->stage : NULL;
     if (parts)
         TRY(build_parts(query, statement->plan, entry));
