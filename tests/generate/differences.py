@@ -15,6 +15,9 @@ INTENDED = {
     "keys-before-exclusion": Intended(
         "PostgreSQL checks a row's indexes in the order of their oids, which it does not document.",
         "sql.md", "Unique keys are checked before exclusion constraints"),
+    "keys-before-references": Intended(
+        "The row violates both. PostgreSQL goes by the names of internal triggers, which it does not document.",
+        "sql.md", "Deferrable keys are checked before foreign keys"),
     "action-order": Intended(
         "PostgreSQL goes by the oids of internal triggers, which it does not document, and makes them anew in the order of names.",
         "sql.md", "`DETACH PARTITION` and a column's new type do not change that order"),

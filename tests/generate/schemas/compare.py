@@ -182,6 +182,12 @@ def has_rival_actions(steps, theirs):
     return bool(written) and any(count > 1 and referenced == written[1] for (_, _, referenced), count in keys.items())
 
 
+def violates_deferrable_key(ours, theirs):
+    """Whether we found a conflict under a deferrable unique or exclusion constraint."""
+    name = re.search(r'violates (?:unique|exclusion) constraint "(\w+)"', ours.outcome.message)
+    return name and any(row[1] == name[1] and row[3] == "t" for row in theirs.catalog.get("constraints", []))
+
+
 def meets_retyped_key_first(steps, ours, theirs):
     """Whether only we met a deferrable arbiter, on a column whose type has been altered."""
     retyped = set(re.findall(r"ALTER (\w+) TYPE", "\n".join(map(str, steps))))
@@ -268,6 +274,8 @@ def is_excused(steps, ours, theirs):
         return intended("merge-moves-as-update")
     if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):
         return intended("action-order")
+    if theirs.outcome.error == "23503" and violates_deferrable_key(ours, theirs):
+        return intended("keys-before-references")
     if meets_retyped_key_first(steps, ours, theirs):
         return intended("key-order")
     if strands_default_rows(step, ours, theirs):
