@@ -146,6 +146,18 @@ done:
     return st;
 }
 
+/* PostgreSQL runs such a query to its end, unlike in PL/pgSQL's SELECT INTO. */
+static bool has_writing_with(const AstNode *ast)
+{
+    const AstWith *with = ast_is(ast, AST_SELECT) ? ((const AstSelect *)ast)->with : NULL;
+
+    for (uint32_t i = 0; with && i < with->ctes.count; i++) {
+        if (!ast_is(((const AstCte *)with->ctes.items[i])->query, AST_SELECT))
+            return true;
+    }
+    return false;
+}
+
 static Status run(Invocation *invocation, void *compiled)
 {
     Status st = OK;
@@ -168,7 +180,9 @@ static Status run(Invocation *invocation, void *compiled)
     }
     for (uint32_t i = 0; i < body->count; i++) {
         if (i + 1 == body->count && routine->result != OID_VOID) {
-            result->keep = invocation->set ? KEEP_ALL : KEEP_FIRST;
+            result->keep = invocation->set                          ? KEEP_ALL
+                           : has_writing_with(body->queries[i].ast) ? KEEP_FIRST_OF_ALL
+                                                                    : KEEP_FIRST;
             result->pace = invocation->may_pause ? PACE_ON_DEMAND : PACE_AT_ONCE;
         }
         TRY(in_statement(
