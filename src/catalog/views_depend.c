@@ -14,6 +14,7 @@
 #include "catalog/property/origins.h"
 #include "catalog/routine/routine.h"
 #include "catalog/stream/publication.h"
+#include "catalog/types/domain.h"
 #include "catalog/types/operator_family.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
@@ -459,6 +460,8 @@ static bool write_type_depends(void *arg, const Object *object)
         write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
     else if (base >= OID_USER_MIN)
         write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
+    if (type->is_domain && domain_array_base(type).oid)
+        write_depend(w, (Part){CLASS_TYPE, object->oid | DOMAIN_ARRAY_BIT, 0}, self, "i");
     write_collation_depend(arg, self, type->collation);
     write_text_depends(arg, self, type->default_sql);
     for (uint32_t i = 0; i < type->checks_count; i++) {
