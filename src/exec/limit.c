@@ -197,11 +197,23 @@ bool limit_is_among(const Stage *next)
     return next != NULL;
 }
 
+/* The first LIMIT from `next` on, except those that pass every row, as an open gate does. */
+static const LimitStage *find_limit(const Stage *next)
+{
+    for (; next; next = next->next) {
+        const LimitStage *self = (const LimitStage *)next;
+
+        if (next->ops == &limit_ops && (self->limit >= 0 || self->offset > 0))
+            return self;
+    }
+    return NULL;
+}
+
 bool limit_is_zero(const Stage *next)
 {
-    while (next && next->ops != &limit_ops)
-        next = next->next;
-    return next && ((const LimitStage *)next)->limit == 0;
+    const LimitStage *self = find_limit(next);
+
+    return self && self->limit == 0;
 }
 
 bool limit_is_reached(const Stage *next)
@@ -213,9 +225,7 @@ bool limit_is_reached(const Stage *next)
 
 uint64_t limit_rows_wanted(const Stage *next)
 {
-    while (next && next->ops != &limit_ops)
-        next = next->next;
-    const LimitStage *self = (const LimitStage *)next;
+    const LimitStage *self = find_limit(next);
     if (self == NULL || self->limit < 0)
         return UINT64_MAX;
     uint64_t high = self->limit ? (uint64_t)self->offset + (uint64_t)self->limit : 0;
@@ -230,9 +240,7 @@ uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read
         return max;
     if (asked)
         max = (uint32_t)MIN(MIN(asked, max) + read / 2, max);
-    while (next && next->ops != &limit_ops)
-        next = next->next;
-    const LimitStage *self = (const LimitStage *)next;
+    const LimitStage *self = find_limit(next);
     if (self == NULL)
         return max;
     if (self->is_done)

@@ -4,12 +4,14 @@
 // of conjuncts, there are no RIGHT joins, and no two subquery expressions share a plan (the binder
 // copies expressions, but not the plans in them).
 #include "sql/optimise/inline_limit.h"
+#include "sql/optimise/one_time.h"
 #include "sql/optimise/single_row.h"
 
 typedef struct Normaliser {
     Optimiser *o;
     U64Map *seen;  /* subquery plans met */
     U64Map *added; /* for inline_limit */
+    IdSet acting;  /* for one_time_gate */
     Status status;
 } Normaliser;
 
@@ -89,6 +91,8 @@ static void normalise_plan(Normaliser *n, Plan **slot)
     for (int i = 0; i < 2; i++) {
         if (plan->children[i])
             normalise_plan(n, &plan->children[i]);
+        if (i == 0 && plan->kind == PLAN_CTE && one_time_matters(plan->children[0], &n->acting))
+            idset_add(n->o->scope, &n->acting, plan->cte.id);
     }
     plan_each_expr(plan, normalise_expr, n);
     inline_limit(n->o, n->added, plan);
@@ -110,6 +114,8 @@ static void normalise_plan(Normaliser *n, Plan **slot)
     }
     if (plan->filter.conditions.count == 0)
         *slot = plan->children[0];
+    else
+        *slot = one_time_gate(n->o, plan, &n->acting);
 }
 
 Status normalise(Optimiser *o, Plan **plan)

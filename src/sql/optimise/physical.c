@@ -5,6 +5,7 @@
 #include "sql/optimise/access.h"
 #include "sql/optimise/condition_order.h"
 #include "sql/optimise/duplicates.h"
+#include "sql/optimise/one_time.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/effects.h"
 
@@ -15,7 +16,7 @@ double wanted_rows(const Expr *limit, const Expr *offset)
     double rows = 0;
     const Expr *parts[2] = {limit, offset};
 
-    if (limit == NULL)
+    if (limit == NULL || one_time_is_gate(limit))
         return 0;
     for (int i = 0; i < 2; i++) {
         bool known = parts[i] && parts[i]->kind == EXPR_CONST && !parts[i]->constant.is_null &&
@@ -84,8 +85,9 @@ void physical_plan(Optimiser *o, Plan **slot)
     if (!o->env->planner.as_written && plan->kind == PLAN_SORT && !plan->sort.limit &&
         !plan->sort.offset)
         order_from_scan(o, slot);
-    /* A gate (unnest/guard.c) must remain a LIMIT node, which can skip its input. */
-    if (plan->kind == PLAN_LIMIT && !(plan->limit.limit && expr_has_subquery(plan->limit.limit)))
+    /* A gate (one_time.h) must remain a LIMIT node, which can skip its input. */
+    if (plan->kind == PLAN_LIMIT && !one_time_is_gate(plan->limit.limit) &&
+        !(plan->limit.limit && expr_has_subquery(plan->limit.limit)))
         merge_limit(slot);
     project_after_limit(slot);
     plan = *slot;

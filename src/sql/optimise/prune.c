@@ -235,7 +235,8 @@ static void prune_aggregate(Optimiser *o, Plan *plan, const IdSet *need, bool ex
 
     for (uint32_t i = 0; i < plan->aggregate.aggs.count; i++) {
         bool last = groups + aggs.count == 0 && i + 1 == plan->aggregate.aggs.count;
-        if (!exact && !last && !idset_has(need, plan->columns[groups + i].id))
+        if (!exact && !last && !idset_has(need, plan->columns[groups + i].id) &&
+            !expr_is_volatile(plan->aggregate.aggs.data[i]))
             continue;
         plan->columns[kept++] = plan->columns[groups + i];
         array_push(o->scope, &aggs, plan->aggregate.aggs.data[i]);
@@ -261,7 +262,7 @@ static Plan *prune_window(Optimiser *o, Plan *plan, const IdSet *need, bool exac
     ExprList calls = {0};
 
     for (uint32_t i = 0; i < window->calls.count; i++) {
-        if (!exact && !idset_has(need, made[i].id))
+        if (!exact && !idset_has(need, made[i].id) && !expr_is_volatile(window->calls.data[i]))
             continue;
         columns[kept] = made[i];
         frame_at[kept++] = window->frame_at[i];

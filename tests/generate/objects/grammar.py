@@ -412,6 +412,7 @@ typed:
 keyed:
     PREPARE sized ({numeric(4,1)|varchar(3)|numeric}) AS SELECT $1::text; EXECUTE sized ('12.345'); DEALLOCATE sized
     CREATE FUNCTION first_drawn() RETURNS bigint LANGUAGE sql AS '{|WITH w AS (INSERT INTO u (k) VALUES (1)) }SELECT nextval(''seq'') FROM generate_series(1, 3)'; SELECT first_drawn(); SELECT last_value FROM seq
+    SELECT count(*) FROM {draw() d|(SELECT draw() FROM t) d|t, draw() d|(SELECT sum(draw()) FROM t GROUP BY id) d} {|WHERE NOT EXISTS (TABLE u)|WHERE current_setting('search_path') = ''}; SELECT last_value, is_called FROM seq
     CREATE TABLE split (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE early PARTITION OF split FOR VALUES FROM (1) TO (4); CREATE TABLE late PARTITION OF split FOR VALUES FROM (4) TO (9); INSERT INTO split SELECT generate_series(1, 8); DO 'DECLARE r record; BEGIN {|WITH w AS (INSERT INTO u (k) VALUES (1)) }SELECT id, nextval(''seq'') INTO r FROM split {|WHERE id > 2 |WHERE id > 5 }{|ORDER BY id|ORDER BY id DESC}; END'; SELECT last_value FROM seq
     CREATE TABLE keyed (k {numeric|numeric(8,2)|float8|float4}) PARTITION BY HASH (k); CREATE TABLE low PARTITION OF keyed FOR VALUES WITH (MODULUS 2, REMAINDER 0); CREATE TABLE high PARTITION OF keyed FOR VALUES WITH (MODULUS 2, REMAINDER 1)
     CREATE TABLE keyed (k text{| COLLATE "de-x-icu"}) PARTITION BY RANGE (k COLLATE {"POSIX"|"en-x-icu"}{| text_ops}); CREATE TABLE low PARTITION OF keyed FOR VALUES FROM (MINVALUE) TO ('b'); CREATE TABLE high PARTITION OF keyed FOR VALUES FROM ('b') TO (MAXVALUE)

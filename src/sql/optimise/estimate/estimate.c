@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "foreign/foreign.h"
 #include "sql/optimise/access.h"
+#include "sql/optimise/one_time.h"
 #include "sql/plan/partition.h"
 #include "storage/parquet/set.h"
 #include "types/array.h"
@@ -189,10 +190,10 @@ static void estimate_setop(Plan *plan)
 
 static void estimate_limit(Plan *plan, const Expr *limit)
 {
-    double rows = plan->rows_estimate,
-           taken = limit && limit->kind != EXPR_CONST && !expr_has_subquery(limit)
-                       ? wanted_rows(limit, NULL)
-                       : const_count(limit);
+    bool is_unknown = limit && limit->kind != EXPR_CONST && !expr_has_subquery(limit) &&
+                      !one_time_is_gate(limit);
+    double rows = plan->rows_estimate;
+    double taken = is_unknown ? wanted_rows(limit, NULL) : const_count(limit);
 
     plan->rows_estimate = MIN(rows, MAX(taken, 1));
 }

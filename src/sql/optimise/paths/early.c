@@ -5,6 +5,7 @@
 // far down as that is right: below outer joins, in each arm of a UNION ALL, and, with ties, below
 // groups and windows. See early.h.
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/one_time.h"
 
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/probe.h"
@@ -380,9 +381,8 @@ void early_limit(Optimiser *o, Plan *limit)
     const Expr *count = limit->limit.limit;
 
     estimate_node(o, limit);
-    /* With a subquery it may be a gate (unnest/guard.c), which passes all rows or none. */
     if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
-        (count->kind == EXPR_CASE && expr_has_subquery(count)))
+        one_time_is_gate(count))
         return;
     Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
                  .needs_ties = limit->limit.with_ties,
