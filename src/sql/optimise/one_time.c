@@ -7,6 +7,9 @@
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
 
+/* Each makes the plan deeper, and the passes recurse. */
+#define GATES_MAX 32u
+
 bool one_time_matters(const Plan *plan, const IdSet *acting)
 {
     if (plan == NULL || plan->kind == PLAN_SCAN)
@@ -17,29 +20,81 @@ bool one_time_matters(const Plan *plan, const IdSet *acting)
            one_time_matters(plan->children[1], acting);
 }
 
-Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting)
+typedef struct SubquerySearch {
+    const IdSet *acting;
+    bool matters;
+} SubquerySearch;
+
+static bool search_subquery(void *arg, Expr *expr)
 {
-    ExprList once = {0}, rest = {0};
+    SubquerySearch *search = arg;
 
-    if (!one_time_matters(filter->children[0], acting))
-        return filter;
-    IdSet own = idset_of_plan(o->scope, filter->children[0]);
-    for (uint32_t i = 0; i < filter->filter.conditions.count; i++) {
-        Expr *condition = filter->filter.conditions.data[i];
-        bool varies = expr_is_volatile(condition) || expr_uses(o, condition, &own);
+    search->matters |=
+        expr->kind == EXPR_SUBQUERY && one_time_matters(expr->subquery.plan, search->acting);
+    return !search->matters;
+}
 
-        array_push(o->scope, varies ? &rest : &once, condition);
+/* The conditions' subqueries may become joins, which run whatever the other conditions say. */
+static bool filter_matters(const Plan *filter, const IdSet *acting)
+{
+    const ExprList *conditions = &filter->filter.conditions;
+    SubquerySearch search = {acting, one_time_matters(filter->children[0], acting)};
+
+    for (uint32_t i = 0; conditions->count > 1 && i < conditions->count && !search.matters; i++)
+        expr_walk(conditions->data[i], search_subquery, &search);
+    return search.matters;
+}
+
+/* Moves the conditions that read none of the plan's columns from `list` to the result. */
+static ExprList take_independent(Optimiser *o, ExprList *list, const Plan *plan)
+{
+    IdSet own = idset_of_plan(o->scope, plan);
+    ExprList taken = {0}, rest = {0};
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        bool stays = expr_is_volatile(list->data[i]) || expr_uses(o, list->data[i], &own);
+
+        array_push(o->scope, stays ? &rest : &taken, list->data[i]);
     }
-    if (once.count == 0)
-        return filter;
+    *list = rest;
+    return taken;
+}
+
+static Plan *gate_over(Optimiser *o, Plan *plan, Expr *condition)
+{
+    Plan *gate = plan_over(o->scope, PLAN_LIMIT, plan);
     Expr *closed = expr_new(o->scope, EXPR_IS_BOOL, sql_type(OID_BOOL), 1);
-    closed->args[0] = expr_and(o->scope, once.data, once.count);
+
+    closed->args[0] = condition;
     closed->test.test = IS_TRUE;
     closed->test.negated = true;
-    Plan *gate = plan_over(o->scope, PLAN_LIMIT, plan_filter(o->scope, filter->children[0], &rest));
     gate->limit.limit =
         expr_guarded(o->scope, closed, expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8)}));
     return gate;
+}
+
+Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting)
+{
+    if (!filter_matters(filter, acting))
+        return filter;
+    ExprList rest = filter->filter.conditions;
+    ExprList once = take_independent(o, &rest, filter->children[0]);
+    if (once.count == 0 || once.count > GATES_MAX)
+        return filter;
+    Plan *plan = plan_filter(o->scope, filter->children[0], &rest);
+    /* One each, since AND would go on after a NULL. */
+    for (uint32_t i = once.count; i-- > 0;)
+        plan = gate_over(o, plan, once.data[i]);
+    return plan;
+}
+
+Plan *one_time_join(Optimiser *o, Plan *join, const IdSet *acting)
+{
+    if (join->join.type != JOIN_INNER || join->join.conditions.count == 0 ||
+        !one_time_matters(join->children[1], acting))
+        return join;
+    ExprList above = take_independent(o, &join->join.conditions, join->children[1]);
+    return above.count ? one_time_gate(o, plan_filter(o->scope, join, &above), acting) : join;
 }
 
 bool one_time_is_gate(const Expr *count)

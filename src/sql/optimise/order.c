@@ -2,6 +2,7 @@
 //
 // Orders that keys give for free: carries a wanted order down through the nodes that keep it, to
 // scans and joins. See paths/early.h.
+#include "sql/optimise/one_time.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/partition.h"
 
@@ -104,6 +105,12 @@ static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal)
     return both;
 }
 
+static bool passes_all_or_none(const Plan *plan)
+{
+    return plan->kind == PLAN_LIMIT &&
+           (plan->limit.is_barrier || (!plan->limit.offset && one_time_is_gate(plan->limit.limit)));
+}
+
 Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
 {
     Goal below = *goal;
@@ -122,7 +129,7 @@ Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
     } else if (plan->kind == PLAN_JOIN && plan->join.dependent) {
         IdSet left = idset_of_plan(o->scope, plan->children[0]);
         below = order_goal_within(o, goal, &left);
-    } else if (plan->kind != PLAN_FILTER && !(plan->kind == PLAN_LIMIT && plan->limit.is_barrier)) {
+    } else if (plan->kind != PLAN_FILTER && !passes_all_or_none(plan)) {
         return (Stream){0};
     }
     Stream stream = order_stream(o, plan->children[0], &below);
