@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A gate keeps other conditions and joins from moving past it, so it is made only where an input
+// Conditions pass a gate, but joins are not reordered across it. So it is made only where an input
 // could write, lock or fail. See one_time.h.
 #include "sql/optimise/one_time.h"
 
@@ -20,29 +20,21 @@ bool one_time_matters(const Plan *plan, const IdSet *acting)
            one_time_matters(plan->children[1], acting);
 }
 
-typedef struct SubquerySearch {
-    const IdSet *acting;
-    bool matters;
-} SubquerySearch;
-
-static bool search_subquery(void *arg, Expr *expr)
+static bool find_volatile_subquery(void *found, Expr *expr)
 {
-    SubquerySearch *search = arg;
-
-    search->matters |=
-        expr->kind == EXPR_SUBQUERY && one_time_matters(expr->subquery.plan, search->acting);
-    return !search->matters;
+    *(bool *)found |= expr->kind == EXPR_SUBQUERY && plan_is_volatile(expr->subquery.plan);
+    return !*(bool *)found;
 }
 
 /* The conditions' subqueries may become joins, which run whatever the other conditions say. */
 static bool filter_matters(const Plan *filter, const IdSet *acting)
 {
     const ExprList *conditions = &filter->filter.conditions;
-    SubquerySearch search = {acting, one_time_matters(filter->children[0], acting)};
+    bool matters = one_time_matters(filter->children[0], acting);
 
-    for (uint32_t i = 0; conditions->count > 1 && i < conditions->count && !search.matters; i++)
-        expr_walk(conditions->data[i], search_subquery, &search);
-    return search.matters;
+    for (uint32_t i = 0; conditions->count > 1 && i < conditions->count && !matters; i++)
+        expr_walk(conditions->data[i], find_volatile_subquery, &matters);
+    return matters;
 }
 
 /* Moves the conditions that read none of the plan's columns from `list` to the result. */
@@ -91,9 +83,9 @@ Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting)
 Plan *one_time_join(Optimiser *o, Plan *join, const IdSet *acting)
 {
     if (join->join.type != JOIN_INNER || join->join.conditions.count == 0 ||
-        !one_time_matters(join->children[1], acting))
+        !one_time_matters(join, acting))
         return join;
-    ExprList above = take_independent(o, &join->join.conditions, join->children[1]);
+    ExprList above = take_independent(o, &join->join.conditions, join);
     return above.count ? one_time_gate(o, plan_filter(o->scope, join, &above), acting) : join;
 }
 

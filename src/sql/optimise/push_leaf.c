@@ -2,6 +2,7 @@
 //
 // Conditions pushed into what is no block of joins: through projections, aggregates (where they are
 // about groups), set operations, sorts; into scans; and what cannot go further is a filter.
+#include "sql/optimise/one_time.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/leakproof.h"
 
@@ -147,6 +148,21 @@ static bool simplify_full(LeafPush *p, const ExprList *conds)
     return true;
 }
 
+/* A lateral right side does not run for the rows that ON rejects by the left side alone. */
+static void push_own_conditions(LeafPush *p)
+{
+    ExprList *conditions = &p->plan->join.conditions, rest = {0};
+    IdSet right = idset_of_plan(p->o->scope, p->plan->children[1]);
+
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        Expr *cond = conditions->data[i];
+        bool stays = expr_is_volatile(cond) || expr_uses(p->o, cond, &right);
+
+        array_push(p->o->scope, stays ? &rest : &p->below[0], cond);
+    }
+    *conditions = rest;
+}
+
 static void push_into_join(LeafPush *p, const ExprList *conds)
 {
     Plan *plan = p->plan;
@@ -166,6 +182,8 @@ static void push_into_join(LeafPush *p, const ExprList *conds)
         else
             array_push(p->o->scope, &p->above, cond);
     }
+    if (type == JOIN_INNER && plan->join.dependent)
+        push_own_conditions(p);
 }
 
 // --- by kind -----------------------------------------------------------------------------------
@@ -191,6 +209,10 @@ static void split(LeafPush *p, const ExprList *conds)
             push_all_below(p, conds);
         break;
     case PLAN_LIMIT:
+        if (!plan->limit.offset && one_time_is_gate(plan->limit.limit)) {
+            push_all_below(p, conds);
+            break;
+        }
         for (uint32_t i = 0; i < conds->count; i++) {
             bool passes = plan->limit.is_barrier && expr_is_leakproof(conds->data[i]);
             array_push(p->o->scope, passes ? &p->below[0] : &p->above, conds->data[i]);
