@@ -65,7 +65,6 @@ typedef struct Translator {
 typedef struct Piece {
     Preference preference;
     bool constraint; /* matches no characters: takes no quantifier */
-    bool nothing;    /* a comment */
     RegexNode *node; /* of a group or repetition; NULL: plain */
 } Piece;
 
@@ -181,19 +180,28 @@ static void emit_literal(Translator *t, uint32_t code)
         strbuf_printf(t->out, "\\x{%x}", code);
 }
 
-/* Blanks and comments, where the expanded syntax ignores them. */
+static void skip_past(Translator *t, char end)
+{
+    while (more(t) && peek(t) != end)
+        t->at++;
+    t->at += more(t);
+}
+
+/* Comments, and the blanks that the expanded syntax ignores. */
 static void skip_blanks(Translator *t)
 {
-    while (t->result->flags.expanded && more(t)) {
+    bool is_expanded = t->result->flags.expanded;
+
+    while (more(t)) {
         char c = peek(t);
-        if (c == '#') {
-            while (more(t) && peek(t) != '\n')
-                t->at++;
-        } else if (c == ' ' || (c >= '\t' && c <= '\r')) {
+        if (follows(t, "(?#"))
+            skip_past(t, ')');
+        else if (is_expanded && c == '#')
+            skip_past(t, '\n');
+        else if (is_expanded && (c == ' ' || (c >= '\t' && c <= '\r')))
             t->at++;
-        } else {
+        else
             break;
-        }
     }
 }
 
@@ -523,15 +531,6 @@ static Status take_group_kind(Translator *t, Piece *piece, const char **opening)
     static const char *const kinds[] = {":", "=", "!", "<=", "<!"};
     static const char *const openings[] = {"(?:", "(?=", "(?!", "(?<=", "(?<!"};
 
-    if (peek(t) == '#') {
-        while (more(t) && peek(t) != ')')
-            t->at++;
-        if (!more(t))
-            return invalid(t, "parentheses () not balanced");
-        t->at++;
-        piece->nothing = true;
-        return OK;
-    }
     for (size_t k = 0; k < ARRAY_COUNT(kinds); k++) {
         if (!follows(t, kinds[k]))
             continue;
@@ -551,8 +550,6 @@ static Status take_group(Translator *t, Piece *piece)
     if (peek(t) == '?') {
         t->at++;
         TRY(take_group_kind(t, piece, &opening));
-        if (piece->nothing)
-            goto done;
     }
     if (++t->depth > DEPTH_MAX)
         TRY(invalid(t, "regular expression is too complex"));
@@ -715,8 +712,6 @@ static Status take_branch(Translator *t, Preference *preference, RegexNode **out
         size_t from = t->out->len;
         TRY(take_atom(t, &piece));
         skip_blanks(t);
-        if (piece.nothing)
-            continue;
         if (piece.node == NULL)
             piece.node = new_node(t, REGEX_PLAIN, from);
         piece.node->constraint = piece.constraint;
