@@ -30,6 +30,9 @@ INTENDED = {
     "wider-foreign-key": Intended(
         "The released versions accept and enforce such a key, so their dumps must restore.",
         "sql.md", "can reference a narrower type of number"),
+    "null-default": Intended(
+        "It has no effect on rows. Storing it would make a change of the column's type fail, which the released versions accept.",
+        "compatibility.md", "`DEFAULT NULL` leaves a column without a default"),
     "same-type-under-view": Intended(
         "It changes nothing, and the released versions accept it.",
         "sql.md", "can be altered to the type that it has"),
