@@ -15,6 +15,7 @@
 #include "session/session_handle.h"
 #include "session/session_role.h"
 #include "sql/deparse.h"
+#include "sql/stored/show.h"
 
 #define COPIES_KEY    STR("erase copies")
 #define COPIES_FORMAT 1u
@@ -236,7 +237,9 @@ static Status select_outdated_row(Scope *scope, OwnSession *own, const Table *vi
                           STR("on")));
     TRY(session_become(session, view->object.owner));
     session_bind_env(session, &env, NULL, 0);
-    TRY(ddl_display_view(session_ctx(session), scope, &env, view->definition, &query));
+    const BindEnv *reader = ddl_display_env(scope, &env);
+    TRY(ddl_display_view(session_ctx(session), scope, reader, view->definition, &query));
+    query = show_query(scope, reader, query, false);
     query.len -= query.len && query.ptr[query.len - 1] == ';';
     TRY(own_session_query(own,
                           scope_printf(scope,

@@ -47,7 +47,9 @@ typedef struct BindEnv {
     void (*named_column)(void *arg, Oid relation, uint32_t column_id);
     void *named_arg;
     struct BindTrace *trace; /* NULL unless a definition is being resolved (stored/trace.h) */
-    bool stored;             /* the tree comes from the catalog */
+    /* With a trace, names find only these of the users' routines and operators. NULL: all. */
+    struct StoredReferences *callees;
+    bool stored; /* the tree comes from the catalog */
     const struct Settings
         *server_settings; /* for literals that were stored unresolved; may be NULL */
     /* Inside a routine (bind/routine/routine.h). Without variable_refs, values become constants. */

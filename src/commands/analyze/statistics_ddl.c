@@ -261,7 +261,8 @@ static void append_expressions(StrBuf *out, const BindEnv *env, const Statistics
     StatisticsExprs exprs = statistics_object_exprs(&self->head.object);
 
     for (uint32_t i = 0; i < exprs.count; i++) {
-        Str text = ddl_display_expr(env, scope, exprs.texts[i]);
+        Str text =
+            ddl_display_unambiguous(env, scope, statistics_object_table(self), exprs.texts[i]);
         strbuf_printf(out, is_enclosed(text) ? "%s%.*s" : "%s(%.*s)",
                       i + self->columns_count ? ", " : "", STR_ARGS(text));
     }

@@ -128,10 +128,8 @@ static void append_qualified(Describe *call, const Object *object)
 
 static void append_expr(Describe *call, Str sql)
 {
-    Str text = ddl_display_expr(call->env, call->scope, sql);
-
     strbuf_append_str(&call->out,
-                      show_expr(call->scope, call->env, call->table, text, arg_pretty(call)));
+                      ddl_show_stored(call->env, call->scope, call->table, sql, arg_pretty(call)));
 }
 
 static void append_opclass(Describe *call, const Index *index, const IndexColumn *column)
@@ -438,11 +436,11 @@ static Status describe_view(Describe *call)
         object = &((const Table *)object)->definition->object;
     if (object == NULL || object->kind != OBJECT_VIEW)
         return OK;
-    TRY(ddl_display_view(call->ctx, call->scope, call->env, (const View *)object, &query));
+    const BindEnv *env = ddl_display_env(call->scope, call->env);
+    TRY(ddl_display_view(call->ctx, call->scope, env, (const View *)object, &query));
     bool wraps = call->args_count > 1 && call->args[1].type.oid == OID_INT4; /* implies pretty */
 
-    strbuf_append_str(&call->out,
-                      show_query(call->scope, call->env, query, wraps || arg_pretty(call)));
+    strbuf_append_str(&call->out, show_query(call->scope, env, query, wraps || arg_pretty(call)));
     strbuf_append_char(&call->out, ';');
     call->found = true;
 done:

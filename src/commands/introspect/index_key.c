@@ -21,6 +21,7 @@ Str describe_index_key(Scope *scope, const BindEnv *env, const Table *table, Str
     bool is_column = false;
     Ctx ctx;
 
+    env = ddl_display_env(scope, env);
     sql = ddl_display_expr(env, scope, sql);
     ctx_init(&ctx);
     if (sql_parse_expr(&ctx, scope, sql, &ast) != OK)

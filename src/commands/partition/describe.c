@@ -4,6 +4,7 @@
 // read the catalog handle.
 #include "catalog/partition/key_class.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/stored/stored.h"
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
 
@@ -41,7 +42,7 @@ static void append_key(DefinitionRequest *r, const PartitionKey *key)
                             : key->strategy == PARTITION_LIST ? "LIST"
                                                               : "HASH");
     for (uint32_t i = 0; i < key->columns_count; i++) {
-        Str text = ddl_display_expr(r->env, r->scope, key->columns[i].sql);
+        Str text = ddl_display_unambiguous(r->env, r->scope, key->head.parent, key->columns[i].sql);
         const Object *opclass = partition_key_user_class(r->env->catalog, r->scope, key, i);
         if (opclass) {
             strbuf_append_c(r->out, i ? ", " : " (");
@@ -114,7 +115,9 @@ void partition_describe_constraint(DefinitionRequest *request)
     Str condition =
         partition_constraint(request->env->catalog, request->scope, (Oid)request->args[0].int64);
 
-    strbuf_append_str(request->out, ddl_display_expr(request->env, request->scope, condition));
+    strbuf_append_str(request->out,
+                      ddl_display_unambiguous(request->env, request->scope,
+                                              (Oid)request->args[0].int64, condition));
 }
 
 void partition_describe_bound(DefinitionRequest *request)

@@ -7,6 +7,7 @@
 #include "commands/constraint/not_null_family.h"
 #include "commands/introspect/describe.h"
 #include "commands/partition/inheritance_ddl.h"
+#include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "sql/parse/parse.h"
@@ -167,6 +168,7 @@ static Str copied_key_name(Ddl *d, const Index *index, Oid partition)
 static Status copy_index(Ddl *d, const Index *index, Oid partition)
 {
     Status st = OK;
+    BindEnv *outer = d->bind;
     AstNode *ast;
 
     if (index->constraint)
@@ -174,6 +176,7 @@ static Status copy_index(Ddl *d, const Index *index, Oid partition)
                                false, partition);
     TRY(ddl_parse_definition(d, DEFINITION_INDEX, index->object.oid, "", &ast));
     AstCreateIndex *create = (AstCreateIndex *)ast;
+    d->bind = ddl_display_env(d->scope, outer);
     /* Indexes are matched by their stored text, which the printed definition may respell. */
     for (uint32_t i = 0; i < create->keys.count; i++) {
         AstIndexKey *key = (AstIndexKey *)create->keys.items[i];
@@ -187,6 +190,7 @@ static Status copy_index(Ddl *d, const Index *index, Oid partition)
     create->table = (AstTableRef *)ddl_ast_table(d, catalog_by_oid(d->catalog, partition));
     TRY(ddl_create_index(d, create));
 done:
+    d->bind = outer;
     return st;
 }
 

@@ -352,6 +352,7 @@ Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *h
         return OK;
     }
     TRY(trigger_named_condition(ctx, scope, env->catalog, hold, &when));
+    env = ddl_display_env(scope, env);
     ddl_display_tree(env, scope, &when);
     *out = trigger_show_condition(scope, env, hold, stored_text(scope, when), false);
 done:

@@ -104,7 +104,8 @@ static void append_params(DefinitionRequest *r, const Routine *routine, bool of_
         strbuf_append_c(r->out, sql_type_format(r->env, r->scope, sql_type(param->type)));
         if (with_defaults && param->default_sql.len) {
             strbuf_append_c(r->out, " DEFAULT ");
-            strbuf_append_str(r->out, ddl_display_expr(r->env, r->scope, param->default_sql));
+            strbuf_append_str(r->out,
+                              ddl_display_unambiguous(r->env, r->scope, 0, param->default_sql));
         }
     }
 }
@@ -201,8 +202,8 @@ Status definition_of_routine(DefinitionRequest *r, const Routine *routine, Routi
         uint32_t at = (uint32_t)r->args[1].int32 - 1;
         r->is_null = at >= routine->params_count || routine->params[at].default_sql.len == 0;
         if (!r->is_null)
-            strbuf_append_str(r->out,
-                              ddl_display_expr(r->env, r->scope, routine->params[at].default_sql));
+            strbuf_append_str(r->out, ddl_display_unambiguous(r->env, r->scope, 0,
+                                                              routine->params[at].default_sql));
     } else {
         append_params(r, routine, false, part == ROUTINE_ARGUMENTS);
     }
@@ -268,9 +269,10 @@ Status definition_of_trigger(DefinitionRequest *r, const Trigger *trigger)
     strbuf_printf(out, " FOR EACH %s ", trigger->type & TRIGGER_ROW ? "ROW" : "STATEMENT");
     if (trigger->when_sql.len) {
         TRY(trigger_named_condition(r->ctx, r->scope, catalog, trigger, &when));
-        ddl_display_tree(r->env, r->scope, &when);
+        const BindEnv *env = ddl_display_env(r->scope, r->env);
+        ddl_display_tree(env, r->scope, &when);
         Str text =
-            trigger_show_condition(r->scope, r->env, trigger, stored_text(r->scope, when), pretty);
+            trigger_show_condition(r->scope, env, trigger, stored_text(r->scope, when), pretty);
         strbuf_printf(out, "WHEN (%.*s) ", STR_ARGS(text));
     }
     strbuf_append_c(out, "EXECUTE FUNCTION ");

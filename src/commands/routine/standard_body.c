@@ -240,8 +240,10 @@ Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
     Routine shown = *routine;
     size_t at;
 
-    if (is_resolved(routine))
+    if (is_resolved(routine)) {
+        env = ddl_display_env(scope, env);
         restore_names(env, scope, &shown);
+    }
     while (routine->body_path_count) {
         Scope *attempt = scope_open(scope, "body");
         Status error = first_error(env, attempt, &shown, &at);

@@ -11,6 +11,7 @@
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/stored/stored.h"
 #include "sql/ast_walk.h"
 
 static Status open_table(Ddl *d, const AstName *name, const Object **out)
@@ -131,12 +132,14 @@ static Status set_condition(Ddl *d, const Object *table, AstNode *given, PolicyC
                             const ClassObject *old, ClassObject *used)
 {
     Status st = OK;
+    BindEnv *outer = d->bind;
     ClassObject again = {0};
 
     if (given)
         return define_condition(d, table, given, condition, used);
     if (condition->query_sql.len == 0)
         return OK;
+    d->bind = ddl_display_env(d->scope, outer);
     TRY(ddl_policy_condition(d->ctx, d->scope, d->bind, (const Table *)table, condition, &given));
     TRY(define_condition(d, table, given, &(PolicyCondition){0}, &again));
     for (uint32_t i = 0; i < again.depends_count; i++) {
@@ -144,6 +147,7 @@ static Status set_condition(Ddl *d, const Object *table, AstNode *given, PolicyC
             class_depend(d->scope, used, again.depends[i]);
     }
 done:
+    d->bind = outer;
     return st;
 }
 

@@ -210,6 +210,7 @@ bool ddl_display_policy(Scope *scope, const BindEnv *env, Str text, bool pretty,
     const Table *table = (const Table *)catalog_by_oid(env->catalog, policy->head.parent);
     const PolicyCondition *stored =
         strncmp(end, " CHECK", strlen(" CHECK")) == 0 ? &policy->check : &policy->visible;
+    env = ddl_display_env(scope, env);
     ctx_init(&ctx);
     bool is_shown = stored->query_sql.len &&
                     ddl_policy_condition(&ctx, scope, env, table, stored, &condition) == OK;

@@ -133,9 +133,25 @@ static bool visit(void *arg, AstNode **node)
     return true;
 }
 
+BindEnv *ddl_display_env(Scope *scope, const BindEnv *reader)
+{
+    BindEnv *env = scope_new(scope, BindEnv);
+
+    *env = *reader;
+    env->callees = scope_new(scope, StoredReferences);
+    return env;
+}
+
+static void display_tree(Display *display, AstNode **tree)
+{
+    if (display->env.callees)
+        stored_tree_references(display->scope, *tree, display->env.callees);
+    ast_walk(tree, visit, display);
+}
+
 void ddl_display_tree(const BindEnv *env, Scope *scope, AstNode **tree)
 {
-    ast_walk(tree, visit, &(Display){.env = *env, .scope = scope});
+    display_tree(&(Display){.env = *env, .scope = scope}, tree);
 }
 
 Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
@@ -147,12 +163,33 @@ Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
     ctx_init(&ctx);
     if (sql.len > 0 && (memmem(sql.ptr, sql.len, "::", 2) || memchr(sql.ptr, '#', sql.len)) &&
         sql_parse_expr(&ctx, scope, sql, &ast) == OK)
-        ast_walk(&ast, visit, &display);
+        display_tree(&display, &ast);
     ctx_free(&ctx);
     return display.changed ? stored_text(scope, ast) : sql;
 }
 
+Str ddl_show_stored(const BindEnv *env, Scope *scope, const Table *table, Str sql, bool pretty)
+{
+    env = ddl_display_env(scope, env);
+    return show_expr(scope, env, table, ddl_display_expr(env, scope, sql), pretty);
+}
+
 Str ddl_show_expr(Ddl *d, const Table *table, Str sql)
 {
-    return show_expr(d->scope, d->bind, table, ddl_display_expr(d->bind, d->scope, sql), false);
+    return ddl_show_stored(d->bind, d->scope, table, sql, false);
+}
+
+Str ddl_display_unambiguous(const BindEnv *env, Scope *scope, Oid table, Str sql)
+{
+    AstNode *ast;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    bool needs_casts = sql.len && sql_parse_expr(&ctx, scope, sql, &ast) == OK &&
+                       show_has_overloads(scope, env->catalog, ast);
+    ctx_free(&ctx);
+    if (!needs_casts)
+        return ddl_display_expr(env, scope, sql);
+    return ddl_show_stored(env, scope, (const Table *)catalog_by_oid(env->catalog, table), sql,
+                           false);
 }

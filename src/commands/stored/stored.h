@@ -42,7 +42,14 @@ Status ddl_upgrade_enum_users(Ddl *d, Oid type);
 Status ddl_upgrade_index(Ddl *d, const AstName *name);
 
 /* A stored expression as pg_get_expr prints it, with its implicit casts. */
+Str ddl_show_stored(const BindEnv *env, Scope *scope, const Table *table, Str sql, bool pretty);
 Str ddl_show_expr(Ddl *d, const Table *table, Str sql);
+/* The same if a call could otherwise mean another overload; else ddl_display_expr. `table` may be
+ * 0. */
+Str ddl_display_unambiguous(const BindEnv *env, Scope *scope, Oid table, Str sql);
+/* For displaying one definition and binding the result. It collects the routines and operators that
+   the definition calls, so that overloads created since then do not take their place. */
+BindEnv *ddl_display_env(Scope *scope, const BindEnv *reader);
 /* Rewrites resolved literals and types as the session would write them. */
 void ddl_display_tree(const BindEnv *env, Scope *scope, AstNode **tree);
 /* The object's name, qualified unless the search path finds it. */

@@ -655,6 +655,67 @@ done:
     return st;
 }
 
+typedef struct Overloads {
+    Scope *scope;
+    const Catalog *catalog;
+    bool are_found;
+} Overloads;
+
+static bool find_overload(void *arg, AstNode **node)
+{
+    Overloads *search = arg;
+    const AstName *name = stored_routine_name(*node);
+    ObjectKind kind = (*node)->kind == AST_FUNC_CALL ? OBJECT_ROUTINE : OBJECT_OPERATOR;
+    ClassObjects all =
+        name ? catalog_named(search->catalog, search->scope, kind, name->name) : (ClassObjects){0};
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        Oid oid = all.data[i]->object.oid;
+
+        search->are_found |= oid >= OID_USER_MIN && oid != stored_routine_oid(name);
+    }
+    return true;
+}
+
+bool show_has_overloads(Scope *scope, const Catalog *catalog, AstNode *tree)
+{
+    Overloads search = {.scope = scope, .catalog = catalog};
+
+    ast_walk(&tree, find_overload, &search);
+    return search.are_found;
+}
+
+typedef struct Readings {
+    const BindTrace *meant, *read;
+} Readings;
+
+static bool qualify_if_hidden(void *arg, AstNode **node)
+{
+    const Readings *readings = arg;
+    AstName *name = stored_routine_name(*node);
+    uint64_t key = trace_key((*node)->location);
+
+    if (name && name->schema.ptr == NULL && u64map_get(readings->read->routines, key) &&
+        !u64map_get(readings->meant->routines, key) &&
+        !u64map_get(readings->meant->extensions, key))
+        name->schema = STR("pg_catalog");
+    return true;
+}
+
+/* No cast selects a polymorphic built-in over a later, exact overload. */
+static void qualify_hidden_built_ins(const Show *s, AstNode *tree)
+{
+    Show reader = *s;
+    AstNode *copy = tree;
+
+    if (s->env.callees == NULL || !show_has_overloads(s->scope, s->env.catalog, tree))
+        return;
+    reader.env.callees = NULL;
+    if (bind_copy(&reader, &copy) == OK)
+        ast_walk(&tree, qualify_if_hidden, &(Readings){&s->trace, &reader.trace});
+    error_clear(s->ctx);
+}
+
 static Status make_explicit(Show *s, Str sql, AstNode **out)
 {
     Status st = OK;
@@ -679,6 +740,7 @@ static Status make_explicit(Show *s, Str sql, AstNode **out)
         show_inherited_by_name(s->scope, s->env.catalog, s->objects, out);
         TRY(bind_copy(s, out));
     }
+    qualify_hidden_built_ins(s, *out);
     ast_walk(out, unquote_constants, s);
 done:
     return st;

@@ -17,6 +17,9 @@ Str show_statement(Scope *scope, const BindEnv *env, const AstNode *statement);
 Str show_returned(Scope *scope, const BindEnv *env, const AstNode *statement);
 /* A condition over `table` that may hold subqueries. */
 Str show_condition(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty);
+/* Whether a user's routine or operator has the name of one that the tree calls, other than by oid.
+ */
+bool show_has_overloads(Scope *scope, const Catalog *catalog, AstNode *tree);
 
 /* The rest is private to sql/stored. Printing consumes the tree. */
 typedef struct ShowStyle {

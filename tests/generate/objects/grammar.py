@@ -27,7 +27,7 @@ CREATE FUNCTION tg() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'
 CREATE PROCEDURE pr(INOUT x int) LANGUAGE sql AS 'SELECT x * 2';
 CREATE AGGREGATE agg(int) (SFUNC = plus, STYPE = int);
 CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION tg();
-CREATE FUNCTION wide(bigint) RETURNS text RETURN 'bigint';
+CREATE FUNCTION wide(bigint) RETURNS text IMMUTABLE RETURN 'bigint';
 CREATE FUNCTION draw() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN nextval(''seq''); END';
 CREATE POLICY y ON t USING (n > 1); CREATE PUBLICATION pub; CREATE COLLATION coll (provider = icu, locale = 'de');
 CREATE EXTENSION file_fdw; CREATE SERVER srv FOREIGN DATA WRAPPER file_fdw;
@@ -126,13 +126,30 @@ early_write:
     {UPDATE t SET m = 'ok', n = x WHERE id = 2|DELETE FROM u WHERE id = x|INSERT INTO t (id, m) VALUES (x + 2, 'ok') ON CONFLICT (id) DO UPDATE SET n = t.n + x}
     MERGE INTO t USING u ON t.id = u.id WHEN MATCHED AND m = 'ok' THEN UPDATE SET n = x WHEN NOT MATCHED THEN DO NOTHING
 later_change:
-    CREATE FUNCTION {wide(int) RETURNS text RETURN 'int'|round(int) RETURNS float8 RETURN 7}
+    CREATE FUNCTION {wide(int) RETURNS text IMMUTABLE RETURN 'int'|round(int) RETURNS float8 IMMUTABLE RETURN 7}
     ALTER TYPE {mood RENAME VALUE {'ok' TO 'fine'|'sad' TO 'ok'}|mood RENAME TO feeling|pair RENAME ATTRIBUTE b TO c|pair ADD ATTRIBUTE z int}
     ALTER TABLE t {ADD x int DEFAULT 2|ADD q text|RENAME {n|m|s} TO {x|other_name}|RENAME TO t2|SET SCHEMA other}
     {SET DateStyle = 'ISO, DMY'|CREATE TABLE public.t (id int)|ALTER SEQUENCE seq RENAME TO seq2|ALTER FUNCTION wide(bigint) RENAME TO wider}
     DROP {FUNCTION wide(bigint)|SEQUENCE seq}
 early_call:
     SELECT early(1, {NULL|'(1,x)'})
+
+overloaded:
+    {wide(n)|round(n)::text|(n + 0.5)::text|array_length(ARRAY[n], 1)::text|wide(length(wide(n)))}
+caller:
+    CREATE {OR REPLACE VIEW|MATERIALIZED VIEW} caller AS SELECT @overloaded AS x FROM t
+    ALTER TABLE t ADD CHECK (@overloaded <> '7')
+    CREATE {INDEX ON t (id) WHERE|POLICY caller ON t USING} (@overloaded <> '7')
+    CREATE OR REPLACE FUNCTION caller(n int, d text DEFAULT wide(1)) RETURNS text RETURN @overloaded
+overload:
+    CREATE FUNCTION {wide(int) RETURNS text|round(int) RETURNS float8|array_length(int[], int) RETURNS int} IMMUTABLE RETURN '7'
+    CREATE FUNCTION sum_of(int, numeric) RETURNS numeric IMMUTABLE RETURN 7; CREATE OPERATOR + (LEFTARG = int, RIGHTARG = numeric, FUNCTION = sum_of)
+caller_use:
+    SELECT {pg_get_viewdef('caller')|pg_get_function_sqlbody('caller'::regproc)|caller(1)|* FROM caller}
+    SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 't'::regclass AND contype = 'c'
+    SELECT pg_get_expr(indpred, indrelid) FROM pg_index WHERE indrelid = 't'::regclass
+    SELECT qual FROM pg_policies WHERE policyname = 'caller'
+    UPDATE t SET n = n
 
 effect:
     SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON x % 2 = 0}{| LIMIT 2| LIMIT 4}
@@ -481,7 +498,7 @@ TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privileg
           "extensions": ("extension",), "movements": ("movement",), "analysis": ("analysis",),
           "events": ("event", "event", "definition"), "families": ("family", "family_rows"), "ranges": ("range",),
           "collations": ("caseless",), "values": ("markup", "shapes"), "tables": ("typed", "keyed", "wrapper"),
-          "expressions": ("nesting", "row_test")}
+          "expressions": ("nesting", "row_test"), "overloads": ("caller", "overload", "caller_use", "caller_use")}
 
 
 def read_rules(text):

@@ -38,6 +38,19 @@ done:
     return st;
 }
 
+static void keep_callees(const StoredReferences *callees, ClassObjects *found)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < found->count; i++) {
+        Oid oid = found->data[i]->object.oid;
+
+        if (oid < OID_USER_MIN || stored_has_reference(callees, oid))
+            found->data[kept++] = found->data[i];
+    }
+    found->count = kept;
+}
+
 Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassObjects *out)
 {
     Oid oid = stored_routine_oid(name);
@@ -59,7 +72,10 @@ Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassO
     }
     env.search_path += b->views_depth;
     env.search_path_count -= b->views_depth;
-    return routine_find_visible(b->ctx, b->scope, &env, kind, name, out);
+    Status st = routine_find_visible(b->ctx, b->scope, &env, kind, name, out);
+    if (env.callees && env.trace)
+        keep_callees(env.callees, out);
+    return st;
 }
 
 void bind_trace_object(Binder *b, int32_t location, const Object *object)

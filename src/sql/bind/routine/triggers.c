@@ -103,6 +103,7 @@ Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundT
         own.inline_depth = INLINE_DEPTH_MAX;
     own.stored = resolved == NULL;
     own.text = (Str){0};
+    own.trace = NULL; /* the condition is no part of a definition that writes to its table */
     routine_use_variables(&own, &rows.variables, &bound->refs);
     TRY(trigger_named_condition(ctx, scope, env->catalog, bound->trigger, &ast));
     TRY(sql_bind_expr(ctx, scope, &own, ast, &no_columns, sql_type(OID_BOOL), &bound->when));
