@@ -84,13 +84,8 @@ Oid scan_index_oid(const ScanPlan *scan)
 {
     if (scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE)
         return 0;
-    if (scan_uses_index(scan))
-        return scan->index->object.oid;
-    for (uint32_t i = 0; i < scan->table->indexes_count; i++) {
-        if (scan->table->indexes[i]->clustered)
-            return scan->table->indexes[i]->object.oid;
-    }
-    return 0;
+    const Index *index = scan_uses_index(scan) ? scan->index : key_clustered_index(scan->table);
+    return index ? index->object.oid : 0;
 }
 
 void scan_count_usage(const Query *query, const ScanPlan *scan, uint64_t scans, uint64_t rows)

@@ -34,6 +34,8 @@ typedef enum KnownFunc {
     KNOWN_REGEX_MATCH,
     KNOWN_FIRST_MATCH,
     KNOWN_STARTS_WITH,
+    KNOWN_SUBNET, /* its first argument lies within its second */
+    KNOWN_SUPERNET,
     KNOWN_NEXTVAL,
     KNOWN_DATE_PART,
     KNOWN_SUBSTRING,

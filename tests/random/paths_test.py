@@ -27,6 +27,7 @@ QUERIES = 60
 FRACTION = re.compile(rb"-?\d+\.\d+")
 # Stored values by column. The times lie around the changes of Berlin's offset.
 TIMES = [f"'2024-{day} 0{hour}:30'" for day in ("03-31", "10-27") for hour in range(5)] + ["'infinity'"]
+NETWORKS = ["'0.0.0.0/0'", "'10.0.0.0/8'", "'10.1.2.3/8'", "'10.1.0.0/16'", "'10.1.2.3'", "'10.255.255.255'", "'11.0.0.0'", "'::/0'", "'::1'"]
 COLUMNS = {
     "a": ("int", [str(i) for i in range(6)]),
     "b": ("smallint", [str(i) for i in range(-3, 20)] + ["32767"]),
@@ -34,6 +35,9 @@ COLUMNS = {
     "n": ("numeric(4, 1)", ["-1.5", "0", "1.4", "1.5", "1.6", "999.9"]),
     "t": ("timestamp", TIMES),
     "f": ("bool", ["true", "false"]),
+    "c": ("char(4)", ["''", "'a'", "'a b'", "'ab'", "'abc'", "'a.c'", "'a|'", "'b'", "'é'"]),
+    "h": ("inet", NETWORKS),
+    "g": ("int[]", ["'{}'", "'{1}'", "'{1,2}'", "'{3}'"]),
 }
 # What they are compared with: also values and types that the column cannot hold.
 INTEGERS = [(kind, str(i)) for kind in ("int", "bigint") for i in (-1, 0, 1, 2, 3, 5, 17, 60, 70000)]
@@ -45,12 +49,15 @@ OPERANDS = {
     "t": [(kind, v) for kind in ("timestamp", "date") for v in TIMES] +
          [("timestamptz", v[:-1] + "+00'") for v in TIMES[:-1]],
     "f": [("bool", "true"), ("bool", "false")],
+    "c": [("bpchar", value) for value in COLUMNS["c"][1]],
+    "h": [("inet", value) for value in NETWORKS],
 }
-PATTERNS = {"like": ["a%", "ab%", "a\\%%", "a\\_c", "%b", "é%", "a_", "ab", ""], "^@": ["a", "a%", ""],
-            "~": ["^a", "^ab?", "^aé*", "^a|b", "^ab{0}", "^a.c", "b", "^ab+"]}
+PATTERNS = {"like": ["a%", "ab%", "a\\%%", "a\\_c", "%b", "é%", "a_", "ab", "", "a %"], "^@": ["a", "a%", ""],
+            "~": ["^a", "^ab?", "^aé*", "^a|b", "^ab{0}", "^a.c", "b", "^ab+", "^(ab)$", "^(ab)?", "^a(b|é)", "^(a|b)", "^(a(b)*)",
+                  "^a\\.", "^a\\.?", "^a\\|", "^a[(]|b", "^a\\(|b", "^(?:ab)c", "^(?!a)", "^ab(?#x)?", "^a\\w", "^a  "]}
 PREDICATES = ["f", "a > 2", "s is not null", "a in (1, 2, 3)", "b <> 0", "b <= 5"]
 PLANS = ["Index Only Scan", "Adaptive Index Scan", "Scan Backward", "Index Cond 2", r"Index Cond.*ANY \(\$",
-         "Index Cond.*~", "Index Cond.*DISTINCT FROM", "Nested Loop Left", "Nested Loop Semi",
+         "Index Cond.*~", "Index Cond.*DISTINCT FROM", "Nested Loop Left", "Nested Loop Semi", "using inverted_.,", "First Rows Ahead",
          r"Aggregate.*\n(.*Key.*\n)?.*Limit", r"Sort Key.*\n.*Limit", r"Append.*\n.*Limit"]
 # {x} is a condition on that table, {on} one between x and y, {xs} sort keys, {c} and {d} columns.
 TEMPLATES = [
@@ -60,6 +67,9 @@ TEMPLATES = [
     "select * from x where {x} order by {xs}, x.id {dir} {limit}",
     "select x.id from x order by {xs}, x.id {dir} {limit}",
     "select * from (select x.id from x where {x} order by {xs} fetch first 3 rows with ties) q",
+    "select x.id, generate_series(1, x.a - 3) g from (select * from x where {x} order by {xs}, x.id {dir}) x {limit}",
+    "select x.id from x where {x} order by {xs}, x.id {dir} for update skip locked {limit}",
+    "select id from (select x.id, dense_rank() over (order by {xs}) r from x where {x}) q where r < 4",
     "select min(x.{c}), max(x.{d}) from x where {x}",
     "select x.id, y.id from x {join} y on {on} where {x}",
     "select x.id, y.id, y.{c} from x {join} y on {on} and {y} order by {xs}, x.id, y.id {limit}",
@@ -130,6 +140,7 @@ class Generator(random.Random):
                 yield (f"create {'unique' if 'id' in parts else ''} index on {table} (" +
                        ", ".join(f"{part} {self.direction()}" for part in parts) + ")" +
                        (f" where {self.choice(PREDICATES)}" if self.random() < 0.2 else ""))
+            yield f"create index inverted_{table} on {table} using gin (g)"
             yield self.insert(table, range(ROWS))
 
     def change(self):
@@ -150,12 +161,15 @@ class Generator(random.Random):
 
     @staticmethod
     def of(table, text):
-        return re.sub(r"\b(id|[absntf])\b", table + r".\1", text)
+        return re.sub(r"\b(id|[absntfch])\b", table + r".\1", text)
 
     def test(self, table, part, operand):
         """One condition on a key's part."""
         subject, form = self.of(table, part), self.randrange(10)
-        if form < 3 and OPERANDS[part] is TEXTS:
+        if form < 4 and part == "h":
+            op = self.choice(["<<", "<<=", ">>", ">>="])
+            return f" {op} ".join(self.sample([subject, operand(part)], 2))
+        if form < 3 and (OPERANDS[part] is TEXTS or part == "c"):
             op = self.choice(list(PATTERNS))
             return f"{subject} {op} " + self.value("text", f"'{self.choice(PATTERNS[op])}'")
         if form == 3:
@@ -172,7 +186,7 @@ class Generator(random.Random):
         return f"{subject} {self.choice(['=', '=', '<', '<=', '>', '>=', 'is not distinct from'])} {operand(part)}"
 
     def condition(self, table, operand):
-        parts, form = self.choice(self.indexes[table])[:self.choice([1, 1, 2, 2, 3])], self.randrange(11)
+        parts, form = self.choice(self.indexes[table])[:self.choice([1, 1, 2, 2, 3])], self.randrange(12)
         subjects = self.of(table, ", ".join(parts))
 
         def row():
@@ -187,6 +201,8 @@ class Generator(random.Random):
             return f"({self.operand('f')} or {self.condition(table, operand)})"
         if form == 6:
             return f"{self.of(table, self.choice(PREDICATES))} and {self.condition(table, operand)}"
+        if form == 7:
+            return f"({table}.g @> array[({operand('a')})::int] or {self.condition(table, operand)})"
         return " and ".join(self.test(table, part, operand) for part in parts)
 
     def outer(self, part):

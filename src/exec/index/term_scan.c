@@ -44,7 +44,8 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
     TermScan *self = (TermScan *)source;
     const ScanPlan *scan = &self->table->plan->scan;
-    Status st = term_search_run(query, scan->terms, candidates_limit(scan), &self->candidates);
+    Status st =
+        term_search_run(query, self->table->plan, candidates_limit(scan), &self->candidates);
 
     if (st != OK)
         return st;

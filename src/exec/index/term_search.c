@@ -5,6 +5,7 @@
 // terms, without statistics; the scan's filters remove the extra candidates. See term_search.h.
 #include "exec/index/term_search.h"
 #include "base/scratch.h"
+#include "exec/index/key_cursor.h"
 #include "exec/spill.h"
 #include "types/array.h"
 
@@ -19,8 +20,9 @@
 /* Fetching and rechecking a row costs about as much as reading so many entries. */
 #define ENTRIES_PER_ROW  16
 
-/* What has been read of a range of terms. */
+/* What has been read of a range of terms, or of an ordered index. */
 typedef struct Postings {
+    KeyCursor *cursor; /* of an ordered index; else NULL */
     RelationId relation;
     KeyRange rest;
     Candidates found;
@@ -29,6 +31,7 @@ typedef struct Postings {
 
 typedef struct Search {
     Query *query;
+    const Plan *scan;
     FuncCall call;
     Scope *scratch;
     uint64_t limit;
@@ -82,6 +85,21 @@ done:
     return st;
 }
 
+static Status attach_ordered(Search *s, const TermPlan *leaf, TermSearch *search)
+{
+    Postings *postings = scope_new(s->call.scope, Postings);
+    Plan *scan = scope_new(s->query->scope, Plan);
+
+    *scan = (Plan){.kind = PLAN_SCAN,
+                   .scan = {.table = s->scan->scan.table,
+                            .method = SCAN_INDEX,
+                            .index = leaf->index,
+                            .bounds = *leaf->bounds}};
+    postings->found.overflow = true;
+    search->source = postings;
+    return scan_seek(s->query, scan, &postings->cursor);
+}
+
 static Status prepare(Search *s, const TermPlan *plan, TermSearch *out)
 {
     Status st = OK;
@@ -91,7 +109,7 @@ static Status prepare(Search *s, const TermPlan *plan, TermSearch *out)
         TRY(prepare(s, plan->parts.data[i], search_add(&s->call, out, !plan->any)));
     if (plan->index == NULL)
         return OK;
-    st = search_operand(s, plan, out);
+    st = plan->bounds ? attach_ordered(s, plan, out) : search_operand(s, plan, out);
     if (st != OK && plan->may_fail && eval_is_value_error(st)) {
         error_clear(s->call.ctx);
         *out = (TermSearch){0};
@@ -193,6 +211,31 @@ done:
     return st;
 }
 
+static Status read_ordered(Search *s, Postings *p)
+{
+    Status st = OK;
+    Str keys[ENTRIES_PER_READ];
+    uint32_t outer[ENTRIES_PER_READ];
+
+    while (p->found.overflow && p->found.keys.count < s->limit) {
+        RowKeys rows = {.capacity = ENTRIES_PER_READ, .keys = keys, .outer = outer};
+        size_t bytes = 0;
+
+        TRY(key_cursor_next(p->cursor, s->call.scope, ENTRIES_PER_READ, &rows));
+        for (uint32_t i = 0; i < rows.count; i++) {
+            array_push(s->call.scope, &p->found.keys, keys[i]);
+            bytes += keys[i].len;
+        }
+        TRY(scope_charge(s->call.ctx, s->call.scope, bytes));
+        s->entries += rows.count;
+        p->found.overflow = rows.count == ENTRIES_PER_READ;
+    }
+    if (!p->found.overflow)
+        keep_frequent(&p->found, 1);
+done:
+    return st;
+}
+
 static bool is_full(const Search *s)
 {
     return s->entries * 4 * sizeof(Str) > spill_threshold(s->query);
@@ -238,7 +281,8 @@ static Status evaluate(Search *s, const TermSearch *search, Candidates *out)
     Candidates part;
 
     if (postings) {
-        st = postings->found.overflow && !is_full(s) ? read_postings(s, postings) : OK;
+        if (postings->found.overflow && !is_full(s))
+            st = postings->cursor ? read_ordered(s, postings) : read_postings(s, postings);
         *out = postings->found;
         s->unfinished += out->overflow;
         return st;
@@ -263,17 +307,18 @@ done:
     return st;
 }
 
-Status term_search_run(Query *query, const TermPlan *plan, uint32_t limit, Candidates *out)
+Status term_search_run(Query *query, const Plan *scan, uint32_t limit, Candidates *out)
 {
     Status st = OK;
     Search s = {.query = query,
+                .scan = scan,
                 .call =
                     inverted_call(query->ctx, scope_open(query->scope, "candidates"), query->env)};
     TermSearch search = {0};
 
     *out = (Candidates){.overflow = true};
     s.scratch = scope_open(s.call.scope, "postings");
-    TRY(prepare(&s, plan, &search));
+    TRY(prepare(&s, scan->scan.terms, &search));
     for (s.limit = FIRST_LIMIT;; s.limit *= LIMIT_GROWTH) {
         s.unfinished = 0;
         TRY(evaluate(&s, &search, out));

@@ -14,7 +14,7 @@ typedef struct Candidates {
 } Candidates;
 
 /* At most `limit` candidates, in query->scope. */
-Status term_search_run(Query *query, const TermPlan *plan, uint32_t limit, Candidates *out);
+Status term_search_run(Query *query, const Plan *scan, uint32_t limit, Candidates *out);
 
 /* term_scan.c: a source that reads the candidates, or else behaves as `table_scan`. */
 Source *term_scan_new(Query *query, Source *table_scan);

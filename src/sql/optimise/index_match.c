@@ -6,6 +6,7 @@
 
 #include "catalog/property/stale.h"
 #include "catalog/types/collation.h"
+#include "sql/optimise/paths/paths.h"
 #include "sql/parse/parse.h"
 #include "types/compare.h"
 
@@ -214,6 +215,8 @@ typedef struct Indexed {
 
 typedef struct TermMatch {
     Optimiser *o;
+    const Plan *scan;
+    double ordered_rows; /* that the leaves with bounds find */
     ARRAY(Indexed) indexed;
     IdSet own;      /* the scan's columns */
     bool is_joined; /* an operand reads a column of another relation */
@@ -253,6 +256,31 @@ static TermPlan *match_operator(TermMatch *m, const Indexed *indexed, const Expr
     return leaf;
 }
 
+/* The cheapest bounds for an arm of an OR; NULL if no ordered key serves it. */
+static TermPlan *match_ordered(TermMatch *m, Expr *arm)
+{
+    Scope *scope = m->o->scope;
+    ExprList conjuncts = {0};
+    AccessPath best = {.method = SCAN_FULL}, path;
+
+    expr_conjuncts(scope, expr_copy(scope, arm), &conjuncts);
+    AccessSearch s = access_search(m->o, m->scan, &conjuncts);
+    s.is_optional = s.is_hopeful = true;
+    for (KeyInfo *key = s.keys; key < s.keys + s.keys_count; key++) {
+        if (key_is_usable(&s, key) && access_by_bounds(&s, key, &path) &&
+            (best.method == SCAN_FULL || path.cost < best.cost))
+            best = path;
+    }
+    const Index *index = best.index ? best.index : key_clustered_index(m->scan->scan.table);
+    if (best.method == SCAN_FULL || index == NULL)
+        return NULL;
+    TermPlan *leaf = scope_new(scope, TermPlan);
+    *leaf = (TermPlan){.index = index, .bounds = scope_new(scope, KeyBounds)};
+    *leaf->bounds = best.bounds;
+    m->ordered_rows += best.rows;
+    return leaf;
+}
+
 static TermPlan *match(TermMatch *m, const Expr *condition)
 {
     Optimiser *o = m->o;
@@ -266,22 +294,31 @@ static TermPlan *match(TermMatch *m, const Expr *condition)
     if (condition->kind != EXPR_AND && condition->kind != EXPR_OR)
         return part;
     TermPlan *plan = scope_new(o->scope, TermPlan);
+    ExprList other_arms = {0};
     plan->any = condition->kind == EXPR_OR;
     for (uint32_t i = 0; i < condition->args_count; i++) {
         part = match(m, condition->args[i]);
         if (part)
             array_push(o->scope, &plan->parts, part);
         else if (plan->any)
-            return NULL;
+            array_push(o->scope, &other_arms, condition->args[i]);
     }
-    return plan->parts.count ? plan : NULL;
+    if (plan->parts.count == 0)
+        return NULL;
+    for (uint32_t i = 0; i < other_arms.count; i++) {
+        part = match_ordered(m, other_arms.data[i]);
+        if (part == NULL)
+            return NULL;
+        array_push(o->scope, &plan->parts, part);
+    }
+    return plan;
 }
 
 const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList *conjuncts,
                                  double *share)
 {
     const Table *table = scan->scan.table;
-    TermMatch m = {.o = o};
+    TermMatch m = {.o = o, .scan = scan};
 
     for (uint32_t i = 0;
          i < table->indexes_count && conjuncts->count && !o->env->planner.as_written; i++) {
@@ -299,6 +336,8 @@ const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList 
     m.own = idset_of_plan(o->scope, scan);
     const TermPlan *plan = match(&m, expr_and(o->scope, conjuncts->data, conjuncts->count));
     *share = m.is_joined ? TERM_JOIN_SHARE : TERM_SHARE_MAX;
+    if (plan && (plan->any || plan->parts.count == 1)) /* no other conjunct narrows them */
+        *share += m.ordered_rows / MAX(table_size(o, table)->rows, 1);
     return plan;
 }
 

@@ -377,7 +377,7 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
     case PLAN_JOIN: return prune_join(o, plan, need, exact);
     case PLAN_AGGREGATE: prune_aggregate(o, plan, need, exact); break;
     case PLAN_SETOP:
-        if ((plan->setop.op == SETOP_UNION_ALL || plan->setop.op == SETOP_ENOUGH) && !exact)
+        if (!setop_compares_rows(plan->setop.op) && !exact)
             prune_union(o, plan, need);
         else
             prune_both_exactly(o, plan);

@@ -20,33 +20,102 @@ void key_bounds_each_expr(KeyBounds *bounds, void (*visit)(void *arg, Expr **exp
         visit(arg, &bounds->in[i]);
 }
 
-static Str regex_prefix(Str pattern)
-{
-    if (pattern.len == 0 || pattern.ptr[0] != '^' || memchr(pattern.ptr, '|', pattern.len))
-        return STR("");
-    /* SIMILAR TO makes one group of the whole pattern. */
-    bool is_grouped = pattern.len > 5 && memcmp(pattern.ptr, "^(?:", 4) == 0 &&
-                      memchr(pattern.ptr, ')', pattern.len) == pattern.ptr + pattern.len - 2 &&
-                      pattern.ptr[pattern.len - 1] == '$';
-    if (is_grouped)
-        pattern = str_make(pattern.ptr + 3, pattern.len - 3);
-    size_t end = 1;
+// --- prefixes of patterns ---
 
-    while (end < pattern.len && !strchr("\\.[](){}*+?^$", pattern.ptr[end]))
-        end++;
-    /* A quantifier, also one behind a comment, makes the last character optional. */
-    if (end > 1 && end < pattern.len && strchr("*?{(", pattern.ptr[end])) {
-        end--;
-        while (end > 1 && ((uint8_t)pattern.ptr[end] & 0xc0) == 0x80)
-            end--;
+#define GROUPS_MAX 8u
+#define NOT_FOUND  SIZE_MAX
+
+static bool has_at(Str pattern, size_t at, const char *text)
+{
+    size_t bytes = strlen(text);
+
+    return at + bytes <= pattern.len && memcmp(pattern.ptr + at, text, bytes) == 0;
+}
+
+/* Of a bracket expression without classes or escapes, which could hide its end. */
+static size_t bracket_end(Str pattern, size_t at)
+{
+    at += 1 + has_at(pattern, at + 1, "^");
+    at += has_at(pattern, at, "]");
+    while (at < pattern.len && !strchr("[]\\", pattern.ptr[at]))
+        at++;
+    return has_at(pattern, at, "]") ? at : NOT_FOUND;
+}
+
+/* The end of the group or pattern that goes on at `at`. NOT_FOUND if it may have alternatives. */
+static size_t branch_end(Str pattern, size_t at)
+{
+    for (size_t depth = 0; at < pattern.len; at++) {
+        char c = pattern.ptr[at];
+
+        if (has_at(pattern, at, "\\c") || has_at(pattern, at, "(?#") || (c == '|' && depth == 0))
+            return NOT_FOUND;
+        if (c == ')' && depth-- == 0)
+            return at;
+        depth += c == '(';
+        at = c == '[' ? bracket_end(pattern, at) : at + (c == '\\');
+        if (at == NOT_FOUND)
+            return NOT_FOUND;
     }
-    return str_make(pattern.ptr + 1, end - 1);
+    return pattern.len;
+}
+
+/* Of what ends before `at`. A quantifier can also stand behind a comment. */
+static bool may_be_absent(Str pattern, size_t at)
+{
+    return at < pattern.len && (strchr("*?{", pattern.ptr[at]) || has_at(pattern, at, "(?#"));
+}
+
+/* Steps into a group that every match passes through. */
+static bool enter_group(Str pattern, size_t *at)
+{
+    *at += has_at(pattern, *at, "(?:") ? 3 : 1;
+    size_t end = branch_end(pattern, *at);
+    return end < pattern.len && !may_be_absent(pattern, end + 1);
+}
+
+/* Empty unless a character that every match has comes next. */
+static Str take_literal(Str pattern, size_t *at)
+{
+    bool is_escaped = pattern.ptr[*at] == '\\';
+    size_t start = *at + is_escaped, end = start + 1;
+
+    if (start == pattern.len || (is_escaped ? !strchr("\\.[](){}*+?^$|-/ ", pattern.ptr[start])
+                                            : strchr(".[](){}*+?^$|", pattern.ptr[start]) != NULL))
+        return STR("");
+    while (end < pattern.len && ((uint8_t)pattern.ptr[end] & 0xc0) == 0x80)
+        end++;
+    *at = end;
+    return str_make(pattern.ptr + start, may_be_absent(pattern, end) ? 0 : end - start);
+}
+
+static Str regex_prefix(Scope *scope, Str pattern)
+{
+    if (!has_at(pattern, 0, "^") ||
+        (memchr(pattern.ptr, '|', pattern.len) && branch_end(pattern, 1) != pattern.len))
+        return STR("");
+    char *prefix = scope_alloc(scope, pattern.len);
+    size_t length = 0;
+
+    for (size_t at = 1, groups = 0; at < pattern.len;) {
+        if (pattern.ptr[at] == '(') {
+            if (++groups > GROUPS_MAX || !enter_group(pattern, &at))
+                break;
+            continue;
+        }
+        Str literal = take_literal(pattern, &at);
+        if (literal.len == 0)
+            break;
+        memcpy(prefix + length, literal.ptr, literal.len);
+        length += literal.len;
+    }
+    return str_make(prefix, length);
 }
 
 Str key_pattern_prefix(Scope *scope, PrefixKind kind, Str pattern)
 {
     if (kind != PREFIX_LIKE)
-        return kind == PREFIX_REGEX ? regex_prefix(pattern) : pattern;
+        return kind == PREFIX_REGEX ? regex_prefix(scope, pattern) : pattern;
     char *prefix = scope_alloc(scope, pattern.len + 1);
     size_t length = 0;
     for (size_t i = 0; i < pattern.len && pattern.ptr[i] != '%' && pattern.ptr[i] != '_'; i++) {
@@ -55,6 +124,17 @@ Str key_pattern_prefix(Scope *scope, PrefixKind kind, Str pattern)
             prefix[length++] = pattern.ptr[i];
     }
     return str_make(prefix, length);
+}
+
+// --- parts of entries ---
+
+const Index *key_clustered_index(const Table *table)
+{
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (table->indexes[i]->clustered)
+            return table->indexes[i];
+    }
+    return NULL;
 }
 
 uint32_t key_parts_count(const Table *table, const Index *index)

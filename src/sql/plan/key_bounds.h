@@ -48,6 +48,8 @@ void key_bounds_each_expr(KeyBounds *bounds, void (*visit)(void *arg, Expr **exp
 /* What every string that matches the pattern starts with. */
 Str key_pattern_prefix(Scope *scope, PrefixKind kind, Str pattern);
 
+/* The index that stands for the row's key; NULL if that is hidden. */
+const Index *key_clustered_index(const Table *table);
 /* The parts of an entry are the index's columns, then those of the row's key. `index` NULL: the
    row's key alone. */
 uint32_t key_parts_count(const Table *table, const Index *index);

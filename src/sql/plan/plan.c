@@ -60,6 +60,8 @@ void plan_each_bound(ScanPlan *scan, VisitExpr visit, void *arg)
 static void each_operand(TermPlan *terms, VisitExpr visit, void *arg)
 {
     each_one(&terms->operand, visit, arg);
+    if (terms->bounds)
+        key_bounds_each_expr(terms->bounds, visit, arg);
     if (terms->nearest)
         each_one(&terms->nearest->count, visit, arg);
     for (uint32_t i = 0; i < terms->parts.count; i++)

@@ -51,8 +51,15 @@ typedef enum SetOp {
     SETOP_INTERSECT_ALL,
     SETOP_EXCEPT,
     SETOP_EXCEPT_ALL,
-    SETOP_ENOUGH /* the left rows if they reach the LIMIT that is their top node, else the right */
+    SETOP_ENOUGH, /* the left rows if they reach the LIMIT at their top, else the right */
+    SETOP_HEAD /* the right rows in order; the left gives the first of them, under such a LIMIT */
 } SetOp;
+
+static inline bool setop_compares_rows(SetOp op)
+{
+    return op != SETOP_UNION_ALL && op != SETOP_ENOUGH && op != SETOP_HEAD;
+}
+
 typedef enum ModifyKind { MODIFY_INSERT, MODIFY_UPDATE, MODIFY_DELETE, MODIFY_MERGE } ModifyKind;
 
 /* The row that a row-level security check is about. */

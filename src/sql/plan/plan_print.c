@@ -302,11 +302,7 @@ static const Index *scan_index(const ScanPlan *scan)
         return NULL;
     if (scan->index || scan->method != SCAN_KEY_RANGE)
         return scan->index;
-    for (uint32_t i = 0; i < scan->table->indexes_count; i++) {
-        if (scan->table->indexes[i]->clustered)
-            return scan->table->indexes[i];
-    }
-    return NULL;
+    return key_clustered_index(scan->table);
 }
 
 static const char *scan_type(PlanPrinter *p, const ScanPlan *scan)
@@ -677,11 +673,12 @@ static void print_setop(PlanPrinter *p, const Plan *plan, ExplainNode *parent, c
         [SETOP_EXCEPT] = "HashSetOp Except",
         [SETOP_EXCEPT_ALL] = "HashSetOp Except All",
         [SETOP_ENOUGH] = "First With Enough Rows",
+        [SETOP_HEAD] = "First Rows Ahead",
     };
     ExplainNode *node = print_head(p, plan, parent, titles[plan->setop.op], above);
 
     print_filter(p, node, NULL, above);
-    if (plan->setop.op != SETOP_UNION_ALL && plan->setop.op != SETOP_ENOUGH)
+    if (setop_compares_rows(plan->setop.op))
         node = print_head(p, plan, node, "Append", NULL);
     print_children(p, plan, node);
 }

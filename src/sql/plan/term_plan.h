@@ -7,7 +7,7 @@
 #define DBASPOT_SQL_PLAN_TERM_PLAN_H
 
 #include "catalog/types/index_method.h"
-#include "sql/plan/expr.h"
+#include "sql/plan/key_bounds.h"
 
 typedef struct TermPlan {
     /* A leaf: `column` of the index, `op`, `operand`. */
@@ -17,6 +17,9 @@ typedef struct TermPlan {
     Expr *operand; /* reads no column of the scan */
     bool is_array; /* `op` ANY (operand) */
     bool may_fail; /* the filters decide whether an error of the operand is raised */
+    /* Or a leaf for an arm of an OR: bounds on the ordered `index`, which may be the table's key.
+     */
+    KeyBounds *bounds;
     /* Otherwise all of the parts, or any. */
     bool any;
     ARRAY(struct TermPlan *) parts;

@@ -81,8 +81,10 @@ static Expr *filtered_value(const ScanPlan *scan, ColumnId id)
 
 static bool rounds_time(const KeyBounds *bounds)
 {
-    return bounds->is_rounded &&
-           (bounds->low ? bounds->low : bounds->high)->type.oid != OID_NUMERIC;
+    if (!bounds->is_rounded)
+        return false;
+    Oid type = (bounds->low ? bounds->low : bounds->high)->type.oid;
+    return type != OID_NUMERIC && type != OID_INET;
 }
 
 /* A fragment does not have the session's time zone. */

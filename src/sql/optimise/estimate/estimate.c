@@ -176,9 +176,10 @@ static void estimate_setop(Plan *plan)
         return;
     }
     plan->cost = plan->children[0]->cost + plan->children[1]->cost;
-    if (plan->setop.op != SETOP_UNION_ALL && plan->setop.op != SETOP_ENOUGH)
+    if (setop_compares_rows(plan->setop.op))
         plan->cost += (left + right) * COST_GROUP_ROW;
     switch (plan->setop.op) {
+    case SETOP_HEAD:
     case SETOP_ENOUGH: plan->rows_estimate = right; break;
     case SETOP_UNION_ALL: plan->rows_estimate = left + right; break;
     case SETOP_UNION: plan->rows_estimate = MAX((left + right) / 2, 1); break;
@@ -190,8 +191,8 @@ static void estimate_setop(Plan *plan)
 
 static void estimate_limit(Plan *plan, const Expr *limit)
 {
-    bool is_unknown = limit && limit->kind != EXPR_CONST && !expr_has_subquery(limit) &&
-                      !one_time_is_gate(limit);
+    bool is_unknown =
+        limit && limit->kind != EXPR_CONST && !expr_has_subquery(limit) && !one_time_is_gate(limit);
     double rows = plan->rows_estimate;
     double taken = is_unknown ? wanted_rows(limit, NULL) : const_count(limit);
 

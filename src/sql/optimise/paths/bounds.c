@@ -302,8 +302,9 @@ static bool match_prefix(Match *m, const Expr *call)
     } tests[] = {{"~~", PREFIX_LIKE}, {"~", PREFIX_REGEX}, {"^@", PREFIX_PLAIN}};
 
     if (call->kind != EXPR_FUNC || call->args_count != 2 || call->func.info->is_routine ||
-        !is_text(m->type.oid) || !is_text(call->args[1]->type.oid) || !is_part(m, call->args[0]) ||
-        key_part_locale(m->s, m->key, m->part).len || !bounds_may_use(m->s, call->args[1]))
+        !(is_text(m->type.oid) || m->type.oid == OID_BPCHAR) || !is_text(call->args[1]->type.oid) ||
+        !is_part(m, call->args[0]) || key_part_locale(m->s, m->key, m->part).len ||
+        !bounds_may_use(m->s, call->args[1]))
         return false;
     Expr *pattern = call->args[1];
     for (size_t i = 0; i < ARRAY_COUNT(tests); i++) {
@@ -321,6 +322,38 @@ static bool match_prefix(Match *m, const Expr *call)
         return true;
     }
     return false;
+}
+
+static Expr *call_of(Optimiser *o, Oid function, Expr *first, Expr *second)
+{
+    const FuncInfo *info = func_by_oid(function);
+    Expr *call = expr_new(o->scope, EXPR_FUNC, sql_type(info->result), second ? 2 : 1);
+
+    call->func.info = info;
+    call->args[0] = first;
+    if (second)
+        call->args[1] = second;
+    return sql_fold(o->scope, o->env, call);
+}
+
+/* A network's hosts and subnets sort between the network itself and its last host. */
+static bool match_subnet(Match *m, const Expr *call)
+{
+    enum { NETWORK = 683, BROADCAST = 698, SET_MASKLEN = 605 };
+    KnownFunc known = call->kind == EXPR_FUNC ? call->func.info->known : KNOWN_NONE;
+    KeyBounds *bounds = &m->path->bounds;
+    Optimiser *o = m->s->o;
+
+    if ((known != KNOWN_SUBNET && known != KNOWN_SUPERNET) || m->type.oid != OID_INET)
+        return false;
+    Expr *network = call->args[known == KNOWN_SUBNET];
+    if (!is_part(m, call->args[known == KNOWN_SUPERNET]) || !bounds_may_use(m->s, network))
+        return false;
+    Expr *all_bits = expr_const(o->scope, &(Datum){.type = sql_type(OID_INT4), .int32 = -1});
+    bounds->low = cast_to(o, call_of(o, NETWORK, network, NULL), m->type);
+    bounds->high = call_of(o, SET_MASKLEN, call_of(o, BROADCAST, network, NULL), all_bits);
+    bounds->low_inclusive = bounds->high_inclusive = bounds->is_rounded = true;
+    return true;
 }
 
 static bool match_not_null(Match *m, const Expr *test)
@@ -432,7 +465,7 @@ bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out)
     if (is_ranged)
         take(&m, match_end);
     else
-        is_ranged = take(&m, match_prefix) || take(&m, match_not_null);
+        is_ranged = take(&m, match_prefix) || take(&m, match_subnet) || take(&m, match_not_null);
     for (uint32_t i = 0; key->predicate.count && i < count; i++) {
         if (list_has(&key->predicate, s->conjuncts->data[i]))
             out->used[i] = out->served[i] = true;

@@ -21,8 +21,6 @@
 #define COST_TRIVIAL        10.0  /* cheaper than planning it again */
 #define GROUPS_AHEAD_MAX    1e6
 
-static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal);
-
 static Expr *bigint(Optimiser *o, int64_t value)
 {
     return expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = value});
@@ -99,7 +97,7 @@ static Plan *cut_join(Optimiser *o, const Plan *plan, const Goal *goal)
         return NULL;
     IdSet columns = idset_of_plan(o->scope, plan->children[0]);
     Goal below = order_goal_within(o, goal, &columns);
-    Plan *few = cut(o, plan->children[0], &below);
+    Plan *few = early_cut(o, plan->children[0], &below);
     if (few == NULL || choice == NULL)
         return order_rebuild(o, plan, few);
     JoinNode *left = scope_new_array(o->scope, JoinNode, 2), *join = left + 1;
@@ -130,7 +128,7 @@ static Plan *cut_union(Optimiser *o, const Plan *plan, const Goal *goal)
         below.is_in_union = plan->setop.of_partitions;
         if (plan->setop.op == SETOP_UNION)
             below.needs_ties = below.counts_groups = true;
-        both.children[i] = cheaper(plan->children[i], cut(o, plan->children[i], &below));
+        both.children[i] = cheaper(plan->children[i], early_cut(o, plan->children[i], &below));
     }
     return order_rebuild(o, &both, both.children[0]);
 }
@@ -145,7 +143,7 @@ static Plan *cut_groups(Optimiser *o, const Plan *plan, const ExprList *groups, 
         count++;
     below.keys_count = count;
     below.needs_ties = below.counts_groups = true;
-    return order_rebuild(o, plan, cut(o, plan->children[0], &below));
+    return order_rebuild(o, plan, early_cut(o, plan->children[0], &below));
 }
 
 /* How far an offset reaches forwards, if it counts in that direction (1) or in the other (-1). */
@@ -207,7 +205,7 @@ static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
             break;
     }
     below.needs_ties = true;
-    return order_rebuild(o, plan, cut(o, plan->children[0], &below));
+    return order_rebuild(o, plan, early_cut(o, plan->children[0], &below));
 }
 
 Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
@@ -218,11 +216,11 @@ Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
     switch (plan->kind) {
     case PLAN_PROJECT:
         below = order_goal_below(o, goal, plan, &plan->project.exprs);
-        return order_rebuild(o, plan, cut(o, plan->children[0], &below));
+        return order_rebuild(o, plan, early_cut(o, plan->children[0], &below));
     case PLAN_SORT: /* whole groups, for DISTINCT ON */
         if (plan->sort.limit || plan->sort.offset || !goal->counts_groups)
             return NULL;
-        return order_rebuild(o, plan, cut(o, plan->children[0], goal));
+        return order_rebuild(o, plan, early_cut(o, plan->children[0], goal));
     case PLAN_JOIN: return cut_join(o, plan, goal);
     case PLAN_SETOP: return plan->setop.op <= SETOP_UNION ? cut_union(o, plan, goal) : NULL;
     case PLAN_AGGREGATE:
@@ -236,8 +234,7 @@ Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
     }
 }
 
-/* Some of the plan's rows in any order, the wanted ones among them. NULL: no such plan. */
-static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal)
+Plan *early_cut(Optimiser *o, Plan *plan, const Goal *goal)
 {
     Goal own = *goal;
 
@@ -334,6 +331,10 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         *slot = stream.plan;
         cost = streamed;
     }
+    if (!goal.limit && *slot == plan && input != plan) {
+        *slot = early_add_head(o, plan, goal.rows);
+        return *slot == plan ? cost : (*slot)->children[0]->cost;
+    }
     bool appends = *slot != plan && plan_guarded(*slot)->kind == PLAN_SETOP;
     if (!goal.limit || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
         return cost;
@@ -348,7 +349,7 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         *slot = input == plan ? tried : order_rebuild(o, plan, tried);
     if (tried != input || !goal.keys_count)
         return cost;
-    Plan *few = input == plan ? early_cut_below(o, input, &goal) : cut(o, input, &goal);
+    Plan *few = input == plan ? early_cut_below(o, input, &goal) : early_cut(o, input, &goal);
     if (!pays(o, sorted_cost(few), cost) || (*slot != plan && sorted_cost(few) >= cost))
         return cost;
     *slot = input == plan ? few : order_rebuild(o, plan, few);
@@ -403,7 +404,8 @@ void early_first_rows(Optimiser *o, Plan **slot, double rows)
 // --- numbered rows ---
 
 /* The bound of a condition that lets only the first rows of the window's order pass; else NULL. */
-static Expr *bound_of_number(Optimiser *o, const Plan *plan, const Expr *condition)
+static Expr *bound_of_number(Optimiser *o, const Plan *plan, const Expr *condition,
+                             bool *counts_groups)
 {
     const WindowPlan *window = &plan->window;
     const PlanColumn *results = plan->columns + plan->children[0]->columns_count;
@@ -418,8 +420,10 @@ static Expr *bound_of_number(Optimiser *o, const Plan *plan, const Expr *conditi
     for (uint32_t i = 0; i < window->calls.count; i++) {
         const Expr *call = window->calls.data[i];
         if (!expr_is_column(condition->args[0], results[i].id) || call->kind != EXPR_WINDOW ||
-            (call->window->kind != WINDOW_ROW_NUMBER && call->window->kind != WINDOW_RANK))
+            (call->window->kind != WINDOW_ROW_NUMBER && call->window->kind != WINDOW_RANK &&
+             call->window->kind != WINDOW_DENSE_RANK))
             continue;
+        *counts_groups = call->window->kind == WINDOW_DENSE_RANK;
         if (bound->type.oid == OID_INT8)
             return bound;
         Expr *cast = expr_new(o->scope, EXPR_CAST, sql_type(OID_INT8), 1);
@@ -434,11 +438,13 @@ Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions)
     if (paths_are_off(o) || plan->window.partition_count || plan_is_volatile(plan))
         return plan;
     for (uint32_t i = 0; i < conditions->count; i++) {
-        Expr *bound = bound_of_number(o, plan, conditions->data[i]);
+        bool counts_groups = false;
+        Expr *bound = bound_of_number(o, plan, conditions->data[i], &counts_groups);
         if (bound == NULL)
             continue;
         bound = simplify(o, binary(o, EXPR_GREATEST, expr_copy(o->scope, bound), bigint(o, 0)));
-        Goal goal = {.rows = wanted_rows(bound, NULL), .limit = bound};
+        Goal goal = {
+            .rows = wanted_rows(bound, NULL), .limit = bound, .counts_groups = counts_groups};
         return cut_by_window_order(o, plan, goal, plan->cost);
     }
     return plan;
@@ -492,9 +498,10 @@ static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
     origins_note(o, filter);
     SortKey key = {filter->filter.conditions.data[0]->args[0], is_max, is_max};
     input = may_be_null ? probe_plan(o, filter, &(ExprList){0}) : filter->children[0];
-    return input ? cut(o, input,
-                       &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = bigint(o, 1)})
-                 : NULL;
+    return input
+               ? early_cut(o, input,
+                           &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = bigint(o, 1)})
+               : NULL;
 }
 
 void early_min_max(Optimiser *o, Plan *aggregate)

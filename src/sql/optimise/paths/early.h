@@ -59,8 +59,9 @@ void early_limit(Optimiser *o, Plan *limit);
 void early_first_rows(Optimiser *o, Plan **slot, double rows);
 /* The window node, with its input cut short if one of the conditions above it bounds a rank. */
 Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions);
-/* Some of the plan's rows in any order, the wanted ones among them, by cutting its input short.
-   NULL: there is no such plan. */
+/* Some of the plan's rows in any order, the wanted ones among them. NULL: there is no such plan. */
+Plan *early_cut(Optimiser *o, Plan *plan, const Goal *goal);
+/* The same, by cutting its input short. */
 Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal);
 /* Just the wanted rows, in order. NULL if the goal has no keys or needs ties. */
 Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal);
@@ -74,5 +75,8 @@ Plan *early_first_row(Optimiser *o, Plan *plan);
 
 /* early_trial.c. Returns the plan itself if no trial pays. REQUIRES: the goal has a `limit`. */
 Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal);
+/* For a sort of which so many rows are likely to be read. Returns the sort itself if no head pays.
+ */
+Plan *early_add_head(Optimiser *o, Plan *sort, double rows);
 
 #endif

@@ -3,8 +3,13 @@
 // A LIMIT over conditions on groups or windows, as in HAVING. No number of groups is sure to give
 // enough rows, so the first few are tried, then some more, and only then all (SETOP_ENOUGH). Where
 // the conditions are rarely true, this wastes a small share of the work, while reading everything
-// in the order of an index could take many times as long. See early.h.
+// in the order of an index could take many times as long.
+//
+// Likewise for a sort whose reader may take any number of rows, as a cursor or SKIP LOCKED does:
+// its first rows come through indexes, and all are sorted only if those were too few (SETOP_HEAD).
+// See early.h.
 #include "sql/optimise/paths/early.h"
+#include "sql/plan/row_order.h"
 
 #include <math.h>
 
@@ -18,6 +23,10 @@
 #define NEXT_FACTOR_MIN      3.0
 #define NEXT_FACTOR_MAX      12.0
 #define TRIALS_MAX           3u
+#define HEAD_COST_SHARE_MAX  0.5
+/* For rows that others have locked. Tests have few rows, and should read beyond the head. */
+#define HEAD_SPARE_ROWS      32.0
+#define HEAD_FORCED_ROWS     2.0
 
 /* Such a plan can be copied, and is not divided among shards later.
  */
@@ -68,20 +77,29 @@ static Plan *cut_by_any_key(Optimiser *o, const Plan *plan, Goal *goal)
     return best;
 }
 
-/* The wanted rows, if they are among the first `rows` of the filter's input; else fewer rows. */
-static Plan *make_trial(Optimiser *o, const Plan *filter, const Goal *goal, double rows)
+/* Copies the plan, and turns the goal into one for the first `rows` of the copy's input. */
+static Plan *copy_for_rows(Optimiser *o, const Plan *plan, double rows, Goal *goal)
 {
-    Plan *copy = plan_clone(o, filter, NULL), *input = copy->children[0];
-    Plan both = {.columns = filter->columns, .columns_count = filter->columns_count};
+    Plan *copy = plan_clone(o, plan, NULL);
+    Plan both = {.columns = plan->columns, .columns_count = plan->columns_count};
 
     origins_note(o, copy);
     both.children[0] = copy;
-    Goal first = order_goal_of_arm(o, goal, &both, 0);
-    first.rows = rows;
-    first.keeps_unions = true;
-    first.share = MIN(rows / MAX(input->rows_estimate, 1), 1);
-    first.limit =
+    *goal = order_goal_of_arm(o, goal, &both, 0);
+    goal->rows = rows;
+    goal->share = MIN(rows / MAX(copy->children[0]->rows_estimate, 1), 1);
+    goal->limit =
         expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)rows});
+    return copy;
+}
+
+/* The wanted rows, if they are among the first `rows` of the filter's input; else fewer rows. */
+static Plan *make_trial(Optimiser *o, const Plan *filter, const Goal *goal, double rows)
+{
+    Goal first = *goal;
+    Plan *copy = copy_for_rows(o, filter, rows, &first), *input = copy->children[0];
+
+    first.keeps_unions = true;
     Plan *few =
         first.keys_count ? early_cut_below(o, input, &first) : cut_by_any_key(o, input, &first);
     /* A cut may give further rows, and promises no order. */
@@ -94,11 +112,11 @@ static Plan *make_trial(Optimiser *o, const Plan *filter, const Goal *goal, doub
     return limit;
 }
 
-static Plan *enough_or(Optimiser *o, Plan *trial, Plan *rest)
+static Plan *try_before(Optimiser *o, SetOp op, Plan *trial, Plan *rest)
 {
     Plan *either = plan_over(o->scope, PLAN_SETOP, rest);
 
-    either->setop.op = SETOP_ENOUGH;
+    either->setop.op = op;
     either->children[0] = trial;
     either->children[1] = rest;
     estimate_node(o, either);
@@ -125,7 +143,7 @@ static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
         factor = is_forced ? NEXT_FACTOR_MIN : MIN(budget / trial->cost, NEXT_FACTOR_MAX);
     }
     while (count > 0)
-        all = enough_or(o, trials[--count], all);
+        all = try_before(o, SETOP_ENOUGH, trials[--count], all);
     return all;
 }
 
@@ -139,4 +157,29 @@ Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal)
     Goal below = order_goal_below(o, goal, plan, &plan->project.exprs);
     Plan *input = early_add_trials(o, plan->children[0], &below);
     return input == plan->children[0] ? plan : order_rebuild(o, plan, input);
+}
+
+/* The head has all ties of its last row, so it is the start of any order that the sort may give. */
+Plan *early_add_head(Optimiser *o, Plan *sort, double rows)
+{
+    bool is_forced = paths_are_forced(o);
+    Goal first = {.keys = sort->sort.keys, .keys_count = sort->sort.keys_count, .needs_ties = true};
+
+    if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
+        !is_open(sort->children[0]) || plan_is_volatile(sort) || plan_reads_settings(sort))
+        return sort;
+    rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
+    Plan *copy = copy_for_rows(o, sort, rows, &first);
+    if (first.keys_count < sort->sort.keys_count)
+        return sort;
+    Plan *few = order_rebuild(o, copy, early_cut(o, copy->children[0], &first));
+    if (few == NULL || (few->cost > sort->cost * HEAD_COST_SHARE_MAX && !is_forced))
+        return sort;
+    Plan *head = plan_over(o->scope, PLAN_LIMIT, few);
+    head->limit.limit = first.limit;
+    head->limit.with_ties = true;
+    head->limit.keys = (SortKey *)first.keys;
+    head->limit.keys_count = first.keys_count;
+    estimate_node(o, head);
+    return try_before(o, SETOP_HEAD, head, sort);
 }
