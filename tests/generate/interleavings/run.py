@@ -100,7 +100,7 @@ class Comparison:
             self.has_released.discard(step.name)
             self.xact_lockers.discard(step.name)
             self.locks_for_update.discard(step.name)
-        if "FOR UPDATE" in step.text:
+        if re.search("FOR UPDATE|SET (id|code) = ", step.text):  # with a trigger or ON CONFLICT, naming a key takes that lock
             self.locks_for_update.add(step.name)
         if "FOR KEY SHARE" in step.text:
             self.key_sharers.append(step.name)
