@@ -31,6 +31,7 @@ WORSE_GROWTH = 4  # times PostgreSQL's; another order would be SCALE
 NOTICED_MS = 2  # shorter times are mostly noise
 REFERENCE_MS_MAX = 1500  # a statement that takes PostgreSQL longer is left out
 ATTEMPTS = 3
+SETTLE_SECONDS, LEAST_MS = 0.0003, 0.02
 REST_SECONDS, RESTS_MAX = 0.05, 60
 
 
@@ -61,12 +62,17 @@ class Timer:
             if time.clock_gettime(self.clock) - start < REST_SECONDS / 20:
                 return
 
+    def settled_seconds(self):
+        """Linux adds a running thread's time to its process's clock only at a tick, or when the thread sleeps."""
+        time.sleep(SETTLE_SECONDS)
+        return time.clock_gettime(self.clock)
+
     def milliseconds(self, text, limit_ms):
         """None if it fails. One that is cancelled counts as far as it got."""
         self.client.rows(f"begin; set local statement_timeout = {int(limit_ms)}")
-        start = time.clock_gettime(self.clock)
+        start = self.settled_seconds()
         failure = self.sqlstate(text)
-        spent = (time.clock_gettime(self.clock) - start) * 1000
+        spent = max((self.settled_seconds() - start) * 1000, LEAST_MS)
         while self.sqlstate("rollback"):  # a timeout that fires as the statement ends cancels the next one
             pass
         return Time(spent, failure == "57014") if failure in (None, "57014") else None
