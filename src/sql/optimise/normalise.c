@@ -99,8 +99,9 @@ static void normalise_plan(Normaliser *n, Plan **slot)
     if (plan->kind == PLAN_JOIN) {
         split_conditions(n->o, &plan->join.conditions);
         single_row_inline(n->o, plan, &plan->join.conditions);
-        *slot = plan->join.type == JOIN_RIGHT ? turn_round(n->o, plan)
-                                              : one_time_join(n->o, plan, &n->acting);
+        *slot = one_time_join(n->o, plan, &n->acting);
+        if (plan->join.type == JOIN_RIGHT)
+            *slot = turn_round(n->o, plan);
     }
     if (plan->kind != PLAN_FILTER)
         return;

@@ -82,11 +82,17 @@ Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting)
 
 Plan *one_time_join(Optimiser *o, Plan *join, const IdSet *acting)
 {
-    if (join->join.type != JOIN_INNER || join->join.conditions.count == 0 ||
-        !one_time_matters(join, acting))
+    JoinType type = join->join.type;
+    Plan *top = join;
+    Plan **guarded = type == JOIN_INNER ? &top : &join->children[type == JOIN_LEFT];
+
+    if ((type != JOIN_INNER && type != JOIN_LEFT && type != JOIN_RIGHT) ||
+        join->join.conditions.count == 0 || !one_time_matters(*guarded, acting))
         return join;
-    ExprList above = take_independent(o, &join->join.conditions, join);
-    return above.count ? one_time_gate(o, plan_filter(o->scope, join, &above), acting) : join;
+    ExprList once = take_independent(o, &join->join.conditions, join);
+    if (once.count)
+        *guarded = one_time_gate(o, plan_filter(o->scope, *guarded, &once), acting);
+    return top;
 }
 
 bool one_time_is_gate(const Expr *count)

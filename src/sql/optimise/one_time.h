@@ -12,7 +12,7 @@
 bool one_time_matters(const Plan *plan, const IdSet *acting);
 /* The filter, or a gate over what is left of it. */
 Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting);
-/* The same for the conditions of an inner join. */
+/* The same for the conditions of a join. Those of an outer join guard its nullable side. */
 Plan *one_time_join(Optimiser *o, Plan *join, const IdSet *acting);
 /* Whether a LIMIT's count, which may be NULL, passes all rows or none. */
 bool one_time_is_gate(const Expr *count);
