@@ -105,7 +105,7 @@ static void append_params(DefinitionRequest *r, const Routine *routine, bool of_
         if (with_defaults && param->default_sql.len) {
             strbuf_append_c(r->out, " DEFAULT ");
             strbuf_append_str(r->out,
-                              ddl_display_unambiguous(r->env, r->scope, 0, param->default_sql));
+                              ddl_show_stored(r->env, r->scope, NULL, param->default_sql, false));
         }
     }
 }
@@ -202,8 +202,8 @@ Status definition_of_routine(DefinitionRequest *r, const Routine *routine, Routi
         uint32_t at = (uint32_t)r->args[1].int32 - 1;
         r->is_null = at >= routine->params_count || routine->params[at].default_sql.len == 0;
         if (!r->is_null)
-            strbuf_append_str(r->out, ddl_display_unambiguous(r->env, r->scope, 0,
-                                                              routine->params[at].default_sql));
+            strbuf_append_str(r->out, ddl_show_stored(r->env, r->scope, NULL,
+                                                      routine->params[at].default_sql, false));
     } else {
         append_params(r, routine, false, part == ROUTINE_ARGUMENTS);
     }

@@ -44,8 +44,7 @@ Status ddl_upgrade_index(Ddl *d, const AstName *name);
 /* A stored expression as pg_get_expr prints it, with its implicit casts. */
 Str ddl_show_stored(const BindEnv *env, Scope *scope, const Table *table, Str sql, bool pretty);
 Str ddl_show_expr(Ddl *d, const Table *table, Str sql);
-/* The same if a call could otherwise mean another overload; else ddl_display_expr. `table` may be
- * 0. */
+/* The same if a call could otherwise mean another overload; else ddl_display_expr. */
 Str ddl_display_unambiguous(const BindEnv *env, Scope *scope, Oid table, Str sql);
 /* For displaying one definition and binding the result. It collects the routines and operators that
    the definition calls, so that overloads created since then do not take their place. */

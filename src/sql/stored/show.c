@@ -254,6 +254,7 @@ static Oid shown_coercion(const Show *s, const AstNode *parent, NodeTrace value)
         if (str_is(((const AstFuncCall *)parent)->name.name, "extract"))
             return value.domain ? value.type : 0;
         break;
+    case AST_NAMED_ARG: break;
     case AST_COALESCE:
     case AST_MIN_MAX: own = traced(s, parent).domain ? value.type : own; break;
     case AST_CASE:
@@ -474,6 +475,28 @@ static const NodeTrace *traced_list(const Show *s, const AstList *nodes)
     return all;
 }
 
+/* f(a, b) becomes f(VARIADIC ARRAY[a, b]), which no later f(int, int) can take over. */
+static void gather_variadic(const Show *s, AstFuncCall *call)
+{
+    const Object *called = u64map_get(s->trace.routines, trace_key(call->node.location));
+    const Routine *routine = (const Routine *)called;
+    uint32_t at = 0, first = 0;
+
+    if (called == NULL || called->kind != OBJECT_ROUTINE || routine->kind != ROUTINE_FUNCTION ||
+        call->variadic)
+        return;
+    while (at < routine->params_count && routine->params[at].mode != PARAM_VARIADIC)
+        first += param_is_input(&routine->params[at++]);
+    if (at == routine->params_count || first >= call->args.count)
+        return;
+    AstArray *array = ast_new(s->scope, AST_ARRAY, AstArray, -1);
+
+    array->elements = ast_list(s->scope, call->args.items + first, call->args.count - first);
+    call->args.items[first] = &array->node;
+    call->args.count = first + 1;
+    call->variadic = true;
+}
+
 static bool annotate(void *arg, AstNode **slot)
 {
     Show *s = arg;
@@ -498,6 +521,8 @@ static bool annotate(void *arg, AstNode **slot)
         expand_keys(s, (AstSelect *)node);
     if (node->kind == AST_RANGE_FUNCTION && u64map_get(s->trace.functions, (uintptr_t)node))
         ((AstRangeFunction *)node)->alias = u64map_get(s->trace.functions, (uintptr_t)node);
+    if (node->kind == AST_FUNC_CALL)
+        gather_variadic(s, (AstFuncCall *)node);
     if (node->kind == AST_PARAM)
         *slot = name_parameter(s, (AstParam *)node);
     if (fields && (value.expr || ast_is(parent, AST_OP) || ast_is(parent, AST_NULL_TEST)))

@@ -28,6 +28,8 @@ CREATE PROCEDURE pr(INOUT x int) LANGUAGE sql AS 'SELECT x * 2';
 CREATE AGGREGATE agg(int) (SFUNC = plus, STYPE = int);
 CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION tg();
 CREATE FUNCTION wide(bigint) RETURNS text IMMUTABLE RETURN 'bigint';
+CREATE FUNCTION many(int, VARIADIC bigint[]) RETURNS text IMMUTABLE RETURN 'many';
+CREATE FUNCTION named(a bigint, b int DEFAULT 0) RETURNS text IMMUTABLE RETURN 'named';
 CREATE FUNCTION draw() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN nextval(''seq''); END';
 CREATE POLICY y ON t USING (n > 1); CREATE PUBLICATION pub; CREATE COLLATION coll (provider = icu, locale = 'de');
 CREATE EXTENSION file_fdw; CREATE SERVER srv FOREIGN DATA WRAPPER file_fdw;
@@ -135,7 +137,7 @@ early_call:
     SELECT early(1, {NULL|'(1,x)'})
 
 overloaded:
-    {wide(n)|round(n)::text|(n + 0.5)::text|array_length(ARRAY[n], 1)::text|wide(length(wide(n)))}
+    {wide(n)|round(n)::text|(n + 0.5)::text|array_length(ARRAY[n], 1)::text|wide(length(wide(n)))|many(n, 2)|many(1, n, n)|named(a => n)}
 caller:
     CREATE {OR REPLACE VIEW|MATERIALIZED VIEW} caller AS SELECT @overloaded AS x FROM t
     ALTER TABLE t ADD CHECK (@overloaded <> '7')
@@ -143,6 +145,7 @@ caller:
     CREATE OR REPLACE FUNCTION caller(n int, d text DEFAULT wide(1)) RETURNS text RETURN @overloaded
 overload:
     CREATE FUNCTION {wide(int) RETURNS text|round(int) RETURNS float8|array_length(int[], int) RETURNS int} IMMUTABLE RETURN '7'
+    CREATE FUNCTION {many(int, int)|many(int, bigint)|named(a int)} RETURNS text IMMUTABLE RETURN '7'
     CREATE FUNCTION sum_of(int, numeric) RETURNS numeric IMMUTABLE RETURN 7; CREATE OPERATOR + (LEFTARG = int, RIGHTARG = numeric, FUNCTION = sum_of)
 caller_use:
     SELECT {pg_get_viewdef('caller')|pg_get_function_sqlbody('caller'::regproc)|caller(1)|* FROM caller}
@@ -152,7 +155,7 @@ caller_use:
     UPDATE t SET n = n
 
 effect:
-    SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON x % 2 = 0}{| LIMIT 2| LIMIT 4}
+    SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON {x % 2 = 0|false}}{| LIMIT 2| LIMIT 4}
     INSERT INTO u (k, j) SELECT x, to_jsonb(@draw) FROM generate_series(1, 2) g, LATERAL @drawn RETURNING k, j
     {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x{|, @draw} FROM w LIMIT 3
     @lazy {SELECT x, @window FROM w|SELECT x, @window, @draw FROM w|SELECT * FROM (SELECT x, @window AS y FROM w) q WHERE x % 2 = 0} LIMIT {3|(SELECT 2)}{| OFFSET 1}
