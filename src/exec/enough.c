@@ -4,17 +4,27 @@
 //
 // SETOP_ENOUGH: the rows of the first input are held back. If they reach its LIMIT they are the
 // result; otherwise they are dropped.
-// SETOP_HEAD: they are passed on at once. If the reader wants more, the second input follows
-// without that many rows.
+// SETOP_HEAD: they are passed on at once. If the reader wants more, the second input follows. Both
+// are sorted, and the node above drops the rows that do not come after the head's last one.
+// Counting them would not do, since a changed setting can change what a cursor's conditions select.
 #include "exec/demand/pace.h"
+#include "exec/eval/eval.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
 
+typedef struct Repeats {
+    Stage stage;
+    const Plan *plan;
+    const Vector **values; /* of the sort keys */
+    StrBuf last, key;
+    uint64_t head_rows_count;
+    enum { IN_HEAD, IN_REPEATS, IN_REST } phase;
+} Repeats;
+
 typedef struct Enough {
-    Stage stage; /* SETOP_HEAD */
+    Repeats *repeats; /* SETOP_HEAD */
     const Expr *count;
     RowStore *rows;
-    uint64_t seen_count, skipped_count; /* of the input that is running */
     Step *choice;
     Step **behind_rest; /* the link that follows the steps of the second input */
 } Enough;
@@ -38,33 +48,95 @@ static Status end_head(Query *query, void *arg)
     int64_t count;
     Status st = eval_count(query, self->count, false, &count);
 
-    if (self->seen_count < (uint64_t)count || limit_is_reached(&self->stage) ||
-        pace_reader_is_done(query, &self->stage))
+    if (self->repeats->head_rows_count < (uint64_t)count ||
+        limit_is_reached(&self->repeats->stage) ||
+        pace_reader_is_done(query, &self->repeats->stage))
         self->choice->next = *self->behind_rest;
-    self->skipped_count = self->seen_count;
-    self->seen_count = 0;
+    self->repeats->phase = IN_REPEATS;
     return st;
 }
 
-static Status head_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
+static Status repeats_open(Worker *worker, Stage *stage, void **state)
 {
-    Enough *self = (Enough *)stage;
-    uint64_t repeated = self->skipped_count - MIN(self->seen_count, self->skipped_count);
+    Status st = OK;
+    const Plan *plan = ((Repeats *)stage)->plan;
+    Visible visible = visible_of(plan->children[0]);
+    Eval **keys = scope_new_array(worker->scope, Eval *, plan->limit.keys_count);
+
+    for (uint32_t i = 0; i < plan->limit.keys_count; i++)
+        TRY(eval_compile(worker, plan->limit.keys[i].expr, &visible, &keys[i]));
+    *state = keys;
+done:
+    return st;
+}
+
+static Str encode_keys(const Repeats *self, uint32_t row, StrBuf *out)
+{
+    strbuf_clear(out);
+    for (uint32_t i = 0; i < self->plan->limit.keys_count; i++) {
+        const SortKey *key = &self->plan->limit.keys[i];
+        KeyColumn column = {.type = key->expr->type,
+                            .descending = key->descending,
+                            .nulls_first = key->nulls_first};
+
+        key_append(out, &column, self->values[i], row);
+    }
+    return strbuf_str(out);
+}
+
+static Status repeats_push(Worker *worker, Stage *stage, void *keys, const Batch *in)
+{
+    Status st = OK;
+    Repeats *self = (Repeats *)stage;
+    uint32_t first = 0;
     Batch rest;
 
-    self->seen_count += in->rows_count;
-    if (repeated == 0)
+    if (self->phase == IN_REST || in->rows_count == 0)
         return stage_emit(worker, stage, in);
-    if (repeated >= in->rows_count)
+    for (uint32_t i = 0; i < self->plan->limit.keys_count; i++)
+        TRY(eval_run(worker, ((Eval **)keys)[i], in, &self->values[i]));
+    if (self->phase == IN_HEAD) {
+        encode_keys(self, in->rows_count - 1, &self->last);
+        self->head_rows_count += in->rows_count;
+        return stage_emit(worker, stage, in);
+    }
+    while (first < in->rows_count &&
+           str_compare(encode_keys(self, first, &self->key), strbuf_str(&self->last)) <= 0)
+        first++;
+    if (first == in->rows_count)
         return OK;
-    batch_range(&rest, worker->batch, in, (uint32_t)repeated, in->rows_count - (uint32_t)repeated);
-    return stage_emit(worker, stage, &rest);
+    self->phase = IN_REST;
+    batch_range(&rest, worker->batch, in, first, in->rows_count - first);
+    TRY(stage_emit(worker, stage, &rest));
+done:
+    return st;
+}
+
+static const StageOps repeats_ops = {.name = "repeats", .open = repeats_open, .push = repeats_push};
+
+Status build_without_repeats(Query *query, const Plan *plan, Stage *to)
+{
+    Repeats *self = scope_new(query->scope, Repeats);
+
+    self->plan = plan;
+    self->values = scope_new_array(query->scope, const Vector *, plan->limit.keys_count);
+    strbuf_init_in(&self->last, query->caller->scope);
+    strbuf_init_in(&self->key, query->caller->scope);
+    return build_plan(query, plan->children[0],
+                      stage_init(query, &self->stage, &repeats_ops, to, true));
+}
+
+static Repeats *find_repeats(Stage *stage)
+{
+    while (stage && stage->ops != &repeats_ops)
+        stage = stage->next;
+    ASSERT(stage);
+    return (Repeats *)stage;
 }
 
 Status build_enough(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
-    static const StageOps head_ops = {.name = "head", .push = head_push};
     Enough *self = scope_new(query->scope, Enough);
     const Plan *limit = plan->children[0];
     bool is_head = plan->setop.op == SETOP_HEAD;
@@ -74,7 +146,7 @@ Status build_enough(Query *query, const Plan *plan, Stage *to)
     ASSERT(limit->kind == PLAN_LIMIT);
     self->count = limit->limit.limit;
     if (is_head) {
-        to = stage_init(query, &self->stage, &head_ops, to, true);
+        self->repeats = find_repeats(to);
     } else {
         self->rows = scope_new(query->scope, RowStore);
         row_store_init(self->rows, query->scope, plan_column_types(query->scope, plan),

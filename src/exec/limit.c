@@ -262,6 +262,8 @@ uint64_t limit_take_offset(const Stage *next)
 
 Status build_limit(Query *query, const Plan *plan, Stage *to)
 {
+    if (plan->limit.drops_repeats)
+        return build_without_repeats(query, plan, to);
     LimitStage *self = scope_new(query->scope, LimitStage);
     bool outer = query->below_limit;
 

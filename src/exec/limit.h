@@ -21,4 +21,7 @@ uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read
 /* The OFFSET of a LIMIT right above a scan, which then has to skip these rows itself; else 0. */
 uint64_t limit_take_offset(const Stage *next);
 
+/* enough.c: a LIMIT node with drops_repeats. */
+Status build_without_repeats(Query *query, const Plan *plan, Stage *to);
+
 #endif

@@ -66,8 +66,6 @@ static void search_setop(const FilterSearch *search, const Plan *plan, const Col
 {
     uint32_t count = search->join->keys_count;
 
-    if (plan->setop.op == SETOP_HEAD) /* it counts the rows */
-        return;
     for (int side = 0; side < 2; side++) {
         ColumnId *below = scope_new_array(search->query->scope, ColumnId, count);
         for (uint32_t i = 0; i < count; i++)

@@ -182,6 +182,7 @@ struct Plan {
             Expr *limit, *offset;
             bool with_ties;
             bool is_barrier;    /* OFFSET 0, which leakproof conditions pass */
+            bool drops_repeats; /* above SETOP_HEAD; it has ties and keys, but no count */
             bool counts_groups; /* with ties: rows with equal keys count as one */
             SortKey *keys;
             uint32_t keys_count;

@@ -52,7 +52,7 @@ typedef enum SetOp {
     SETOP_EXCEPT,
     SETOP_EXCEPT_ALL,
     SETOP_ENOUGH, /* the left rows if they reach the LIMIT at their top, else the right */
-    SETOP_HEAD /* the right rows in order; the left gives the first of them, under such a LIMIT */
+    SETOP_HEAD    /* the left rows, and then the right if they reach it and more are read */
 } SetOp;
 
 static inline bool setop_compares_rows(SetOp op)

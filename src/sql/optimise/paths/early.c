@@ -47,7 +47,7 @@ static Plan *cheaper(Plan *a, Plan *b)
 
 // --- cutting ---
 
-static SortKey *copy_keys(Optimiser *o, const Goal *goal)
+SortKey *early_copy_keys(Optimiser *o, const Goal *goal)
 {
     SortKey *keys = scope_new_array(o->scope, SortKey, goal->keys_count + 1);
 
@@ -66,7 +66,7 @@ static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
     limit->limit.limit = goal->limit;
     limit->limit.with_ties = goal->needs_ties || stream.sorted < goal->keys_count;
     limit->limit.counts_groups = goal->counts_groups;
-    limit->limit.keys = copy_keys(o, goal);
+    limit->limit.keys = early_copy_keys(o, goal);
     limit->limit.keys_count = limit->limit.with_ties ? stream.sorted : 0;
     limit->rows_estimate = MAX(plan->rows_estimate * stream.share, 1);
     limit->cost = order_stream_cost(&stream);
@@ -78,7 +78,7 @@ Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)
     if (goal->needs_ties || goal->keys_count == 0)
         return NULL;
     Plan *sort = plan_over(o->scope, PLAN_SORT, plan);
-    sort->sort.keys = copy_keys(o, goal);
+    sort->sort.keys = early_copy_keys(o, goal);
     sort->sort.keys_count = goal->keys_count;
     sort->sort.limit = goal->limit;
     sort->rows_estimate = MIN(plan->rows_estimate, goal->rows);
@@ -332,8 +332,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         cost = streamed;
     }
     if (!goal.limit && *slot == plan && input != plan) {
-        *slot = early_add_head(o, plan, goal.rows);
-        return *slot == plan ? cost : (*slot)->children[0]->cost;
+        *slot = early_add_head(o, plan, goal.rows, &cost);
+        return cost;
     }
     bool appends = *slot != plan && plan_guarded(*slot)->kind == PLAN_SETOP;
     if (!goal.limit || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))

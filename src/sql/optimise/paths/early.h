@@ -70,13 +70,14 @@ Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal);
 Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset);
 /* Reduces the input of min and max to rows from the ends of indexes. */
 void early_min_max(Optimiser *o, Plan *aggregate);
+SortKey *early_copy_keys(Optimiser *o, const Goal *goal);
 /* LIMIT 1 over the plan. */
 Plan *early_first_row(Optimiser *o, Plan *plan);
 
 /* early_trial.c. Returns the plan itself if no trial pays. REQUIRES: the goal has a `limit`. */
 Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal);
-/* For a sort of which so many rows are likely to be read. Returns the sort itself if no head pays.
- */
-Plan *early_add_head(Optimiser *o, Plan *sort, double rows);
+/* For a sort of which so many rows are likely to be read. If a head pays, it sets *cost to that of
+   these rows; otherwise it returns the sort itself. */
+Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost);
 
 #endif

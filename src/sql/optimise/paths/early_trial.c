@@ -9,7 +9,6 @@
 // its first rows come through indexes, and all are sorted only if those were too few (SETOP_HEAD).
 // See early.h.
 #include "sql/optimise/paths/early.h"
-#include "sql/plan/row_order.h"
 
 #include <math.h>
 
@@ -23,6 +22,8 @@
 #define NEXT_FACTOR_MIN      3.0
 #define NEXT_FACTOR_MAX      12.0
 #define TRIALS_MAX           3u
+/* Of the rows. Each partition gives as many as the head has. */
+#define HEAD_READ_SHARE_MAX  0.025
 #define HEAD_COST_SHARE_MAX  0.5
 /* For rows that others have locked. Tests have few rows, and should read beyond the head. */
 #define HEAD_SPARE_ROWS      32.0
@@ -47,9 +48,12 @@ static bool is_open(const Plan *plan)
     }
 }
 
-static bool reads_partitions(const Plan *plan)
+static uint32_t count_scans(const Plan *plan)
 {
-    return plan && (plan->kind == PLAN_SETOP || reads_partitions(plan->children[0]));
+    if (plan == NULL)
+        return 0;
+    return (plan->kind == PLAN_SCAN) + count_scans(plan->children[0]) +
+           count_scans(plan->children[1]);
 }
 
 /* Where any rows will do: the cheapest cut by one of the keys of the groups or of the window. */
@@ -126,7 +130,7 @@ static Plan *try_before(Optimiser *o, SetOp op, Plan *trial, Plan *rest)
 /* Partitions take long to plan, so they get one trial of a middle size. */
 static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
 {
-    bool is_forced = paths_are_forced(o), is_single = reads_partitions(filter);
+    bool is_forced = paths_are_forced(o), is_single = count_scans(filter) > 1;
     double budget = is_forced ? INFINITY : filter->cost * TRIAL_COST_SHARE_MAX;
     double factor = is_single && !is_forced ? FIRST_FACTOR * NEXT_FACTOR_MAX : FIRST_FACTOR;
     double rows = goal->rows;
@@ -159,27 +163,60 @@ Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal)
     return input == plan->children[0] ? plan : order_rebuild(o, plan, input);
 }
 
-/* The head has all ties of its last row, so it is the start of any order that the sort may give. */
-Plan *early_add_head(Optimiser *o, Plan *sort, double rows)
+static Plan *limit_with_ties(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    Plan *limit = plan_over(o->scope, PLAN_LIMIT, plan);
+
+    limit->limit.limit = goal->limit;
+    limit->limit.with_ties = true;
+    limit->limit.keys = early_copy_keys(o, goal);
+    limit->limit.keys_count = goal->keys_count;
+    estimate_node(o, limit);
+    return limit;
+}
+
+/* Otherwise a row could move between the head and the rest when a cursor's settings change. */
+static bool has_immutable_keys(Optimiser *o, const Plan *plan, Goal goal)
+{
+    uint32_t count = goal.keys_count;
+
+    for (; plan; plan = plan->children[0]) {
+        if (plan->kind == PLAN_PROJECT)
+            goal = order_goal_below(o, &goal, plan, &plan->project.exprs);
+        else if (plan->kind == PLAN_AGGREGATE)
+            goal = order_goal_below(o, &goal, plan, &plan->aggregate.groups);
+        else if (plan->kind == PLAN_WINDOW)
+            goal = order_goal_below(o, &goal, plan, &(ExprList){0});
+        else if (plan->kind == PLAN_SETOP)
+            goal = order_goal_of_arm(o, &goal, plan, 0);
+    }
+    bool is_immutable = goal.keys_count == count;
+    for (uint32_t i = 0; is_immutable && i < count; i++)
+        is_immutable = expr_is_immutable(goal.keys[i].expr);
+    return is_immutable;
+}
+
+/* The head has all ties of its last row, so the rest is what comes after that row's keys. */
+Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
 {
     bool is_forced = paths_are_forced(o);
-    Goal first = {.keys = sort->sort.keys, .keys_count = sort->sort.keys_count, .needs_ties = true};
+    Goal all = {.keys = sort->sort.keys, .keys_count = sort->sort.keys_count, .needs_ties = true};
+    Goal first = all;
 
     if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
-        !is_open(sort->children[0]) || plan_is_volatile(sort) || plan_reads_settings(sort))
+        !is_open(sort->children[0]) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
         return sort;
-    rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
+    double rows_max = ceil(MAX(sort->rows_estimate, 1) * HEAD_READ_SHARE_MAX / count_scans(sort));
+    rows = is_forced ? HEAD_FORCED_ROWS : MIN(rows + HEAD_SPARE_ROWS, rows_max);
     Plan *copy = copy_for_rows(o, sort, rows, &first);
-    if (first.keys_count < sort->sort.keys_count)
+    if (first.keys_count < all.keys_count)
         return sort;
     Plan *few = order_rebuild(o, copy, early_cut(o, copy->children[0], &first));
     if (few == NULL || (few->cost > sort->cost * HEAD_COST_SHARE_MAX && !is_forced))
         return sort;
-    Plan *head = plan_over(o->scope, PLAN_LIMIT, few);
-    head->limit.limit = first.limit;
-    head->limit.with_ties = true;
-    head->limit.keys = (SortKey *)first.keys;
-    head->limit.keys_count = first.keys_count;
-    estimate_node(o, head);
-    return try_before(o, SETOP_HEAD, head, sort);
+    Plan *top =
+        limit_with_ties(o, try_before(o, SETOP_HEAD, limit_with_ties(o, few, &first), sort), &all);
+    top->limit.drops_repeats = true;
+    *cost = few->cost;
+    return top;
 }
