@@ -30,6 +30,9 @@ INTENDED = {
     "wider-foreign-key": Intended(
         "The released versions accept and enforce such a key, so their dumps must restore.",
         "sql.md", "can reference a narrower type of number"),
+    "shard-move": Intended(
+        "The shards of a table that leaves its placed database move in the background.",
+        "sharding.md", "a shard or definition changed after the transaction's snapshot"),
     "null-default": Intended(
         "It has no effect on rows. Storing it would make a change of the column's type fail, which the released versions accept.",
         "compatibility.md", "`DEFAULT NULL` leaves a column without a default"),

@@ -232,6 +232,8 @@ def is_excused(steps, ours, theirs):
     step, message = steps[-1], theirs.outcome.message
     if re.search(r"ALTER \w+ TYPE", str(step)) and ours.outcome == theirs.outcome and differ_in_index_names(ours, theirs):
         return intended("partition-index-names")
+    if ours.outcome.error == "40001" and "shard move" in ours.outcome.message and any("shard_key" in str(each) for each in steps):
+        return intended("shard-move")
     if adopts_reversed_index(steps, ours, theirs):
         return intended("partition-index-direction")
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
