@@ -199,8 +199,9 @@ typedef struct Binder {
     bool writes;
     bool runs_routines, reads_outside;
     CursorKeys cursor_keys;
-    bool keeps_calls;   /* no inlining */
-    bool is_expression; /* for sql_bind_expr */
+    uint32_t aggregates_depth; /* of any level, around what is being bound */
+    bool keeps_calls;          /* no inlining */
+    bool is_expression;        /* for sql_bind_expr */
     const struct RoutineCall *procedure;
     /* The routine's call that was bound last, and the name of its only OUT parameter or NULL. */
     const AstFuncCall *last_call;
@@ -209,7 +210,7 @@ typedef struct Binder {
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     ARRAY(uint32_t) table_depths; /* the fewest views through which each is reached */
-    Oid role; /* whose privileges are asked for */
+    Oid role;                     /* whose privileges are asked for */
     ARRAY(Access) accesses;
     const struct PolicyFrame *policies;
     struct PartitionSurvey *survey; /* plan/partition_survey.h; may be NULL */

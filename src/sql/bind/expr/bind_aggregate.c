@@ -491,7 +491,9 @@ Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     level->in_aggregate = true;
     level->no_sets = true;
     level->no_sets_words = NULL;
+    b->aggregates_depth++;
     st = bind_agg_call(b, level, ast, &agg);
+    b->aggregates_depth--;
     level->in_aggregate = nested;
     level->no_sets = no_sets;
     TRY(st);

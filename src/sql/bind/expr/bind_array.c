@@ -179,7 +179,9 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
         AstColumnRef whole = {.node = ref->node, .path = {.items = path, .count = 2}};
         return bind_column_ref(b, level, &whole, out);
     }
-    if (ast_is(ast->arg, AST_ROW) && ast->steps.count == 1 && !field->star)
+    /* In an aggregate, the other fields tell which query it belongs to. */
+    if (ast_is(ast->arg, AST_ROW) && ast->steps.count == 1 && !field->star &&
+        b->aggregates_depth == 0)
         return bind_row_field(b, level, (const AstRow *)ast->arg, field, out);
     TRY(bind_expr(b, level, ast->arg, &arg));
 

@@ -207,8 +207,10 @@ static Expr *inlinable_body(Inlining *in, const RoutineCall *call)
         return NULL;
     expr_walk(body, survey_body, in);
     in->refused |= routine->strict && (in->tolerates_null || in->refs.count != call->args_count);
-    /* A check or an index depends on the columns in its bound tree, so none may vanish. */
-    in->refused |= in->b->is_expression && in->refs.count != call->args_count;
+    /* A check or an index depends on the columns in its bound tree, so none may vanish. Those in an
+       aggregate tell which query it belongs to. */
+    in->refused |=
+        (in->b->is_expression || in->b->aggregates_depth > 0) && in->refs.count != call->args_count;
     in->refused |= routine->volatility != VOLATILE && expr_is_volatile(body);
     in->refused |= routine->volatility == IMMUTABLE &&
                    (!expr_is_immutable(body) ||
