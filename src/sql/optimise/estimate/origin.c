@@ -7,6 +7,7 @@
 #include "catalog/row_stamp.h"
 #include "catalog/system_views.h"
 #include "sql/optimise/optimise_int.h"
+#include "sql/plan/partition.h"
 #include "storage/parquet/set.h"
 
 #include <math.h>
@@ -17,6 +18,8 @@
 #define DISTINCT_OF_CHAR  50.0
 #define DISTINCT_OF_OTHER 200.0
 #define DISTINCT_OF_CALL  100.0
+/* A partition with so many rows for each of its values has probably met them all. */
+#define REPEATS_OF_SHARED 5.0
 
 const TableSize *table_size(Optimiser *o, const Table *table)
 {
@@ -186,6 +189,46 @@ static void note_rename(Optimiser *o, ColumnId id, const Expr *expr)
         u64map_put(o->origins, id, origin);
 }
 
+static bool is_partition_key(const ColumnOrigin *origin)
+{
+    const ScanPartition *level = origin->scan->scan.partition;
+
+    return level && !level->surveyed && !level->above && level->key->columns_count == 1 &&
+           level->keys[0]->kind == EXPR_PARAM && level->keys[0]->param.at == origin->position;
+}
+
+static bool has_shared_values(const ColumnOrigin *origin)
+{
+    return origin->table->statistics && origin->distinct * REPEATS_OF_SHARED <= origin->size->rows;
+}
+
+/* Partitions have no value of their key in common, and share those that repeat often. Of other
+   columns, their statistics do not tell. */
+static void note_partitions(Optimiser *o, const Plan *plan)
+{
+    for (uint32_t i = 0; i < plan->columns_count; i++) {
+        const ColumnOrigin *a = column_origin(o, plan->children[0]->columns[i].id);
+        const ColumnOrigin *b = column_origin(o, plan->children[1]->columns[i].id);
+
+        if (!a || !b || !a->table || !b->table)
+            continue;
+        const ColumnOrigin *larger = a->size->rows < b->size->rows ? b : a;
+        bool is_key = is_partition_key(a) && is_partition_key(b);
+        if (!is_key && !has_shared_values(larger))
+            continue;
+        ColumnOrigin *both = scope_new(o->scope, ColumnOrigin);
+        TableSize *size = scope_new(o->scope, TableSize);
+        size->rows = a->size->rows + b->size->rows;
+        *both = (ColumnOrigin){.scan = larger->scan,
+                               .table = larger->table,
+                               .position = larger->position,
+                               .size = size,
+                               .distinct = is_key ? a->distinct + b->distinct
+                                                  : MAX(a->distinct, b->distinct)};
+        u64map_put(o->origins, plan->columns[i].id, both);
+    }
+}
+
 static void note_nested(void *arg, Expr **expr);
 
 void columns_note_read(Optimiser *o, const Plan *plan)
@@ -209,6 +252,8 @@ void origins_note(Optimiser *o, Plan *plan)
     plan_each_expr(plan, note_nested, o);
     if (plan->kind == PLAN_SCAN)
         note_scan(o, plan);
+    if (plan->kind == PLAN_SETOP && plan->setop.of_partitions)
+        note_partitions(o, plan);
     if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.files)
         note_files(o, plan);
     if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.view && plan->virtual_table.view->rows)
@@ -249,13 +294,13 @@ const ColumnOrigin *column_origin(Optimiser *o, ColumnId id)
 
 static double call_distinct(const Expr *expr, double of_args)
 {
-    const char *name = expr->func.info->name;
+    KnownFunc known = expr->func.info->known;
 
-    if (strcmp(name, "date_part") == 0 || strcmp(name, "extract") == 0)
+    if (known == KNOWN_DATE_PART)
         return MIN(of_args, 12);
     if (expr->type.oid == OID_BOOL)
         return 2;
-    if (strcmp(name, "substring") == 0 || strcmp(name, "substr") == 0)
+    if (known == KNOWN_SUBSTRING)
         return MIN(of_args, DISTINCT_OF_CALL);
     return of_args;
 }
