@@ -132,6 +132,15 @@ static void add_roles(Uses *uses)
         add(uses, role->memberships[i].role);
 }
 
+/* A stored value also has the layout of the types inside its own. */
+static void add_inner_types(Uses *uses, const Object *used)
+{
+    if (used && used->kind == OBJECT_TYPE)
+        add_user_type(uses, (const UserType *)used);
+    else if (used && used->kind == OBJECT_TABLE)
+        add_columns(uses, ((const Table *)used)->columns, ((const Table *)used)->columns_count);
+}
+
 static StoredReferences used_by(Ddl *d, const Object *user)
 {
     Uses uses = {.d = d, .user = user};
@@ -149,6 +158,7 @@ static StoredReferences used_by(Ddl *d, const Object *user)
 
         for (uint32_t k = 0; config && k < config->mappings_count; k++)
             add(&uses, config->mappings[k].dictionary);
+        add_inner_types(&uses, catalog_by_oid(d->catalog, uses.oids.data[i]));
     }
     return uses.oids;
 }
@@ -172,6 +182,20 @@ Status ddl_lock_meaning(Ddl *d, Oid oid, bool changes_it)
     return st;
 }
 
+Status ddl_lock_attributes(Ddl *d, Oid row_type)
+{
+    const Object *owner = catalog_type_object(d->catalog, row_type);
+
+    return owner && !catalog_is_temp(d->catalog, owner) ? ddl_lock_meaning(d, owner->oid, true)
+                                                        : OK;
+}
+
+static bool can_change_meaning(const Ddl *d, const Object *object)
+{
+    return type_is_row(catalog_object_type(object)) ||
+           catalog_search_definition(d->catalog, object->oid);
+}
+
 /* The catalog is not refreshed, since the statement is in the middle of a change. */
 static Status hold(Ddl *d, const Object *used)
 {
@@ -179,8 +203,7 @@ static Status hold(Ddl *d, const Object *used)
     Scope *scope = scope_open(d->scope, "newest catalog");
     const Object *newest = catalog_by_oid(
         catalog_open(catalog_manager(d->catalog), scope, used->database, NULL), used->oid);
-    bool is_stale = !newest || (newest->version != used->version &&
-                                catalog_search_definition(d->catalog, used->oid));
+    bool is_stale = !newest || (newest->version != used->version && can_change_meaning(d, used));
 
     scope_close(scope);
     if (st == OK && is_stale)

@@ -10,6 +10,8 @@
 
 /* See txn/meaning_lock.h. Afterwards the catalog is the newest. */
 Status ddl_lock_meaning(Ddl *d, Oid oid, bool changes_it);
+/* Before looking for the users of a row type whose attributes change. */
+Status ddl_lock_attributes(Ddl *d, Oid row_type);
 /* Locks what `after` uses and `before`, which may be NULL, did not. STATUS_RETRY if one of those
    has gone since the statement looked. */
 Status ddl_hold_used(Ddl *d, const Object *before, const Object *after);

@@ -8,6 +8,7 @@
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
+#include "commands/stored/used.h"
 #include "sql/parse/parse.h"
 #include "types/numeric.h"
 
@@ -166,7 +167,10 @@ done:
 
 Status attribute_update_users(Ddl *d, const AttributeChange *change)
 {
-    Search search = start_search(d, change);
+    Status st = ddl_lock_attributes(d, change->type);
 
+    if (st != OK)
+        return st;
+    Search search = start_search(d, change);
     return ddl_edit_definitions(&search.visitor, &search.objects);
 }

@@ -4,6 +4,7 @@
 // storage can compare and print them without the catalog; adding or dropping an attribute therefore
 // rewrites the tables that store the type. See composite.h.
 #include "commands/acl/privilege.h"
+#include "commands/stored/used.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/rewrite.h"
 #include "commands/types/composite.h"
@@ -165,6 +166,7 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
              "composite type %s cannot be made a member of itself", name);
     bool retyped =
         before.count == after.count && !type_equal(before.columns[at].type, after.columns[at].type);
+    TRY(ddl_lock_attributes(d, change->type));
     catalog_each(d->catalog, OBJECT_TABLE, add_table, &users);
     for (uint32_t i = 0; i < users.tables.count; i++) {
         TRY(ddl_lock(d, users.tables.data[i], TABLE_ACCESS_EXCLUSIVE));

@@ -21,8 +21,19 @@ from wire import Client, Server, error_of
 
 CLIENTS = "abcdef"
 TRANSACTIONS = 6
+HOLDERS = 3
 SETUP = "setup"
 SETTINGS = "SET search_path = work, public; SET synchronous_commit = off"
+
+
+def row_types(c):
+    """Older minor releases of PostgreSQL take no locks for these, so run.py lacks them."""
+    table = f"holder_{c.below(HOLDERS)}"
+    return c.pick([
+        f"CREATE TABLE {table} (value shelf); INSERT INTO {table} SELECT jsonb_populate_record(NULL::shelf, '{{}}'); "
+        "SELECT pg_sleep(0.002)",
+        f"ALTER TABLE shelf ADD extra_{c.below(9)} int",
+    ])
 
 
 class Races:
@@ -39,7 +50,7 @@ class Races:
 
     @staticmethod
     def make(c):
-        features = [c.pick(statements.FEATURES) for _ in range(2)]
+        features = [c.pick([*statements.FEATURES, row_types]) for _ in range(2)]
         texts = [c.pick(features)(c) for _ in range(5)]
         begin = f"BEGIN ISOLATION LEVEL {c.pick(statements.LEVELS)}"
         steps = [(SETUP, text) for text in statements.schema(c)]
@@ -59,7 +70,7 @@ class Races:
                 for text in (text for owner, text in steps if owner == name):
                     client.send(*messages_of(text))
                     answer = client.until_ready()
-                    if (error_of(answer) or "").startswith("XX"):
+                    if (error_of(answer) or "").startswith("XX") or "expected columns" in str(answer):
                         return f"{text}: {answer}"
         except (EOFError, OSError) as failure:
             return f"{text}: {failure!r}"
@@ -69,6 +80,7 @@ class Races:
         failures = [self.play(SETUP, [(SETUP, "DROP SCHEMA work CASCADE; CREATE SCHEMA work"), *steps])]
         with concurrent.futures.ThreadPoolExecutor(len(CLIENTS)) as threads:
             failures += threads.map(lambda name: self.play(name, steps), CLIENTS)
+        failures.append(self.play(SETUP, [(SETUP, f"SELECT (value).* FROM holder_{at}") for at in range(HOLDERS)]))
         if not any(failures):
             return None
         log = self.server.text()[-1800:]
