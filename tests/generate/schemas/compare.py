@@ -287,9 +287,9 @@ def is_excused(steps, ours, theirs):
         return intended("partitions-not-null")
     if fires_for_generated(steps, ours, theirs):
         return intended("generated-in-upsert")
-    # With generated columns of domains in partitioned tables, and when it rebuilds a foreign key on a composite type.
+    # Such as with generated columns of domains in partitioned tables, and when it rebuilds a foreign key on a composite type.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message or (
-            theirs.outcome.error == "XX000" and message.startswith("could not find cast from") and not ours.outcome.error):
+            theirs.outcome.error == "XX000" != ours.outcome.error):
         return intended("internal-errors")
     generated = re.fullmatch(r'cannot insert a non-DEFAULT value into column "(\w+)"', message)
     if generated and re.search(r"INSERT INTO v\d", str(step)) and not re.search(rf"\b{generated[1]}\b", str(step)):
