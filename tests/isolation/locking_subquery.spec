@@ -11,6 +11,8 @@ session a
     a3  SELECT id FROM (SELECT * FROM t ORDER BY id LIMIT 2 FOR UPDATE) s WHERE id = 2
     a4  WITH s AS (SELECT * FROM t FOR UPDATE) SELECT id FROM s WHERE id = 2
     a5  SELECT w FROM (SELECT id, v + 1 AS w FROM t ORDER BY id FOR UPDATE NOWAIT) s WHERE w = 21
+    a6  SELECT pg_try_advisory_lock(id) FROM (SELECT id FROM t ORDER BY id FOR UPDATE NOWAIT) s
+    a7  SELECT pg_advisory_unlock(1)
     ac  COMMIT
 session b
     b1  SELECT id FROM t ORDER BY id FOR UPDATE SKIP LOCKED
@@ -75,3 +77,13 @@ repeatable read, serializable
     a1 ERROR 40001
     ac ROLLBACK
     check 61
+
+# The first row's call has run when the second row's lock fails.
+run b3 a6 ac a7 bc
+read committed, repeatable read, serializable
+    b3 2
+    a6 ERROR 55P03
+    ac ROLLBACK
+    a7 t
+    bc COMMIT
+    check 60

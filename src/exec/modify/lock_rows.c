@@ -138,7 +138,8 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
         FAIL(query->ctx, E_INTERNAL, "locking rows needs a transaction");
     self->plan = plan;
     self->worker = query->caller;
-    self->one_by_one = query->below_limit;
+    /* A row's volatile calls come before the next row's lock, which may fail. */
+    self->one_by_one = query->below_limit || (query->row_by_row && plan->lock_rows.recheck);
     self->wait = plan->lock_rows.skip_locked ? ROW_SKIP_LOCKED
                  : plan->lock_rows.nowait    ? ROW_NOWAIT
                                              : ROW_WAIT;
