@@ -145,6 +145,9 @@ INTENDED = {
     "arbiter-claim": Intended(
         "The key that decides the conflict is locked first. PostgreSQL only looks at it, and then takes the keys in their indexes' order.",
         "transactions.md", "`ON CONFLICT` keeps the key that it names while it waits for another unique key"),
+    "exclusion-waiter": Intended(
+        "The waiter is checked when its wait ends, so the constraint holds without a deadlock.",
+        "transactions.md", "can pass a row that is waiting for one of its new rows"),
     "exclusion-claim": Intended(
         "A writer claims its values before it looks for conflicts. PostgreSQL's ON CONFLICT looks once before it writes.",
         "transactions.md", "keeps its claim under an exclusion constraint while it waits"),

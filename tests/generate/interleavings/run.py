@@ -205,6 +205,8 @@ class Comparison:
         is_held_up = own == WAITS or "ERROR 40P01" in f"{ours}{theirs}"
         if is_held_up and len(bookings) > 1 and any("ON CONFLICT" in text for text in bookings):
             return intended("exclusion-claim")
+        if len(bookings) > 1 and "booking" in step.text and step.name in self.blockers and other == "ERROR 40P01" != own:
+            return intended("exclusion-waiter")
         if is_held_up and self._wants_claimed_code(step):
             return intended("arbiter-claim")
         if any(theirs[name] == "ERROR 23505" and "IF NOT EXISTS" in self.last[name] for name in theirs):

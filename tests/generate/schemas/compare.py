@@ -258,7 +258,7 @@ def is_excused(steps, ours, theirs):
                    ) and intended("exclusion-predicate")
     if theirs.outcome.error == "2BP01" and not ours.outcome.error and retypes_referenced_partition(step, theirs):
         return intended("referenced-partition-index")
-    if "DROP ATTRIBUTE" in str(step) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
+    if re.search("DROP ATTRIBUTE|^DROP (TYPE|DOMAIN|COLLATION) .*CASCADE", str(step)) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
         return intended("keys-after-dropped-attribute")
     if "ADD ATTRIBUTE" in str(step) and not theirs.outcome.error and rebuilds_deferred_key(ours, theirs):
         return intended("rewrite-checks-deferred-keys")
