@@ -314,13 +314,19 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
     }
 }
 
+/* PostgreSQL looks for pending events in the table that these name, but not in its partitions. */
+static bool switches_triggers(const AstAlterCommand *command)
+{
+    return command->kind == AST_ALTER_TRIGGER_MODE || command->kind == AST_ALTER_ALL_TRIGGERS;
+}
+
 static Status alter_one(Ddl *d, Oid oid, const AstAlterCommand *command)
 {
     Status st = OK;
     RowChange change = ddl_row_change_begin(d, oid);
 
     TRY(ddl_check_multi_writer_action(d, oid, command));
-    if (!d->cascading)
+    if (!d->cascading && !switches_triggers(command))
         TRY(ddl_check_no_pending_events(d, oid, "ALTER TABLE"));
     if (d->alteration && catalog_by_oid(d->catalog, oid)->kind == OBJECT_TABLE)
         alter_change(d, oid);
@@ -363,6 +369,8 @@ static Status run_pass(Ddl *d, Oid oid, bool only, AlterPass pass, CommandList *
         if (table && ddl_column_at(table->columns, table->columns_count, command->column->name) ==
                          UINT32_MAX)
             queue_constraints(d, command->column, commands);
+        if (switches_triggers(command))
+            TRY(ddl_check_no_pending_events(d, oid, "ALTER TABLE"));
         TRY(is_table ? ddl_alter_hierarchy(d, oid, ddl_not_null_command(d, oid, command), only,
                                            alter_one)
                      : alter_one(d, oid, command));
