@@ -142,8 +142,14 @@ static Status find_leaf(RowWriter *root, const Batch *rows, uint32_t row, uint32
         for (uint32_t i = 0; i < node->key->columns_count; i++)
             TRY(key_value(root, node->keys[i], rows, row, &values[i]));
         const RoutingNode *child = child_for(&root->router->key, node, values);
-        if (child == NULL)
+        if (child == NULL) {
+            Batch unrouted;
+
+            /* No leaf will check this row's domains, whose errors come first. */
+            batch_range(&unrouted, root->worker->batch, rows, row, 1);
+            TRY(row_writer_check_bound(root, &unrouted));
             return no_partition(root, node, values);
+        }
         node = child;
     }
     *out = node->leaf;
