@@ -8,6 +8,7 @@ import contextlib
 import os
 import pathlib
 import shutil
+import statistics
 import subprocess
 import tempfile
 import time
@@ -124,8 +125,9 @@ def measure_capped(
     cluster: Cluster,
     doors: Sequence[Endpoint],
     tenants: int,
-) -> None:
-    """Counts the commits in the middle of a run, when all clients are connected."""
+) -> float:
+    """Counts the commits in the middle of a run, when all clients are connected.
+    Returns the busiest node's processor time for each."""
     first = int(time.time()) + WARM_UP_SECONDS
     measured = range(first, first + args.seconds)
     with contextlib.ExitStack() as stack:
@@ -151,29 +153,47 @@ def measure_capped(
         f"{'' if is_valid else '; this does not count, since the cap was not the limit'}",
         flush=True,
     )
+    return busiest / count
+
+
+def capped_shards(args: argparse.Namespace, cluster: Cluster, replicas: int) -> float:
+    title = start_sharded(cluster, replicas, CAPPED_TENANTS)
+    return measure_capped(args, title, cluster, cluster.nodes, CAPPED_TENANTS)
+
+
+def capped_databases(args: argparse.Namespace, cluster: Cluster, replicas: int) -> float:
+    first = cluster.add(NODES if replicas else 1)
+    doors = [
+        create_database(first, number, replicas, CAPPED_TENANTS // DATABASES)
+        for number in range(DATABASES)
+    ]
+    if replicas:
+        doors = database_doors(cluster, database_leaders(cluster), 0)
+    title = f"databases on {len(cluster.nodes)}, {replicas or 'no'} replicas"
+    return measure_capped(args, title, cluster, doors, CAPPED_TENANTS // DATABASES)
 
 
 def capacity(args: argparse.Namespace) -> None:
-    """A node has less than a core, so it gets one thread, as in a container of that size."""
+    """A node has less than a core, so it gets one thread, as in a container of that size.
+    A machine's speed drifts, so each round compares with its own run of one server."""
     if not os.access(CPU_GROUPS, os.W_OK):
         print(f"capacity is left out: it needs to write to {CPU_GROUPS}")
         return
     flags = ("--threads=1", f"--max-connections={2 * CAPPED_CLIENTS}")
-    for replicas in (0, 1, 3):
-        with Cluster(args.dbaspot, flags=flags) as cluster:
-            title = start_sharded(cluster, replicas, CAPPED_TENANTS)
-            measure_capped(args, title, cluster, cluster.nodes, CAPPED_TENANTS)
-    for replicas in (0, 1, 3):
-        with Cluster(args.dbaspot, flags=flags) as cluster:
-            first = cluster.add(NODES if replicas else 1)
-            doors = [
-                create_database(first, number, replicas, CAPPED_TENANTS // DATABASES)
-                for number in range(DATABASES)
-            ]
-            if replicas:
-                doors = database_doors(cluster, database_leaders(cluster), 0)
-            title = f"databases on {len(cluster.nodes)}, {replicas or 'no'} replicas"
-            measure_capped(args, title, cluster, doors, CAPPED_TENANTS // DATABASES)
+    for layout, run in (("sharded", capped_shards), ("placed", capped_databases)):
+        costs: dict[int, list[float]] = {0: [], 1: [], 3: []}
+        for _ in range(args.repeats):
+            for replicas, measured in costs.items():
+                with Cluster(args.dbaspot, flags=flags) as cluster:
+                    measured.append(run(args, cluster, replicas))
+        alone = costs.pop(0)
+        for replicas, measured in costs.items():
+            ratios = [cost / base for cost, base in zip(measured, alone, strict=True)]
+            print(
+                f"{layout}, {replicas} replicas, busiest node over one server: "
+                f"median {statistics.median(ratios):.2f}, {min(ratios):.2f} to {max(ratios):.2f}",
+                flush=True,
+            )
 
 
 def tree_seconds(pid: int) -> float:
