@@ -100,7 +100,8 @@ done:
 static Status bind_subscript(Binder *b, Level *level, const AstSubscript *step, Expr **out)
 {
     if (step->slice)
-        return bind_unsupported(b, step->node.location, "slices beside other subscripts are");
+        return error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "slices of fixed-length arrays not implemented");
     return bind_place(b, level, step->upper, out);
 }
 
