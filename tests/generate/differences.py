@@ -275,6 +275,9 @@ INTENDED = {
     "keys-after-dropped-attribute": Intended(
         "PostgreSQL leaves the index with duplicates, and its dump cannot be restored.",
         "types.md", "`DROP ATTRIBUTE` fails if two rows would then have the same key"),
+    "order-after-dropped-attribute": Intended(
+        "PostgreSQL keeps the index in the order of the old values, so it overlooks a later duplicate.",
+        "types.md", "Such keys stay unique afterwards"),
     "rewrite-checks-deferred-keys": Intended(
         "A rewrite builds the table's indexes anew. PostgreSQL needs none here, and refuses its own while checks are pending.",
         "types.md", "a duplicate whose check is still deferred fails the statement"),

@@ -227,6 +227,13 @@ def merge_skips_policy(steps, theirs):
     return any(re.match(rf"CREATE POLICY .*{pattern}.*FROM {denied[1]} ", str(step)) for pattern in unused for step in steps)
 
 
+def key_lost_attribute(steps, message):
+    """Whether the key that the message names has a column of a row type that has lost an attribute."""
+    script = "\n".join(map(str, steps))
+    types = re.findall(r"ALTER TYPE (\w+) DROP ATTRIBUTE", script)
+    return any(f"_{column}_" in message for name in types for column in re.findall(rf"\b(c\d+) {name}\b", script))
+
+
 def is_excused(steps, ours, theirs):
     """Whether two observations, after the last of the steps, differ as the manual says."""
     step, message = steps[-1], theirs.outcome.message
@@ -260,6 +267,8 @@ def is_excused(steps, ours, theirs):
         return intended("referenced-partition-index")
     if re.search("DROP ATTRIBUTE|^DROP (TYPE|DOMAIN|COLLATION) .*CASCADE", str(step)) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
         return intended("keys-after-dropped-attribute")
+    if ours.outcome.error == "23505" and not theirs.outcome.error and key_lost_attribute(steps, ours.outcome.message):
+        return intended("order-after-dropped-attribute")
     if "ADD ATTRIBUTE" in str(step) and not theirs.outcome.error and rebuilds_deferred_key(ours, theirs):
         return intended("rewrite-checks-deferred-keys")
     if theirs.outcome.error == "23503" and not ours.outcome.error and retypes_in_vain(step, ours, theirs):
