@@ -343,8 +343,10 @@ Status row_writer_check_views(RowWriter *writer, const Batch *rows)
             own = rows_reorder(writer->worker->batch, &own, writer->to_root, own.columns_count, 1);
         TRY(eval_run(writer->worker, named->checks[i], &own, &v));
         for (uint32_t row = 0; row < own.rows_count; row++) {
-            if (eval_bool_at(v, row) != 1)
-                return raise_check(named, &plan->checks[i], &own, row);
+            if (eval_bool_at(v, row) == 1)
+                continue;
+            TRY(row_writer_check_claims(writer, false)); /* their errors come first */
+            return raise_check(named, &plan->checks[i], &own, row);
         }
     }
 done:

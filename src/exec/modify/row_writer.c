@@ -204,18 +204,26 @@ done:
     return st;
 }
 
+Status row_writer_check_claims(RowWriter *writer, bool deferrable)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < writer->indexes_count; i++) {
+        if (writer->indexes[i].index->deferrable == deferrable)
+            TRY(exclusion_finish(writer, &writer->indexes[i], false));
+    }
+done:
+    return st;
+}
+
 Status row_writer_finish(RowWriter *writer)
 {
     Status st = OK;
 
     TRY(row_route_finish(writer));
     TRY(row_load_finish(writer));
-    for (int deferrable = 0; deferrable < 2; deferrable++) { /* in PostgreSQL's order */
-        for (uint32_t i = 0; i < writer->indexes_count; i++) {
-            if (writer->indexes[i].index->deferrable == deferrable)
-                TRY(exclusion_finish(writer, &writer->indexes[i], false));
-        }
-    }
+    TRY(row_writer_check_claims(writer, false)); /* in PostgreSQL's order */
+    TRY(row_writer_check_claims(writer, true));
     if (writer->referential)
         TRY(referential_finish(writer->referential));
     writer->inserted = 0; /* a prepared INSERT goes on with the same writer */

@@ -69,6 +69,8 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out);
 
 /* After the statement's last row: foreign keys are checked, and do what they are to do. */
 Status row_writer_finish(RowWriter *writer);
+/* Checks the pending claims of either the deferrable constraints or the others. */
+Status row_writer_check_claims(RowWriter *writer, bool deferrable);
 
 /* The first columns of each batch are the table's. */
 Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage);
