@@ -57,6 +57,8 @@ static Status list(Ctx *ctx, Repository *repository, bool with_heads, Archive *o
     if (segments->count)
         qsort(segments->data, segments->count, sizeof *segments->data, compare_segments);
     for (uint32_t i = 0; i < segments->count; i++) {
+        if (!history_by_id(out, segments->data[i].timeline)) /* it may have just begun */
+            TRY(repository_list_timelines(ctx, repository, &out->histories));
         if (!history_by_id(out, segments->data[i].timeline))
             return fail_no_timeline(ctx, out, segments->data[i].timeline);
         if (i == 0 || compare_segments(&segments->data[i], &segments->data[kept - 1]) != 0)

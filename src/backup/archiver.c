@@ -88,9 +88,10 @@ static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHi
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
-/* True if the repository has backups, but the log after `ts` can be applied to none of them. */
-static Status has_only_older_backups(Ctx *ctx, Archiver *archiver, const TimelineHistory *history,
-                                     Timestamp ts, bool *out)
+/* Where the archive resumes if the log begins at `ts`: at the end of the next backup, or at `ts` if
+   no backup is older. TIMESTAMP_MAX: there are backups, but this log can be applied to none. */
+static Status find_base(Ctx *ctx, Archiver *archiver, const TimelineHistory *history, Timestamp ts,
+                        Timestamp *out)
 {
     Status st = OK;
     Repository *repository;
@@ -100,14 +101,17 @@ static Status has_only_older_backups(Ctx *ctx, Archiver *archiver, const Timelin
     TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
                         &repository));
     TRY(repository_list_backups(ctx, repository, &ids));
-    *out = ids.count > 0;
+    *out = ids.count ? TIMESTAMP_MAX : ts;
     for (uint32_t i = ids.count; i-- > 0;) {
         TRY(repository_get_manifest(ctx, archiver->scratch, repository, ids.data[i], &manifest));
-        if (archive_includes_backup(history, &manifest)) {
-            *out = manifest.checkpoint.end_ts < ts;
-            break;
-        }
+        if (!archive_includes_backup(history, &manifest))
+            continue;
+        if (manifest.checkpoint.end_ts < ts)
+            goto done;
+        *out = MIN(*out, manifest.checkpoint.end_ts);
     }
+    if (*out != TIMESTAMP_MAX)
+        *out = ts;
 done:
     return st;
 }
@@ -138,18 +142,19 @@ static Status begin_anew(Ctx *ctx, Archiver *archiver, const TimelineHistory *hi
                          Timestamp end_ts, Timestamp *start_ts)
 {
     Status st = OK;
-    bool needs_backup = false;
-    Timestamp backup_ts;
-
-    TRY(has_only_older_backups(ctx, archiver, history, *start_ts, &needs_backup));
+    Timestamp base_ts = 0;
     /* Before its first segment, a restored directory has only been prepared for use. */
-    warn_of_start(archiver, end_ts > timeline_current(history)->fork_ts ? end_ts : 0, *start_ts,
-                  needs_backup);
-    if (!needs_backup)
+    bool has_gap = end_ts > timeline_current(history)->fork_ts;
+
+    TRY(find_base(ctx, archiver, history, *start_ts, &base_ts));
+    if (has_gap || !archiver->outer) /* a set has made its own first backup */
+        warn_of_start(archiver, has_gap ? end_ts : 0, *start_ts, base_ts == TIMESTAMP_MAX);
+    if (base_ts == *start_ts)
         goto done;
-    TRY(backup_create_locally(ctx, archiver->repository->store->location, archiver->storage,
-                              &backup_ts));
-    TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, backup_ts, start_ts));
+    if (base_ts == TIMESTAMP_MAX)
+        TRY(backup_create_locally(ctx, archiver->repository->store->location, archiver->storage,
+                                  &base_ts));
+    TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, base_ts, start_ts));
     replication_link_advance(archiver->link, *start_ts, 0);
 done:
     return st;
@@ -186,11 +191,8 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     if (!uploads)
         goto done;
     if (archiver->outer)
-        TRY(parts_ensure_base(ctx, archiver->outer, archiver->repository, archiver->storage,
-                              end_ts && start_ts > end_ts));
-    if (archiver->outer && end_ts && start_ts > end_ts)
-        warn_of_start(archiver, end_ts, start_ts, true);
-    else if (!archiver->outer && (!end_ts || start_ts > end_ts))
+        TRY(parts_ensure_base(ctx, archiver->outer, archiver->repository, archiver->storage));
+    if (!end_ts || start_ts > end_ts)
         TRY(begin_anew(ctx, archiver, &history, end_ts, &start_ts));
     archiver->timeline = timeline_current(&history)->id;
     archiver->cursor = log_cursor_new(archiver->storage, start_ts);

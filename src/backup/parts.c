@@ -54,8 +54,7 @@ done:
     return st;
 }
 
-Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage,
-                         bool follows_gap)
+Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "base backup");
@@ -66,7 +65,7 @@ Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage 
     TRY(repository_open(ctx, scope, part->store->location, &part));
     TRY(repository_identify(ctx, part, &marker.database_id));
     TRY(repository_list_backups(ctx, part, &ids));
-    if (ids.count == 0 || follows_gap)
+    if (ids.count == 0)
         TRY(backup_create_locally(ctx, part->store->location, storage, &end_ts));
     TRY(parts_mark(ctx, outer, marker));
 done:

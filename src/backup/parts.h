@@ -23,9 +23,8 @@ Status parts_is_partial(Ctx *ctx, Repository *outer, Timestamp end_ts, bool *out
 Status parts_find_gaps(Ctx *ctx, Repository *outer, ArchiveSegments *out);
 /* Backs a set up, before the home group. */
 Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full, Meter *meter);
-/* For a set's archiver: makes sure that its log has a backup to be applied to. */
-Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage,
-                         bool follows_gap);
+/* For a set's archiver: takes the set's first backup, if it has none. */
+Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage);
 
 /* These add to the counts of the outer repository. */
 Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Meter *meter,

@@ -133,6 +133,22 @@ done:
     return st;
 }
 
+/* An archiver may add a backup meanwhile, and then the log that begins there. */
+static Status list_contents(Ctx *ctx, Repository *repository, StoreNames *ids, Archive *archive)
+{
+    Status st = OK;
+
+    TRY(repository_list_backups(ctx, repository, ids));
+    for (uint32_t before = UINT32_MAX; before != ids->count;) {
+        before = ids->count;
+        TRY(ctx_check_cancel(ctx));
+        TRY(archive_list(ctx, repository, archive));
+        TRY(repository_list_backups(ctx, repository, ids));
+    }
+done:
+    return st;
+}
+
 Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *report, Meter *meter,
                      BackupCounts *checked)
 {
@@ -143,8 +159,7 @@ Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *repo
                                  .seen = strmap_new(repository->scope)};
     StoreNames ids;
 
-    TRY(repository_list_backups(ctx, repository, &ids));
-    TRY(archive_list(ctx, repository, &verification.archive));
+    TRY(list_contents(ctx, repository, &ids, &verification.archive));
     verification.oldest_ts =
         scope_new_array(repository->scope, Timestamp, verification.archive.histories.count + 1);
     if (ids.count == 0)

@@ -183,7 +183,7 @@ def test_the_troubleshooting_page_is_complete_and_its_commands_work(program):
         for block in re.findall(r"^```sh\n(.*?)^```", page, re.MULTILINE | re.DOTALL):
             result = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", block], env={**os.environ, **variables},
                                     cwd=cluster.directory, capture_output=True, text=True, check=False, timeout=120)
-            expect(result.returncode == 0 and "FATAL" not in result.stderr and "ERROR" not in result.stderr, f"{block}{result.stdout}{result.stderr}")
+            expect(result.returncode == 0 and "FATAL" not in result.stderr and "ERROR" not in result.stderr, f"{result.stderr}{result.stdout}from {block}")
         cluster.nodes.remove(lost)
         cluster.await_health()
         expect_equal(cluster.value("SELECT count(*) FROM t"), "100")

@@ -4,6 +4,7 @@
 
     tests/shard/repair_test.py PROGRAM [TEST...]"""
 
+import concurrent.futures
 import json
 import shutil
 import time
@@ -325,6 +326,32 @@ def test_an_archive_with_a_gap(program):
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
         succeed(cluster, "cluster", "repair", first.url, "--force")
         expect_equal(cluster.rows("SELECT count(*), max(k) FROM t"), [["301", "301"]])
+
+
+def test_a_repair_from_a_backup_that_is_ahead_of_the_archive(program):
+    """The backup ends after the set's last commit, and the repaired set's log must begin there."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        first, data = cluster.add(), cluster.add("--region", "data", "--archive-timeout", "1h")
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data', replicas = 1"))
+        succeed(cluster, "backup", first.url, "--to", archive)
+        first.rows("INSERT INTO t VALUES (301, -301)")
+        with concurrent.futures.ThreadPoolExecutor() as pool, first.connect() as client:
+            client.rows("CREATE TABLE at_home (k int)")
+            backup = pool.submit(succeed, cluster, "backup", first.url, "--to", archive)
+            while not backup.done():
+                client.rows("INSERT INTO at_home VALUES (1)")
+            backup.result()
+        data.kill()
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        succeed(cluster, "cluster", "repair", first.url, "--force")
+        cluster.rows("INSERT INTO t VALUES (302, -302)")
+        archived_segments(cluster, "set-*/log/**/*")
+        succeed(cluster, "backup", "verify", archive)
+        expect_equal(restored_count(cluster, archive, "t")[0], 302)
 
 
 def test_an_archive_without_its_last_segment(program):
