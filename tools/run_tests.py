@@ -19,6 +19,7 @@ tests of the file and storage layers still use /tmp, and so do make soak and mak
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -56,6 +57,10 @@ CASE_LINE = re.compile(
     r"|[\w.]*(Error|Exception|Failed|Refused|Expired)(: |$)| *skipped: )")
 # The line after one of these has the details.
 INTRODUCTION = re.compile(r"^\S+\.slt:\d+: |:$")
+# An exception's message can have several lines.
+EXCEPTION_LINE = re.compile(r"^[\w.]*(Error|Exception|Failed): ")
+AFTER_MESSAGE = ("--- ", "FAIL", "Traceback", "During handling")
+MESSAGE_LINES_MAX = 8
 NOISE_LINE = re.compile(
     r"^\s*$|^ok\b|^\[ +(RUN|OK|PASSED|=+) *\]|^\d{4}-\d\d-\d\d[ T]\d\d:|^\d+ passed, ")
 
@@ -123,6 +128,9 @@ def telling_lines(output: str, count: int) -> list[str]:
     for at, line in enumerate(lines):
         if CASE_LINE.search(line):
             chosen += lines[at : at + (2 if INTRODUCTION.search(line) else 1)]
+        if EXCEPTION_LINE.search(line):
+            chosen += itertools.takewhile(lambda more: not more.startswith(AFTER_MESSAGE),
+                                          lines[at + 1 : at + MESSAGE_LINES_MAX])
     chosen = list(dict.fromkeys(chosen))[:count] or lines[max(0, len(lines) - count) :]
     return [line[:SUMMARY_WIDTH_MAX] for line in chosen]
 

@@ -43,6 +43,7 @@ SUMMARIES = {
     f"sql/a.slt:7: wrong result\n  | SELECT 1\n  expected\n{LOG}": ["sql/a.slt:7: wrong result", "  | SELECT 1"],
     f"FAIL it died\n{LOG}SUMMARY: AddressSanitizer: overflow\n{LOG}": ["SUMMARY: AddressSanitizer: overflow", "FAIL it died"],
     f"--- node at 127.0.0.1 (-9)\n--- node at 127.0.0.2 (-6)\n{LOG}FAIL test_c\n": ["--- node at 127.0.0.2 (-6)", "FAIL test_c"],
+    f"wire.Failed: a command\nits error\n--- node at 127.0.0.1 (-9)\n{LOG}": ["wire.Failed: a command", "its error"],
     f"an unknown form\n{LOG}": ["an unknown form"],
 }
 
