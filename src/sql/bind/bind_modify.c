@@ -247,6 +247,22 @@ done:
     return st;
 }
 
+/* Generated columns come last, since they are computed from the others. */
+static Status add_row_domain_checks(Binder *b, const ModifyPlan *modify, const RangeItem *row,
+                                    CheckList *checks)
+{
+    Status st = OK;
+
+    for (int generated = 0; generated <= 1; generated++) {
+        for (uint32_t i = 0; i < modify->table->columns_count; i++) {
+            if ((modify->table->columns[i].generated == GENERATED_STORED) == generated)
+                TRY(add_domain_checks(b, modify, i, row->columns[i].expr, checks));
+        }
+    }
+done:
+    return st;
+}
+
 Status bind_row_checks(Binder *b, ModifyPlan *modify)
 {
     Status st = OK;
@@ -263,8 +279,8 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     TRY(bind_triggers(b, modify));
     CheckList checks = {0};
     /* An outer join can put NULL into a materialized view's column of a NOT NULL domain. */
-    for (uint32_t i = 0; checked && !table->definition && i < table->columns_count; i++)
-        TRY(add_domain_checks(b, modify, i, level->items.data[0]->columns[i].expr, &checks));
+    if (checked && !table->definition)
+        TRY(add_row_domain_checks(b, modify, level->items.data[0], &checks));
     for (uint32_t i = 0; checked && i < table->checks_count; i++) {
         CheckExpr check = {.name = bind_c(b, table->checks[i].name)};
         if (table->checks[i].not_enforced ||
