@@ -58,6 +58,7 @@ typedef enum KnownAgg {
     AGG_BIT_OR,
     AGG_RANGE_UNION,
     AGG_BIT_XOR,
+    AGG_ANY_VALUE,
 } KnownAgg;
 
 #endif

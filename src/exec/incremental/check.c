@@ -33,7 +33,7 @@ static bool check_node(void *arg, Expr *expr)
     else if (calls && expr->func.info->result == OID_RECORD) /* ADD COLUMN would change them */
         check->refused = "row values";
     else if (expr->kind == EXPR_AGG && expr->location < 0 &&
-             strcmp(expr->agg.info->name, "any_value") == 0) /* the binder's own */
+             expr->agg.info->known == AGG_ANY_VALUE) /* the binder's own */
         check->refused = "grouping under a nondeterministic collation";
     else if (expr->kind == EXPR_AGG && accumulator_kind(expr) == ACCUMULATE_NONE)
         check->refused =
