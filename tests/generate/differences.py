@@ -154,6 +154,9 @@ INTENDED = {
     "row-queue": Intended(
         "PostgreSQL also queues it if the row's header still names a stronger lock of a transaction that has ended.",
         "transactions.md", "A request that conflicts with no holder of the row is granted at once"),
+    "one-queue-per-row": Intended(
+        "PostgreSQL queues for each version of a row, so a later waiter can pass one that still waits at an older version.",
+        "transactions.md", "Waiters for a row keep their order, also when the row is updated meanwhile"),
     "wait-ends-with-lock": Intended(
         "Once the savepoint that took a row lock is released, PostgreSQL waits for the whole transaction, even if the lock is undone.",
         "transactions.md", "A wait for a row ends as soon as a rollback to a savepoint frees it"),

@@ -64,6 +64,7 @@ class Comparison:
         self.refilled = set()  # of (connection, table, key): it may have deleted the key and written it again
         self.key_sharers = []  # the connection of each FOR KEY SHARE so far
         self.locks_for_update = set()  # the connections whose transactions have used FOR UPDATE
+        self.outwaited = set()  # the connections whose statements have waited through a commit or an update of another
 
     def _may_race(self):
         """Whether one release could wake several connections."""
@@ -75,6 +76,13 @@ class Comparison:
     def _queues_for_row(self):
         return self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'tuple' AND NOT granted")
 
+    def _awaits_waiter_of_old_version(self, name):
+        """Whether only waiters hold the connection up here, which in PostgreSQL head the queues of versions that it has passed."""
+        heads = {int(pid) for pid, in self.theirs.control.rows("SELECT pid FROM pg_locks WHERE locktype = 'tuple' AND granted")}
+        ahead = [blocker for waiter, blocker in self.ours.edges if waiter == name]
+        return ahead and name not in self.theirs.pending and all(
+            other in self.outwaited and self.theirs.clients[other].pid in heads for other in ahead)
+
     def _tries_during_release(self, step, ours, theirs):
         """Whether only woken statements differ that try an advisory lock, which their waker may be about to release.
 
@@ -85,6 +93,9 @@ class Comparison:
 
     def _note(self, step):
         self.last[step.name] = step.text
+        self.outwaited.discard(step.name)
+        if re.search(r"^COMMIT|\bSET \w+ = ", step.text):
+            self.outwaited |= self.theirs.pending
         if "advisory_xact_lock" in step.text:
             self.xact_lockers.add(step.name)
         step = Step(step.name, step.text.removeprefix("COPY ("))
@@ -188,6 +199,8 @@ class Comparison:
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
         differing = {name for name in theirs if ours.get(name) != theirs[name]}
+        if all(name != step.name and self._awaits_waiter_of_old_version(name) for name in differing):
+            return intended("one-queue-per-row")
         if self._awaits_undone_lock(step, differing, theirs):
             return intended("wait-ends-with-lock")
         if all(self._awaited_shared_version(step, name, ours[name], theirs[name]) for name in differing):
