@@ -287,17 +287,19 @@ static double cache_penalty(double build)
     return build > SPILL_ROWS ? log2(build / SPILL_ROWS) : 0;
 }
 
-static double hash_cost(double build, double probe)
+/* Only rows with a match miss the cache: the others meet just the filter of the table. */
+static double hash_cost(double build, double probe, double matched)
 {
     double penalty = cache_penalty(build);
 
-    return build * (COST_BUILD_ROW + penalty * 0.01) + probe * (COST_PROBE_ROW + penalty * 0.006);
+    return build * (COST_BUILD_ROW + penalty * 0.01) + probe * COST_PROBE_ROW +
+           MIN(probe, matched) * penalty * 0.006;
 }
 
 /* Of reading all rows of a side before the join gives any. */
 static double collecting_penalty(const JoinGraph *g, const JoinNode *side)
 {
-    return side->set & g->paced ? hash_cost(PACED_ROWS, 0) : 0;
+    return side->set & g->paced ? hash_cost(PACED_ROWS, 0, 0) : 0;
 }
 
 static bool has_equality(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
@@ -391,12 +393,15 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->left = NULL;
     out->set = left->set | right->set;
     if (has_equality(g, left, right)) {
-        both += (pairs_met(g, left, right, out->rows) - out->rows) * COST_PAIR;
+        double pairs = pairs_met(g, left, right, out->rows);
+        double matched = op == JOIN_INNER ? pairs : INFINITY;
+
+        both += (pairs - out->rows) * COST_PAIR;
         offer(out, left, right, JOIN_HASH, false,
-              both + hash_cost(right->rows, left->rows) + collecting_penalty(g, right));
+              both + hash_cost(right->rows, left->rows, matched) + collecting_penalty(g, right));
         if (mirrored)
             offer(out, left, right, JOIN_HASH, true,
-                  both + hash_cost(left->rows, right->rows) + collecting_penalty(g, left) +
+                  both + hash_cost(left->rows, right->rows, matched) + collecting_penalty(g, left) +
                       mirroring_penalty(g, left, right));
     } else {
         both += left->rows * right->rows * COST_NESTED_PAIR;
