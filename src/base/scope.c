@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Arena of growing blocks (the first lies in the scope itself, the others have 8 KiB to 1 MiB;
-// larger requests get a block of their own), a stack of cleanups, and a data counter that every
-// ancestor shares (atomic, as tasks charge in parallel).
-// One thread a scope at a time; only the counters are shared between threads.
+// larger requests get a block of their own; much data goes on huge pages), a stack of cleanups, and
+// a data counter that every ancestor shares (atomic, as tasks charge in parallel). One thread a
+// scope at a time; only the counters are shared between threads.
 #include "base/scope.h"
 
 #include "base/memory.h"
 #include "base/memory_pool.h"
+#include "base/pages.h"
 #include "base/scratch.h"
 
 #include <stdio.h>
@@ -16,6 +17,10 @@
 #define BLOCK_BYTES_MAX ((size_t)1 << 20)
 /* Of a scope with its first block: many live for one small statement. */
 #define SCOPE_BYTES     ((size_t)1 << 10)
+
+#define PREPAID_BYTES       ((size_t)4 << 10)
+/* A pool with less cannot spare the unused end of a huge page for each scope. */
+#define HUGE_POOL_BYTES_MIN ((size_t)256 << 20)
 
 typedef struct Block {
     struct Block *next;
@@ -43,6 +48,7 @@ struct Scope {
     MemoryPool *pool; /* NULL: blocks are not counted */
     size_t next_block_bytes;
     size_t own_data_bytes; /* what this scope itself charged */
+    size_t prepaid_bytes;  /* of those, for small requests to come */
     _Atomic size_t data_bytes;
     _Atomic size_t data_bytes_max;
 };
@@ -91,6 +97,7 @@ static void run_cleanups(Scope *scope)
         cleanup->fn(cleanup->arg);
     }
     scope_uncharge(scope, scope->own_data_bytes);
+    scope->prepaid_bytes = 0;
 }
 
 static void free_blocks(Scope *scope, Block *block)
@@ -205,13 +212,24 @@ void scope_uncharge(Scope *scope, size_t bytes)
         atomic_fetch_sub_explicit(&s->data_bytes, bytes, memory_order_relaxed);
 }
 
+/* Hash tables and sorts read their data at random, which misses the TLB on small pages. */
+static bool takes_huge_pages(const Scope *scope, const MemoryPool *pool)
+{
+    return scope->own_data_bytes >= BLOCK_BYTES_MAX && pool &&
+           pool->bytes_max >= HUGE_POOL_BYTES_MIN && !memory_pool_is_short(pool);
+}
+
 static Block *block_new(const Scope *scope, MemoryPool *pool, size_t bytes,
                         const _Atomic bool *cancel)
 {
     MemoryHome home;
-    Block *block = memory_pool_alloc(pool, alignof(Block), sizeof(Block) + bytes,
+    size_t whole = sizeof(Block) + bytes;
+    bool is_huge = whole >= (takes_huge_pages(scope, pool) ? 1 : 2) * PAGES_HUGE_BYTES;
+    Block *block = memory_pool_alloc(pool, is_huge ? PAGES_HUGE_BYTES : alignof(Block), whole,
                                      scope_data_bytes(scope), cancel, &home);
 
+    if (block && is_huge && !memory_home_is_backing(home))
+        pages_advise_huge(block, whole - whole % PAGES_HUGE_BYTES);
     if (block) {
         block->used = 0;
         block->size = bytes;
@@ -243,8 +261,11 @@ static void *arena_take(Scope *scope, MemoryPool *pool, size_t bytes, const _Ato
         block->used += bytes;
         return ptr;
     }
-    bool large = bytes > scope->next_block_bytes / 4;
-    block = block_new(scope, pool, large ? bytes : scope->next_block_bytes, cancel);
+    size_t usual = scope->next_block_bytes;
+    if (takes_huge_pages(scope, pool))
+        usual = MAX(usual, PAGES_HUGE_BYTES - sizeof(Block));
+    bool large = bytes > usual / 4;
+    block = block_new(scope, pool, large ? bytes : usual, cancel);
     if (block == NULL)
         return NULL;
     if (!large && memory_home_is_backing(block->home))
@@ -295,9 +316,24 @@ void *scope_alloc(Scope *scope, size_t bytes)
     return alloc_zeroed(scope, bytes);
 }
 
+/* Workers would contend for their ancestors' counters with each string that a function makes. */
+static Status charge_data(Ctx *ctx, Scope *scope, size_t bytes)
+{
+    if (bytes <= scope->prepaid_bytes) {
+        scope->prepaid_bytes -= bytes;
+        return OK;
+    }
+    bool prepays = bytes < PREPAID_BYTES / 8 && scope->own_data_bytes >= PREPAID_BYTES / 2 &&
+                   scope_fits(scope, bytes + PREPAID_BYTES);
+    Status st = scope_charge(ctx, scope, bytes + (prepays ? PREPAID_BYTES : 0));
+    if (st == OK && prepays)
+        scope->prepaid_bytes += PREPAID_BYTES;
+    return st;
+}
+
 Status scope_alloc_data(Ctx *ctx, Scope *scope, size_t bytes, void **out)
 {
-    Status st = scope_charge(ctx, scope, bytes);
+    Status st = charge_data(ctx, scope, bytes);
 
     if (st != OK)
         return st;

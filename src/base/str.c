@@ -160,11 +160,22 @@ uint64_t str_marks(Str text, char c)
 
 size_t str_utf8_length(Str text)
 {
-    size_t count = 0;
+    const uint64_t tops = UINT64_C(0x8080808080808080);
+    size_t count = text.len, at = 0;
+    uint64_t word;
 
-    for (size_t i = 0; i < text.len; i++)
-        count += ((unsigned char)text.ptr[i] & 0xC0) != 0x80;
-    return count;
+    if (text.len < sizeof word) {
+        for (; at < text.len; at++)
+            count -= ((unsigned char)text.ptr[at] & 0xC0) == 0x80;
+        return count;
+    }
+    for (; at + sizeof word < text.len; at += sizeof word) {
+        memcpy(&word, text.ptr + at, sizeof word);
+        count -= (size_t)__builtin_popcountll(word & ~(word << 1) & tops);
+    }
+    memcpy(&word, text.ptr + text.len - sizeof word, sizeof word);
+    word >>= 8 * (at + sizeof word - text.len); /* without the bytes that are counted */
+    return count - (size_t)__builtin_popcountll(word & ~(word << 1) & tops);
 }
 
 void strbuf_init(StrBuf *buf)

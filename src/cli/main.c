@@ -11,9 +11,11 @@
 #include <stdio.h>
 
 /* jemalloc's word for its settings: what was freed goes back to the system, also when the thread
-   that had it sleeps (a large load leaves gigabytes). */
+   that had it sleeps (a large load leaves gigabytes). The largest blocks wait like the others, so
+   that the next hash table needs no fresh pages. */
 extern const char *malloc_conf __attribute__((visibility("default")));
-const char *malloc_conf = "background_thread:true,dirty_decay_ms:2000,muzzy_decay_ms:0";
+const char *malloc_conf =
+    "background_thread:true,dirty_decay_ms:2000,muzzy_decay_ms:0,oversize_threshold:0";
 
 static const Subcommand subcommands[] = {
     {"server", server_main, "serve a data directory to PostgreSQL clients"},

@@ -13,6 +13,7 @@ typedef struct LateState {
     Vector *early_columns, *columns;
     JoinFilterState *joins;
     uint32_t joins_count;
+    bool may_reorder; /* it does not matter which rows the scan's own filter sees */
 } LateState;
 
 static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
@@ -30,6 +31,10 @@ static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void *
         state->early_columns = scope_new_array(scope, Vector, self->plan->columns_count + 1);
         state->columns = scope_new_array(scope, Vector, self->plan->columns_count + 1);
         state->joins = join_filters_of(worker, self->plan, &state->joins_count);
+        state->may_reorder = true;
+        for (uint32_t i = 0; state->joins_count && i < scan->filters.count; i++)
+            state->may_reorder &=
+                !expr_can_fail(scan->filters.data[i]) && !expr_is_volatile(scan->filters.data[i]);
     }
     scope_reset(state->scope);
     ScanSpec spec = {.relation = &scan->table->relation,
@@ -80,13 +85,40 @@ static void take_rows(Worker *worker, Batch *out, const uint32_t **kept, uint32_
 }
 
 /* Drops rows that have no match in a join above. */
-static void apply_joins(Worker *worker, LateState *state, Batch *out, const uint32_t **kept)
+static void apply_join(Worker *worker, JoinFilterState *join, Batch *out, const uint32_t **kept)
 {
-    for (uint32_t i = 0; i < state->joins_count && out->rows_count; i++) {
-        uint32_t *rows = scope_new_scratch(worker->batch, uint32_t, out->rows_count), count;
-        if (join_filter_select(&state->joins[i], out, rows, &count))
-            take_rows(worker, out, kept, rows, count);
+    uint32_t *rows = scope_new_scratch(worker->batch, uint32_t, out->rows_count), count;
+
+    if (join_filter_select(join, out, rows, &count))
+        take_rows(worker, out, kept, rows, count);
+}
+
+/* A join that drops nearly all rows goes before the scan's own filter and the other joins. */
+static Status apply_filters(Worker *worker, LateState *state, Batch *out, const uint32_t **kept)
+{
+    Status st = OK;
+    JoinFilterState *first =
+        state->may_reorder ? join_filter_strictest(state->joins, state->joins_count) : NULL;
+    const uint32_t *passed = NULL;
+
+    *kept = NULL;
+    if (first)
+        apply_join(worker, first, out, kept);
+    if (state->filter && out->rows_count)
+        TRY(filter_run(worker, state->filter, out, out, &passed));
+    if (passed && *kept) {
+        uint32_t *rows = scope_new_scratch(worker->batch, uint32_t, out->rows_count);
+        for (uint32_t row = 0; row < out->rows_count; row++)
+            rows[row] = (*kept)[passed[row]];
+        passed = rows;
     }
+    *kept = passed ? passed : *kept;
+    for (uint32_t i = 0; i < state->joins_count && out->rows_count; i++) {
+        if (&state->joins[i] != first)
+            apply_join(worker, &state->joins[i], out, kept);
+    }
+done:
+    return st;
 }
 
 /* The same for rows that a sort would drop. */
@@ -121,10 +153,7 @@ static Status late_next(Worker *worker, Source *source, void *arg, Batch *out)
         for (uint32_t i = 0; i < self->early_count; i++)
             state->early_columns[self->slots[i]] = early.columns[i];
         *out = (Batch){early.rows_count, self->columns_count, state->early_columns};
-        kept = NULL;
-        if (state->filter)
-            TRY(filter_run(worker, state->filter, out, out, &kept));
-        apply_joins(worker, state, out, &kept);
+        TRY(apply_filters(worker, state, out, &kept));
         apply_sort(worker, self, out, &kept);
         if (out->rows_count && self->early_count < self->columns_count)
             TRY(complete(worker, self, state, kept, out));

@@ -31,11 +31,20 @@ Sorter *sorter_new(Scope *scope, const SorterSpec *spec)
 
 void sort_entry_set_prefix(SortEntry *entry, uint32_t length)
 {
-    uint64_t prefix[2] = {0};
+    uint32_t end = MIN(length, sizeof entry->prefix);
+    uint64_t first = 0, last;
 
-    memcpy(prefix, entry->key, MIN(length, sizeof prefix));
-    entry->prefix[0] = __builtin_bswap64(prefix[0]);
-    entry->prefix[1] = __builtin_bswap64(prefix[1]);
+    if (end <= sizeof first) {
+        for (uint32_t i = 0; i < end; i++)
+            first |= (uint64_t)entry->key[i] << (56 - 8 * i);
+        entry->prefix[0] = first;
+        entry->prefix[1] = 0;
+        return;
+    }
+    memcpy(&first, entry->key, sizeof first);
+    memcpy(&last, entry->key + end - sizeof last, sizeof last);
+    entry->prefix[0] = __builtin_bswap64(first);
+    entry->prefix[1] = __builtin_bswap64(last) << 8 * (sizeof entry->prefix - end);
 }
 
 int sort_key_compare(const uint8_t *a, const uint8_t *b)
@@ -65,7 +74,6 @@ static Status keep_key(Ctx *ctx, Sorter *sorter, SortEntry *entry)
     if (length) /* none: rows without an order, in a window */
         memcpy(sorter->heap + sizeof length, sorter->key.ptr, length);
     entry->key = (uint8_t *)sorter->heap + sizeof length;
-    sort_entry_set_prefix(entry, length);
     sorter->heap += bytes;
     sorter->heap_left -= bytes;
 done:
@@ -134,6 +142,13 @@ bool sorter_bound(const Sorter *sorter, uint32_t column, Datum *out)
     return true;
 }
 
+/* For a batch at a time, since a key that was just copied is slow to read. */
+static void complete_entry(SortEntry *entry, Tuple tuple)
+{
+    entry->tuple = tuple;
+    sort_entry_set_prefix(entry, sort_key_length(entry->key));
+}
+
 static Status prune(Ctx *ctx, Sorter *sorter);
 
 Status sorter_add(Ctx *ctx, Sorter *sorter, const Batch *batch, const Vector *const *keys)
@@ -153,7 +168,7 @@ Status sorter_add(Ctx *ctx, Sorter *sorter, const Batch *batch, const Vector *co
     TupleRows kept = {.tuples = sorter->batch_tuples, .rows = rows, .count = count};
     TRY(tuple_buffer_append(ctx, &sorter->tuples, batch, &kept));
     for (uint32_t i = 0; i < count; i++)
-        sorter->entries[first + i].tuple = sorter->batch_tuples[rows[i]];
+        complete_entry(&sorter->entries[first + i], sorter->batch_tuples[rows[i]]);
     sorter->count += count;
     if (sorter->spec.limit && sorter->count >= 2 * sorter->spec.limit + PRUNE_ROWS_MORE)
         TRY(prune(ctx, sorter));
@@ -184,8 +199,15 @@ static Status merge_runs(Ctx *ctx, const SortEntry *a, const SortEntry *a_end,
                         *b_stop = b + MIN(b_end - b, STEP_ENTRIES);
         if (ctx_check_cancel(ctx) != OK)
             return E_QUERY_CANCELED;
-        while (a < a_stop && b < b_stop)
-            *out++ = sort_entry_compare(a, b) <= 0 ? *a++ : *b++;
+        while (a < a_stop && b < b_stop) {
+            uint128_t x = (uint128_t)a->prefix[0] << 64 | a->prefix[1];
+            uint128_t y = (uint128_t)b->prefix[0] << 64 | b->prefix[1];
+            ptrdiff_t takes_b = x == y ? sort_entry_compare(a, b) > 0 : x > y;
+
+            *out++ = a[(b - a) & -takes_b]; /* a branch would be mispredicted */
+            a += !takes_b;
+            b += takes_b;
+        }
     }
     memcpy(out, a, (size_t)(a_end - a) * sizeof *a);
     memcpy(out + (a_end - a), b, (size_t)(b_end - b) * sizeof *b);
@@ -261,7 +283,7 @@ static Status move_kept(Ctx *ctx, Sorter *sorter, const SortEntry *from, uint64_
         Batch batch = {made.count, sorter->spec.columns_count, columns};
         TRY(tuple_buffer_append(ctx, &sorter->tuples, &batch, &made));
         for (uint32_t i = 0; i < made.count; i++)
-            sorter->entries[first + i].tuple = sorter->batch_tuples[i];
+            complete_entry(&sorter->entries[first + i], sorter->batch_tuples[i]);
     }
     sorter->count = count;
 done:

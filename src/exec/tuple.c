@@ -4,11 +4,12 @@
 // few tuples to 256 KiB, so that a small query pays little. See tuple.h.
 #include "exec/tuple.h"
 
-#include "os/pages.h"
+#include "base/vectorize.h"
 #include "types/compare.h"
 #include "types/numeric.h"
 
 #define CHUNK_BYTES_MAX (256u << 10)
+#define AHEAD_BYTES     2048
 #define HEAP_BYTES      (64u << 10)
 
 typedef struct Bytes16 {
@@ -53,13 +54,20 @@ void tuple_buffer_init(TupleBuffer *buffer, Scope *scope, const TupleLayout *lay
 
 Status tuple_buffer_add_chunk(Ctx *ctx, TupleBuffer *buffer)
 {
+    uint32_t most = MAX(CHUNK_BYTES_MAX / buffer->layout->tuple_bytes, 16);
+
+    return tuple_buffer_add_sized_chunk(ctx, buffer,
+                                        buffer->last ? MIN(buffer->last->capacity * 4, most) : 16);
+}
+
+Status tuple_buffer_add_sized_chunk(Ctx *ctx, TupleBuffer *buffer, uint32_t capacity)
+{
     Status st = OK;
     uint32_t width = buffer->layout->tuple_bytes;
-    uint32_t most = MAX(CHUNK_BYTES_MAX / width, 16);
     TupleChunk *chunk = scope_new(buffer->scope, TupleChunk);
     void *memory;
 
-    chunk->capacity = buffer->last ? MIN(buffer->last->capacity * 4, most) : 16;
+    chunk->capacity = capacity;
     TRY(scope_alloc_data(ctx, buffer->scope, (size_t)chunk->capacity * width, &memory));
     chunk->tuples = memory;
     buffer->bytes += (size_t)chunk->capacity * width;
@@ -100,14 +108,9 @@ Status hash_slots_alloc(Ctx *ctx, Scope *scope, uint64_t count, uint64_t **out)
 {
     Status st = OK;
     size_t bytes = count * sizeof(uint64_t);
-    bool huge = bytes >= 2 * PAGES_HUGE_BYTES;
     void *memory;
 
-    TRY(scope_alloc_data(ctx, scope, bytes + (huge ? PAGES_HUGE_BYTES : 0), &memory));
-    if (huge) {
-        memory = (void *)align_up((uintptr_t)memory, PAGES_HUGE_BYTES);
-        pages_advise_huge(memory, bytes);
-    }
+    TRY(scope_alloc_data(ctx, scope, bytes, &memory));
     *out = memset(memory, 0, bytes);
 done:
     return st;
@@ -156,9 +159,10 @@ static void scatter_nulls(const TupleField *field, const Vector *v, const TupleR
     }
 }
 
-Status tuple_scatter(Ctx *ctx, TupleBuffer *buffer, uint32_t at, const Vector *v,
+Status tuple_scatter(Ctx *ctx, TupleBuffer *buffer, uint32_t at, const Vector *from,
                      const TupleRows *to)
 {
+    const Vector copy = *from, *v = &copy; /* which no store can change */
     Tuple *tuples = to->tuples;
     const uint32_t *rows = to->rows;
     uint32_t count = to->count;
@@ -175,16 +179,39 @@ Status tuple_scatter(Ctx *ctx, TupleBuffer *buffer, uint32_t at, const Vector *v
     default: SCATTER(Bytes32); break;
     }
     if (v->validity)
-        scatter_nulls(field, v, to);
+        scatter_nulls(field, from, to);
     return phys_has_payload(field->phys) ? scatter_strings(ctx, buffer, field, to) : OK;
+}
+
+/* tuple_buffer_take for each row. */
+static Status take_tuples(Ctx *ctx, TupleBuffer *buffer, TupleRows rows)
+{
+    Status st = OK;
+    const TupleLayout layout = *buffer->layout;
+
+    for (uint32_t i = 0; i < rows.count;) {
+        if (buffer->last == NULL || buffer->last->count == buffer->last->capacity)
+            TRY(tuple_buffer_add_chunk(ctx, buffer));
+        TupleChunk *chunk = buffer->last;
+        uint32_t taken = MIN(rows.count - i, chunk->capacity - chunk->count);
+        Tuple tuple = chunk->tuples + (size_t)chunk->count * layout.tuple_bytes;
+        chunk->count += taken;
+        buffer->count += taken;
+        for (uint32_t end = i + taken; i < end; i++, tuple += layout.tuple_bytes) {
+            prefetch_far((const void *)((uintptr_t)tuple + AHEAD_BYTES));
+            rows.tuples[rows.rows[i]] = tuple;
+            tuple_clear_nulls(&layout, tuple);
+        }
+    }
+done:
+    return st;
 }
 
 Status tuple_buffer_append(Ctx *ctx, TupleBuffer *buffer, const Batch *batch, const TupleRows *rows)
 {
     Status st = OK;
 
-    for (uint32_t i = 0; i < rows->count; i++)
-        TRY(tuple_buffer_take(ctx, buffer, &rows->tuples[rows->rows[i]]));
+    TRY(take_tuples(ctx, buffer, *rows));
     for (uint32_t i = 0; i < buffer->layout->fields_count; i++)
         TRY(tuple_scatter(ctx, buffer, i, &batch->columns[i], rows));
 done:
@@ -244,11 +271,14 @@ uint64_t *vector_buffer_validity(VectorBuffer *buffer, uint32_t rows, Vector *ou
     return buffer->validity;
 }
 
-#define GATHER(T)                                          \
-    do {                                                   \
-        T *to = out->values;                               \
-        for (uint32_t i = 0; i < count; i++)               \
-            memcpy(&to[i], tuples[i] + offset, sizeof(T)); \
+#define GATHER(T)                                      \
+    do {                                               \
+        T *to = out->values;                           \
+        for (; i < count && tuples[i]; i++) {          \
+            const uint8_t *tuple = tuples[i];          \
+            nulls |= tuple[null_at];                   \
+            memcpy(&to[i], tuple + offset, sizeof(T)); \
+        }                                              \
     } while (0)
 
 /* Tuples that are NULL are read as this. */
@@ -265,9 +295,11 @@ static void gather_some(const TupleField *field, Tuple const *tuples, uint32_t c
     }
 }
 
-static void gather_all(const TupleField *field, Tuple const *tuples, uint32_t count, Vector *out)
+/* True if a value is NULL. */
+static bool gather_values(const TupleField *field, Tuple const *tuples, uint32_t count, Vector *out)
 {
-    uint32_t offset = field->offset;
+    size_t offset = field->offset, null_at = field->null_at, i = 0;
+    uint8_t nulls = 0;
 
     switch (phys_size[field->phys]) {
     case 1: GATHER(uint8_t); break;
@@ -277,30 +309,25 @@ static void gather_all(const TupleField *field, Tuple const *tuples, uint32_t co
     case 16: GATHER(Bytes16); break;
     default: GATHER(Bytes32); break;
     }
+    if (i < count)
+        gather_some(field, tuples, count, out);
+    return i < count || (nulls >> field->null_bit & 1);
 }
 
 void tuple_gather(const TupleLayout *layout, uint32_t at, Tuple const *tuples, uint32_t count,
                   VectorBuffer *buffer, Vector *out)
 {
     const TupleField *field = &layout->fields[at];
-    bool missing = false;
-    uint8_t nulls = 0;
 
     vector_buffer_flat(buffer, field->type, count, out);
-    for (uint32_t i = 0; i < count; i++)
-        missing |= tuples[i] == NULL;
-    if (missing)
-        gather_some(field, tuples, count, out);
-    else
-        gather_all(field, tuples, count, out);
-    for (uint32_t i = 0; i < count && !missing; i++)
-        nulls |= tuples[i][field->null_at];
-    if (!missing && !(nulls >> field->null_bit & 1))
+    if (!gather_values(field, tuples, count, out))
         return;
     uint64_t *validity = vector_buffer_validity(buffer, count, out);
-    for (uint32_t i = 0; i < count; i++) {
-        if (tuples[i] == NULL || tuple_field_is_null(field, tuples[i]))
-            bitmap_clear(validity, i);
+    for (uint32_t first = 0; first < count; first += 64) {
+        uint64_t nulls = 0;
+        for (uint32_t i = MIN(first + 64, count); i-- > first;)
+            nulls = nulls << 1 | (tuples[i] == NULL || tuple_field_is_null(field, tuples[i]));
+        validity[first / 64] = ~nulls;
     }
 }
 
@@ -318,7 +345,7 @@ void tuple_gather(const TupleLayout *layout, uint32_t at, Tuple const *tuples, u
 #define MATCH(T, EQUAL)                                                                           \
     do {                                                                                          \
         const T *values = v->values;                                                              \
-        for (uint32_t i = 0; i < count; i++) {                                                    \
+        for (uint32_t i = kept; i < count; i++) {                                                 \
             uint32_t row = rows[i], index = vector_index(v, row);                                 \
             const uint8_t *tuple = tuples[row];                                                   \
             bool left = v->validity && !bitmap_get(v->validity, index);                           \
@@ -356,6 +383,46 @@ static uint32_t match_general(TupleMatch *match, const TupleField *field, uint32
     return kept;
 }
 
+#define DIFFER_PLAIN(a, b) (uint64_t)(*(a) ^ *(b))
+#define DIFFER_16(a, b)    (((a)->words[0] ^ (b)->words[0]) | ((a)->words[1] ^ (b)->words[1]))
+#define COMPARE_BYTES(T, DIFFER)                                                       \
+    for (; i < count; i++) {                                                           \
+        const uint8_t *tuple = tuples[rows[i]];                                        \
+        const T *value = (const T *)v.values + vector_index(&v, rows[i]);              \
+        if (DIFFER(value, (const T *)(tuple + offset)) | (tuple[null_at] & null_mask)) \
+            break;                                                                     \
+    }
+
+/* How many of the first rows have their tuples' very bytes. Once hashes agree, nearly all do. */
+static uint32_t count_identical(const TupleField *field, Vector v, Tuple const *tuples,
+                                const uint32_t *rows, uint32_t count)
+{
+    size_t offset = field->offset, null_at = field->null_at, i = 0;
+    uint32_t null_mask = 1u << field->null_bit;
+
+    switch (v.validity ? 0 : phys_size[field->phys]) {
+    case 2: COMPARE_BYTES(uint16_t, DIFFER_PLAIN) break;
+    case 4: COMPARE_BYTES(uint32_t, DIFFER_PLAIN) break;
+    case 8: COMPARE_BYTES(uint64_t, DIFFER_PLAIN) break;
+    case 16: COMPARE_BYTES(Bytes16, DIFFER_16) break;
+    default: break;
+    }
+    return (uint32_t)i;
+}
+
+static void fetch_strings(uint32_t offset, Tuple const *tuples, const uint32_t *rows,
+                          uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const StrView *view = (const StrView *)(tuples[rows[i]] + offset);
+
+        if (view->len > STRVIEW_INLINE_MAX) {
+            prefetch_far(view->ptr);
+            prefetch_far(view->ptr + view->len - 1);
+        }
+    }
+}
+
 uint32_t tuple_match(TupleMatch *match, uint32_t *rows, uint32_t count)
 {
     const TupleField field = match->layout->fields[match->field];
@@ -368,6 +435,9 @@ uint32_t tuple_match(TupleMatch *match, uint32_t *rows, uint32_t count)
     if ((field.type.oid == OID_NUMERIC && v->type.typmod != field.type.typmod) ||
         (field.phys == PHYS_STRING && !type_orders_bytes(field.type.oid)))
         return match_general(match, &field, rows, count);
+    kept = count_identical(&field, copy, tuples, rows, count);
+    if (field.phys == PHYS_STRING && match->is_scattered)
+        fetch_strings(field.offset, tuples, rows + kept, count - kept);
     switch (field.phys) {
     case PHYS_BOOL: MATCH(uint8_t, EQUAL_PLAIN); break;
     case PHYS_INT16: MATCH(int16_t, EQUAL_PLAIN); break;

@@ -48,6 +48,15 @@ typedef struct TupleBuffer {
 
 void tuple_buffer_init(TupleBuffer *buffer, Scope *scope, const TupleLayout *layout);
 Status tuple_buffer_add_chunk(Ctx *ctx, TupleBuffer *buffer);
+Status tuple_buffer_add_sized_chunk(Ctx *ctx, TupleBuffer *buffer, uint32_t capacity);
+
+static inline void tuple_clear_nulls(const TupleLayout *layout, Tuple tuple)
+{
+    if (LIKELY(layout->nulls_bytes == 1))
+        tuple[layout->nulls_at] = 0;
+    else
+        memset(tuple + layout->nulls_at, 0, layout->nulls_bytes);
+}
 
 /* One more tuple, 16-byte aligned; NULL bits cleared, nothing else set. */
 static inline Status tuple_buffer_take(Ctx *ctx, TupleBuffer *buffer, Tuple *out)
@@ -61,10 +70,7 @@ static inline Status tuple_buffer_take(Ctx *ctx, TupleBuffer *buffer, Tuple *out
     }
     *out = buffer->last->tuples + (size_t)buffer->last->count++ * layout->tuple_bytes;
     buffer->count++;
-    if (LIKELY(layout->nulls_bytes == 1))
-        (*out)[layout->nulls_at] = 0;
-    else
-        memset(*out + layout->nulls_at, 0, layout->nulls_bytes);
+    tuple_clear_nulls(layout, *out);
     return OK;
 }
 
@@ -74,8 +80,7 @@ Status tuple_buffer_heap(Ctx *ctx, TupleBuffer *buffer, size_t bytes, char **out
 /* A copy, its strings too. */
 Status tuple_buffer_copy(Ctx *ctx, TupleBuffer *buffer, Tuple tuple, Tuple *out);
 
-/* Zeroed words for a hash table over tuples; many of them on huge pages, since they are read at
-   random. Charged to the scope. */
+/* Zeroed words for a hash table over tuples. Charged to the scope. */
 Status hash_slots_alloc(Ctx *ctx, Scope *scope, uint64_t count, uint64_t **out);
 
 /* Rows of a batch, and the tuple of each: tuples[rows[i]], i < count. */
@@ -116,6 +121,7 @@ typedef struct TupleMatch {
     const Vector *v;
     Tuple const *tuples;
     bool nulls_equal;
+    bool is_scattered; /* the tuples' strings are unlikely to be in the cache */
     uint32_t *rejected;
     uint32_t rejected_count;
 } TupleMatch;

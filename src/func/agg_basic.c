@@ -347,6 +347,14 @@ static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void
         return add_sum(call, one, (NumericSum){rows, NULL, sum_values(v->values, rows), scale});
     const Vector local = *v; /* stores into the states cannot alias it */
     v = &local;
+    if (v->phys == PHYS_INT64 && !has_scale && !one) {
+        for (uint32_t i = next_valid(v, 0, rows); i < rows; i = next_valid(v, i + 1, rows)) {
+            SumState *s = states[i];
+            s->sum += vector_at(v, int64_t, i);
+            s->count++;
+        }
+        return OK;
+    }
     for (uint32_t i = next_valid(v, 0, rows); i < rows; i = next_valid(v, i + 1, rows)) {
         uint32_t at = vector_index(v, i);
         void *state = one ? one : states[i];

@@ -4,6 +4,7 @@
 // and is above all, -0 equals 0, strings by bytes (C collation), intervals with 30-day months. Rows
 // with a NULL argument get a meaningless result, which the caller's validity hides. See kernel.h.
 #include "types/compare.h"
+#include "base/vectorize.h"
 #include "func/kernel.h"
 #include "types/array.h"
 #include "types/datetime.h"
@@ -50,16 +51,27 @@ static int numeric_rows_compare(const Vector *a, uint32_t a_row, const Vector *b
     return vector_compare(a, a_row, b, b_row);
 }
 
-#define NUMERIC_KERNEL(name, op)                                                                 \
+/* The comparisons that most filters consist of. */
+#define INTEGER_KERNEL(name, T, op)                                                          \
+    VECTORIZED static void name##_rows(const Vector *const *args, uint32_t rows, uint8_t *r) \
+    {                                                                                        \
+        const T *a = args[0]->values, *b = args[1]->values;                                  \
+        KERNEL2_LOOPS(T, T, r[i] = x op y)                                                   \
+    }                                                                                        \
+    Status name(KERNEL_PARAMS)                                                               \
+    {                                                                                        \
+        name##_rows(args, rows, out->values);                                                \
+        return OK;                                                                           \
+    }
+
+#define NUMERIC_KERNEL(name, of_int8, op)                                                        \
     Status name(KERNEL_PARAMS)                                                                   \
     {                                                                                            \
         uint8_t *r = out->values;                                                                \
         bool one_scale = is_scaled(args[0]) && is_scaled(args[1]) &&                             \
                          type_numeric_scale(args[0]->type) == type_numeric_scale(args[1]->type); \
         if (one_scale && args[0]->phys == PHYS_INT64 && args[1]->phys == PHYS_INT64) {           \
-            const int64_t *a = args[0]->values;                                                  \
-            const int64_t *b = args[1]->values;                                                  \
-            KERNEL2_LOOPS(int64_t, int64_t, r[i] = x op y)                                       \
+            of_int8##_rows(args, rows, r);                                                       \
         } else if (one_scale) {                                                                  \
             for (uint32_t i = 0; i < rows; i++)                                                  \
                 r[i] = scaled_at(args[0], vector_index(args[0], i))                              \
@@ -115,12 +127,12 @@ KERNEL_ROWS(func_moment_key, {
         return OK;                                                                               \
     }
 
-KERNEL2(func_int2eq, int16_t, int16_t, uint8_t, x == y)
-KERNEL2(func_int2ne, int16_t, int16_t, uint8_t, x != y)
-KERNEL2(func_int2lt, int16_t, int16_t, uint8_t, x < y)
-KERNEL2(func_int2le, int16_t, int16_t, uint8_t, x <= y)
-KERNEL2(func_int2gt, int16_t, int16_t, uint8_t, x > y)
-KERNEL2(func_int2ge, int16_t, int16_t, uint8_t, x >= y)
+INTEGER_KERNEL(func_int2eq, int16_t, ==)
+INTEGER_KERNEL(func_int2ne, int16_t, !=)
+INTEGER_KERNEL(func_int2lt, int16_t, <)
+INTEGER_KERNEL(func_int2le, int16_t, <=)
+INTEGER_KERNEL(func_int2gt, int16_t, >)
+INTEGER_KERNEL(func_int2ge, int16_t, >=)
 KERNEL2(func_int24eq, int16_t, int32_t, uint8_t, x == y)
 KERNEL2(func_int24ne, int16_t, int32_t, uint8_t, x != y)
 KERNEL2(func_int24lt, int16_t, int32_t, uint8_t, x < y)
@@ -139,12 +151,12 @@ KERNEL2(func_int42lt, int32_t, int16_t, uint8_t, x < y)
 KERNEL2(func_int42le, int32_t, int16_t, uint8_t, x <= y)
 KERNEL2(func_int42gt, int32_t, int16_t, uint8_t, x > y)
 KERNEL2(func_int42ge, int32_t, int16_t, uint8_t, x >= y)
-KERNEL2(func_int4eq, int32_t, int32_t, uint8_t, x == y)
-KERNEL2(func_int4ne, int32_t, int32_t, uint8_t, x != y)
-KERNEL2(func_int4lt, int32_t, int32_t, uint8_t, x < y)
-KERNEL2(func_int4le, int32_t, int32_t, uint8_t, x <= y)
-KERNEL2(func_int4gt, int32_t, int32_t, uint8_t, x > y)
-KERNEL2(func_int4ge, int32_t, int32_t, uint8_t, x >= y)
+INTEGER_KERNEL(func_int4eq, int32_t, ==)
+INTEGER_KERNEL(func_int4ne, int32_t, !=)
+INTEGER_KERNEL(func_int4lt, int32_t, <)
+INTEGER_KERNEL(func_int4le, int32_t, <=)
+INTEGER_KERNEL(func_int4gt, int32_t, >)
+INTEGER_KERNEL(func_int4ge, int32_t, >=)
 KERNEL2(func_int48eq, int32_t, int64_t, uint8_t, x == y)
 KERNEL2(func_int48ne, int32_t, int64_t, uint8_t, x != y)
 KERNEL2(func_int48lt, int32_t, int64_t, uint8_t, x < y)
@@ -163,12 +175,12 @@ KERNEL2(func_int84lt, int64_t, int32_t, uint8_t, x < y)
 KERNEL2(func_int84le, int64_t, int32_t, uint8_t, x <= y)
 KERNEL2(func_int84gt, int64_t, int32_t, uint8_t, x > y)
 KERNEL2(func_int84ge, int64_t, int32_t, uint8_t, x >= y)
-KERNEL2(func_int8eq, int64_t, int64_t, uint8_t, x == y)
-KERNEL2(func_int8ne, int64_t, int64_t, uint8_t, x != y)
-KERNEL2(func_int8lt, int64_t, int64_t, uint8_t, x < y)
-KERNEL2(func_int8le, int64_t, int64_t, uint8_t, x <= y)
-KERNEL2(func_int8gt, int64_t, int64_t, uint8_t, x > y)
-KERNEL2(func_int8ge, int64_t, int64_t, uint8_t, x >= y)
+INTEGER_KERNEL(func_int8eq, int64_t, ==)
+INTEGER_KERNEL(func_int8ne, int64_t, !=)
+INTEGER_KERNEL(func_int8lt, int64_t, <)
+INTEGER_KERNEL(func_int8le, int64_t, <=)
+INTEGER_KERNEL(func_int8gt, int64_t, >)
+INTEGER_KERNEL(func_int8ge, int64_t, >=)
 KERNEL2(func_booleq, uint8_t, uint8_t, uint8_t, x == y)
 KERNEL2(func_boolne, uint8_t, uint8_t, uint8_t, x != y)
 KERNEL2(func_boollt, uint8_t, uint8_t, uint8_t, x < y)
@@ -227,8 +239,20 @@ KERNEL2(func_uuid_ge, Uuid, Uuid, uint8_t, memcmp(&x, &y, sizeof x) >= 0)
         return OK;                                                                    \
     }
 
-STRING_KERNEL(func_string_eq, strview_equal(&x, &y))
-STRING_KERNEL(func_string_ne, !strview_equal(&x, &y))
+/* Beside a short constant, the only branch is always taken. */
+static ALWAYS_INLINE bool strings_equal(const StrView *x, const StrView *y)
+{
+    uint64_t a[2], b[2];
+
+    if (y->len > STRVIEW_INLINE_MAX)
+        return strview_equal(x, y);
+    memcpy(a, x, sizeof a);
+    memcpy(b, y, sizeof b);
+    return ((a[0] ^ b[0]) | (a[1] ^ b[1])) == 0;
+}
+
+STRING_KERNEL(func_string_eq, strings_equal(&x, &y))
+STRING_KERNEL(func_string_ne, !strings_equal(&x, &y))
 STRING_KERNEL(func_string_lt, strview_compare(&x, &y) < 0)
 STRING_KERNEL(func_string_le, strview_compare(&x, &y) <= 0)
 STRING_KERNEL(func_string_gt, strview_compare(&x, &y) > 0)
@@ -246,9 +270,9 @@ ARRAY_KERNEL(func_array_lt, <)
 ARRAY_KERNEL(func_array_le, <=)
 ARRAY_KERNEL(func_array_gt, >)
 ARRAY_KERNEL(func_array_ge, >=)
-NUMERIC_KERNEL(func_numeric_eq, ==)
-NUMERIC_KERNEL(func_numeric_ne, !=)
-NUMERIC_KERNEL(func_numeric_lt, <)
-NUMERIC_KERNEL(func_numeric_le, <=)
-NUMERIC_KERNEL(func_numeric_gt, >)
-NUMERIC_KERNEL(func_numeric_ge, >=)
+NUMERIC_KERNEL(func_numeric_eq, func_int8eq, ==)
+NUMERIC_KERNEL(func_numeric_ne, func_int8ne, !=)
+NUMERIC_KERNEL(func_numeric_lt, func_int8lt, <)
+NUMERIC_KERNEL(func_numeric_le, func_int8le, <=)
+NUMERIC_KERNEL(func_numeric_gt, func_int8gt, >)
+NUMERIC_KERNEL(func_numeric_ge, func_int8ge, >=)

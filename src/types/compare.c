@@ -257,6 +257,38 @@ static void hash_numbers(const Vector *from, uint32_t rows, uint64_t *out)
     }
 }
 
+#define WIDE_ROWS_MIN 16
+
+#ifdef HAS_AVX512
+#define COPY_LOOP(T)                          \
+    for (uint32_t row = 0; row < rows; row++) \
+    out[row] = (uint64_t)(int64_t)vector_at(&v, T, row)
+
+/* The compiler hashes eight values at a time here. */
+AVX512 static void hash_integers_wide(Vector v, uint32_t rows, uint64_t *restrict out)
+{
+    switch (v.phys) {
+    case PHYS_INT16: COPY_LOOP(int16_t); break;
+    case PHYS_INT32: COPY_LOOP(int32_t); break;
+    default: COPY_LOOP(int64_t); break;
+    }
+    for (uint32_t row = 0; row < rows; row++)
+        out[row] = hash_i64((int64_t)out[row]);
+    for (uint32_t row = 0; v.validity && row < rows; row++)
+        out[row] = vector_is_null(&v, row) ? HASH_OF_NULL : out[row];
+}
+#endif
+
+/* Long strings that have passed a join lie anywhere. */
+static void fetch_strings(const Vector *v, uint32_t rows)
+{
+    for (uint32_t row = 0; row < rows; row++) {
+        const StrView *view = &vector_at(v, StrView, row);
+
+        prefetch_far(view->len > STRVIEW_INLINE_MAX ? view->ptr : (const char *)view);
+    }
+}
+
 /* Vector units without a 64-bit multiplication are slower at this than scalar code. */
 NOT_VECTORIZED static void hash_rows(const Vector *from, uint32_t rows, uint64_t *out)
 {
@@ -266,6 +298,16 @@ NOT_VECTORIZED static void hash_rows(const Vector *from, uint32_t rows, uint64_t
         hash_numbers(v, rows, out);
         return;
     }
+#ifdef HAS_AVX512
+    if (v->phys >= PHYS_INT16 && v->phys <= PHYS_INT64 && rows >= WIDE_ROWS_MIN &&
+        cpu_has_avx512()) {
+        hash_integers_wide(copy, rows, out);
+        return;
+    }
+#endif
+    if (v->phys == PHYS_STRING && rows >= WIDE_ROWS_MIN &&
+        vector_at(v, StrView, 0).len > STRVIEW_INLINE_MAX)
+        fetch_strings(v, rows);
     switch ((PhysType)v->phys) {
     case PHYS_BOOL: HASH_LOOP(uint8_t, HASH_VALUE); break;
     case PHYS_INT16: HASH_LOOP(int16_t, HASH_VALUE); break;
@@ -288,6 +330,12 @@ NOT_VECTORIZED static void hash_rows(const Vector *from, uint32_t rows, uint64_t
 static inline uint64_t combine_hashes(uint64_t seed, uint64_t hash)
 {
     return hash_combine(seed << 23 | seed >> 41, hash);
+}
+
+VECTORIZED static void combine_rows(uint64_t *seeds, const uint64_t *hashes, uint32_t rows)
+{
+    for (uint32_t row = 0; row < rows; row++)
+        seeds[row] = combine_hashes(seeds[row], hashes[row]);
 }
 
 #define HASH_CHUNK_ROWS 256
@@ -316,8 +364,7 @@ void vector_hash(const Vector *v, uint32_t rows, uint64_t *hashes, bool combine)
             part.indexes = v->indexes + first;
         }
         hash_rows(&part, count, chunk);
-        for (uint32_t row = 0; row < count; row++)
-            hashes[first + row] = combine_hashes(hashes[first + row], chunk[row]);
+        combine_rows(hashes + first, chunk, count);
     }
 }
 static_assert(HASH_CHUNK_ROWS % 64 == 0, "a chunk starts at a word of the bitmap");

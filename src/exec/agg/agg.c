@@ -4,6 +4,7 @@
 // arguments to the aggregates' kernels, a batch at a time; and a source that reads the groups.
 #include "exec/agg/agg.h"
 #include "base/scratch.h"
+#include "base/vectorize.h"
 #include "exec/fast_paths.h"
 
 static AggStage *stage_of(Source *source)
@@ -12,6 +13,13 @@ static AggStage *stage_of(Source *source)
 }
 
 // --- the worker's state -------------------------------------------------------------------------
+
+/* Grouping sets are derived by a scan of the table that they are added to. */
+static bool is_merged_by_parts(const Worker *worker, const AggStage *self)
+{
+    return worker->query->workers_max > 1 && !self->stage.key_prefix && !self->has_late &&
+           !agg_order_matters(self) && self->plan->aggregate.sets_count == 0;
+}
 
 static Status compile_item(Worker *worker, AggStage *self, AggState *state, uint32_t at)
 {
@@ -44,6 +52,8 @@ static Status compile_item(Worker *worker, AggStage *self, AggState *state, uint
                                             item->sort.columns_count, 0);
     else if (item->deferred)
         state->ordered[at] = sorter_new(worker->scope, &item->sort);
+    if (state->distinct[at])
+        state->distinct[at]->separates_parts = is_merged_by_parts(worker, self);
 done:
     return st;
 }
@@ -89,6 +99,7 @@ Status agg_state_new(Worker *worker, AggStage *self, AggState **out)
     }
     state->table = agg_table_new(scope, self->key_types, self->keys_count, self->states_bytes);
     state->table->keys_expected = groups_expected(worker, self->plan);
+    state->table->separates_parts = is_merged_by_parts(worker, self);
 done:
     return st;
 }
@@ -123,6 +134,17 @@ Status agg_update(AggState *state, const AggStage *self, uint32_t at, const Vect
     return item->info->update(call, args, rows, state->states);
 }
 
+VECTORIZED static void offset_tuples(const Tuple *tuples, const uint8_t *codes,
+                                     const uint32_t *rows, size_t count, size_t offset,
+                                     void **restrict out)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t row = rows ? rows[i] : i;
+
+        out[i] = tuples[codes ? codes[row] : row] + offset;
+    }
+}
+
 /* The states of the batch's rows, or of some of them. */
 static void point_states(AggState *state, const AggStage *self, uint32_t at, const uint32_t *rows,
                          uint32_t count)
@@ -134,13 +156,11 @@ static void point_states(AggState *state, const AggStage *self, uint32_t at, con
             state->states[i] = state->one + offset;
         return;
     }
-    const AggGroups *few = state->few->few.groups_count ? state->few : NULL;
     offset += state->table->layout.extra_at;
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t row = rows ? rows[i] : i;
-
-        state->states[i] = (few ? few->tuples[few->codes[row]] : state->tuples[row]) + offset;
-    }
+    if (state->few->few.groups_count)
+        offset_tuples(state->few->tuples, state->few->codes, rows, count, offset, state->states);
+    else
+        offset_tuples(state->tuples, NULL, rows, count, offset, state->states);
 }
 
 /* FILTER: the rows that pass; `in` itself if all do. */
@@ -250,6 +270,8 @@ static Status push_grouped(AggState *state, AggStage *self, const Batch *in)
     state->few->few.groups_count = 0;
     if (state->full)
         TRY(agg_spill_rows(state, self, in, &kept));
+    else if (self->has_sorted_keys)
+        TRY(agg_table_find_sorted(state->worker->ctx, state->table, &state->keys, state->tuples));
     else if (!self->plain && !self->groups_deferred)
         TRY(find_groups(state));
     for (uint32_t i = 0; i < self->items_count && kept.rows_count; i++)

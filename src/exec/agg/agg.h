@@ -44,6 +44,7 @@ typedef struct AggStage {
     uint32_t widest_set; /* the grouping set that the others are made of; their number: none is */
     bool has_deferred, has_late;
     bool groups_deferred; /* each row's group comes with the rows that a deferred item keeps */
+    bool has_sorted_keys; /* for agg_table_find_sorted */
     /* The result: */
     uint32_t tables_count;
     AggTable **tables;

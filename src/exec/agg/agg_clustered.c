@@ -164,6 +164,16 @@ static uint32_t sorted_groups(const Plan *plan, uint32_t *slots)
     return count;
 }
 
+static bool has_integer_keys(const AggStage *agg)
+{
+    for (uint32_t i = 0; i < agg->keys_count; i++) {
+        PhysType phys = type_phys(agg->key_types[i]);
+        if (phys < PHYS_INT16 || phys > PHYS_INT64)
+            return false;
+    }
+    return true;
+}
+
 Status agg_build_clustered(Query *query, const Plan *plan, Stage *to, bool *built)
 {
     Status st = OK;
@@ -179,6 +189,7 @@ Status agg_build_clustered(Query *query, const Plan *plan, Stage *to, bool *buil
     if (self->agg.has_deferred || agg_order_matters(&self->agg))
         goto done;
     self->sorted = slots;
+    self->agg.has_sorted_keys = sorted == self->agg.keys_count && has_integer_keys(&self->agg);
     Stage *entry = stage_init(query, &self->agg.stage, &clustered_ops, to, false);
     self->agg.stage.key_prefix = sorted;
     TRY(build_plan(query, plan->children[0], entry));

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the groups of integer keys without hashing most rows. Where equal keys follow each other,
-// only the first of each run is looked up. Otherwise, while the keys stay within a small range, an
-// array indexed by them remembers each group's tuple. The hash table remains the authority.
+// Finds groups without hashing most rows. Where equal keys follow each other,
+// only the first of each run is looked up. Otherwise, while integer keys stay within a small range,
+// an array indexed by them remembers each group's tuple. The hash table remains the authority.
+#include "base/select.h"
 #include "base/vectorize.h"
 #include "exec/agg/agg_table.h"
+#include "types/nulls.h"
 
 #define KEYS_MAX    4
 #define ROWS_MIN    256
@@ -28,22 +30,26 @@ typedef struct AggDirect {
     Tuple *slots; /* NULL: none for the present windows */
 } AggDirect;
 
-static bool suits(const Batch *keys)
+static bool is_integer(const Vector *v)
 {
-    bool suits = keys->rows_count >= ROWS_MIN && keys->rows_count <= BATCH_ROWS_MAX &&
-                 keys->columns_count > 0 && keys->columns_count <= KEYS_MAX;
+    return v->phys >= PHYS_INT16 && v->phys <= PHYS_INT64;
+}
 
-    for (uint32_t i = 0; suits && i < keys->columns_count; i++) {
-        const Vector *v = &keys->columns[i];
-        suits = (v->phys == PHYS_INT32 || v->phys == PHYS_INT64) && v->type.oid != OID_NUMERIC &&
-                !v->validity;
-    }
+static bool suits_array(const Batch *keys)
+{
+    bool suits = keys->columns_count <= KEYS_MAX;
+
+    for (uint32_t i = 0; suits && i < keys->columns_count; i++)
+        suits = is_integer(&keys->columns[i]) && keys->columns[i].type.oid != OID_NUMERIC;
     return suits;
 }
 
 VECTORIZED static void widen(Vector v, uint32_t rows, int64_t *out)
 {
-    if (v.phys == PHYS_INT32) {
+    if (v.phys == PHYS_INT16) {
+        for (uint32_t row = 0; row < rows; row++)
+            out[row] = vector_at(&v, int16_t, row);
+    } else if (v.phys == PHYS_INT32) {
         for (uint32_t row = 0; row < rows; row++)
             out[row] = vector_at(&v, int32_t, row);
     } else {
@@ -61,24 +67,38 @@ static Status find_some(Ctx *ctx, Scope *scope, AggTable *table, const Batch *ke
     return agg_table_find(ctx, table, &slice, NULL, some->tuples);
 }
 
+/* Sets the bytes of the rows that may differ from the one before; exactly so for integers without
+ * NULLs. */
+VECTORIZED static void mark_changes(Vector v, uint32_t rows, uint8_t *restrict starts)
+{
+    int64_t values[BATCH_ROWS_MAX];
+
+    if (is_integer(&v)) {
+        widen(v, rows, values);
+        for (size_t row = 1; row < rows; row++)
+            starts[row] |= values[row] != values[row - 1];
+    } else if (v.phys == PHYS_STRING) { /* a join repeats the very view */
+        for (uint32_t row = 1; row < rows; row++)
+            starts[row] |= memcmp(&vector_at(&v, StrView, row), &vector_at(&v, StrView, row - 1),
+                                  sizeof(StrView)) != 0;
+    } else {
+        memset(starts, 1, rows);
+    }
+    for (uint32_t row = 1; v.validity && row < rows; row++)
+        starts[row] |= vector_is_null(&v, row) != vector_is_null(&v, row - 1);
+}
+
 static Status find_by_runs(Ctx *ctx, Scope *scope, AggTable *table, const Batch *keys,
                            Tuple *tuples)
 {
     Status st = OK;
-    uint32_t rows = keys->rows_count, heads[BATCH_ROWS_MAX], count = 0;
+    uint32_t rows = keys->rows_count, heads[BATCH_ROWS_MAX];
     uint8_t starts[BATCH_ROWS_MAX] = {1};
-    int64_t values[BATCH_ROWS_MAX];
 
-    for (uint32_t i = 0; i < keys->columns_count; i++) {
-        widen(keys->columns[i], rows, values);
-        for (uint32_t row = 1; row < rows; row++)
-            starts[row] |= values[row] != values[row - 1];
-    }
-    for (uint32_t row = 0; row < rows; row++) {
-        heads[count] = row;
-        count += starts[row];
-    }
-    table->direct->lacks_runs = count > rows / 2;
+    for (uint32_t i = 0; i < keys->columns_count; i++)
+        mark_changes(keys->columns[i], rows, starts);
+    uint32_t count = select_bytes(starts, NULL, rows, heads);
+    table->direct->lacks_runs = count > (suits_array(keys) ? rows / 2 : rows - rows / 4);
     TRY(find_some(ctx, scope, table, keys, &(TupleRows){tuples, heads, count}));
     for (uint32_t row = rows; row-- > 0; count -= starts[row])
         tuples[row] = tuples[count - 1];
@@ -86,24 +106,83 @@ done:
     return st;
 }
 
-/* False if a value lies outside the window. */
-VECTORIZED static bool add_digits(KeyWindow window, const int64_t *values, uint32_t rows,
-                                  uint32_t *codes)
+/* The table's last tuple, if it has the keys of the batch's first row. */
+static Tuple continued_tuple(const AggTable *table, const Batch *keys)
+{
+    const TupleChunk *chunk = table->tuples.last;
+    Tuple last =
+        chunk ? chunk->tuples + (size_t)(chunk->count - 1) * table->layout.tuple_bytes : NULL;
+    uint32_t row = 0, rejected;
+
+    for (uint32_t i = 0; last && i < keys->columns_count; i++) {
+        TupleMatch match = {.layout = &table->layout,
+                            .field = i,
+                            .v = &keys->columns[i],
+                            .tuples = &last,
+                            .rejected = &rejected};
+        if (tuple_match(&match, &row, 1) == 0)
+            last = NULL;
+    }
+    return last;
+}
+
+Status agg_table_find_sorted(Ctx *ctx, AggTable *table, const Batch *keys, Tuple *tuples)
+{
+    Status st = OK;
+    uint32_t rows = keys->rows_count, heads[BATCH_ROWS_MAX];
+    Tuple of_runs[BATCH_ROWS_MAX + 1];
+
+    ASSERT(rows <= BATCH_ROWS_MAX && table->slots == NULL);
+    of_runs[0] = rows ? continued_tuple(table, keys) : NULL;
+    uint8_t starts[BATCH_ROWS_MAX] = {of_runs[0] == NULL};
+    for (uint32_t i = 0; i < keys->columns_count; i++)
+        mark_changes(keys->columns[i], rows, starts);
+    uint32_t count = select_bytes(starts, NULL, rows, heads);
+    TRY(tuple_buffer_append(ctx, &table->tuples, keys, &(TupleRows){tuples, heads, count}));
+    for (uint32_t i = 0; i < count; i++) {
+        of_runs[i + 1] = tuples[heads[i]];
+        agg_clear_states(agg_tuple_states(table, of_runs[i + 1]), table->states_bytes);
+    }
+    for (size_t row = 0, run = 0; row < rows; row++) {
+        run += starts[row];
+        tuples[row] = of_runs[run];
+    }
+done:
+    return st;
+}
+
+/* NULL is the digit after the window's last. False if a value lies outside the window. */
+VECTORIZED static bool add_digits(KeyWindow window, Vector v, uint32_t rows,
+                                  uint32_t *restrict codes)
 {
     uint64_t last = (uint64_t)window.high - (uint64_t)window.low, outside = 0;
+    uint32_t nulls[BATCH_ROWS_MAX], nulls_count = vector_select_nulls(&v, rows, nulls);
+    int64_t values[BATCH_ROWS_MAX];
 
+    widen(v, rows, values);
+    for (uint32_t i = 0; i < nulls_count; i++)
+        values[nulls[i]] = window.high;
     for (uint32_t row = 0; row < rows; row++) {
         uint64_t digit = (uint64_t)values[row] - (uint64_t)window.low;
         outside |= digit > last;
-        codes[row] = codes[row] * ((uint32_t)last + 1) + (uint32_t)digit;
+        codes[row] = codes[row] * ((uint32_t)last + 2) + (uint32_t)digit;
     }
+    for (uint32_t i = 0; i < nulls_count; i++)
+        codes[nulls[i]]++;
     return !outside;
 }
 
-static void extend(KeyWindow *window, const int64_t *values, uint32_t rows)
+static void extend(KeyWindow *window, const Vector *v, uint32_t rows)
 {
-    for (uint32_t row = 0; row < rows; row++)
-        *window = (KeyWindow){MIN(window->low, values[row]), MAX(window->high, values[row])};
+    int64_t values[BATCH_ROWS_MAX];
+
+    widen(*v, rows, values);
+    for (uint32_t row = 0; row < rows; row++) {
+        if (!vector_is_null(v, row))
+            *window = (KeyWindow){MIN(window->low, values[row]), MAX(window->high, values[row])};
+    }
+    if (window->low > window->high) /* only NULLs so far */
+        *window = (KeyWindow){0, 0};
     int128_t slack = ((int128_t)window->high - window->low) / SLACK_SHARE;
     *window = (KeyWindow){(int64_t)MAX(window->low - slack, INT64_MIN),
                           (int64_t)MIN(window->high + slack, INT64_MAX)};
@@ -112,21 +191,20 @@ static void extend(KeyWindow *window, const int64_t *values, uint32_t rows)
 /* The number of slots that the codes index; 0 if the windows had to change. */
 static uint64_t make_codes(AggDirect *self, const Batch *keys, uint32_t *codes)
 {
-    int64_t values[BATCH_ROWS_MAX];
     uint64_t slots = 1;
 
     memset(codes, 0, keys->rows_count * sizeof *codes);
     for (uint32_t i = 0; i < keys->columns_count; i++) {
         KeyWindow *window = &self->windows[i];
-        widen(keys->columns[i], keys->rows_count, values);
         if (self->windows_made == 0)
             *window = (KeyWindow){INT64_MAX, INT64_MIN};
-        if (self->windows_made == 0 || !add_digits(*window, values, keys->rows_count, codes)) {
-            extend(window, values, keys->rows_count);
+        if (self->windows_made == 0 ||
+            !add_digits(*window, keys->columns[i], keys->rows_count, codes)) {
+            extend(window, &keys->columns[i], keys->rows_count);
             slots = 0;
         }
         uint64_t last = MIN((uint64_t)window->high - (uint64_t)window->low, SLOTS_MAX);
-        slots = MIN(slots * (last + 1), SLOTS_MAX + 1);
+        slots = MIN(slots * (last + 2), SLOTS_MAX + 1);
     }
     return slots;
 }
@@ -136,14 +214,14 @@ static Status find_by_codes(Ctx *ctx, Scope *scope, AggTable *table, const Batch
 {
     Status st = OK;
     Tuple *slots = table->direct->slots, found[BATCH_ROWS_MAX];
-    uint32_t rows = keys->rows_count, missed[BATCH_ROWS_MAX], count = 0;
+    uint32_t rows = keys->rows_count, missed[BATCH_ROWS_MAX];
+    uint8_t is_missed[BATCH_ROWS_MAX];
 
-    for (uint32_t row = 0; row < rows; row++)
-        tuples[row] = slots[codes[row]];
     for (uint32_t row = 0; row < rows; row++) {
-        missed[count] = row;
-        count += tuples[row] == NULL;
+        Tuple tuple = tuples[row] = slots[codes[row]];
+        is_missed[row] = tuple == NULL;
     }
+    uint32_t count = select_bytes(is_missed, NULL, rows, missed);
     if (count)
         TRY(find_some(ctx, scope, table, keys, &(TupleRows){found, missed, count}));
     for (uint32_t i = 0; i < count; i++)
@@ -159,7 +237,8 @@ Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batc
     uint32_t codes[BATCH_ROWS_MAX];
     void *memory;
 
-    if (!suits(keys) || (table->direct && table->direct->windows_made >= WINDOWS_MAX))
+    if (keys->rows_count < ROWS_MIN || keys->rows_count > BATCH_ROWS_MAX ||
+        (table->direct && table->direct->windows_made >= WINDOWS_MAX))
         return agg_table_find(ctx, table, keys, NULL, tuples);
     if (table->direct == NULL) {
         table->direct = scope_new(table->tuples.scope, AggDirect);
@@ -168,6 +247,8 @@ Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batc
     AggDirect *self = table->direct;
     if (!self->lacks_runs)
         return find_by_runs(ctx, scope, table, keys, tuples);
+    if (!suits_array(keys))
+        return agg_table_find(ctx, table, keys, NULL, tuples);
     uint64_t slots = make_codes(self, keys, codes);
     self->rows_seen += keys->rows_count;
     if (slots == 0 || slots > MIN(SLOTS_MAX, bytes_max / sizeof(Tuple))) {

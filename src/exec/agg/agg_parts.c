@@ -3,6 +3,7 @@
 // A table knows how many of its tuples are in each part, so one pass sorts their addresses. Merging
 // then touches a tuple only where another one with its hash is there already. See agg_parts.h.
 #include "exec/agg/agg_parts.h"
+#include "base/vectorize.h"
 
 /* Adopts tuples[0..rows) and merges those whose key was there. */
 Status agg_adopt(Ctx *ctx, AggTable *into, Tuple *tuples, uint32_t rows, const SameKeys *same)
@@ -12,7 +13,7 @@ Status agg_adopt(Ctx *ctx, AggTable *into, Tuple *tuples, uint32_t rows, const S
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < rows; i++)
-        __builtin_prefetch(tuples[i]);
+        prefetch_far(tuples[i]);
     TRY(agg_table_adopt(ctx, into, tuples, rows, found));
     for (uint32_t i = 0; i < rows && same->merge; i++) {
         if (found[i] == tuples[i])
@@ -44,9 +45,8 @@ static Status split_table(Worker *worker, const AggTable *table, Tuple **out)
 {
     Status st = OK;
     uint64_t ends[AGG_PARTS], at = 0;
-    Tuple tuples[BATCH_ROWS_MAX];
-    AggScan scan = agg_scan(table);
-    uint32_t rows;
+    size_t width = table->layout.tuple_bytes;
+    bool is_mixed = true;
     void *memory;
 
     ASSERT(table->adopted_count == 0);
@@ -55,10 +55,13 @@ static Status split_table(Worker *worker, const AggTable *table, Tuple **out)
         at += table->parts[i];
     }
     TRY(scope_alloc_data(worker->ctx, worker->scope, at * sizeof(Tuple), &memory));
-    *out = memory;
-    while ((rows = agg_scan_next(&scan, tuples, BATCH_ROWS_MAX)) > 0) {
-        for (uint32_t i = 0; i < rows; i++)
-            (*out)[ends[agg_part(agg_tuple_hash(tuples[i]))]++] = tuples[i];
+    Tuple *sorted = *out = memory;
+    for (const TupleChunk *chunk = table->tuples.first; chunk; chunk = chunk->next) {
+        for (uint32_t i = 0; i < chunk->count; i++) {
+            Tuple tuple = chunk->tuples + i * width;
+            sorted[ends[agg_part(agg_tuple_hash(is_mixed ? tuple : chunk->tuples))]++] = tuple;
+        }
+        is_mixed &= chunk != table->last_mixed;
         TRY(ctx_check_cancel(worker->ctx));
     }
 done:

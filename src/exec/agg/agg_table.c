@@ -7,15 +7,18 @@
 #include "exec/agg/agg_table.h"
 
 #include "base/scratch.h"
+#include "base/vectorize.h"
 #include "types/compare.h"
 
-#define SLOTS_MIN    64
-#define CACHED_SLOTS 16384               /* more are worth fetching ahead */
-#define SLOTS_BELIEF 65536               /* from so many on, expectations are believed, … */
-#define SLOTS_TRUST  (UINT64_C(1) << 22) /* … up to so many */
-#define AHEAD        16                  /* tuples whose slots are fetched before they are needed */
-#define ADDRESS_BITS 48
-#define ADDRESS_MASK ((UINT64_C(1) << ADDRESS_BITS) - 1)
+#define SLOTS_MIN         64
+#define CACHED_SLOTS      16384               /* more are worth fetching ahead */
+#define SLOTS_BELIEF      65536               /* from so many on, expectations are believed, … */
+#define SLOTS_TRUST       (UINT64_C(1) << 22) /* … up to so many */
+#define AHEAD             32 /* tuples whose slots are fetched before they are needed */
+#define MIXED_TUPLES_MAX  32768
+#define PART_CHUNK_TUPLES 256
+#define ADDRESS_BITS      48
+#define ADDRESS_MASK      ((UINT64_C(1) << ADDRESS_BITS) - 1)
 
 AggTable *agg_table_new(Scope *scope, const SqlType *types, uint32_t keys_count,
                         uint32_t states_bytes)
@@ -136,21 +139,37 @@ static inline Tuple walk(const AggTable *table, uint64_t hash, uint64_t *at)
     return (Tuple)(uintptr_t)(slot & ADDRESS_MASK);
 }
 
-static Status take_new(Ctx *ctx, AggTable *table, uint64_t hash, uint64_t at, Tuple *out)
+static ALWAYS_INLINE Status take_in_part(Ctx *ctx, AggTable *table, uint32_t part, Tuple *out)
 {
     Status st = OK;
+    TupleChunk *chunk = table->open_chunks[part];
+    size_t width = table->layout.tuple_bytes;
 
-    TRY(tuple_buffer_take(ctx, &table->tuples, out));
-    memcpy(*out, &hash, sizeof hash);
-    uint8_t *states = *out + table->layout.extra_at;
-    if (table->states_bytes >= 16 && table->states_bytes <= 32) { /* two stores instead of a call */
-        memset(states, 0, 16);
-        memset(states + table->states_bytes - 16, 0, 16);
-    } else if (table->states_bytes) {
-        memset(states, 0, table->states_bytes);
+    if (UNLIKELY(chunk == NULL || chunk->count == chunk->capacity)) {
+        TRY(tuple_buffer_add_sized_chunk(ctx, &table->tuples, PART_CHUNK_TUPLES));
+        chunk = table->open_chunks[part] = table->tuples.last;
     }
+    *out = chunk->tuples + chunk->count++ * width;
+    table->tuples.count++;
+    for (size_t at = 0; at < width; at += 64)
+        __builtin_prefetch((const void *)((uintptr_t)*out + 2 * width + at), 1);
+    tuple_clear_nulls(&table->layout, *out);
+done:
+    return st;
+}
+
+static ALWAYS_INLINE Status take_new(Ctx *ctx, AggTable *table, uint64_t hash, uint64_t at,
+                                     Tuple *out)
+{
+    Status st = OK;
+    Tuple tuple;
+
+    TRY(table->open_chunks ? take_in_part(ctx, table, agg_part(hash), &tuple)
+                           : tuple_buffer_take(ctx, &table->tuples, &tuple));
     table->parts[agg_part(hash)]++;
-    table->slots[at] = (hash & ~ADDRESS_MASK) | (uint64_t)(uintptr_t)*out;
+    table->slots[at] = (hash & ~ADDRESS_MASK) | (uint64_t)(uintptr_t)tuple;
+    agg_clear_states(tuple + table->layout.extra_at, table->states_bytes);
+    *out = memcpy(tuple, &hash, sizeof hash);
 done:
     return st;
 }
@@ -162,6 +181,7 @@ static uint32_t compare(AggTable *table, const Batch *keys, uint32_t *rows, uint
     TupleMatch match = {.layout = &table->layout,
                         .tuples = (Tuple const *)tuples,
                         .nulls_equal = true,
+                        .is_scattered = table->mask >= CACHED_SLOTS,
                         .rejected = table->rejected};
 
     for (uint32_t i = 0; i < table->layout.fields_count && count; i++) {
@@ -172,25 +192,52 @@ static uint32_t compare(AggTable *table, const Batch *keys, uint32_t *rows, uint
     return match.rejected_count;
 }
 
-/* One pass over rows[0..count); returns the new tuples' rows in fresh, the candidates in rows. */
-static Status pass(Ctx *ctx, AggTable *table, const uint64_t *hashes, uint32_t *count,
-                   Tuple *tuples, uint32_t *fresh_count)
+/* Looks at each row's first two slots, without a branch. Rows that find their hash bits there go
+   into table->rows, and their number is returned; the others go into table->rejected. */
+static uint32_t glance(const AggTable *table, const uint64_t *hashes, uint32_t count, Tuple *tuples)
+{
+    const uint64_t *slots = table->slots;
+    uint64_t *at = table->at, mask = table->mask;
+    uint32_t *rows = table->rows, *others = table->rejected, found = 0;
+    bool is_large = mask >= CACHED_SLOTS;
+
+    for (uint32_t row = 0; row < count; row++) {
+        if (is_large)
+            prefetch_far(&slots[hashes[MIN(row + 2 * AHEAD, count - 1)] & mask]);
+        uint64_t tag = hashes[row] & ~ADDRESS_MASK, i = hashes[row] & mask;
+        i = (i + ((slots[i] != 0) & ((slots[i] ^ tag) > ADDRESS_MASK))) & mask;
+        uint64_t address = slots[i] ^ tag;
+        at[row] = i;
+        tuples[row] = (Tuple)(uintptr_t)address;
+        rows[found] = others[row - found] = row;
+        found += address - 1 < ADDRESS_MASK;
+    }
+    for (uint32_t i = 0; is_large && i < found; i++)
+        prefetch_far(tuples[rows[i]]);
+    return found;
+}
+
+/* One pass over table->rejected[0..count). Appends the new tuples' rows to table->fresh, and the
+   candidates to table->rows[0..*candidates). */
+static Status pass(Ctx *ctx, AggTable *table, const uint64_t *hashes, uint32_t count, Tuple *tuples,
+                   uint32_t *candidates)
 {
     Status st = OK;
-    uint32_t *rows = table->rows, candidates = 0;
 
-    for (uint32_t i = 0; i < *count; i++) {
-        uint32_t row = rows[i];
-        tuples[row] = walk(table, hashes[row], &table->at[row]);
-        if (tuples[row]) {
-            __builtin_prefetch(tuples[row]);
-            rows[candidates++] = row;
-            continue;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t row = table->rejected[i];
+        uint64_t hash = hashes[row], at = table->at[row];
+        Tuple tuple = walk(table, hash, &at);
+        if (tuple) {
+            __builtin_prefetch(tuple);
+            table->at[row] = at;
+            table->rows[(*candidates)++] = row;
+        } else {
+            TRY(take_new(ctx, table, hash, at, &tuple));
+            table->fresh[table->fresh_count++] = row;
         }
-        TRY(take_new(ctx, table, hashes[row], table->at[row], &tuples[row]));
-        table->fresh[(*fresh_count)++] = row;
+        tuples[row] = tuple;
     }
-    *count = candidates;
 done:
     return st;
 }
@@ -199,31 +246,24 @@ static Status find(Ctx *ctx, AggTable *table, const Batch *keys, const uint64_t 
                    Tuple *tuples)
 {
     Status st = OK;
-    uint32_t count = keys->rows_count, fresh_all = 0;
 
-    TRY(reserve(ctx, table, count));
-    for (uint32_t row = 0; row < count; row++) {
-        table->rows[row] = row;
-        table->at[row] = hashes[row] & table->mask;
+    TRY(reserve(ctx, table, keys->rows_count));
+    if (table->separates_parts && !table->open_chunks && table->tuples.count > MIXED_TUPLES_MAX) {
+        table->open_chunks = scope_new_array(table->tuples.scope, TupleChunk *, AGG_PARTS);
+        table->last_mixed = table->tuples.last;
     }
-    for (uint32_t row = 0; table->mask >= CACHED_SLOTS && row < count; row++)
-        prefetch_slot(table, hashes[row]);
-    uint32_t *fresh_first = table->fresh;
-    while (count) {
-        uint32_t fresh = 0;
-        table->fresh = fresh_first + fresh_all;
-        TRY(pass(ctx, table, hashes, &count, tuples, &fresh));
-        TupleRows made = {.tuples = tuples, .rows = table->fresh, .count = fresh};
-        for (uint32_t i = 0; i < table->layout.fields_count && fresh; i++)
+    uint32_t candidates = glance(table, hashes, keys->rows_count, tuples);
+    table->fresh_count = 0;
+    for (uint32_t count = keys->rows_count - candidates; count || candidates; candidates = 0) {
+        uint32_t before = table->fresh_count;
+        TRY(pass(ctx, table, hashes, count, tuples, &candidates));
+        TupleRows made = {tuples, table->fresh + before, table->fresh_count - before};
+        for (uint32_t i = 0; i < table->layout.fields_count && made.count; i++)
             TRY(tuple_scatter(ctx, &table->tuples, i, &keys->columns[i], &made));
-        fresh_all += fresh;
-        count = compare(table, keys, table->rows, count, tuples);
-        memcpy(table->rows, table->rejected, count * sizeof *table->rows);
+        count = compare(table, keys, table->rows, candidates, tuples);
         for (uint32_t i = 0; i < count; i++)
-            table->at[table->rows[i]] = (table->at[table->rows[i]] + 1) & table->mask;
+            table->at[table->rejected[i]] = (table->at[table->rejected[i]] + 1) & table->mask;
     }
-    table->fresh = fresh_first;
-    table->fresh_count = fresh_all;
 done:
     return st;
 }
@@ -325,6 +365,7 @@ static uint32_t compare_tuples(AggTable *table, const Tuple *tuples, const Tuple
     TupleMatch match = {.layout = &table->layout,
                         .tuples = (Tuple const *)there,
                         .nulls_equal = true,
+                        .is_scattered = true,
                         .rejected = table->rejected};
     Vector v;
 
@@ -391,7 +432,7 @@ uint32_t agg_scan_next(AggScan *scan, Tuple *out, uint32_t rows_max)
 
     for (; count < rows_max && scan->adopted < table->adopted_count; count++) {
         out[count] = table->adopted[scan->adopted++];
-        __builtin_prefetch(out[count]); /* they lie anywhere */
+        prefetch_far(out[count] + MIN(table->layout.extra_at, width - 1)); /* they lie anywhere */
     }
     while (scan->chunk && count < rows_max) {
         uint32_t take = MIN(scan->chunk->count - scan->at, rows_max - count);

@@ -22,6 +22,11 @@ typedef struct AggTable {
     uint64_t mask;
     Scope *slots_scope;     /* of many slots: given back when they grow */
     uint64_t keys_expected; /* if there are many; 0: who knows */
+    /* Once the tuples are many, each further chunk holds those of one part. A merge then reads them
+       in sequence, but they are no longer in the order of their arrival. */
+    bool separates_parts;
+    TupleChunk **open_chunks;     /* by part; NULL: not yet */
+    const TupleChunk *last_mixed; /* the last chunk before those */
     /* of a batch */
     uint64_t *hashes;
     uint64_t *at;
@@ -46,10 +51,13 @@ AggTable *agg_table_new(Scope *scope, const SqlType *types, uint32_t keys_count,
    `hashes` NULL: they are computed. */
 Status agg_table_find(Ctx *ctx, AggTable *table, const Batch *keys, const uint64_t *hashes,
                       Tuple *tuples);
-/* The same for a batch of only the keys, faster if they are integers. It may keep `bytes_max` more;
-   `scope` is for the batch. */
+/* The same for a batch of only the keys, faster for runs and integers. It may keep `bytes_max`
+   more; `scope` is for the batch. */
 Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batch *keys,
                              size_t bytes_max, Tuple *tuples);
+/* The same for integer keys without NULLs that come in order. Nothing is hashed, so the table can
+   only be scanned. */
+Status agg_table_find_sorted(Ctx *ctx, AggTable *table, const Batch *keys, Tuple *tuples);
 /* As agg_table_find, but nothing is added: NULL for a key that is not there. */
 void agg_table_lookup(AggTable *table, const Batch *keys, const uint64_t *hashes, Tuple *tuples);
 /* Adds the keys that are not there. */
@@ -100,6 +108,16 @@ static inline uint64_t agg_tuple_hash(const uint8_t *tuple)
 static inline void *agg_tuple_states(const AggTable *table, Tuple tuple)
 {
     return tuple + table->layout.extra_at;
+}
+
+static inline void agg_clear_states(uint8_t *states, uint32_t bytes)
+{
+    if (bytes >= 16 && bytes <= 32) { /* two stores instead of a call */
+        memset(states, 0, 16);
+        memset(states + bytes - 16, 0, 16);
+    } else if (bytes) {
+        memset(states, 0, bytes);
+    }
 }
 
 /* Hashes of the first `columns` columns of a batch. */

@@ -6,6 +6,7 @@
 #include "exec/eval/eval.h"
 
 #include "base/scratch.h"
+#include "base/select.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/exchange.h"
 #include "types/array.h"
@@ -116,9 +117,11 @@ static void merge_one(uint64_t *into, const Vector *v, uint32_t rows)
             memset(into, 0, bitmap_words(rows) * sizeof(uint64_t));
         return;
     }
-    for (uint32_t row = 0; row < rows; row++) {
-        uint64_t bit = bitmap_get(v->validity, v->indexes[row]);
-        into[row >> 6] &= ~((uint64_t)(!bit) << (row & 63));
+    for (uint32_t first = 0; first < rows; first += 64) {
+        uint64_t nulls = 0;
+        for (uint32_t row = MIN(first + 64, rows); row-- > first;)
+            nulls = nulls << 1 | !bitmap_get(v->validity, v->indexes[row]);
+        into[first / 64] &= ~nulls;
     }
 }
 
@@ -600,53 +603,6 @@ done:
     return st;
 }
 
-typedef uint32_t Rows4 __attribute__((vector_size(16)));
-
-/* Writes those of four rows whose bits are set, and anything behind them; how many there are. */
-static ALWAYS_INLINE uint32_t select_4(uint32_t row, uint32_t bits, uint32_t *out)
-{
-    static const Rows4 places[16] = {{0},    {0},       {1},       {0, 1},      {2},    {0, 2},
-                                     {1, 2}, {0, 1, 2}, {3},       {0, 3},      {1, 3}, {0, 1, 3},
-                                     {2, 3}, {0, 2, 3}, {1, 2, 3}, {0, 1, 2, 3}};
-    Rows4 selected = places[bits] + row;
-
-    memcpy(out, &selected, sizeof selected);
-    return (uint32_t)__builtin_popcount(bits);
-}
-
-uint32_t eval_select_bytes(const uint8_t *values, uint32_t rows, uint32_t *out)
-{
-    uint32_t count = 0, row = 0, bytes;
-
-    for (; row + 4 <= rows; row += 4) {
-        memcpy(&bytes, values + row, sizeof bytes);
-        count += select_4(row, bytes * 0x01020408u >> 24, out + count); /* byte i is bit i */
-    }
-    for (; row < rows; row++) {
-        out[count] = row;
-        count += values[row];
-    }
-    return count;
-}
-
-/* The same of a dictionary's values. */
-static uint32_t select_codes(const uint8_t *values, const uint32_t *codes, uint32_t rows,
-                             uint32_t *out)
-{
-    uint32_t count = 0, row = 0;
-
-    for (; row + 4 <= rows; row += 4) {
-        uint32_t bits = values[codes[row]] | values[codes[row + 1]] << 1 |
-                        values[codes[row + 2]] << 2 | values[codes[row + 3]] << 3;
-        count += select_4(row, bits, out + count);
-    }
-    for (; row < rows; row++) {
-        out[count] = row;
-        count += values[codes[row]];
-    }
-    return count;
-}
-
 uint32_t eval_select_true(const Vector *v, uint32_t rows, uint32_t *out)
 {
     const uint8_t *values = v->values;
@@ -659,17 +615,11 @@ uint32_t eval_select_true(const Vector *v, uint32_t rows, uint32_t *out)
             out[row] = row;
         return rows;
     }
-    if (v->form == VECTOR_FLAT && v->validity == NULL)
-        return eval_select_bytes(values, rows, out);
-    if (v->form == VECTOR_DICT && v->validity == NULL)
-        return select_codes(values, v->indexes, rows, out);
-    uint32_t row = 0, bytes;
-    for (; v->form == VECTOR_FLAT && row + 4 <= rows; row += 4) {
-        memcpy(&bytes, values + row, sizeof bytes);
-        uint32_t bits = (bytes & 0x01010101u) * 0x01020408u >> 24; /* a NULL has any byte */
-        count += select_4(row, bits & (uint32_t)(v->validity[row / 64] >> row % 64), out + count);
-    }
-    for (; row < rows; row++) {
+    if (v->form == VECTOR_FLAT)
+        return select_bytes(values, v->validity, rows, out);
+    if (v->validity == NULL)
+        return select_indexed_bytes(values, v->indexes, rows, out);
+    for (uint32_t row = 0; row < rows; row++) {
         out[count] = row;
         count += eval_bool_at(v, row) == 1;
     }

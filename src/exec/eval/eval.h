@@ -56,9 +56,6 @@ static inline bool eval_is_value_error(Status st)
 /* Rows of a boolean vector that are true: indexes into `out` (room for `rows`); how many. */
 uint32_t eval_select_true(const Vector *v, uint32_t rows, uint32_t *out);
 
-/* The same of bytes that are 0 or 1. */
-uint32_t eval_select_bytes(const uint8_t *values, uint32_t rows, uint32_t *out);
-
 /* --- conjunctions as filters -------------------------------------------------------------------
  */
 

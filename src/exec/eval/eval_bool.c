@@ -2,6 +2,8 @@
 //
 // AND, OR, NOT and the tests of one value. AND and OR evaluate an argument only on the rows that
 // the arguments before it left undecided.
+#include "base/select.h"
+#include "base/vectorize.h"
 #include "exec/eval/eval.h"
 
 /* How a row stands in an AND or OR. */
@@ -12,6 +14,19 @@ typedef struct Logic {
     uint8_t *rows;
 } Logic;
 
+/* logic_take for a flat argument without NULLs, of all rows. */
+VECTORIZED static uint32_t take_all(Logic logic, const uint8_t *values, uint32_t rows,
+                                    uint32_t *left)
+{
+    uint8_t undecided[BATCH_ROWS_MAX];
+
+    for (uint32_t row = 0; row < rows; row++) {
+        undecided[row] = (values[row] != 0) != logic.decisive;
+        logic.rows[row] ^= (logic.rows[row] ^ logic.decisive) & (undecided[row] - 1);
+    }
+    return select_bytes(undecided, NULL, rows, left);
+}
+
 /* Takes the argument's values for rows at[0..rows) (NULL: all); writes the undecided to `left`. */
 static uint32_t logic_take(const Logic *logic, const Vector *v, const uint32_t *at, uint32_t rows,
                            uint32_t *left)
@@ -20,6 +35,8 @@ static uint32_t logic_take(const Logic *logic, const Vector *v, const uint32_t *
     const Vector own = *v; /* byte stores could alias the original */
     uint8_t *states = logic->rows, decisive = logic->decisive;
 
+    if (!at && own.form == VECTOR_FLAT && !own.validity)
+        return take_all(*logic, own.values, rows, left);
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t row = at ? at[i] : i;
         bool is_null = vector_is_null(&own, i);

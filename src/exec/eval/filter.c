@@ -9,6 +9,8 @@
 #include "exec/eval/eval.h"
 
 #include "base/scratch.h"
+#include "base/select.h"
+#include "base/vectorize.h"
 #include "exec/fast_paths.h"
 #include "os/clock.h"
 
@@ -17,7 +19,7 @@
 #define MEASURE_BATCHES 8
 #define MEASURE_ROWS    64
 /* All rows are looked at while more than one of so many is left. */
-#define DENSE_SHARE     4
+#define DENSE_SHARE     8
 #define COSTLY_MIN      50 /* the declared cost of a routine */
 
 typedef struct Conjunct {
@@ -167,33 +169,24 @@ done:
     return st;
 }
 
-/* How many of the bytes, 0 or 1, are 1. */
-static uint32_t count_true(const uint8_t *bytes, uint32_t rows)
+/* Clears the bytes of the rows for which `v` is not true. Returns how many are left. */
+VECTORIZED static uint32_t pass_rows(uint8_t *passed, Vector v, uint32_t rows)
 {
-    uint32_t count = 0, row = 0;
+    const uint8_t *values = v.values;
+    uint16_t count = 0;
 
-    for (; row + 8 <= rows; row += 8) {
-        uint64_t word;
-
-        memcpy(&word, bytes + row, sizeof word);
-        count += (uint32_t)__builtin_popcountll(word);
+    if (v.form != VECTOR_FLAT) {
+        for (uint32_t row = 0; row < rows; row++)
+            count += passed[row] &= eval_bool_at(&v, row) == 1;
+        return count;
     }
-    for (; row < rows; row++)
-        count += bytes[row];
+    for (uint32_t first = 0; v.validity && first < rows; first += 64) {
+        for (uint64_t nulls = ~v.validity[first / 64]; nulls; nulls &= nulls - 1)
+            passed[first + (uint32_t)__builtin_ctzll(nulls)] = 0;
+    }
+    for (uint32_t row = 0; row < rows; row++)
+        count += passed[row] &= values[row];
     return count;
-}
-
-static void pass_rows(uint8_t *passed, const Vector *v, uint32_t rows)
-{
-    const uint8_t *values = v->values;
-
-    if (v->form == VECTOR_FLAT && v->validity == NULL) {
-        for (uint32_t row = 0; row < rows; row++)
-            passed[row] &= values[row];
-    } else {
-        for (uint32_t row = 0; row < rows; row++)
-            passed[row] &= eval_bool_at(v, row) == 1;
-    }
 }
 
 /* Evaluates the first conjuncts on all rows, as long as that is quick: how many, and how many rows
@@ -212,8 +205,7 @@ static Status run_dense(Worker *worker, Filter *filter, bool measured, const Bat
     for (; i < filter->count && filter->conjuncts[i].dense && *left > rows / DENSE_SHARE; i++) {
         Conjunct *c = &filter->conjuncts[i];
         TRY(run_conjunct(worker, c, measured, in, &v));
-        pass_rows(filter->passed, v, rows);
-        uint32_t count = count_true(filter->passed, rows);
+        uint32_t count = pass_rows(filter->passed, *v, rows);
         c->rows_in += measured ? *left : 0;
         c->rows_out += measured ? count : 0;
         *left = count;
@@ -256,7 +248,7 @@ Status filter_run(Worker *worker, Filter *filter, const Batch *in, Batch *out,
             uint32_t *now = filter_indexes(worker, filter, which, input.rows_count);
             kept = now;
             which ^= 1;
-            eval_select_bytes(filter->passed, input.rows_count, now);
+            select_bytes(filter->passed, NULL, input.rows_count, now);
             batch_slice(out, worker->batch, &input, kept, count);
         }
     }

@@ -6,9 +6,11 @@
 #include "exec/join/hash_join.h"
 
 #include "base/scratch.h"
+#include "base/select.h"
 #include "exec/agg/agg_table.h"
 #include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
+#include "types/nulls.h"
 
 typedef struct BuildState {
     KeyEval keys;
@@ -53,15 +55,18 @@ static void split_nulls(const HashJoin *self, KeyEval *keys, uint32_t rows)
         keys->count = rows;
         return;
     }
-    for (uint32_t row = 0; row < rows; row++) {
-        bool is_null = false;
-        for (uint32_t i = 0; i < self->keys_count; i++)
-            is_null |= !hash_join_null_safe(self, i) && vector_is_null(&keys->columns[i], row);
-        if (is_null)
-            keys->null_rows[keys->null_count++] = row;
-        else
-            keys->rows[keys->count++] = row;
+    uint8_t is_valid[BATCH_ROWS_MAX];
+    memset(is_valid, 1, rows);
+    for (uint32_t i = 0; i < self->keys_count; i++) {
+        uint32_t count =
+            hash_join_null_safe(self, i) ? 0 : vector_select_nulls(&keys->columns[i], rows, all);
+        for (uint32_t k = 0; k < count; k++)
+            is_valid[all[k]] = 0;
     }
+    keys->count = select_bytes(is_valid, NULL, rows, all);
+    for (uint32_t row = 0; row < rows; row++)
+        is_valid[row] ^= 1;
+    keys->null_count = select_bytes(is_valid, NULL, rows, keys->null_rows);
 }
 
 Status key_eval_run(Worker *worker, const HashJoin *self, KeyEval *keys, const Batch *in)

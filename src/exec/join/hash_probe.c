@@ -5,6 +5,7 @@
 // input's end), tested against the rest of the condition, and pushed on: probe columns as a slice,
 // build columns copied out of the tuples.
 #include "base/scratch.h"
+#include "base/vectorize.h"
 #include "exec/join/hash_join.h"
 
 /* The buckets of a smaller table stay in the processor's cache. */
@@ -200,7 +201,7 @@ static uint32_t find_chains(ProbeState *state)
     uint32_t *active = state->active, count = 0;
 
     for (uint32_t i = 0; table.count > CACHED_TUPLES && i < keys.count; i++)
-        __builtin_prefetch((const void *)&table.buckets[keys.hashes[keys.rows[i]] & table.mask]);
+        prefetch_far((const void *)&table.buckets[keys.hashes[keys.rows[i]] & table.mask]);
     for (uint32_t i = 0; i < keys.count; i++) {
         uint32_t row = keys.rows[i];
         Tuple tuple = hash_table_chain(&table, keys.hashes[row]);
@@ -210,7 +211,7 @@ static uint32_t find_chains(ProbeState *state)
     }
     /* Never of NULL: that costs a page walk each time. */
     for (uint32_t i = 0; table.count > CACHED_TUPLES && i < count; i++)
-        __builtin_prefetch(current[active[i]]);
+        prefetch_far(current[active[i]]);
     return count;
 }
 
@@ -259,7 +260,7 @@ static uint32_t advance(ProbeState *state, uint32_t active, bool satisfied_leave
         count += next != NULL && !(satisfied_leave && matched[row]);
     }
     for (uint32_t i = 0; i < count; i++)
-        __builtin_prefetch(current[rows[i]]);
+        prefetch_far(current[rows[i]]);
     return count;
 }
 

@@ -3,6 +3,7 @@
 // Linking: chunks of tuples are claimed one by one; each tuple is pushed onto its bucket's chain
 // with a compare-and-swap. See hash_table.h.
 #include "exec/join/hash_table.h"
+#include "base/vectorize.h"
 
 #define BUCKETS_MIN       256
 #define PARALLEL_ROWS_MIN 50000
@@ -60,17 +61,31 @@ static void set_distances(const HashTable *table, const TupleChunk *chunk)
         build_tuple(tuple)->hash = key_span_distance(&table->span, field, tuple);
 }
 
-static void set_present(HashTable *table, const TupleChunk *chunk)
+static void set_bits(uint64_t *word, uint64_t bits, bool alone)
+{
+    if (alone)
+        *word |= bits;
+    else if (~__atomic_load_n(word, __ATOMIC_RELAXED) & bits)
+        __atomic_fetch_or(word, bits, __ATOMIC_RELAXED);
+}
+
+static void set_present(HashTable *table, const TupleChunk *chunk, bool alone)
 {
     const TupleField *field = &table->layout.fields[table->key_field];
+    uint32_t width = table->layout.tuple_bytes;
     Tuple tuple = chunk->tuples;
+    uint64_t word = 0, bits = 0; /* sorted keys share words */
 
-    for (uint32_t i = 0; i < chunk->count; i++, tuple += table->layout.tuple_bytes) {
+    for (uint32_t i = 0; i < chunk->count; i++, tuple += width) {
         uint64_t at = key_span_distance(&table->span, field, tuple);
-        uint64_t *word = &table->present[at / 64], bit = UINT64_C(1) << (at % 64);
-        if ((__atomic_load_n(word, __ATOMIC_RELAXED) & bit) == 0)
-            __atomic_fetch_or(word, bit, __ATOMIC_RELAXED);
+        if (at / 64 != word) {
+            set_bits(&table->present[word], bits, alone);
+            word = at / 64;
+            bits = 0;
+        }
+        bits |= UINT64_C(1) << (at % 64);
     }
+    set_bits(&table->present[word], bits, alone);
 }
 
 static void link_chunk(HashTable *table, const TupleChunk *chunk, bool alone)
@@ -78,10 +93,12 @@ static void link_chunk(HashTable *table, const TupleChunk *chunk, bool alone)
     uint32_t width = table->layout.tuple_bytes;
     Tuple tuple = chunk->tuples;
 
+    for (uint32_t i = 0; !alone && i < chunk->count; i++) /* atomics wait for each miss */
+        prefetch_far(tuple + (size_t)i * width);
     if (table->dense)
         set_distances(table, chunk);
     else if (table->present)
-        set_present(table, chunk);
+        set_present(table, chunk, alone);
     for (uint32_t i = 0; i < chunk->count; i++, tuple += width) {
         if (i + AHEAD < chunk->count) {
             const BuildTuple *next = build_tuple(tuple + (size_t)AHEAD * width);
@@ -156,14 +173,18 @@ done:
 }
 
 /* Of a dense table, whose buckets lie in the same order. */
-static void note_present(HashTable *table)
+VECTORIZED static void note_present(HashTable *table)
 {
+    const uint64_t *buckets = (const uint64_t *)table->buckets; /* linking has ended */
     uint64_t values = key_span_values(&table->span), chains = 0;
 
-    for (uint64_t i = 0; i < values; i++)
-        table->present[i / 64] |= (uint64_t)(table->buckets[i] != 0) << (i % 64);
-    for (uint64_t i = 0; i <= values / 64; i++)
-        chains += (uint64_t)__builtin_popcountll(table->present[i]);
+    for (uint64_t first = 0; first < values; first += 64) {
+        uint64_t word = 0, count = MIN(values - first, 64);
+        for (uint64_t i = 0; i < count; i++)
+            word |= (uint64_t)(buckets[first + i] != 0) << i;
+        table->present[first / 64] = word;
+        chains += (uint64_t)__builtin_popcountll(word);
+    }
     table->is_unique = chains == table->count;
 }
 

@@ -52,8 +52,10 @@ static inline Tuple hash_table_chain(const HashTable *table, uint64_t hash)
 {
     uint64_t bucket =
         atomic_load_explicit(&table->buckets[hash & table->mask], memory_order_relaxed);
+    uint64_t has_tag =
+        -(uint64_t)((bucket & hash_table_tag(hash)) != 0); /* a branch would be mispredicted */
 
-    return bucket & hash_table_tag(hash) ? (Tuple)(uintptr_t)(bucket & HASH_ADDRESS_MASK) : NULL;
+    return (Tuple)(uintptr_t)(bucket & HASH_ADDRESS_MASK & has_tag);
 }
 
 static inline BuildTuple *build_tuple(Tuple tuple)

@@ -12,6 +12,7 @@
 #include "exec/join/hash_join.h"
 
 #define ROWS_TO_JUDGE 16384
+#define STRICT_SHARE  0.125
 
 /* A join whose keys are looked for further and further down. */
 typedef struct FilterSearch {
@@ -217,6 +218,26 @@ static uint32_t select_chained(const HashTable *from, const uint64_t *hashes, ui
     return kept;
 }
 
+static bool tests_bits(const JoinFilterState *state)
+{
+    return state->filter->join->table.present && !state->hashes_keys;
+}
+
+JoinFilterState *join_filter_strictest(JoinFilterState *states, uint32_t count)
+{
+    JoinFilterState *best = NULL;
+    double least = STRICT_SHARE;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (states[i].off || states[i].rows_in < BATCH_ROWS_MAX || !tests_bits(&states[i]))
+            continue;
+        double share = (double)states[i].rows_out / (double)states[i].rows_in;
+        best = share < least ? &states[i] : best;
+        least = MIN(least, share);
+    }
+    return best;
+}
+
 bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, uint32_t *count)
 {
     const JoinFilter *filter = state->filter;
@@ -229,7 +250,7 @@ bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, 
         return false;
     for (uint32_t i = 0; i < filter->keys_count; i++)
         state->keys[i] = in->columns[filter->slots[i]];
-    bool uses_bits = table->present && !state->hashes_keys;
+    bool uses_bits = tests_bits(state);
     if (uses_bits) {
         kept = key_span_select(&table->span, table->present, keys.columns, in->rows_count, out);
     } else {

@@ -34,6 +34,8 @@ typedef struct JoinFilterState {
 
 /* All filters of a scan; *count may be 0. */
 JoinFilterState *join_filters_of(Worker *worker, const Plan *scan, uint32_t *count);
+/* Of those that only test a bit for each row, the one that has kept fewest, if that is few. */
+JoinFilterState *join_filter_strictest(JoinFilterState *states, uint32_t count);
 /* The rows of `in` (its key columns are set) that may have a match, into `out`; false: all. */
 bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, uint32_t *count);
 

@@ -5,6 +5,7 @@
 // outside overflows. Called by the join's build and probe (hash_build.c, hash_table.c), and by
 // scans that feed it.
 #include "exec/join/key_span.h"
+#include "base/select.h"
 #include "base/vectorize.h"
 
 bool key_span_suits(SqlType type)
@@ -75,49 +76,13 @@ void key_span_distances(const KeySpan *span, const Vector *from, uint32_t rows, 
     find_distances(span, from, rows, out);
 }
 
-uint64_t key_span_distance(const KeySpan *span, const TupleField *field, const uint8_t *tuple)
-{
-    const void *at = tuple + field->offset;
-    int64_t value;
-
-    switch (field->phys) {
-    case PHYS_INT16: value = *(const int16_t *)at; break;
-    case PHYS_INT32: value = *(const int32_t *)at; break;
-    default: value = *(const int64_t *)at; break;
-    }
-    return (uint64_t)value - (uint64_t)span->low;
-}
-
-#define SELECT(T, row_at)                                                     \
-    _Pragma("GCC unroll 4") for (uint32_t row = 0; row < rows; row++)         \
-    {                                                                         \
-        uint64_t at = (uint64_t)(int64_t)((const T *)v.values)[row_at] - low; \
-        at = MIN(at, count);                                                  \
-        out[kept] = row;                                                      \
-        kept += present[at / 64] >> (at % 64) & 1;                            \
-    }
-
-VECTORIZED static uint32_t select_present(const KeySpan *span, const uint64_t *present, Vector v,
-                                          uint32_t rows, uint32_t *out)
-{
-    uint64_t low = (uint64_t)span->low, count = key_span_values(span), kept = 0;
-
-    if (v.phys == PHYS_INT32 && v.form == VECTOR_FLAT) {
-        SELECT(int32_t, row)
-    } else if (v.phys == PHYS_INT64 && v.form == VECTOR_FLAT) {
-        SELECT(int64_t, row)
-    } else if (v.phys == PHYS_INT32) {
-        SELECT(int32_t, vector_index(&v, row))
-    } else if (v.phys == PHYS_INT64) {
-        SELECT(int64_t, vector_index(&v, row))
-    } else {
-        SELECT(int16_t, vector_index(&v, row))
-    }
-    return (uint32_t)kept;
-}
-
 uint32_t key_span_select(const KeySpan *span, const uint64_t *present, const Vector *v,
                          uint32_t rows, uint32_t *out)
 {
-    return select_present(span, present, *v, rows, out);
+    static const uint32_t first_row[BATCH_ROWS_MAX];
+    Integers keys = {v->values, phys_size[v->phys], NULL};
+
+    if (v->form != VECTOR_FLAT)
+        keys.indexes = v->form == VECTOR_DICT ? v->indexes : first_row;
+    return select_members((IntegerSet){span->low, key_span_values(span), present}, keys, rows, out);
 }

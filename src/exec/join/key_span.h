@@ -27,6 +27,18 @@ void key_span_distances(const KeySpan *span, const Vector *v, uint32_t rows, uin
 uint32_t key_span_select(const KeySpan *span, const uint64_t *present, const Vector *v,
                          uint32_t rows, uint32_t *out);
 /* The distance of a value that lies within. */
-uint64_t key_span_distance(const KeySpan *span, const TupleField *field, const uint8_t *tuple);
+static inline uint64_t key_span_distance(const KeySpan *span, const TupleField *field,
+                                         const uint8_t *tuple)
+{
+    const void *at = tuple + field->offset;
+    int64_t value;
+
+    switch (field->phys) {
+    case PHYS_INT16: value = *(const int16_t *)at; break;
+    case PHYS_INT32: value = *(const int32_t *)at; break;
+    default: value = *(const int64_t *)at; break;
+    }
+    return (uint64_t)value - (uint64_t)span->low;
+}
 
 #endif

@@ -5,8 +5,8 @@
 // registers. See codes.h.
 #include "storage/ann/codes.h"
 
+#include "base/pages.h"
 #include "base/vectorize.h"
-#include "os/pages.h"
 #include "types/contrib/embedding.h"
 
 #include <float.h>

@@ -3,10 +3,15 @@
 // Encoding a column chunk, once, and reading vectors out of it, in tight loops over one width each.
 // See chunk.h. Any thread.
 #include "storage/cache/chunk.h"
+#include "base/scratch.h"
 #include "base/vectorize.h"
 
-/* Readable bytes before a string: the last 16 that end with a short one are loaded as a whole. */
+/* Readable bytes before and after the strings, since a view is loaded as a whole. */
 #define STRING_MARGIN 16
+#define LINE_BYTES    64
+/* The processor's own prefetching stops at the end of each page. */
+#define AHEAD_BYTES   4096
+#define STEP_ROWS     64
 
 /* --- encoding: integers --------------------------------------------------------------------- */
 
@@ -229,8 +234,9 @@ static Status make_strings(Ctx *ctx, Scope *scope, const Vector *v, Chunk *out)
     }
     if (bytes > UINT32_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a row group has more than 4 GiB of one column");
-    TRY(scope_alloc_data(ctx, scope, bytes + STRING_MARGIN, &heap));
+    TRY(scope_alloc_data(ctx, scope, STRING_MARGIN + bytes + STRING_MARGIN, &heap));
     memset(heap, 0, STRING_MARGIN);
+    memset((char *)heap + STRING_MARGIN + bytes, 0, STRING_MARGIN);
     if (!same)
         TRY(scope_alloc_data(ctx, scope, out->rows_count * sizeof(uint32_t), &ends));
     char *at = (char *)heap + STRING_MARGIN;
@@ -302,22 +308,30 @@ typedef struct Pick {
     uint32_t count;
 } Pick;
 
-#define DEFINE_WIDEN(name, T, W)                                                 \
-    VECTORIZED static void name(const Chunk *chunk, const Pick *pick, void *out) \
-    {                                                                            \
-        const W *from = (const W *)chunk->values + pick->first;                  \
-        const uint32_t *rows = pick->rows;                                       \
-        uint32_t count = pick->count;                                            \
-        uint64_t base = (uint64_t)chunk->base;                                   \
-        T *to = out;                                                             \
-                                                                                 \
-        if (rows) {                                                              \
-            for (uint32_t i = 0; i < count; i++)                                 \
-                to[i] = (T)(int64_t)(from[rows[i]] + base);                      \
-        } else {                                                                 \
-            for (uint32_t i = 0; i < count; i++)                                 \
-                to[i] = (T)(int64_t)(from[i] + base);                            \
-        }                                                                        \
+static ALWAYS_INLINE void fetch_ahead(const void *at, size_t bytes)
+{
+    for (size_t line = 0; line < bytes; line += LINE_BYTES)
+        prefetch_far((const void *)((uintptr_t)at + AHEAD_BYTES + line));
+}
+
+#define DEFINE_WIDEN(name, T, W)                                                          \
+    VECTORIZED static void name(const Chunk *chunk, const Pick *pick, void *restrict out) \
+    {                                                                                     \
+        const W *from = (const W *)chunk->values + pick->first;                           \
+        const uint32_t *rows = pick->rows;                                                \
+        size_t count = pick->count, i = 0;                                                \
+        uint64_t base = (uint64_t)chunk->base;                                            \
+        T *to = out;                                                                      \
+                                                                                          \
+        for (; !rows && i + STEP_ROWS <= count; i += STEP_ROWS) {                         \
+            fetch_ahead(from + i, STEP_ROWS * sizeof *from);                              \
+            for (size_t k = 0; k < STEP_ROWS; k++)                                        \
+                to[i + k] = (T)(int64_t)(from[i + k] + base);                             \
+        }                                                                                 \
+        for (; !rows && i < count; i++)                                                   \
+            to[i] = (T)(int64_t)(from[i] + base);                                         \
+        for (; i < count; i++)                                                            \
+            to[i] = (T)(int64_t)(from[rows[i]] + base);                                   \
     }
 #define DEFINE_WIDEN_FROM(W, bytes)                \
     DEFINE_WIDEN(widen_##bytes##_to_2, int16_t, W) \
@@ -355,6 +369,11 @@ static const Widen widen[4][5] = {
     {NULL, widen_8_to_2, widen_8_to_4, widen_8_to_8, widen_8_to_16},
 };
 
+static void read_integers(const Chunk *chunk, const Pick *pick, uint32_t size, void *out)
+{
+    (chunk->width ? widen[log_of(chunk->width)] : fill)[log_of(size)](chunk, pick, out);
+}
+
 /* --- reading: the other forms --------------------------------------------------------------- */
 
 #define DEFINE_PICK(name, T)                                          \
@@ -388,57 +407,46 @@ static void pick_plain(const Chunk *chunk, const Pick *pick, void *out)
     }
 }
 
-#define DEFINE_CODES(name, W)                                             \
-    static void name(const Chunk *chunk, const Pick *pick, uint32_t *out) \
-    {                                                                     \
-        const W *from = (const W *)chunk->values + pick->first;           \
-        const uint32_t *rows = pick->rows;                                \
-        uint32_t count = pick->count;                                     \
-                                                                          \
-        for (uint32_t i = 0; i < count; i++)                              \
-            out[i] = from[rows ? rows[i] : i];                            \
-    }
-DEFINE_CODES(codes_1, uint8_t)
-DEFINE_CODES(codes_2, uint16_t)
-DEFINE_CODES(codes_4, uint32_t)
-
-/* The bytes have STRING_MARGIN readable ones before them: a short string is one load of the 16
-   bytes that end where it does, shifted into place. */
+/* Loads as many bytes as a view can hold, so that nothing branches on the length. */
 static ALWAYS_INLINE void make_view(const char *bytes, uint32_t len, StrView *out)
 {
-    if (len > STRVIEW_INLINE_MAX) {
-        out->len = len;
-        memcpy(out->prefix, bytes, 4);
-        out->ptr = bytes;
-        return;
-    }
-    uint128_t word = 0;
-    if (len) {
-        memcpy(&word, bytes + len - 16, 16);
-        word >>= 8 * (16 - len);
-    }
-    word = word << 32 | len;
-    memcpy(out, &word, 16);
+    static const uint8_t ramp[2 * STRVIEW_INLINE_MAX] = {255, 255, 255, 255, 255, 255,
+                                                         255, 255, 255, 255, 255, 255};
+    const uint8_t *mask = ramp + STRVIEW_INLINE_MAX - MIN(len, STRVIEW_INLINE_MAX);
+    uint64_t rest, rest_mask, is_long = -(uint64_t)(len > STRVIEW_INLINE_MAX);
+    uint32_t prefix, prefix_mask;
+
+    memcpy(&prefix, bytes, sizeof prefix);
+    memcpy(&prefix_mask, mask, sizeof prefix);
+    memcpy(&rest, bytes + sizeof prefix, sizeof rest);
+    memcpy(&rest_mask, mask + sizeof prefix, sizeof rest);
+    uint64_t words[2] = {(uint64_t)(prefix & prefix_mask) << 32 | len,
+                         (rest & rest_mask & ~is_long) | ((uintptr_t)bytes & is_long)};
+    memcpy(out, words, sizeof words);
 }
 
 static void read_strings(const Chunk *chunk, const Pick *from, StrView *out)
 {
     const Pick pick = *from;
-    enum { LINE_BYTES = 64, PREFETCH_ROWS = 32 };
     const uint32_t *ends = chunk->ends;
     const char *bytes = chunk->bytes;
     uint32_t length = chunk->length;
 
+    if (ends && !pick.rows) {
+        for (uint32_t i = 0, start = pick.first ? ends[pick.first - 1] : 0; i < pick.count; i++) {
+            uint32_t end = ends[pick.first + i];
+
+            fetch_ahead(bytes + start, (size_t)2 * LINE_BYTES);
+            make_view(bytes + start, end - start, &out[i]);
+            start = end;
+        }
+        return;
+    }
     for (uint32_t i = 0; i < pick.count; i++) {
         uint32_t row = pick.first + (pick.rows ? pick.rows[i] : i);
 
         if (ends) {
             uint32_t start = row ? ends[row - 1] : 0;
-            /* Long values are too far apart for the processor's own prefetching. */
-            if (ends[row] - start >= LINE_BYTES && !pick.rows && i + PREFETCH_ROWS < pick.count) {
-                __builtin_prefetch(bytes + ends[row + PREFETCH_ROWS]);
-                __builtin_prefetch(bytes + ends[row + PREFETCH_ROWS] + LINE_BYTES);
-            }
             make_view(bytes + start, ends[row] - start, &out[i]);
         } else {
             make_view(bytes + (size_t)row * length, length, &out[i]);
@@ -456,10 +464,12 @@ static uint64_t *read_validity(const Chunk *chunk, const Pick *pick, const Chunk
     if (!chunk->validity)
         return NULL;
     if (pick->rows) {
-        memset(out, 0, words * sizeof *out);
-        for (uint32_t i = 0; i < pick->count; i++)
-            out[i >> 6] |= (uint64_t)bitmap_get(chunk->validity, pick->first + pick->rows[i])
-                           << (i & 63);
+        for (uint32_t first = 0; first < pick->count; first += 64) {
+            uint64_t word = 0;
+            for (uint32_t i = MIN(first + 64, pick->count); i-- > first;)
+                word = word << 1 | bitmap_get(chunk->validity, pick->first + pick->rows[i]);
+            out[first / 64] = word;
+        }
         return out;
     }
     uint32_t shift = pick->first & 63;
@@ -475,23 +485,27 @@ static uint64_t *read_validity(const Chunk *chunk, const Pick *pick, const Chunk
 
 /* --- reading -------------------------------------------------------------------------------- */
 
+/* A wide store that crosses a cache line costs as much as two. */
+static void *alloc_lines(Scope *scope, size_t bytes)
+{
+    if (bytes < AHEAD_BYTES)
+        return scope_alloc(scope, bytes);
+    char *at = scope_new_scratch(scope, char, bytes + LINE_BYTES);
+    return memset(at + -(uintptr_t)at % LINE_BYTES, 0, bytes);
+}
+
 void chunk_buffer_init(ChunkBuffer *out, Scope *scope, SqlType type, uint32_t rows)
 {
     PhysType phys = type_phys(type);
 
-    out->values = scope_alloc(scope, (size_t)phys_size[phys] * rows);
+    out->values = alloc_lines(scope, (size_t)phys_size[phys] * rows);
     out->validity = scope_new_array(scope, uint64_t, bitmap_words(rows));
-    out->indexes = phys == PHYS_STRING ? scope_new_array(scope, uint32_t, rows) : NULL;
+    out->indexes = phys == PHYS_STRING ? alloc_lines(scope, rows * sizeof(uint32_t)) : NULL;
 }
 
 static void read_codes(const Chunk *chunk, const Pick *pick, const ChunkBuffer *buffer, Vector *out)
 {
-    switch (chunk->width) {
-    case 0: memset(buffer->indexes, 0, pick->count * sizeof *buffer->indexes); break;
-    case 1: codes_1(chunk, pick, buffer->indexes); break;
-    case 2: codes_2(chunk, pick, buffer->indexes); break;
-    default: codes_4(chunk, pick, buffer->indexes); break;
-    }
+    read_integers(chunk, pick, sizeof *buffer->indexes, buffer->indexes);
     out->form = VECTOR_DICT;
     out->values = (void *)chunk->dictionary;
     out->indexes = buffer->indexes;
@@ -508,9 +522,8 @@ static void read_rows(const Chunk *chunk, const Pick *pick, const ChunkBuffer *b
     }
     out->values = buffer->values;
     out->validity = read_validity(chunk, pick, buffer);
-    uint32_t size_log = log_of(phys_size[chunk->phys]);
     if (chunk->form == CHUNK_INTEGERS)
-        (chunk->width ? widen[log_of(chunk->width)] : fill)[size_log](chunk, pick, buffer->values);
+        read_integers(chunk, pick, phys_size[chunk->phys], buffer->values);
     else if (chunk->form == CHUNK_STRINGS)
         read_strings(chunk, pick, buffer->values);
     else if (pick->rows)
@@ -534,6 +547,22 @@ void chunk_gather(const Chunk *chunk, const uint32_t *rows, uint32_t count,
     Pick pick = {.rows = rows, .count = count};
 
     read_rows(chunk, &pick, buffer, out);
+}
+
+void chunk_prefetch(const Chunk *chunk, const uint32_t *rows, uint32_t count)
+{
+    const char *values = chunk->form == CHUNK_STRINGS ? (const void *)chunk->ends : chunk->values;
+    size_t width = chunk->form == CHUNK_STRINGS ? sizeof *chunk->ends
+                   : chunk->form == CHUNK_PLAIN ? phys_size[chunk->phys]
+                                                : chunk->width;
+
+    if (values == NULL || count == 0)
+        return;
+    size_t first = rows[0] * width, last = rows[count - 1] * width;
+    if (last - first < (size_t)count * LINE_BYTES / 2) /* the processor finds a sequence itself */
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        prefetch_far(values + rows[i] * width);
 }
 
 uint32_t chunk_find_code(const Chunk *chunk, const Vector *v, uint32_t row)

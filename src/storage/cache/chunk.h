@@ -39,7 +39,7 @@ typedef struct Chunk {
     const uint64_t *validity; /* by row, NULL: no NULLs; CODES: of the dictionary */
     const StrView *dictionary;
     uint32_t dictionary_count;
-    /* STRINGS: the first byte, with 16 readable ones before it; ends by row, or NULL: each string
+    /* STRINGS: the bytes, with 16 readable ones on each side; ends by row, or NULL: each string
        has `length` bytes. */
     const char *bytes;
     const uint32_t *ends;
@@ -67,6 +67,8 @@ void chunk_read(const Chunk *chunk, uint32_t first, uint32_t count, const ChunkB
 /* The same for the rows that are named. */
 void chunk_gather(const Chunk *chunk, const uint32_t *rows, uint32_t count,
                   const ChunkBuffer *buffer, Vector *out);
+/* Starts to fetch what chunk_gather will read, so that the misses of several columns overlap. */
+void chunk_prefetch(const Chunk *chunk, const uint32_t *rows, uint32_t count);
 
 /* The number of v[row] in the dictionary of a chunk of codes; its length: it is not there. */
 uint32_t chunk_find_code(const Chunk *chunk, const Vector *v, uint32_t row);

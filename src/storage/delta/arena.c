@@ -6,7 +6,7 @@
 #include "storage/delta/arena.h"
 
 #include "base/memory.h"
-#include "os/pages.h"
+#include "base/pages.h"
 #include "os/thread.h"
 
 #define BLOCK_BYTES_MAX PAGES_HUGE_BYTES

@@ -493,6 +493,10 @@ static Status read_set(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows
         TRY(read_new_rows(ctx, set, rows, set->vectors));
     else if (set->expanded)
         set->rows_next = overflow_next_batch(NULL, 0, set->rows_next);
+    for (uint32_t i = 0; rows->file && rows->file_rows && i < set->count; i++) {
+        if (set->columns[i].chunk)
+            chunk_prefetch(set->columns[i].chunk, rows->file_rows, rows->count);
+    }
     for (uint32_t i = 0; !walk_is_bytes(rows) && i < set->count; i++) {
         if (is_one_run(rows))
             read_run(&set->columns[i], rows->runs, &set->columns[i].buffer, &set->vectors[i]);

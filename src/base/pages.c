@@ -2,7 +2,7 @@
 //
 // madvise with MADV_HUGEPAGE, which Debian's default ("madvise") heeds. A kernel without huge pages
 // refuses, which changes nothing. Any thread.
-#include "os/pages.h"
+#include "base/pages.h"
 
 #include <sys/mman.h>
 

@@ -2,8 +2,8 @@
 //
 // Advice to the kernel about memory that we hold: large arenas that are read at random ask for huge
 // pages. Only ever a hint: nothing depends on it. Any thread.
-#ifndef DBASPOT_OS_PAGES_H
-#define DBASPOT_OS_PAGES_H
+#ifndef DBASPOT_BASE_PAGES_H
+#define DBASPOT_BASE_PAGES_H
 
 #include "base/base.h"
 
