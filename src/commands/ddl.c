@@ -157,6 +157,7 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
         return ast->kind == AST_REINDEX_INDEX
                    ? ddl_upgrade_index(d, &ast->relation->name)
                    : ddl_unsupported(d, -1, "UPGRADE of anything but an index is", NULL);
+    TRY(ddl_check_database(d, 0));
     switch (ast->kind) {
     case AST_REINDEX_TABLE:
         if (!ddl_find(d, &ast->relation->name) && ddl_is_system_view(d, &ast->relation->name)) {

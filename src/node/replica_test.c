@@ -5,7 +5,9 @@
 // and stands in for the quorum.
 #include "node/node.h"
 #include "os/clock.h"
+#include "session/feature/feature.h"
 #include "session/own_session.h"
+#include "session/session_role.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -212,6 +214,32 @@ static void unconfirmed_commit_leaves_no_trace(void **state)
     expect_after_recovery(pair, IS_TRUE("sum(k) = 1 FROM t"));
 }
 
+/* Background work finds its object in one version of the catalog, and acts in a later one. */
+static void work_for_a_dropped_role_or_database_is_refused(void **state)
+{
+    Pair *pair = *state;
+    OwnSession worker = {0};
+    Ctx ctx = {0};
+
+    run(&pair->leader, "CREATE ROLE stays; CREATE ROLE goes");
+    run(&pair->leader, "CREATE DATABASE gone");
+    assert_int_equal(own_session_open(&ctx, pair->replica.node, STR("postgres"), STR("gone"),
+                                      STR("test"), &(SessionSink){0}, &worker),
+                     OK);
+    Catalog *catalog = session_catalog(worker.session);
+    Oid stays = catalog_role(catalog, STR("stays"))->object.oid;
+    Oid goes = catalog_role(catalog, STR("goes"))->object.oid;
+
+    run(&pair->leader, "DROP ROLE goes");
+    run(&pair->leader, "DROP DATABASE gone");
+    catalog_refresh(catalog);
+    assert_int_equal(session_become(worker.session, goes), E_UNDEFINED_OBJECT);
+    error_clear(session_ctx(worker.session));
+    assert_int_equal(session_become(worker.session, stays), E_INVALID_CATALOG_NAME);
+    session_close(worker.session);
+    expect_after_recovery(pair, IS_TRUE("count(*) = 0 FROM pg_database WHERE datname = 'gone'"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +247,7 @@ int main(void)
         cmocka_unit_test_setup(replica_snapshot_outlives_delete_load_and_truncate, open_pair),
         cmocka_unit_test_setup(recovery_completes_a_drop, open_pair),
         cmocka_unit_test_setup(unconfirmed_commit_leaves_no_trace, open_pair),
+        cmocka_unit_test_setup(work_for_a_dropped_role_or_database_is_refused, open_pair),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

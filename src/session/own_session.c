@@ -74,8 +74,8 @@ Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const 
     TRY(activity_begin_upkeep(ctx, own->session->activity));
     if (suits)
         return OK;
-    if (!catalog_by_oid(own->session->catalog, owner))
-        FAIL(ctx, E_UNDEFINED_OBJECT, "role %u was concurrently dropped", owner);
+    if (own->session->database != database->oid) /* another has taken its name */
+        FAIL(ctx, E_INVALID_CATALOG_NAME, "database with OID %u does not exist", database->oid);
     st = session_work_for(own->session, owner);
     if (st != OK)
         error_adopt(ctx, &own->session->ctx);

@@ -90,6 +90,15 @@ const RequestOrigin *session_origin(const Session *session)
     return &session->info.origin;
 }
 
+static void set_io_hooks(Session *session)
+{
+    session->io.reg_input = session_reg_input;
+    session->io.row_field = session_row_field;
+    session->io.search_definition = session_search_definition;
+    session->io.reg_output = session_reg_output;
+    session->io.reg_arg = session;
+}
+
 Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session **out)
 {
     Status st = OK;
@@ -140,16 +149,16 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
     replay_begin(session);
     nested_init(session);
-    session->io.reg_input = session_reg_input;
-    session->io.row_field = session_row_field;
-    session->io.search_definition = session_search_definition;
-    session->io.reg_output = session_reg_output;
-    session->io.reg_arg = session;
+    set_io_hooks(session);
     TRY(settings_set(ctx, session->settings, SETTING_APPLICATION_NAME, options->application_name));
     TRY(settings_set(ctx, session->settings, SETTING_SESSION_AUTHORIZATION, options->user));
     TRY(settings_set(ctx, session->settings, SETTING_ROLE, STR("none")));
     session_apply_settings(session);
     session_txn_abort(session); /* to the defaults */
+    /* Until it was in the activity list, DROP DATABASE could not see the session. */
+    if (!catalog_by_oid(session->catalog, session->database))
+        FAIL(ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
+             STR_ARGS(options->database));
     if (!options->background)
         session_apply_defaults(session);
     *out = session;

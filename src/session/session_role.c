@@ -131,11 +131,14 @@ void session_switch_role(Session *session, Oid role, bool restricted)
 Status session_become(Session *session, Oid role)
 {
     Status st = OK;
-    Str name = catalog_by_oid(session->catalog, role)->name;
+    const Object *object = catalog_by_oid(session->catalog, role);
 
     ASSERT(session->options.background && session->txn == NULL);
+    if (object == NULL)
+        FAIL(&session->ctx, E_UNDEFINED_OBJECT, "role %u was concurrently dropped", role);
     session->login_role = role;
-    TRY(settings_set(&session->ctx, session->settings, SETTING_SESSION_AUTHORIZATION, name));
+    TRY(settings_set(&session->ctx, session->settings, SETTING_SESSION_AUTHORIZATION,
+                     object->name));
     session_apply_role(session);
     TRY(tenancy_enter(&session->ctx, session, session->catalog));
     session_switch_role(session, role, true);

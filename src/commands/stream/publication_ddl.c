@@ -341,7 +341,7 @@ Status ddl_publication(Ddl *d, const AstReplication *ast)
         TRY(ddl_class_open(d, AST_OBJ_PUBLICATION, &(AstObject){.name.name = ast->name}, &found));
         publication = *(const Publication *)found;
     } else {
-        TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, d->bind->database), ACL_CREATE));
+        TRY(ddl_check_database(d, ACL_CREATE));
         publication.head.object = ddl_new_object(d, OBJECT_PUBLICATION, 0, ast->name);
         ddl_permit(d, publication.head.object.oid);
     }

@@ -123,6 +123,9 @@ Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog)
     Oid tenant = catalog_tenant_of(catalog, session->login_role);
     const Object *database = catalog_by_oid(catalog, session->database);
 
+    if (database == NULL)
+        return error_raise(ctx, E_INVALID_CATALOG_NAME, "database with OID %u does not exist",
+                           session->database);
     if (catalog_tenant_of(catalog, database->oid) != tenant &&
         !acl_is_superuser(catalog, session->login_role))
         return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%s\"",
