@@ -548,6 +548,7 @@ static Status add_like_index(CreateTable *t, const LikeIndex *like)
         if (index->columns[i].column == UINT32_MAX) {
             AstNode *expr;
             TRY(sql_parse_expr(d->ctx, d->scope, index->columns[i].expr_sql, &expr));
+            ddl_display_tree(d->bind, d->scope, &expr);
             spec.name_parts[i] = ddl_name_part(expr);
             continue;
         }
