@@ -163,6 +163,29 @@ static void make_small(void)
     run("INSERT INTO i VALUES (1, 1, 5), (2, 1, 7), (3, 2, 20), (4, NULL, 1)");
 }
 
+static void small_subqueries_are_hashed_in_order(void **state UNUSED)
+{
+    const char *sql = "SELECT aid FROM acc WHERE bal % 1000 = 0 OR aid IN (SELECT bid FROM acc "
+                      "WHERE aid IN (1, 2)) "
+                      "ORDER BY aid LIMIT 3";
+
+    expect(plan_of(sql), "Hash Mark Join");
+    expect_no(plan_of(sql), "Sort");
+    assert_string_equal(answer(sql, ","), "1,2,1000");
+}
+
+static void a_second_value_can_empty_a_range(void **state UNUSED)
+{
+    const char *sql =
+        "SELECT count(*) FROM acc WHERE bid = current_setting('app.bid')::int AND bid = 7";
+
+    run("SET app.bid = 7");
+    expect(plan_of(sql), "Index Cond: (bid = CASE WHEN");
+    assert_string_equal(answer(sql, ","), "50");
+    run("SET app.bid = 8");
+    assert_string_equal(answer(sql, ","), "0");
+}
+
 static void dates_and_times_are_hash_keys(void **state UNUSED)
 {
     expect(plan_of("SELECT 1 FROM o JOIN i ON to_timestamp(o.v) = current_date + i.v"),
@@ -463,6 +486,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_points_and_ranges),
         cmocka_unit_test(keys_give_orders),
+        cmocka_unit_test(small_subqueries_are_hashed_in_order),
+        cmocka_unit_test(a_second_value_can_empty_a_range),
         cmocka_unit_test(dates_and_times_are_hash_keys),
         cmocka_unit_test(subqueries_become_joins),
         cmocka_unit_test(subqueries_answer_as_before),

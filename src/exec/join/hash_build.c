@@ -319,7 +319,8 @@ static void init_spilling(Query *query, HashJoin *self)
 {
     uint32_t columns = self->probe_plan->columns_count;
 
-    self->can_spill = spill_is_possible(query) && (!self->null_aware || self->null_simple);
+    self->can_spill = spill_is_possible(query) && !self->plan->join.keeps_order &&
+                      (!self->null_aware || self->null_simple);
     if (!self->can_spill)
         return;
     SqlType *types = scope_new_array(query->scope, SqlType, columns + 1);

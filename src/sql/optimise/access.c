@@ -268,5 +268,9 @@ void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const Acc
     scan->scan.rows_read = path->rows;
     scan->scan.filters = rest;
     conditions_sort(o, &scan->scan.filters, scan->scan.is_protected);
+    /* Shards are chosen by plain bounds. */
+    if (rest.count && path->bounds.equal_count && !path->bounds.is_point &&
+        !relation_is_sharded(scan->scan.table->relation_id))
+        bounds_check_filters(o, scan, conjuncts);
     scan->cost = path->cost;
 }

@@ -36,6 +36,16 @@ static void connect(JoinGraph *g, RelMask mask)
     }
 }
 
+/* A column without statistics, such as one of several partitions, has more values the more rows. */
+static double outer_distinct(const Block *b, const Expr *outer)
+{
+    double distinct = expr_distinct(b->o, outer, INFINITY);
+    RelMask mask = outer->kind == EXPR_COLUMN ? block_mask(b, outer) : 0;
+
+    return mask ? fmax(distinct, expr_distinct(b->o, outer, b->rels[__builtin_ctzll(mask)].rows))
+                : distinct;
+}
+
 static void count_matches(Block *b, BlockRel *rel)
 {
     IdSet own = idset_of_plan(b->o->scope, rel->plan), matched = {0};
@@ -49,7 +59,7 @@ static void count_matches(Block *b, BlockRel *rel)
             has_others = true;
             continue;
         }
-        share /= MAX(expr_distinct(b->o, inner, rel->rows), expr_distinct(b->o, outer, INFINITY));
+        share /= MAX(expr_distinct(b->o, inner, rel->rows), outer_distinct(b, outer));
         if (inner->kind == EXPR_COLUMN)
             idset_add(b->o->scope, &matched, inner->column.id);
     }
@@ -302,7 +312,7 @@ static double collecting_penalty(const JoinGraph *g, const JoinNode *side)
     return side->set & g->paced ? hash_cost(PACED_ROWS, 0, 0) : 0;
 }
 
-static bool has_equality(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
+bool graph_has_equality(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
 {
     const Block *b = g->b;
 
@@ -392,7 +402,7 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->cost = INFINITY;
     out->left = NULL;
     out->set = left->set | right->set;
-    if (has_equality(g, left, right)) {
+    if (graph_has_equality(g, left, right)) {
         double pairs = pairs_met(g, left, right, out->rows);
         double matched = op == JOIN_INNER ? pairs : INFINITY;
 

@@ -278,6 +278,7 @@ Plan *graph_plan(const JoinGraph *g, const JoinNode *node)
     join->join.mark = rel ? rel->mark : 0;
     join->join.method = node->method;
     join->join.build_left = node->build_left;
+    join->join.keeps_order = node->keeps_order && node->method == JOIN_HASH;
     join->children[0] = graph_plan(g, node->left);
     join->children[1] = graph_plan(g, node->right);
     if (rel) {

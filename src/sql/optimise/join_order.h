@@ -49,6 +49,8 @@ void graph_init(JoinGraph *g, Block *b);
 void graph_leaf(const JoinGraph *g, uint32_t rel, JoinNode *out);
 /* The two may be joined (in this orientation, if one is an operator's right side). */
 bool graph_joinable(const JoinGraph *g, const JoinNode *left, const JoinNode *right);
+/* Whether a hash join of the two would have a key. */
+bool graph_has_equality(const JoinGraph *g, const JoinNode *left, const JoinNode *right);
 /* Rows of a set, however it is made (OPT-3). */
 double graph_rows(const JoinGraph *g, RelMask set);
 /* The cheapest way to join the two; out->rows is set already. */

@@ -2,7 +2,6 @@
 //
 // The optimiser's door: the order of the passes, and what a finished statement tells besides its
 // plan.
-#include "catalog/table_shards.h"
 #include "sql/optimise/cte_columns.h"
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
@@ -482,11 +481,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     TRY(plan_statement(&o, rows));
     drop_duplicates(&o, statement->plan);
     TRY(verify_step(&o, "removing duplicates"));
-    for (uint32_t i = 0; !o.distributed && i < statement->tables_count; i++) {
-        if (table_reaches_shards(env->catalog, statement->tables[i],
-                                 statement->table_modes[i] > TABLE_ROW_SHARE))
-            o.distributed = u64map_new(scope);
-    }
+    if (distribute_is_needed(&o))
+        o.distributed = u64map_new(scope);
     if (o.distributed && env->planner.fragment_rows >= 0 && !paths_are_off(&o)) {
         distribute(&o, &statement->plan);
         TRY(verify_step(&o, "distribution"));

@@ -60,8 +60,9 @@ typedef struct JoinPlan {
     ExprList left_keys, right_keys;
     bool *null_safe; /* IS NOT DISTINCT FROM, per key; NULL: none is */
     ExprList residual;
-    ColumnId mark;   /* JOIN_MARK's output column */
-    bool build_left; /* hash: build on the left side (inner, and mirrored outer joins) */
+    ColumnId mark;    /* JOIN_MARK's output column */
+    bool build_left;  /* hash: build on the left side (inner, and mirrored outer joins) */
+    bool keeps_order; /* of its left side, so it cannot spill; never in a fragment */
 } JoinPlan;
 
 typedef struct AggregatePlan {

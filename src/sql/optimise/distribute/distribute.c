@@ -4,6 +4,7 @@
 // a fragment each, and stay on the coordinator. See distribute.h.
 #include "sql/optimise/distribute/distribute.h"
 
+#include "catalog/table_shards.h"
 #include "sql/plan/nearest.h"
 
 #define TOP_ROWS_MAX 1e6
@@ -300,4 +301,16 @@ void distribute(Optimiser *o, Plan **slot)
     Spread spread = distribute_plan(o, slot);
 
     distribute_gather(o, slot, &spread);
+}
+
+bool distribute_is_needed(const Optimiser *o)
+{
+    const PlannedStatement *statement = o->statement;
+
+    for (uint32_t i = 0; i < statement->tables_count; i++) {
+        if (table_reaches_shards(o->env->catalog, statement->tables[i],
+                                 statement->table_modes[i] > TABLE_ROW_SHARE))
+            return true;
+    }
+    return false;
 }

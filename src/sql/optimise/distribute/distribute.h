@@ -55,4 +55,7 @@ bool distribute_is_grouped(const Spread *spread, const ExprList *exprs);
 Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
                           const ExprList *exprs);
 
+/* Whether the statement reaches a shard. */
+bool distribute_is_needed(const Optimiser *o);
+
 #endif

@@ -2,7 +2,7 @@
 //
 // How many rows pass a condition, as a share. With statistics: common values and histograms;
 // without: the guesses below, of which those about ranges look at how wide the range is where the
-// type allows it. Conditions count as independent, but for two bounds on one column.
+// type allows it. Conditions count as independent, but for two bounds or values of one column.
 #include "sql/optimise/optimise_int.h"
 
 #include "catalog/row_stamp.h"
@@ -415,16 +415,34 @@ double selectivity_of(Optimiser *o, const Expr *cond)
     }
 }
 
+/* Adds the column that the condition sets equal to a value; false if it was there. An application
+   often repeats the condition of a policy or view. */
+static bool note_fixed(Optimiser *o, const Expr *cond, IdSet *fixed)
+{
+    for (int side = 0; side < 2 && predicate_compare(cond) == COMPARE_EQ; side++) {
+        const Expr *column = expr_uncast(cond->args[side]);
+
+        if (column->kind != EXPR_COLUMN || !free_of_columns(o, cond->args[!side]))
+            continue;
+        if (idset_has(fixed, column->column.id))
+            return false;
+        idset_add(o->scope, fixed, column->column.id);
+    }
+    return true;
+}
+
 double selectivity_of_list(Optimiser *o, const ExprList *conditions)
 {
     ARRAY(Range) ranges = {0};
+    IdSet fixed = {0};
     double share = 1;
 
     for (uint32_t i = 0; i < conditions->count && ctx_check_cancel(o->ctx) == OK; i++) {
         Range range;
         uint32_t at = 0;
         if (!as_bound(o, conditions->data[i], &range)) {
-            share *= selectivity_of(o, conditions->data[i]);
+            if (conditions->count == 1 || note_fixed(o, conditions->data[i], &fixed))
+                share *= selectivity_of(o, conditions->data[i]);
             continue;
         }
         while (at < ranges.count && ranges.data[at].id != range.id)

@@ -473,3 +473,50 @@ bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out)
     out->bounds.key_exprs = key->exprs;
     return is_ranged || m.part > 0 || key->predicate.count > 0;
 }
+
+// --- a second value for a part ---
+
+/* The bound, or NULL when it runs if the filter asks for another value of its column. */
+static Expr *unless_contradicted(const AccessSearch *s, Expr *bound, ColumnId id,
+                                 const Expr *filter)
+{
+    Scope *scope = s->o->scope;
+
+    for (int side = 0; side < 2 && predicate_compare(filter) == COMPARE_EQ; side++) {
+        const Expr *other = filter->args[!side];
+
+        if (!expr_is_column(filter->args[side], id) ||
+            !type_equal(filter->args[side]->type, bound->type) || expr_equal(other, bound) ||
+            expr_has_subquery(other) || expr_has_subquery(bound) || expr_varies(other) ||
+            !bounds_may_use(s, other))
+            continue;
+        Expr *agrees = expr_copy(scope, filter);
+        agrees->args[side] = expr_copy(scope, bound);
+        return expr_guarded(scope, agrees, bound);
+    }
+    return bound;
+}
+
+void bounds_check_filters(Optimiser *o, Plan *plan, const ExprList *conjuncts)
+{
+    ScanPlan *scan = &plan->scan;
+    KeyBounds *bounds = &scan->bounds;
+    AccessSearch s = access_search(o, plan, conjuncts);
+    Expr **equal = scope_new_array(o->scope, Expr *, bounds->equal_count);
+
+    for (uint32_t part = 0; part < bounds->equal_count; part++) {
+        uint32_t position = key_part_position(scan->table, scan->index, part);
+
+        equal[part] = bounds->equal[part];
+        for (uint32_t i = 0; i + scan->with_key < plan->columns_count; i++) {
+            if (scan->column_at[i] != position || (bounds->null_safe >> part & 1) ||
+                !type_has_one_form(plan->columns[i].type) ||
+                key_column_collation(key_part_column(scan->table, scan->index, part)))
+                continue;
+            for (uint32_t k = 0; k < scan->filters.count && equal[part] == bounds->equal[part]; k++)
+                equal[part] = unless_contradicted(&s, equal[part], plan->columns[i].id,
+                                                  scan->filters.data[k]);
+        }
+    }
+    bounds->equal = equal;
+}

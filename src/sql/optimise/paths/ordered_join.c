@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Joins in a wanted order and without start-up cost: one relation is read in that order, and the
-// others are looked up row by row, the one that leaves the fewest rows first.
+// others are looked up row by row, the one that leaves the fewest rows first. A subquery that takes
+// next to no time is hashed instead.
+#include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/early.h"
 
 #include <math.h>
+
+/* Worth spending at the start, in case far more rows must be read than expected. */
+#define COST_NEGLIGIBLE 100.0
 
 /* A sort key on another relation may have an equal column in this one. */
 static Goal goal_of_rel(const Block *b, const Goal *goal, uint32_t rel)
@@ -29,6 +34,21 @@ static Goal goal_of_rel(const Block *b, const Goal *goal, uint32_t rel)
     return order_goal_within(b->o, &own, &b->rels[rel].columns);
 }
 
+/* Joins that only test their left rows keep them in order. */
+static void hash_if_small(const JoinGraph *g, const JoinNode *right, JoinNode *join)
+{
+    const BlockRel *rel = &g->b->rels[__builtin_ctzll(right->set)];
+    double build = right->cost + right->rows * COST_BUILD_ROW;
+    double cost = join->left->cost + build + join->left->rows * COST_PROBE_ROW;
+
+    if (!right->operand || (rel->op != JOIN_MARK && rel->op != JOIN_SEMI && rel->op != JOIN_ANTI) ||
+        (right->set & g->paced) || build > COST_NEGLIGIBLE || cost >= join->cost ||
+        !graph_has_equality(g, join->left, right) || distribute_is_needed(g->b->o))
+        return;
+    graph_offer(join,
+                (JoinNode){.cost = cost, .left = join->left, .right = right, .method = JOIN_HASH});
+}
+
 /* NULL if no other relation of `all` can be looked up. */
 static JoinNode *extend(const JoinGraph *g, const JoinNode *left, RelMask all)
 {
@@ -44,8 +64,10 @@ static JoinNode *extend(const JoinGraph *g, const JoinNode *left, RelMask all)
         if (best && join->rows >= best->rows)
             continue;
         lookup_offer(g, left, right, join);
-        if (join->left)
-            best = join;
+        if (join->left == NULL)
+            continue;
+        hash_if_small(g, right, join);
+        best = join;
     }
     return best;
 }

@@ -45,6 +45,9 @@ Str key_part_locale(const AccessSearch *s, const KeyInfo *key, uint32_t part);
 bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out);
 /* True if it can be evaluated once, before the scan. */
 bool bounds_may_use(const AccessSearch *s, const Expr *value);
+/* Makes the scan's range empty at run time if a filter wants another value of a part that is fixed,
+   as when a query names another tenant than its policy. */
+void bounds_check_filters(Optimiser *o, Plan *plan, const ExprList *conjuncts);
 /* The expression that the conjunct restricts to one value; NULL if there is none. */
 const Expr *bounds_fixed_expr(const AccessSearch *s, const Expr *conjunct);
 
