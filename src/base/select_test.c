@@ -56,7 +56,7 @@ static void bytes_are_selected(void **state UNUSED)
         uint8_t room[ROWS_MAX + 4] = {0}, *bytes = room + draw() % 4;
 
         for (uint32_t row = 0; row < c.rows; row++)
-            c.passes[row] = bytes[row] = draw() % 4 < round % 5;
+            bytes[row] = c.passes[row] = draw() % 4 < round % 5;
         expect_selected(&c, select_bytes(bytes, NULL, c.rows, c.out));
         for (uint32_t row = 0; row < c.rows; row++)
             c.passes[row] = bytes[c.indexes[row]];

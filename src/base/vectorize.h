@@ -10,7 +10,8 @@
 
 #if defined(__x86_64__) && defined(__GLIBC__) && defined(__OPTIMIZE__) && !defined(__clang__) && \
     __GNUC__ >= 12 && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-#define VECTORIZED        __attribute__((target_clones("arch=x86-64-v4", "arch=x86-64-v3", "default")))
+#define VECTOR_LEVELS     "arch=x86-64-v4", "arch=x86-64-v3", "default"
+#define VECTORIZED        __attribute__((target_clones(VECTOR_LEVELS)))
 #define VECTORIZED_FLOATS __attribute__((target_clones("avx2", "default")))
 #define NOT_VECTORIZED    __attribute__((optimize("no-tree-vectorize")))
 #else

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The NULL rows of a vector, for loops that treat all rows alike and then correct these few.
+// A flat vector costs only a step for each NULL and each word of its bitmap. Any thread.
 #ifndef DBASPOT_TYPES_NULLS_H
 #define DBASPOT_TYPES_NULLS_H
 
