@@ -327,6 +327,10 @@ Status ddl_store_generated(Ddl *d, TableDraft *draft, uint32_t at, const AstCons
         error_detail(d->ctx, "A generated column cannot reference another generated column.");
         TRY(ddl_at(d, ast->expr->location, st));
     }
+    /* The cast to the column's type does not count, or ALTER COLUMN ... TYPE could break a dump. */
+    if (!ddl_is_immutable(d, bound))
+        TRY(sql_bind_expr(d->ctx, d->scope, d->bind, ast->expr, table, sql_type(OID_INVALID),
+                          &bound));
     if (!ddl_is_immutable(d, bound))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "generation expression is not immutable");
     TRY(ddl_store_expr(d, ast->expr, table, table->columns[at].type, &sql));
