@@ -10,14 +10,15 @@
 
 #include <math.h>
 
-#define SPILL_ROWS     10000.0
-#define COST_PAIR      0.02 /* gathered, looked at, dropped */
+#define SPILL_ROWS        10000.0
+#define COST_PAIR         0.02 /* gathered, looked at, dropped */
 /* A paced input is read whole only if that spares hashing so many rows. */
-#define PACED_ROWS     1e6
-#define ROWS_MAX       1e100L
-#define SHARE_LEAST    1e-9
+#define PACED_ROWS        1e6
+#define ROWS_MAX          1e100L
+#define SHARE_LEAST       1e-9
 /* Nobody would test a mark that is always true. */
-#define MARK_SHARE_MAX 0.5
+#define COST_FILTERED_ROW 0.006
+#define MARK_SHARE_MAX    0.5
 
 static RelMask class_mask(const EqualClass *class)
 {
@@ -297,19 +298,36 @@ static double cache_penalty(double build)
     return build > SPILL_ROWS ? log2(build / SPILL_ROWS) : 0;
 }
 
-/* Only rows with a match miss the cache: the others meet just the filter of the table. */
-static double hash_cost(double build, double probe, double matched)
+static double build_cost(double rows)
 {
-    double penalty = cache_penalty(build);
+    return rows * (COST_BUILD_ROW + cache_penalty(rows) * 0.01);
+}
 
-    return build * (COST_BUILD_ROW + penalty * 0.01) + probe * COST_PROBE_ROW +
-           MIN(probe, matched) * penalty * 0.006;
+/* Of the side's rows, the share that a join filter tests in column files. */
+static double filtered_share(const JoinGraph *g, const JoinNode *side)
+{
+    const Plan *plan = g->b->rels[__builtin_ctzll(side->set)].plan;
+
+    return !side->left && !side->plan && plan->kind == PLAN_SCAN
+               ? table_size(g->b->o, plan->scan.table)->columnar
+               : 0;
+}
+
+/* Only rows with a match miss the cache. The others meet just the table's filter, if the join drops
+   them; if it does not, `matched` is infinite. */
+static double hash_cost(const JoinGraph *g, double build, const JoinNode *probe, double matched)
+{
+    double kept = MIN(probe->rows, matched);
+    double each = COST_PROBE_ROW - filtered_share(g, probe) * (COST_PROBE_ROW - COST_FILTERED_ROW);
+
+    return build_cost(build) + kept * (COST_PROBE_ROW + cache_penalty(build) * 0.006) +
+           (probe->rows - kept) * each;
 }
 
 /* Of reading all rows of a side before the join gives any. */
 static double collecting_penalty(const JoinGraph *g, const JoinNode *side)
 {
-    return side->set & g->paced ? hash_cost(PACED_ROWS, 0, 0) : 0;
+    return side->set & g->paced ? build_cost(PACED_ROWS) : 0;
 }
 
 bool graph_has_equality(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
@@ -404,15 +422,17 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->set = left->set | right->set;
     if (graph_has_equality(g, left, right)) {
         double pairs = pairs_met(g, left, right, out->rows);
-        double matched = op == JOIN_INNER ? pairs : INFINITY;
+        const BlockRel *rel = &g->b->rels[__builtin_ctzll(right->set)];
+        double left_matched = op == JOIN_INNER || op == JOIN_SEMI ? pairs : INFINITY;
+        double right_matched = right->operand ? left->rows * MAX(rel->matches, rel->tested) : pairs;
 
         both += (pairs - out->rows) * COST_PAIR;
         offer(out, left, right, JOIN_HASH, false,
-              both + hash_cost(right->rows, left->rows, matched) + collecting_penalty(g, right));
+              both + hash_cost(g, right->rows, left, left_matched) + collecting_penalty(g, right));
         if (mirrored)
             offer(out, left, right, JOIN_HASH, true,
-                  both + hash_cost(left->rows, right->rows, matched) + collecting_penalty(g, left) +
-                      mirroring_penalty(g, left, right));
+                  both + hash_cost(g, left->rows, right, right_matched) +
+                      collecting_penalty(g, left) + mirroring_penalty(g, left, right));
     } else {
         both += left->rows * right->rows * COST_NESTED_PAIR;
         offer(out, left, right, JOIN_NESTED_LOOP, false,
