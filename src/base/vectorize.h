@@ -36,6 +36,7 @@ static inline bool cpu_has_avx512(void)
 static ALWAYS_INLINE void prefetch_far(const void *at)
 {
     __builtin_prefetch(at, 0, 2);
+    __asm__ volatile(""); /* or gcc drops the calls of a function that does nothing else */
 }
 
 #endif

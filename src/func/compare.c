@@ -72,6 +72,11 @@ static int numeric_rows_compare(const Vector *a, uint32_t a_row, const Vector *b
                          type_numeric_scale(args[0]->type) == type_numeric_scale(args[1]->type); \
         if (one_scale && args[0]->phys == PHYS_INT64 && args[1]->phys == PHYS_INT64) {           \
             of_int8##_rows(args, rows, r);                                                       \
+        } else if (one_scale && args[0]->phys == PHYS_INT128 && args[0]->form == VECTOR_FLAT &&  \
+                   args[1]->form == VECTOR_CONST) {                                              \
+            const int128_t *a = args[0]->values, y = scaled_at(args[1], 0);                      \
+            for (uint32_t i = 0; i < rows; i++)                                                  \
+                r[i] = a[i] op y;                                                                \
         } else if (one_scale) {                                                                  \
             for (uint32_t i = 0; i < rows; i++)                                                  \
                 r[i] = scaled_at(args[0], vector_index(args[0], i))                              \

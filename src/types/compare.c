@@ -285,7 +285,10 @@ static void fetch_strings(const Vector *v, uint32_t rows)
     for (uint32_t row = 0; row < rows; row++) {
         const StrView *view = &vector_at(v, StrView, row);
 
-        prefetch_far(view->len > STRVIEW_INLINE_MAX ? view->ptr : (const char *)view);
+        if (view->len > STRVIEW_INLINE_MAX) { /* that of a NULL may point anywhere */
+            prefetch_far(view->ptr);
+            prefetch_far((const void *)((uintptr_t)view->ptr + view->len - 1));
+        }
     }
 }
 

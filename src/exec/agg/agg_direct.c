@@ -10,7 +10,7 @@
 
 #define KEYS_MAX    4
 #define ROWS_MIN    256
-#define SLOTS_MAX   (UINT64_C(1) << 19)
+#define SLOTS_MAX   (UINT64_C(1) << 21)
 #define WINDOWS_MAX 8
 /* The array is made once the rows seen are this share of its slots. */
 #define SEEN_SHARE  16

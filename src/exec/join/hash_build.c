@@ -80,7 +80,7 @@ Status key_eval_run(Worker *worker, const HashJoin *self, KeyEval *keys, const B
         keys->columns[i] = *v;
     }
     if (self->table.dense)
-        key_span_distances(&self->table.span, &keys->columns[0], in->rows_count, keys->hashes);
+        hash_table_places(&self->table, &keys->columns[0], in->rows_count, keys->hashes);
     else
         batch_hash(&batch, self->keys_count, keys->hashes);
     split_nulls(self, keys, in->rows_count);

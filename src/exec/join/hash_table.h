@@ -4,7 +4,8 @@
 // address of its chain's first tuple and a 16-bit filter of the chain's hashes, so that most probes
 // without a match touch nothing else. Workers fill buffers of their own; the buckets are made when
 // all are full, by all workers at once. Where the keys are dense (key_span.h), the distance of a
-// key from the least one stands for its hash, and each value has a bucket of its own.
+// key from the least one stands for its hash, and each value has a bucket of its own. Where they
+// have gaps, its rank among the keys does, so sorted keys are still found in sequence.
 #ifndef DBASPOT_EXEC_JOIN_HASH_TABLE_H
 #define DBASPOT_EXEC_JOIN_HASH_TABLE_H
 
@@ -30,8 +31,9 @@ typedef struct HashTable {
     bool is_unique;      /* dense, and no chain has a second tuple */
     KeySpan span;        /* of the tuples' first key, if that was noted; else none */
     uint32_t key_field;  /* where they have it */
-    bool dense;          /* a bucket for each value of the span */
+    bool dense;          /* a bucket for each value of the span, or for each present one */
     uint64_t *present;   /* a bit for each value of the span, set where a tuple has it; or NULL */
+    uint32_t *ranks;     /* in the second case, by word of `present`: the bits set before it */
     uint32_t buffers_count;
     TupleBuffer **buffers; /* by worker; NULL where none */
     TupleBuffer **nulls;
@@ -39,6 +41,8 @@ typedef struct HashTable {
 
 /* Links all tuples of the buffers; the buckets lie in `scope`. In the calling thread. */
 Status hash_table_link(Query *query, Scope *scope, HashTable *table);
+/* What stands for the hashes of these keys in a dense table. */
+void hash_table_places(const HashTable *table, const Vector *keys, uint32_t rows, uint64_t *out);
 
 #define HASH_ADDRESS_MASK ((UINT64_C(1) << 48) - 1)
 

@@ -31,6 +31,7 @@ INTEGERS = {
     "some": ("int2", f"nullif({SCATTERED} % 701, 5)"),
     "gappy": ("int4", f"case when i % 11 > 0 and i / 3000 % 9 > 0 then {SCATTERED} % 20011 end"),
     "wide": ("int8", f"{SCATTERED} % 120011 + i % 5 / 4 * 4294967296"),
+    "sparse": ("int8", "i / 2 * 61 - 9000"),
     "edge": ("int4", f"case i % 3 when 0 then -2147483648 + i % 97 else 2147483647 - {SCATTERED} % 997 end"),
     "runs": ("int4", "case when i / 7 % 5 > 0 then i / 21 end"),
 }
@@ -84,7 +85,7 @@ def source(c):
         if c.chance(35):
             conditions.append(f"{c.pick(['', 'not '])}exists (select from {table} where {equality(c, alias, c.pick(list(COLUMNS)))}{more})")
         else:
-            key = c.pick(["id", "id", "wide", "head", "title"] if alias == "b" else ["id"])
+            key = c.pick(["id", "sparse", "wide", "head", "title"] if alias == "b" else ["id"])
             text += f" {c.pick(['', '', '', 'left', 'full'])} join {table} on {equality(c, alias, key)}{more}"
             aliases += alias
     return aliases, f"from {text} where {' and '.join(conditions)}"
