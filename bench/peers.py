@@ -136,13 +136,20 @@ class Dbaspot(ServerPeer):
         super().__init__()
         self.data = os.path.join(directory, "dbaspot")
         self.log = os.path.join(directory, "dbaspot.log")
-        command = [*before, program, "server", "--data", self.data, "--listen", "127.0.0.1:0",
-                   f"--threads={threads}", f"--max-connections={CONNECTIONS_MAX}", *flags]
+        self.command = [*before, program, "server", "--data", self.data, "--listen", "127.0.0.1:0",
+                        f"--threads={threads}", f"--max-connections={CONNECTIONS_MAX}", *flags]
+        self._start()
+
+    def _start(self) -> None:
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                command + ["--auth", "trust"], stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                [*self.command, "--auth", "trust"], stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
         self.listens_on(self._find_port())
+
+    def restart(self) -> None:
+        self.stop()
+        self._start()
 
     def _find_port(self):
         deadline = time.monotonic() + START_SECONDS_MAX
@@ -235,6 +242,9 @@ class Postgres(ServerPeer):
 
     def restart_with(self, setting):
         self.execute(f"ALTER SYSTEM SET {setting}")
+        self.restart()
+
+    def restart(self) -> None:
         self.disconnect()
         log = os.path.join(self.directory, "log")
         self._run("pg_ctl", "-D", self.data, "-w", "-l", log, "restart")
