@@ -11,6 +11,7 @@
 #include "sql/bind/routine/routine.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/trace.h"
+#include "types/cast.h"
 
 typedef struct Show {
     Ctx *ctx;
@@ -619,6 +620,19 @@ static bool unquote_constants(void *arg, AstNode **slot)
     return false;
 }
 
+static bool mark_plain_cast(void *s, AstNode **slot)
+{
+    AstCast *cast = ast_is(*slot, AST_CAST) ? (AstCast *)*slot : NULL;
+    NodeTrace to = traced(s, *slot), from = traced(s, cast ? cast->arg : NULL);
+
+    if (!cast || !from.type || !to.type || to.domain || from.type == to.type)
+        return true;
+    CastMethod method = cast_find(from.type, to.type, CAST_EXPLICIT);
+    if (method == CAST_IO || method == CAST_BINARY)
+        cast->node.location = cast->type->typmods.count ? SHOW_HIDDEN_CAST : SHOW_PLAIN_CAST;
+    return true;
+}
+
 static Status parse(Show *s, Str sql, AstNode **out)
 {
     if (!s->is_body)
@@ -767,6 +781,7 @@ static Status make_explicit(Show *s, Str sql, AstNode **out)
     }
     qualify_hidden_built_ins(s, *out);
     ast_walk(out, unquote_constants, s);
+    ast_walk(out, mark_plain_cast, s);
 done:
     return st;
 }

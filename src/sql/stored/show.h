@@ -50,4 +50,10 @@ void show_line(StrBuf *out, int indent, const char *words);
 /* Appends text that may start with a line break. */
 void show_append(StrBuf *out, Str text);
 
+/* In place of a cast's location: PostgreSQL calls no function for it, and so gives it parentheses
+   wherever its operand has them. */
+#define SHOW_PLAIN_CAST  (-2)
+/* Likewise: such a cast lies unseen below the one that applies a type modifier. */
+#define SHOW_HIDDEN_CAST (-3)
+
 #endif

@@ -71,6 +71,9 @@ static int arithmetic_rank(const AstNode *node)
 
 static bool needs_parentheses(const AstNode *node, const AstNode *parent)
 {
+    if (node->kind == AST_CAST && node->location == SHOW_PLAIN_CAST)
+        return needs_parentheses(((const AstCast *)node)->arg, node) &&
+               (is_operation(parent) || parent->kind == AST_CAST);
     if (!is_operation(node) && node->kind != AST_SUBLINK)
         return false;
     if (parent->kind == AST_BOOL_EXPR) {
@@ -174,6 +177,8 @@ static void print_cast(ShowStyle style, AstCast *cast, StrBuf *out)
         bool bare = (style.pretty && text.ptr[0] != '-') || only_names_row_type(cast) ||
                     names_whole_row(cast) || str_is(text, "NULL") || str_is(text, "ARRAY[]");
 
+        bare &=
+            cast->node.location != SHOW_HIDDEN_CAST || !needs_parentheses(cast->arg, &cast->node);
         strbuf_append_str(out, bare ? text : parenthesize(style, text));
     }
     strbuf_append_c(out, "::");
