@@ -59,7 +59,9 @@ void *mem_try_realloc(void *ptr, size_t bytes)
 
 void *mem_try_alloc_aligned(size_t align, size_t bytes)
 {
-    return aligned_alloc(align, align_up(bytes ? bytes : 1, align));
+    void *at; /* aligned_alloc would need the size rounded up, by as much as a huge page */
+
+    return posix_memalign(&at, MAX(align, sizeof at), bytes ? bytes : 1) == 0 ? at : NULL;
 }
 
 void mem_free(void *ptr)

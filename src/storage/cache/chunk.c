@@ -6,7 +6,7 @@
 #include "base/scratch.h"
 #include "base/vectorize.h"
 
-/* Readable bytes before and after the strings, since a view is loaded as a whole. */
+/* Readable bytes after the strings, since a view is loaded as a whole. */
 #define STRING_MARGIN 16
 #define LINE_BYTES    64
 /* The processor's own prefetching stops at the end of each page. */
@@ -234,12 +234,11 @@ static Status make_strings(Ctx *ctx, Scope *scope, const Vector *v, Chunk *out)
     }
     if (bytes > UINT32_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a row group has more than 4 GiB of one column");
-    TRY(scope_alloc_data(ctx, scope, STRING_MARGIN + bytes + STRING_MARGIN, &heap));
-    memset(heap, 0, STRING_MARGIN);
-    memset((char *)heap + STRING_MARGIN + bytes, 0, STRING_MARGIN);
+    TRY(scope_alloc_data(ctx, scope, bytes + STRING_MARGIN, &heap));
+    memset((char *)heap + bytes, 0, STRING_MARGIN);
     if (!same)
         TRY(scope_alloc_data(ctx, scope, out->rows_count * sizeof(uint32_t), &ends));
-    char *at = (char *)heap + STRING_MARGIN;
+    char *at = heap;
     out->form = CHUNK_STRINGS;
     out->bytes = at;
     out->ends = ends;

@@ -39,7 +39,7 @@ typedef struct Chunk {
     const uint64_t *validity; /* by row, NULL: no NULLs; CODES: of the dictionary */
     const StrView *dictionary;
     uint32_t dictionary_count;
-    /* STRINGS: the bytes, with 16 readable ones on each side; ends by row, or NULL: each string
+    /* STRINGS: the bytes, with 16 readable ones after them; ends by row, or NULL: each string
        has `length` bytes. */
     const char *bytes;
     const uint32_t *ends;
