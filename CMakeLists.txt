@@ -15,6 +15,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 option(DBASPOT_FUZZ "build the libFuzzer targets (clang)" OFF)
 set(DBASPOT_SANITIZE "" CACHE STRING "sanitizers, as gcc's -fsanitize= takes them: address,undefined or thread")
+set(DBASPOT_PROFILE "" CACHE STRING "the step of a profile-guided build with gcc: generate or use")
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_SOURCE_DIR}/cmake")
 include(GNUInstallDirs)

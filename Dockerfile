@@ -2,7 +2,7 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .
-RUN tools/setup package && make release && tools/package build/release /packages deb
+RUN tools/setup package && make release profiled && tools/package build/release /packages deb
 
 FROM debian:12-slim
 COPY --from=build /packages /packages

@@ -13,7 +13,7 @@ export CCACHE_DEPEND ?= 1
 export CCACHE_BASEDIR ?= $(CURDIR)
 export CCACHE_NOHASHDIR ?= 1
 
-build_preset = cmake --preset $(1) -Wno-dev >build/$(1).configure.log 2>&1 || \
+build_preset = cmake --preset $(1) $(3) -Wno-dev >build/$(1).configure.log 2>&1 || \
 	{ cat build/$(1).configure.log; exit 1; }; cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
 
 .PHONY: help
@@ -41,6 +41,16 @@ stop:  ## stop the servers that make run and make cluster started
 release: | build  ## build/release/dbaspot, with everything it needs installed
 	@tools/setup build
 	@$(call build_preset,release,--target product)
+
+# Both steps must see the same paths, which ccache would rewrite.
+.PHONY: profiled
+profiled: export CCACHE_DISABLE = 1
+profiled: | build  ## build/profiled/dbaspot, which is faster: it is compiled, trained and compiled again
+	@tools/setup package
+	@$(call build_preset,profiled,,-DDBASPOT_PROFILE=generate)
+	@find build/profiled -name '*.gcda' -delete
+	@tools/train.py build/profiled/dbaspot
+	@$(call build_preset,profiled,,-DDBASPOT_PROFILE=use)
 
 .PHONY: test
 test: | build  ## the whole suite: most under ASan and UBSan, some optimized or under ThreadSanitizer
@@ -122,7 +132,7 @@ site: | build  ## the manual as a searchable site in build/site; a broken link f
 	@echo "To read it: python3 -m http.server --bind 127.0.0.1 --directory build/site"
 
 .PHONY: package
-package: release  ## a .deb, the JavaScript driver, and an archive and a wheel for each of ARCHS, in build/packages
+package: release profiled  ## a .deb, the JavaScript driver, and an archive and a wheel for each of ARCHS, in build/packages
 	@tools/setup package
 	@rm -rf build/packages
 	@tools/package build/release build/packages deb npm

@@ -59,6 +59,17 @@ endfunction()
 if(DBASPOT_PORTABLE)
   add_compile_options(-g0 "-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=" "-isystem${DBASPOT_PORTABLE_PREFIX}/include")
 endif()
+if(DBASPOT_PROFILE STREQUAL "generate")
+  add_compile_options(-fprofile-generate -g0 -w)
+  add_link_options(-fprofile-generate)
+elseif(DBASPOT_PROFILE STREQUAL "use")
+  # Threads race for the counters. What the training does not reach is optimized as usual, and not for size.
+  # Counts of rows dwarf those of statements, so nearly all that ran must count as hot.
+  set(profile_options -fprofile-use -fprofile-correction -fprofile-partial-training --param=hot-bb-count-ws-permille=999
+      -flto=auto -g1 -w)
+  add_compile_options(${profile_options})
+  add_link_options(${profile_options})
+endif()
 if(DBASPOT_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
