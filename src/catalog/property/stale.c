@@ -62,3 +62,14 @@ Status view_check_fresh(Ctx *ctx, const Table *view)
                     "cluster status\" shows what that waits for.");
     return E_CANNOT_CONNECT_NOW;
 }
+
+Status view_check_populated(Ctx *ctx, const Table *table)
+{
+    if (!table->definition || table->definition->populated)
+        return OK;
+    Status st =
+        error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                    "materialized view \"%s\" has not been populated", table->object.name.ptr);
+    error_hint(ctx, "Use the REFRESH MATERIALIZED VIEW command.");
+    return st;
+}

@@ -18,5 +18,7 @@ bool table_is_stale(const Table *table);
 Status table_set_stale(Ctx *ctx, Scope *scope, Catalog *catalog, Oid table, bool is_stale);
 /* Fails if the incremental view is stale. */
 Status view_check_fresh(Ctx *ctx, const Table *view);
+/* Fails for a materialized view that has no data. */
+Status view_check_populated(Ctx *ctx, const Table *table);
 
 #endif

@@ -280,16 +280,10 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
         item->schema = (Str){0};
     bind_apply_source(b, &ast->name, table->columns, item);
     bind_need_scan(b, table->object.oid, item);
-    if (table->definition && !table->definition->populated && !b->env->defines) {
-        Status st = error_raise(b->ctx, E_NOT_IN_PREREQUISITE_STATE,
-                                "materialized view \"%.*s\" has not been populated",
-                                STR_ARGS(table->object.name));
-        error_hint(b->ctx, "Use the REFRESH MATERIALIZED VIEW command.");
-        return st;
-    }
     /* Reading it may read its tables: they are locked, and the owner's privileges are checked. */
     if (incremental_state_relation(&table->object) && !b->env->defines &&
-        (view_check_fresh(b->ctx, table) != OK || bind_incremental_sources(b, table) != OK))
+        (view_check_populated(b->ctx, table) != OK || view_check_fresh(b->ctx, table) != OK ||
+         bind_incremental_sources(b, table) != OK))
         return b->ctx->error.status;
     /* In a routine's body, dropping a column would shift the names of the alias. */
     for (uint32_t i = 0; b->env->variables && ast->alias &&

@@ -2,6 +2,7 @@
 //
 // The optimiser's door: the order of the passes, and what a finished statement tells besides its
 // plan.
+#include "catalog/property/stale.h"
 #include "sql/optimise/cte_columns.h"
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
@@ -479,6 +480,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
 
     TRY(plan_statement(&o, rows));
+    if (o.unpopulated && !env->defines)
+        TRY(view_check_populated(ctx, o.unpopulated));
     drop_duplicates(&o, statement->plan);
     TRY(verify_step(&o, "removing duplicates"));
     if (distribute_is_needed(&o))

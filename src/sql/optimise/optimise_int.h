@@ -48,19 +48,20 @@ typedef struct Optimiser {
     PlanOutput bound;
     ColumnId column_next; /* ids below are in use */
     uint32_t cte_next;
-    U64Map *origins;     /* ColumnId -> ColumnOrigin *: columns that are a table's */
-    U64Map *tables;      /* oid -> TableSize * */
-    U64Map *ctes;        /* id -> Plan * that is materialised */
-    U64Map *done;        /* a subquery's Plan * -> the Expr * that it was planned for */
-    U64Map *tried;       /* Expr * -> SampleShare * */
-    U64Map *distributed; /* subqueries' plans; NULL: the statement reaches no shard */
-    U64Map *keys;        /* a scan's first ColumnId -> its KeyInfo array */
-    U64Map *joins;       /* Plan * -> JoinChoice * */
-    U64Map *listed;      /* see list_add_once; NULL until a list is long */
-    IdSet referenced;    /* columns that some expression reads */
-    IdSet two_valued;    /* marks whose UNKNOWN counts as false */
-    uint32_t trials;     /* subtrees planned once more, to compare costs */
-    double page_rows;    /* while unnesting: the LIMIT above the node; 0: none */
+    U64Map *origins;          /* ColumnId -> ColumnOrigin *: columns that are a table's */
+    U64Map *tables;           /* oid -> TableSize * */
+    U64Map *ctes;             /* id -> Plan * that is materialised */
+    U64Map *done;             /* a subquery's Plan * -> the Expr * that it was planned for */
+    U64Map *tried;            /* Expr * -> SampleShare * */
+    U64Map *distributed;      /* subqueries' plans; NULL: the statement reaches no shard */
+    U64Map *keys;             /* a scan's first ColumnId -> its KeyInfo array */
+    U64Map *joins;            /* Plan * -> JoinChoice * */
+    U64Map *listed;           /* see list_add_once; NULL until a list is long */
+    IdSet referenced;         /* columns that some expression reads */
+    IdSet two_valued;         /* marks whose UNKNOWN counts as false */
+    const Table *unpopulated; /* a materialized view without data that the plan still scans */
+    uint32_t trials;          /* subtrees planned once more, to compare costs */
+    double page_rows;         /* while unnesting: the LIMIT above the node; 0: none */
     bool has_limit, may_change_settings; /* of the statement as it was bound */
     bool has_guards;                     /* some partition is pruned at run time */
     const char *broken; /* the first invariant that a rewrite found broken; NULL: none */

@@ -71,6 +71,8 @@ static void choose_scan(Optimiser *o, Plan *plan)
     AccessPath path;
     ExprList conjuncts = plan->scan.filters;
 
+    if (plan->scan.table->definition && !plan->scan.table->definition->populated)
+        o->unpopulated = plan->scan.table;
     if (plan->scan.method != SCAN_METHOD_NONE)
         return;
     access_choose(o, plan, &conjuncts, &path);
