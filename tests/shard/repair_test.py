@@ -131,6 +131,8 @@ def test_a_set_is_repaired_from_its_survivor(program):
             node.start()
         for node in lost:
             node.ready().rows(f"INSERT INTO t VALUES ({1000 + lost.index(node)}, {lost.index(node)})")
+        # With its one replica, a set counts as healthy until the director has given it the returned nodes.
+        await_value(cluster, "SELECT bool_and(cardinality(healthy_replicas) = wanted_replicas) FROM dbaspot.sets", "t")
         cluster.await_health()
         survivor.kill()
         expect_equal(cluster.value("SELECT count(*) FROM t"), "502")
