@@ -234,6 +234,17 @@ def key_lost_attribute(steps, message):
     return any(f"_{column}_" in message for name in types for column in re.findall(rf"\b(c\d+) {name}\b", script))
 
 
+def skips_broken_view(steps, ours, theirs):
+    """Whether only joins of a view that fails on both servers differ: one has its error, and the other no rows."""
+    script = "\n".join(map(str, steps))
+    broken = {name: rows for name, rows in theirs.contents.items()
+              if rows == ours.contents.get(name) and re.fullmatch(r"\[\['42\w{3}'\]\]", str(rows))}
+    skipped = {name: rows for name, rows in theirs.contents.items() for other, error in broken.items()
+               if [rows, ours.contents.get(name)] in ([[], error], [error, []])
+               and re.search(rf"VIEW {name}\b(?=.* JOIN ).*\b{other}\b", script)}
+    return bool(skipped) and not compare(steps[-1], dataclasses.replace(ours, contents=ours.contents | skipped), theirs)
+
+
 def is_excused(steps, ours, theirs):
     """Whether two observations, after the last of the steps, differ as the manual says."""
     step, message = steps[-1], theirs.outcome.message
@@ -254,6 +265,8 @@ def is_excused(steps, ours, theirs):
         return intended("copy-filters-first")
     if message.startswith("permission denied for table") and re.match(r"SET ROLE \w+; COPY .* WHERE ", str(step)):
         return intended("copy-where-privilege")
+    if skips_broken_view(steps, ours, theirs):
+        return intended("evaluation-order")
     if merge_skips_policy(steps, theirs):
         return intended("merge-skips-policies")
     if "must be marked IMMUTABLE" in message and not ours.outcome.error and re.search(RETYPE_TO_TEXT, str(step)):
