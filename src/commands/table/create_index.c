@@ -61,22 +61,31 @@ done:
     return st;
 }
 
+/* The column that the key names, also in parentheses; absent for an expression. */
+static Str column_name(const Table *table, const AstIndexKey *key)
+{
+    const AstColumnRef *ref = ast_is(key->expr, AST_COLUMN_REF) ? (AstColumnRef *)key->expr : NULL;
+
+    if (ref && !ref->star && ref->path.count == 1 &&
+        ddl_column_at(table->columns, table->columns_count, ref->path.items[0]) != UINT32_MAX)
+        return ref->path.items[0];
+    return key->column;
+}
+
 static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexSpec *spec)
 {
     Status st = OK;
     IndexColumn *column = &spec->columns[spec->columns_count];
-    Str part;
+    Str part = column_name(table, key);
 
-    if (key->column.ptr != NULL) {
-        uint32_t at = ddl_column_at(table->columns, table->columns_count, key->column);
-        if (at == UINT32_MAX && is_system_column(key->column))
+    if (part.ptr != NULL) {
+        uint32_t at = ddl_column_at(table->columns, table->columns_count, part);
+        if (at == UINT32_MAX && is_system_column(part))
             return ddl_unsupported(d, -1, "index creation on system columns is", NULL);
         if (at == UINT32_MAX)
-            FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" does not exist",
-                 STR_ARGS(key->column));
+            FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" does not exist", STR_ARGS(part));
         *column = (IndexColumn){.column = table->columns[at].id,
                                 .key = {.type = table->columns[at].type}};
-        part = key->column;
     } else {
         TRY(add_expression(d, table, key, column, &part));
     }

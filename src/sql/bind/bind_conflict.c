@@ -47,6 +47,18 @@ static bool names_expr(const Inference *in, const Expr *expr)
     return false;
 }
 
+/* The id of the column that the expression is; UINT32_MAX if it is more than that. */
+static uint32_t column_of(const Inference *in, const Expr *expr)
+{
+    const RangeItem *row = in->level->items.data[0];
+
+    for (uint32_t i = 0; expr->kind == EXPR_COLUMN && i < in->table->columns_count; i++) {
+        if (expr_equal(row->columns[i].expr, expr))
+            return in->table->columns[i].id;
+    }
+    return UINT32_MAX;
+}
+
 static Status read_inference(Binder *b, const AstOnConflict *ast, Inference *in)
 {
     Status st = OK;
@@ -63,7 +75,9 @@ static Status read_inference(Binder *b, const AstOnConflict *ast, Inference *in)
             continue;
         }
         TRY(bind_expr_in(b, in->named, CLAUSE_INDEX, key->expr, &expr));
-        if (!names_expr(in, expr))
+        if (column_of(in, expr) != UINT32_MAX)
+            in->columns[in->columns_count++] = column_of(in, expr);
+        else if (!names_expr(in, expr))
             array_push(b->scope, &in->exprs, expr);
     }
     if (ast->infer_where)
@@ -82,34 +96,28 @@ static bool names_column(const Inference *in, uint32_t column)
     return false;
 }
 
-static bool index_has_column(const Index *index, uint32_t column)
-{
-    for (uint32_t i = 0; i < index->columns_count; i++) {
-        if (index->columns[i].column == column)
-            return true;
-    }
-    return false;
-}
-
 /* Both name the same columns and as many expressions, each found in the other. */
 static Status keys_match(Binder *b, const Inference *in, const Index *index, bool *out)
 {
     Status st = OK;
     uint32_t exprs = 0;
+    bool *is_indexed = scope_new_array(b->scope, bool, in->columns_count + 1);
 
     *out = true;
-    for (uint32_t i = 0; i < in->columns_count && *out; i++)
-        *out = index_has_column(index, in->columns[i]);
     for (uint32_t i = 0; i < index->columns_count && *out; i++) {
-        Expr *expr;
-        if (index->columns[i].column != UINT32_MAX) {
-            *out = names_column(in, index->columns[i].column);
-            continue;
+        uint32_t column = index->columns[i].column;
+        Expr *expr = NULL;
+        if (column == UINT32_MAX) {
+            TRY(bind_stored_expr(b, in->level, CLAUSE_INDEX, index->columns[i].expr_sql, &expr));
+            column = column_of(in, expr); /* earlier releases stored (column) as an expression */
         }
-        exprs++;
-        TRY(bind_stored_expr(b, in->level, CLAUSE_INDEX, index->columns[i].expr_sql, &expr));
-        *out = names_expr(in, expr);
+        exprs += column == UINT32_MAX;
+        *out = column == UINT32_MAX ? names_expr(in, expr) : names_column(in, column);
+        for (uint32_t k = 0; k < in->columns_count; k++)
+            is_indexed[k] |= in->columns[k] == column;
     }
+    for (uint32_t k = 0; k < in->columns_count; k++)
+        *out &= is_indexed[k];
     *out = *out && exprs == in->exprs.count;
 done:
     return st;
