@@ -237,8 +237,6 @@ double sample_selectivity(Optimiser *o, const ExprList *conditions, double other
 #define COST_COLUMNAR_ROW    0.001
 #define COST_COLUMNAR_COLUMN 0.001
 #define COST_COLUMNAR_LOOKUP 2.0
-/* More of it for each of a join's many look-ups, which go all over the table. */
-#define COST_COLUMNAR_JUMP   6.0
 #define COST_CONDITION       0.006
 #define COST_LOOKUP          2.0 /* a row by its key */
 #define COST_INDEX_ENTRY     0.3

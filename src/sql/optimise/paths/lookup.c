@@ -76,6 +76,9 @@ static bool find_path(Optimiser *o, const Plan *scan, const ExprList *conditions
     return uses_outer;
 }
 
+/* On top of COST_COLUMNAR_LOOKUP, since a join's many look-ups go all over the table. */
+#define COST_COLUMNAR_JUMP 6.0
+
 static double jump_cost(Optimiser *o, const Plan *scan)
 {
     return table_size(o, scan->scan.table)->columnar * COST_COLUMNAR_JUMP;
