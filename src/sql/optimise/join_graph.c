@@ -11,13 +11,13 @@
 #include <math.h>
 
 #define SPILL_ROWS        10000.0
+#define COST_FILTERED_ROW 0.006
 #define COST_PAIR         0.02 /* gathered, looked at, dropped */
 /* A paced input is read whole only if that spares hashing so many rows. */
 #define PACED_ROWS        1e6
 #define ROWS_MAX          1e100L
 #define SHARE_LEAST       1e-9
 /* Nobody would test a mark that is always true. */
-#define COST_FILTERED_ROW 0.006
 #define MARK_SHARE_MAX    0.5
 
 static RelMask class_mask(const EqualClass *class)
