@@ -210,6 +210,17 @@ def test_a_template_uses_an_extension(server):
         expect(error_of(copied.run("DROP EXTENSION ltree")) == "2BP01", "the copied operator depends on the copied extension")
 
 
+def test_a_template_has_a_view_without_data(server):
+    with Client(server) as client:
+        client.rows("CREATE DATABASE unfilled")
+        with Client(server, database="unfilled") as source:
+            source.rows("CREATE MATERIALIZED VIEW m AS SELECT 5 AS k WITH NO DATA; CREATE UNIQUE INDEX m_k ON m (k); CLUSTER m USING m_k")
+        client.rows("CREATE DATABASE unfilled_copy TEMPLATE unfilled")
+    with Client(server, database="unfilled_copy") as copied:
+        expect(error_of(copied.run("TABLE m")) == "55000", "the copy has no data either")
+        expect(copied.value("REFRESH MATERIALIZED VIEW m; TABLE m") == "5", "the refreshed copy")
+
+
 def test_a_table_is_copied_without_usage_of_its_schema(server):
     with Client(server) as client:
         client.rows("CREATE DATABASE closed")

@@ -75,7 +75,7 @@ done:
 }
 
 /* The binder offers only the system columns that `text` mentions. */
-static Status bind_with_text(Ddl *d, const AstNode *query, Str text, PlannedStatement *out)
+static Status plan_with_text(Ddl *d, const AstNode *query, Str text, PlannedStatement *out)
 {
     BindEnv bind = *d->bind;
 
@@ -87,12 +87,12 @@ static Status bind_with_text(Ddl *d, const AstNode *query, Str text, PlannedStat
     for (uint32_t i = 0; st == OK && i < out->tables_count; i++)
         st = ddl_check_permitted(d, catalog_by_oid(d->catalog, out->tables[i]));
     out->authorized = st == OK;
-    return st;
+    return st == OK ? sql_optimise(d->ctx, d->scope, &bind, d->env->storage, out) : st;
 }
 
-static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *out)
+static Status plan_stored_query(Ddl *d, const AstNode *query, PlannedStatement *out)
 {
-    return bind_with_text(d, query, (Str){0}, out);
+    return plan_with_text(d, query, (Str){0}, out);
 }
 
 typedef struct DdlQuery {
@@ -126,8 +126,7 @@ Status ddl_run_query(Ddl *d, const AstNode *query, const Snapshot *snapshot, con
     Status st = OK;
     PlannedStatement statement;
 
-    TRY(bind_stored_query(d, query, &statement));
-    TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, &statement));
+    TRY(plan_stored_query(d, query, &statement));
     TRY(run_planned(d, &(DdlQuery){&statement, snapshot, INTERNAL_NOT_AUDITED, NULL}, sink, true));
 done:
     return st;
@@ -171,7 +170,6 @@ static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink,
 {
     Status st = OK;
 
-    TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query->plan));
     if (query->counters) {
         d->env->plan = query->plan->plan;
         query->counters->count = query->plan->nodes_count;
@@ -191,6 +189,8 @@ Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
 {
     ExecCounters *counters = d->env->counts_plan ? &d->env->counters : NULL;
 
+    if (sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query) != OK)
+        return d->ctx->error.status;
     return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED, counters}, sink, sink->arg);
 }
 
@@ -546,7 +546,7 @@ Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const E
     select->order = *order;
     Str last = from->columns_count ? from->columns[from->columns_count - 1].name : (Str){0};
 
-    TRY(bind_with_text(d, &select->node, last, &query)); /* it may be xmin */
+    TRY(plan_with_text(d, &select->node, last, &query)); /* it may be xmin */
     TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL},
                    filter, copy->arg));
 done:
@@ -559,7 +559,7 @@ Status ddl_copy_rows(Ddl *d, const Table *from, const ExecSink *filter, const Ex
     PlannedStatement query;
 
     catalog_look_at(d->catalog, from->object.database);
-    TRY(bind_stored_query(d, &select_columns(d, from)->node, &query));
+    TRY(plan_stored_query(d, &select_columns(d, from)->node, &query));
     catalog_look_at(d->catalog, 0);
     TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED, NULL},
                    filter, copy->arg));
