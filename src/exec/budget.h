@@ -2,7 +2,8 @@
 //
 // A statement that is only estimated to be cheap starts on the event loop with a budget of work,
 // and holds its rows back. If the budget runs out, it restarts on the worker pool. Work is counted,
-// not timed, so that a statement behaves the same on every run. One thread.
+// not timed, so that a statement behaves the same on every run. An attempt (enough.c) has a budget
+// too, and gives way to another plan. One thread.
 #ifndef DBASPOT_EXEC_BUDGET_H
 #define DBASPOT_EXEC_BUDGET_H
 

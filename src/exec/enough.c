@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two operators that try a cheap first input, and run the steps of the second only if they must.
+// Three operators that try a cheap first input, and run the steps of the second only if they must.
 //
 // SETOP_ENOUGH: the rows of the first input are held back. If they reach its LIMIT they are the
 // result; otherwise they are dropped.
+// SETOP_ATTEMPT: likewise, but they are the result if the first input ends within its budget.
 // SETOP_HEAD: they are passed on at once. If the reader wants more, the second input follows. Both
 // are sorted, and the node above drops the rows that do not come after the head's last one.
 // Counting them would not do, since a changed setting can change what a cursor's conditions select.
@@ -23,7 +24,8 @@ typedef struct Repeats {
 
 typedef struct Enough {
     Repeats *repeats; /* SETOP_HEAD */
-    const Expr *count;
+    const Plan *plan;
+    const Expr *count; /* of the LIMIT */
     RowStore *rows;
     Step *choice;
     Step **behind_rest; /* the link that follows the steps of the second input */
@@ -40,6 +42,35 @@ static Status choose(Query *query, void *arg)
     else
         row_store_clear(self->rows);
     return st;
+}
+
+/* In a query of its own, which can be given up at any point. */
+static Status attempt(Query *query, void *arg)
+{
+    Enough *self = arg;
+    Scope *scope = scope_open(query->scope, "attempt");
+    Query *own = query_new(query->ctx, scope, query->env, query, query->outer);
+    int64_t granted = MIN(self->plan->setop.work, query->budget ? *query->budget : INT64_MAX);
+    int64_t left = granted;
+
+    own->depth = query->depth;
+    own->counted = self->choice->node;
+    own->workers_max = 1;
+    own->avoids_device = true;
+    own->budget = &left;
+    Status st = build_plan(own, self->plan->children[0], store_stage_new(own, self->rows));
+    if (st == OK)
+        st = query_execute(own);
+    scope_close(scope);
+    if (st == OK) {
+        self->choice->next = *self->behind_rest;
+    } else if (st == STATUS_TO_POOL && (left < 0 || query->budget == NULL)) {
+        error_clear(query->ctx);
+        row_store_clear(self->rows);
+    } else {
+        return st;
+    }
+    return budget_spend(query->ctx, query->budget, (uint64_t)(granted - left));
 }
 
 static Status end_head(Query *query, void *arg)
@@ -139,12 +170,13 @@ Status build_enough(Query *query, const Plan *plan, Stage *to)
     Status st = OK;
     Enough *self = scope_new(query->scope, Enough);
     const Plan *limit = plan->children[0];
-    bool is_head = plan->setop.op == SETOP_HEAD;
+    bool is_head = plan->setop.op == SETOP_HEAD, is_attempt = plan->setop.op == SETOP_ATTEMPT;
 
     while (limit->kind == PLAN_PROJECT)
         limit = limit->children[0];
-    ASSERT(limit->kind == PLAN_LIMIT);
-    self->count = limit->limit.limit;
+    ASSERT(is_attempt || limit->kind == PLAN_LIMIT);
+    self->plan = plan;
+    self->count = is_attempt ? NULL : limit->limit.limit;
     if (is_head) {
         self->repeats = find_repeats(to);
     } else {
@@ -152,9 +184,11 @@ Status build_enough(Query *query, const Plan *plan, Stage *to)
         row_store_init(self->rows, query->scope, plan_column_types(query->scope, plan),
                        plan->columns_count);
     }
-    TRY(build_plan(query, plan->children[0], is_head ? to : store_stage_new(query, self->rows)));
+    if (!is_attempt)
+        TRY(build_plan(query, plan->children[0],
+                       is_head ? to : store_stage_new(query, self->rows)));
     Step **link = query->steps_end;
-    query_add_step(query, is_head ? end_head : choose, self);
+    query_add_step(query, is_head ? end_head : is_attempt ? attempt : choose, self);
     self->choice = *link;
     TRY(build_plan(query, plan->children[1], to));
     self->behind_rest = query->steps_end;

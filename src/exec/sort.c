@@ -2,9 +2,11 @@
 //
 // ORDER BY: each worker sorts its own rows, the caller merges the runs; with a limit each keeps
 // only what may be among the first. The result is read in order, in one thread.
+#include "exec/demand/merge_arms.h"
 #include "exec/eval/eval.h"
 #include "exec/index/nearest.h"
 #include "exec/sorter.h"
+#include "sql/plan/partition.h"
 
 /* More rows than this are not worth a limit: everything is sorted. */
 #define LIMIT_ROWS_MAX 1000000
@@ -306,6 +308,8 @@ static uint32_t *key_columns(Scope *scope, const Plan *plan)
 
 Status build_sort(Query *query, const Plan *plan, Stage *to)
 {
+    if (plan_merges_arms(plan))
+        return build_merged_arms(query, plan, to);
     if (nearest_has_cut(plan))
         return build_nearest_cut(query, plan, to);
     Status st = OK;

@@ -71,6 +71,69 @@ def test_plans_on_many_partitions_avoid_needless_scans(program):
         expect("First With Enough Rows" in plan, plan[:500])
 
 
+SKEWED = """
+CREATE TABLE o (id int PRIMARY KEY, org int, buyer int, at int, note text);
+INSERT INTO o SELECT g, CASE WHEN g % 3 = 0 THEN 1 ELSE g % 500 END, CASE WHEN g % 5 = 0 THEN 7 ELSE g % 9000 END, nullif(g / 2, 9), md5(g::text)
+FROM generate_series(1, 40000) g;
+CREATE TABLE line (o int, n int, at int, note text, PRIMARY KEY (o, n)) PARTITION BY HASH (o);
+CREATE TABLE line0 PARTITION OF line FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE line1 PARTITION OF line FOR VALUES WITH (MODULUS 4, REMAINDER 1);
+CREATE TABLE line3 PARTITION OF line FOR VALUES WITH (MODULUS 4, REMAINDER 3);
+INSERT INTO line SELECT 1 + g / 2, g % 2, nullif(g * 7 % 30011, 4), upper(md5(g::text)) FROM generate_series(0, 59999) g;
+CREATE INDEX ON o (at); CREATE INDEX ON o (buyer); CREATE INDEX ON line (at); CREATE INDEX ON line (lower(note));
+CREATE TABLE member AS SELECT 1 AS org; ANALYZE;
+CREATE ROLE app; GRANT ALL ON o, line, member TO app;
+ALTER TABLE o ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON o USING (org IN (TABLE member))"""
+# The role, whether the rows come early in some index, and the query.
+ATTEMPTED = [
+    ("app", True, "SELECT * FROM o ORDER BY at DESC, id LIMIT 5"),
+    ("app", True, "SELECT * FROM o WHERE buyer IN (7, 8) ORDER BY id DESC LIMIT 5"),
+    ("app", True, "SELECT * FROM o WHERE buyer IN (3, 6) ORDER BY id DESC LIMIT 5"),
+    ("app", True, "SELECT * FROM o JOIN line l ON l.o = id ORDER BY o.at, id, n LIMIT 5 OFFSET 2"),
+    ("app", False, "SELECT * FROM o JOIN line l ON l.o = id ORDER BY o.at DESC, id, n LIMIT 5"),
+    ("app", False, "SELECT * FROM o WHERE note < '01' ORDER BY at, id LIMIT 5"),
+    ("NONE", True, "SELECT * FROM line l JOIN o ON l.o = id ORDER BY l.at DESC, id, n LIMIT 9"),
+    ("NONE", True, "SELECT * FROM line l JOIN o ON l.o = id ORDER BY lower(l.note) LIMIT 9"),
+    ("NONE", True, "SELECT l.at FROM line l JOIN o ON l.o = id ORDER BY 1 FETCH FIRST 3 ROWS WITH TIES"),
+    ("NONE", True, "SELECT u.at FROM (SELECT id, at FROM o UNION ALL SELECT o, at FROM line) u JOIN o USING (id) ORDER BY 1 LIMIT 9"),
+    ("NONE", True, "SELECT l.* FROM line l JOIN o ON l.o = id ORDER BY l.at, id, n LIMIT 3 FOR UPDATE SKIP LOCKED"),
+]
+
+
+def test_an_order_is_attempted_against_the_estimates(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED)
+        for role, come_early, sql in ATTEMPTED:
+            wanted = c.rows(f"SET ROLE {role}; SET dbaspot.fast_paths = off; {sql}")
+            c.rows("RESET ROLE; RESET dbaspot.fast_paths; SELECT pg_stat_reset()")
+            found = c.rows(f"SET ROLE {role}; {sql}")
+            read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+            plan = [row[0] for row in c.rows(f"SET ROLE {role}; EXPLAIN ANALYZE {sql}")]
+            expect(wanted and found == wanted, sql)
+            expect(any("First Within Budget" in line for line in plan) and (read < 2000) == come_early, "\n".join([f"{read} rows: {sql}", *plan]))
+            expect(role == "NONE" or not any("Scan" in line and "actual" in line for line in plan), f"counts of hidden rows: {sql}")
+
+
+def test_a_cursor_over_a_join_reads_beyond_its_head(program):
+    sql = "SELECT l.at, id, n FROM line l JOIN o ON l.o = id ORDER BY 1, 2, 3"
+    wanted = sorted((g * 7 % 30011, 1 + g // 2, g % 2) for g in range(60000) if g * 7 % 30011 != 4)
+    with Server(program) as server, Client(server) as c:
+        c.rows(SKEWED)
+        c.rows(f"BEGIN; DECLARE c CURSOR FOR {sql}; DELETE FROM line WHERE at = 1")
+        found = c.rows("FETCH 7 c") + c.rows("DELETE FROM line WHERE at = 200; FETCH 993 c")
+        expect([tuple(map(int, row)) for row in found] == wanted[:1000], str(found[:20]))
+
+
+def test_a_correlated_extreme_keeps_a_group_of_nulls(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows("CREATE TABLE t AS SELECT g % 3 AS k, CASE WHEN g % 3 > 0 THEN g END AS at FROM generate_series(1, 30000) g")
+        c.rows("CREATE INDEX ON t (k, at); ANALYZE; SELECT pg_stat_reset()")
+        found = c.rows("SELECT v.k, g.* FROM (VALUES (0), (1), (5)) v (k) LEFT JOIN (SELECT k, max(at) FROM t GROUP BY k) g USING (k) ORDER BY 1")
+        expect(found == [["0", "0", None], ["1", "1", "29998"], ["5", None, None]], str(found))
+        read = int(c.value("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables"))
+        expect(read < 300, f"{read} rows read")
+
+
 def test_a_search_for_a_parameter_is_taken_to_be_selective(program):
     """Else every run would be planned again with its value."""
     with Server(program) as server, Client(server) as c:

@@ -225,7 +225,7 @@ Status build_setop(Query *query, const Plan *plan, Stage *to)
         all->node_id = UINT32_MAX;
         return build_aggregate(query, distinct_plan(query, plan, all), to);
     }
-    if (plan->setop.op == SETOP_ENOUGH || plan->setop.op == SETOP_HEAD)
+    if (setop_chooses(plan->setop.op))
         return build_enough(query, plan, to);
     if (plan->setop.op != SETOP_UNION_ALL)
         return build_counted(query, plan, to);

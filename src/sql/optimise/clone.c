@@ -5,6 +5,7 @@
 // changed too, in a copy.
 #include "sql/optimise/optimise_int.h"
 #include "sql/plan/recheck.h"
+#include "sql/plan/term_plan.h"
 
 ColumnId column_new(Optimiser *o)
 {
@@ -119,15 +120,56 @@ static void copy_locks(Optimiser *o, Plan *plan)
     plan->lock_rows.recheck = copy;
 }
 
+static void copy_bounds(Optimiser *o, KeyBounds *bounds)
+{
+    if (bounds->equal_count)
+        bounds->equal = copy_array(o, bounds->equal, bounds->equal_count * sizeof(Expr *));
+    if (bounds->in_count)
+        bounds->in = copy_array(o, bounds->in, bounds->in_count * sizeof(Expr *));
+}
+
+static TermPlan *copy_terms(Optimiser *o, const TermPlan *terms)
+{
+    TermPlan *copy = copy_array(o, terms, sizeof *terms);
+
+    if (terms->bounds) {
+        copy->bounds = copy_array(o, terms->bounds, sizeof *terms->bounds);
+        copy_bounds(o, copy->bounds);
+    }
+    memset(&copy->parts, 0, sizeof copy->parts);
+    for (uint32_t i = 0; i < terms->parts.count; i++)
+        array_push(o->scope, &copy->parts, copy_terms(o, terms->parts.data[i]));
+    return copy;
+}
+
+static void copy_scan(Optimiser *o, ScanPlan *scan)
+{
+    ScanBranches branches = {0};
+
+    copy_list(o, &scan->filters);
+    copy_bounds(o, &scan->bounds);
+    for (uint32_t i = 0; i < scan->branches.count; i++) {
+        array_push(o->scope, &branches, scan->branches.data[i]);
+        copy_bounds(o, &branches.data[i].bounds);
+    }
+    scan->branches = branches;
+    scan->terms = scan->terms ? copy_terms(o, scan->terms) : NULL;
+}
+
 static void copy_lists(Optimiser *o, Plan *plan)
 {
     switch (plan->kind) {
-    case PLAN_SCAN: copy_list(o, &plan->scan.filters); break;
+    case PLAN_SCAN: copy_scan(o, &plan->scan); break;
     case PLAN_VIRTUAL: copy_list(o, &plan->virtual_table.filters); break;
     case PLAN_FILTER: copy_list(o, &plan->filter.conditions); break;
     case PLAN_PROJECT: copy_list(o, &plan->project.exprs); break;
     case PLAN_PROJECT_SET: copy_list(o, &plan->project_set.exprs); break;
-    case PLAN_JOIN: copy_list(o, &plan->join.conditions); break;
+    case PLAN_JOIN:
+        copy_list(o, &plan->join.conditions);
+        copy_list(o, &plan->join.left_keys);
+        copy_list(o, &plan->join.right_keys);
+        copy_list(o, &plan->join.residual);
+        break;
     case PLAN_AGGREGATE:
         copy_list(o, &plan->aggregate.groups);
         copy_list(o, &plan->aggregate.aggs);
@@ -199,8 +241,11 @@ static void rename_columns(Renaming *r, Plan *plan)
 {
     for (uint32_t i = 0; i < plan->columns_count; i++)
         plan->columns[i].id = new_id(r, plan->columns[i].id);
-    if (plan->kind == PLAN_JOIN && plan->join.mark)
+    if (plan->kind == PLAN_JOIN && plan->join.mark) {
+        if (idset_has(&r->o->two_valued, plan->join.mark))
+            idset_add(r->o->scope, &r->o->two_valued, new_id(r, plan->join.mark));
         plan->join.mark = new_id(r, plan->join.mark);
+    }
     if (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE) {
         uint32_t made = r->o->cte_next++;
         u64map_put(r->ctes, plan->cte.id, (void *)(uintptr_t)made);

@@ -198,8 +198,9 @@ typedef struct ColumnOrigin {
     uint32_t position;                  /* in table->columns */
     const ColumnStatistics *statistics; /* NULL: never analysed */
     const TableSize *size;
-    double distinct; /* values in the table; a guess without statistics */
-    bool unique;     /* a key of its own */
+    double distinct;    /* values in the table; a guess without statistics */
+    double hidden_skew; /* under a policy: the commonest value's rows over the average's */
+    bool unique;        /* a key of its own */
 } ColumnOrigin;
 
 const TableSize *table_size(Optimiser *o, const Table *table);

@@ -105,6 +105,40 @@ static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal)
     return both;
 }
 
+/* Each arm in order, under one sort that only merges them. */
+static Stream merged_union(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    Stream both = {.sorted = goal->keys_count, .share = goal->share};
+    Plan copy = *plan;
+
+    for (int i = 0; i < 2; i++) {
+        Goal below = order_goal_of_arm(o, goal, plan, i);
+        below.is_merged = true;
+        Stream arm = order_stream(o, plan->children[i], &below);
+        if (arm.plan == NULL)
+            return (Stream){0};
+        copy.children[i] = arm.plan;
+        both.sorted = MIN(both.sorted, arm.sorted);
+    }
+    both.plan = order_rebuild(o, &copy, copy.children[0]);
+    if (goal->is_merged)
+        return both;
+    both.plan = plan_over(o->scope, PLAN_SORT, both.plan);
+    both.plan->sort.keys = early_copy_keys(o, goal);
+    both.plan->sort.keys_count = both.sorted;
+    both.plan->sort.has_sorted_arms = true;
+    return both;
+}
+
+static Stream stream_of_union(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    Stream stream =
+        plan->setop.of_partitions && !goal->is_merged ? ordered_union(o, plan, goal) : (Stream){0};
+
+    return !stream.plan && goal->is_hopeful && !goal->spans_partitions ? merged_union(o, plan, goal)
+                                                                       : stream;
+}
+
 static bool passes_all_or_none(const Plan *plan)
 {
     return plan->kind == PLAN_LIMIT &&
@@ -120,8 +154,8 @@ Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
     if (plan->kind == PLAN_SCAN)
         return goal->spans_partitions && !is_ranged_by(plan, goal) ? (Stream){0}
                                                                    : ordered_scan(o, plan, goal);
-    if (plan->kind == PLAN_SETOP && plan->setop.of_partitions && goal->keys_count)
-        return ordered_union(o, plan, goal);
+    if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL && goal->keys_count)
+        return stream_of_union(o, plan, goal);
     if (u64map_get(o->joins, (uintptr_t)plan))
         return ordered_join(o, plan, goal);
     if (plan->kind == PLAN_PROJECT) {

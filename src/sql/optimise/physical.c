@@ -33,7 +33,8 @@ static void merge_limit(Plan **slot)
     Plan *limit = *slot, *child = limit->children[0];
     Plan *sort = child->kind == PLAN_PROJECT ? child->children[0] : child;
 
-    if (limit->limit.with_ties || sort->kind != PLAN_SORT || sort->sort.limit || sort->sort.offset)
+    if (limit->limit.with_ties || sort->kind != PLAN_SORT || sort->sort.limit ||
+        sort->sort.offset || sort->sort.has_sorted_arms)
         return;
     /* Rows that OFFSET skips are still computed. */
     if (child != sort && limit->limit.offset && plan_is_volatile(child))

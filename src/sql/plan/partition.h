@@ -67,6 +67,9 @@ static inline const Plan *plan_guarded(const Plan *plan)
     return plan;
 }
 
+/* Whether the sort only has to merge the arms of the unions right below it. */
+bool plan_merges_arms(const Plan *sort);
+
 /* The key of a partition's row, as its partitioned table gives it. */
 static inline Str partition_join_key(Scope *scope, RelationId relation, Str key)
 {

@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "sql/plan/nearest.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/published.h"
 #include "sql/plan/recheck.h"
 #include "sql/plan/term_plan.h"
@@ -250,4 +251,17 @@ SqlType *plan_column_types(Scope *scope, const Plan *plan)
     for (uint32_t i = 0; i < plan->columns_count; i++)
         types[i] = plan->columns[i].type;
     return types;
+}
+
+/* A node between two unions would hide the order of the lower one's arms. */
+static bool has_plain_arms(const Plan *plan)
+{
+    if (plan->kind == PLAN_SETOP)
+        return has_plain_arms(plan->children[0]) && has_plain_arms(plan->children[1]);
+    return plan_guarded(plan)->kind == PLAN_SCAN;
+}
+
+bool plan_merges_arms(const Plan *sort)
+{
+    return sort->sort.has_sorted_arms && has_plain_arms(sort->children[0]);
 }

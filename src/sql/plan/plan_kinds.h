@@ -52,12 +52,19 @@ typedef enum SetOp {
     SETOP_EXCEPT,
     SETOP_EXCEPT_ALL,
     SETOP_ENOUGH, /* the left rows if they reach the LIMIT at their top, else the right */
-    SETOP_HEAD    /* the left rows, and then the right if they reach it and more are read */
+    SETOP_HEAD,   /* the left rows, and then the right if they reach it and more are read */
+    SETOP_ATTEMPT /* the left rows if they take no more than a given work, else the right */
 } SetOp;
+
+/* Its inputs are two ways to the same rows. */
+static inline bool setop_chooses(SetOp op)
+{
+    return op == SETOP_ENOUGH || op == SETOP_HEAD || op == SETOP_ATTEMPT;
+}
 
 static inline bool setop_compares_rows(SetOp op)
 {
-    return op != SETOP_UNION_ALL && op != SETOP_ENOUGH && op != SETOP_HEAD;
+    return op != SETOP_UNION_ALL && !setop_chooses(op);
 }
 
 typedef enum ModifyKind { MODIFY_INSERT, MODIFY_UPDATE, MODIFY_DELETE, MODIFY_MERGE } ModifyKind;

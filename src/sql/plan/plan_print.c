@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "sql/deparse.h"
 #include "sql/plan/nearest.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/term_plan.h"
 
 #define Q_ERROR_SHOWN 2.0
@@ -640,14 +641,26 @@ static void print_distinct(PlanPrinter *p, const Plan *plan, ExplainNode *parent
     print_children(p, plan, node);
 }
 
+static void print_arms(PlanPrinter *p, const Plan *plan, ExplainNode *node)
+{
+    if (plan->kind != PLAN_SETOP)
+        print_node(p, plan, node, (Above){0});
+    for (int i = 0; plan->kind == PLAN_SETOP && i < 2; i++)
+        print_arms(p, plan->children[i], node);
+}
+
 static void print_sort(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
     if (plan->sort.limit || plan->sort.offset)
         parent = print_head(p, plan, parent, "Limit", above);
-    ExplainNode *node = print_head(p, plan, parent, "Sort", above);
+    bool merges = plan_merges_arms(plan);
+    ExplainNode *node = print_head(p, plan, parent, merges ? "Merge Append" : "Sort", above);
     print_sort_keys(p, node, plan->sort.keys, plan->sort.keys_count);
     print_filter(p, node, NULL, above);
-    print_children(p, plan, node);
+    if (merges)
+        print_arms(p, plan->children[0], node);
+    else
+        print_children(p, plan, node);
 }
 
 /* Rows are sorted by the node itself; PostgreSQL shows a node below. */
@@ -674,6 +687,7 @@ static void print_setop(PlanPrinter *p, const Plan *plan, ExplainNode *parent, c
         [SETOP_EXCEPT_ALL] = "HashSetOp Except All",
         [SETOP_ENOUGH] = "First With Enough Rows",
         [SETOP_HEAD] = "First Rows Ahead",
+        [SETOP_ATTEMPT] = "First Within Budget",
     };
     ExplainNode *node = print_head(p, plan, parent, titles[plan->setop.op], above);
 
@@ -763,6 +777,8 @@ static void print_uncounted(PlanPrinter *p, const Plan *plan, ExplainNode *paren
     p->counters = NULL;
     if (plan->kind == PLAN_LIMIT)
         print_simple(p, plan, parent, "Security Barrier", &above);
+    else if (plan->kind == PLAN_SETOP) /* how far an attempt came depends on them */
+        print_setop(p, plan, parent, &above);
     else
         print_exchange(p, plan, parent, &above);
     p->counters = counters;
@@ -770,8 +786,10 @@ static void print_uncounted(PlanPrinter *p, const Plan *plan, ExplainNode *paren
 
 static void print_node(PlanPrinter *p, const Plan *plan, ExplainNode *parent, Above above)
 {
+    bool is_attempt = plan->kind == PLAN_SETOP && plan->setop.op == SETOP_ATTEMPT;
+
     if ((plan->kind == PLAN_LIMIT && plan->limit.is_barrier) ||
-        (plan->kind == PLAN_EXCHANGE && reads_hidden_rows(plan))) {
+        ((plan->kind == PLAN_EXCHANGE || is_attempt) && reads_hidden_rows(plan))) {
         print_uncounted(p, plan, parent, above);
         return;
     }

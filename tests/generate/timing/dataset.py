@@ -6,7 +6,7 @@ SMALL_ROWS = 300
 DECLARATIONS = ("id int primary key, int4_0 int, int4_1 int, text_0 text, date_0 date, numeric_0 numeric(9, 2), "
                 "tags int[], doc jsonb, span int4range")
 # What a statement can read, and what it can write.
-SOURCES = ["item", "item", "item", "event", "event", "small", "small", "live_events", "live_items()"]
+SOURCES = ["item", "item", "item", "event", "event", "small", "small", "live_events", "live_items()", "own_items"]
 TARGETS = ["item", "event"]
 # The columns that have an order, with values that occur in tables of every size.
 VALUES = {
@@ -44,6 +44,13 @@ def schema(count):
         "create index on item using gin (doc)",
         "create index on item using gist (span)",
         "create view live_events as select * from event where int4_1 <> 13",
+        # A view's owner is subject to policies.
+        f"create role tenant_{count}",
+        f"grant select on item, small to tenant_{count}",
+        "alter table item enable row level security",
+        "create policy own on item using (int4_1 in (select id from small where id < 40))",
+        "create view own_items as select * from item",
+        f"alter view own_items owner to tenant_{count}",
         "create function live_items() returns setof item language sql stable as 'select * from item where int4_1 <> 13'",
         "create function items_of(k int) returns setof item language sql stable as 'select * from item where int4_0 = k'",
         "create function is_popular(k int) returns bool language plpgsql stable as "

@@ -14,6 +14,7 @@ QUERIES = [
     "select count(*) from A where {k} or {k}",
     "select * from A where {k} order by {z}{dir}, a.id limit 20",
     "select a.id, b.id from A join B on b.id = a.int4_0 where {k}",
+    "select a.id, b.id from A join B on b.id = a.int4_0 order by {z}{dir}, a.id limit 20",
     "select a.id, b.id from A left join B on b.int4_0 = a.id where {k}",
     "select a.id, (select max(b.id) from B where b.int4_0 = a.id) from A where {k}",
     "select a.id from A where a.id in (select b.int4_0 from B where b.id < 30)",

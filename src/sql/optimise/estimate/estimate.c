@@ -179,6 +179,7 @@ static void estimate_setop(Plan *plan)
     if (setop_compares_rows(plan->setop.op))
         plan->cost += (left + right) * COST_GROUP_ROW;
     switch (plan->setop.op) {
+    case SETOP_ATTEMPT: plan->cost = plan->children[1]->cost; /* fall through */
     case SETOP_HEAD:
     case SETOP_ENOUGH: plan->rows_estimate = right; break;
     case SETOP_UNION_ALL: plan->rows_estimate = left + right; break;
@@ -245,6 +246,13 @@ static double project_row_cost(const Plan *plan)
     return cost;
 }
 
+/* Of the first row of each arm. */
+static double arms_cost(const Plan *plan)
+{
+    return plan->kind == PLAN_SETOP ? arms_cost(plan->children[0]) + arms_cost(plan->children[1])
+                                    : COST_NESTED_RUN + COST_LOOKUP;
+}
+
 /* What is spent before the first row comes out. */
 static double startup_cost(const Plan *plan)
 {
@@ -257,6 +265,7 @@ static double startup_cost(const Plan *plan)
     case PLAN_LOCK_ROWS: return startup_cost(plan->children[0]);
     case PLAN_SETOP:
         return plan->setop.of_partitions ? startup_cost(plan->children[0]) : plan->cost;
+    case PLAN_SORT: return plan->sort.has_sorted_arms ? arms_cost(plan->children[0]) : plan->cost;
     case PLAN_JOIN: break;
     default: return plan->children[0] ? plan->cost : 0;
     }

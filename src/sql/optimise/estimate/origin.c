@@ -156,6 +156,16 @@ static void note_system_view(Optimiser *o, const Plan *plan)
     }
 }
 
+/* Estimates would reveal the values of hidden rows. */
+static void hide_statistics(ColumnOrigin *origin)
+{
+    const ColumnStatistics *s = origin->statistics;
+
+    for (uint32_t i = 0; s && i < s->common_count; i++)
+        origin->hidden_skew = MAX(origin->hidden_skew, s->common_fraction[i] * origin->distinct);
+    origin->statistics = NULL;
+}
+
 static void note_scan(Optimiser *o, const Plan *plan)
 {
     const Table *table = plan->scan.table;
@@ -174,8 +184,8 @@ static void note_scan(Optimiser *o, const Plan *plan)
             origin->distinct = MAX(origin->statistics->distinct, 1);
         else
             origin->distinct = guess_distinct(origin);
-        if (plan->scan.is_protected) /* estimates would reveal the values of hidden rows */
-            origin->statistics = NULL;
+        if (plan->scan.is_protected)
+            hide_statistics(origin);
         u64map_put(o->origins, plan->columns[i].id, origin);
     }
 }

@@ -415,6 +415,15 @@ double selectivity_of(Optimiser *o, const Expr *cond)
     }
 }
 
+static bool is_of_other_scan(Optimiser *o, const Expr *expr, const Expr *column)
+{
+    if (expr->kind != EXPR_COLUMN)
+        return false;
+    const ColumnOrigin *a = column_origin(o, column->column.id),
+                       *b = column_origin(o, expr->column.id);
+    return a && (b == NULL || a->scan != b->scan);
+}
+
 /* Adds the column that the condition sets equal to a value; false if it was there. An application
    often repeats the condition of a policy or view. */
 static bool note_fixed(Optimiser *o, const Expr *cond, IdSet *fixed)
@@ -422,11 +431,14 @@ static bool note_fixed(Optimiser *o, const Expr *cond, IdSet *fixed)
     for (int side = 0; side < 2 && predicate_compare(cond) == COMPARE_EQ; side++) {
         const Expr *column = expr_uncast(cond->args[side]);
 
-        if (column->kind != EXPR_COLUMN || !free_of_columns(o, cond->args[!side]))
+        if (column->kind != EXPR_COLUMN)
             continue;
-        if (idset_has(fixed, column->column.id))
+        bool is_value = free_of_columns(o, cond->args[!side]);
+        if (idset_has(fixed, column->column.id) &&
+            (is_value || is_of_other_scan(o, cond->args[!side], column)))
             return false;
-        idset_add(o->scope, fixed, column->column.id);
+        if (is_value)
+            idset_add(o->scope, fixed, column->column.id);
     }
     return true;
 }

@@ -244,12 +244,12 @@ Plan *early_cut(Optimiser *o, Plan *plan, const Goal *goal)
         MAX(goal->counts_groups ? goal->share : 0, goal->rows / MAX(plan->rows_estimate, 1)), 1);
     Plan *best = plan->kind == PLAN_SETOP && !goal->is_in_union ? cut_stream(o, plan, &own) : NULL;
     if ((best && (sorted_cost(best) < COST_PARTITIONS_FEW || paths_are_forced(o))) ||
-        (plan->kind == PLAN_SETOP && goal->keeps_unions))
+        (plan->kind == PLAN_SETOP && (goal->keeps_unions || goal->is_hopeful)))
         return best;
     best = cheaper(best, early_cut_below(o, plan, &own));
     if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_SETOP)
         best = cheaper(best, cut_stream(o, plan, &own));
-    return cheaper(best, early_cut_by_sort(o, plan, &own));
+    return goal->is_hopeful ? best : cheaper(best, early_cut_by_sort(o, plan, &own));
 }
 
 // --- LIMIT ---
@@ -350,7 +350,14 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     if (tried != input || !goal.keys_count)
         return cost;
     Plan *few = input == plan ? early_cut_below(o, input, &goal) : early_cut(o, input, &goal);
-    if (!pays(o, sorted_cost(few), cost) || (*slot != plan && sorted_cost(few) >= cost))
+    bool is_better = pays(o, sorted_cost(few), cost) && (*slot == plan || sorted_cost(few) < cost);
+    /* Forced paths take either way, so that tests meet both. */
+    bool wants_attempt =
+        paths_are_forced(o) ? fmod(goal.rows, 2) == 1 : !is_better && *slot == plan;
+    Plan *attempt = wants_attempt && input != plan ? early_add_attempt(o, input, &goal) : NULL;
+    if (attempt)
+        *slot = order_rebuild(o, plan, attempt);
+    if (attempt || !is_better)
         return cost;
     *slot = input == plan ? few : order_rebuild(o, plan, few);
     return sorted_cost(few);
@@ -478,7 +485,7 @@ static bool has_one_group(Optimiser *o, const Plan *aggregate)
 }
 
 /* A few of the input's rows, with columns of their own, that include the call's extreme. */
-static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
+static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call, bool *skips_nulls)
 {
     bool is_max = call->agg.info->known == AGG_MAX;
 
@@ -490,7 +497,8 @@ static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
     test->args[0] = call->args[0];
     Plan *input = aggregate->children[0];
     bool may_be_null = !expr_is_not_null(input, call->args[0]);
-    if (expr_has_subquery(test) || (may_be_null && aggregate->aggregate.groups.count))
+    *skips_nulls |= may_be_null;
+    if (expr_has_subquery(test))
         return NULL;
     Plan *filter = plan_over(o->scope, PLAN_FILTER, input);
     array_push(o->scope, &filter->filter.conditions, test);
@@ -504,26 +512,38 @@ static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
                : NULL;
 }
 
+static Plan *append_rows(Optimiser *o, Plan *before, Plan *rows)
+{
+    if (before == NULL)
+        return rows;
+    Plan *all = plan_over(o->scope, PLAN_SETOP, before);
+    all->children[1] = rows;
+    for (uint32_t k = 0; k < all->columns_count; k++)
+        all->columns[k].id = column_new(o);
+    estimate_node(o, all);
+    return all;
+}
+
 void early_min_max(Optimiser *o, Plan *aggregate)
 {
     Plan *input = aggregate->children[0], *all = NULL;
     const ExprList *calls = &aggregate->aggregate.aggs;
+    bool skips_nulls = false;
 
     if (paths_are_off(o) || !is_open(input) || !has_one_group(o, aggregate) ||
         plan_is_volatile(aggregate))
         return;
     for (uint32_t i = 0; i < calls->count; i++) {
-        Plan *rows = extreme_rows(o, aggregate, calls->data[i]), *before = all;
+        Plan *rows = extreme_rows(o, aggregate, calls->data[i], &skips_nulls);
         if (rows == NULL)
             return;
-        all = rows;
-        if (before == NULL)
-            continue;
-        all = plan_over(o->scope, PLAN_SETOP, before);
-        all->children[1] = rows;
-        for (uint32_t k = 0; k < all->columns_count; k++)
-            all->columns[k].id = column_new(o);
-        estimate_node(o, all);
+        all = append_rows(o, all, rows);
+    }
+    if (skips_nulls && aggregate->aggregate.groups.count) { /* the group may have only NULLs */
+        Plan *any = early_first_row(o, plan_clone(o, input, NULL));
+        origins_note(o, any);
+        early_limit(o, any);
+        all = append_rows(o, all, any);
     }
     if (all == NULL || (all->cost >= input->cost && !paths_are_forced(o)))
         return;

@@ -20,6 +20,8 @@ typedef struct Goal {
     bool spans_partitions; /* of an arm of a union: the first key must order the partitions */
     bool is_in_union;      /* of an arm of a union that is cut arm by arm */
     bool keeps_unions;     /* a union is read in order or not at all, never cut arm by arm */
+    bool is_hopeful;       /* for an attempt: only plans that stream, whatever they may cost */
+    bool is_merged;        /* of an arm of a union whose arms are merged above */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
@@ -79,5 +81,11 @@ Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal);
 /* For a sort of which so many rows are likely to be read. If a head pays, it sets *cost to that of
    these rows; otherwise it returns the sort itself. */
 Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost);
+/* A node with the columns of `rest`. REQUIRES: setop_chooses(op). */
+Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest);
+
+/* early_attempt.c. As early_cut, for a goal that it did not serve. REQUIRES: nothing is volatile.
+ */
+Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal);
 
 #endif

@@ -81,6 +81,14 @@ static Plan *cut_by_any_key(Optimiser *o, const Plan *plan, Goal *goal)
     return best;
 }
 
+static void want_rows(Optimiser *o, const Plan *plan, double rows, Goal *goal)
+{
+    goal->rows = rows;
+    goal->share = MIN(rows / MAX(plan->rows_estimate, 1), 1);
+    goal->limit =
+        expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)rows});
+}
+
 /* Copies the plan, and turns the goal into one for the first `rows` of the copy's input. */
 static Plan *copy_for_rows(Optimiser *o, const Plan *plan, double rows, Goal *goal)
 {
@@ -90,10 +98,7 @@ static Plan *copy_for_rows(Optimiser *o, const Plan *plan, double rows, Goal *go
     origins_note(o, copy);
     both.children[0] = copy;
     *goal = order_goal_of_arm(o, goal, &both, 0);
-    goal->rows = rows;
-    goal->share = MIN(rows / MAX(copy->children[0]->rows_estimate, 1), 1);
-    goal->limit =
-        expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)rows});
+    want_rows(o, copy->children[0], rows, goal);
     return copy;
 }
 
@@ -116,12 +121,12 @@ static Plan *make_trial(Optimiser *o, const Plan *filter, const Goal *goal, doub
     return limit;
 }
 
-static Plan *try_before(Optimiser *o, SetOp op, Plan *trial, Plan *rest)
+Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest)
 {
     Plan *either = plan_over(o->scope, PLAN_SETOP, rest);
 
     either->setop.op = op;
-    either->children[0] = trial;
+    either->children[0] = first;
     either->children[1] = rest;
     estimate_node(o, either);
     return either;
@@ -147,7 +152,7 @@ static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
         factor = is_forced ? NEXT_FACTOR_MIN : MIN(budget / trial->cost, NEXT_FACTOR_MAX);
     }
     while (count > 0)
-        all = try_before(o, SETOP_ENOUGH, trials[--count], all);
+        all = early_try_before(o, SETOP_ENOUGH, trials[--count], all);
     return all;
 }
 
@@ -180,7 +185,7 @@ static bool has_immutable_keys(Optimiser *o, const Plan *plan, Goal goal)
 {
     uint32_t count = goal.keys_count;
 
-    for (; plan; plan = plan->children[0]) {
+    for (; plan && plan->kind != PLAN_JOIN; plan = plan->children[0]) {
         if (plan->kind == PLAN_PROJECT)
             goal = order_goal_below(o, &goal, plan, &plan->project.exprs);
         else if (plan->kind == PLAN_AGGREGATE)
@@ -196,26 +201,62 @@ static bool has_immutable_keys(Optimiser *o, const Plan *plan, Goal goal)
     return is_immutable;
 }
 
+static void note_mutable(void *found, Expr **expr)
+{
+    *(bool *)found |= !expr_is_immutable(*expr);
+}
+
+/* Below a join, keys are not traced to their columns: no column may be mutable. Rows that a LIMIT
+   or DISTINCT ON picks could differ between the head and the rest. */
+static bool suits_head(Plan *plan, bool is_joined)
+{
+    bool is_mutable = false;
+
+    if (plan == NULL)
+        return true;
+    switch (plan->kind) {
+    case PLAN_SCAN: return !relation_is_sharded(plan->scan.table->relation_id);
+    case PLAN_JOIN: is_joined = true; break;
+    case PLAN_FILTER: break;
+    case PLAN_SETOP: is_mutable = !plan->setop.of_partitions; break;
+    case PLAN_LIMIT: is_mutable = !plan->limit.is_barrier; break;
+    case PLAN_PROJECT:
+    case PLAN_AGGREGATE:
+    case PLAN_WINDOW:
+        if (is_joined)
+            plan_each_expr(plan, note_mutable, &is_mutable);
+        break;
+    default: return false;
+    }
+    return !is_mutable && suits_head(plan->children[0], is_joined) &&
+           suits_head(plan->children[1], is_joined);
+}
+
 /* The head has all ties of its last row, so the rest is what comes after that row's keys. */
 Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
 {
     bool is_forced = paths_are_forced(o);
     Goal all = {.keys = sort->sort.keys, .keys_count = sort->sort.keys_count, .needs_ties = true};
-    Goal first = all;
+    Plan *input = sort->children[0];
 
     if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
-        !is_open(sort->children[0]) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
+        !suits_head(input, false) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
         return sort;
     double rows_max = ceil(MAX(sort->rows_estimate, 1) * HEAD_READ_SHARE_MAX / count_scans(sort));
-    rows = is_forced ? HEAD_FORCED_ROWS : MIN(rows + HEAD_SPARE_ROWS, rows_max);
-    Plan *copy = copy_for_rows(o, sort, rows, &first);
+    IdSet columns = idset_of_plan(o->scope, input);
+    Goal first = order_goal_within(o, &all, &columns);
     if (first.keys_count < all.keys_count)
         return sort;
-    Plan *few = order_rebuild(o, copy, early_cut(o, copy->children[0], &first));
+    rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
+    want_rows(o, input, is_forced || !is_open(input) ? rows : MIN(rows, rows_max), &first);
+    Plan *few = early_cut(o, input, &first);
     if (few == NULL || (few->cost > sort->cost * HEAD_COST_SHARE_MAX && !is_forced))
+        few = early_add_attempt(o, input, &first);
+    if (few == NULL)
         return sort;
-    Plan *top =
-        limit_with_ties(o, try_before(o, SETOP_HEAD, limit_with_ties(o, few, &first), sort), &all);
+    few = copy_for_rows(o, order_rebuild(o, sort, few), first.rows, &first);
+    Plan *top = limit_with_ties(
+        o, early_try_before(o, SETOP_HEAD, limit_with_ties(o, few, &first), sort), &all);
     top->limit.drops_repeats = true;
     *cost = few->cost;
     return top;

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reading in the order of an index is fast if the wanted rows come soon, and very slow if they do
+// not. Estimates often cannot tell: they take conditions to be independent, and under a policy they
+// know no values. So where the order did not seem to pay, it is attempted all the same, with a
+// budget that is a small share of the other plan's cost (SETOP_ATTEMPT). See early.h.
+#include "sql/optimise/paths/early.h"
+
+#include "sql/plan/effects.h"
+
+#include <math.h>
+
+/* Work is in the units of exec/budget.h. This many are about a seventh of a unit of cost. */
+#define WORK_PER_COST       5.0
+#define WORK_OF_ROW         100.0 /* from one relation, if no row is rejected */
+#define WORK_OF_SCAN        400.0 /* of starting one */
+#define WORK_MAX            1e8
+/* Rows of shards reach the coordinator before they are filtered. */
+#define REMOTE_WORK_DIVISOR 4.0
+/* Estimates from statistics are seldom further off. */
+#define DOUBT_MAX           30.0
+/* With so many times the average's rows, a value is common. One row in so many may then match. */
+#define SKEW_FACTOR         20.0
+#define SKEW_READ_FACTOR    10.0
+#define ATTEMPT_ROWS_MAX    10000.0
+/* Tests have few rows, and some of their attempts should fail too. */
+#define FORCED_WORK         2500.0
+
+typedef struct Inventory {
+    Optimiser *o;
+    double scans, relations;
+    bool is_protected, is_remote, is_skewed;
+} Inventory;
+
+static bool find_skewed(void *arg, Expr *expr)
+{
+    Inventory *all = arg;
+    const ColumnOrigin *origin =
+        expr->kind == EXPR_COLUMN ? column_origin(all->o, expr->column.id) : NULL;
+
+    all->is_skewed |= origin && origin->hidden_skew > SKEW_FACTOR;
+    return true;
+}
+
+static void take_inventory(Inventory *all, const Plan *plan)
+{
+    all->relations += plan->kind == PLAN_JOIN;
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        take_inventory(all, plan->children[i]);
+    if (plan->kind != PLAN_SCAN)
+        return;
+    all->scans++;
+    all->is_protected |= plan->scan.is_protected;
+    all->is_remote |= relation_is_sharded(plan->scan.table->relation_id);
+    for (uint32_t i = 0; plan->scan.is_protected && i < plan->scan.filters.count; i++)
+        expr_walk(plan->scan.filters.data[i], find_skewed, all);
+}
+
+/* Whether a copy of the plan may run before it. */
+static bool can_repeat(const Plan *plan)
+{
+    if (plan == NULL)
+        return true;
+    switch (plan->kind) {
+    case PLAN_SCAN:
+    case PLAN_VALUES:
+    case PLAN_FILTER:
+    case PLAN_PROJECT:
+    case PLAN_JOIN:
+    case PLAN_AGGREGATE:
+    case PLAN_DISTINCT:
+    case PLAN_WINDOW:
+    case PLAN_SORT:
+    case PLAN_LIMIT: break;
+    case PLAN_SETOP: /* alternatives within alternatives would double at each level */
+        if (setop_chooses(plan->setop.op))
+            return false;
+        break;
+    default: return false;
+    }
+    return can_repeat(plan->children[0]) && can_repeat(plan->children[1]);
+}
+
+static void expect_early_end(Plan *plan)
+{
+    if (plan->kind == PLAN_SCAN)
+        plan->scan.stops_early |= plan->scan.is_ordered;
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        expect_early_end(plan->children[i]);
+}
+
+static Plan *attempt_before(Optimiser *o, Plan *first, double work, Plan *otherwise)
+{
+    Plan *copy = plan_clone(
+        o, plan_shaped(o->scope, first, otherwise->columns, otherwise->columns_count), NULL);
+
+    origins_note(o, copy);
+    columns_note_read(o, copy);
+    expect_early_end(copy);
+    Plan *either = early_try_before(o, SETOP_ATTEMPT, copy, otherwise);
+    either->setop.work = (uint32_t)MIN(work, WORK_MAX);
+    return either;
+}
+
+Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    Inventory all = {.o = o, .relations = 1};
+    bool is_forced = paths_are_forced(o);
+    Goal hopeful = *goal;
+
+    if (goal->rows > ATTEMPT_ROWS_MAX || !can_repeat(plan))
+        return NULL;
+    take_inventory(&all, plan);
+    double least = goal->rows * all.relations * WORK_OF_ROW + all.scans * WORK_OF_SCAN;
+    double work = plan->cost * WORK_PER_COST / (all.is_remote ? REMOTE_WORK_DIVISOR : 1);
+    bool seems_cheap = work < least && !is_forced;
+    if (seems_cheap && !all.is_skewed)
+        return NULL;
+    hopeful.is_hopeful = true;
+    Plan *few = early_cut(o, plan, &hopeful);
+    if (few == NULL || !(is_forced || all.is_protected || few->cost < plan->cost * DOUBT_MAX))
+        return NULL;
+    /* With a sort of its own, each shard sends only its first rows. */
+    Plan *top = all.is_remote ? early_cut_by_sort(o, plan, goal) : NULL, *whole = top ? top : plan;
+    if (!seems_cheap)
+        return attempt_before(o, few, is_forced ? FORCED_WORK : work, whole);
+    /* It is cheap unless a value is common, and then the order is likely to serve. */
+    work = least * SKEW_READ_FACTOR;
+    return attempt_before(o, plan, work / 2, attempt_before(o, few, work, whole));
+}
