@@ -345,6 +345,25 @@ static void a_row_outlives_the_file_it_came_from(void **state UNUSED)
     assert_int_equal(system(command), 0);
 }
 
+static void a_prepared_insert_computes_each_row_once(void **state UNUSED)
+{
+    run("CREATE SEQUENCE drawn; CREATE TABLE twice (a bigint, b bigint); CREATE TABLE bare ()");
+    dbaspot_stmt *shared =
+        prepare("INSERT INTO twice SELECT n, n FROM (SELECT nextval('drawn') n) s");
+    dbaspot_stmt *empty = prepare("INSERT INTO bare SELECT FROM generate_series(1, 3)");
+
+    run("BEGIN");
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(dbaspot_step(shared), DBASPOT_DONE);
+        assert_int_equal(dbaspot_step(empty), DBASPOT_DONE);
+    }
+    run("COMMIT");
+    assert_string_equal(answer("SELECT sum(a) || ' ' || sum(b) FROM twice"), "10 10");
+    assert_string_equal(answer("SELECT count(*) FROM bare"), "12");
+    dbaspot_stmt_free(shared);
+    dbaspot_stmt_free(empty);
+}
+
 static void rows_are_inserted_in_a_block(void **state UNUSED)
 {
     run("CREATE SEQUENCE numbers");
@@ -843,6 +862,7 @@ int main(void)
         cmocka_unit_test(rows_by_key_follow_all_changes),
         cmocka_unit_test(a_row_outlives_the_file_it_came_from),
         cmocka_unit_test(rows_are_inserted_in_a_block),
+        cmocka_unit_test(a_prepared_insert_computes_each_row_once),
         cmocka_unit_test(a_repeated_transaction_is_whole),
         cmocka_unit_test(prepared_statements_follow_role_and_search_path),
         cmocka_unit_test(all_kinds_of_statements_can_be_prepared),

@@ -5,6 +5,7 @@
 // other expressions (defaults) are evaluated one by one. See exec/insert.h.
 #include "exec/eval/eval.h"
 #include "exec/insert.h"
+#include "sql/plan/row_order.h"
 #include "types/cast.h"
 
 struct InsertQuery {
@@ -46,13 +47,26 @@ static const Expr *find_value(const Plan *plan, uint32_t at)
     return expr_has_subquery(expr) ? NULL : expr;
 }
 
+/* Values are evaluated once for each column that has them, so those below the top must have no
+   effects. */
+static bool is_one_plain_row(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT) {
+        plan = plan->children[0];
+        if (node_is_volatile(plan))
+            return false;
+    }
+    return plan->kind == PLAN_VALUES && plan->values.rows_count == 1;
+}
+
 bool insert_query_fits(const PlannedStatement *statement)
 {
     const Plan *plan = statement->plan;
 
     if (!plan_allows_fast_path(statement) || plan->kind != PLAN_MODIFY ||
         plan->modify.kind != MODIFY_INSERT || plan->modify.conflict || plan->modify.has_returning ||
-        plan->modify.table->foreign_keys_count || plan->modify.has_policies)
+        plan->modify.table->foreign_keys_count || plan->modify.has_policies ||
+        !is_one_plain_row(plan->children[0]))
         return false;
     for (uint32_t i = 0; i < plan->modify.table->columns_count; i++) {
         if (find_value(plan->children[0], i) == NULL)
