@@ -114,6 +114,21 @@ def test_an_order_is_attempted_against_the_estimates(program):
             expect(role == "NONE" or not any("Scan" in line and "actual" in line for line in plan), f"counts of hidden rows: {sql}")
 
 
+def test_a_computed_value_passes_a_policy_and_reveals_nothing(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED)
+        for condition, ids in ("id = (SELECT org + 2 FROM member)", "{3}"), ("at > 19998 + (now() IS NULL)::int", "{39999}"), \
+                ("id = ANY (ARRAY(SELECT generate_series(2, 6)))", "{3,6}"), ("id = (SELECT org FROM member WHERE org = 0)", None):
+            c.rows("SELECT pg_stat_reset(); SET ROLE app")
+            expect(c.value(f"SELECT array_agg(id ORDER BY id) FROM o WHERE {condition}") == ids, condition)
+            read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+            expect(read < 100, f"{read} rows: {condition}")
+        c.rows("CREATE FUNCTION fails() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1 / 0; END'; SET ROLE app")
+        for value in "1 / (SELECT org - 1 FROM member)", "fails()", "(SELECT fails())", "current_setting('TimeZone')::int":
+            hidden, absent = (error_of(c.run(f"SELECT FROM o WHERE id = {key} AND buyer <> {value}")) for key in (2, -2))
+            expect(hidden == absent, f"{value}: {hidden} for a hidden row, {absent} for none")
+
+
 def test_a_cursor_over_a_join_reads_beyond_its_head(program):
     sql = "SELECT l.at, id, n FROM line l JOIN o ON l.o = id ORDER BY 1, 2, 3"
     wanted = sorted((g * 7 % 30011, 1 + g // 2, g % 2) for g in range(60000) if g * 7 % 30011 != 4)

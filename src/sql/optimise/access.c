@@ -215,7 +215,7 @@ static void add_trial(Optimiser *o, ScanPlan *scan, const AccessPath *path)
         array_push(o->scope, &trial.branches,
                    (ScanBranch){.index = path->index, .bounds = path->bounds});
     plan_each_bound(&trial, note_unknown, &may_pay);
-    may_pay |= scan->table->statistics == NULL;
+    may_pay |= scan->table->statistics == NULL || scan->is_protected;
     for (uint32_t i = 0; may_pay && group < TRIALS_MAX && i < trial.branches.count; i++) {
         array_push(o->scope, &scan->branches, trial.branches.data[i]);
         array_last(&scan->branches).group = group;

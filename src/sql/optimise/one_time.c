@@ -65,6 +65,15 @@ static Plan *gate_over(Optimiser *o, Plan *plan, Expr *condition)
     return gate;
 }
 
+Plan *one_time_unless_null(Optimiser *o, Plan *plan, Expr *value)
+{
+    Expr *test = expr_new(o->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
+
+    test->args[0] = expr_copy(o->scope, value);
+    test->test.negated = true;
+    return gate_over(o, plan, test);
+}
+
 Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting)
 {
     if (!filter_matters(filter, acting))

@@ -14,6 +14,8 @@ bool one_time_matters(const Plan *plan, const IdSet *acting);
 Plan *one_time_gate(Optimiser *o, Plan *filter, const IdSet *acting);
 /* The same for the conditions of a join. Those of an outer join guard its nullable side. */
 Plan *one_time_join(Optimiser *o, Plan *join, const IdSet *acting);
+/* A gate that computes the value first, and is closed if it is NULL. */
+Plan *one_time_unless_null(Optimiser *o, Plan *plan, Expr *value);
 /* Whether a LIMIT's count, which may be NULL, passes all rows or none. */
 bool one_time_is_gate(const Expr *count);
 

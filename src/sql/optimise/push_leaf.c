@@ -6,11 +6,14 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/leakproof.h"
 
+#define BARRIER_GATES_MAX 8u
+
 typedef struct LeafPush {
     Optimiser *o;
     Plan *plan;
     ExprList below[2]; /* for the children */
     ExprList above;
+    ExprList gates; /* values to compute before the node runs */
 } LeafPush;
 
 static void push_above(LeafPush *p, const ExprList *conds)
@@ -121,6 +124,27 @@ static void push_through_lock(LeafPush *p, const ExprList *conds)
     push_above(p, conds);
 }
 
+/* A value that failed only when a hidden row reached it would reveal that row. So a gate computes
+   it first, unless a condition that reads no row may be there to prevent its failure. */
+static void push_through_barrier(LeafPush *p, const ExprList *conds)
+{
+    IdSet own = idset_of_plan(p->o->scope, p->plan);
+    bool may_gate = !paths_are_off(p->o);
+
+    for (uint32_t i = 0; i < conds->count; i++)
+        may_gate &= expr_uses(p->o, conds->data[i], &own);
+    for (uint32_t i = 0; i < conds->count; i++) {
+        Expr *cond = conds->data[i];
+        bool passes = expr_is_leakproof(cond);
+        Expr *value = !passes && may_gate && p->gates.count < BARRIER_GATES_MAX
+                          ? leakproof_but_for_value(cond)
+                          : NULL;
+        if (value)
+            array_push(p->o->scope, &p->gates, value);
+        array_push(p->o->scope, passes || value ? &p->below[0] : &p->above, cond);
+    }
+}
+
 // --- joins that are no part of a block ---------------------------------------------------------
 
 /* FULL: NULLs of a side that nobody lets pass need not be made. */
@@ -213,10 +237,7 @@ static void split(LeafPush *p, const ExprList *conds)
             push_all_below(p, conds);
             break;
         }
-        for (uint32_t i = 0; i < conds->count; i++) {
-            bool passes = plan->limit.is_barrier && expr_is_leakproof(conds->data[i]);
-            array_push(p->o->scope, passes ? &p->below[0] : &p->above, conds->data[i]);
-        }
+        (plan->limit.is_barrier ? push_through_barrier : push_above)(p, conds);
         break;
     case PLAN_LOCK_ROWS: push_through_lock(p, conds); break;
     case PLAN_SETOP: push_through_setop(p, conds); break;
@@ -324,6 +345,8 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
     if (plan->kind == PLAN_WINDOW)
         plan = early_numbered(o, plan, &p.above);
     plan = prune_partitions(o, plan);
+    for (uint32_t i = 0; i < p.gates.count && !is_emptied(plan); i++)
+        plan = one_time_unless_null(o, plan, p.gates.data[i]);
     *slot = is_emptied(plan) ? plan_empty(o->scope, plan) : plan_filter(o->scope, plan, &p.above);
     if (p.above.count)
         estimate_node(o, *slot);

@@ -103,6 +103,46 @@ bool expr_may_join_policy(const Expr *expr)
     return is_safe(expr, true);
 }
 
+static bool find_unsteady(void *found, Expr *expr);
+
+static void check_steady(void *found, Expr **expr)
+{
+    expr_walk(*expr, find_unsteady, found);
+}
+
+static void check_steady_plan(void *found, Plan *plan)
+{
+    plan_each_expr(plan, check_steady, found);
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        check_steady_plan(found, plan->children[i]);
+}
+
+/* A routine could tell that it is called again, and a setting can change between two calls. */
+static bool find_unsteady(void *found, Expr *expr)
+{
+    if (expr->kind == EXPR_SUBQUERY)
+        check_steady_plan(found, expr->subquery.plan);
+    *(bool *)found |= expr->kind == EXPR_FUNC &&
+                      (expr->func.info->is_routine || expr->func.info->is_session_constant);
+    return true;
+}
+
+Expr *leakproof_but_for_value(const Expr *condition)
+{
+    if ((condition->kind != EXPR_FUNC && condition->kind != EXPR_ANY) || !is_comparison(condition))
+        return NULL;
+    for (int side = condition->kind == EXPR_ANY; side < 2; side++) {
+        Expr *value = condition->args[side];
+        bool is_unsteady = false;
+
+        expr_walk(value, find_unsteady, &is_unsteady);
+        if (!is_unsteady && is_same_for_all_rows(value) && !is_same_for_all_rows(condition) &&
+            is_safe(condition->args[!side], false))
+            return value;
+    }
+    return NULL;
+}
+
 Plan *plan_barrier(Scope *scope, Plan *child)
 {
     Plan *plan = plan_new(scope, PLAN_LIMIT, child->columns_count);

@@ -190,19 +190,24 @@ static double range_without_statistics(const Range *r)
     return SHARE_TWO_SIDED;
 }
 
-/* Of a unique integer at most as many rows as the range has values. */
-static double unique_range(const ColumnOrigin *origin, const Range *r, double share)
+/* A range has about as many rows as the values that fit into it. Keys seldom start below zero. */
+static double range_by_width(const ColumnOrigin *origin, const Range *r, double share)
 {
-    double low, high;
+    double low = 0, high;
 
-    if (origin == NULL || !origin->unique || r->low == NULL || r->high == NULL ||
-        r->low->kind != EXPR_CONST || r->high->kind != EXPR_CONST)
+    if (origin == NULL || origin->table == NULL || r->high == NULL || r->high->kind != EXPR_CONST ||
+        (r->low && r->low->kind != EXPR_CONST))
         return share;
+    int order;
+    if (r->low && datum_order(&r->low->constant, &r->high->constant, &order) && order >= 0)
+        return MIN(share, 1 / origin->distinct);
     Oid type = table_stored_column(origin->table, origin->position)->type.oid;
     if ((type != OID_INT2 && type != OID_INT4 && type != OID_INT8) ||
-        !datum_number(&r->low->constant, &low) || !datum_number(&r->high->constant, &high))
+        (!origin->unique && !origin->table->statistics) ||
+        (r->low && !datum_number(&r->low->constant, &low)) ||
+        !datum_number(&r->high->constant, &high) || (!r->low && high <= 0))
         return share;
-    return MIN(share, MAX(high - low + 1, 1) / MAX(origin->size->rows, 1));
+    return MIN(share, (high - low + 1) / origin->distinct);
 }
 
 static double range_share(Optimiser *o, const Range *r)
@@ -212,7 +217,7 @@ static double range_share(Optimiser *o, const Range *r)
     double low, high;
 
     if (s == NULL)
-        return unique_range(origin, r, range_without_statistics(r));
+        return range_by_width(origin, r, range_without_statistics(r));
     if (r->low && r->high && r->low->kind == EXPR_CONST && r->high->kind == EXPR_CONST &&
         below_share(s, &r->low->constant, !r->low_inclusive, &low) &&
         below_share(s, &r->high->constant, r->high_inclusive, &high))
