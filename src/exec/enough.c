@@ -9,6 +9,7 @@
 // are sorted, and the node above drops the rows that do not come after the head's last one.
 // Counting them would not do, since a changed setting can change what a cursor's conditions select.
 #include "exec/demand/pace.h"
+#include "exec/demand/presorted.h"
 #include "exec/eval/eval.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
@@ -16,7 +17,7 @@
 typedef struct Repeats {
     Stage stage;
     const Plan *plan;
-    const Vector **values; /* of the sort keys */
+    SortKeys keys;
     StrBuf last, key;
     uint64_t head_rows_count;
     enum { IN_HEAD, IN_REPEATS, IN_REST } phase;
@@ -89,30 +90,10 @@ static Status end_head(Query *query, void *arg)
 
 static Status repeats_open(Worker *worker, Stage *stage, void **state)
 {
-    Status st = OK;
-    const Plan *plan = ((Repeats *)stage)->plan;
-    Visible visible = visible_of(plan->children[0]);
-    Eval **keys = scope_new_array(worker->scope, Eval *, plan->limit.keys_count);
+    Repeats *self = (Repeats *)stage;
 
-    for (uint32_t i = 0; i < plan->limit.keys_count; i++)
-        TRY(eval_compile(worker, plan->limit.keys[i].expr, &visible, &keys[i]));
-    *state = keys;
-done:
-    return st;
-}
-
-static Str encode_keys(const Repeats *self, uint32_t row, StrBuf *out)
-{
-    strbuf_clear(out);
-    for (uint32_t i = 0; i < self->plan->limit.keys_count; i++) {
-        const SortKey *key = &self->plan->limit.keys[i];
-        KeyColumn column = {.type = key->expr->type,
-                            .descending = key->descending,
-                            .nulls_first = key->nulls_first};
-
-        key_append(out, &column, self->values[i], row);
-    }
-    return strbuf_str(out);
+    *state = &self->keys;
+    return sort_keys_compile(worker, self->plan->children[0], &self->keys);
 }
 
 static Status repeats_push(Worker *worker, Stage *stage, void *keys, const Batch *in)
@@ -124,15 +105,14 @@ static Status repeats_push(Worker *worker, Stage *stage, void *keys, const Batch
 
     if (self->phase == IN_REST || in->rows_count == 0)
         return stage_emit(worker, stage, in);
-    for (uint32_t i = 0; i < self->plan->limit.keys_count; i++)
-        TRY(eval_run(worker, ((Eval **)keys)[i], in, &self->values[i]));
+    TRY(sort_keys_evaluate(worker, keys, in));
     if (self->phase == IN_HEAD) {
-        encode_keys(self, in->rows_count - 1, &self->last);
+        sort_keys_encode(keys, in->rows_count - 1, &self->last);
         self->head_rows_count += in->rows_count;
         return stage_emit(worker, stage, in);
     }
     while (first < in->rows_count &&
-           str_compare(encode_keys(self, first, &self->key), strbuf_str(&self->last)) <= 0)
+           str_compare(sort_keys_encode(keys, first, &self->key), strbuf_str(&self->last)) <= 0)
         first++;
     if (first == in->rows_count)
         return OK;
@@ -150,7 +130,7 @@ Status build_without_repeats(Query *query, const Plan *plan, Stage *to)
     Repeats *self = scope_new(query->scope, Repeats);
 
     self->plan = plan;
-    self->values = scope_new_array(query->scope, const Vector *, plan->limit.keys_count);
+    self->keys = (SortKeys){.keys = plan->limit.keys, .count = plan->limit.keys_count};
     strbuf_init_in(&self->last, query->caller->scope);
     strbuf_init_in(&self->key, query->caller->scope);
     return build_plan(query, plan->children[0],

@@ -74,6 +74,7 @@ struct Query {
     bool row_by_row;                 /* see sql/plan/row_order.h */
     bool reads_tables;               /* in its own steps, rather than through a producer */
     Producer *producer;              /* that runs it; NULL: it runs to its end */
+    Query *sharing;                  /* keeps its uncorrelated subqueries; NULL: it does */
     uint64_t rows_modified;
     Mutex lock; /* of the two below, which any worker may add to */
     SharedSubquery *subqueries;

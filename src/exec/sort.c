@@ -2,7 +2,7 @@
 //
 // ORDER BY: each worker sorts its own rows, the caller merges the runs; with a limit each keeps
 // only what may be among the first. The result is read in order, in one thread.
-#include "exec/demand/merge_arms.h"
+#include "exec/demand/presorted.h"
 #include "exec/eval/eval.h"
 #include "exec/index/nearest.h"
 #include "exec/sorter.h"
@@ -312,6 +312,12 @@ Status build_sort(Query *query, const Plan *plan, Stage *to)
         return build_merged_arms(query, plan, to);
     if (nearest_has_cut(plan))
         return build_nearest_cut(query, plan, to);
+    return plan->sort.presorted ? build_incremental_sort(query, plan, to)
+                                : build_sort_of(query, plan, NULL, to);
+}
+
+Status build_sort_of(Query *query, const Plan *plan, Source *input, Stage *to)
+{
     Status st = OK;
     const Plan *child = plan->children[0];
     SortStage *self = scope_new(query->scope, SortStage);
@@ -332,7 +338,11 @@ Status build_sort(Query *query, const Plan *plan, Stage *to)
     self->key_columns = key_columns(query->scope, plan);
     self->source = (Source){.ops = &read_ops, .cheap = true};
     query_add_step(query, sort_prepare, self);
-    TRY(build_plan(query, child, stage_init(query, &self->stage, &sort_ops, NULL, false)));
+    Stage *entry = stage_init(query, &self->stage, &sort_ops, NULL, false);
+    if (input)
+        pipeline_add(query, input, entry);
+    else
+        TRY(build_plan(query, child, entry));
     query_add_step(query, sort_complete, self);
     pipeline_add(query, &self->source, to);
 done:

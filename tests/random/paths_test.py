@@ -58,6 +58,7 @@ PATTERNS = {"like": ["a%", "ab%", "a\\%%", "a\\_c", "%b", "é%", "a_", "ab", "",
 PREDICATES = ["f", "a > 2", "s is not null", "a in (1, 2, 3)", "b <> 0", "b <= 5"]
 PLANS = ["Index Only Scan", "Adaptive Index Scan", "Scan Backward", "Index Cond 2", r"Index Cond.*ANY \(\$",
          "Index Cond.*~", "Index Cond.*DISTINCT FROM", "Nested Loop Left", "Nested Loop Semi", "using inverted_.,", "First Rows Ahead",
+         "Incremental Sort", "Merge Append", "First Within Budget", "First With Enough Rows",
          r"Aggregate.*\n(.*Key.*\n)?.*Limit", r"Sort Key.*\n.*Limit", r"Append.*\n.*Limit"]
 # {x} is a condition on that table, {on} one between x and y, {xs} sort keys, {c} and {d} columns.
 TEMPLATES = [
@@ -90,6 +91,13 @@ TEMPLATES = [
     "select x.{c} from x where {x} union {all} select y.{c} from y order by 1 {dir} {limit}",
     "select x.id, {window} over (order by x.{c} {dir}) from x order by x.{c} {dir}, x.id {limit}",
     "select x.id, {window} over (partition by x.{c} order by x.b) from x order by x.{c} {dir}, x.id {limit}",
+    "select x.id, y.id from x join y on {on} order by {xs}, x.id, y.id for share {limit}",
+    "select x.id, y.id from (table x union all select * from x where {x}) x {join} y on {on} order by {xs}, x.id, y.id {limit}",
+    "select x.id, generate_series(1, x.a - 3) from (select * from (table x union all table x) x where {x} order by {xs}, x.id) x {limit}",
+    "select k, generate_series(2, n) from (select x.{c} k, count(*) n from x {join} y on {on} group by 1 order by 1 {dir}) q {limit}",
+    "select x.{c}, count(*) from x {join} y on {on} group by 1 having count(y.{d}) > 2 order by 1 {dir} {limit}",
+    "select x.id, (select {agg}(y.{c}) from (table y union all select * from y where {y}) y where {on}) from x where {x}",
+    "select x.id from (table x union all table x) x where x.{c} in (select y.{c} from y where {y})",
     "select count(*) from (select from x {join} y on {on} {limit}) q",
 ]
 

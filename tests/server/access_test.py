@@ -96,7 +96,6 @@ ATTEMPTED = [
     ("NONE", True, "SELECT * FROM line l JOIN o ON l.o = id ORDER BY lower(l.note) LIMIT 9"),
     ("NONE", True, "SELECT l.at FROM line l JOIN o ON l.o = id ORDER BY 1 FETCH FIRST 3 ROWS WITH TIES"),
     ("NONE", True, "SELECT u.at FROM (SELECT id, at FROM o UNION ALL SELECT o, at FROM line) u JOIN o USING (id) ORDER BY 1 LIMIT 9"),
-    ("NONE", True, "SELECT l.* FROM line l JOIN o ON l.o = id ORDER BY l.at, id, n LIMIT 3 FOR UPDATE SKIP LOCKED"),
 ]
 
 
@@ -129,7 +128,7 @@ def test_a_computed_value_passes_a_policy_and_reveals_nothing(program):
             expect(hidden == absent, f"{value}: {hidden} for a hidden row, {absent} for none")
 
 
-def test_a_cursor_over_a_join_reads_beyond_its_head(program):
+def test_a_cursor_over_a_join_keeps_its_order_and_snapshot(program):
     sql = "SELECT l.at, id, n FROM line l JOIN o ON l.o = id ORDER BY 1, 2, 3"
     wanted = sorted((g * 7 % 30011, 1 + g // 2, g % 2) for g in range(60000) if g * 7 % 30011 != 4)
     with Server(program) as server, Client(server) as c:
@@ -137,6 +136,32 @@ def test_a_cursor_over_a_join_reads_beyond_its_head(program):
         c.rows(f"BEGIN; DECLARE c CURSOR FOR {sql}; DELETE FROM line WHERE at = 1")
         found = c.rows("FETCH 7 c") + c.rows("DELETE FROM line WHERE at = 200; FETCH 993 c")
         expect([tuple(map(int, row)) for row in found] == wanted[:1000], str(found[:20]))
+
+
+def test_queue_workers_read_and_lock_few_rows(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c, Client(server) as other:
+        c.rows(SKEWED)
+        taken = other.rows("BEGIN; SELECT at FROM line ORDER BY at, note LIMIT 200 FOR UPDATE")
+        c.rows("CREATE SEQUENCE runs; SELECT pg_stat_reset()")
+        claimed = c.rows("UPDATE line SET note = '' WHERE at = (SELECT at + 0 * nextval('runs')::int FROM line ORDER BY line.at, note "
+                         "LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING at")
+        expect(claimed == [[str(int(taken[-1][0]) + 1)]] * 2, f"{claimed} after {taken[-1]}")
+        expect(int(c.value("SELECT currval('runs')")) <= 201, "the subquery ran for each partition")
+        expect(c.rows("DELETE FROM line WHERE at IN (SELECT at FROM line WHERE at >= 500 ORDER BY at, note LIMIT 2 FOR UPDATE SKIP LOCKED) "
+                      "RETURNING at") == [["500"]] * 2, "the rows of a batch")
+        c.rows("BEGIN; SELECT FROM o WHERE pg_try_advisory_xact_lock(id) ORDER BY at, note LIMIT 1")
+        locks = int(c.value("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"))
+        read = int(c.value("COMMIT; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+        expect(locks <= 3 and read < 2000, f"{locks} locks, {read} rows")
+
+
+def test_an_incremental_sort_spills_a_large_group(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows("CREATE TABLE t AS SELECT g, CASE WHEN g < 5 THEN g ELSE 5 END AS k, repeat('x', 200) AS pad FROM generate_series(1, 30000) g")
+        c.rows("CREATE INDEX ON t (k); SET work_mem = '256kB'; SET dbaspot.fast_paths = force")
+        sql = "SELECT g, pad FROM t ORDER BY k, g DESC LIMIT (SELECT 30000)"
+        expect("Incremental Sort" in str(c.rows(f"EXPLAIN {sql}")), "the plan")
+        expect([int(row[0]) for row in c.rows(sql)] == [1, 2, 3, 4, *range(30000, 4, -1)], "the order")
 
 
 def test_a_correlated_extreme_keeps_a_group_of_nulls(program):

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each arm is a producer. A binary heap orders them by the encoded sort keys of their next rows.
-// See merge_arms.h.
-#include "exec/demand/merge_arms.h"
+// See presorted.h.
+#include "exec/demand/presorted.h"
 
 #include "exec/demand/pace.h"
-#include "exec/eval/eval.h"
 #include "exec/limit.h"
+#include "sql/plan/partition.h"
 
 #define BUDGET_OF_MERGED_ROW (BUDGET_OF_LOOKUP / 2)
 
@@ -22,32 +22,24 @@ typedef struct Merge {
     Source source;
     const Plan *sort;
     const Stage *to;
-    Eval **keys;
+    SortKeys keys;
     ARRAY(Arm *) heap;
     RowStore rows; /* merged, and given out batch by batch */
     StoreReader reader;
     uint64_t merged;
 } Merge;
 
-static Status advance(Worker *worker, const Merge *self, Arm *arm)
+static Status advance(Worker *worker, Merge *self, Arm *arm)
 {
     Status st = OK;
 
     scope_reset(arm->scope);
-    strbuf_clear(&arm->key);
     TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_MERGED_ROW));
     TRY(puller_next(&arm->input, arm->scope, ++arm->read, 1, &arm->row));
-    for (uint32_t i = 0; arm->row.rows_count && i < self->sort->sort.keys_count; i++) {
-        const SortKey *key = &self->sort->sort.keys[i];
-        const Vector *value;
-
-        TRY(eval_run(worker, self->keys[i], &arm->row, &value));
-        key_append(&arm->key,
-                   &(KeyColumn){.type = key->expr->type,
-                                .descending = key->descending,
-                                .nulls_first = key->nulls_first},
-                   value, 0);
-    }
+    if (arm->row.rows_count == 0)
+        return OK;
+    TRY(sort_keys_evaluate(worker, &self->keys, &arm->row));
+    sort_keys_encode(&self->keys, 0, &arm->key);
 done:
     return st;
 }
@@ -78,11 +70,8 @@ static Status merge_begin(Worker *worker, Source *source, uint32_t morsel UNUSED
 {
     Status st = OK;
     Merge *self = (Merge *)source;
-    Visible visible = visible_of(self->sort->children[0]);
 
-    self->keys = scope_new_array(worker->scope, Eval *, self->sort->sort.keys_count);
-    for (uint32_t i = 0; i < self->sort->sort.keys_count; i++)
-        TRY(eval_compile(worker, self->sort->sort.keys[i].expr, &visible, &self->keys[i]));
+    TRY(sort_keys_compile(worker, self->sort->children[0], &self->keys));
     for (uint32_t i = self->heap.count; i-- > 0;) {
         TRY(advance(worker, self, self->heap.data[i]));
         sift_down(self, i);
@@ -120,7 +109,7 @@ static const SourceOps merge_ops = {
 
 static Status add_arms(Query *query, Merge *self, const Plan *plan)
 {
-    if (plan->kind == PLAN_SETOP) {
+    if (plan_is_merged(plan)) {
         Status st = add_arms(query, self, plan->children[0]);
         return st == OK ? add_arms(query, self, plan->children[1]) : st;
     }
@@ -136,10 +125,17 @@ Status build_merged_arms(Query *query, const Plan *sort, Stage *to)
     Merge *self = scope_new(query->scope, Merge);
     const Plan *arms = sort->children[0];
 
-    ASSERT(query->budget); /* which bounds the rows that the arms hold */
-    *self = (Merge){.source.ops = &merge_ops, .sort = sort, .to = to};
+    *self = (Merge){.source.ops = &merge_ops,
+                    .sort = sort,
+                    .to = to,
+                    .keys = {.keys = sort->sort.keys, .count = sort->sort.keys_count}};
     row_store_init(&self->rows, scope_open(query->scope, "merged rows"),
                    plan_column_types(query->scope, arms), arms->columns_count);
     pipeline_add(query, &self->source, to);
-    return add_arms(query, self, arms);
+    /* The arms have copies of the same conditions. */
+    Query *sharing = query->sharing;
+    query->sharing = sharing ? sharing : query;
+    Status st = add_arms(query, self, arms);
+    query->sharing = sharing;
+    return st;
 }

@@ -38,7 +38,18 @@ uint64_t producer_rows_wanted(const Stage *stage)
     return self->wanted > self->delivered ? self->wanted - self->delivered : 1;
 }
 
+static Status build_given_plan(Query *query, void *plan, Stage *to)
+{
+    return build_plan(query, plan, to);
+}
+
 Status producer_new(Query *query, const Plan *plan, ExecSink sink, Producer **out)
+{
+    return producer_new_built(query, build_given_plan, (void *)plan, sink, out);
+}
+
+Status producer_new_built(Query *query, Status (*build)(Query *query, void *arg, Stage *to),
+                          void *arg, ExecSink sink, Producer **out)
 {
     Producer *self = scope_new(query->scope, Producer);
 
@@ -46,7 +57,7 @@ Status producer_new(Query *query, const Plan *plan, ExecSink sink, Producer **ou
     self->sink = sink;
     query->producer = self;
     query->below_limit = true;
-    Status st = build_plan(query, plan, stage_init(query, &self->stage, &producer_ops, NULL, true));
+    Status st = build(query, arg, stage_init(query, &self->stage, &producer_ops, NULL, true));
     self->step = query->steps;
     self->is_built = true;
     *out = self;
@@ -78,6 +89,7 @@ Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink
 
     query->depth = parent->depth; /* it is no subquery */
     query->counted = parent->counted;
+    query->sharing = parent->sharing;
     TRY(producer_new(query, plan, sink, out));
     if (whole && !whole->is_built) {
         (*out)->next_part = whole->parts;

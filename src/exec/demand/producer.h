@@ -18,6 +18,9 @@ Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink
 /* The same for a subquery of the worker's query, which has `row` as its innermost outer row. */
 Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,
                            ExecSink sink, Producer **out);
+/* As producer_new, for steps that `build` adds instead of a plan. */
+Status producer_new_built(Query *query, Status (*build)(Query *query, void *arg, Stage *to),
+                          void *arg, ExecSink sink, Producer **out);
 /* Runs until the sink has got a row or there are no more. Expressions with effects are evaluated
    for at most `wanted` rows, but the sink may get more. */
 Status producer_run(Producer *producer, uint64_t wanted);

@@ -532,7 +532,8 @@ Status eval_init_subquery(Worker *worker, Eval *eval, const Visible *visible)
         correlated |= visible_has(&state->visible, expr->subquery.outer[i]);
     eval->fn = correlated ? run_correlated : run_shared;
     if (!correlated)
-        state->shared = shared_get(worker->query, expr);
+        state->shared =
+            shared_get(worker->query->sharing ? worker->query->sharing : worker->query, expr);
     state->tries_first_rows = !correlated && tries_first_rows(worker->query, expr);
     return OK;
 }

@@ -8,6 +8,10 @@
 
 #include <math.h>
 
+/* Each holds a batch. An attempt may merge more, since its budget bounds their rows. */
+#define MERGED_ARMS_MAX 64
+#define COST_MERGED_ROW 0.4
+
 Goal order_goal_within(Optimiser *o, const Goal *goal, const IdSet *columns)
 {
     Goal within = *goal;
@@ -113,13 +117,16 @@ static Stream merged_union(Optimiser *o, const Plan *plan, const Goal *goal)
 
     for (int i = 0; i < 2; i++) {
         Goal below = order_goal_of_arm(o, goal, plan, i);
-        below.is_merged = true;
+        below.is_merged = plan->children[i]->kind == PLAN_SETOP;
         Stream arm = order_stream(o, plan->children[i], &below);
         if (arm.plan == NULL)
             return (Stream){0};
         copy.children[i] = arm.plan;
         both.sorted = MIN(both.sorted, arm.sorted);
+        double part = plan->children[i]->rows_estimate / MAX(plan->rows_estimate, 1);
+        both.share = MAX(both.share, arm.share * MIN(part, 1));
     }
+    copy.setop.is_merged = true;
     both.plan = order_rebuild(o, &copy, copy.children[0]);
     if (goal->is_merged)
         return both;
@@ -127,6 +134,7 @@ static Stream merged_union(Optimiser *o, const Plan *plan, const Goal *goal)
     both.plan->sort.keys = early_copy_keys(o, goal);
     both.plan->sort.keys_count = both.sorted;
     both.plan->sort.has_sorted_arms = true;
+    both.plan->cost += both.plan->rows_estimate * COST_MERGED_ROW;
     return both;
 }
 
@@ -134,9 +142,11 @@ static Stream stream_of_union(Optimiser *o, const Plan *plan, const Goal *goal)
 {
     Stream stream =
         plan->setop.of_partitions && !goal->is_merged ? ordered_union(o, plan, goal) : (Stream){0};
+    bool may_merge =
+        goal->is_hopeful || (goal->may_merge && early_count_scans(plan) <= MERGED_ARMS_MAX);
 
-    return !stream.plan && goal->is_hopeful && !goal->spans_partitions ? merged_union(o, plan, goal)
-                                                                       : stream;
+    return !stream.plan && may_merge && !goal->spans_partitions ? merged_union(o, plan, goal)
+                                                                : stream;
 }
 
 static bool passes_all_or_none(const Plan *plan)

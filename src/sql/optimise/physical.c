@@ -33,8 +33,7 @@ static void merge_limit(Plan **slot)
     Plan *limit = *slot, *child = limit->children[0];
     Plan *sort = child->kind == PLAN_PROJECT ? child->children[0] : child;
 
-    if (limit->limit.with_ties || sort->kind != PLAN_SORT || sort->sort.limit ||
-        sort->sort.offset || sort->sort.has_sorted_arms)
+    if (limit->limit.with_ties || !is_plain_sort(sort))
         return;
     /* Rows that OFFSET skips are still computed. */
     if (child != sort && limit->limit.offset && plan_is_volatile(child))
@@ -85,8 +84,7 @@ void physical_plan(Optimiser *o, Plan **slot)
 {
     Plan *plan = *slot;
 
-    if (!o->env->planner.as_written && plan->kind == PLAN_SORT && !plan->sort.limit &&
-        !plan->sort.offset)
+    if (!o->env->planner.as_written && is_plain_sort(plan))
         order_from_scan(o, slot);
     /* A gate (one_time.h) must remain a LIMIT node, which can skip its input. */
     if (plan->kind == PLAN_LIMIT && !one_time_is_gate(plan->limit.limit) &&

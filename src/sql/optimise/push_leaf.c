@@ -5,6 +5,7 @@
 #include "sql/optimise/one_time.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/leakproof.h"
+#include "sql/plan/row_order.h"
 
 #define BARRIER_GATES_MAX 8u
 
@@ -29,6 +30,15 @@ static void push_all_below(LeafPush *p, const ExprList *conds)
     }
 }
 
+/* A union of partitions, or a projection within one. */
+static bool is_of_partitions(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT && !node_is_volatile(plan) && !node_is_partial(plan))
+        plan = plan->children[0];
+    return plan->kind == PLAN_SCAN ? plan->scan.partition != NULL
+                                   : plan->kind == PLAN_SETOP && plan->setop.of_partitions;
+}
+
 /* Columns given under other names or computed: conditions in terms of what is below. `pure`: the
    columns that may be replaced so. */
 static void push_substituted(LeafPush *p, const ExprList *conds, const U64Map *map,
@@ -40,7 +50,9 @@ static void push_substituted(LeafPush *p, const ExprList *conds, const U64Map *m
     for (uint32_t i = 0; i < conds->count; i++) {
         Expr *cond = conds->data[i];
         IdSet used = idset_of_expr(p->o->scope, cond);
-        if (!expr_is_volatile(cond) && !idset_overlaps(&used, &fixed))
+        /* Partitions share the one run of a locking subquery. */
+        bool moves = !expr_is_volatile(cond) || (!expr_varies(cond) && is_of_partitions(p->plan));
+        if (moves && !idset_overlaps(&used, &fixed))
             array_push(p->o->scope, &p->below[child], expr_substitute(p->o, cond, map));
         else if (child == 0)
             array_push(p->o->scope, &p->above, cond);

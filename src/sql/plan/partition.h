@@ -67,6 +67,11 @@ static inline const Plan *plan_guarded(const Plan *plan)
     return plan;
 }
 
+static inline bool plan_is_merged(const Plan *plan)
+{
+    return plan->kind == PLAN_SETOP && plan->setop.is_merged;
+}
+
 /* Whether the sort only has to merge the arms of the unions right below it. */
 bool plan_merges_arms(const Plan *sort);
 

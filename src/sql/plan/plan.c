@@ -253,12 +253,15 @@ SqlType *plan_column_types(Scope *scope, const Plan *plan)
     return types;
 }
 
-/* A node between two unions would hide the order of the lower one's arms. */
+/* A projection that a later pass put between two unions would hide the order of the lower one's
+ * arms. */
 static bool has_plain_arms(const Plan *plan)
 {
-    if (plan->kind == PLAN_SETOP)
+    if (plan_is_merged(plan))
         return has_plain_arms(plan->children[0]) && has_plain_arms(plan->children[1]);
-    return plan_guarded(plan)->kind == PLAN_SCAN;
+    while (plan->kind == PLAN_PROJECT)
+        plan = plan->children[0];
+    return !plan_is_merged(plan);
 }
 
 bool plan_merges_arms(const Plan *sort)

@@ -177,6 +177,7 @@ struct Plan {
         struct {
             SortKey *keys;
             uint32_t keys_count;
+            uint32_t presorted;   /* the input is in the order of so many keys */
             bool has_sorted_arms; /* of the union below it; see plan_merges_arms */
             Expr *limit, *offset;
         } sort; /* limit: top-N, may be NULL */
@@ -192,6 +193,7 @@ struct Plan {
         struct {
             SetOp op;
             bool of_partitions;
+            bool is_merged; /* each arm is in the order of a sort above */
             bool picks_one; /* the guards of its partitions hold for at most one */
             uint32_t work;  /* SETOP_ATTEMPT: in the units of exec/budget.h */
             Expr *guard;    /* follows from each of theirs; may be NULL */

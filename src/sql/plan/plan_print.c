@@ -643,9 +643,9 @@ static void print_distinct(PlanPrinter *p, const Plan *plan, ExplainNode *parent
 
 static void print_arms(PlanPrinter *p, const Plan *plan, ExplainNode *node)
 {
-    if (plan->kind != PLAN_SETOP)
+    if (!plan_is_merged(plan))
         print_node(p, plan, node, (Above){0});
-    for (int i = 0; plan->kind == PLAN_SETOP && i < 2; i++)
+    for (int i = 0; plan_is_merged(plan) && i < 2; i++)
         print_arms(p, plan->children[i], node);
 }
 
@@ -654,7 +654,11 @@ static void print_sort(PlanPrinter *p, const Plan *plan, ExplainNode *parent, co
     if (plan->sort.limit || plan->sort.offset)
         parent = print_head(p, plan, parent, "Limit", above);
     bool merges = plan_merges_arms(plan);
-    ExplainNode *node = print_head(p, plan, parent, merges ? "Merge Append" : "Sort", above);
+    ExplainNode *node = print_head(p, plan, parent,
+                                   merges                 ? "Merge Append"
+                                   : plan->sort.presorted ? "Incremental Sort"
+                                                          : "Sort",
+                                   above);
     print_sort_keys(p, node, plan->sort.keys, plan->sort.keys_count);
     print_filter(p, node, NULL, above);
     if (merges)

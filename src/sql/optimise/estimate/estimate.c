@@ -249,8 +249,8 @@ static double project_row_cost(const Plan *plan)
 /* Of the first row of each arm. */
 static double arms_cost(const Plan *plan)
 {
-    return plan->kind == PLAN_SETOP ? arms_cost(plan->children[0]) + arms_cost(plan->children[1])
-                                    : COST_NESTED_RUN + COST_LOOKUP;
+    return plan_is_merged(plan) ? arms_cost(plan->children[0]) + arms_cost(plan->children[1])
+                                : COST_NESTED_RUN + COST_LOOKUP;
 }
 
 /* What is spent before the first row comes out. */
@@ -265,7 +265,10 @@ static double startup_cost(const Plan *plan)
     case PLAN_LOCK_ROWS: return startup_cost(plan->children[0]);
     case PLAN_SETOP:
         return plan->setop.of_partitions ? startup_cost(plan->children[0]) : plan->cost;
-    case PLAN_SORT: return plan->sort.has_sorted_arms ? arms_cost(plan->children[0]) : plan->cost;
+    case PLAN_SORT:
+        if (plan->sort.presorted)
+            return startup_cost(plan->children[0]);
+        return plan->sort.has_sorted_arms ? arms_cost(plan->children[0]) : plan->cost;
     case PLAN_JOIN: break;
     default: return plan->children[0] ? plan->cost : 0;
     }

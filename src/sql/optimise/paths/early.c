@@ -8,7 +8,6 @@
 #include "sql/optimise/one_time.h"
 
 #include "sql/optimise/join_order.h"
-#include "sql/optimise/paths/probe.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/exchange.h"
 #include "sql/plan/partition.h"
@@ -19,6 +18,7 @@
 #define EARLY_RISK          1.5
 #define COST_PARTITIONS_FEW 100.0 /* cheaper than planning each partition again */
 #define COST_TRIVIAL        10.0  /* cheaper than planning it again */
+#define COST_WORTH_CHUNKS   200.0
 #define GROUPS_AHEAD_MAX    1e6
 
 static Expr *bigint(Optimiser *o, int64_t value)
@@ -218,7 +218,7 @@ Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
         below = order_goal_below(o, goal, plan, &plan->project.exprs);
         return order_rebuild(o, plan, early_cut(o, plan->children[0], &below));
     case PLAN_SORT: /* whole groups, for DISTINCT ON */
-        if (plan->sort.limit || plan->sort.offset || !goal->counts_groups)
+        if (!is_plain_sort(plan) || !goal->counts_groups)
             return NULL;
         return order_rebuild(o, plan, early_cut(o, plan->children[0], goal));
     case PLAN_JOIN: return cut_join(o, plan, goal);
@@ -284,11 +284,6 @@ Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset)
     return simplify(o, sum);
 }
 
-static bool is_plain_sort(const Plan *plan)
-{
-    return plan->kind == PLAN_SORT && !plan->sort.limit && !plan->sort.offset;
-}
-
 static bool pays(const Optimiser *o, double cost, double instead)
 {
     return paths_are_forced(o) ? isfinite(cost) : cost * EARLY_RISK < instead;
@@ -306,6 +301,27 @@ static Plan *cut_by_window_order(Optimiser *o, Plan *plan, Goal goal, double ins
     goal = order_goal_within(o, &goal, &columns);
     Plan *few = cut_window(o, plan, &goal);
     return few && pays(o, few->cost, instead) ? few : plan;
+}
+
+/* For a sort whose input cannot be cut: one that gives its rows as the input comes. If that pays,
+   it sets *cost to that of the wanted rows; otherwise it returns the sort itself. */
+static Plan *sort_incrementally(Optimiser *o, Plan *sort, Goal goal, double *cost)
+{
+    IdSet columns = idset_of_plan(o->scope, sort->children[0]);
+
+    if (sort->cost < COST_WORTH_CHUNKS && (!paths_are_forced(o) || plan_is_volatile(sort)))
+        return sort;
+    goal = order_goal_within(o, &goal, &columns);
+    goal.may_merge = true;
+    Stream stream = order_stream(o, sort->children[0], &goal);
+    if (!stream.plan || stream.sorted == 0 || !pays(o, order_stream_cost(&stream), *cost))
+        return sort;
+    *cost = order_stream_cost(&stream);
+    if (stream.sorted == sort->sort.keys_count)
+        return stream.plan;
+    Plan *incremental = order_rebuild(o, sort, stream.plan);
+    incremental->sort.presorted = stream.sorted;
+    return incremental;
 }
 
 /* Improves the plan in the slot, and returns the cost of its wanted rows. */
@@ -331,8 +347,10 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         *slot = stream.plan;
         cost = streamed;
     }
-    if (!goal.limit && *slot == plan && input != plan) {
-        *slot = early_add_head(o, plan, goal.rows, &cost);
+    if (*slot == plan && input != plan && (!goal.limit || plan_is_volatile(plan))) {
+        *slot = sort_incrementally(o, plan, goal, &cost);
+        if (*slot == plan)
+            *slot = early_add_head(o, plan, goal.rows, &cost);
         return cost;
     }
     bool appends = *slot != plan && plan_guarded(*slot)->kind == PLAN_SETOP;
@@ -455,99 +473,4 @@ Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions)
         return cut_by_window_order(o, plan, goal, plan->cost);
     }
     return plan;
-}
-
-// --- min and max ---
-
-/* Filters and projections over tables whose access path is still open. */
-static bool is_open(const Plan *plan)
-{
-    if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL)
-        return is_open(plan->children[0]) && is_open(plan->children[1]);
-    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
-        return is_open(plan->children[0]);
-    return plan->kind == PLAN_SCAN && plan->scan.method == SCAN_METHOD_NONE;
-}
-
-/* An unnested subquery that became a probe has one group at most. */
-static bool has_one_group(Optimiser *o, const Plan *aggregate)
-{
-    const ExprList *groups = &aggregate->aggregate.groups;
-    const Plan *scan = aggregate->children[0];
-    ExprList fixed =
-        groups->count && scan->kind == PLAN_SCAN ? ordered_fixed_exprs(o, scan) : (ExprList){0};
-
-    for (uint32_t i = 0; i < groups->count; i++) {
-        if (!list_has(&fixed, groups->data[i]))
-            return false;
-    }
-    return aggregate->aggregate.sets_count == 0;
-}
-
-/* A few of the input's rows, with columns of their own, that include the call's extreme. */
-static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call, bool *skips_nulls)
-{
-    bool is_max = call->agg.info->known == AGG_MAX;
-
-    if ((!is_max && call->agg.info->known != AGG_MIN) || call->agg.info->is_routine ||
-        call->agg.filter || call->args_count != 1)
-        return NULL;
-    Expr *test = expr_new(o->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
-    test->test.negated = true;
-    test->args[0] = call->args[0];
-    Plan *input = aggregate->children[0];
-    bool may_be_null = !expr_is_not_null(input, call->args[0]);
-    *skips_nulls |= may_be_null;
-    if (expr_has_subquery(test))
-        return NULL;
-    Plan *filter = plan_over(o->scope, PLAN_FILTER, input);
-    array_push(o->scope, &filter->filter.conditions, test);
-    filter = plan_clone(o, filter, NULL);
-    origins_note(o, filter);
-    SortKey key = {filter->filter.conditions.data[0]->args[0], is_max, is_max};
-    input = may_be_null ? probe_plan(o, filter, &(ExprList){0}) : filter->children[0];
-    return input
-               ? early_cut(o, input,
-                           &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = bigint(o, 1)})
-               : NULL;
-}
-
-static Plan *append_rows(Optimiser *o, Plan *before, Plan *rows)
-{
-    if (before == NULL)
-        return rows;
-    Plan *all = plan_over(o->scope, PLAN_SETOP, before);
-    all->children[1] = rows;
-    for (uint32_t k = 0; k < all->columns_count; k++)
-        all->columns[k].id = column_new(o);
-    estimate_node(o, all);
-    return all;
-}
-
-void early_min_max(Optimiser *o, Plan *aggregate)
-{
-    Plan *input = aggregate->children[0], *all = NULL;
-    const ExprList *calls = &aggregate->aggregate.aggs;
-    bool skips_nulls = false;
-
-    if (paths_are_off(o) || !is_open(input) || !has_one_group(o, aggregate) ||
-        plan_is_volatile(aggregate))
-        return;
-    for (uint32_t i = 0; i < calls->count; i++) {
-        Plan *rows = extreme_rows(o, aggregate, calls->data[i], &skips_nulls);
-        if (rows == NULL)
-            return;
-        all = append_rows(o, all, rows);
-    }
-    if (skips_nulls && aggregate->aggregate.groups.count) { /* the group may have only NULLs */
-        Plan *any = early_first_row(o, plan_clone(o, input, NULL));
-        origins_note(o, any);
-        early_limit(o, any);
-        all = append_rows(o, all, any);
-    }
-    if (all == NULL || (all->cost >= input->cost && !paths_are_forced(o)))
-        return;
-    aggregate->children[0] = plan_over(o->scope, PLAN_PROJECT, all);
-    aggregate->children[0]->columns = input->columns;
-    aggregate->children[0]->project.exprs = column_exprs(o, all);
 }

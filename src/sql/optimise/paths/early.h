@@ -21,7 +21,8 @@ typedef struct Goal {
     bool is_in_union;      /* of an arm of a union that is cut arm by arm */
     bool keeps_unions;     /* a union is read in order or not at all, never cut arm by arm */
     bool is_hopeful;       /* for an attempt: only plans that stream, whatever they may cost */
-    bool is_merged;        /* of an arm of a union whose arms are merged above */
+    bool may_merge;        /* the arms of a union, if they are few */
+    bool is_merged;        /* of a union right below another whose arms are merged */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
@@ -33,6 +34,13 @@ typedef struct Stream {
     uint32_t sorted;
     double share; /* of its rows that the goal reads */
 } Stream;
+
+/* It gives all rows, and relies on no order of its input. */
+static inline bool is_plain_sort(const Plan *plan)
+{
+    return plan->kind == PLAN_SORT && !plan->sort.limit && !plan->sort.offset &&
+           !plan->sort.presorted && !plan->sort.has_sorted_arms;
+}
 
 /* order.c */
 Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal);
@@ -70,8 +78,6 @@ Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal);
 /* LIMIT + OFFSET, without overflow; NULL if they cannot be evaluated twice. Negative values are
    left for the LIMIT itself to refuse. */
 Expr *early_rows_needed(Optimiser *o, Expr *limit, Expr *offset);
-/* Reduces the input of min and max to rows from the ends of indexes. */
-void early_min_max(Optimiser *o, Plan *aggregate);
 SortKey *early_copy_keys(Optimiser *o, const Goal *goal);
 /* LIMIT 1 over the plan. */
 Plan *early_first_row(Optimiser *o, Plan *plan);
@@ -81,8 +87,12 @@ Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal);
 /* For a sort of which so many rows are likely to be read. If a head pays, it sets *cost to that of
    these rows; otherwise it returns the sort itself. */
 Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost);
+uint32_t early_count_scans(const Plan *plan);
 /* A node with the columns of `rest`. REQUIRES: setop_chooses(op). */
 Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest);
+
+/* early_extreme.c. Reduces the input of min and max to rows from the ends of indexes. */
+void early_min_max(Optimiser *o, Plan *aggregate);
 
 /* early_attempt.c. As early_cut, for a goal that it did not serve. REQUIRES: nothing is volatile.
  */

@@ -21,6 +21,7 @@
 #define FIRST_FACTOR         2.0
 #define NEXT_FACTOR_MIN      3.0
 #define NEXT_FACTOR_MAX      12.0
+#define SCANS_MANY           8
 #define TRIALS_MAX           3u
 /* Of the rows. Each partition gives as many as the head has. */
 #define HEAD_READ_SHARE_MAX  0.025
@@ -29,31 +30,43 @@
 #define HEAD_SPARE_ROWS      32.0
 #define HEAD_FORCED_ROWS     2.0
 
-/* Such a plan can be copied, and is not divided among shards later.
- */
-static bool is_open(const Plan *plan)
+static void note_mutable(void *found, Expr **expr)
 {
-    switch (plan->kind) {
-    case PLAN_SCAN:
-        return plan->scan.method == SCAN_METHOD_NONE &&
-               !relation_is_sharded(plan->scan.table->relation_id);
-    case PLAN_SETOP:
-        return plan->setop.of_partitions && is_open(plan->children[0]) &&
-               is_open(plan->children[1]);
-    case PLAN_PROJECT:
-    case PLAN_FILTER:
-    case PLAN_AGGREGATE:
-    case PLAN_WINDOW: return is_open(plan->children[0]);
-    default: return false;
-    }
+    *(bool *)found |= !expr_is_immutable(*expr);
 }
 
-static uint32_t count_scans(const Plan *plan)
+/* Below a join, keys are not traced to their columns: no column may be mutable. Rows that a LIMIT
+   or DISTINCT ON picks could differ between the copies. Shards are divided among nodes later. */
+static bool suits_copy(Plan *plan, bool is_joined)
+{
+    bool is_mutable = false;
+
+    if (plan == NULL)
+        return true;
+    switch (plan->kind) {
+    case PLAN_SCAN: return !relation_is_sharded(plan->scan.table->relation_id);
+    case PLAN_JOIN: is_joined = true; break;
+    case PLAN_FILTER: break;
+    case PLAN_SETOP: is_mutable = !plan->setop.of_partitions; break;
+    case PLAN_LIMIT: is_mutable = !plan->limit.is_barrier; break;
+    case PLAN_PROJECT:
+    case PLAN_AGGREGATE:
+    case PLAN_WINDOW:
+        if (is_joined)
+            plan_each_expr(plan, note_mutable, &is_mutable);
+        break;
+    default: return false;
+    }
+    return !is_mutable && suits_copy(plan->children[0], is_joined) &&
+           suits_copy(plan->children[1], is_joined);
+}
+
+uint32_t early_count_scans(const Plan *plan)
 {
     if (plan == NULL)
         return 0;
-    return (plan->kind == PLAN_SCAN) + count_scans(plan->children[0]) +
-           count_scans(plan->children[1]);
+    return (plan->kind == PLAN_SCAN) + early_count_scans(plan->children[0]) +
+           early_count_scans(plan->children[1]);
 }
 
 /* Where any rows will do: the cheapest cut by one of the keys of the groups or of the window. */
@@ -89,8 +102,8 @@ static void want_rows(Optimiser *o, const Plan *plan, double rows, Goal *goal)
         expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)rows});
 }
 
-/* Copies the plan, and turns the goal into one for the first `rows` of the copy's input. */
-static Plan *copy_for_rows(Optimiser *o, const Plan *plan, double rows, Goal *goal)
+/* Copies the plan, and turns the goal into one for the copy. */
+static Plan *copy_with_goal(Optimiser *o, const Plan *plan, Goal *goal)
 {
     Plan *copy = plan_clone(o, plan, NULL);
     Plan both = {.columns = plan->columns, .columns_count = plan->columns_count};
@@ -98,7 +111,6 @@ static Plan *copy_for_rows(Optimiser *o, const Plan *plan, double rows, Goal *go
     origins_note(o, copy);
     both.children[0] = copy;
     *goal = order_goal_of_arm(o, goal, &both, 0);
-    want_rows(o, copy->children[0], rows, goal);
     return copy;
 }
 
@@ -106,16 +118,17 @@ static Plan *copy_for_rows(Optimiser *o, const Plan *plan, double rows, Goal *go
 static Plan *make_trial(Optimiser *o, const Plan *filter, const Goal *goal, double rows)
 {
     Goal first = *goal;
-    Plan *copy = copy_for_rows(o, filter, rows, &first), *input = copy->children[0];
+    Plan *input = filter->children[0];
 
-    first.keeps_unions = true;
+    want_rows(o, input, rows, &first);
+    first.keeps_unions = first.may_merge = true;
     Plan *few =
         first.keys_count ? early_cut_below(o, input, &first) : cut_by_any_key(o, input, &first);
     /* A cut may give further rows, and promises no order. */
-    few = few ? order_rebuild(o, copy, early_cut_by_sort(o, few, &first)) : NULL;
+    few = few ? order_rebuild(o, filter, early_cut_by_sort(o, few, &first)) : NULL;
     if (few == NULL)
         return NULL;
-    Plan *limit = plan_over(o->scope, PLAN_LIMIT, few);
+    Plan *limit = plan_over(o->scope, PLAN_LIMIT, copy_with_goal(o, few, &first));
     limit->limit.limit = goal->limit;
     estimate_node(o, limit);
     return limit;
@@ -135,7 +148,7 @@ Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest)
 /* Partitions take long to plan, so they get one trial of a middle size. */
 static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
 {
-    bool is_forced = paths_are_forced(o), is_single = count_scans(filter) > 1;
+    bool is_forced = paths_are_forced(o), is_single = early_count_scans(filter) >= SCANS_MANY;
     double budget = is_forced ? INFINITY : filter->cost * TRIAL_COST_SHARE_MAX;
     double factor = is_single && !is_forced ? FIRST_FACTOR * NEXT_FACTOR_MAX : FIRST_FACTOR;
     double rows = goal->rows;
@@ -162,7 +175,8 @@ Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal)
         (plan->cost < WHOLE_COST_MIN && !paths_are_forced(o)))
         return plan;
     if (plan->kind != PLAN_PROJECT)
-        return plan->kind == PLAN_FILTER && is_open(plan) ? add_to_filter(o, plan, goal) : plan;
+        return plan->kind == PLAN_FILTER && suits_copy(plan, false) ? add_to_filter(o, plan, goal)
+                                                                    : plan;
     Goal below = order_goal_below(o, goal, plan, &plan->project.exprs);
     Plan *input = early_add_trials(o, plan->children[0], &below);
     return input == plan->children[0] ? plan : order_rebuild(o, plan, input);
@@ -201,37 +215,6 @@ static bool has_immutable_keys(Optimiser *o, const Plan *plan, Goal goal)
     return is_immutable;
 }
 
-static void note_mutable(void *found, Expr **expr)
-{
-    *(bool *)found |= !expr_is_immutable(*expr);
-}
-
-/* Below a join, keys are not traced to their columns: no column may be mutable. Rows that a LIMIT
-   or DISTINCT ON picks could differ between the head and the rest. */
-static bool suits_head(Plan *plan, bool is_joined)
-{
-    bool is_mutable = false;
-
-    if (plan == NULL)
-        return true;
-    switch (plan->kind) {
-    case PLAN_SCAN: return !relation_is_sharded(plan->scan.table->relation_id);
-    case PLAN_JOIN: is_joined = true; break;
-    case PLAN_FILTER: break;
-    case PLAN_SETOP: is_mutable = !plan->setop.of_partitions; break;
-    case PLAN_LIMIT: is_mutable = !plan->limit.is_barrier; break;
-    case PLAN_PROJECT:
-    case PLAN_AGGREGATE:
-    case PLAN_WINDOW:
-        if (is_joined)
-            plan_each_expr(plan, note_mutable, &is_mutable);
-        break;
-    default: return false;
-    }
-    return !is_mutable && suits_head(plan->children[0], is_joined) &&
-           suits_head(plan->children[1], is_joined);
-}
-
 /* The head has all ties of its last row, so the rest is what comes after that row's keys. */
 Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
 {
@@ -240,21 +223,24 @@ Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
     Plan *input = sort->children[0];
 
     if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
-        !suits_head(input, false) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
+        !suits_copy(input, false) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
         return sort;
-    double rows_max = ceil(MAX(sort->rows_estimate, 1) * HEAD_READ_SHARE_MAX / count_scans(sort));
+    double rows_max =
+        ceil(MAX(sort->rows_estimate, 1) * HEAD_READ_SHARE_MAX / early_count_scans(sort));
     IdSet columns = idset_of_plan(o->scope, input);
     Goal first = order_goal_within(o, &all, &columns);
     if (first.keys_count < all.keys_count)
         return sort;
     rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
-    want_rows(o, input, is_forced || !is_open(input) ? rows : MIN(rows, rows_max), &first);
+    want_rows(o, input,
+              is_forced || early_count_scans(sort) < SCANS_MANY ? rows : MIN(rows, rows_max),
+              &first);
     Plan *few = early_cut(o, input, &first);
     if (few == NULL || (few->cost > sort->cost * HEAD_COST_SHARE_MAX && !is_forced))
         few = early_add_attempt(o, input, &first);
     if (few == NULL)
         return sort;
-    few = copy_for_rows(o, order_rebuild(o, sort, few), first.rows, &first);
+    few = copy_with_goal(o, order_rebuild(o, sort, few), &first);
     Plan *top = limit_with_ties(
         o, early_try_before(o, SETOP_HEAD, limit_with_ties(o, few, &first), sort), &all);
     top->limit.drops_repeats = true;

@@ -231,18 +231,31 @@ void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinN
                            JoinNode *best)
 {
     Optimiser *o = g->b->o;
-    const BlockRel *table = single_rel(g, left), *semi = single_rel(g, right);
+    BlockRel *table = single_rel(g, left), *semi = single_rel(g, right);
+    JoinNode node = {.left = left, .right = right, .method = JOIN_INDEX, .reversed = true};
     AccessPath path;
 
     if (table == NULL || semi == NULL || right->cost + right->rows * COST_LOOKUP >= best->cost ||
-        !semi_columns(o, semi, &(IdSet){0}) || !find_path(o, table->plan, &semi->conds, &path))
+        !semi_columns(o, semi, &(IdSet){0}))
         return;
-    double each = COST_GROUP_ROW + path.cost + jump_cost(o, table->plan);
-    graph_offer(best, (JoinNode){.cost = right->cost + right->rows * each,
-                                 .left = left,
-                                 .right = right,
-                                 .method = JOIN_INDEX,
-                                 .reversed = true});
+    double each;
+    if (find_path(o, table->plan, &semi->conds, &path)) {
+        each = path.cost + jump_cost(o, table->plan);
+    } else {
+        if (table->logical == NULL || table->plan->kind == PLAN_SCAN || (left->set & g->paced) ||
+            (!paths_are_forced(o) &&
+             probe_planning_cost(table->logical) + right->rows * COST_NESTED_RUN * PROBE_RISK >=
+                 table->cost))
+            return;
+        node.method = JOIN_NESTED_LOOP;
+        node.probe = find_probe(o, table, &semi->conds);
+        if (node.probe == NULL ||
+            (!paths_are_forced(o) && probe_cost(node.probe) * PROBE_GAIN_MIN > table->cost))
+            return;
+        each = probe_cost(node.probe) * PROBE_RISK;
+    }
+    node.cost = right->cost + right->rows * (COST_GROUP_ROW + each);
+    graph_offer(best, node);
 }
 
 static void reverse(Optimiser *o, const BlockRel *semi, Plan *join)
@@ -258,15 +271,15 @@ static void reverse(Optimiser *o, const BlockRel *semi, Plan *join)
 
 void lookup_plan(const JoinGraph *g, const JoinNode *node, Plan *join)
 {
+    if (node->reversed)
+        reverse(g->b->o, single_rel(g, node->right), join);
     if (node->probe) {
         join->children[1] = node->probe;
         join->join.dependent = true;
         join->join.conditions = (ExprList){0};
         return;
     }
-    if (node->reversed)
-        reverse(g->b->o, single_rel(g, node->right), join);
-    else if (join->join.type == JOIN_INNER)
+    if (!node->reversed && join->join.type == JOIN_INNER)
         join->join.conditions = join_conditions(g, node->left->set, node->right->set);
     use_index(g->b->o, join);
     join->children[1]->scan.is_ordered = node->keeps_order;
