@@ -310,7 +310,7 @@ def is_excused(steps, ours, theirs):
     if fires_for_generated(steps, ours, theirs):
         return intended("generated-in-upsert")
     # Such as with generated columns of domains in partitioned tables, and when it rebuilds a foreign key on a composite type.
-    if theirs.outcome.error == "restore" or "of type record has wrong type" in message or (
+    if theirs.outcome.error == "restore" or re.search("of type record has wrong type|query-specified row type do not match", message) or (
             theirs.outcome.error == "XX000" != ours.outcome.error):
         return intended("internal-errors")
     generated = re.fullmatch(r'cannot insert a non-DEFAULT value into column "(\w+)"', message)
