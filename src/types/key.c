@@ -144,6 +144,13 @@ static void append_bytes(StrBuf *out, Str text)
 {
     uint8_t *to = (uint8_t *)strbuf_reserve(out, 2 * text.len + 2);
 
+    /* Short ones, such as encoded numbers with their many zeros, are not worth the calls. */
+    for (; text.len && text.len <= 12; text = (Str){text.ptr + 1, text.len - 1}) {
+        uint8_t byte = (uint8_t)*text.ptr;
+        to[0] = byte;
+        to[1] = 0xff;
+        to += 1 + (byte == 0);
+    }
     while (text.len) {
         const char *zero = memchr(text.ptr, 0, text.len);
         size_t plain = zero ? (size_t)(zero - text.ptr) : text.len;

@@ -92,7 +92,11 @@ static Str keep(FuncCall *call, Str term)
 
 Status terms_add(FuncCall *call, Terms *terms, Str term)
 {
+    enum { FEW_TERMS = 32 }; /* of bounded length: charging costs more than making them */
+
     array_push(call->scope, terms, keep(call, term));
+    if (terms->count <= FEW_TERMS)
+        return OK;
     return scope_charge(call->ctx, call->scope, 2 * sizeof term + array_last(terms).len);
 }
 

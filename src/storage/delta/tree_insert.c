@@ -236,7 +236,9 @@ static bool insert_at_hint(DeltaNode *leaf, DeltaVersion *version, DeltaInsert *
 {
     Str key = delta_version_key(version);
 
-    if (!node_try_lock(leaf, node_begin(leaf)))
+    /* A leaf's lower bound never changes. */
+    if ((leaf->low && str_compare(key, separator_key(leaf->low)) < 0) ||
+        !node_try_lock(leaf, node_begin(leaf)))
         return false;
     note_time(leaf, version->commit_ts);
     const DeltaSeparator *high = load_relaxed(&leaf->high);
@@ -244,9 +246,6 @@ static bool insert_at_hint(DeltaNode *leaf, DeltaVersion *version, DeltaInsert *
     bool here = high == NULL || str_compare(key, separator_key(high)) < 0;
     bool equal = false;
     uint32_t at = here ? node_search(leaf, count, key, &equal) : 0;
-
-    if (here && at == 0) /* not behind another key: it may lie before the leaf */
-        here = leaf->low == NULL || str_compare(key, separator_key(leaf->low)) >= 0;
 
     if (here && equal) {
         *result = insert_in_chain(leaf, at, version);
