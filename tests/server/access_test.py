@@ -113,6 +113,16 @@ def test_an_order_is_attempted_against_the_estimates(program):
             expect(role == "NONE" or not any("Scan" in line and "actual" in line for line in plan), f"counts of hidden rows: {sql}")
 
 
+def test_an_order_that_was_guessed_under_a_policy_is_given_up(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED + "; ALTER POLICY own ON o USING (org >= 0)")
+        for sql in "SELECT id FROM o WHERE buyer > 8998 ORDER BY at DESC LIMIT 1", "SELECT 2 * max(at) + 1 FROM o WHERE buyer > 8998":
+            c.rows("SELECT pg_stat_reset(); SET ROLE app")
+            expect(c.value(sql) == "35999", sql)
+            read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+            expect(read < 2000, f"{read} rows: {sql}")
+
+
 def test_a_computed_value_passes_a_policy_and_reveals_nothing(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
         c.rows(SKEWED)

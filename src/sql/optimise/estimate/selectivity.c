@@ -20,6 +20,8 @@
 #define SHARE_SEARCH    0.005 /* text search, containment and overlap, as in PostgreSQL */
 #define SHARE_NULL      0.02
 #define SHARE_UNKNOWN   0.33
+#define SHARE_RARE      2e-4
+#define HIDDEN_ROWS_MIN 10000.0
 #define SHARE_MIN       1e-9
 #define DATE_SPAN_DAYS  2500.0 /* of a date column that nothing is known of */
 #define DAY_US          86400e6
@@ -346,6 +348,18 @@ static double call_share(const Expr *cond)
     return negated ? 1 - share : share;
 }
 
+/* Under a policy: only of large tables and in coarse steps, so that it tells nothing of one row. */
+static double hidden_null_share(const ColumnOrigin *origin)
+{
+    const TableStatistics *all = origin->table->statistics;
+    const ColumnStatistics *s =
+        statistics_column(all, table_stored_column(origin->table, origin->position)->id);
+
+    if (s == NULL || all->rows < HIDDEN_ROWS_MIN)
+        return SHARE_NULL;
+    return MIN(MAX(round(s->null_fraction / SHARE_NULL) * SHARE_NULL, SHARE_RARE), 1 - SHARE_RARE);
+}
+
 static double null_share(Optimiser *o, const Expr *cond)
 {
     const Expr *arg = cond->args[0];
@@ -356,6 +370,8 @@ static double null_share(Optimiser *o, const Expr *cond)
         share = origin->statistics->null_fraction;
     else if (origin && table_stored_column(origin->table, origin->position)->not_null)
         share = SHARE_MIN;
+    else if (origin && origin->scan->scan.is_protected)
+        share = hidden_null_share(origin);
     return cond->test.negated ? 1 - share : share;
 }
 

@@ -70,7 +70,7 @@ static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
     limit->limit.keys_count = limit->limit.with_ties ? stream.sorted : 0;
     limit->rows_estimate = MAX(plan->rows_estimate * stream.share, 1);
     limit->cost = order_stream_cost(&stream);
-    return limit;
+    return early_bound_guess(o, limit, plan, goal);
 }
 
 Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)
@@ -343,7 +343,12 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     Stream stream = order_stream(o, input, &whole);
     double streamed = order_stream_cost(&stream);
     /* Reading everything in order risks nothing if it is no dearer. */
-    if (stream.plan && (stream.plan->cost <= MAX(cost, input->cost) || pays(o, streamed, cost))) {
+    bool is_safe = stream.plan && stream.plan->cost <= MAX(cost, input->cost);
+    /* A guess is left to a cut, which can give up. */
+    if (stream.plan && !is_safe && goal.limit && early_is_guess(stream.plan) &&
+        !plan_is_volatile(plan))
+        streamed = INFINITY;
+    if (is_safe || pays(o, streamed, cost)) {
         *slot = stream.plan;
         cost = streamed;
     }

@@ -3,7 +3,8 @@
 // Reading in the order of an index is fast if the wanted rows come soon, and very slow if they do
 // not. Estimates often cannot tell: they take conditions to be independent, and under a policy they
 // know no values. So where the order did not seem to pay, it is attempted all the same, with a
-// budget that is a small share of the other plan's cost (SETOP_ATTEMPT). See early.h.
+// budget that is a small share of the other plan's cost (SETOP_ATTEMPT). Where it was chosen on a
+// guess, it gets a budget too. See early.h.
 #include "sql/optimise/paths/early.h"
 
 #include "sql/plan/effects.h"
@@ -14,6 +15,7 @@
 #define WORK_PER_COST       5.0
 #define WORK_OF_ROW         100.0 /* from one relation, if no row is rejected */
 #define WORK_OF_SCAN        400.0 /* of starting one */
+#define WORK_PER_GUESS      25.0  /* about twice what a guessed unit of cost should take */
 #define WORK_MAX            1e8
 /* Rows of shards reach the coordinator before they are filtered. */
 #define REMOTE_WORK_DIVISOR 4.0
@@ -22,6 +24,7 @@
 /* With so many times the average's rows, a value is common. One row in so many may then match. */
 #define SKEW_FACTOR         20.0
 #define SKEW_READ_FACTOR    10.0
+#define GUESS_ROWS_MIN      1000.0
 #define ATTEMPT_ROWS_MAX    10000.0
 /* Tests have few rows, and some of their attempts should fail too. */
 #define FORCED_WORK         2500.0
@@ -54,6 +57,11 @@ static void take_inventory(Inventory *all, const Plan *plan)
     all->is_remote |= relation_is_sharded(plan->scan.table->relation_id);
     for (uint32_t i = 0; plan->scan.is_protected && i < plan->scan.filters.count; i++)
         expr_walk(plan->scan.filters.data[i], find_skewed, all);
+}
+
+static double least_work(const Inventory *all, const Goal *goal)
+{
+    return goal->rows * all->relations * WORK_OF_ROW + all->scans * WORK_OF_SCAN;
 }
 
 /* Whether a copy of the plan may run before it. */
@@ -111,7 +119,7 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
     if (goal->rows > ATTEMPT_ROWS_MAX || !can_repeat(plan))
         return NULL;
     take_inventory(&all, plan);
-    double least = goal->rows * all.relations * WORK_OF_ROW + all.scans * WORK_OF_SCAN;
+    double least = least_work(&all, goal);
     double work = plan->cost * WORK_PER_COST / (all.is_remote ? REMOTE_WORK_DIVISOR : 1);
     bool seems_cheap = work < least && !is_forced;
     if (seems_cheap && !all.is_skewed)
@@ -127,4 +135,29 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
     /* It is cheap unless a value is common, and then the order is likely to serve. */
     work = least * SKEW_READ_FACTOR;
     return attempt_before(o, plan, work / 2, attempt_before(o, few, work, whole));
+}
+
+bool early_is_guess(const Plan *stream)
+{
+    while (stream->children[0])
+        stream = stream->children[0];
+    return stream->kind == PLAN_SCAN && stream->scan.is_protected && stream->scan.is_ordered &&
+           stream->scan.filters.count > 0 && stream->scan.rows_read > GUESS_ROWS_MIN;
+}
+
+Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal)
+{
+    Inventory all = {.o = o, .relations = 1};
+
+    if (goal->is_hopeful || goal->rows > ATTEMPT_ROWS_MAX || !early_is_guess(few) ||
+        !can_repeat(plan))
+        return few;
+    take_inventory(&all, plan);
+    double work =
+        least_work(&all, goal) + MAX(plan->cost * WORK_PER_COST, few->cost * WORK_PER_GUESS);
+    Plan *top = early_cut_by_sort(o, plan, goal);
+    Plan *either = attempt_before(o, few, work, top ? top : plan);
+    either->rows_estimate = few->rows_estimate;
+    either->cost = few->cost;
+    return either;
 }
