@@ -98,6 +98,7 @@ TEMPLATES = [
     "select x.{c}, count(*) from x {join} y on {on} group by 1 having count(y.{d}) > 2 order by 1 {dir} {limit}",
     "select x.id, (select {agg}(y.{c}) from (table y union all select * from y where {y}) y where {on}) from x where {x}",
     "select x.id from (table x union all table x) x where x.{c} in (select y.{c} from y where {y})",
+    "select x.id, lead(x.id, 3) over (order by x.{c}, x.id) from x where {x} order by x.{c}, x.id {limit}",
     "select count(*) from (select from x {join} y on {on} {limit}) q",
 ]
 

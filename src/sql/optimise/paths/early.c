@@ -179,6 +179,18 @@ static double groups_ahead(const WindowPlan *window, uint32_t at)
     }
 }
 
+static bool has_no_ties(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    IdSet columns = {0};
+
+    for (uint32_t i = 0; i < goal->keys_count; i++) {
+        const Expr *key = goal->keys[i].expr;
+        if (key->kind == EXPR_COLUMN && expr_is_not_null(plan, key))
+            idset_add(o->scope, &columns, key->column.id);
+    }
+    return plan_is_unique(o, plan, &columns);
+}
+
 /* Keeps whole partitions, or the start of the only one. */
 static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
 {
@@ -194,7 +206,6 @@ static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
     if (ahead > 0) {
         below.limit = early_rows_needed(o, goal->limit, bigint(o, (int64_t)ahead));
         below.rows += ahead;
-        below.counts_groups = true;
     }
     for (below.keys_count = 0; below.keys_count < MIN(usable, goal->keys_count);
          below.keys_count++) {
@@ -204,6 +215,7 @@ static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
              (a->descending != b->descending || a->nulls_first != b->nulls_first)))
             break;
     }
+    below.counts_groups |= ahead > 0 && !has_no_ties(o, plan->children[0], &below);
     below.needs_ties = true;
     return order_rebuild(o, plan, early_cut(o, plan->children[0], &below));
 }
