@@ -397,7 +397,8 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
             source = nearest_scan_new(query, self);
         else if (scan->terms)
             source = term_scan_new(query, source);
-        else if (scan->method == SCAN_FULL && scan->branches.count)
+        else if (scan->method == SCAN_FULL &&
+                 (scan->branches.count || (scan->span_indexes && query->join_filters)))
             source = index_scan_new(query, self);
     }
     scan_count_usage(query, scan, scan->terms == NULL, 0);

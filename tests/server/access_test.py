@@ -174,6 +174,17 @@ def test_an_incremental_sort_spills_a_large_group(program):
         expect([int(row[0]) for row in c.rows(sql)] == [1, 2, 3, 4, *range(30000, 4, -1)], "the order")
 
 
+def test_a_hash_join_reads_only_the_span_of_its_keys(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(TABLE + "; CREATE TABLE d AS TABLE t; CREATE INDEX ON d (k DESC, s); ANALYZE d; DELETE FROM d WHERE id = 400")
+        for table, column, matches in ("t", "k", 4 * 9000), ("t", "id", 9000), ("d", "k", 4 * 9000 - 900):
+            sql = f"SELECT count(s) FROM generate_series(1, 9000) g JOIN {table} ON {column} = 100 + g % 10"
+            c.rows("SELECT pg_stat_reset()")
+            expect("Hash Join" in str(c.rows(f"EXPLAIN {sql}")) and c.value(sql) == str(matches), sql)
+            read = int(c.value("SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+            expect(read < 100, f"{read} rows: {sql}")
+
+
 def test_a_correlated_extreme_keeps_a_group_of_nulls(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
         c.rows("CREATE TABLE t AS SELECT g % 3 AS k, CASE WHEN g % 3 > 0 THEN g END AS at FROM generate_series(1, 30000) g")

@@ -2,8 +2,12 @@
 //
 // Scans that fetch rows by key: through an index, from a list of keys, or from the candidates of
 // several indexes. Batches are as small as a LIMIT above allows. With too many candidates, the
-// table scan that this one wraps runs instead.
+// table scan that this one wraps runs instead. Below a hash join, the span of its keys can give
+// candidates too.
+#include "catalog/row_stamp.h"
+#include "catalog/statistics.h"
 #include "exec/index/key_cursor.h"
+#include "exec/join/join_filter.h"
 #include "exec/limit.h"
 
 #define FETCH_ROWS_MAX 512
@@ -11,7 +15,7 @@
 typedef struct IndexScan {
     Source source;
     ScanSource *table;
-    KeyCursor *cursor;
+    KeyCursor *cursor; /* NULL: the table scan runs */
     Filter *filter;
     RowKeys rows;
     uint64_t read;
@@ -35,14 +39,70 @@ done:
     return st;
 }
 
+/* False unless an index serves the span of the join's keys, and few rows are expected in it. */
+static bool span_branch(Query *query, const JoinFilter *filter, ScanBranch *out)
+{
+    const ScanPlan *scan = &filter->scan->scan;
+    const Table *table = scan->table;
+    uint32_t slot = filter->slots[0];
+    Datum low, high;
+
+    if (!join_filter_span(filter, filter->scan->columns[slot].type, &low, &high))
+        return false;
+    uint32_t id = table_stored_column(table, scan->column_at[slot])->id;
+    const ColumnStatistics *column = statistics_column(table->statistics, id);
+    double rows_each = column ? table->statistics->rows / MAX(column->distinct, 1) : 1;
+    if ((double)join_filter_span_values(filter) * rows_each > scan->candidates_max)
+        return false;
+    for (uint32_t bits = scan->span_indexes; bits; bits &= bits - 1) {
+        const Index *index = table->indexes[__builtin_ctz(bits)];
+        index = index->clustered ? NULL : index;
+        if (key_part_position(table, index, 0) != scan->column_at[slot])
+            continue;
+        *out = (ScanBranch){.index = index,
+                            .bounds = {.low = expr_const(query->scope, &low),
+                                       .high = expr_const(query->scope, &high),
+                                       .low_inclusive = true,
+                                       .high_inclusive = true}};
+        return true;
+    }
+    return false;
+}
+
+/* The scan, or a copy that tries such a span before its own branches. */
+static const Plan *with_span(Query *query, const Plan *plan)
+{
+    ScanBranch span;
+
+    if (!plan->scan.span_indexes || query->env->snapshot->hidden)
+        return plan;
+    for (const JoinFilter *filter = query->join_filters; filter; filter = filter->next) {
+        if (filter->scan != plan || !span_branch(query, filter, &span))
+            continue;
+        Plan *copy = scope_new(query->scope, Plan);
+        *copy = *plan;
+        copy->scan.branches = (ScanBranches){0};
+        span.group = UINT32_MAX;
+        array_push(query->scope, &copy->scan.branches, span);
+        for (uint32_t i = 0; i < plan->scan.branches.count; i++)
+            array_push(query->scope, &copy->scan.branches, plan->scan.branches.data[i]);
+        return copy;
+    }
+    return plan;
+}
+
 /* There is one morsel, so the calling thread reads it. */
 static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
     IndexScan *self = (IndexScan *)source;
+    const Plan *plan = with_span(query, self->table->plan);
 
-    TRY(scan_seek(query, self->table->plan, &self->cursor));
-    if (key_cursor_overflowed(self->cursor))
+    if (plan->scan.method != SCAN_FULL || plan->scan.branches.count)
+        TRY(scan_seek(query, plan, &self->cursor));
+    if (self->cursor && key_cursor_overflowed(self->cursor))
+        self->cursor = NULL;
+    if (self->cursor == NULL)
         return self->table->source.ops->prepare(query, &self->table->source, morsels);
     *morsels = 1;
     TRY(scan_filter_new(query->caller, self->table->plan, &self->filter));
@@ -57,8 +117,7 @@ static Status begin(Worker *worker, Source *source, uint32_t morsel, void **stat
     IndexScan *self = (IndexScan *)source;
     Source *table = &self->table->source;
 
-    return key_cursor_overflowed(self->cursor) ? table->ops->begin(worker, table, morsel, state)
-                                               : OK;
+    return self->cursor == NULL ? table->ops->begin(worker, table, morsel, state) : OK;
 }
 
 static Status next(Worker *worker, Source *source, void *state, Batch *out)
@@ -67,7 +126,7 @@ static Status next(Worker *worker, Source *source, void *state, Batch *out)
     IndexScan *self = (IndexScan *)source;
     ScanSource *table = self->table;
 
-    if (key_cursor_overflowed(self->cursor))
+    if (self->cursor == NULL)
         return table->source.ops->next(worker, &table->source, state, out);
     for (out->rows_count = 0; out->rows_count == 0;) {
         scope_reset(worker->batch);

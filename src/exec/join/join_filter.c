@@ -192,6 +192,11 @@ static Datum number_datum(SqlType type, int64_t value)
     return datum;
 }
 
+uint64_t join_filter_span_values(const JoinFilter *filter)
+{
+    return key_span_values(&filter->join->table.span);
+}
+
 bool join_filter_span(const JoinFilter *filter, SqlType type, Datum *low, Datum *high)
 {
     const HashJoin *join = filter->join;

@@ -42,5 +42,7 @@ bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, 
 /* The least and the greatest key of the complete table, in the type of the column that is looked
    up; false: they are not known. */
 bool join_filter_span(const JoinFilter *filter, SqlType type, Datum *low, Datum *high);
+/* How many values lie from the one to the other. REQUIRES: they are known. */
+uint64_t join_filter_span_values(const JoinFilter *filter);
 
 #endif

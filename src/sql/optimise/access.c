@@ -222,13 +222,32 @@ static void add_trial(Optimiser *o, ScanPlan *scan, const AccessPath *path)
     }
 }
 
+/* In column files, zones serve the table's own key better. */
+static uint32_t span_indexes(Optimiser *o, const Table *table)
+{
+    uint32_t bits = 0;
+
+    if (!o->statement->joins_tried || paths_are_off(o) || relation_is_sharded(table->relation_id))
+        return 0;
+    for (uint32_t i = 0; i < MIN(table->indexes_count, 32); i++) {
+        const Index *index = table->indexes[i];
+        if (!index_is_inverted(index) && index->predicate_sql.len == 0 &&
+            (index->clustered ? table_size(o, table)->columnar < 0.5
+                              : key_sorted_count(table, index) > 0 && index_is_readable(o, index)))
+            bits |= 1u << i;
+    }
+    return bits;
+}
+
 void access_add_trials(Optimiser *o, Plan *scan)
 {
     ScanPlan *plan = &scan->scan;
     AccessPath path;
 
-    if (plan->method != SCAN_FULL || plan->terms || o->env->planner.as_written ||
-        !plan->filters.count)
+    if (plan->method != SCAN_FULL || plan->terms || o->env->planner.as_written)
+        return;
+    plan->span_indexes = plan->branches.count ? 0 : span_indexes(o, plan->table);
+    if (!plan->filters.count && !plan->span_indexes)
         return;
     double cost = table_size(o, plan->table)->rows * (row_cost(o, scan) + COST_CONDITION);
     plan->candidates_max = (uint32_t)MIN(cost / COST_CANDIDATE, CANDIDATES_MAX);
@@ -236,7 +255,7 @@ void access_add_trials(Optimiser *o, Plan *scan)
         plan->candidates_max = MAX(plan->candidates_max, CANDIDATES_MIN);
     if (plan->branches.count)
         plan->candidates_max += (uint32_t)MIN(2 * plan->rows_read, CANDIDATES_MAX);
-    if (plan->branches.count || plan->candidates_max < CANDIDATES_MIN)
+    if (plan->branches.count || plan->candidates_max < CANDIDATES_MIN || !plan->filters.count)
         return;
     AccessSearch s = access_search(o, scan, &plan->filters);
     s.is_optional = s.is_hopeful = true;

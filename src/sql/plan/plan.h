@@ -48,6 +48,7 @@ typedef struct ScanPlan {
        more than `candidates_max`. Otherwise they replace `bounds` and all use `index`. */
     ScanBranches branches;
     uint32_t candidates_max;
+    uint32_t span_indexes; /* bits by index: it may find the candidates for a hash join's keys */
 } ScanPlan;
 
 typedef struct JoinPlan {

@@ -50,6 +50,7 @@ def schema():
         yield f"create table {table} ({declarations}, primary key (head, id))"
         yield f"insert into {table} select {', '.join(value for _, value in COLUMNS.values())} from generate_series(1::int8, {rows}) i"
         yield from changes
+        yield from (f"create index on {table} ({key})" for key in ("id desc", "sparse", "runs, word"))
     yield "analyze"
 
 
