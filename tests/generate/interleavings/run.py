@@ -195,7 +195,7 @@ class Comparison:
             return intended("nowait-never-waits")
         is_behind = (own == WAITS or (own == "ERROR 40001" and step.name in self.keeps_snapshot)
                      or (own == "ERROR 40P01" and step.name in self.blockers))
-        if is_behind and other == "ERROR 42501" and re.search("UPDATE (paper )?SET", step.text):
+        if is_behind and other == "ERROR 42501" and re.search("UPDATE (paper )?SET|MERGE INTO paper .* THEN DELETE", step.text):
             return intended("lock-before-check")
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
