@@ -29,6 +29,7 @@ SELECTIVE = [
     "SELECT k, count(*) FROM t GROUP BY k HAVING count(*) > 3 ORDER BY k LIMIT 5",
     "SELECT count(*) FROM (SELECT FROM t GROUP BY k HAVING count(*) > 3 LIMIT 5) s",
     "SELECT id FROM (SELECT *, rank() OVER (PARTITION BY k ORDER BY s) AS r FROM t) s WHERE r = 1 ORDER BY k LIMIT 5",
+    "SELECT b.s FROM t a JOIN t b ON b.id = a.k ORDER BY a.k DESC, a.id LIMIT 5",
     "SELECT b.s FROM t a LEFT JOIN t b ON b.id = a.k ORDER BY a.id LIMIT 5",
     "SELECT (SELECT count(*) FROM t b WHERE b.k = a.id) FROM t a ORDER BY id LIMIT 5",
     "SELECT b.id FROM t a JOIN t b ON b.k BETWEEN a.k AND a.k + 2 WHERE a.id = $1",
@@ -99,7 +100,7 @@ ATTEMPTED = [
 ]
 
 
-def test_an_order_is_attempted_against_the_estimates(program):
+def test_first_rows_come_in_order_under_policies_and_from_partitions(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
         c.rows(SKEWED)
         for role, come_early, sql in ATTEMPTED:
@@ -109,7 +110,8 @@ def test_an_order_is_attempted_against_the_estimates(program):
             read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
             plan = [row[0] for row in c.rows(f"SET ROLE {role}; EXPLAIN ANALYZE {sql}")]
             expect(wanted and found == wanted, sql)
-            expect(any("First Within Budget" in line for line in plan) and (read < 2000) == come_early, "\n".join([f"{read} rows: {sql}", *plan]))
+            node = "Merge Append" if role == "NONE" else "First Within Budget"
+            expect(any(node in line for line in plan) and (read < 2000) == come_early, "\n".join([f"{read} rows: {sql}", *plan]))
             expect(role == "NONE" or not any("Scan" in line and "actual" in line for line in plan), f"counts of hidden rows: {sql}")
 
 

@@ -9,7 +9,7 @@
 #include <math.h>
 
 /* Each holds a batch. An attempt may merge more, since its budget bounds their rows. */
-#define MERGED_ARMS_MAX 64
+#define MERGED_ARMS_MAX 256
 #define COST_MERGED_ROW 0.4
 
 Goal order_goal_within(Optimiser *o, const Goal *goal, const IdSet *columns)

@@ -12,14 +12,31 @@
 
 #include <math.h>
 
-#define ROWS_OF_EMPTY     1000.0 /* plans outlive a table's first rows */
-#define DISTINCT_OF_DATE  2500.0
-#define DISTINCT_OF_CODE  10.0
-#define DISTINCT_OF_CHAR  50.0
-#define DISTINCT_OF_OTHER 200.0
-#define DISTINCT_OF_CALL  100.0
+#define ROWS_OF_EMPTY      1000.0 /* plans outlive a table's first rows */
+#define ROW_OVERHEAD_BYTES 24.0
+#define INLINE_WIDTH_MAX   2000.0
+#define DISTINCT_OF_DATE   2500.0
+#define DISTINCT_OF_CODE   10.0
+#define DISTINCT_OF_CHAR   50.0
+#define DISTINCT_OF_OTHER  200.0
+#define DISTINCT_OF_CALL   100.0
 /* A partition with so many rows for each of its values has probably met them all. */
-#define REPEATS_OF_SHARED 5.0
+#define REPEATS_OF_SHARED  5.0
+
+/* The row store knows only a table's share of its bytes, and so counts too many rows if they are
+   wide. The analysed width corrects that. */
+static bool is_as_analysed(const TableSize *size, const TableStatistics *statistics)
+{
+    double rows = size->rows, width = ROW_OVERHEAD_BYTES;
+
+    if (rows >= statistics->rows * 2 && size->columnar == 0) {
+        for (uint32_t i = 0; i < statistics->columns_count; i++)
+            width += MIN(statistics->columns[i].width, INLINE_WIDTH_MAX) *
+                     (1 - statistics->columns[i].null_fraction);
+        rows = size->bytes / width;
+    }
+    return rows > statistics->rows / 2 && rows < statistics->rows * 2;
+}
 
 const TableSize *table_size(Optimiser *o, const Table *table)
 {
@@ -38,7 +55,7 @@ const TableSize *table_size(Optimiser *o, const Table *table)
             (double)storage_relation_columnar_rows(o->storage, table->relation_id) / (double)rows;
     size->columnar = MIN(size->columnar, 1);
     const TableStatistics *statistics = table->statistics;
-    if (statistics && size->rows > statistics->rows / 2 && size->rows < statistics->rows * 2)
+    if (statistics && is_as_analysed(size, statistics))
         size->rows = statistics->rows;
     if (size->rows < 1)
         size->rows = statistics ? MAX(statistics->rows, 1) : ROWS_OF_EMPTY;

@@ -97,7 +97,8 @@ void early_min_max(Optimiser *o, Plan *aggregate);
 /* early_attempt.c. As early_cut, for a goal that it did not serve. REQUIRES: nothing is volatile.
  */
 Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal);
-/* Whether it may read far, until rows pass conditions whose shares a policy hides. */
+/* Whether it may read far, until rows pass a costly join, or conditions whose shares a policy
+ * hides. */
 bool early_is_guess(const Plan *stream);
 /* `few`, a cut of the plan. If it is such a guess, the plan takes over once it has read too far. */
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal);

@@ -25,6 +25,8 @@
 #define SKEW_FACTOR         20.0
 #define SKEW_READ_FACTOR    10.0
 #define GUESS_ROWS_MIN      1000.0
+/* Of a join that may reject all rows. Below it, a second plan is not worth its planning. */
+#define RUINOUS_COST        1e7
 #define ATTEMPT_ROWS_MAX    10000.0
 /* Tests have few rows, and some of their attempts should fail too. */
 #define FORCED_WORK         2500.0
@@ -139,8 +141,11 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
 
 bool early_is_guess(const Plan *stream)
 {
-    while (stream->children[0])
-        stream = stream->children[0];
+    for (; stream->children[0]; stream = stream->children[0]) {
+        if (stream->kind == PLAN_JOIN && stream->join.type != JOIN_LEFT &&
+            stream->join.type != JOIN_SINGLE && stream->cost > RUINOUS_COST)
+            return true;
+    }
     return stream->kind == PLAN_SCAN && stream->scan.is_protected && stream->scan.is_ordered &&
            stream->scan.filters.count > 0 && stream->scan.rows_read > GUESS_ROWS_MIN;
 }
@@ -153,9 +158,10 @@ Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal)
         !can_repeat(plan))
         return few;
     take_inventory(&all, plan);
-    double work =
-        least_work(&all, goal) + MAX(plan->cost * WORK_PER_COST, few->cost * WORK_PER_GUESS);
     Plan *top = early_cut_by_sort(o, plan, goal);
+    double rows = plan->rows_estimate; /* unless they are cut, all are grouped or sorted above */
+    double cost = top ? top->cost : plan->cost + rows * COST_SORT_ROW * log2(rows + 2);
+    double work = least_work(&all, goal) + MAX(cost * WORK_PER_COST, few->cost * WORK_PER_GUESS);
     Plan *either = attempt_before(o, few, work, top ? top : plan);
     either->rows_estimate = few->rows_estimate;
     either->cost = few->cost;

@@ -145,7 +145,7 @@ Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest)
     return either;
 }
 
-/* Partitions take long to plan, so they get one trial of a middle size. */
+/* Partitions take long to plan, so they get one trial, of a middle size if that is cheap. */
 static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
 {
     bool is_forced = paths_are_forced(o), is_single = early_count_scans(filter) >= SCANS_MANY;
@@ -158,6 +158,8 @@ static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
     while (count < (is_single ? 1 : TRIALS_MAX) && (count == 0 || factor >= NEXT_FACTOR_MIN)) {
         rows *= factor;
         Plan *trial = make_trial(o, filter, goal, rows);
+        if (is_single && trial && trial->cost > budget)
+            trial = make_trial(o, filter, goal, goal->rows * FIRST_FACTOR);
         if (trial == NULL || (count == 0 && trial->cost > budget))
             break;
         trials[count++] = trial;

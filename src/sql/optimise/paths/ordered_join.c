@@ -11,6 +11,7 @@
 
 /* Worth spending at the start, in case far more rows must be read than expected. */
 #define COST_NEGLIGIBLE 100.0
+#define SPARSE_RISK     20.0
 
 /* A sort key on another relation may have an equal column in this one. */
 static Goal goal_of_rel(const Block *b, const Goal *goal, uint32_t rel)
@@ -32,6 +33,24 @@ static Goal goal_of_rel(const Block *b, const Goal *goal, uint32_t rel)
     }
     own.keys = keys;
     return order_goal_within(b->o, &own, &b->rels[rel].columns);
+}
+
+/* Most values of its first key have no match, and those that have one may all come last. */
+static bool is_sparse(const Block *b, const Goal *goal, uint32_t rel)
+{
+    for (uint32_t c = 0; goal->keys_count && c < b->classes.count; c++) {
+        const EqualClass *class = &b->classes.data[c];
+        const ClassMember *own = class_member_in(class, rel_bit(rel));
+        if (own == NULL || !expr_equal(own->column, goal->keys[0].expr))
+            continue;
+        double values = expr_distinct(b->o, own->column, b->rels[rel].base_rows);
+        for (uint32_t m = 0; m < class->members.count; m++) {
+            const ClassMember *other = &class->members.data[m];
+            if (2 * expr_distinct(b->o, other->column, b->rels[other->rel].base_rows) < values)
+                return true;
+        }
+    }
+    return false;
 }
 
 /* Joins that only test their left rows keep them in order. */
@@ -78,13 +97,16 @@ Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal)
     const JoinGraph *g = choice->graph;
     RelMask all = choice->node->set;
     Stream best = {0};
+    double least = INFINITY; /* its cost, times its risk */
 
     for (RelMask rest = all & ~g->operators; rest; rest &= rest - 1) {
         uint32_t rel = (uint32_t)__builtin_ctzll(rest);
         Goal own = goal_of_rel(g->b, goal, rel);
+        own.may_merge = true;
         own.share = MIN(MAX(own.share, 1 / MAX(g->b->rels[rel].rows, 1)), 1);
         Stream stream = order_stream(o, g->b->rels[rel].plan, &own);
-        if (order_stream_cost(&stream) >= order_stream_cost(&best))
+        double risk = stream.plan && is_sparse(g->b, &own, rel) ? SPARSE_RISK : 1;
+        if (order_stream_cost(&stream) * risk >= least)
             continue;
         JoinNode *node = scope_new(o->scope, JoinNode);
         graph_leaf(g, rel, node);
@@ -96,8 +118,10 @@ Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal)
                 node->keeps_order = goal->keys_count > 0;
         }
         stream.plan = node ? graph_plan(g, node) : NULL;
-        if (order_stream_cost(&stream) < order_stream_cost(&best))
+        if (order_stream_cost(&stream) * risk < least) {
             best = stream;
+            least = order_stream_cost(&stream) * risk;
+        }
     }
     if (best.plan)
         best.plan = graph_reshape(o, best.plan, plan);
