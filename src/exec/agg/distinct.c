@@ -5,13 +5,20 @@
 #include "exec/agg/distinct.h"
 #include "exec/agg/agg.h"
 
-Plan *distinct_plan(Query *query, const Plan *like, Plan *child)
+Status build_distinct_rows(Query *query, const Plan *like, Plan *child, Stage *to)
 {
-    Plan *plan = plan_new(query->scope, PLAN_AGGREGATE, like->columns_count);
+    /* An aggregate without groups would make a row of no input. */
+    Plan *plan = plan_new(query->scope, like->columns_count ? PLAN_AGGREGATE : PLAN_LIMIT,
+                          like->columns_count);
 
     plan->node_id = UINT32_MAX;
     plan->children[0] = child;
     plan->rows_estimate = like->rows_estimate;
+    if (like->columns_count == 0) {
+        plan->limit.limit =
+            expr_const(query->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = 1});
+        return build_limit(query, plan, to);
+    }
     memcpy(plan->columns, like->columns, like->columns_count * sizeof *like->columns);
     for (uint32_t i = 0; i < like->columns_count; i++) {
         Expr *column = expr_new(query->scope, EXPR_COLUMN, like->columns[i].type, 0);
@@ -19,7 +26,7 @@ Plan *distinct_plan(Query *query, const Plan *like, Plan *child)
         column->column.slot = (int32_t)i;
         array_push(query->scope, &plan->aggregate.groups, column);
     }
-    return plan;
+    return build_aggregate(query, plan, to);
 }
 
 // --- DISTINCT ON --------------------------------------------------------------------------------
@@ -84,7 +91,7 @@ Status build_distinct(Query *query, const Plan *plan, Stage *to)
     DistinctOn *self;
 
     if (plan->distinct.on.count == 0)
-        return build_aggregate(query, distinct_plan(query, plan, plan->children[0]), to);
+        return build_distinct_rows(query, plan, plan->children[0], to);
     self = scope_new(query->scope, DistinctOn);
     self->plan = plan;
     return build_plan(query, plan->children[0], stage_init(query, &self->stage, &on_ops, to, true));

@@ -7,7 +7,7 @@
 
 #include "exec/exec_int.h"
 
-/* GROUP BY all columns of `like` over `child`, whose columns match by position. */
-Plan *distinct_plan(Query *query, const Plan *like, Plan *child);
+/* The distinct rows of `child`, which has the columns of `like`. */
+Status build_distinct_rows(Query *query, const Plan *like, Plan *child, Stage *to);
 
 #endif

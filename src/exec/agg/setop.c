@@ -223,7 +223,7 @@ Status build_setop(Query *query, const Plan *plan, Stage *to)
         *all = *plan;
         all->setop.op = SETOP_UNION_ALL;
         all->node_id = UINT32_MAX;
-        return build_aggregate(query, distinct_plan(query, plan, all), to);
+        return build_distinct_rows(query, plan, all, to);
     }
     if (setop_chooses(plan->setop.op))
         return build_enough(query, plan, to);

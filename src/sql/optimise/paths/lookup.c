@@ -242,7 +242,8 @@ void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinN
     if (find_path(o, table->plan, &semi->conds, &path)) {
         each = path.cost + jump_cost(o, table->plan);
     } else {
-        if (table->logical == NULL || table->plan->kind == PLAN_SCAN || (left->set & g->paced) ||
+        if (semi->conds.count == 0 || table->logical == NULL || table->plan->kind == PLAN_SCAN ||
+            (left->set & g->paced) ||
             (!paths_are_forced(o) &&
              probe_planning_cost(table->logical) + right->rows * COST_NESTED_RUN * PROBE_RISK >=
                  table->cost))
