@@ -357,7 +357,7 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     /* Reading everything in order risks nothing if it is no dearer. */
     bool is_safe = stream.plan && stream.plan->cost <= MAX(cost, input->cost);
     /* A guess is left to a cut, which can give up. */
-    if (stream.plan && !is_safe && goal.limit && early_is_guess(stream.plan) &&
+    if (stream.plan && !is_safe && goal.limit && input != plan && early_is_guess(stream.plan) &&
         !plan_is_volatile(plan))
         streamed = INFINITY;
     if (is_safe || pays(o, streamed, cost)) {
