@@ -201,6 +201,10 @@ def compare(ours, theirs, step):
     if (isinstance(theirs, Error) and not isinstance(ours, Error) and theirs.message.startswith("arguments to GROUPING") and
             step.protocol == "describe" and re.search(r"\(select .*grouping\(", str(step)) and intended("outer-grouping")):
         return None
+    # There, a column that is merged from a domain and its base type is a cast, which a subquery cannot match with a group key.
+    if (isinstance(theirs, Error) and not isinstance(ours, Error) and theirs.message.startswith("subquery uses ungrouped column") and
+            re.search(r" natural | using \(", str(step)) and intended("domains-as-base-types")):
+        return None
     if isinstance(theirs, Error) and re.fullmatch(r"function (min|max)\(bytea\) does not exist", theirs.message) and (
             not isinstance(ours, Error) and intended("bytea-extremes")):
         return None
