@@ -258,7 +258,8 @@ def check_schema(seed, ours, theirs, unseen):
         text, is_ordered = generator.query()
         kinds, values = zip(*generator.parameters, ("int", "0"), strict=True)
         prepare, execute = f"deallocate all; prepare q ({', '.join(kinds)}) as {text}", f"execute q ({', '.join(values)})"
-        wanted = outcome(theirs, f"{prepare}; {execute}")
+        # PostgreSQL does not sort by a column that equals a value, but two timestamps can equal one timestamptz.
+        wanted = outcome(theirs, f"{prepare}; {execute}".replace(".t = ", ".t + interval '0' = "))
         assert wanted[0] == "rows", (text, wanted)
         for mode, cache in ("on", "auto"), ("force", "force_custom_plan"), ("force", "force_generic_plan"):
             found = outcome(ours, f"set dbaspot.fast_paths = {mode}; set plan_cache_mode = {cache}; {prepare}; {execute}")
