@@ -404,7 +404,8 @@ static Status settle(Session *session, Scope *scope, Oid oid)
     return st;
 }
 
-/* Locks one table at a time, so that a wait holds up nobody on the others. VACUUM settles it. */
+/* Locks one table at a time, so that a wait holds up nobody on the others. VACUUM settles it.
+   An automatic ANALYZE keeps its locks: once VACUUM waits for it, it must not wait for a table. */
 static Status visit_tables(Session *session, TableList *list, bool settles)
 {
     Status st = OK;
@@ -420,7 +421,7 @@ static Status visit_tables(Session *session, TableList *list, bool settles)
             array_push(list->scope, &list->oids, list->tables.data[i].table);
         if (is_locked && settles)
             TRY(settle(session, list->scope, list->tables.data[i].table));
-        if (!txn_is_distributed(session->txn))
+        if (!txn_is_distributed(session->txn) && (settles || !session->options.background))
             txn_rollback_to(session->txn, before);
     }
     if (settles)

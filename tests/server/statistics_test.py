@@ -6,6 +6,7 @@
 """
 
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 
@@ -78,6 +79,29 @@ def test_analysis_does_not_hinder_vacuum(server):
             client.rows("VACUUM moved")
             found = client.rows("SELECT rows FROM dbaspot.tiers WHERE table_name = 'moved' AND tier = 'files'")
             expect(found and int(found[0][0]) == count, f"{found} of {count} rows are in files")
+
+
+def test_analysis_does_not_deadlock_with_vacuum(server):
+    """VACUUM ANALYZE is queued behind it for the table, and starts again once it has that lock."""
+    def await_waiters(table, count):
+        sql = f"SELECT count(*) FROM pg_locks WHERE relation = '{table}'::regclass AND NOT granted"
+        wait_for(lambda: client.value(sql) == str(count), f"{count} waiters for {table}")
+
+    with Client(server) as cleaner, ThreadPoolExecutor() as pool, Client(server) as client, Client(server) as holder, Client(server) as gate:
+        for turn in range(5):
+            table = f"contested_{turn}"
+            client.rows(f"CREATE TABLE {table} (v int); CREATE TABLE IF NOT EXISTS later (v int)")
+            gate.rows("BEGIN; LOCK later IN SHARE UPDATE EXCLUSIVE MODE")
+            vacuum = pool.submit(cleaner.rows, f"VACUUM ANALYZE {table}, later")
+            await_waiters("later", 1)
+            holder.rows(f"BEGIN; LOCK {table} IN SHARE UPDATE EXCLUSIVE MODE")
+            client.rows(f"INSERT INTO {table} SELECT 1 FROM generate_series(1, 3000)")
+            await_waiters(table, 1)
+            gate.rows("COMMIT")
+            await_waiters(table, 2)
+            holder.rows("COMMIT")
+            vacuum.result()
+            expect(distinct(client, table) == "1", "the statistics")
 
 
 def test_new_statistics_do_not_hinder_vacuum(server):
