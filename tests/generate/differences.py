@@ -117,6 +117,9 @@ INTENDED = {
     "lock-before-check": Intended(
         "PostgreSQL first checks the row that it computes from the snapshot, and can fail for a version that it would never write.",
         "transactions.md", "An `UPDATE` locks its row before it checks the new version"),
+    "early-conflict": Intended(
+        "PostgreSQL first waits for those who lock the old version, and then fails whatever they do.",
+        "transactions.md", "fails with 40001 at once, without waiting for other holders"),
     "nowait-never-waits": Intended(
         "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
         "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),

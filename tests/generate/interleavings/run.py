@@ -182,6 +182,11 @@ class Comparison:
         others = [name for name in sorted(self.last) if name not in self.theirs.pending]
         return any("ERROR 40P01" in str(self.theirs.step(name, "ROLLBACK")) for name in others)
 
+    def _fails_later(self, waiter):
+        """Whether PostgreSQL gives it a 40001 even though the connections that do not wait roll back."""
+        others = [name for name in sorted(self.last) if name not in self.theirs.pending]
+        return any(self.theirs.step(name, "ROLLBACK").get(waiter) == "ERROR 40001" for name in others)
+
     def _is_intended(self, step, ours, theirs):
         own, other = ours[step.name], theirs[step.name]
         is_attempt = any(word in step.text for word in ("NOWAIT", "SKIP LOCKED", "pg_try"))
@@ -233,6 +238,8 @@ class Comparison:
             return intended("key-lookup-runs-again")
         if differing & self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
+        if own == "ERROR 40001" and other == WAITS:
+            return self._fails_later(step.name) and intended("early-conflict")
         return own == "ERROR 40P01" and other == WAITS and self._deadlocks_later() and intended("early-deadlock")
 
     def step(self, step):
