@@ -13,8 +13,9 @@ export CCACHE_DEPEND ?= 1
 export CCACHE_BASEDIR ?= $(CURDIR)
 export CCACHE_NOHASHDIR ?= 1
 
-build_preset = cmake --preset $(1) $(3) -Wno-dev >build/$(1).configure.log 2>&1 || \
-	{ cat build/$(1).configure.log; exit 1; }; cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
+# Builds of one preset take turns. Otherwise ccache can store an object that another compiler is still writing.
+build_preset = flock -o build/$(1).lock cmake --preset $(1) $(3) -Wno-dev >build/$(1).configure.log 2>&1 || \
+	{ cat build/$(1).configure.log; exit 1; }; flock -o build/$(1).lock cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
 
 .PHONY: help
 help:  ## this list
