@@ -255,6 +255,9 @@ INTENDED = {
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
+    "unused-collations": Intended(
+        "The released versions accept such queries, and no collation could change their results.", "sql.md",
+        "Two different `COLLATE` clauses conflict only where the result depends on the collation"),
     "unordered-types": Intended(
         "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `jsonpath`, `xml` and the geometric types"),
     "comparison-sign": Intended(

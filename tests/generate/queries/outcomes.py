@@ -159,6 +159,8 @@ def compare_errors(ours, theirs):
         return None
     if errors[0] is theirs and theirs.code == "0A000" and intended("fewer-restrictions"):
         return None
+    if errors[0] is theirs and "between explicit collations" in theirs.message and intended("unused-collations"):
+        return None
     if errors[0] is theirs and theirs.code == "XX000" and intended("internal-errors"):
         return None
     # Its EXECUTE fails if folding the parameters changes a type modifier of the result.
