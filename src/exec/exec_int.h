@@ -170,6 +170,7 @@ typedef struct SourceOps {
     Status (*begin)(Worker *worker, Source *source, uint32_t morsel, void **state);
     /* rows_count 0: the morsel is done. */
     Status (*next)(Worker *worker, Source *source, void *state, Batch *out);
+    void (*end)(Source *source, void *state); /* optional: no stage refers to the morsel now */
 } SourceOps;
 
 struct Source {

@@ -5,6 +5,7 @@
 // result, a modification), a gate stands before it (gate.h).
 #include "exec/demand/pace.h"
 #include "exec/gate.h"
+#include "exec/join/hash_join.h"
 #include "exec/limit.h"
 #include "exec/node_time.h"
 #include "exec/pool.h"
@@ -100,6 +101,8 @@ Status pipeline_run_morsel(Worker *worker, Pipeline *pipeline, uint32_t morsel)
     for (bool has_more = true; has_more;)
         TRY(push_batch(worker, pipeline, &has_more));
     TRY(flush_stages(worker, pipeline));
+    if (source->ops->end)
+        source->ops->end(source, pipeline->states[worker->id]);
     if (pipeline->weight)
         atomic_fetch_add_explicit(&pipeline->query->env->progress->done,
                                   pipeline->weight / pipeline->morsels, memory_order_relaxed);
@@ -179,9 +182,10 @@ static Status pipeline_run(Query *query, void *arg)
     Status st = OK;
     Pipeline *pipeline = arg;
 
-    /* An earlier arm of a UNION ALL has given a LIMIT, or the query's reader, its rows. */
+    /* An earlier arm of a UNION ALL has given a LIMIT, a semijoin or the query's reader its rows.
+     */
     if (limit_batch_rows(query->caller, pipeline->first, 0, 1) == 0 ||
-        pace_reader_is_done(query, pipeline->first))
+        pace_reader_is_done(query, pipeline->first) || hash_probe_is_done(pipeline->first))
         return OK;
     TRY(pipeline->source->ops->prepare(query, pipeline->source, &pipeline->morsels));
     if (pipeline->morsels == 0)

@@ -322,6 +322,22 @@ done:
     return st;
 }
 
+void scan_scope_begin(Worker *worker, Scope **scope)
+{
+    if (*scope)
+        scope_reset(*scope);
+    else
+        *scope = scope_open(worker->scope, "scan");
+}
+
+void scan_scope_end(const ScanSource *self, Scope **scope)
+{
+    if (self->plan->scan.partition == NULL)
+        return;
+    scope_close(*scope);
+    *scope = NULL;
+}
+
 static Status range_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
 {
     Status st = OK;
@@ -331,10 +347,9 @@ static Status range_begin(Worker *worker, Source *source, uint32_t morsel, void 
 
     if (state == NULL) {
         TRY(state_new(worker, self, &state));
-        state->scope = scope_open(worker->scope, "scan");
         *arg = state;
     }
-    scope_reset(state->scope);
+    scan_scope_begin(worker, &state->scope);
     ScanSpec spec = {.relation = &scan->table->relation,
                      .columns = scan->column_at,
                      .columns_count = self->columns_count,
@@ -367,8 +382,16 @@ done:
     return st;
 }
 
-static const SourceOps range_ops = {
-    .name = "scan", .prepare = scan_prepare_ranges, .begin = range_begin, .next = range_next};
+static void range_end(Source *source, void *state)
+{
+    scan_scope_end((ScanSource *)source, &((ScanState *)state)->scope);
+}
+
+static const SourceOps range_ops = {.name = "scan",
+                                    .prepare = scan_prepare_ranges,
+                                    .begin = range_begin,
+                                    .next = range_next,
+                                    .end = range_end};
 
 // --- building -----------------------------------------------------------------------------------
 

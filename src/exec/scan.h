@@ -67,4 +67,8 @@ Oid scan_index_oid(const ScanPlan *scan);
 /* Adds scans begun and rows read to the usage counters. */
 void scan_count_usage(const Query *query, const ScanPlan *scan, uint64_t scans, uint64_t rows);
 
+/* The memory of one morsel; NULL at first. A partition frees it, for the next partition to use. */
+void scan_scope_begin(Worker *worker, Scope **scope);
+void scan_scope_end(const ScanSource *self, Scope **scope);
+
 #endif

@@ -27,7 +27,6 @@ static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void *
     if (state == NULL) {
         *arg = state = scope_new(scope, LateState);
         TRY(scan_filter_new(worker, self->plan, &state->filter));
-        state->scope = scope_open(scope, "scan");
         state->early_columns = scope_new_array(scope, Vector, self->plan->columns_count + 1);
         state->columns = scope_new_array(scope, Vector, self->plan->columns_count + 1);
         state->joins = join_filters_of(worker, self->plan, &state->joins_count);
@@ -36,7 +35,7 @@ static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void *
             state->may_reorder &=
                 !expr_can_fail(scan->filters.data[i]) && !expr_is_volatile(scan->filters.data[i]);
     }
-    scope_reset(state->scope);
+    scan_scope_begin(worker, &state->scope);
     ScanSpec spec = {.relation = &scan->table->relation,
                      .columns = self->slots_at,
                      .columns_count = self->columns_count,
@@ -162,8 +161,16 @@ done:
     return st;
 }
 
-const SourceOps scan_late_ops = {
-    .name = "late scan", .prepare = scan_prepare_ranges, .begin = late_begin, .next = late_next};
+static void late_end(Source *source, void *state)
+{
+    scan_scope_end((ScanSource *)source, &((LateState *)state)->scope);
+}
+
+const SourceOps scan_late_ops = {.name = "late scan",
+                                 .prepare = scan_prepare_ranges,
+                                 .begin = late_begin,
+                                 .next = late_next,
+                                 .end = late_end};
 
 typedef struct SlotSearch {
     bool *used;

@@ -335,6 +335,8 @@ static void init_spilling(Query *query, HashJoin *self)
     }
 }
 
+#define EARLY_END_ROWS_MAX 4096 /* more would make the workers contend for the counter */
+
 typedef struct ProbeSteps {
     HashJoin *join;
     Step *completion; /* of the build side; they follow it */
@@ -345,9 +347,13 @@ typedef struct ProbeSteps {
 static Status complete_build_side(Query *query, void *arg)
 {
     const ProbeSteps *steps = arg;
-    const HashJoin *self = steps->join;
-    Status st = make_table(query, steps->join);
+    HashJoin *self = steps->join;
+    Status st = make_table(query, self);
 
+    self->unmatched = self->table.count;
+    self->ends_early = self->build_left && join_is_left_only(self->plan->join.type) &&
+                       self->table.count <= EARLY_END_ROWS_MAX && !hash_join_spilled(self) &&
+                       !pace_plan_has_effects(self->probe_plan);
     if (st == OK && !self->any_rows && hash_join_drops_unmatched(self) &&
         !pace_plan_has_effects(self->probe_plan))
         steps->completion->next = *steps->behind;

@@ -26,6 +26,9 @@ typedef struct HashJoin {
     bool null_simple;        /* … which follows from these two: */
     bool any_rows, any_null; /* on the build side, all of it */
     bool single;
+    /* Only build rows come out, and they are few: the probe ends when each has a match. */
+    bool ends_early;
+    _Atomic uint64_t unmatched;
     uint32_t keys_count;
     Expr **build_keys, **probe_keys; /* of one type each */
     uint32_t *key_fields;            /* where the build's keys lie in its tuples */
@@ -66,6 +69,9 @@ static inline bool hash_join_builds_left(const Plan *plan)
     return plan->join.build_left && type != JOIN_MARK && type != JOIN_ANTI_NULL &&
            type != JOIN_SINGLE;
 }
+
+/* One of these stages is a probe whose result no further row can change. */
+bool hash_probe_is_done(const Stage *stages);
 
 extern const StageOps hash_build_ops;
 extern const StageOps hash_probe_ops;

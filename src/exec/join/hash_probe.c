@@ -44,10 +44,15 @@ static void find_same_column(ProbeState *state)
     state->same_column = (uint32_t)key->column.slot;
 }
 
+static HashJoin *join_of(const Stage *probe)
+{
+    return (HashJoin *)((char *)probe - offsetof(HashJoin, probe));
+}
+
 static Status probe_open(Worker *worker, Stage *stage, void **out)
 {
     Status st = OK;
-    HashJoin *self = (HashJoin *)((char *)stage - offsetof(HashJoin, probe));
+    HashJoin *self = join_of(stage);
     ProbeState *state = scope_new(worker->scope, ProbeState);
     const ExprList *residual = &self->plan->join.residual;
     Visible visible = join_visible(self->plan);
@@ -127,6 +132,28 @@ static void make_pairs(ProbeState *state, const Batch *in, uint32_t pairs, Batch
     *out = (Batch){pairs, columns + self->probe_plan->columns_count, state->out};
 }
 
+static void mark_tuple(HashJoin *self, Tuple tuple)
+{
+    if (!self->ends_early)
+        build_tuple_set_matched(tuple);
+    else if (build_tuple_claim_match(tuple))
+        self->unmatched--;
+}
+
+static bool all_have_matched(const HashJoin *self)
+{
+    return self->ends_early && self->unmatched == 0;
+}
+
+bool hash_probe_is_done(const Stage *stages)
+{
+    for (const Stage *stage = stages; stage; stage = stage->next) {
+        if (stage->ops == &hash_probe_ops && all_have_matched(join_of(stage)))
+            return true;
+    }
+    return false;
+}
+
 /* A match of probe row `row`; fails if a scalar subquery gave a second one. */
 static Status note_match(ProbeState *state, uint32_t row, Tuple tuple)
 {
@@ -134,7 +161,7 @@ static Status note_match(ProbeState *state, uint32_t row, Tuple tuple)
         return join_single_violation(state->worker->ctx);
     state->matched[row] = 1;
     if (state->self->mark_build)
-        build_tuple_set_matched(tuple);
+        mark_tuple(state->self, tuple);
     return OK;
 }
 
@@ -285,7 +312,7 @@ static Status mark_chains(ProbeState *state)
             uint32_t row = state->candidates[i];
             state->matched[row] = build_tuple_is_matched(state->current[row]);
             if (!state->matched[row])
-                build_tuple_set_matched(state->current[row]);
+                mark_tuple(state->self, state->current[row]);
         }
         active = state->self->table.is_unique ? 0 : advance(state, active, true);
     }
@@ -464,7 +491,7 @@ static Status probe_push(Worker *worker, Stage *stage, void *arg, const Batch *i
     const HashJoin *self = ((ProbeState *)arg)->self;
     bool empty = self->table.count + self->table.null_count == 0 && !hash_join_spilled(self);
 
-    if (empty && !self->keep_probe && !self->marks) {
+    if ((empty && !self->keep_probe && !self->marks) || all_have_matched(self)) {
         atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
         return OK;
     }

@@ -79,4 +79,11 @@ static inline void build_tuple_set_matched(Tuple tuple)
         __atomic_store_n(&build_tuple(tuple)->matched, 1, __ATOMIC_RELAXED);
 }
 
+/* The same; true for exactly one of the callers. */
+static inline bool build_tuple_claim_match(Tuple tuple)
+{
+    return !build_tuple_is_matched(tuple) &&
+           !__atomic_exchange_n(&build_tuple(tuple)->matched, 1, __ATOMIC_RELAXED);
+}
+
 #endif
