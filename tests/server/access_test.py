@@ -70,6 +70,17 @@ def test_plans_on_many_partitions_avoid_needless_scans(program):
         expect("Scan" not in plan, plan[:500])
         plan = str(c.rows("EXPLAIN SELECT id FROM p GROUP BY id HAVING max(k) > 0 LIMIT 2"))
         expect("First With Enough Rows" in plan, plan[:500])
+        for condition in "id < s.k", "s.k > id":
+            plan = c.rows(f"EXPLAIN SELECT FROM s JOIN p0 ON {condition}")[0][0]
+            expect(465 <= int(re.search(r"rows=(\d+)", plan)[1]) < 1200, f"465 rows pass: {plan}")
+        for sql, wanted, ends_early in (
+                ("SELECT count(*) FROM s WHERE EXISTS (SELECT FROM p WHERE n = s.k)", "30", True),
+                ("SELECT count(*) FROM s WHERE NOT EXISTS (SELECT FROM p WHERE n = nullif(s.k, 3) AND id <> s.k)", "1", True),
+                ("SELECT count(*) FROM s WHERE EXISTS (SELECT FROM p WHERE n = s.k * 26)", "29", False)):
+            c.rows("SELECT pg_stat_reset()")
+            found = c.value(sql)
+            read = int(c.value("SELECT sum(seq_tup_read + coalesce(idx_tup_fetch, 0)) FROM pg_stat_user_tables"))
+            expect(found == wanted and (read < 2000) == ends_early, f"{found} from {read} rows: {sql}")
 
 
 SKEWED = """

@@ -41,9 +41,9 @@ static bool ignores_duplicates(const AggregatePlan *aggregate)
 {
     for (uint32_t i = 0; i < aggregate->aggs.count; i++) {
         const Expr *agg = aggregate->aggs.data[i];
-        Str name = str_from(agg->agg.info->name);
-        if (agg->agg.info->is_routine ||
-            !(agg->agg.distinct || str_is(name, "min") || str_is(name, "max")))
+        const AggInfo *info = agg->agg.info;
+        if (info->is_routine ||
+            !(agg->agg.distinct || info->known == AGG_MIN || info->known == AGG_MAX))
             return false;
     }
     return true;

@@ -429,7 +429,6 @@ static Optimiser optimiser_new(Ctx *ctx, Scope *scope, const BindEnv *env, Stora
                        .statement = statement,
                        .bound = plan_output(scope, statement->plan),
                        .column_next = MAX(statement->columns_next, 1),
-                       .origins = u64map_new(scope),
                        .tables = u64map_new(scope),
                        .ctes = u64map_new(scope),
                        .keys = u64map_new(scope),

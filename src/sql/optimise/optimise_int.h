@@ -8,34 +8,12 @@
 
 #include "base/map.h"
 #include "catalog/statistics.h"
+#include "sql/plan/idset.h"
 #include "sql/plan/verify.h"
 #include "sql/sql.h"
 
 /* Deeper plans and expressions are refused: passes recurse over both. */
 #define OPTIMISE_DEPTH_MAX 3000
-
-// --- sets of columns (idset.c) ---
-
-/* Grows as needed; zeroed is empty. */
-typedef struct IdSet {
-    uint64_t *words;
-    uint32_t first_word; /* words[0] has the ids from 64 times this */
-    uint32_t words_count;
-} IdSet;
-
-void idset_add(Scope *scope, IdSet *set, ColumnId id);
-void idset_union(Scope *scope, IdSet *set, const IdSet *other);
-void idset_subtract(IdSet *set, const IdSet *other);
-bool idset_has(const IdSet *set, ColumnId id);
-ColumnId idset_next(const IdSet *set, ColumnId after); /* the least above `after`; 0: none */
-bool idset_empty(const IdSet *set);
-/* All of `a` are in `b`. */
-bool idset_within(const IdSet *a, const IdSet *b);
-bool idset_overlaps(const IdSet *a, const IdSet *b);
-IdSet idset_of_plan(Scope *scope, const Plan *plan);
-/* Columns an expression uses, with those its subqueries take from outside. */
-void idset_add_expr(Scope *scope, IdSet *set, const Expr *expr);
-IdSet idset_of_expr(Scope *scope, const Expr *expr);
 
 // --- the statement's state ---
 
@@ -48,7 +26,8 @@ typedef struct Optimiser {
     PlanOutput bound;
     ColumnId column_next; /* ids below are in use */
     uint32_t cte_next;
-    U64Map *origins;          /* ColumnId -> ColumnOrigin *: columns that are a table's */
+    /* By ColumnId; NULL: not a table's column. */
+    ARRAY(const struct ColumnOrigin *) origins;
     U64Map *tables;           /* oid -> TableSize * */
     U64Map *ctes;             /* id -> Plan * that is materialised */
     U64Map *done;             /* a subquery's Plan * -> the Expr * that it was planned for */

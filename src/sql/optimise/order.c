@@ -87,24 +87,28 @@ static bool is_ranged_by(const Plan *scan, const Goal *goal)
     return false;
 }
 
-/* The arms of a union of partitions are in the order of their bounds, and run one after the other.
- */
-static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal)
+/* Orders each arm. Unless they are merged, the arms are partitions in the order of their bounds,
+ * and run one after the other. */
+static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal, bool is_merged)
 {
     Stream both = {.sorted = goal->keys_count, .share = goal->share};
     Plan copy = *plan;
 
     for (int i = 0; i < 2; i++) {
         Goal below = order_goal_of_arm(o, goal, plan, i);
-        below.spans_partitions = true;
+        if (is_merged)
+            below.is_merged = plan->children[i]->kind == PLAN_SETOP;
+        else
+            below.spans_partitions = true;
         Stream arm = order_stream(o, plan->children[i], &below);
         if (arm.plan == NULL)
             return (Stream){0};
-        copy.children[i ^ goal->keys[0].descending] = arm.plan;
+        copy.children[i ^ (!is_merged && goal->keys[0].descending)] = arm.plan;
         both.sorted = MIN(both.sorted, arm.sorted);
         double part = plan->children[i]->rows_estimate / MAX(plan->rows_estimate, 1);
         both.share = MAX(both.share, arm.share * MIN(part, 1));
     }
+    copy.setop.is_merged |= is_merged;
     both.plan = order_rebuild(o, &copy, copy.children[0]);
     return both;
 }
@@ -112,23 +116,9 @@ static Stream ordered_union(Optimiser *o, const Plan *plan, const Goal *goal)
 /* Each arm in order, under one sort that only merges them. */
 static Stream merged_union(Optimiser *o, const Plan *plan, const Goal *goal)
 {
-    Stream both = {.sorted = goal->keys_count, .share = goal->share};
-    Plan copy = *plan;
+    Stream both = ordered_union(o, plan, goal, true);
 
-    for (int i = 0; i < 2; i++) {
-        Goal below = order_goal_of_arm(o, goal, plan, i);
-        below.is_merged = plan->children[i]->kind == PLAN_SETOP;
-        Stream arm = order_stream(o, plan->children[i], &below);
-        if (arm.plan == NULL)
-            return (Stream){0};
-        copy.children[i] = arm.plan;
-        both.sorted = MIN(both.sorted, arm.sorted);
-        double part = plan->children[i]->rows_estimate / MAX(plan->rows_estimate, 1);
-        both.share = MAX(both.share, arm.share * MIN(part, 1));
-    }
-    copy.setop.is_merged = true;
-    both.plan = order_rebuild(o, &copy, copy.children[0]);
-    if (goal->is_merged)
+    if (both.plan == NULL || goal->is_merged)
         return both;
     both.plan = plan_over(o->scope, PLAN_SORT, both.plan);
     both.plan->sort.keys = early_copy_keys(o, goal);
@@ -140,8 +130,9 @@ static Stream merged_union(Optimiser *o, const Plan *plan, const Goal *goal)
 
 static Stream stream_of_union(Optimiser *o, const Plan *plan, const Goal *goal)
 {
-    Stream stream =
-        plan->setop.of_partitions && !goal->is_merged ? ordered_union(o, plan, goal) : (Stream){0};
+    Stream stream = plan->setop.of_partitions && !goal->is_merged
+                        ? ordered_union(o, plan, goal, false)
+                        : (Stream){0};
     bool may_merge =
         goal->is_hopeful || (goal->may_merge && early_count_scans(plan) <= MERGED_ARMS_MAX);
 

@@ -4,7 +4,7 @@
 // takes from outside. Called by one thread while a statement is planned.
 #include "sql/plan/plan.h"
 
-#include "base/map.h"
+#include "sql/plan/idset.h"
 #include "sql/plan/nearest.h"
 #include "sql/plan/partition.h"
 #include "sql/plan/published.h"
@@ -180,7 +180,7 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
 
 typedef struct OuterSearch {
     Scope *scope;
-    U64Map *made;
+    IdSet made;
     ColumnList used; /* in the order met, repeats included */
 } OuterSearch;
 
@@ -205,7 +205,7 @@ static void search_expr(void *arg, Expr **expr)
 static void mark_made(OuterSearch *search, ColumnId id)
 {
     if (id != 0)
-        u64map_put(search->made, id, search);
+        idset_add(search->scope, &search->made, id);
 }
 
 static void search_plan(OuterSearch *search, Plan *plan)
@@ -232,12 +232,12 @@ static void search_plan(OuterSearch *search, Plan *plan)
 
 void plan_outer_columns(Scope *scope, const Plan *plan, ColumnList *out)
 {
-    OuterSearch search = {.scope = scope, .made = u64map_new(scope)};
+    OuterSearch search = {.scope = scope};
 
     search_plan(&search, (Plan *)plan);
     for (uint32_t i = 0; i < search.used.count; i++) {
         ColumnId id = search.used.data[i];
-        if (u64map_get(search.made, id))
+        if (idset_has(&search.made, id))
             continue;
         mark_made(&search, id);
         array_push(scope, out, id);

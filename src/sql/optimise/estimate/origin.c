@@ -114,6 +114,13 @@ static double guess_distinct(const ColumnOrigin *origin)
     return guess_by_type(table_stored_column(table, origin->position)->type, rows);
 }
 
+static void set_origin(Optimiser *o, ColumnId id, const ColumnOrigin *origin)
+{
+    while (o->origins.count <= id)
+        array_push(o->scope, &o->origins, NULL);
+    o->origins.data[id] = origin;
+}
+
 /* What the footers of files say, as if ANALYZE had found it. */
 static void note_files(Optimiser *o, const Plan *plan)
 {
@@ -141,7 +148,7 @@ static void note_files(Optimiser *o, const Plan *plan)
                                  .statistics = statistics,
                                  .size = size,
                                  .distinct = statistics->distinct};
-        u64map_put(o->origins, plan->columns[i].id, origin);
+        set_origin(o, plan->columns[i].id, origin);
     }
 }
 
@@ -169,7 +176,7 @@ static void note_system_view(Optimiser *o, const Plan *plan)
                                  .statistics = statistics,
                                  .size = size,
                                  .distinct = statistics->distinct};
-        u64map_put(o->origins, plan->columns[i].id, origin);
+        set_origin(o, plan->columns[i].id, origin);
     }
 }
 
@@ -187,13 +194,14 @@ static void note_scan(Optimiser *o, const Plan *plan)
 {
     const Table *table = plan->scan.table;
     uint32_t count = plan->columns_count - plan->scan.with_key;
+    const TableSize *size = table_size(o, table);
 
     for (uint32_t i = 0; i < count; i++) {
         ColumnOrigin *origin = scope_new(o->scope, ColumnOrigin);
         origin->scan = plan;
         origin->table = table;
         origin->position = plan->scan.column_at[i];
-        origin->size = table_size(o, table);
+        origin->size = size;
         origin->statistics =
             statistics_column(table->statistics, table_stored_column(table, origin->position)->id);
         origin->unique = is_key_alone(table, origin->position);
@@ -203,17 +211,17 @@ static void note_scan(Optimiser *o, const Plan *plan)
             origin->distinct = guess_distinct(origin);
         if (plan->scan.is_protected)
             hide_statistics(origin);
-        u64map_put(o->origins, plan->columns[i].id, origin);
+        set_origin(o, plan->columns[i].id, origin);
     }
 }
 
 static void note_rename(Optimiser *o, ColumnId id, const Expr *expr)
 {
-    if (expr->kind != EXPR_COLUMN || u64map_get(o->origins, id))
+    if (expr->kind != EXPR_COLUMN || column_origin(o, id))
         return;
-    void *origin = u64map_get(o->origins, expr->column.id);
+    const ColumnOrigin *origin = column_origin(o, expr->column.id);
     if (origin)
-        u64map_put(o->origins, id, origin);
+        set_origin(o, id, origin);
 }
 
 static bool is_partition_key(const ColumnOrigin *origin)
@@ -252,7 +260,7 @@ static void note_partitions(Optimiser *o, const Plan *plan)
                                .size = size,
                                .distinct = is_key ? a->distinct + b->distinct
                                                   : MAX(a->distinct, b->distinct)};
-        u64map_put(o->origins, plan->columns[i].id, both);
+        set_origin(o, plan->columns[i].id, both);
     }
 }
 
@@ -314,7 +322,7 @@ static void note_nested(void *arg, Expr **expr)
 
 const ColumnOrigin *column_origin(Optimiser *o, ColumnId id)
 {
-    return u64map_get(o->origins, id);
+    return id < o->origins.count ? o->origins.data[id] : NULL;
 }
 
 // --- of expressions ----------------------------------------------------------------------------

@@ -305,6 +305,43 @@ static double equality_share(Optimiser *o, const Expr *left, const Expr *right)
     return 1 / MAX(distinct, expr_distinct(o, right, 1000));
 }
 
+/* The greatest value that ANALYZE saw if `sign` is 1, the least if it is -1. NULL: it saw none. */
+static const Datum *extreme_value(const ColumnStatistics *s, int sign)
+{
+    const Datum *best = s->bounds_count ? &s->bounds[sign > 0 ? s->bounds_count - 1 : 0] : NULL;
+    int order;
+
+    for (uint32_t i = 0; i < s->common_count; i++) {
+        if (best == NULL || (datum_order(&s->common[i], best, &order) && order * sign > 0))
+            best = &s->common[i];
+    }
+    return best;
+}
+
+static const ColumnOrigin *analysed_origin(Optimiser *o, const Expr *expr)
+{
+    expr = expr_uncast(expr);
+    const ColumnOrigin *origin =
+        expr->kind == EXPR_COLUMN ? column_origin(o, expr->column.id) : NULL;
+
+    return origin && origin->statistics ? origin : NULL;
+}
+
+/* Of `lesser <= greater`, between two tables: only rows within the other's range can pass. */
+static double inequality_share(Optimiser *o, const Expr *lesser, const Expr *greater)
+{
+    const ColumnOrigin *a = analysed_origin(o, lesser), *b = analysed_origin(o, greater);
+    double a_below, b_below;
+
+    if (!a || !b || a->scan == b->scan)
+        return SHARE_RANGE;
+    const Datum *a_min = extreme_value(a->statistics, -1), *b_max = extreme_value(b->statistics, 1);
+    if (!a_min || !b_max || !below_share(a->statistics, b_max, true, &a_below) ||
+        !below_share(b->statistics, a_min, false, &b_below))
+        return SHARE_RANGE;
+    return MIN(MAX(a_below * (1 - b_below), SHARE_RARE), SHARE_RANGE);
+}
+
 static double compare_share(Optimiser *o, const Expr *cond, CompareOp op)
 {
     Range range;
@@ -313,7 +350,10 @@ static double compare_share(Optimiser *o, const Expr *cond, CompareOp op)
         return equality_share(o, cond->args[0], cond->args[1]);
     if (op == COMPARE_NE)
         return 1 - equality_share(o, cond->args[0], cond->args[1]);
-    return as_bound(o, cond, &range) ? range_share(o, &range) : SHARE_RANGE;
+    if (as_bound(o, cond, &range))
+        return range_share(o, &range);
+    bool is_less = op == COMPARE_LT || op == COMPARE_LE;
+    return inequality_share(o, cond->args[!is_less], cond->args[is_less]);
 }
 
 static double in_share(Optimiser *o, const Expr *cond)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests of column sets: against what a plain array of booleans says.
-#include "sql/optimise/optimise_int.h"
+#include "sql/plan/idset.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

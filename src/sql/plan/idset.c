@@ -3,7 +3,7 @@
 // Sets of column ids as bitmaps, and the columns that plans make and expressions use. Memory comes
 // from the statement's scope. A bitmap covers only the range of its ids, since a query over many
 // partitions has tens of thousands, and those of one node lie close together.
-#include "sql/optimise/optimise_int.h"
+#include "sql/plan/idset.h"
 
 static uint32_t end_word(const IdSet *set)
 {
