@@ -255,6 +255,9 @@ INTENDED = {
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
+    "keys-without-privileges": Intended(
+        "The released versions accept such statements.", "sql.md",
+        "The checks of a foreign key, unlike its actions, need no privileges of the tables' owners"),
     "unused-collations": Intended(
         "The released versions accept such queries, and no collation could change their results.", "sql.md",
         "Two different `COLLATE` clauses conflict only where the result depends on the collation"),

@@ -227,6 +227,14 @@ def merge_skips_policy(steps, theirs):
     return any(re.match(rf"CREATE POLICY .*{pattern}.*FROM {denied[1]} ", str(step)) for pattern in unused for step in steps)
 
 
+def denies_owner_a_key_check(steps, theirs):
+    """Whether PostgreSQL denies a table of a foreign key, whose owner has lost a privilege on it."""
+    name = re.fullmatch(r"permission denied for table (\w+)|.*", theirs.outcome.message, re.S)[1]
+    script = "\n".join(map(str, steps))
+    return name and any(re.search(rf"REVOKE .* ON {name} FROM {owner}", script) for owner in re.findall(rf"{name} OWNER TO (\w+)", script)
+                        ) and any(row[2] == "f" and (row[0] == name or f" {name}(" in row[5]) for row in theirs.catalog.get("constraints", []))
+
+
 def key_lost_attribute(steps, message):
     """Whether the key that the message names has a column of a row type that has lost an attribute."""
     script = "\n".join(map(str, steps))
@@ -267,6 +275,8 @@ def is_excused(steps, ours, theirs):
         return intended("copy-where-privilege")
     if skips_broken_view(steps, ours, theirs):
         return intended("evaluation-order")
+    if denies_owner_a_key_check(steps, theirs):
+        return intended("keys-without-privileges")
     if merge_skips_policy(steps, theirs):
         return intended("merge-skips-policies")
     if "must be marked IMMUTABLE" in message and not ours.outcome.error and re.search(RETYPE_TO_TEXT, str(step)):
