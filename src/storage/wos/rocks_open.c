@@ -179,9 +179,6 @@ static rocksdb_compactionfilter_t *filter_make(void *state,
 
 /* --- opening --------------------------------------------------------------------------------- */
 
-/* Such a cache cannot keep a file's whole index and filter, so each look-up would read them. */
-#define SMALL_CACHE_BYTES ((size_t)8 << 20)
-
 static rocksdb_block_based_table_options_t *table_options(Wos *wos)
 {
     rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
@@ -195,11 +192,10 @@ static rocksdb_block_based_table_options_t *table_options(Wos *wos)
     rocksdb_block_based_options_set_filter_policy(
         table, rocksdb_filterpolicy_create_bloom_full(FILTER_BITS));
     rocksdb_block_based_options_set_whole_key_filtering(table, 0);
-    if (wos->options.cache_bytes < SMALL_CACHE_BYTES) {
-        rocksdb_block_based_options_set_index_type(
-            table, rocksdb_block_based_table_index_type_two_level_index_search);
-        rocksdb_block_based_options_set_partition_filters(table, 1);
-    }
+    /* A whole index or filter may not fit a shard of the cache. Each look-up would then read it. */
+    rocksdb_block_based_options_set_index_type(
+        table, rocksdb_block_based_table_index_type_two_level_index_search);
+    rocksdb_block_based_options_set_partition_filters(table, 1);
     return table;
 }
 

@@ -402,6 +402,49 @@ static void it_goes_on_after_errors_of_the_disk(void **state)
     sim_disk_free(disk);
 }
 
+static uint64_t bytes_read(void)
+{
+    char line[64];
+    FILE *counters = fopen("/proc/self/io", "r");
+
+    assert_non_null(counters);
+    assert_non_null(fgets(line, sizeof line, counters));
+    fclose(counters);
+    return strtoull(line + strlen("rchar:"), NULL, 10);
+}
+
+/* The filter of all keys is larger than a shard of the cache, which has 512 KiB. */
+static void look_ups_do_not_read_a_whole_filter(void **state)
+{
+    enum { KEYS = 500000, STEP = 5000 };
+    WosOptions options = {.files = files,
+                          .dir = dir,
+                          .cache_bytes = 8 << 20,
+                          .horizon = get_horizon,
+                          .dropped = is_dropped};
+    WosLoader *loader;
+    char key[16];
+    Wos *wos;
+
+    (void)state;
+    assert_int_equal(wos_open(&ctx, &options, &wos), OK);
+    assert_int_equal(wos_loader_open(&ctx, wos, &loader), OK);
+    for (int i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof key, "%06d", i);
+        assert_int_equal(
+            wos_loader_put(&ctx, loader, RELATION, str_from(key), 1, STR("row"), false), OK);
+    }
+    assert_int_equal(wos_loader_ingest(&ctx, loader), OK);
+    wos_loader_close(loader);
+    uint64_t before = bytes_read();
+    for (int i = 0; i < KEYS; i += STEP) {
+        snprintf(key, sizeof key, "%06d", i);
+        expect(wos, key, strlen(key), 1, "row");
+    }
+    assert_in_range(bytes_read() - before, 1, KEYS / STEP * 50000);
+    wos_close(wos);
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -427,10 +470,11 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(versions_are_found_at_every_time), TEST(compactions_drop_what_may_go),
-        TEST(ingesting_twice_changes_nothing),  TEST(meta_is_durable_and_atomic),
-        TEST(appended_files_are_joined),        TEST(sizes_and_splits_are_in_proportion),
-        TEST(interrupted_loads_are_swept),      TEST(it_goes_on_after_errors_of_the_disk),
+        TEST(versions_are_found_at_every_time),    TEST(compactions_drop_what_may_go),
+        TEST(ingesting_twice_changes_nothing),     TEST(meta_is_durable_and_atomic),
+        TEST(appended_files_are_joined),           TEST(sizes_and_splits_are_in_proportion),
+        TEST(interrupted_loads_are_swept),         TEST(it_goes_on_after_errors_of_the_disk),
+        TEST(look_ups_do_not_read_a_whole_filter),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
