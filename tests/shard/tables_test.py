@@ -124,6 +124,16 @@ def test_fragments_give_the_rows_of_unsharded_tables(server):
         expect_error(client, "SELECT sum(length(md5(repeat(o::text, 1000000)))) FROM items", "57014")
 
 
+def test_first_rows_come_through_an_index_despite_a_condition(server):
+    with connect(server) as client:
+        client.rows("CREATE TABLE feed (id int PRIMARY KEY, at int, kind int) WITH (shards = 6); CREATE INDEX ON feed (at);"
+                    "INSERT INTO feed SELECT g, -g, g % 3 FROM generate_series(1, 20000) g; ANALYZE feed")
+        text = "SELECT id FROM feed WHERE kind = 0 ORDER BY at LIMIT 10"
+        plan = str(client.rows(f"EXPLAIN {text}"))
+        expect("Seq Scan" not in plan, plan)
+        expect_equal(client.rows(f"BEGIN; DELETE FROM feed WHERE id = 19998; {text}; ROLLBACK"), [[str(19995 - 3 * n)] for n in range(10)])
+
+
 def test_correlated_lookups_give_the_rows_of_unsharded_tables(server):
     queries = ("SELECT (SELECT total FROM sale WHERE buyer = b.id ORDER BY day DESC, id LIMIT 1) FROM buyer b",
                "SELECT id, ARRAY(SELECT id FROM sale WHERE buyer = b.id ORDER BY day, id) FROM buyer b",

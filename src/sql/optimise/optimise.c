@@ -478,7 +478,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     Status st = OK;
     Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
 
-    TRY(plan_statement(&o, rows));
+    /* A cursor reads shards to their end when it opens. */
+    TRY(plan_statement(&o, rows >= FIRST_ROWS_OF_CURSOR && distribute_is_needed(&o) ? 0 : rows));
     if (o.unpopulated && !env->defines)
         TRY(view_check_populated(ctx, o.unpopulated));
     drop_duplicates(&o, statement->plan);

@@ -229,7 +229,7 @@ double sample_selectivity(Optimiser *o, const ExprList *conditions, double other
 #define COST_NESTED_RUN      5.0  /* of starting a subplan for one row */
 #define COST_FORCED          1e6  /* of the alternatives, when fast paths are forced */
 #define COST_FRAGMENT        20.0 /* of starting one */
-#define COST_REMOTE_FACTOR   50.0 /* of reading whole rows from shards */
+#define COST_REMOTE_ROW      1.0  /* of fetching a whole row or an index entry from a shard */
 
 /* Rows and cost of the node, from its children's. */
 void estimate_node(Optimiser *o, Plan *plan);
