@@ -4,18 +4,49 @@
 // is. See custom_plan.h.
 #include "session/custom_plan.h"
 
+#include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
+
+/* `values` may be NULL. The caller frees the plan, also after a failure. */
+static Status plan_run(Session *session, const Run *run, const Datum *values, uint32_t first_rows,
+                       PlannedStatement *plan)
+{
+    BindEnv env;
+
+    session_bind_env_for(session, &env, run->prepared);
+    env.text = run->prepared->text;
+    env.on_loop = session->request.on_loop;
+    env.param_values = values;
+    *plan = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
+    catalog_pin(session->catalog, plan->scope);
+    Status st =
+        sql_bind_to_run(&session->ctx, plan->scope, &env, run->prepared->statement->body, plan);
+    if (st != OK)
+        return st;
+    return sql_optimise_first(&session->ctx, plan->scope, &env, session->node->storage, first_rows,
+                              plan);
+}
+
+Status custom_plan_for_portal(Session *session, const Run *run, PlannedStatement *out)
+{
+    uint32_t first_rows = first_rows_of_query(run->ast), misses = 0;
+    bool uses_values =
+        run->has_plan ||
+        custom_plan_is_due(session->settings, custom_plan_assess(&run->prepared->plan), &misses);
+
+    if (run->rows_max <= PORTAL_FEW_ROWS_MAX && !run->only_opens)
+        first_rows = MAX((uint32_t)run->rows_max, FIRST_ROWS_OF_CURSOR);
+    return plan_run(session, run, uses_values ? run->params : NULL, first_rows, out);
+}
 
 Status custom_plan_try(Session *session, Run *run)
 {
     Prepared *prepared = run->prepared;
     PlannedStatement *plan = &run->plan;
-    BindEnv env;
 
-    /* A portal that is fetched in parts outlives the run. */
-    if (prepared == NULL || run->params_count == 0 || run->has_plan || run->rows_max ||
+    if (prepared == NULL || run->params_count == 0 || run->has_plan ||
         (run->portal && (run->portal->rows || run->portal->done)))
         return OK;
     uint32_t misses = prepared->custom_misses;
@@ -26,15 +57,8 @@ Status custom_plan_try(Session *session, Run *run)
         if (datum_stalls_loop(&run->params[i]))
             return OK;
     }
-    session_bind_env_for(session, &env, prepared);
-    env.text = prepared->text;
-    env.on_loop = session->request.on_loop;
-    env.param_values = run->params;
-    *plan = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
-    catalog_pin(session->catalog, plan->scope);
-    Status st = sql_bind_to_run(&session->ctx, plan->scope, &env, prepared->statement->body, plan);
-    if (st == OK &&
-        sql_optimise(&session->ctx, plan->scope, &env, session->node->storage, plan) == OK)
+    Status st = plan_run(session, run, run->params, first_rows_of_query(run->ast), plan);
+    if (st == OK)
         run->has_plan = custom_plan_locks_less(plan, &prepared->plan) ||
                         custom_plan_pays(session->settings, plan, &prepared->plan);
     error_clear(&session->ctx); /* the prepared plan serves then */

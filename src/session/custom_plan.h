@@ -11,4 +11,10 @@
    Fails only with STATUS_TO_POOL. */
 Status custom_plan_try(Session *session, Run *run);
 
+/* A client that asks for no more rows at a time may well stop early. */
+#define PORTAL_FEW_ROWS_MAX 1000u
+
+/* A plan that outlives the run, for its portal. The caller frees it, also after a failure. */
+Status custom_plan_for_portal(Session *session, const Run *run, PlannedStatement *out);
+
 #endif

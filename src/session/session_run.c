@@ -33,6 +33,8 @@
 
 /* A follower leaves a larger result of routines to the leader, which can stream it. */
 #define HELD_ROWS_MAX 16384u
+/* A result that takes so many fetches is computed as they come. */
+#define PARTS_MIN     20u
 
 RunAnswer session_answer(Session *session, Status status)
 {
@@ -480,6 +482,13 @@ static bool has_limit_within(const Plan *plan, uint64_t rows)
            !plan->limit.with_ties && (uint64_t)count->constant.int64 <= rows;
 }
 
+static bool fetches_small_part(const Session *session, const Run *run)
+{
+    return !session_coordinates(session) && run->rows_max <= PORTAL_FEW_ROWS_MAX &&
+           run_plan(run)->plan->rows_estimate >
+               (double)MAX(run->rows_max * PARTS_MIN, PORTAL_FEW_ROWS_MAX);
+}
+
 /* Outside a block, a held cursor's commit follows at once. Drivers set a row limit on all their
    queries, and most then fetch every row, which is faster in parallel. */
 static bool runs_on_demand(const Session *session, const Run *run)
@@ -492,7 +501,7 @@ static bool runs_on_demand(const Session *session, const Run *run)
         return false;
     if (!cursor && !run->only_opens &&
         (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
-         !exec_stream_matters(plan)))
+         !(exec_stream_matters(plan) || fetches_small_part(session, run))))
         return false;
     if (!session_coordinates(session))
         return open_query_suits(session, plan);
@@ -504,16 +513,30 @@ static void free_plan(void *plan)
     session_plan_free(plan);
 }
 
+static void release_prepared(void *prepared)
+{
+    session_prepared_unref(prepared);
+}
+
+/* The portal of an EXECUTE runs another statement than its own, with other parameters. */
+static void lend_to_portal(Run *run)
+{
+    Scope *scope = run->portal->scope;
+    Datum *params = scope_new_array(scope, Datum, run->params_count + 1);
+
+    for (uint32_t i = 0; i < run->params_count; i++)
+        params[i] = datum_copy(scope, &run->params[i]);
+    run->params = params;
+    scope_defer(scope, release_prepared, session_prepared_ref(run->prepared));
+}
+
 /* The query has a plan of its own, since the prepared statement's may be replaced meanwhile. */
 static Status open_portal(Session *session, Run *run)
 {
     Status st = OK;
     Portal *portal = run->portal;
     PlannedStatement *plan = scope_new(portal->scope, PlannedStatement);
-    SqlType *params = portal->prepared->params;
-    uint32_t params_count = portal->prepared->params_count;
     OpenQueryOptions options = {.statement = plan,
-                                .params = portal->params,
                                 .rows = portal->rows,
                                 .outlives_transaction = portal->cursor && portal->cursor->hold};
     const Snapshot *snapshot;
@@ -521,8 +544,11 @@ static Status open_portal(Session *session, Run *run)
     TRY(move_to_leader(session, &session->ctx));
     if (session->request.on_loop)
         return STATUS_TO_POOL;
-    TRY(session_plan(session, run->ast, run->text, &params, &params_count, plan));
+    if (run->prepared != portal->prepared)
+        lend_to_portal(run);
+    options.params = run->params;
     scope_defer(portal->scope, free_plan, plan);
+    TRY(custom_plan_for_portal(session, run, plan));
     TRY(session_check_writes(session, plan, run->ast));
     TRY(session_past_check(session, plan));
     concurrency_choose(session);

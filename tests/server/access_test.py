@@ -11,6 +11,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+import wire  # noqa: E402
 from wire import Client, Server, error_of, expect, main  # noqa: E402
 
 TABLE = """CREATE TABLE t (id int PRIMARY KEY, k int, s varchar(40), state text);
@@ -159,6 +160,28 @@ def test_a_cursor_over_a_join_keeps_its_order_and_snapshot(program):
         c.rows(f"BEGIN; DECLARE c CURSOR FOR {sql}; DELETE FROM line WHERE at = 1")
         found = c.rows("FETCH 7 c") + c.rows("DELETE FROM line WHERE at = 200; FETCH 993 c")
         expect([tuple(map(int, row)) for row in found] == wanted[:1000], str(found[:20]))
+
+
+def test_a_portal_reads_little_more_than_it_sends(program):
+    def fetch(*before):
+        c.send(*before, wire.execute("p", 3), wire.SYNC)
+        return [int(message.columns()[0]) for message in c.until_ready() if message.kind == "D"]
+
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(TABLE + "; CREATE INDEX ON t ((-id)) WHERE state = 'new'")
+        queue = "SELECT id FROM t WHERE state = $1 ORDER BY -id"
+        c.rows(f"PREPARE q AS {queue}; PREPARE locking AS {queue} FOR UPDATE")
+        even = list(range(30000, 29988, -2))
+        for sql, values, wanted in (("SELECT id, s FROM t ORDER BY k, id", [], [1, 2, 3, 4, 5, 6]), (queue, [b"new"], even),
+                                    (queue + " LIMIT 1 FOR UPDATE SKIP LOCKED", [b"new"], [30000]),
+                                    ("EXECUTE q ('new')", [], even), ("EXECUTE locking ('new')", [], even)):
+            c.rows("SELECT pg_stat_reset(); BEGIN")
+            found = fetch(wire.parse(sql), wire.bind(values, portal="p"))
+            c.rows("DELETE FROM t WHERE id = 5")
+            found += fetch()
+            c.rows("ROLLBACK")
+            read = int(c.value("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables"))
+            expect(found == wanted and read < 300, f"{found} from {read} rows: {sql}")
 
 
 def test_queue_workers_read_and_lock_few_rows(program):
