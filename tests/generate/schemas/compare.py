@@ -182,6 +182,15 @@ def has_rival_actions(steps, theirs):
     return bool(written) and any(count > 1 and referenced == written[1] for (_, _, referenced), count in keys.items())
 
 
+def has_retyped_rival_action(steps, theirs):
+    """Whether several foreign keys reference the table that the step writes, and a column of one has been retyped."""
+    written = re.search(r"\b(?:DELETE FROM|UPDATE|MERGE INTO) (?:ONLY )?(\w+)|$", str(steps[-1]))[1]
+    keys = [row for row in theirs.catalog.get("constraints", []) if row[2] == "f" and f"REFERENCES {written}(" in row[5]]
+    retyped = {(table, name) for table, rest in re.findall(r"ALTER TABLE (?:ONLY )?(\w+)(.*)", "\n".join(map(str, steps)))
+               for name in re.findall(r"ALTER (\w+) TYPE", rest)}
+    return len(keys) > 1 and any((table, name) in retyped for row in keys for table in (row[0], written) for name in re.findall(r"\w+", row[5]))
+
+
 def violates_deferrable_key(ours, theirs):
     """Whether we found a conflict under a deferrable unique or exclusion constraint."""
     name = re.search(r'violates (?:unique|exclusion) constraint "(\w+)"', ours.outcome.message)
@@ -308,6 +317,8 @@ def is_excused(steps, ours, theirs):
         return intended("merge-moves-as-update")
     if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):
         return intended("action-order")
+    if has_retyped_rival_action(steps, theirs) and any((side.outcome.error or "").startswith("23") for side in (ours, theirs)):
+        return not (ours.outcome.error or "").startswith("XX") and intended("action-order")
     if theirs.outcome.error == "23503" and violates_deferrable_key(ours, theirs):
         return intended("keys-before-references")
     if meets_retyped_key_first(steps, ours, theirs):
