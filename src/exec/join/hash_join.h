@@ -33,8 +33,7 @@ typedef struct HashJoin {
     Expr **build_keys, **probe_keys; /* of one type each */
     uint32_t *key_fields;            /* where the build's keys lie in its tuples */
     bool notes_span;                 /* of the first key */
-    SqlType *key_types;
-    Expr *condition; /* all conjuncts: for unknown answers */
+    Expr *condition;                 /* all conjuncts: for unknown answers */
     HashTable table;
     /* Spilling: both sides go to files by partition, and are joined partition by partition. */
     bool can_spill;

@@ -10,6 +10,7 @@
 #include "exec/agg/agg_table.h"
 #include "exec/fast_paths.h"
 #include "exec/join/hash_join.h"
+#include "sql/plan/leakproof.h"
 
 #define ROWS_TO_JUDGE 16384
 #define STRICT_SHARE  0.125
@@ -89,6 +90,15 @@ static bool are_partitioned(const FilterSearch *search, const Plan *plan, const 
     return true;
 }
 
+static bool are_leakproof(const HashJoin *join)
+{
+    for (uint32_t i = 0; i < join->keys_count; i++) {
+        if (!type_is_leakproof(join->probe_keys[i]->type.oid))
+            return false;
+    }
+    return true;
+}
+
 static void search_join(const FilterSearch *search, const Plan *plan, const ColumnId *ids)
 {
     JoinType type = plan->join.type;
@@ -119,6 +129,10 @@ static void search_scans(const FilterSearch *search, const Plan *plan, const Col
         break;
     case PLAN_SORT:
         if (plan->sort.limit == NULL && plan->sort.offset == NULL)
+            search_scans(search, plan->children[0], ids);
+        break;
+    case PLAN_LIMIT:
+        if (plan->limit.is_barrier && are_leakproof(search->join))
             search_scans(search, plan->children[0], ids);
         break;
     case PLAN_DISTINCT:

@@ -7,7 +7,7 @@
 #include "sql/plan/routine_call.h"
 
 /* Arrays, rows and documents are left out: comparing them can fail on their content. */
-static bool is_simple_type(Oid oid)
+bool type_is_leakproof(Oid oid)
 {
     return oid == OID_UUID || oid == OID_BYTEA || strchr("NSBDTEI", type_info(oid)->category);
 }
@@ -17,7 +17,7 @@ static bool is_comparison(const Expr *expr)
     static const char *const names[] = {"=", "<>", "<", "<=", ">", ">="};
     const OperatorInfo *op = expr->func.op;
 
-    if (op == NULL || expr->func.info->is_routine || !is_simple_type(expr->args[0]->type.oid))
+    if (op == NULL || expr->func.info->is_routine || !type_is_leakproof(expr->args[0]->type.oid))
         return false;
     /* Converting between date and time types can overflow. */
     if (op->left != op->right && type_info(expr->args[0]->type.oid)->category == 'D')
@@ -82,7 +82,7 @@ static bool is_safe(const Expr *expr, bool allows_values)
     case EXPR_IS_NULL:
     case EXPR_IS_BOOL: break;
     case EXPR_DISTINCT:
-    case EXPR_IN: is_known = is_simple_type(expr->args[0]->type.oid); break;
+    case EXPR_IN: is_known = type_is_leakproof(expr->args[0]->type.oid); break;
     case EXPR_CAST: is_known = is_widening(expr->args[0]->type, expr->type); break;
     case EXPR_ANY: is_known = is_comparison(expr); break;
     case EXPR_FUNC: is_known = is_leakproof_call(expr); break;

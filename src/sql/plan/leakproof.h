@@ -17,5 +17,7 @@ bool expr_may_join_policy(const Expr *expr);
 Expr *leakproof_but_for_value(const Expr *condition);
 /* A LIMIT node over `child` that only leakproof conditions move through. */
 Plan *plan_barrier(Scope *scope, Plan *child);
+/* Comparing or hashing its values cannot fail. */
+bool type_is_leakproof(Oid oid);
 
 #endif
