@@ -4,6 +4,7 @@
 // is. See custom_plan.h.
 #include "session/custom_plan.h"
 
+#include "sql/optimise/estimate/common_value.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
@@ -41,6 +42,11 @@ Status custom_plan_for_portal(Session *session, const Run *run, PlannedStatement
     return plan_run(session, run, uses_values ? run->params : NULL, first_rows, out);
 }
 
+static const Datum *read_param(const void *params, uint32_t at)
+{
+    return (const Datum *)params + at;
+}
+
 Status custom_plan_try(Session *session, Run *run)
 {
     Prepared *prepared = run->prepared;
@@ -51,6 +57,8 @@ Status custom_plan_try(Session *session, Run *run)
         return OK;
     uint32_t misses = prepared->custom_misses;
     CustomPlanning planning = custom_plan_assess_locking(&prepared->plan);
+    planning.is_atypical = common_value_is_sought(
+        prepared->plan.plan, &(ParamReader){read_param, run->params, run->params_count});
     if (!custom_plan_is_due(session->settings, planning, &prepared->custom_misses))
         return OK;
     for (uint32_t i = 0; i < run->params_count; i++) {
@@ -59,7 +67,7 @@ Status custom_plan_try(Session *session, Run *run)
     }
     Status st = plan_run(session, run, run->params, first_rows_of_query(run->ast), plan);
     if (st == OK)
-        run->has_plan = custom_plan_locks_less(plan, &prepared->plan) ||
+        run->has_plan = planning.is_atypical || custom_plan_locks_less(plan, &prepared->plan) ||
                         custom_plan_pays(session->settings, plan, &prepared->plan);
     error_clear(&session->ctx); /* the prepared plan serves then */
     if (run->has_plan)

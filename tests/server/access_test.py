@@ -152,6 +152,17 @@ def test_a_computed_value_passes_a_policy_and_reveals_nothing(program):
             expect(hidden == absent, f"{value}: {hidden} for a hidden row, {absent} for none")
 
 
+def test_the_keys_of_a_hash_join_pass_a_policy(program):
+    sql = "SELECT count(DISTINCT id) FROM few JOIN o ON id = k"
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED + "; CREATE TABLE few AS SELECT g % 30 k FROM generate_series(1, 600) g; GRANT SELECT ON few TO app; ANALYZE few")
+        c.rows("INSERT INTO member SELECT generate_series(3, 499, 2); ANALYZE member; SELECT pg_stat_reset(); SET ROLE app")
+        expect(c.value(sql) == str(sum(g % 3 == 0 or g % 2 == 1 for g in range(1, 30))), "only visible rows")
+        plan = str(c.rows(f"EXPLAIN {sql}"))
+        read = int(c.value("RESET ROLE; SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'o'"))
+        expect("Nested Loop" not in plan and read < 100, f"{read} rows: {plan}")
+
+
 def test_a_cursor_over_a_join_keeps_its_order_and_snapshot(program):
     sql = "SELECT l.at, id, n FROM line l JOIN o ON l.o = id ORDER BY 1, 2, 3"
     wanted = sorted((g * 7 % 30011, 1 + g // 2, g % 2) for g in range(60000) if g * 7 % 30011 != 4)
@@ -182,6 +193,29 @@ def test_a_portal_reads_little_more_than_it_sends(program):
             c.rows("ROLLBACK")
             read = int(c.value("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables"))
             expect(found == wanted and read < 300, f"{found} from {read} rows: {sql}")
+
+
+def test_a_common_value_gets_a_plan_of_its_own(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED)
+        for kind, value, condition in ("int2", "7", "= $1"), ("int8", "7", "IN ($1, -1)"), ("int[]", "{NULL,7}", "= ANY ($1)"):
+            sql = f"SELECT id FROM o WHERE buyer {condition} ORDER BY at LIMIT 1"
+            c.rows(f"DEALLOCATE ALL; PREPARE q ({kind}) AS {sql};"
+                   f"CREATE FUNCTION f({kind}) RETURNS int LANGUAGE plpgsql AS 'DECLARE n int; BEGIN {sql} INTO n; RETURN n; END'")
+            for call in "EXECUTE q", "SELECT f":
+                c.rows("SELECT pg_stat_reset()")
+                found = c.value(f"{call}('{value}'::{kind})")
+                read = int(c.value("SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+                expect(found == "5" and read < 100, f"{found} from {read} rows: {call}, {sql}")
+
+
+def test_a_page_after_a_joined_row_does_not_walk_up_to_it(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows(TABLE)
+        for order, wanted in ("x.k > a.k ORDER BY x.k", "3751"), ("a.k > x.k ORDER BY x.k DESC", "3749"):
+            sql = f"SELECT x.k FROM t a, t x WHERE a.id = 15000 AND {order} LIMIT 1"
+            plan = str(c.rows(f"EXPLAIN ANALYZE {sql}"))
+            expect(c.value(sql) == wanted and not re.search(r"loops=\d{4}", plan), plan)
 
 
 def test_queue_workers_read_and_lock_few_rows(program):

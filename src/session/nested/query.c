@@ -14,6 +14,7 @@
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
+#include "sql/optimise/estimate/common_value.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
@@ -229,6 +230,11 @@ done:
     return st;
 }
 
+static const Datum *read_param(const void *execution, uint32_t at)
+{
+    return ((const Execution *)execution)->params[at];
+}
+
 /* A plan for the variables' present values if that is clearly cheaper; else the generic one. It has
  * the same parameters and result. */
 static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
@@ -238,8 +244,12 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
     BindEnv env;
 
     if (refs->count == 0 || e->query->arguments_count || generic->point ||
-        generic->statement.procedure || generic->statement.reads_outside ||
-        !custom_plan_is_due(session->settings, generic->planning, &generic->custom_misses))
+        generic->statement.procedure || generic->statement.reads_outside)
+        return generic;
+    CustomPlanning planning = generic->planning;
+    planning.is_atypical =
+        common_value_is_sought(generic->statement.plan, &(ParamReader){read_param, e, refs->count});
+    if (!custom_plan_is_due(session->settings, planning, &generic->custom_misses))
         return generic;
     for (uint32_t i = 0; i < refs->count; i++) {
         if (datum_stalls_loop(e->params[i])) /* copying it would cost too much */
@@ -256,7 +266,8 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
     if (sql_bind_to_run(&session->ctx, scope, &env, e->query->ast, &plan->statement) != OK ||
         plan->variables.count != refs->count || finish_plan(e, plan, &env) != OK || plan->scalars ||
         plan->needs_leader != generic->needs_leader ||
-        !custom_plan_pays(session->settings, &plan->statement, &generic->statement)) {
+        !(planning.is_atypical ||
+          custom_plan_pays(session->settings, &plan->statement, &generic->statement))) {
         error_clear(&session->ctx);
         scope_close(scope);
         return generic;

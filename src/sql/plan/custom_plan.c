@@ -70,15 +70,16 @@ CustomPlanning custom_plan_assess(const PlannedStatement *generic)
 {
     double cost = generic->is_short ? 0 : total_cost(generic->plan);
 
-    return (CustomPlanning){cost, cost >= GENERIC_COST_MIN && !adapts_itself(generic->plan)};
+    return (CustomPlanning){.generic_cost = cost,
+                            .may_gain = cost >= GENERIC_COST_MIN && !adapts_itself(generic->plan)};
 }
 
 bool custom_plan_is_due(const Settings *settings, CustomPlanning planning, uint32_t *misses)
 {
     if (cache_mode(settings) != CACHE_MODE_AUTO)
         return cache_mode(settings) == CACHE_MODE_CUSTOM;
-    if (!planning.may_gain)
-        return false;
+    if (planning.is_atypical || !planning.may_gain)
+        return planning.is_atypical;
     uint32_t before = (*misses)++;
     return before < MISSES_MAX || before % RETRY_RUNS == 0 ||
            planning.generic_cost > GENERIC_COST_ALWAYS;

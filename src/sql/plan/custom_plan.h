@@ -13,6 +13,7 @@
 typedef struct CustomPlanning {
     double generic_cost;
     bool may_gain;
+    bool is_atypical; /* the generic cost does not hold for this run's values */
 } CustomPlanning;
 
 CustomPlanning custom_plan_assess(const PlannedStatement *generic);

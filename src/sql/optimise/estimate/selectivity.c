@@ -7,6 +7,7 @@
 
 #include "catalog/row_stamp.h"
 #include "func/comparison.h"
+#include "sql/optimise/estimate/common_value.h"
 #include "types/compare.h"
 #include "types/numeric.h"
 
@@ -60,8 +61,7 @@ static bool datum_number(const Datum *datum, double *out)
     return true;
 }
 
-/* <0, 0, >0; false if the two cannot be compared. */
-static bool datum_order(const Datum *a, const Datum *b, int *out)
+bool estimate_datum_order(const Datum *a, const Datum *b, int *out)
 {
     double x, y;
 
@@ -98,7 +98,7 @@ static double equal_share(const ColumnOrigin *origin, const Datum *value)
     if (origin->unique || s == NULL)
         return 1 / origin->distinct;
     for (uint32_t i = 0; value && i < s->common_count; i++) {
-        if (datum_order(&s->common[i], value, &order) && order == 0)
+        if (estimate_datum_order(&s->common[i], value, &order) && order == 0)
             return s->common_fraction[i];
     }
     double rest = MAX(1 - s->null_fraction - (value ? common_total(s) : 0), 0);
@@ -113,11 +113,11 @@ static bool histogram_below(const ColumnStatistics *s, const Datum *value, doubl
     double low, high, x;
     int order;
 
-    if (!datum_order(&s->bounds[0], value, &order))
+    if (!estimate_datum_order(&s->bounds[0], value, &order))
         return false;
     for (uint32_t end = s->bounds_count; at < end;) {
         uint32_t middle = (at + end) / 2;
-        if (datum_order(&s->bounds[middle], value, &order) && order < 0)
+        if (estimate_datum_order(&s->bounds[middle], value, &order) && order < 0)
             at = middle + 1;
         else
             end = middle;
@@ -141,7 +141,7 @@ static bool below_share(const ColumnStatistics *s, const Datum *value, bool incl
     int order;
 
     for (uint32_t i = 0; i < s->common_count; i++) {
-        if (!datum_order(&s->common[i], value, &order))
+        if (!estimate_datum_order(&s->common[i], value, &order))
             return false;
         if (order < 0 || (inclusive && order == 0))
             common += s->common_fraction[i];
@@ -201,7 +201,7 @@ static double range_by_width(const ColumnOrigin *origin, const Range *r, double 
         (r->low && r->low->kind != EXPR_CONST))
         return share;
     int order;
-    if (r->low && datum_order(&r->low->constant, &r->high->constant, &order) && order >= 0)
+    if (r->low && estimate_datum_order(&r->low->constant, &r->high->constant, &order) && order >= 0)
         return MIN(share, 1 / origin->distinct);
     Oid type = table_stored_column(origin->table, origin->position)->type.oid;
     if ((type != OID_INT2 && type != OID_INT4 && type != OID_INT8) ||
@@ -312,7 +312,7 @@ static const Datum *extreme_value(const ColumnStatistics *s, int sign)
     int order;
 
     for (uint32_t i = 0; i < s->common_count; i++) {
-        if (best == NULL || (datum_order(&s->common[i], best, &order) && order * sign > 0))
+        if (best == NULL || (estimate_datum_order(&s->common[i], best, &order) && order * sign > 0))
             best = &s->common[i];
     }
     return best;

@@ -336,6 +336,14 @@ static Plan *sort_incrementally(Optimiser *o, Plan *sort, Goal goal, double *cos
     return incremental;
 }
 
+/* Whether a table has conditions beside its policy, so that there may be next to no rows. */
+static bool is_blind(const Plan *plan)
+{
+    while (plan->children[0])
+        plan = plan->children[0];
+    return plan->kind == PLAN_SCAN && plan->scan.is_protected && plan->scan.filters.count > 1;
+}
+
 /* Improves the plan in the slot, and returns the cost of its wanted rows. */
 static double improve(Optimiser *o, Plan **slot, Goal goal)
 {
@@ -348,6 +356,12 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     if (is_plain_sort(sort)) {
         goal.keys = sort->sort.keys;
         goal.keys_count = sort->sort.keys_count;
+    }
+    /* Without a LIMIT, only a head can give up on a guess. */
+    if (!goal.limit && input != plan && is_blind(input)) {
+        *slot = early_add_head(o, plan, goal.rows, &cost);
+        if (*slot != plan)
+            return cost;
     }
     Goal whole = goal;
     whole.needs_ties = false;

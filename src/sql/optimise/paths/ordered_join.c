@@ -53,6 +53,26 @@ static bool is_sparse(const Block *b, const Goal *goal, uint32_t rel)
     return false;
 }
 
+/* The share of the order that lies before any match, if its first key must be beyond a value of
+   another relation: the first of N values lies about 1 / (N + 1) in. */
+static double share_before_bound(const Block *b, const Goal *goal, uint32_t rel)
+{
+    double share = 0;
+
+    for (uint32_t i = 0; goal->keys_count && i < b->conds.count; i++) {
+        const Expr *cond = b->conds.data[i].expr;
+        RelMask other = b->conds.data[i].mask & ~rel_bit(rel);
+        CompareOp op = predicate_compare(cond);
+        if (op == COMPARE_NONE || op == COMPARE_EQ || op == COMPARE_NE ||
+            __builtin_popcountll(other) != 1)
+            continue;
+        bool is_less = op == COMPARE_LT || op == COMPARE_LE;
+        if (expr_equal(cond->args[is_less != goal->keys[0].descending], goal->keys[0].expr))
+            share = MAX(share, 1 / (b->rels[__builtin_ctzll(other)].rows + 1));
+    }
+    return share;
+}
+
 /* Joins that only test their left rows keep them in order. */
 static void hash_if_small(const JoinGraph *g, const JoinNode *right, JoinNode *join)
 {
@@ -103,6 +123,7 @@ Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal)
         uint32_t rel = (uint32_t)__builtin_ctzll(rest);
         Goal own = goal_of_rel(g->b, goal, rel);
         own.may_merge = true;
+        own.share += share_before_bound(g->b, &own, rel);
         own.share = MIN(MAX(own.share, 1 / MAX(g->b->rels[rel].rows, 1)), 1);
         Stream stream = order_stream(o, g->b->rels[rel].plan, &own);
         double risk = stream.plan && is_sparse(g->b, &own, rel) ? SPARSE_RISK : 1;
