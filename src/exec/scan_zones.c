@@ -37,8 +37,9 @@ static bool set_bounds(ScanZone *zone, const char *op, const Datum *value)
     return true;
 }
 
-static bool make_zone(const Query *query, const ScanPlan *scan, const Expr *filter, ScanZone *out)
+static bool make_zone(const Query *query, const ScanSource *self, const Expr *filter, ScanZone *out)
 {
+    const ScanPlan *scan = &self->plan->scan;
     const RowSchema *schema = relation_schema(&scan->table->relation);
     Datum value;
 
@@ -48,7 +49,9 @@ static bool make_zone(const Query *query, const ScanPlan *scan, const Expr *filt
     bool turned = filter->args[1]->kind == EXPR_COLUMN;
     const Expr *column = filter->args[turned];
     const char *op = turned ? filter->func.op->commutator : filter->func.op->name;
-    if (column->kind != EXPR_COLUMN || column->column.slot < 0 || op == NULL ||
+    /* The row's key follows the columns, and has no zones. */
+    if (column->kind != EXPR_COLUMN || column->column.slot < 0 ||
+        (uint32_t)column->column.slot >= self->columns_count || op == NULL ||
         !known_value(query, filter->args[!turned], column->type, &value))
         return false;
     out->column_id = schema->columns[scan->column_at[column->column.slot]].column_id;
@@ -63,7 +66,7 @@ void scan_make_zones(const Query *query, ScanSource *self)
     for (uint32_t i = 0; i < scan->filters.count; i++) {
         ScanZone zone = {0};
 
-        if (make_zone(query, scan, scan->filters.data[i], &zone))
+        if (make_zone(query, self, scan->filters.data[i], &zone))
             self->zones[self->zones_count++] = zone;
     }
 }

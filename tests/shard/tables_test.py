@@ -134,6 +134,16 @@ def test_first_rows_come_through_an_index_despite_a_condition(server):
         expect_equal(client.rows(f"BEGIN; DELETE FROM feed WHERE id = 19998; {text}; ROLLBACK"), [[str(19995 - 3 * n)] for n in range(10)])
 
 
+def test_current_of_finds_its_row_in_column_files(server):
+    with connect(server) as client:
+        for kind in "bigint", "text":
+            client.rows(f"CREATE TABLE task (id {kind} PRIMARY KEY, org int NOT NULL, state int) WITH (shard_key = 'org', shards = 2);"
+                        "INSERT INTO task SELECT generate_series(1, 20000), 1, 0")
+            client.rows("VACUUM FULL task")
+            client.rows("BEGIN; DECLARE c CURSOR FOR SELECT FROM task WHERE id = '11' FOR UPDATE; MOVE c")
+            expect_equal(client.rows("UPDATE task SET state = 1 WHERE CURRENT OF c RETURNING id; COMMIT; DROP TABLE task"), [["11"]])
+
+
 def test_correlated_lookups_give_the_rows_of_unsharded_tables(server):
     queries = ("SELECT (SELECT total FROM sale WHERE buyer = b.id ORDER BY day DESC, id LIMIT 1) FROM buyer b",
                "SELECT id, ARRAY(SELECT id FROM sale WHERE buyer = b.id ORDER BY day, id) FROM buyer b",

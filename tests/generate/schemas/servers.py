@@ -58,6 +58,8 @@ class Reference(Server):
 
 
 class Single(Server):
+    """Its row groups are tiny, because a table with fewer rows never reaches column files."""
+
     def __init__(self, program):
         self.program = program
         self.directory = tempfile.mkdtemp(prefix="dbaspot-schemas-")
@@ -65,7 +67,7 @@ class Single(Server):
         self.create_roles()
 
     def start(self):
-        self.server = wire.Server(self.program, "--log-segment-size", "2MB", directory=self.directory)
+        self.server = wire.Server(self.program, "--log-segment-size", "2MB", "--row-group-rows", "2", directory=self.directory)
         self.address = self.where = ("127.0.0.1", self.server.port)
 
     def restart(self, crashes):
@@ -88,7 +90,7 @@ class Single(Server):
 
 class Sharded(Server):
     def __init__(self, program):
-        self.server = ShardedServer(program)
+        self.server = ShardedServer(program, "--row-group-rows", "1")
         self.address = self.where = self.server.address
         self.create_roles()
 

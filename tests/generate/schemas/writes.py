@@ -19,7 +19,7 @@ def has_other_default(relation, column):
 class Writes(Changes):
     def any_write(self):
         return self.weighted({self.insert: 22, self.upsert: 9, self.insert_query: 4, self.copy: 7, self.update: 22,
-                              self.delete: 8, self.merge: 9, self.move: 2, self.caught: 2,
+                              self.delete: 8, self.merge: 9, self.move: 2, self.caught: 2, self.current_row: 3,
                               self.stamped: 2, self.referenced_write: 8, self.select: 10})
 
     def target(self, kinds="rpv"):
@@ -184,6 +184,18 @@ class Writes(Changes):
         step, = self.pick((self.update, self.delete))()
         sql = step.sql.partition(" RETURNING ")[0]
         return self.write(f"DO $$ BEGIN {sql}; RAISE 'undo'; EXCEPTION WHEN OTHERS THEN NULL; END $$")
+
+    def current_row(self):
+        """A write through a cursor that has one row, so that no order matters."""
+        table = self.target("r")
+        rows = f"FROM {table.name} x{self.where(table)}"
+        write = self.pick((f"DELETE FROM {table.name} x",
+                           f"UPDATE {table.name} x SET {self.assignments(table, qualified(table.columns, 'x'))[0]}"))
+        moves = [Step(f"VACUUM FULL {table.name}", effect=Effect.ROWS)] if self.database.status == "I" and self.chance(40) else []
+        return moves + self.write(
+            f"DO $$ DECLARE c CURSOR FOR SELECT {rows} FOR UPDATE; BEGIN IF (SELECT count(*) {rows}) = 1 THEN "
+            "SET LOCAL dbaspot.fragment_rows = 0; "  # so that shards search their few rows themselves
+            f"OPEN c; MOVE c; IF FOUND THEN {write} WHERE CURRENT OF c; END IF; CLOSE c; END IF; END $$")
 
     def stamped(self):
         """The rows that a write has given its xmin."""
