@@ -163,6 +163,20 @@ def test_the_keys_of_a_hash_join_pass_a_policy(program):
         expect("Nested Loop" not in plan and read < 100, f"{read} rows: {plan}")
 
 
+def test_the_largest_tenant_gets_its_first_rows_through_indexes(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED + """; ALTER POLICY own ON o USING (org = current_setting('app.org')::int); SET app.org = 1;
+            DROP INDEX o_at_idx; CREATE INDEX ON o (org, at); ALTER TABLE line ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON line USING (n = 1)""")
+        for sql, wanted in (("SELECT id FROM o WHERE (at, id) < (300, 0) ORDER BY at DESC, id DESC LIMIT 1", "597"),
+                            ("SELECT a.id FROM o a JOIN o b ON b.id = a.buyer ORDER BY a.id LIMIT 1 FOR UPDATE OF a", "1"),
+                            ("SELECT max(o) FROM line", "30000")):
+            c.rows("SELECT pg_stat_reset(); SET ROLE app")
+            found, plan = c.value(sql), [row[0] for row in c.rows(f"EXPLAIN {sql}")]
+            read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+            expect(found == wanted and read < 500, "\n".join([f"{found} from {read} rows: {sql}", *plan]))
+            expect(all(line.count("current_setting") < 2 for line in plan), f"a policy is tested twice: {plan}")
+
+
 def test_a_cursor_over_a_join_keeps_its_order_and_snapshot(program):
     sql = "SELECT l.at, id, n FROM line l JOIN o ON l.o = id ORDER BY 1, 2, 3"
     wanted = sorted((g * 7 % 30011, 1 + g // 2, g % 2) for g in range(60000) if g * 7 % 30011 != 4)

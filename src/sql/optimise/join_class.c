@@ -59,6 +59,36 @@ static double own_share(Block *b, const ClassMember *member)
     return own.count ? selectivity_of_list(b->o, &own) : 1;
 }
 
+/* A policy's `column = computed value` on the member's table; NULL: there is none. */
+static const Expr *tenant_condition(const Block *b, const ClassMember *member)
+{
+    const Plan *plan = b->rels[member->rel].plan;
+
+    while (plan->children[0] && plan->kind != PLAN_JOIN)
+        plan = plan->children[0];
+    if (plan->kind != PLAN_SCAN || !plan->scan.is_protected)
+        return NULL;
+    for (uint32_t i = 0; i < plan->scan.filters.count; i++) {
+        const Expr *filter = plan->scan.filters.data[i];
+        if (predicate_compare(filter) == COMPARE_EQ && filter->args[1]->args_count)
+            return filter;
+    }
+    return NULL;
+}
+
+/* If all members have one tenant's rows, they refer only to that tenant's share of the keys. */
+static double tenant_key_share(Block *b, const EqualClass *class, const ClassMember *key)
+{
+    const Expr *own = tenant_condition(b, key);
+
+    for (uint32_t i = 0; own && i < class->members.count; i++) {
+        const Expr *other = tenant_condition(b, &class->members.data[i]);
+        if (!other || !expr_equal(other->args[1], own->args[1]))
+            return 1;
+    }
+    return own ? selectivity_of(b->o, own) : 1;
+}
+
 // --- values one by one --------------------------------------------------------------------------
 
 /* Only whole numbers are named: keys seldom are anything else. */
@@ -293,7 +323,7 @@ void class_describe(Block *b, EqualClass *class)
         ClassMember *member = &class->members.data[i];
         member->distinct = member_distinct(b, member, &values->members[i].unique);
         if (values->members[i].unique)
-            domain = MIN(domain, member->distinct);
+            domain = MIN(domain, member->distinct * tenant_key_share(b, class, member));
     }
     for (uint32_t i = 0; i < count; i++) {
         ClassMember *member = &class->members.data[i];

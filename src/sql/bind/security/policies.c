@@ -241,6 +241,21 @@ static const ColumnId *scanned_ids(Binder *b, const RangeItem *item)
     return ids;
 }
 
+/* Then a row that passes for one command needs no test for the other. */
+static bool have_same_policies(const Subject *s, char one, char other)
+{
+    const Catalog *catalog = s->b->env->catalog;
+    ClassObjects all = catalog_parts(catalog, s->b->scope, OBJECT_ROW_POLICY, s->table->object.oid);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Policy *policy = (const Policy *)all.data[i];
+        if (policy_covers(catalog, policy, one, s->role) !=
+            policy_covers(catalog, policy, other, s->role))
+            return false;
+    }
+    return true;
+}
+
 /* `commands`: the letters of the policies that a row must pass. */
 static Status filter_rows(Subject s, const RangeItem *item, const char *commands)
 {
@@ -257,8 +272,10 @@ static Status filter_rows(Subject s, const RangeItem *item, const char *commands
         reads[i] = bind_column_info(b, s.ids[i])->read;
         bind_column_info(b, s.ids[i])->read = NULL;
     }
-    for (const char *command = commands; *command; command++)
-        TRY(collect(&s, *command, false, &all));
+    for (const char *command = commands; *command; command++) {
+        if (command == commands || !have_same_policies(&s, *commands, *command))
+            TRY(collect(&s, *command, false, &all));
+    }
     for (uint32_t i = 0; i < count; i++)
         bind_column_info(b, s.ids[i])->read = reads[i];
     for (uint32_t i = 0; i < all.count; i++)
@@ -268,22 +285,21 @@ done:
     return st;
 }
 
-static Status filter_item(Binder *b, const RangeItem *item, const char *commands)
+Status bind_select_policies(Binder *b, const RangeItem *item)
 {
     Subject s;
     Status st = find_subject(b, item->table, b->role, &s);
 
-    return st == OK && s.table ? filter_rows(s, item, commands) : st;
-}
-
-Status bind_select_policies(Binder *b, const RangeItem *item)
-{
-    return filter_item(b, item, "r");
+    return st == OK && s.table ? filter_rows(s, item, "r") : st;
 }
 
 Status bind_lock_policies(Binder *b, const RangeItem *item)
 {
-    return filter_item(b, item, "w");
+    Subject s;
+    Status st = find_subject(b, item->table, b->role, &s);
+
+    return st == OK && s.table && !have_same_policies(&s, 'r', 'w') ? filter_rows(s, item, "w")
+                                                                    : st;
 }
 
 // --- rows that are written ----------------------------------------------------------------------

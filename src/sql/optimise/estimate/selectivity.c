@@ -284,6 +284,16 @@ static bool as_bound(Optimiser *o, const Expr *cond, Range *out)
 
 // --- conditions --------------------------------------------------------------------------------
 
+/* Of a computed value under a policy, which is usually the session's tenant. One plan serves the
+   average tenant and the largest, so it takes their geometric mean, in coarse steps. */
+static double tenant_share(const ColumnOrigin *origin)
+{
+    double factor =
+        origin->size->rows < HIDDEN_ROWS_MIN ? 1 : exp2(floor(log2(origin->hidden_skew) / 2));
+
+    return factor / origin->distinct;
+}
+
 static double equality_share(Optimiser *o, const Expr *left, const Expr *right)
 {
     left = expr_uncast(left);
@@ -299,6 +309,8 @@ static double equality_share(Optimiser *o, const Expr *left, const Expr *right)
         right = swap;
         a = b;
     }
+    if (a && a->hidden_skew > 1 && right->args_count)
+        return tenant_share(a);
     if (a)
         return equal_share(a, right->kind == EXPR_CONST ? &right->constant : NULL);
     double distinct = expr_distinct(o, left, 1000);

@@ -132,10 +132,23 @@ bool bounds_may_use(const AccessSearch *s, const Expr *value)
     return !s->is_optional && (idset_empty(&used) || s->conjuncts->count == 1);
 }
 
+/* Such as the tenant in a policy, beside an OR. */
+static bool is_sure_operand(const AccessSearch *s, const Expr *value)
+{
+    for (uint32_t i = 0; i < s->sure_count; i++) {
+        const Expr *conjunct = s->conjuncts->data[i];
+        if (predicate_compare(conjunct) == COMPARE_EQ &&
+            (conjunct->args[0] == value || conjunct->args[1] == value))
+            return !expr_has_subquery(value);
+    }
+    return false;
+}
+
 /* For a value that only the bounds evaluate, as a hash join would its key. */
 static bool may_replace_filter(const AccessSearch *s, const Expr *value)
 {
-    return s->is_optional ? bounds_may_use(s, value) : is_known(s, value) && !expr_varies(value);
+    return s->is_optional && !is_sure_operand(s, value) ? bounds_may_use(s, value)
+                                                        : is_known(s, value) && !expr_varies(value);
 }
 
 /* With the subject on this side. False if there is no such reading. */

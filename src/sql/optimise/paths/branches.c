@@ -90,6 +90,7 @@ bool branches_match(const AccessSearch *s, uint32_t at, KeyInfo *key, AccessPath
     if (s->conjuncts->data[at]->kind != EXPR_OR || s->o->env->planner.as_written)
         return false;
     split.search.is_optional = true;
+    split.search.sure_count = key && !s->is_optional ? count : 0;
     *out = (AccessPath){.method = SCAN_FULL};
     out->used = scope_new_array(s->o->scope, bool, 2 * count);
     out->served = out->used + count;

@@ -7,6 +7,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/one_time.h"
 
+#include "sql/optimise/first_rows.h"
 #include "sql/optimise/join_order.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/exchange.h"
@@ -233,6 +234,10 @@ Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
         if (!is_plain_sort(plan) || !goal->counts_groups)
             return NULL;
         return order_rebuild(o, plan, early_cut(o, plan->children[0], goal));
+    case PLAN_LIMIT: /* a cut passes no filter, so it meets only visible rows */
+        if (!plan->limit.is_barrier || plan->children[0]->kind != PLAN_SETOP)
+            return NULL;
+        return order_rebuild(o, plan, early_cut(o, plan->children[0], goal));
     case PLAN_JOIN: return cut_join(o, plan, goal);
     case PLAN_SETOP: return plan->setop.op <= SETOP_UNION ? cut_union(o, plan, goal) : NULL;
     case PLAN_AGGREGATE:
@@ -357,8 +362,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         goal.keys = sort->sort.keys;
         goal.keys_count = sort->sort.keys_count;
     }
-    /* Without a LIMIT, only a head can give up on a guess. */
-    if (!goal.limit && input != plan && is_blind(input)) {
+    /* For a cursor, only a head can give up on a guess. */
+    if (!goal.limit && goal.rows >= FIRST_ROWS_OF_CURSOR && input != plan && is_blind(input)) {
         *slot = early_add_head(o, plan, goal.rows, &cost);
         if (*slot != plan)
             return cost;

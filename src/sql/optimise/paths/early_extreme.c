@@ -6,12 +6,13 @@
 
 #include "sql/optimise/paths/probe.h"
 
-/* Filters and projections over tables whose access path is still open. */
+/* Filters, barriers and projections over tables whose access path is still open. */
 static bool is_open(const Plan *plan)
 {
     if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL)
         return is_open(plan->children[0]) && is_open(plan->children[1]);
-    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER ||
+        (plan->kind == PLAN_LIMIT && plan->limit.is_barrier))
         return is_open(plan->children[0]);
     return plan->kind == PLAN_SCAN && plan->scan.method == SCAN_METHOD_NONE;
 }

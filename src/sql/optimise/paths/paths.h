@@ -26,8 +26,9 @@ typedef struct AccessSearch {
     IdSet own;     /* the scan's columns: bounds must not use them */
     KeyInfo *keys; /* the clustering key, then one for each index */
     uint32_t keys_count;
-    bool is_optional; /* the query might not evaluate the conjuncts, so bounds must not fail */
-    bool is_hopeful;  /* unknown values count as selective */
+    bool is_optional;    /* the query might not evaluate the conjuncts, so bounds must not fail */
+    bool is_hopeful;     /* unknown values count as selective */
+    uint32_t sure_count; /* the first conjuncts, which are not optional after all */
 } AccessSearch;
 
 /* keys.c */
