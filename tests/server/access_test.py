@@ -141,15 +141,29 @@ def test_a_computed_value_passes_a_policy_and_reveals_nothing(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
         c.rows(SKEWED)
         for condition, ids in ("id = (SELECT org + 2 FROM member)", "{3}"), ("at > 19998 + (now() IS NULL)::int", "{39999}"), \
+                ("ctid = ANY (ARRAY(SELECT ctid FROM o WHERE id IN (2, 3)))", "{3}"), \
+                ("id = (SELECT org + 2 FROM member WHERE org = current_setting('extra_float_digits')::int)", "{3}"), \
                 ("id = ANY (ARRAY(SELECT generate_series(2, 6)))", "{3,6}"), ("id = (SELECT org FROM member WHERE org = 0)", None):
             c.rows("SELECT pg_stat_reset(); SET ROLE app")
             expect(c.value(f"SELECT array_agg(id ORDER BY id) FROM o WHERE {condition}") == ids, condition)
             read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
             expect(read < 100, f"{read} rows: {condition}")
         c.rows("CREATE FUNCTION fails() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1 / 0; END'; SET ROLE app")
-        for value in "1 / (SELECT org - 1 FROM member)", "fails()", "(SELECT fails())", "current_setting('TimeZone')::int":
+        for value in "1 / (SELECT org - 1 FROM member)", "fails()", "(SELECT fails())", "current_setting('TimeZone')::int", \
+                "(SELECT current_setting('TimeZone')::int FROM member)":
             hidden, absent = (error_of(c.run(f"SELECT FROM o WHERE id = {key} AND buyer <> {value}")) for key in (2, -2))
             expect(hidden == absent, f"{value}: {hidden} for a hidden row, {absent} for none")
+
+
+def test_a_setting_that_changes_under_a_cursor_reveals_nothing(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows(SKEWED + """; CREATE VIEW v WITH (security_barrier) AS SELECT o, at FROM line WHERE md5(note) > '' AND abs(o) < 9000;
+            GRANT SELECT ON v TO app; SET ROLE app""")
+        for source in "o WHERE id", "v WHERE o":
+            for key in 29999, -1:  # hidden, and absent
+                c.rows(f"BEGIN; SET LOCAL app.n = 0; DECLARE c CURSOR FOR SELECT FROM {source} IN (3, {key}) "
+                       "AND at <> (SELECT current_setting('app.n')::int FROM member); FETCH c; SET LOCAL app.n = bad")
+                expect(not error_of(c.run("FETCH ALL c; ROLLBACK")), f"{source} {key}")
 
 
 def test_the_keys_of_a_hash_join_pass_a_policy(program):

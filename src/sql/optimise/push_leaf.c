@@ -149,7 +149,7 @@ static void push_through_barrier(LeafPush *p, const ExprList *conds)
         Expr *cond = conds->data[i];
         bool passes = expr_is_leakproof(cond);
         Expr *value = !passes && may_gate && p->gates.count < BARRIER_GATES_MAX
-                          ? leakproof_but_for_value(cond)
+                          ? leakproof_but_for_value(cond, p->o->may_change_settings)
                           : NULL;
         if (value)
             array_push(p->o->scope, &p->gates, value);

@@ -9,7 +9,8 @@
 /* Arrays, rows and documents are left out: comparing them can fail on their content. */
 bool type_is_leakproof(Oid oid)
 {
-    return oid == OID_UUID || oid == OID_BYTEA || strchr("NSBDTEI", type_info(oid)->category);
+    return oid == OID_UUID || oid == OID_TID || oid == OID_BYTEA ||
+           strchr("NSBDTEI", type_info(oid)->category);
 }
 
 static bool is_comparison(const Expr *expr)
@@ -103,41 +104,55 @@ bool expr_may_join_policy(const Expr *expr)
     return is_safe(expr, true);
 }
 
-static bool find_unsteady(void *found, Expr *expr);
+typedef struct Steadiness {
+    bool may_change_settings;
+    uint32_t depth; /* of subqueries */
+    bool is_unsteady;
+} Steadiness;
 
-static void check_steady(void *found, Expr **expr)
+static bool find_unsteady(void *arg, Expr *expr);
+
+static void check_steady(void *arg, Expr **expr)
 {
-    expr_walk(*expr, find_unsteady, found);
+    expr_walk(*expr, find_unsteady, arg);
 }
 
-static void check_steady_plan(void *found, Plan *plan)
+static void check_steady_plan(Steadiness *s, Plan *plan)
 {
-    plan_each_expr(plan, check_steady, found);
+    plan_each_expr(plan, check_steady, s);
     for (int i = 0; i < 2 && plan->children[i]; i++)
-        check_steady_plan(found, plan->children[i]);
+        check_steady_plan(s, plan->children[i]);
 }
 
-/* A routine could tell that it is called again, and a setting can change between two calls. */
-static bool find_unsteady(void *found, Expr *expr)
+/* A routine could tell that it is called again. A setting can change within the statement, or
+   between two fetches; but a subquery has its result before the first row is fetched. */
+static bool find_unsteady(void *arg, Expr *expr)
 {
-    if (expr->kind == EXPR_SUBQUERY)
-        check_steady_plan(found, expr->subquery.plan);
-    *(bool *)found |= expr->kind == EXPR_FUNC &&
-                      (expr->func.info->is_routine || expr->func.info->is_session_constant);
+    Steadiness *s = arg;
+
+    if (expr->kind == EXPR_SUBQUERY) {
+        s->depth++;
+        check_steady_plan(s, expr->subquery.plan);
+        s->depth--;
+    } else if (expr->kind == EXPR_FUNC) {
+        s->is_unsteady |=
+            expr->func.info->is_routine ||
+            (expr->func.info->is_session_constant && (s->depth == 0 || s->may_change_settings));
+    }
     return true;
 }
 
-Expr *leakproof_but_for_value(const Expr *condition)
+Expr *leakproof_but_for_value(const Expr *condition, bool may_change_settings)
 {
     if ((condition->kind != EXPR_FUNC && condition->kind != EXPR_ANY) || !is_comparison(condition))
         return NULL;
     for (int side = condition->kind == EXPR_ANY; side < 2; side++) {
         Expr *value = condition->args[side];
-        bool is_unsteady = false;
+        Steadiness steadiness = {.may_change_settings = may_change_settings};
 
-        expr_walk(value, find_unsteady, &is_unsteady);
-        if (!is_unsteady && is_same_for_all_rows(value) && !is_same_for_all_rows(condition) &&
-            is_safe(condition->args[!side], false))
+        expr_walk(value, find_unsteady, &steadiness);
+        if (!steadiness.is_unsteady && is_same_for_all_rows(value) &&
+            !is_same_for_all_rows(condition) && is_safe(condition->args[!side], false))
             return value;
     }
     return NULL;

@@ -14,7 +14,7 @@ bool expr_is_leakproof(const Expr *expr);
 bool expr_may_join_policy(const Expr *expr);
 /* Of a comparison that is leakproof once its value, such as now() - $1, is known not to fail: that
    value. NULL for any other condition. */
-Expr *leakproof_but_for_value(const Expr *condition);
+Expr *leakproof_but_for_value(const Expr *condition, bool may_change_settings);
 /* A LIMIT node over `child` that only leakproof conditions move through. */
 Plan *plan_barrier(Scope *scope, Plan *child);
 /* Comparing or hashing its values cannot fail. */

@@ -19,6 +19,8 @@
 #define WORK_MAX            1e8
 /* Rows of shards reach the coordinator before they are filtered. */
 #define REMOTE_WORK_DIVISOR 4.0
+/* Under a policy, a dearer plan may gather far more rows from shards than it expects. */
+#define REMOTE_DOUBT_COST   400.0
 /* Estimates from statistics are seldom further off. */
 #define DOUBT_MAX           30.0
 /* With so many times the average's rows, a value is common. One row in so many may then match. */
@@ -123,6 +125,8 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
     take_inventory(&all, plan);
     double least = least_work(&all, goal);
     double work = plan->cost * WORK_PER_COST / (all.is_remote ? REMOTE_WORK_DIVISOR : 1);
+    if (all.is_remote && all.is_protected && plan->cost > REMOTE_DOUBT_COST)
+        work = MAX(work, 2 * least);
     bool seems_cheap = work < least && !is_forced;
     if (seems_cheap && !all.is_skewed)
         return NULL;
