@@ -6,6 +6,7 @@
 #include "exec/scan_bounds.h"
 
 #include "exec/key_int.h"
+#include "sql/plan/ctid.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -201,6 +202,7 @@ static bool append_equal(StrBuf *key, const KeyColumn *column, const Vector *v, 
     return !vector_is_null(v, row);
 }
 
+/* `column` NULL: the element is an encoded key. */
 static bool append_element(StrBuf *key, const KeyColumn *column, const Vector *arrays, uint32_t row,
                            uint32_t at)
 {
@@ -208,6 +210,10 @@ static bool append_element(StrBuf *key, const KeyColumn *column, const Vector *a
 
     array_view(strview_str(&vector_at(arrays, StrView, row)), &view);
     Datum value = array_get(&view, at);
+    if (column == NULL) {
+        strbuf_append_str(key, value.is_null ? STR("") : datum_str(&value));
+        return !value.is_null;
+    }
     if (!value.is_null && key_int_fits(value.type.oid, column->type.oid))
         value = key_int_datum(&value, column->type);
     value.type = column->type;
@@ -258,7 +264,9 @@ void bounds_range(const Bounds *bounds, uint32_t row, uint32_t in_at, BoundsRang
     if (plan->in_count)
         out->empty |= !append_equal(&out->low, column++, bounds->in_values[in_at], row);
     if (plan->array)
-        out->empty |= !append_element(&out->low, column++, bounds->array_value, row, in_at);
+        out->empty |=
+            !append_element(&out->low, ctid_gives_whole_keys(plan->array) ? NULL : column++,
+                            bounds->array_value, row, in_at);
     if (plan->prefix)
         out->empty |= !append_prefix(&out->low, column, bounds, row);
     out->empty |= (bounds->low && vector_is_null(bounds->low_value, row)) ||

@@ -246,6 +246,28 @@ def test_a_page_after_a_joined_row_does_not_walk_up_to_it(program):
             expect(c.value(sql) == wanted and not re.search(r"loops=\d{4}", plan), plan)
 
 
+def test_ctids_find_their_rows_without_a_scan(program):
+    layouts = ("PRIMARY KEY (id))", "PRIMARY KEY (org, id))", "PRIMARY KEY (org, id)) PARTITION BY HASH (id)", "UNIQUE (id)) PARTITION BY HASH (id)")
+    first = "SELECT ctid FROM t ORDER BY id LIMIT"
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        for layout in layouts:
+            c.rows(f"DROP TABLE IF EXISTS t; CREATE TABLE t (org text, id int, {layout}")
+            for at in range(2 * ("PARTITION" in layout)):
+                c.rows(f"CREATE TABLE t{at} PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER {at})")
+            c.rows("INSERT INTO t SELECT 'a', generate_series(1, 20000); CREATE INDEX ON t (id); CREATE TEMP SEQUENCE IF NOT EXISTS s; ALTER SEQUENCE s RESTART")
+            c.rows("VACUUM ANALYZE t")
+            for condition, wanted in ((f"= ({first} 1 FOR UPDATE SKIP LOCKED)", [1]), (f"= ANY (ARRAY({first} 3 FOR UPDATE))", [2, 3, 4]),
+                                      (f"= ({first} 1 OFFSET nextval('s'))", [6]), (f"IN ({first} 2)", [5, 7])):
+                c.rows("SELECT pg_stat_reset()")
+                found = sorted(int(row[0]) for row in c.rows(f"DELETE FROM t WHERE ctid {condition} RETURNING id"))
+                read = int(c.value("SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+                expect(found == wanted and (read < 500 or "nextval" in condition), f"{found} from {read} rows: {layout} {condition}")
+            own = c.value("SELECT ctid FROM t WHERE id = 9")
+            if layout != layouts[0]:
+                broken = [own + "00", *(own[:at] + tail for at in range(len(own) - 5) for tail in ("", "x", "ff", "00" + own[at + 2:]))]
+                expect(c.rows(f"SELECT id FROM t WHERE ctid = ANY (ARRAY{[own, own, *broken]} || NULL::text)") == [["9"]], layout)
+
+
 def test_queue_workers_read_and_lock_few_rows(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c, Client(server) as other:
         c.rows(SKEWED)

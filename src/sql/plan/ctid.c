@@ -139,10 +139,20 @@ bool ctid_is_text(const char *output, bool is_array)
     return digits > 0 && digits % 2 == 0;
 }
 
+/* Through its parent, a row's key is `relation || key`. */
+static bool has_prefix(const Expr *call)
+{
+    const Expr *key = call->args[0];
+
+    return key->kind == EXPR_FUNC && key->args_count == 2 && key->args[0]->kind == EXPR_CONST;
+}
+
 bool ctid_is_of_scan(const Expr *expr, const Plan *scan)
 {
-    return scan->scan.with_key && ctid_is_call(expr) && expr->args[0]->kind == EXPR_COLUMN &&
-           expr->args[0]->column.id == scan->columns[scan->columns_count - 1].id;
+    if (!scan->scan.with_key || !ctid_is_call(expr))
+        return false;
+    const Expr *key = has_prefix(expr) ? expr->args[0]->args[1] : expr->args[0];
+    return key->kind == EXPR_COLUMN && key->column.id == scan->columns[scan->columns_count - 1].id;
 }
 
 // --- back to the key ----------------------------------------------------------------------------
@@ -178,23 +188,43 @@ Str ctid_to_key(Scope *scope, const Table *table, bool is_partitioned, const Dat
     return bytes;
 }
 
-/* A text that is no key gives NULL, which bounds a scan to no row. */
+typedef struct KeyReading {
+    const Table *table;
+    bool has_prefix;
+    uint32_t part;
+} KeyReading;
+
+static uint32_t last_part(const Table *table, uint32_t part)
+{
+    return part == CTID_WHOLE_KEY ? MAX(table->key_columns_count, 1) - 1 : part;
+}
+
+/* A text that is no key of this table gives NULL, which bounds a scan to no row. */
 static Datum part_of(FuncCall *call, const Datum *ctid, SqlType type)
 {
-    const Table *table = call->func->data;
+    const KeyReading *reading = call->func->data;
+    const Table *table = reading->table;
+    size_t prefix = reading->has_prefix ? sizeof table->relation_id : 0;
     Datum value = datum_null(type);
 
     if (ctid->is_null)
         return value;
     if (ctid->type.oid == OID_TID)
         return (Datum){.type = type, .int64 = tid_to_integer(ctid->int64)};
-    Str key = bytes_of_hex(call->scope, datum_str(ctid));
-    for (int i = 0; i <= call->func->variant; i++) {
-        if (key_decode(call->ctx, call->scope, &table->key_columns[i], &key, &value) != OK) {
+    Str all = bytes_of_hex(call->scope, datum_str(ctid));
+    if (all.len <= prefix || memcmp(all.ptr, &table->relation_id, prefix) != 0)
+        return value;
+    Str key = {all.ptr + prefix, all.len - prefix}, rest = key;
+    for (uint32_t i = 0; i <= last_part(table, reading->part); i++) {
+        if (key_decode(call->ctx, call->scope, key_part_column(table, NULL, i), &rest, &value) !=
+                OK ||
+            value.is_null) {
             error_clear(call->ctx);
             return datum_null(type);
         }
     }
+    if (reading->part == CTID_WHOLE_KEY)
+        return rest.len ? datum_null(type) : datum_string(OID_BYTEA, key);
     value.type = type;
     return value;
 }
@@ -221,26 +251,43 @@ static Status to_part(FuncCall *call, const Vector *const *args, uint32_t rows, 
     return kernel_each_row(call, args, rows, parts_of, out);
 }
 
-Expr *ctid_key_part(Scope *scope, const Table *table, Expr *ctid, uint32_t part)
+bool ctid_gives_whole_keys(const Expr *expr)
+{
+    return expr && expr->kind == EXPR_FUNC && expr->func.info->kernel == to_part &&
+           ((const KeyReading *)expr->func.info->data)->part == CTID_WHOLE_KEY;
+}
+
+static bool is_decodable(const KeyColumn *column)
+{
+    Oid type = column->type.oid;
+
+    return type_has_equal_bytes(column->type) && type != OID_NUMERIC &&
+           !key_column_collation(column) && !type_is_user(type) && type_info(type)->array;
+}
+
+Expr *ctid_key_part(Scope *scope, const Table *table, const Expr *own, Expr *ctid, uint32_t part)
 {
     bool is_array = type_is_array(type_info(ctid->type.oid));
     bool is_tid = (is_array ? array_element_type(ctid->type) : ctid->type).oid == OID_TID;
-    Oid type = is_tid ? OID_INT8 : table->key_columns[part].type.oid;
+    Oid type = is_tid                   ? OID_INT8
+               : part == CTID_WHOLE_KEY ? OID_BYTEA
+                                        : key_part_column(table, NULL, part)->type.oid;
     FuncInfo *info = scope_new(scope, FuncInfo);
+    KeyReading *reading = scope_new(scope, KeyReading);
 
-    if (!is_tid && (!type_has_equal_bytes(table->key_columns[part].type) || type == OID_NUMERIC ||
-                    key_column_collation(&table->key_columns[part]) || type_is_user(type) ||
-                    !type_info(type)->array))
-        return NULL;
+    for (uint32_t i = 0; i <= last_part(table, part); i++) {
+        if (!is_decodable(key_part_column(table, NULL, i)))
+            return NULL;
+    }
+    *reading = (KeyReading){table, has_prefix(own), part};
     *info = (FuncInfo){.name = "ctid_key",
                        .args_count = 1,
                        .result = is_array ? type_info(type)->array : type,
                        .kernel = to_part,
                        .volatility = STABLE,
                        .strict = true,
-                       .variant = (int)part,
                        .cost = 2,
-                       .data = table};
+                       .data = reading};
     Expr *call = expr_new(scope, EXPR_FUNC, sql_type(info->result), 1);
     call->func.info = info;
     call->args[0] = ctid;

@@ -28,7 +28,12 @@ bool ctid_is_of_scan(const Expr *expr, const Plan *scan);
    relation. */
 Str ctid_to_key(Scope *scope, const Table *table, bool is_partitioned, const Datum *ctid);
 /* The value that a part of the table's key has in the row with this ctid; for an array of ctids, an
-   array of values. NULL if the part cannot be read from a key. */
-Expr *ctid_key_part(Scope *scope, const Table *table, Expr *ctid, uint32_t part);
+   array of values. `own` is the ctid of the table's scan. NULL if the part cannot be read from a
+   key. */
+Expr *ctid_key_part(Scope *scope, const Table *table, const Expr *own, Expr *ctid, uint32_t part);
+/* As the part of a text ctid: the encoded key, as bytea. */
+#define CTID_WHOLE_KEY UINT32_MAX
+/* `expr` may be NULL. */
+bool ctid_gives_whole_keys(const Expr *expr);
 
 #endif

@@ -55,6 +55,7 @@ CHANGES = [
     "delete from T where {k}",
     "delete from T where a.id < 4000",
     "delete from T where a.id in (select b.id from B order by b.id limit 100)",
+    "delete from T where a.ctid = any (array(select a.ctid from T order by a.id limit {n} for update skip locked))",
     "insert into T (id, int4_0) values (100000000, 1)",
     "insert into T select * from small on conflict (id) do update set int4_1 = excluded.int4_1",
     "merge into T using small s on s.id = a.id when matched then update set int4_1 = 0",

@@ -5,6 +5,7 @@
 #include "sql/optimise/distribute/distribute.h"
 
 #include "catalog/table_shards.h"
+#include "sql/plan/ctid.h"
 #include "sql/plan/nearest.h"
 
 #define TOP_ROWS_MAX 1e6
@@ -88,13 +89,18 @@ static bool rounds_time(const KeyBounds *bounds)
     return type != OID_NUMERIC && type != OID_INET;
 }
 
-/* A fragment does not have the session's time zone. */
-static bool needs_time_zone(const ScanPlan *scan)
+/* A fragment does not have the session's time zone, and takes an array for values of one column. */
+static bool is_local(const KeyBounds *bounds)
 {
-    bool needs = rounds_time(&scan->bounds);
+    return rounds_time(bounds) || ctid_gives_whole_keys(bounds->array);
+}
+
+static bool has_local_bounds(const ScanPlan *scan)
+{
+    bool needs = is_local(&scan->bounds);
 
     for (uint32_t i = 0; scan->method != SCAN_FULL && i < scan->branches.count; i++)
-        needs |= rounds_time(&scan->branches.data[i].bounds);
+        needs |= is_local(&scan->branches.data[i].bounds);
     return needs;
 }
 
@@ -103,7 +109,7 @@ Spread distribute_scan(Optimiser *o, Plan *scan)
     const ScanPlan *plan = &scan->scan;
 
     if (!relation_is_sharded(plan->table->relation_id) || plan->is_ordered ||
-        (plan->terms && !scan_nearest(plan)) || plan->guard || needs_time_zone(plan) ||
+        (plan->terms && !scan_nearest(plan)) || plan->guard || has_local_bounds(plan) ||
         plan->method > SCAN_INDEX ||
         (plan->method == SCAN_INDEX && !table_index_is_local(plan->table, plan->index)) ||
         !distribute_can_ship(scan))

@@ -416,6 +416,9 @@ static Expr *wanted_ctids(const Match *m, const Expr *conjunct)
                predicate_compare(conjunct) == COMPARE_EQ) {
         value = conjunct->args[is_first];
     }
+    /* An uncorrelated subquery runs once for all its copies, even if it locks or is volatile. */
+    if (value && value->kind == EXPR_SUBQUERY && value->subquery.outer_count == 0)
+        return may_replace_filter(m->s, value) ? value : NULL;
     return value && bounds_may_use(m->s, value) ? value : NULL;
 }
 
@@ -426,23 +429,29 @@ static bool take_ctid(Match *m, uint32_t at)
     Scope *scope = m->s->o->scope;
     const Table *table = m->s->scan->scan.table;
     KeyBounds *bounds = &m->path->bounds;
-    Expr *ctids = wanted_ctids(m, m->s->conjuncts->data[at]);
-    Expr *value = ctids ? ctid_key_part(scope, table, ctids, 0) : NULL;
+    const Expr *conjunct = m->s->conjuncts->data[at];
+    Expr *ctids = wanted_ctids(m, conjunct);
 
+    if (ctids == NULL)
+        return false;
+    const Expr *own = conjunct->args[!ctid_is_of_scan(conjunct->args[0], m->s->scan)];
+    Expr *value = ctid_key_part(scope, table, own, ctids, 0);
     if (value == NULL)
         return false;
     m->path->served[at] = true;
-    m->path->used[at] = m->s->conjuncts->data[at]->args[0]->type.oid == OID_TID;
+    m->path->used[at] = own->type.oid == OID_TID;
     if (type_is_array(type_info(ctids->type.oid))) {
-        bounds->array = value;
+        Expr *keys =
+            m->key->count > 1 ? ctid_key_part(scope, table, own, ctids, CTID_WHOLE_KEY) : NULL;
+        bounds->array = keys ? keys : value;
         m->path->ranges = estimate_array_length(ctids);
-        m->part = 1;
+        m->part = keys ? m->key->count : 1;
         return true;
     }
     bounds->equal = scope_new_array(scope, Expr *, m->key->count);
     while (value) {
         bounds->equal[bounds->equal_count++] = value;
-        value = ++m->part < m->key->count ? ctid_key_part(scope, table, ctids, m->part) : NULL;
+        value = ++m->part < m->key->count ? ctid_key_part(scope, table, own, ctids, m->part) : NULL;
     }
     return true;
 }
