@@ -12,6 +12,10 @@ session b
     b1  UPDATE job SET state = 'b' WHERE ctid = (SELECT ctid FROM job WHERE state = 'new' LIMIT 1)
     b2  DELETE FROM job WHERE ctid IN (SELECT ctid FROM job WHERE state = 'new' LIMIT 10)
     b3  DELETE FROM job WHERE ctid = ANY (ARRAY(SELECT ctid FROM job WHERE state = 'new'))
+    b4  DELETE FROM job WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM job WHERE state = 'new' LIMIT 10)
+    b5  DELETE FROM job WHERE EXISTS (SELECT FROM (SELECT ctid AS at FROM job WHERE state = 'new' LIMIT 10) s WHERE at = job.ctid)
+    b6  DELETE FROM job WHERE id < 0 OR ctid::text IN (SELECT ctid::text FROM job WHERE state = 'new')
+    b7  MERGE INTO job USING (SELECT ctid AS at FROM job WHERE state = 'new' LIMIT 10) s ON at = job.ctid WHEN MATCHED THEN DELETE
     bc  COMMIT
 run a1 b1 ac bc
 read committed
@@ -75,6 +79,94 @@ repeatable read, serializable
 optimistic repeatable read, serializable
     a1 UPDATE 1
     b3 DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1 a
+
+run a1 b4 ac bc
+read committed
+    a1 UPDATE 1
+    b4 waits
+    ac COMMIT
+    b4 DELETE 0
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b4 waits
+    ac COMMIT
+    b4 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b4 DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1 a
+
+run a1 b5 ac bc
+read committed
+    a1 UPDATE 1
+    b5 waits
+    ac COMMIT
+    b5 DELETE 0
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b5 waits
+    ac COMMIT
+    b5 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b5 DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1 a
+
+run a1 b6 ac bc
+read committed
+    a1 UPDATE 1
+    b6 waits
+    ac COMMIT
+    b6 DELETE 0
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b6 waits
+    ac COMMIT
+    b6 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b6 DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1 a
+
+run a1 b7 ac bc
+read committed
+    a1 UPDATE 1
+    b7 waits
+    ac COMMIT
+    b7 MERGE 0
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b7 waits
+    ac COMMIT
+    b7 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b7 MERGE 1
     ac COMMIT
     bc ERROR 40001
     check 1 a

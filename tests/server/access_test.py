@@ -183,6 +183,8 @@ def test_the_largest_tenant_gets_its_first_rows_through_indexes(program):
             DROP INDEX o_at_idx; CREATE INDEX ON o (org, at); ALTER TABLE line ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON line USING (n = 1)""")
         for sql, wanted in (("SELECT id FROM o WHERE (at, id) < (300, 0) ORDER BY at DESC, id DESC LIMIT 1", "597"),
                             ("SELECT a.id FROM o a JOIN o b ON b.id = a.buyer ORDER BY a.id LIMIT 1 FOR UPDATE OF a", "1"),
+                            ("UPDATE o SET note = '' WHERE id = ANY (ARRAY(SELECT id FROM o ORDER BY id LIMIT 1 FOR UPDATE)) RETURNING id", "1"),
+                            ("DELETE FROM line WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM line WHERE o = 5) RETURNING o", "5"),
                             ("SELECT max(o) FROM line", "30000")):
             c.rows("SELECT pg_stat_reset(); SET ROLE app")
             found, plan = c.value(sql), [row[0] for row in c.rows(f"EXPLAIN {sql}")]

@@ -182,7 +182,7 @@ static bool note_changes(void *arg, Expr *expr)
 /* A condition or a subquery whose inputs are as they were is not repeated: it may take locks. */
 static bool needs_evaluation(Run *run, const RecheckStep *step)
 {
-    run->has_changes = step->value->kind == EXPR_CONST ||
+    run->has_changes = step->is_rewritten || step->value->kind == EXPR_CONST ||
                        ((step->kind == RECHECK_ASSIGN || step->kind == RECHECK_MATCH) &&
                         !expr_has_subquery(step->value));
     expr_walk(step->value, note_changes, run);

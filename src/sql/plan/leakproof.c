@@ -4,6 +4,7 @@
 // superuser declared LEAKPROOF. See leakproof.h.
 #include "sql/plan/leakproof.h"
 
+#include "sql/plan/ctid.h"
 #include "sql/plan/routine_call.h"
 
 /* Arrays, rows and documents are left out: comparing them can fail on their content. */
@@ -73,6 +74,8 @@ static bool is_safe(const Expr *expr, bool allows_values)
 {
     bool is_known = true;
 
+    if (ctid_is_call(expr))
+        return true;
     switch (expr->kind) {
     case EXPR_CONST:
     case EXPR_COLUMN:
@@ -82,6 +85,9 @@ static bool is_safe(const Expr *expr, bool allows_values)
     case EXPR_NOT:
     case EXPR_IS_NULL:
     case EXPR_IS_BOOL: break;
+    case EXPR_SUBQUERY: /* it runs once, even if it locks or is volatile */
+        is_known = allows_values && expr->subquery.outer_count == 0 && expr->args_count == 0;
+        break;
     case EXPR_DISTINCT:
     case EXPR_IN: is_known = type_is_leakproof(expr->args[0]->type.oid); break;
     case EXPR_CAST: is_known = is_widening(expr->args[0]->type, expr->type); break;

@@ -23,6 +23,7 @@ typedef struct RecheckStep {
     Expr *column, *value; /* over the node's input; NULL where the kind has none */
     uint32_t table;       /* LOAD: which of the node's tables */
     uint32_t position;    /* LOAD: in that table's columns, which the key and the stamp follow */
+    bool is_rewritten;    /* the value may differ from the first although its inputs do not */
 } RecheckStep;
 
 typedef struct Recheck {

@@ -112,9 +112,15 @@ def updates(c):
         f"UPDATE parent SET {change(c)} WHERE id = (SELECT id FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1 "
         "FOR UPDATE SKIP LOCKED) RETURNING id, v",
         f"DELETE FROM parent WHERE id = {key(c)}{c.pick(['', ' AND v <= 20'])} RETURNING v",
-        f"UPDATE parent SET {change(c)} WHERE ctid = (SELECT ctid FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1) RETURNING v",
+        by_ctid(change(c), f"FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1", c),
         f"INSERT INTO parent VALUES ({key(c)}, {key(c) + 2}, 10)",
     ])
+
+
+def by_ctid(assignment, first, c):
+    condition = c.pick([f"ctid = (SELECT ctid {first})", f"(tableoid, ctid) IN (SELECT tableoid, ctid {first})",
+                        f"EXISTS (SELECT FROM (SELECT ctid AS at {first}) b WHERE at = parent.ctid)"])
+    return f"UPDATE parent SET {assignment} WHERE {condition} RETURNING v"
 
 
 def foreign_keys(c):

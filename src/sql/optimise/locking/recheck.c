@@ -113,20 +113,86 @@ static const Expr *column_matched(const Expr *condition)
     return operand && operand->kind == EXPR_COLUMN ? operand : NULL;
 }
 
-/* In PostgreSQL a ctid names one version of a row, so it matches no newer one. */
-static bool names_version(const Deriver *d, const Expr *condition)
-{
-    bool is_equality = predicate_compare(condition) == COMPARE_EQ;
-    bool is_list = (condition->kind == EXPR_IN && !condition->test.negated) ||
-                   (condition->kind == EXPR_ANY && is_equal_sign(condition->func.op)) ||
-                   (condition->kind == EXPR_SUBQUERY && condition->subquery.kind == SUBQUERY_ANY &&
-                    condition->args_count == 1 && is_equal_sign(condition->subquery.compare[0]));
+static bool names_version(const Deriver *d, const Expr *condition);
 
-    for (uint32_t i = 0; i < (is_equality ? 2 : is_list); i++) {
-        if (ctid_is_call(condition->args[i]) && is_affected(d, condition->args[i]))
+static bool any_names_version(const Deriver *d, Expr *const *conditions, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (names_version(d, conditions[i]))
             return true;
     }
     return false;
+}
+
+/* Whether such a condition leaves the subquery without rows. */
+static bool requires_version(const Deriver *d, const Plan *plan)
+{
+    const ExprList *conditions = NULL;
+
+    if (plan->kind == PLAN_FILTER)
+        conditions = &plan->filter.conditions;
+    else if (plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER)
+        conditions = &plan->join.conditions;
+    else if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_LIMIT && plan->kind != PLAN_SORT)
+        return false;
+    return (conditions && any_names_version(d, conditions->data, conditions->count)) ||
+           requires_version(d, plan->children[0]) ||
+           (plan->children[1] && requires_version(d, plan->children[1]));
+}
+
+/* Whether the condition holds only if this operand equals some value. */
+static bool is_equated(const Expr *condition, uint32_t at)
+{
+    switch (condition->kind) {
+    case EXPR_IN: return at == 0 && !condition->test.negated;
+    case EXPR_ANY: return at == 0 && is_equal_sign(condition->func.op);
+    case EXPR_DISTINCT: return condition->test.negated;
+    case EXPR_SUBQUERY:
+        return condition->subquery.kind == SUBQUERY_ANY &&
+               is_equal_sign(condition->subquery.compare[at]);
+    default: return predicate_compare(condition) == COMPARE_EQ;
+    }
+}
+
+/* In PostgreSQL a ctid names one version of a row, so it matches no newer one. */
+static bool names_version(const Deriver *d, const Expr *condition)
+{
+    if (condition->kind == EXPR_AND)
+        return any_names_version(d, condition->args, condition->args_count);
+    for (uint32_t i = 0; i < condition->args_count; i++) {
+        const Expr *operand = condition->args[i];
+        while (operand->kind == EXPR_CAST)
+            operand = operand->args[0];
+        if (ctid_is_call(operand) && is_affected(d, operand) && is_equated(condition, i))
+            return true;
+    }
+    return condition->kind == EXPR_SUBQUERY &&
+           (condition->subquery.kind == SUBQUERY_EXISTS ||
+            condition->subquery.kind == SUBQUERY_ANY) &&
+           requires_version(d, condition->subquery.plan);
+}
+
+/* Under NOT the key is compared: a row that a statement means to keep is kept. */
+static Expr *for_newer_version(const Deriver *d, Expr *condition)
+{
+    if (names_version(d, condition))
+        return expr_bool(d->o->scope, false);
+    if (condition->kind != EXPR_OR && condition->kind != EXPR_AND)
+        return condition;
+    Expr *copy = expr_new(d->o->scope, condition->kind, condition->type, condition->args_count);
+    for (uint32_t i = 0; i < copy->args_count; i++)
+        copy->args[i] = for_newer_version(d, condition->args[i]);
+    return memcmp(copy->args, condition->args, copy->args_count * sizeof(Expr *)) != 0 ? copy
+                                                                                       : condition;
+}
+
+static void add_condition(Deriver *d, RecheckStep step)
+{
+    Expr *first = step.value;
+
+    step.value = d->tables_count == 1 ? for_newer_version(d, first) : first;
+    step.is_rewritten = step.value != first;
+    add_step(d, step, NULL);
 }
 
 /* PostgreSQL compares with the same row of the subquery again, so the subquery need not run. */
@@ -138,13 +204,11 @@ static void add_test(Deriver *d, Expr *condition)
         array_push(d->o->scope, d->of_match, condition);
         return;
     }
-    if (d->tables_count == 1 && names_version(d, condition))
-        condition = expr_bool(d->o->scope, false);
     if (column)
         add_step(d, (RecheckStep){.kind = RECHECK_KEEP},
                  &(PlanColumn){column->column.id, column->type, column->column.name});
     else
-        add_step(d, (RecheckStep){.kind = RECHECK_TEST, .value = condition}, NULL);
+        add_condition(d, (RecheckStep){.kind = RECHECK_TEST, .value = condition});
 }
 
 static void add_tests(Deriver *d, const ExprList *conditions)
@@ -172,7 +236,7 @@ static void add_outer_join(Deriver *d, const Plan *join, const ExprList *inner)
     Expr *condition = expr_and(d->o->scope, all.data, all.count);
     if (condition == NULL || (!inner && !is_affected(d, condition)))
         return;
-    add_step(d, (RecheckStep){.kind = RECHECK_MATCH, .value = condition}, NULL);
+    add_condition(d, (RecheckStep){.kind = RECHECK_MATCH, .value = condition});
     for (uint32_t i = 0; i < nullable->columns_count; i++)
         add_step(d, (RecheckStep){.kind = RECHECK_NULLIFY}, &nullable->columns[i]);
 }
