@@ -276,6 +276,18 @@ uint32_t overload_select(const Oid *inputs, uint32_t inputs_count, Candidate *ca
     return count;
 }
 
+const Oid *overload_loosen(Binder *b, const Oid *inputs, const Oid *declared, uint32_t count)
+{
+    Oid *types = scope_new_array(b->scope, Oid, count + 1);
+
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_cast = !overload_accepts(inputs[i], declared[i]) &&
+                       bind_find_user_cast(b, inputs[i], declared[i], CAST_IMPLICIT);
+        types[i] = is_cast ? OID_ANY : declared[i];
+    }
+    return types;
+}
+
 uint32_t overload_select_with_casts(Binder *b, const Oid *inputs, uint32_t inputs_count,
                                     Candidate *candidates, uint32_t count)
 {
@@ -287,14 +299,7 @@ uint32_t overload_select_with_casts(Binder *b, const Oid *inputs, uint32_t input
     Candidate *loose = scope_new_array(b->scope, Candidate, count + 1);
 
     for (uint32_t c = 0; c < count; c++) {
-        Oid *types = scope_new_array(b->scope, Oid, inputs_count + 1);
-
-        for (uint32_t i = 0; i < inputs_count; i++) {
-            types[i] = candidates[c].args[i];
-            if (!overload_accepts(inputs[i], types[i]) &&
-                bind_find_user_cast(b, inputs[i], types[i], CAST_IMPLICIT))
-                types[i] = OID_ANY;
-        }
+        const Oid *types = overload_loosen(b, inputs, candidates[c].args, inputs_count);
         loose[c] = (Candidate){types, inputs_count, &candidates[c]};
     }
     kept = overload_select(inputs, inputs_count, loose, count);

@@ -68,6 +68,8 @@ uint32_t overload_select(const Oid *inputs, uint32_t inputs_count, Candidate *ca
 /* The same, but if none fits, the implicit casts that users have defined count too. */
 uint32_t overload_select_with_casts(Binder *b, const Oid *inputs, uint32_t inputs_count,
                                     Candidate *candidates, uint32_t count);
+/* The declared types, with "any" for those that an input reaches only by a user's cast. */
+const Oid *overload_loosen(Binder *b, const Oid *inputs, const Oid *declared, uint32_t count);
 bool overload_accepts(Oid input, Oid declared);
 /* What polymorphic types stand for in this call; false if they contradict each other. */
 typedef struct PolyTypes {

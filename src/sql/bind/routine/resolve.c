@@ -329,6 +329,19 @@ static bool is_shadowed(Candidate *candidates, uint32_t count, const RoutineMatc
     return false;
 }
 
+/* Whether a built-in candidate fits best once it may use users' casts, as routines do. */
+static bool prefers_built_in(Binder *b, const Oid *inputs, const Candidate *all, uint32_t count)
+{
+    Candidate *loose = scope_new_array(b->scope, Candidate, count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        loose[i] = all[i];
+        if (all[i].ref == NULL)
+            loose[i].args = overload_loosen(b, inputs, all[i].args, all[i].args_count);
+    }
+    return overload_select(inputs, all->args_count, loose, count) == 1 && loose[0].ref == NULL;
+}
+
 Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routines,
                            RoutineMatch **out)
 {
@@ -357,6 +370,10 @@ Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routine
                            : match->types[k];
         candidates[count++] = (Candidate){types, site->args_count, match};
     }
+    /* The built-in candidates come first. */
+    if (count > 1 && !candidates[0].ref && candidates[count - 1].ref &&
+        prefers_built_in(b, inputs, candidates, count))
+        return OK;
     count = overload_select(inputs, site->args_count, candidates, count);
     for (uint32_t i = 0; i < count && *out == NULL; i++)
         *out = (RoutineMatch *)candidates[i].ref;
