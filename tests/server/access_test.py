@@ -193,6 +193,18 @@ def test_the_largest_tenant_gets_its_first_rows_through_indexes(program):
             expect(all(line.count("current_setting") < 2 for line in plan), f"a policy is tested twice: {plan}")
 
 
+def test_a_member_of_the_largest_tenant_gets_a_page_through_an_index(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows("""CREATE TABLE j (org int, id int, note text, PRIMARY KEY (org, id)); CREATE INDEX ON j (id);
+            INSERT INTO j SELECT CASE WHEN g % 4 > 0 THEN 1 ELSE g % 400 END, g FROM generate_series(1, 100000) g;
+            CREATE TABLE member AS SELECT 1 AS org; CREATE ROLE app; GRANT SELECT ON j, member TO app; ANALYZE;
+            ALTER TABLE j ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON j USING (org IN (TABLE member))""")
+        c.rows("SELECT pg_stat_reset(); SET ROLE app")
+        found = c.rows("SELECT id, note FROM j WHERE id > 1000 ORDER BY id LIMIT 3")
+        read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+        expect([row[0] for row in found] == ["1001", "1002", "1003"] and read < 10000, f"{found} from {read} rows")
+
+
 def test_a_cursor_over_a_join_keeps_its_order_and_snapshot(program):
     sql = "SELECT l.at, id, n FROM line l JOIN o ON l.o = id ORDER BY 1, 2, 3"
     wanted = sorted((g * 7 % 30011, 1 + g // 2, g % 2) for g in range(60000) if g * 7 % 30011 != 4)

@@ -61,6 +61,14 @@ static void take_inventory(Inventory *all, const Plan *plan)
     all->is_remote |= relation_is_sharded(plan->scan.table->relation_id);
     for (uint32_t i = 0; plan->scan.is_protected && i < plan->scan.filters.count; i++)
         expr_walk(plan->scan.filters.data[i], find_skewed, all);
+    if (!plan->scan.is_protected || plan->scan.bounds.equal_count != 1)
+        return;
+    /* An index join looks up this column, as for a policy with a table of members. */
+    uint32_t position = key_part_position(plan->scan.table, plan->scan.index, 0);
+    for (uint32_t i = 0; i + plan->scan.with_key < plan->columns_count; i++) {
+        if (plan->scan.column_at[i] == position)
+            find_skewed(all, plan_column_expr(all->o->scope, &plan->columns[i]));
+    }
 }
 
 static double least_work(const Inventory *all, const Goal *goal)
