@@ -8,7 +8,6 @@
 #include "exec/fast_paths.h"
 #include "exec/file_scan.h"
 #include "exec/join/join_filter.h"
-#include "func/comparison.h"
 #include "types/cast.h"
 #include "types/compare.h"
 
@@ -79,24 +78,9 @@ static int32_t column_of(const Plan *plan, const Expr *expr)
     return -1;
 }
 
-static const char *commuted(const char *op)
+static bool is_bound(CompareOp op)
 {
-    switch (op[0]) {
-    case '<': return op[1] ? ">=" : ">";
-    case '>': return op[1] ? "<=" : "<";
-    default: return op;
-    }
-}
-
-static bool is_comparison(const char *op)
-{
-    static const char *const ops[] = {"=", "<", "<=", ">", ">="};
-
-    for (size_t i = 0; i < ARRAY_COUNT(ops); i++) {
-        if (strcmp(op, ops[i]) == 0)
-            return true;
-    }
-    return false;
+    return compare_bounds_below(op) || compare_bounds_above(op);
 }
 
 /* args[first..] are the values. */
@@ -106,13 +90,13 @@ static bool read_filter(Query *query, const Plan *plan, const Expr *filter, File
     uint32_t first = 1, end = filter->args_count;
 
     if (filter->kind == EXPR_IN && !filter->test.negated) {
-        out->op = "=";
+        out->op = COMPARE_EQ;
     } else if (filter->kind == EXPR_FUNC && filter->func.op && filter->args_count == 2 &&
-               is_comparison(operator_meaning(filter->func.op))) {
-        out->op = filter->func.op->name;
+               is_bound(filter->func.op->means.compare)) {
+        out->op = filter->func.op->means.compare;
         if (column < 0) {
             column = column_of(plan, filter->args[1]);
-            out->op = commuted(out->op);
+            out->op = compare_commute(out->op);
             first = 0;
             end = 1;
         }
@@ -141,8 +125,10 @@ static void add_span(Query *query, const Plan *plan, const JoinFilter *join, Fil
     if (!join_filter_span(join, plan->columns[slot].type, &ends[0], &ends[1]))
         return;
     for (uint32_t i = 0; i < 2; i++)
-        out->data[out->count++] = (FileBound){
-            .column = slot, .op = i ? "<=" : ">=", .values_count = 1, .values = &ends[i]};
+        out->data[out->count++] = (FileBound){.column = slot,
+                                              .op = i ? COMPARE_LE : COMPARE_GE,
+                                              .values_count = 1,
+                                              .values = &ends[i]};
 }
 
 Status file_bounds_new(Query *query, const Plan *plan, FileBounds *out)
@@ -165,14 +151,16 @@ Status file_bounds_new(Query *query, const Plan *plan, FileBounds *out)
 }
 
 /* True if a value between min and max may compare so. */
-static bool may_hold(const char *op, const ParquetStats *stats, const Datum *value)
+static bool may_hold(CompareOp op, const ParquetStats *stats, const Datum *value)
 {
     int below = datum_compare(&stats->min, value);
     int above = datum_compare(&stats->max, value);
 
-    switch (op[0]) {
-    case '<': return op[1] ? below <= 0 : below < 0;
-    case '>': return op[1] ? above >= 0 : above > 0;
+    switch (op) {
+    case COMPARE_LT: return below < 0;
+    case COMPARE_LE: return below <= 0;
+    case COMPARE_GT: return above > 0;
+    case COMPARE_GE: return above >= 0;
     default: return below <= 0 && above >= 0;
     }
 }
@@ -208,7 +196,7 @@ Status file_bounds_admit(Ctx *ctx, const FileBounds *bounds, const ParquetFile *
         for (uint32_t k = 0; k < bound->values_count && !any; k++) {
             const Datum *value = &bound->values[k];
             any = !stats->has_bounds || may_hold(bound->op, stats, value);
-            if (any && bound->op[0] == '=')
+            if (any && bound->op == COMPARE_EQ)
                 TRY(parquet_bloom_check(ctx, file, group, column,
                                         parquet_bloom_hash(file, column, value), &any));
         }

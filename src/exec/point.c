@@ -118,7 +118,7 @@ static bool compares_by_bytes(Oid a, Oid b)
 static const Expr *filtered_column(const Expr *filter, const Expr **value)
 {
     if (filter->kind != EXPR_FUNC || filter->func.op == NULL || filter->func.info->is_routine ||
-        strcmp(filter->func.op->name, "=") != 0)
+        filter->func.op->means.compare != COMPARE_EQ)
         return NULL;
     for (int i = 0; i < 2; i++) {
         const Expr *column = expr_without_text_cast(filter->args[i]);

@@ -8,7 +8,6 @@
 #include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
-#include "func/comparison.h"
 
 /* The value of a constant or a parameter of the column's type; false: something else. */
 static bool known_value(const Query *query, const Expr *expr, SqlType type, Datum *out)
@@ -23,18 +22,12 @@ static bool known_value(const Query *query, const Expr *expr, SqlType type, Datu
 }
 
 /* Narrows the zone to what `column op value` leaves. */
-static bool set_bounds(ScanZone *zone, const char *op, const Datum *value)
+static bool set_bounds(ScanZone *zone, CompareOp op, const Datum *value)
 {
-    if (strcmp(op, "=") == 0)
-        zone->has_low = zone->has_high = true;
-    else if (strcmp(op, "<") == 0 || strcmp(op, "<=") == 0)
-        zone->has_high = true;
-    else if (strcmp(op, ">") == 0 || strcmp(op, ">=") == 0)
-        zone->has_low = true;
-    else
-        return false;
+    zone->has_low = compare_bounds_below(op);
+    zone->has_high = compare_bounds_above(op);
     zone->low = zone->high = *value;
-    return true;
+    return zone->has_low || zone->has_high;
 }
 
 static bool make_zone(const Query *query, const ScanSource *self, const Expr *filter, ScanZone *out)
@@ -43,19 +36,18 @@ static bool make_zone(const Query *query, const ScanSource *self, const Expr *fi
     const RowSchema *schema = relation_schema(&scan->table->relation);
     Datum value;
 
-    if (filter->kind != EXPR_FUNC || filter->func.op == NULL || filter->args_count != 2 ||
-        !*operator_meaning(filter->func.op))
+    if (filter->kind != EXPR_FUNC || filter->func.op == NULL || filter->args_count != 2)
         return false;
     bool turned = filter->args[1]->kind == EXPR_COLUMN;
     const Expr *column = filter->args[turned];
-    const char *op = turned ? filter->func.op->commutator : filter->func.op->name;
+    CompareOp op = filter->func.op->means.compare;
     /* The row's key follows the columns, and has no zones. */
     if (column->kind != EXPR_COLUMN || column->column.slot < 0 ||
-        (uint32_t)column->column.slot >= self->columns_count || op == NULL ||
+        (uint32_t)column->column.slot >= self->columns_count || op == COMPARE_NONE ||
         !known_value(query, filter->args[!turned], column->type, &value))
         return false;
     out->column_id = schema->columns[scan->column_at[column->column.slot]].column_id;
-    return set_bounds(out, op, &value);
+    return set_bounds(out, turned ? compare_commute(op) : op, &value);
 }
 
 void scan_make_zones(const Query *query, ScanSource *self)

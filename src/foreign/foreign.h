@@ -38,7 +38,7 @@ typedef struct ForeignSource {
 /* A column compared with one of several values (an IN list). */
 typedef struct FileBound {
     uint32_t column; /* of the scan */
-    const char *op;  /* = < <= > >= */
+    CompareOp op;    /* = < <= > >= */
     uint32_t values_count;
     Datum *values; /* of the column's type */
 } FileBound;

@@ -87,14 +87,14 @@ static void append_bound(Remote *r, uint32_t at, const FileBound *bound)
 {
     const ForeignColumn *column = &r->source->columns.data[at];
     const bool *is_converted = r->source->format;
-    bool is_equality = strcmp(bound->op, "=") == 0;
+    bool is_equality = bound->op == COMPARE_EQ;
 
     /* The order of text depends on the remote collation. */
     if (is_converted[at] || !is_portable(column->type.oid) ||
         (!is_equality && type_phys(column->type) == PHYS_STRING))
         return;
     connection_append_quoted(&r->sql, " AND ", column->name, '"');
-    strbuf_printf(&r->sql, " %s (", is_equality ? "IN" : bound->op);
+    strbuf_printf(&r->sql, " %s (", is_equality ? "IN" : compare_symbol(bound->op));
     for (uint32_t i = 0; i < bound->values_count; i++) {
         strbuf_clear(&r->value);
         type_output_datum(&r->value, &bound->values[i], &(TypeIoContext){0});

@@ -179,6 +179,7 @@ static void build(void)
         add(tables.windows, windows[i].name, &windows[i]);
     for (uint32_t i = 0; i < ARRAY_COUNT(operators); i++) {
         link_operator(&operators[i], operator_funcs[i]);
+        operators[i].means = operator_meaning(operators[i].name, operators[i].left);
         add(tables.operators, operators[i].name, &operators[i]);
         u64map_put(tables.operators_by_oid, operators[i].oid, &operators[i]);
     }

@@ -7,6 +7,7 @@
 #ifndef DBASPOT_FUNC_FUNC_H
 #define DBASPOT_FUNC_FUNC_H
 
+#include "func/operator_meaning.h"
 #include "func/session_info.h"
 #include "func/traits.h"
 #include "types/datum.h"
@@ -213,6 +214,7 @@ typedef struct OperatorInfo {
     const FuncInfo *func;
     const char *commutator; /* operator names, NULL if none */
     const char *negator;
+    OperatorMeaning means;
 } OperatorInfo;
 
 /* E_ORIGIN_IS_SHARED if the session has no one client address. */

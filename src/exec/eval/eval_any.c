@@ -6,7 +6,6 @@
 #include "exec/eval/eval.h"
 #include "exec/eval/value_set.h"
 
-#include "func/comparison.h"
 #include "types/array.h"
 
 /* Memory for longer arrays is released after each row, not with the batch. */
@@ -22,9 +21,9 @@ typedef struct AnyState {
     uint8_t *answers; /* by row: 1, 0, 2 = NULL */
 } AnyState;
 
-static bool is_operator(const Expr *expr, const char *name)
+static bool is_operator(const Expr *expr, CompareOp op)
 {
-    return expr->func.op && strcmp(operator_meaning(expr->func.op), name) == 0;
+    return expr->func.op && expr->func.op->means.compare == op;
 }
 
 /* One more comparison into the answer so far. */
@@ -74,7 +73,7 @@ static void any_write(Worker *worker, Eval *eval, const uint8_t *answers, uint32
 static bool suits_set(const Eval *eval)
 {
     return eval->call.func->args[0] == eval->call.func->args[1] &&
-           is_operator(eval->expr, eval->expr->func.all ? "<>" : "=");
+           is_operator(eval->expr, eval->expr->func.all ? COMPARE_NE : COMPARE_EQ);
 }
 
 static Status get_elements(Ctx *ctx, Scope *scope, const ArrayView *view, Datum **out)

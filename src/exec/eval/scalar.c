@@ -19,6 +19,7 @@ enum {
 };
 
 typedef enum IntegerOp {
+    NO_INTEGER_OP,
     ADD,
     SUBTRACT,
     MULTIPLY,
@@ -29,8 +30,7 @@ typedef enum IntegerOp {
     LESS,
     AT_MOST,
     GREATER,
-    AT_LEAST,
-    NO_INTEGER_OP
+    AT_LEAST
 } IntegerOp;
 
 struct Scalar {
@@ -513,17 +513,29 @@ static bool is_equals_any(const Expr *expr)
     const Expr *array = expr->args[1];
     SqlType type = expr->args[0]->type;
 
-    return op && op->oid < OID_USER_MIN && strcmp(op->name, "=") == 0 && !expr->func.all &&
+    return op && op->oid < OID_USER_MIN && op->means.compare == COMPARE_EQ && !expr->func.all &&
            (array->kind == EXPR_PARAM || array->kind == EXPR_CONST) &&
            (is_integer(type.oid) || type.oid == OID_TEXT || type.oid == OID_UUID) &&
            op->left == type.oid && op->right == type.oid &&
            type_info(array->type.oid)->element == type.oid;
 }
 
+static IntegerOp integer_op(OperatorMeaning means)
+{
+    static const IntegerOp comparisons[] = {
+        [COMPARE_EQ] = EQUAL,   [COMPARE_NE] = UNEQUAL, [COMPARE_LT] = LESS,
+        [COMPARE_LE] = AT_MOST, [COMPARE_GT] = GREATER, [COMPARE_GE] = AT_LEAST};
+    static const IntegerOp others[OPERATOR_KINDS] = {[OPERATOR_ADD] = ADD,
+                                                     [OPERATOR_SUBTRACT] = SUBTRACT,
+                                                     [OPERATOR_MULTIPLY] = MULTIPLY,
+                                                     [OPERATOR_DIVIDE] = DIVIDE,
+                                                     [OPERATOR_MODULO] = MODULO};
+
+    return means.compare != COMPARE_NONE ? comparisons[means.compare] : others[means.kind];
+}
+
 static void choose_func(Scalar *self)
 {
-    static const char *const names[NO_INTEGER_OP] = {"+",  "-", "*",  "/", "%", "=",
-                                                     "<>", "<", "<=", ">", ">="};
     const Expr *expr = self->expr;
 
     if (expr->func.info->kernel == NULL || expr->args_count > STACK_ARGS_MAX)
@@ -540,8 +552,7 @@ static void choose_func(Scalar *self)
     if (!expr->func.op || expr->args_count != 2 || !is_integer(expr->args[0]->type.oid) ||
         !is_integer(expr->args[1]->type.oid))
         return;
-    while (self->op < NO_INTEGER_OP && strcmp(names[self->op], expr->func.op->name) != 0)
-        self->op++;
+    self->op = integer_op(expr->func.op->means);
     if (self->op != NO_INTEGER_OP)
         self->run = run_integer;
 }

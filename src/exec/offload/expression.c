@@ -267,29 +267,33 @@ static bool compare(Generator *g, const char *op, Value a, Value b, Value *out)
 
 static bool generate_operator(Generator *g, const Expr *expr, Value *out)
 {
-    static const char *const comparisons[][2] = {{"=", "=="},  {"<>", "!="}, {"<", "<"},
-                                                 {"<=", "<="}, {">", ">"},   {">=", ">="}};
+    static const char *const comparisons[] = {
+        [COMPARE_EQ] = "==", [COMPARE_NE] = "!=", [COMPARE_LT] = "<",
+        [COMPARE_LE] = "<=", [COMPARE_GT] = ">",  [COMPARE_GE] = ">="};
+    static const char arithmetic[OPERATOR_KINDS] = {[OPERATOR_ADD] = '+',
+                                                    [OPERATOR_SUBTRACT] = '-',
+                                                    [OPERATOR_MULTIPLY] = '*',
+                                                    [OPERATOR_DIVIDE] = '/',
+                                                    [OPERATOR_MODULO] = '%'};
     const FuncInfo *info = expr->func.info;
     Value a, b;
 
     if (!expr->func.op || expr->func.op->func != info || info->is_routine || info->extension ||
         expr->args_count != 2)
         return false;
-    const char *name = expr->func.op->name;
+    OperatorMeaning means = expr->func.op->means;
     SqlType left = expr->args[0]->type, right = expr->args[1]->type;
     if (!are_comparable(left, right) || !generate_number(g, expr->args[0], &a) ||
         !generate_number(g, expr->args[1], &b))
         return false;
-    for (size_t i = 0; i < ARRAY_COUNT(comparisons); i++) {
-        if (strcmp(name, comparisons[i][0]) == 0)
-            return compare(g, comparisons[i][1], a, b, out);
-    }
-    if (name[1] || !strchr("+-*/%", name[0]))
+    if (means.compare != COMPARE_NONE)
+        return compare(g, comparisons[means.compare], a, b, out);
+    char sign = arithmetic[means.kind];
+    if (sign == 0)
         return false;
     if (is_exact(left) && is_exact(expr->type))
-        return exact_arithmetic(g, expr->type, name[0], a, b, out);
-    return is_float(left) && expr->type.oid == OID_FLOAT8 &&
-           float_arithmetic(g, name[0], a, b, out);
+        return exact_arithmetic(g, expr->type, sign, a, b, out);
+    return is_float(left) && expr->type.oid == OID_FLOAT8 && float_arithmetic(g, sign, a, b, out);
 }
 
 static bool generate_cast(Generator *g, const Expr *expr, Value *out)

@@ -172,9 +172,8 @@ static int64_t upper_bound(const Expr *condition, ColumnId column)
         condition->args_count != 2)
         return 0;
     const Expr *left = condition->args[0], *right = condition->args[1];
-    Str name = str_from(condition->func.op->name);
     if (left->kind != EXPR_COLUMN || left->column.id != column || right->kind != EXPR_CONST ||
-        right->constant.is_null || !(str_is(name, "<=") || str_is(name, "<") || str_is(name, "=")))
+        right->constant.is_null || !compare_bounds_above(condition->func.op->means.compare))
         return 0;
     return right->type.oid == OID_INT8   ? right->constant.int64
            : right->type.oid == OID_INT4 ? right->constant.int32

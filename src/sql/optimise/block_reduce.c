@@ -4,7 +4,6 @@
 // has few of the values (as unnesting makes them: one group for every possible value of what was
 // correlated). A semijoin below the aggregate with a copy of that relation computes only the groups
 // that are looked for; what magic sets do.
-#include "func/comparison.h"
 #include "sql/optimise/block.h"
 
 #define INPUT_ROWS_MIN 20000.0
@@ -79,7 +78,7 @@ static void reduce(Block *b, const GroupColumn *group, const BlockRel *by, const
     const OperatorInfo *op = operator_exact("=", column->type.oid, column->type.oid);
     Plan *join = plan_new(o->scope, PLAN_JOIN, 0);
 
-    if (op == NULL || !*operator_meaning(op) || made == NULL ||
+    if (op == NULL || op->means.compare != COMPARE_EQ || made == NULL ||
         group->input->type.oid != column->type.oid)
         return;
     Expr *equal = expr_new(o->scope, EXPR_FUNC, sql_type(OID_BOOL), 2);

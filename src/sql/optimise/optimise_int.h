@@ -61,20 +61,8 @@ static inline bool paths_are_forced(const Optimiser *o)
 
 // --- expressions (predicate.c) ---
 
-typedef enum CompareOp {
-    COMPARE_NONE,
-    COMPARE_EQ,
-    COMPARE_NE,
-    COMPARE_LT,
-    COMPARE_LE,
-    COMPARE_GT,
-    COMPARE_GE
-} CompareOp;
-
 /* Which comparison an expression is: an operator call with two arguments. */
 CompareOp predicate_compare(const Expr *expr);
-/* The same with its sides exchanged: a < b is b > a. */
-CompareOp compare_commute(CompareOp op);
 bool expr_is_column(const Expr *expr, ColumnId id);
 bool expr_is_true(const Expr *expr);
 /* Constant false or NULL: as a condition it lets nothing pass. */

@@ -122,9 +122,10 @@ static Expr *test_hash(const Pruning *p, Expr *value, const Partition *partition
 static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partition *partition)
 {
     const PartitionKey *key = p->level->key;
-    const char *op = test->func.op->name;
+    const char *name = test->func.op->name;
+    CompareOp op = test->func.op->means.compare;
     Scope *scope = p->o->scope;
-    bool is_point = strcmp(op, "=") == 0 && test->kind == EXPR_FUNC && key->columns_count == 1;
+    bool is_point = op == COMPARE_EQ && test->kind == EXPR_FUNC && key->columns_count == 1;
     ExprList parts = {0};
 
     if (key->strategy == PARTITION_HASH)
@@ -142,12 +143,13 @@ static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partitio
         return none->args[0] ? none : NULL;
     }
     for (uint32_t i = 0; key->strategy == PARTITION_LIST && i < partition->values_count; i++)
-        array_push(scope, &parts, test_bound(p, test, partition, i, op));
+        array_push(scope, &parts, test_bound(p, test, partition, i, name));
     if (key->strategy == PARTITION_LIST)
         return junction(scope, EXPR_OR, &parts);
-    if (strcmp(op, "=") == 0 || strcmp(op, "<") == 0 || strcmp(op, "<=") == 0)
-        array_push(scope, &parts, test_bound(p, test, partition, 0, op[0] == '=' ? "<=" : op));
-    if (strcmp(op, "=") == 0 || strcmp(op, ">") == 0 || strcmp(op, ">=") == 0)
+    if (compare_bounds_above(op))
+        array_push(scope, &parts,
+                   test_bound(p, test, partition, 0, op == COMPARE_EQ ? "<=" : name));
+    if (compare_bounds_below(op))
         array_push(scope, &parts,
                    test_bound(p, test, partition, key->columns_count,
                               key->columns_count == 1 ? ">" : ">="));
@@ -158,7 +160,7 @@ static Expr *guard_operator(const Pruning *p, ExprKind kind, const OperatorInfo 
                             Expr *right)
 {
     /* Under a nondeterministic collation, equality compares keys already. */
-    if (op && strcmp(op->name, "=") == 0 && collation_key_order(left).len == 0) {
+    if (op && op->means.compare == COMPARE_EQ && collation_key_order(left).len == 0) {
         left = in_key_order(p, left);
         right = in_key_order(p, right);
     }

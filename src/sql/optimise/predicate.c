@@ -2,36 +2,14 @@
 //
 // Small questions about expressions and small constructions of plan nodes that every pass needs.
 // The contract, and which thread may call, stands in the header.
-#include "func/comparison.h"
 #include "sql/optimise/optimise_int.h"
 
 CompareOp predicate_compare(const Expr *expr)
 {
-    static const struct {
-        const char *name;
-        CompareOp op;
-    } ops[] = {{"=", COMPARE_EQ},  {"<>", COMPARE_NE}, {"<", COMPARE_LT},
-               {"<=", COMPARE_LE}, {">", COMPARE_GT},  {">=", COMPARE_GE}};
-
-    if (expr->kind != EXPR_FUNC || expr->func.op == NULL || expr->args_count != 2 ||
-        expr->type.oid != OID_BOOL)
-        return COMPARE_NONE;
-    for (size_t i = 0; i < ARRAY_COUNT(ops); i++) {
-        if (strcmp(operator_meaning(expr->func.op), ops[i].name) == 0)
-            return ops[i].op;
-    }
-    return COMPARE_NONE;
-}
-
-CompareOp compare_commute(CompareOp op)
-{
-    switch (op) {
-    case COMPARE_LT: return COMPARE_GT;
-    case COMPARE_LE: return COMPARE_GE;
-    case COMPARE_GT: return COMPARE_LT;
-    case COMPARE_GE: return COMPARE_LE;
-    default: return op;
-    }
+    return expr->kind == EXPR_FUNC && expr->func.op && expr->args_count == 2 &&
+                   expr->type.oid == OID_BOOL
+               ? expr->func.op->means.compare
+               : COMPARE_NONE;
 }
 
 bool expr_is_column(const Expr *expr, ColumnId id)

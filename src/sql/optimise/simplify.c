@@ -8,7 +8,6 @@
 
 #include "base/hash.h"
 #include "catalog/types/collation.h"
-#include "func/comparison.h"
 #include "sql/plan/expr_cancel.h"
 #include "types/array.h"
 
@@ -332,7 +331,7 @@ static Expr *simplify_any(Optimiser *o, Expr *expr)
     const OperatorInfo *op = expr->func.op;
     ArrayView view;
 
-    if (expr->func.all || op == NULL || strcmp(operator_meaning(op), "=") != 0 ||
+    if (expr->func.all || op == NULL || op->means.compare != COMPARE_EQ ||
         array->kind != EXPR_CONST || array->constant.is_null)
         return expr;
     array_view(strview_str(&array->constant.string), &view);

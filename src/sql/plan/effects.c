@@ -3,7 +3,6 @@
 // Classifies expressions by their errors and side effects; see effects.h. Subqueries are not
 // entered: they are evaluated by plans of their own.
 #include "sql/plan/effects.h"
-#include "func/comparison.h"
 
 static bool cast_is_partial(Oid from, Oid to)
 {
@@ -16,7 +15,7 @@ static bool call_is_partial(const Expr *call)
 {
     const OperatorInfo *op = call->func.op;
 
-    if (op && (strcmp(op->name, "/") == 0 || strcmp(op->name, "%") == 0))
+    if (op && (op->means.kind == OPERATOR_DIVIDE || op->means.kind == OPERATOR_MODULO))
         return call->args[1]->kind != EXPR_CONST;
     return call->func.info->partial;
 }
@@ -74,7 +73,7 @@ bool subquery_is_hashable(const Expr *subquery)
     if (subquery->subquery.kind != SUBQUERY_ANY || subquery->args_count != 1)
         return false;
     const OperatorInfo *op = subquery->subquery.compare[0];
-    if (strcmp(operator_meaning(op), "=") != 0 || type_info(op->left)->category == 'P')
+    if (op->means.compare != COMPARE_EQ || type_info(op->left)->category == 'P')
         return false;
     return op->left == op->right || (is_integer(op->left) && is_integer(op->right));
 }

@@ -16,7 +16,6 @@ bool type_is_leakproof(Oid oid)
 
 static bool is_comparison(const Expr *expr)
 {
-    static const char *const names[] = {"=", "<>", "<", "<=", ">", ">="};
     const OperatorInfo *op = expr->func.op;
 
     if (op == NULL || expr->func.info->is_routine || !type_is_leakproof(expr->args[0]->type.oid))
@@ -24,11 +23,7 @@ static bool is_comparison(const Expr *expr)
     /* Converting between date and time types can overflow. */
     if (op->left != op->right && type_info(expr->args[0]->type.oid)->category == 'D')
         return false;
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        if (strcmp(op->name, names[i]) == 0)
-            return true;
-    }
-    return false;
+    return op->means.compare != COMPARE_NONE;
 }
 
 static bool is_widening(SqlType from, SqlType to)

@@ -2,7 +2,6 @@
 //
 // Tests with a syntax of their own: ANY and ALL over arrays, IN lists, BETWEEN, LIKE and its kin,
 // IS NULL, IS TRUE, IS DISTINCT FROM.
-#include "func/comparison.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
@@ -194,7 +193,7 @@ static Status in_of_one_type(Binder *b, Expr *left, Expr *const *items, uint32_t
 
     /* Rows may be of different types, which only their operator sees. */
     if (type == OID_INVALID || type == OID_RECORD ||
-        (type != OID_VARCHAR && (equals == NULL || !*operator_meaning(equals))))
+        (type != OID_VARCHAR && (equals == NULL || equals->means.compare != COMPARE_EQ)))
         goto done;
     for (uint32_t i = 0; i <= count; i++) {
         if (!bind_can_coerce(in->args[i]->type.oid, type, CAST_IMPLICIT))

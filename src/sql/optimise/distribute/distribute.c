@@ -69,7 +69,7 @@ static Expr *filtered_value(const ScanPlan *scan, ColumnId id)
     for (uint32_t i = 0; id && i < scan->filters.count; i++) {
         const Expr *filter = scan->filters.data[i];
         if (filter->kind != EXPR_FUNC || !filter->func.op ||
-            strcmp(filter->func.op->name, "=") != 0 ||
+            filter->func.op->means.compare != COMPARE_EQ ||
             !shard_key_types_match(filter->args[0]->type, filter->args[1]->type))
             continue;
         for (int side = 0; side < 2; side++) {

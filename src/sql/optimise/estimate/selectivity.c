@@ -6,7 +6,6 @@
 #include "sql/optimise/optimise_int.h"
 
 #include "catalog/row_stamp.h"
-#include "func/comparison.h"
 #include "sql/optimise/estimate/common_value.h"
 #include "types/compare.h"
 #include "types/numeric.h"
@@ -380,24 +379,22 @@ static double in_share(Optimiser *o, const Expr *cond)
 
 static double call_share(const Expr *cond)
 {
-    const char *name = cond->func.op ? operator_meaning(cond->func.op) : "";
-    bool negated = name[0] == '!';
+    OperatorMeaning means = cond->func.op ? cond->func.op->means : (OperatorMeaning){0};
+    bool is_like = means.kind == OPERATOR_LIKE || means.kind == OPERATOR_ILIKE;
     double share = SHARE_LIKE;
 
-    if (strcmp(name, "@@") == 0 || strcmp(name, "@>") == 0 || strcmp(name, "<@") == 0 ||
-        strcmp(name, "&&") == 0)
+    if (means.kind == OPERATOR_SEARCH)
         return SHARE_SEARCH;
-    if (negated)
-        name++;
-    if (strcmp(name, "~~") != 0 && strcmp(name, "~~*") != 0 && strcmp(name, "~") != 0)
+    if (!is_like && means.kind != OPERATOR_REGEX)
         return SHARE_UNKNOWN;
     const Expr *pattern = cond->args[1];
-    if (pattern->kind == EXPR_CONST && !pattern->constant.is_null && name[1] == '~') {
+    if (pattern->kind == EXPR_CONST && !pattern->constant.is_null && is_like &&
+        cond->kind == EXPR_FUNC && type_info(pattern->type.oid)->category == 'S') {
         Str text = strview_str(&pattern->constant.string);
         if (text.len && text.ptr[0] != '%' && text.ptr[0] != '_')
             share = SHARE_PREFIX;
     }
-    return negated ? 1 - share : share;
+    return means.is_negated ? 1 - share : share;
 }
 
 /* Under a policy: only of large tables and in coarse steps, so that it tells nothing of one row. */

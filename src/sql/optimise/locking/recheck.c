@@ -5,7 +5,6 @@
 // the steps whose results nobody reads, and carries the columns of the others up to the lock.
 #include "sql/optimise/locking/locking.h"
 
-#include "func/comparison.h"
 #include "sql/plan/ctid.h"
 #include "sql/plan/effects.h"
 
@@ -95,7 +94,7 @@ static bool is_uncorrelated(const Expr *expr)
 
 static bool is_equal_sign(const OperatorInfo *op)
 {
-    return str_is(str_from(operator_meaning(op)), "=");
+    return op->means.compare == COMPARE_EQ;
 }
 
 /* The operand of `x IN (subquery)` or `x = (subquery)`, if it is a column; else NULL. */

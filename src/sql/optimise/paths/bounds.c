@@ -269,7 +269,7 @@ static bool match_in(Match *m, const Expr *in)
 static bool match_array(Match *m, const Expr *any)
 {
     if (any->kind != EXPR_ANY || any->func.all || any->func.op == NULL ||
-        strcmp(any->func.op->name, "=") != 0 || !is_part(m, any->args[0]) ||
+        any->func.op->means.compare != COMPARE_EQ || !is_part(m, any->args[0]) ||
         !may_replace_filter(m->s, any->args[1]))
         return false;
     Oid element = array_element_type(any->args[1]->type).oid, key = m->type.oid;
@@ -310,9 +310,11 @@ static bool match_end(Match *m, const Expr *conjunct)
 static bool match_prefix(Match *m, const Expr *call)
 {
     static const struct {
-        const char *name;
+        OperatorKind op;
         PrefixKind kind;
-    } tests[] = {{"~~", PREFIX_LIKE}, {"~", PREFIX_REGEX}, {"^@", PREFIX_PLAIN}};
+    } tests[] = {{OPERATOR_LIKE, PREFIX_LIKE},
+                 {OPERATOR_REGEX, PREFIX_REGEX},
+                 {OPERATOR_STARTS_WITH, PREFIX_PLAIN}};
 
     if (call->kind != EXPR_FUNC || call->args_count != 2 || call->func.info->is_routine ||
         !(is_text(m->type.oid) || m->type.oid == OID_BPCHAR) || !is_text(call->args[1]->type.oid) ||
@@ -322,7 +324,7 @@ static bool match_prefix(Match *m, const Expr *call)
     Expr *pattern = call->args[1];
     for (size_t i = 0; i < ARRAY_COUNT(tests); i++) {
         if (call->func.op
-                ? strcmp(call->func.op->name, tests[i].name) != 0
+                ? call->func.op->means.kind != tests[i].op || call->func.op->means.is_negated
                 : call->func.info->known != KNOWN_STARTS_WITH || tests[i].kind != PREFIX_PLAIN)
             continue;
         if (pattern->kind == EXPR_CONST &&
@@ -410,7 +412,8 @@ static Expr *wanted_ctids(const Match *m, const Expr *conjunct)
                          conjunct->args_count - 1);
         memcpy(value->args, conjunct->args + 1, value->args_count * sizeof(Expr *));
     } else if (is_first && conjunct->kind == EXPR_ANY) {
-        if (!conjunct->func.all && conjunct->func.op && strcmp(conjunct->func.op->name, "=") == 0)
+        if (!conjunct->func.all && conjunct->func.op &&
+            conjunct->func.op->means.compare == COMPARE_EQ)
             value = conjunct->args[1];
     } else if ((is_first || ctid_is_of_scan(conjunct->args[1], scan)) &&
                predicate_compare(conjunct) == COMPARE_EQ) {

@@ -6,7 +6,6 @@
 // other scalar subquery is a single join, which fails on a second match. Uncorrelated subqueries
 // stay, but for IN: they are evaluated once. What cannot be unnested stays too: the executor runs
 // it row by row.
-#include "func/comparison.h"
 #include "sql/optimise/unnest/unnest_int.h"
 #include "sql/plan/row_order.h"
 
@@ -123,7 +122,7 @@ static bool sides_not_null(Unnest *u, const Expr *subquery)
 static bool compares_equal(const Expr *subquery)
 {
     for (uint32_t i = 0; i < subquery->args_count; i++) {
-        if (strcmp(operator_meaning(subquery->subquery.compare[i]), "=") != 0)
+        if (subquery->subquery.compare[i]->means.compare != COMPARE_EQ)
             return false;
     }
     return true;
