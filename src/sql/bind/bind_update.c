@@ -253,6 +253,7 @@ Status bind_update(Binder *b, const AstUpdate *ast, BoundQuery *out)
     ChangedTable target;
     Level *level = scope_new(b->scope, Level);
     Plan *child = NULL;
+    Expr *where = NULL;
 
     level_init(level, NULL);
     level->ctes = b->ctes_around;
@@ -263,11 +264,12 @@ Status bind_update(Binder *b, const AstUpdate *ast, BoundQuery *out)
     TRY(bind_target_table(b, ast->table, "update", &ast->set, &target.table, &target.view));
     TRY(bind_sources(b, level, ast->table, &target, &ast->from, &child));
     if (ast->where) {
-        Expr *where;
         TRY(bind_condition(b, level, CLAUSE_WHERE, ast->where, "WHERE", &where));
         child = bind_filter(b, child, where);
     }
     TRY(bind_update_plan(b, ast, level, &target, child, out));
+    ASSERT(out->plan->kind == PLAN_MODIFY);
+    out->plan->modify.cursor_key = bind_cursor_check(b, ast->where, where);
     bind_view_privileges(b, target.view, &ast->set);
     if (ast->with)
         out->plan = bind_with_wrap(b, level, ast->with, out->plan);
@@ -298,6 +300,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
         TRY(bind_condition(b, level, CLAUSE_WHERE, ast->where, "WHERE", &where));
     child = bind_filter(b, child, where);
     plan->modify.kind = MODIFY_DELETE;
+    plan->modify.cursor_key = bind_cursor_check(b, ast->where, where);
     plan->modify.table = table;
     plan->modify.new_columns = scope_new_array(b->scope, ColumnId, table->columns_count + 1);
     for (uint32_t i = 0; i < table->columns_count; i++)

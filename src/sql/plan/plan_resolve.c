@@ -272,25 +272,10 @@ static void resolve_exprs(Resolver *r, Plan *plan, const Visible *index)
     }
 }
 
-static bool note_cursor_key(void *modify, Expr *expr)
-{
-    if (expr->kind == EXPR_FUNC && expr->func.info == &cursor_key_func)
-        ((ModifyPlan *)modify)->cursor_key = expr;
-    return true;
-}
-
-static void search_cursor_key(void *modify, Expr **expr)
-{
-    if ((*expr)->kind != EXPR_COLUMN)
-        expr_walk(*expr, note_cursor_key, modify);
-}
-
 /* Once for the plan, since an execution may build only one of a thousand partitions. */
 static void survey_source(ModifyPlan *modify, Plan *source)
 {
     modify->has_join |= source->kind == PLAN_JOIN;
-    if (!modify->cursor_key)
-        plan_each_expr(source, search_cursor_key, modify);
     for (int i = 0; i < 2 && source->children[i]; i++)
         survey_source(modify, source->children[i]);
 }

@@ -72,3 +72,21 @@ Status bind_current_of(Binder *b, const Level *level, const AstCurrentOf *ast, E
     b->runs_routines = true;
     return bind_over_values(b, sql, &values, out);
 }
+
+static bool find_key_call(void *found, Expr *expr)
+{
+    if (expr->kind == EXPR_FUNC && expr->func.info == &cursor_key_func)
+        *(Expr **)found = expr;
+    return true;
+}
+
+const Expr *bind_cursor_check(Binder *b, const AstNode *where, Expr *bound)
+{
+    Expr *call = NULL;
+
+    if (where == NULL || where->kind != AST_CURRENT_OF)
+        return NULL;
+    expr_walk(bound, find_key_call, &call);
+    ASSERT(call != NULL);
+    return expr_copy(b->scope, call);
+}

@@ -18,6 +18,9 @@ void bind_reproject(Binder *b, Level *level, const TargetList *targets, BoundQue
 
 /* The condition for the first item of the level. */
 Status bind_current_of(Binder *b, const Level *level, const AstCurrentOf *ast, Expr **out);
+/* ModifyPlan.cursor_key for a bound WHERE clause. A copy, since the optimiser may drop the clause.
+ */
+const Expr *bind_cursor_check(Binder *b, const AstNode *where, Expr *bound);
 /* rank(...) WITHIN GROUP (...) and its three siblings; 42809 for another function. */
 Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
 /* Turns (a, b) op ANY (SELECT x, y) into true = ANY (SELECT (a, b) op (x, y)); ALL likewise. */
