@@ -2,7 +2,9 @@
 # A ctid does not match a row that has changed while the statement waited for it.
 setup
     CREATE TABLE job (id int PRIMARY KEY, state text);
-    INSERT INTO job VALUES (1, 'new')
+    INSERT INTO job VALUES (1, 'new');
+    CREATE TABLE picked (id int PRIMARY KEY, at tid);
+    INSERT INTO picked SELECT id, ctid FROM job
 check
     SELECT * FROM job
 session a
@@ -16,6 +18,9 @@ session b
     b5  DELETE FROM job WHERE EXISTS (SELECT FROM (SELECT ctid AS at FROM job WHERE state = 'new' LIMIT 10) s WHERE at = job.ctid)
     b6  DELETE FROM job WHERE id < 0 OR ctid::text IN (SELECT ctid::text FROM job WHERE state = 'new')
     b7  MERGE INTO job USING (SELECT ctid AS at FROM job WHERE state = 'new' LIMIT 10) s ON at = job.ctid WHEN MATCHED THEN DELETE
+    b8  DELETE FROM job USING picked WHERE job.ctid = at
+    b9  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN DELETE FROM job WHERE ctid = at; END'
+    b0  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN DELETE FROM job WHERE id = 1 AND ctid = at; END'
     bc  COMMIT
 run a1 b1 ac bc
 read committed
@@ -170,3 +175,69 @@ optimistic repeatable read, serializable
     ac COMMIT
     bc ERROR 40001
     check 1 a
+
+run a1 b8 ac bc
+read committed
+    a1 UPDATE 1
+    b8 waits
+    ac COMMIT
+    b8 DELETE 0
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b8 waits
+    ac COMMIT
+    b8 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b8 DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1 a
+
+run a1 b9 ac bc
+read committed
+    a1 UPDATE 1
+    b9 waits
+    ac COMMIT
+    b9 DO
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b9 waits
+    ac COMMIT
+    b9 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b9 DO
+    ac ERROR 40001
+    bc COMMIT
+    check no rows
+
+run a1 b0 ac bc
+read committed
+    a1 UPDATE 1
+    b0 waits
+    ac COMMIT
+    b0 DO
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    b0 waits
+    ac COMMIT
+    b0 ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    b0 DO
+    ac ERROR 40001
+    bc COMMIT
+    check no rows

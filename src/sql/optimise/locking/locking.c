@@ -6,11 +6,13 @@
 #include "sql/optimise/locking/locking.h"
 
 #include "catalog/table_shards.h"
+#include "sql/plan/ctid.h"
 
 // --- statements about one row -------------------------------------------------------------------
 
 typedef struct Effects {
     bool has_subquery, is_volatile;
+    bool has_ctid; /* only a recheck can tell that it named an older version of the row */
 } Effects;
 
 static bool note_effect(void *arg, Expr *expr)
@@ -19,6 +21,7 @@ static bool note_effect(void *arg, Expr *expr)
 
     effects->has_subquery |= expr->kind == EXPR_SUBQUERY;
     effects->is_volatile |= expr->kind == EXPR_FUNC && expr->func.info->volatility == VOLATILE;
+    effects->has_ctid |= ctid_is_call(expr);
     return true;
 }
 
@@ -92,7 +95,7 @@ static bool may_run_again(Plan *plan)
 
     for (;; plan = plan->children[0]) {
         plan_each_expr(plan, note_effects, &effects);
-        if (effects.has_subquery || (effects.is_volatile && !inserts))
+        if (effects.has_subquery || ((effects.is_volatile || effects.has_ctid) && !inserts))
             return false;
         switch (plan->kind) {
         case PLAN_VALUES:
@@ -142,6 +145,60 @@ static void note_effects_below(Plan *plan, Effects *effects)
     }
 }
 
+typedef struct CtidUse {
+    const Expr *first;
+    bool has_second; /* of another scan */
+    bool meets_value;
+} CtidUse;
+
+static void note_ctids(CtidUse *use, Plan *plan);
+
+static bool is_given(Expr *expr)
+{
+    bool has_column = false;
+
+    expr_walk(expr, find_column, &has_column);
+    return !has_column && !expr_has_subquery(expr);
+}
+
+static bool note_ctid(void *arg, Expr *expr)
+{
+    CtidUse *use = arg;
+
+    if (expr->kind == EXPR_SUBQUERY)
+        note_ctids(use, expr->subquery.plan);
+    if (ctid_is_call(expr)) {
+        use->first = use->first ? use->first : expr;
+        use->has_second |= !expr_equal(use->first, expr);
+    }
+    for (int side = 0; side < 2 && expr->args_count >= 2; side++)
+        use->meets_value |=
+            ctid_is_call(expr_uncast(expr->args[side])) && is_given(expr->args[!side]);
+    return true;
+}
+
+static void note_ctids_in(void *use, Expr **expr)
+{
+    expr_walk(*expr, note_ctid, use);
+}
+
+static void note_ctids(CtidUse *use, Plan *plan)
+{
+    plan_each_expr(plan, note_ctids_in, use);
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        note_ctids(use, plan->children[i]);
+}
+
+/* Whether ctids come from an earlier statement. One that selects them itself, as a deletion in
+   batches does, selects anew when it runs again. */
+static bool is_given_ctids(Plan *source)
+{
+    CtidUse use = {0};
+
+    note_ctids(&use, source);
+    return use.first && (use.meets_value || !use.has_second);
+}
+
 static bool reaches_shards(const Optimiser *o)
 {
     for (uint32_t i = 0; i < o->statement->tables_count; i++) {
@@ -152,7 +209,7 @@ static bool reaches_shards(const Optimiser *o)
     return false;
 }
 
-/* A recheck locks the rows of a shard one by one, so only side effects are worth it there. */
+/* A recheck locks the rows of a shard one by one, so there it is planned only where it must be. */
 static void plan_modify(Walk *walk, Plan *plan)
 {
     ModifyPlan *modify = &plan->modify;
@@ -165,7 +222,8 @@ static void plan_modify(Walk *walk, Plan *plan)
         return;
     if (reaches_shards(walk->o)) {
         note_effects_below(plan, &effects);
-        if (!effects.is_volatile && !modify_has_before_row(modify))
+        if (!effects.is_volatile && !modify_has_before_row(modify) &&
+            !(effects.has_ctid && is_given_ctids(plan->children[0])))
             return;
     }
     uint32_t key_at = modify_old_row_at(modify) + modify->table->columns_count;
