@@ -60,6 +60,7 @@ typedef struct MemberValues {
     bool unique;
     /* The others by segment: their share of the rows, and how many values they are. */
     double rows_in[CLASS_SEGMENTS], values_in[CLASS_SEGMENTS];
+    bool is_narrowed; /* by a condition on the column alone */
 } MemberValues;
 
 typedef struct ClassValues {

@@ -280,17 +280,24 @@ static void describe_member(Block *b, EqualClass *class, uint32_t at)
     spread_rest(b, m, &class->values, member);
 }
 
-/* No segment has more values than a key has there. */
+/* No segment has more values than a key has there. A condition on the key, such as `id = ANY ($1)`,
+   says nothing of a member that it has not reached. */
 static void limit_values(ClassValues *values, uint32_t count)
 {
     for (uint32_t at = 0; at < values->segments; at++) {
-        double most = INFINITY;
+        double of_any = INFINITY, of_whole = INFINITY;
         for (uint32_t i = 0; i < count; i++) {
-            if (values->members[i].unique)
-                most = MIN(most, values->members[i].values_in[at]);
+            const MemberValues *key = &values->members[i];
+            if (key->unique)
+                of_any = MIN(of_any, key->values_in[at]);
+            if (key->unique && !key->is_narrowed)
+                of_whole = MIN(of_whole, key->values_in[at]);
         }
-        for (uint32_t i = 0; i < count; i++)
-            values->members[i].values_in[at] = MIN(values->members[i].values_in[at], most);
+        for (uint32_t i = 0; i < count; i++) {
+            MemberValues *member = &values->members[i];
+            member->values_in[at] =
+                MIN(member->values_in[at], member->is_narrowed ? of_any : of_whole);
+        }
     }
 }
 
@@ -328,6 +335,7 @@ void class_describe(Block *b, EqualClass *class)
     for (uint32_t i = 0; i < count; i++) {
         ClassMember *member = &class->members.data[i];
         double own = own_share(b, member);
+        values->members[i].is_narrowed = own < 1;
         values->narrowed |= own < 1;
         member->distinct = MAX(MIN(member->distinct, domain) * own, 1);
     }
