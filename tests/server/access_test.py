@@ -155,6 +155,49 @@ def test_a_computed_value_passes_a_policy_and_reveals_nothing(program):
             expect(hidden == absent, f"{value}: {hidden} for a hidden row, {absent} for none")
 
 
+def test_extremes_under_a_policy_with_members_read_few_rows(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(SKEWED)
+        for call in "max(id)", "min(at)", "max(at)":
+            wanted = c.value(f"SELECT {call} FROM o WHERE org = 1")
+            c.rows("SELECT pg_stat_reset(); SET ROLE app")
+            found = c.value(f"SELECT {call} FROM o")
+            read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+            expect(found == wanted and read < 2000, f"{call} is {found}, from {read} rows")
+
+
+def test_a_locking_subquery_finds_its_rows_through_an_index(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows("""CREATE TABLE j (org int, id int, state text, PRIMARY KEY (org, id)); CREATE INDEX ON j (id); CREATE INDEX ON j (state, id);
+            INSERT INTO j SELECT CASE WHEN g % 4 > 0 THEN 1 ELSE g % 160 END, g, 'new' FROM generate_series(1, 40000) g;
+            CREATE TABLE p (LIKE j INCLUDING ALL) PARTITION BY HASH (id); CREATE TABLE up (LIKE j INCLUDING ALL);
+            CREATE TABLE p0 PARTITION OF p FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+            CREATE TABLE p1 PARTITION OF p FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+            CREATE TABLE down (LIKE j INCLUDING ALL); ALTER TABLE down INHERIT up; INSERT INTO p TABLE j; INSERT INTO down TABLE j;
+            CREATE TABLE member AS SELECT 1 AS org; CREATE ROLE app; GRANT ALL ON j, p, up, member TO app; ANALYZE;
+            ALTER TABLE j ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON j USING (org IN (TABLE member));
+            ALTER TABLE p ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON p USING (org = 1)""")
+        for table in "j", "p", "up":
+            first = f"FROM {table} WHERE state = 'new' ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED"
+            for job, rest in (("1", f"WHERE id = (SELECT id {first})"), ("2", f"WHERE id = ANY (ARRAY(SELECT id {first}))"),
+                              ("3", f"FROM member m WHERE m.org = t.org AND id = (SELECT id {first})")):
+                sql = f"UPDATE {table} t SET state = 'taken' {rest} RETURNING id"
+                c.rows("SELECT pg_stat_reset(); SET ROLE app")
+                found, plan = [row[0] for row in c.rows(sql)], [row[0] for row in c.rows(f"EXPLAIN {sql}")]
+                read = int(c.value("RESET ROLE; SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"))
+                expect(found == [job] and read < 1000, "\n".join([f"{found} from {read} rows: {sql}", *plan]))
+
+
+def test_estimates_follow_conditions_on_keys_and_single_values(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows("""CREATE TABLE one (id int PRIMARY KEY); INSERT INTO one SELECT generate_series(0, 999);
+            CREATE TABLE many AS SELECT g % 1000 AS k FROM generate_series(1, 40000) g; ANALYZE""")
+        for rest, rows in (("JOIN one ON id = k WHERE id = (SELECT 777)", 40), ("JOIN one ON id = k WHERE id % 100 = 0", 400),
+                           ("WHERE k BETWEEN 777 AND 777", 40)):
+            top = c.rows(f"EXPLAIN SELECT k FROM many {rest}")[0][0]
+            expect(rows / 4 <= int(top.split("rows=")[1].split()[0]) <= rows * 4, f"{rest}: {top}")
+
+
 def test_a_setting_that_changes_under_a_cursor_reveals_nothing(program):
     with Server(program) as server, Client(server) as c:
         c.rows(SKEWED + """; CREATE VIEW v WITH (security_barrier) AS SELECT o, at FROM line WHERE md5(note) > '' AND abs(o) < 9000;

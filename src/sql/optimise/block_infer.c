@@ -233,11 +233,24 @@ static bool is_late(Block *b, Expr *cond)
     return use.found || expr_is_volatile(cond);
 }
 
+/* As `id = (SELECT … FOR UPDATE)`: the subquery runs once, and an index may find the rows. */
+static bool picks_rows_once(Block *b, Expr *cond, RelMask mask)
+{
+    OuterUse use = {.b = b};
+    bool is_equality = predicate_compare(cond) == COMPARE_EQ ||
+                       (cond->kind == EXPR_ANY && !cond->func.all && cond->func.op &&
+                        cond->func.op->means.compare == COMPARE_EQ);
+
+    expr_walk(cond, find_correlated, &use);
+    return is_equality && !use.found && !expr_varies(cond) && __builtin_popcountll(mask) == 1 &&
+           b->rels[__builtin_ctzll(mask)].op == JOIN_INNER;
+}
+
 static void place_condition(Block *b, Expr *cond)
 {
     RelMask mask = block_mask(b, cond);
 
-    if (is_late(b, cond) && b->rels_count > 1) {
+    if (is_late(b, cond) && b->rels_count > 1 && !picks_rows_once(b, cond, mask)) {
         array_push(b->o->scope, &b->late, cond);
         return;
     }

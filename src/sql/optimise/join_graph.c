@@ -47,10 +47,21 @@ static double outer_distinct(const Block *b, const Expr *outer)
                 : distinct;
 }
 
+/* A policy's table of members may name the largest tenant. 0 for any other join. */
+static double member_share(const Block *b, const BlockRel *rel, const Expr *outer)
+{
+    const ColumnOrigin *origin =
+        outer->kind == EXPR_COLUMN ? column_origin(b->o, outer->column.id) : NULL;
+
+    return rel->op == JOIN_SEMI && rel->conds.count == 1 && origin && origin->hidden_skew > 1
+               ? tenant_share(origin)
+               : 0;
+}
+
 static void count_matches(Block *b, BlockRel *rel)
 {
     IdSet own = idset_of_plan(b->o->scope, rel->plan), matched = {0};
-    double share = 1, passing = 1;
+    double share = 1, passing = 1, least = 0;
     bool has_others = false;
 
     for (uint32_t i = 0; i < rel->conds.count; i++) {
@@ -61,11 +72,12 @@ static void count_matches(Block *b, BlockRel *rel)
             continue;
         }
         share /= MAX(expr_distinct(b->o, inner, rel->rows), outer_distinct(b, outer));
+        least = member_share(b, rel, outer);
         if (inner->kind == EXPR_COLUMN)
             idset_add(b->o->scope, &matched, inner->column.id);
     }
     double most = plan_is_unique(b->o, rel->plan, &matched) ? 1 : INFINITY;
-    rel->matches = MIN(rel->rows * share * passing, most);
+    rel->matches = MIN(MAX(rel->rows * share * passing, least), most);
     rel->tested = has_others ? MIN(rel->rows * share, most) : 0;
 }
 

@@ -183,6 +183,9 @@ double expr_distinct(Optimiser *o, const Expr *expr, double rows);
 /* The share of rows that pass. */
 double selectivity_of(Optimiser *o, const Expr *condition);
 double selectivity_of_list(Optimiser *o, const ExprList *conditions);
+/* Of a computed value under a policy, which is usually the session's tenant. One plan serves the
+   average tenant and the largest, so it takes their geometric mean, in coarse steps. */
+double tenant_share(const ColumnOrigin *origin);
 
 /* What a condition does to the rows that ANALYZE kept of its table (sample.c). */
 typedef struct SampleShare {

@@ -6,6 +6,7 @@
 // order.
 #include "sql/optimise/block.h"
 #include "sql/optimise/model_filter.h"
+#include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/probe.h"
 
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count)
@@ -45,6 +46,8 @@ static Status push_relations(Block *b, bool *empty)
         TRY(push_conditions(b->o, &rel->plan, &rel->local));
         rel->rows = rel->plan->rows_estimate;
         rel->cost = rel->plan->cost;
+        if (b->rels_count > 1 && rel->plan->kind != PLAN_SCAN)
+            rel->cost += early_tenant_doubt(b->o, rel->plan);
         rel->base_rows = rows_before_conditions(b->o, rel->plan);
         if (plan_is_empty(rel->plan) && (rel->op == JOIN_INNER || rel->op == JOIN_SEMI))
             *empty = true;

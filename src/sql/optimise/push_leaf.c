@@ -30,13 +30,13 @@ static void push_all_below(LeafPush *p, const ExprList *conds)
     }
 }
 
-/* A union of partitions, or a projection within one. */
-static bool is_of_partitions(const Plan *plan)
+/* A table with its partitions, children or policies, or a projection of one. */
+static bool is_of_table(const Plan *plan)
 {
     while (plan->kind == PLAN_PROJECT && !node_is_volatile(plan) && !node_is_partial(plan))
         plan = plan->children[0];
-    return plan->kind == PLAN_SCAN ? plan->scan.partition != NULL
-                                   : plan->kind == PLAN_SETOP && plan->setop.of_partitions;
+    return plan->kind == PLAN_SCAN || (plan->kind == PLAN_SETOP && plan->setop.of_partitions) ||
+           (plan->kind == PLAN_LIMIT && plan->limit.is_barrier);
 }
 
 /* Columns given under other names or computed: conditions in terms of what is below. `pure`: the
@@ -51,7 +51,7 @@ static void push_substituted(LeafPush *p, const ExprList *conds, const U64Map *m
         Expr *cond = conds->data[i];
         IdSet used = idset_of_expr(p->o->scope, cond);
         /* Partitions share the one run of a locking subquery. */
-        bool moves = !expr_is_volatile(cond) || (!expr_varies(cond) && is_of_partitions(p->plan));
+        bool moves = !expr_is_volatile(cond) || (!expr_varies(cond) && is_of_table(p->plan));
         if (moves && !idset_overlaps(&used, &fixed))
             array_push(p->o->scope, &p->below[child], expr_substitute(p->o, cond, map));
         else if (child == 0)

@@ -57,12 +57,12 @@ static bool find_row_dependence(void *found, Expr *expr)
     return true;
 }
 
-static bool is_same_for_all_rows(const Expr *expr)
+static bool depends_on_row(const Expr *expr)
 {
     bool found = false;
 
     expr_walk((Expr *)expr, find_row_dependence, &found);
-    return !found && !expr_is_volatile(expr);
+    return found;
 }
 
 static bool is_safe(const Expr *expr, bool allows_values)
@@ -92,7 +92,7 @@ static bool is_safe(const Expr *expr, bool allows_values)
     }
     for (uint32_t i = 0; is_known && i < expr->args_count; i++)
         is_known = is_safe(expr->args[i], allows_values);
-    return is_known || (allows_values && is_same_for_all_rows(expr));
+    return is_known || (allows_values && !depends_on_row(expr) && !expr_is_volatile(expr));
 }
 
 bool expr_is_leakproof(const Expr *expr)
@@ -126,7 +126,8 @@ static void check_steady_plan(Steadiness *s, Plan *plan)
 }
 
 /* A routine could tell that it is called again. A setting can change within the statement, or
-   between two fetches; but a subquery has its result before the first row is fetched. */
+   between two fetches; but a subquery has its result before the first row is fetched. One that
+   locks rows is steady, because its copies share one run. */
 static bool find_unsteady(void *arg, Expr *expr)
 {
     Steadiness *s = arg;
@@ -137,7 +138,7 @@ static bool find_unsteady(void *arg, Expr *expr)
         s->depth--;
     } else if (expr->kind == EXPR_FUNC) {
         s->is_unsteady |=
-            expr->func.info->is_routine ||
+            expr->func.info->is_routine || expr->func.info->volatility == VOLATILE ||
             (expr->func.info->is_session_constant && (s->depth == 0 || s->may_change_settings));
     }
     return true;
@@ -152,8 +153,8 @@ Expr *leakproof_but_for_value(const Expr *condition, bool may_change_settings)
         Steadiness steadiness = {.may_change_settings = may_change_settings};
 
         expr_walk(value, find_unsteady, &steadiness);
-        if (!steadiness.is_unsteady && is_same_for_all_rows(value) &&
-            !is_same_for_all_rows(condition) && is_safe(condition->args[!side], false))
+        if (!steadiness.is_unsteady && !depends_on_row(value) && depends_on_row(condition) &&
+            is_safe(condition->args[!side], false))
             return value;
     }
     return NULL;

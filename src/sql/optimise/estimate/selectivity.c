@@ -211,6 +211,18 @@ static double range_by_width(const ColumnOrigin *origin, const Range *r, double 
     return MIN(share, (high - low + 1) / origin->distinct);
 }
 
+/* A histogram gives a single value no width, but BETWEEN holds that value's rows at least. */
+static double least_share(const ColumnOrigin *origin, const Range *r)
+{
+    double row = 1 / MAX(origin->size->rows, 1);
+    int order;
+    bool holds_end = r->high_inclusive &&
+                     estimate_datum_order(&r->low->constant, &r->high->constant, &order) &&
+                     (order < 0 || (order == 0 && r->low_inclusive));
+
+    return holds_end ? MAX(row, equal_share(origin, &r->high->constant)) : row;
+}
+
 static double range_share(Optimiser *o, const Range *r)
 {
     const ColumnOrigin *origin = column_origin(o, r->id);
@@ -222,7 +234,7 @@ static double range_share(Optimiser *o, const Range *r)
     if (r->low && r->high && r->low->kind == EXPR_CONST && r->high->kind == EXPR_CONST &&
         below_share(s, &r->low->constant, !r->low_inclusive, &low) &&
         below_share(s, &r->high->constant, r->high_inclusive, &high))
-        return clamp_share(MAX(high - low, 1 / MAX(origin->size->rows, 1)));
+        return clamp_share(MAX(high - low, least_share(origin, r)));
     return clamp_share(one_sided(s, r, range_without_statistics(r)));
 }
 
@@ -283,9 +295,7 @@ static bool as_bound(Optimiser *o, const Expr *cond, Range *out)
 
 // --- conditions --------------------------------------------------------------------------------
 
-/* Of a computed value under a policy, which is usually the session's tenant. One plan serves the
-   average tenant and the largest, so it takes their geometric mean, in coarse steps. */
-static double tenant_share(const ColumnOrigin *origin)
+double tenant_share(const ColumnOrigin *origin)
 {
     double factor =
         origin->size->rows < HIDDEN_ROWS_MIN ? 1 : exp2(floor(log2(origin->hidden_skew) / 2));

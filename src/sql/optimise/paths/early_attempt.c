@@ -27,6 +27,8 @@
 #define SKEW_FACTOR         20.0
 #define SKEW_READ_FACTOR    10.0
 #define GUESS_ROWS_MIN      1000.0
+/* A few milliseconds: what look-ups may waste for a tenant that turns out to be small. */
+#define TENANT_DOUBT_MAX    4000.0
 /* Of a join that may reject all rows. Below it, a second plan is not worth its planning. */
 #define RUINOUS_COST        1e7
 #define ATTEMPT_ROWS_MAX    10000.0
@@ -71,13 +73,25 @@ static void take_inventory(Inventory *all, const Plan *plan)
     }
 }
 
+double early_tenant_doubt(Optimiser *o, const Plan *plan)
+{
+    Inventory all = {.o = o};
+
+    if (plan->rows_estimate < GUESS_ROWS_MIN)
+        return 0;
+    take_inventory(&all, plan);
+    if (!all.is_protected || !(all.is_skewed || all.is_remote))
+        return 0;
+    double each = all.is_remote ? COST_REMOTE_ROW : SKEW_READ_FACTOR * COST_SCAN_ROW;
+    return MIN(plan->rows_estimate * each, TENANT_DOUBT_MAX);
+}
+
 static double least_work(const Inventory *all, const Goal *goal)
 {
     return goal->rows * all->relations * WORK_OF_ROW + all->scans * WORK_OF_SCAN;
 }
 
-/* Whether a copy of the plan may run before it. */
-static bool can_repeat(const Plan *plan)
+bool early_can_repeat(const Plan *plan)
 {
     if (plan == NULL)
         return true;
@@ -98,7 +112,7 @@ static bool can_repeat(const Plan *plan)
         break;
     default: return false;
     }
-    return can_repeat(plan->children[0]) && can_repeat(plan->children[1]);
+    return early_can_repeat(plan->children[0]) && early_can_repeat(plan->children[1]);
 }
 
 static void expect_early_end(Plan *plan)
@@ -128,7 +142,7 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
     bool is_forced = paths_are_forced(o);
     Goal hopeful = *goal;
 
-    if (goal->rows > ATTEMPT_ROWS_MAX || !can_repeat(plan))
+    if (goal->rows > ATTEMPT_ROWS_MAX || !early_can_repeat(plan))
         return NULL;
     take_inventory(&all, plan);
     double least = least_work(&all, goal);
@@ -153,13 +167,17 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
 
 bool early_is_guess(const Plan *stream)
 {
+    bool has_members = false;
+
     for (; stream->children[0]; stream = stream->children[0]) {
+        has_members |= stream->kind == PLAN_JOIN && stream->join.type == JOIN_SEMI;
         if (stream->kind == PLAN_JOIN && stream->join.type != JOIN_LEFT &&
             stream->join.type != JOIN_SINGLE && stream->cost > RUINOUS_COST)
             return true;
     }
     return stream->kind == PLAN_SCAN && stream->scan.is_protected && stream->scan.is_ordered &&
-           stream->scan.filters.count > 0 && stream->scan.rows_read > GUESS_ROWS_MIN;
+           (stream->scan.filters.count > 0 || has_members) &&
+           stream->scan.rows_read > GUESS_ROWS_MIN;
 }
 
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal)
@@ -167,7 +185,7 @@ Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal)
     Inventory all = {.o = o, .relations = 1};
 
     if (goal->is_hopeful || goal->rows > ATTEMPT_ROWS_MAX || !early_is_guess(few) ||
-        !can_repeat(plan))
+        !early_can_repeat(plan))
         return few;
     take_inventory(&all, plan);
     Plan *top = early_cut_by_sort(o, plan, goal);

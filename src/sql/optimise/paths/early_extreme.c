@@ -17,6 +17,15 @@ static bool is_open(const Plan *plan)
     return plan->kind == PLAN_SCAN && plan->scan.method == SCAN_METHOD_NONE;
 }
 
+/* A table whose policy has become a join, which is planned already and takes no more conditions. */
+static bool is_joined_with_policy(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        plan = plan->children[0];
+    return plan->kind == PLAN_LIMIT && plan->limit.is_barrier && !is_open(plan) &&
+           early_can_repeat(plan);
+}
+
 /* The operand that a filter of the scan sets the expression equal to; NULL: there is none. */
 static const Expr *equal_operand(Optimiser *o, const Plan *scan, const Expr *expr)
 {
@@ -66,6 +75,27 @@ static bool has_one_group(Optimiser *o, const Plan *aggregate)
     return aggregate->aggregate.sets_count == 0;
 }
 
+static Plan *first_by(Optimiser *o, Plan *input, Expr *value, bool is_max)
+{
+    SortKey key = {value, is_max, is_max};
+    Expr *one = expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = 1});
+
+    return early_cut(o, input, &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = one});
+}
+
+/* Only the original of a join can be put in another order, so the copy is made afterwards. */
+static Plan *first_of_joined(Optimiser *o, Plan *input, Expr *value, bool is_max)
+{
+    Plan *few = first_by(o, input, value, is_max);
+
+    if (few == NULL)
+        return NULL;
+    few = plan_clone(o, plan_shaped(o->scope, few, input->columns, input->columns_count), NULL);
+    origins_note(o, few);
+    columns_note_read(o, few);
+    return few;
+}
+
 /* A few of the input's rows, with columns of their own, that include the call's extreme. */
 static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call, bool *skips_nulls)
 {
@@ -84,14 +114,15 @@ static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call,
         return NULL;
     Plan *filter = plan_over(o->scope, PLAN_FILTER, input);
     array_push(o->scope, &filter->filter.conditions, test);
+    if (!is_open(input)) {
+        estimate_node(o, filter);
+        return first_of_joined(o, may_be_null ? filter : input, call->args[0], is_max);
+    }
     filter = plan_clone(o, filter, NULL);
     origins_note(o, filter);
-    SortKey key = {filter->filter.conditions.data[0]->args[0], is_max, is_max};
+    Expr *value = filter->filter.conditions.data[0]->args[0];
     input = may_be_null ? probe_plan(o, filter, &(ExprList){0}) : filter->children[0];
-    Expr *one = expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = 1});
-    return input ? early_cut(o, input,
-                             &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = one})
-                 : NULL;
+    return input ? first_by(o, input, value, is_max) : NULL;
 }
 
 static Plan *append_rows(Optimiser *o, Plan *before, Plan *rows)
@@ -111,9 +142,10 @@ void early_min_max(Optimiser *o, Plan *aggregate)
     Plan *input = aggregate->children[0], *all = NULL;
     const ExprList *calls = &aggregate->aggregate.aggs;
     bool skips_nulls = false;
+    bool suits =
+        is_open(input) || (aggregate->aggregate.groups.count == 0 && is_joined_with_policy(input));
 
-    if (paths_are_off(o) || !is_open(input) || !has_one_group(o, aggregate) ||
-        plan_is_volatile(aggregate))
+    if (paths_are_off(o) || !suits || !has_one_group(o, aggregate) || plan_is_volatile(aggregate))
         return;
     for (uint32_t i = 0; i < calls->count; i++) {
         Plan *rows = extreme_rows(o, aggregate, calls->data[i], &skips_nulls);
