@@ -13,6 +13,7 @@
 #include "commands/table/index_order.h"
 #include "commands/table/online.h"
 #include "commands/types/attribute_users.h"
+#include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
 
 static bool is_text(Oid oid)
@@ -347,6 +348,64 @@ done:
 
 // --- dependents ---------------------------------------------------------------------------------
 
+/* The column that the node casts; NULL for any other node. */
+static const AstColumnRef *cast_column(const AstNode *node)
+{
+    const AstNode *arg = ast_is(node, AST_CAST) ? ((const AstCast *)node)->arg : NULL;
+
+    return ast_is(arg, AST_COLUMN_REF) ? (const AstColumnRef *)arg : NULL;
+}
+
+static bool find_column_cast(void *found, AstNode **node)
+{
+    *(bool *)found |= cast_column(*node) != NULL;
+    return true;
+}
+
+typedef struct CastRemoval {
+    Ddl *d;
+    const Table *table;
+    Status status;
+} CastRemoval;
+
+static bool remove_idle_cast(void *arg, AstNode **node)
+{
+    CastRemoval *r = arg;
+    const AstColumnRef *ref = cast_column(*node);
+    const UserType *domain;
+    SqlType type;
+
+    if (ref == NULL || ref->star || ref->path.count != 1 || r->status != OK)
+        return true;
+    AstCast *cast = (AstCast *)*node;
+    uint32_t at = ddl_column_at(r->table->columns, r->table->columns_count, ref->path.items[0]);
+    if (at >= r->table->columns_count)
+        return true;
+    const Column *column = &r->table->columns[at];
+    r->status = sql_bind_type(r->d->ctx, r->d->scope, r->d->bind, cast->type, &type, &domain);
+    if (r->status == OK && type_equal(type, column->type) && !domain && !column->domain)
+        *node = cast->arg;
+    return false;
+}
+
+/* A column that has got the type to which it was cast implicitly needs that cast no more. A
+   definition with written casts keeps them all. */
+static Status remove_idle_casts(Ddl *d, const Table *now, Str stored, AstNode **shown)
+{
+    Status st = OK;
+    CastRemoval removal = {d, now, OK};
+    bool has_written = false;
+    AstNode *written;
+
+    TRY(sql_parse_expr(d->ctx, d->scope, stored, &written));
+    ast_walk(&written, find_column_cast, &has_written);
+    if (!has_written)
+        ast_walk(shown, remove_idle_cast, &removal);
+    st = removal.status;
+done:
+    return st;
+}
+
 /* Defines an expression again if it reads a converted column; else *out is NULL. As in PostgreSQL,
    the casts that were implicit in the old definition stay. */
 static Status rebind(Ddl *d, const TableChange *change, const StoredExpr *expr, Expr **out)
@@ -361,6 +420,8 @@ static Status rebind(Ddl *d, const TableChange *change, const StoredExpr *expr, 
     if (!reads)
         return OK;
     st = sql_parse_expr(d->ctx, d->scope, ddl_show_expr(d, change->before, *expr->sql), &ast);
+    if (st == OK)
+        st = remove_idle_casts(d, now, *expr->sql, &ast);
     if (st == OK)
         st = ddl_store_expr(d, ast, now, expr->target, expr->sql);
     if (st != OK)
