@@ -167,17 +167,18 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
 
 bool early_is_guess(const Plan *stream)
 {
-    bool has_members = false;
+    bool is_hidden = false, has_members = false;
 
     for (; stream->children[0]; stream = stream->children[0]) {
-        has_members |= stream->kind == PLAN_JOIN && stream->join.type == JOIN_SEMI;
+        is_hidden |= stream->kind == PLAN_LIMIT && stream->limit.is_barrier;
+        has_members |= is_hidden && stream->kind == PLAN_JOIN && stream->join.type != JOIN_LEFT;
         if (stream->kind == PLAN_JOIN && stream->join.type != JOIN_LEFT &&
             stream->join.type != JOIN_SINGLE && stream->cost > RUINOUS_COST)
             return true;
     }
-    return stream->kind == PLAN_SCAN && stream->scan.is_protected && stream->scan.is_ordered &&
-           (stream->scan.filters.count > 0 || has_members) &&
-           stream->scan.rows_read > GUESS_ROWS_MIN;
+    return stream->kind == PLAN_SCAN && stream->scan.is_ordered &&
+           stream->scan.rows_read > GUESS_ROWS_MIN &&
+           (has_members || (stream->scan.is_protected && stream->scan.filters.count > 0));
 }
 
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal)
