@@ -13,6 +13,7 @@
 #include "exec/join/memo.h"
 #include "func/datum_kernel.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/traits.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -53,6 +54,17 @@ static bool gives_same_rows(const Expr *a, const Expr *b)
 {
     return a->subquery.plan == b->subquery.plan && a->subquery.kind == b->subquery.kind &&
            a->subquery.reads_present == b->subquery.reads_present;
+}
+
+/* As in PostgreSQL, a subquery that reads no outer column runs once for the statement, also within
+   a correlated one. But a common table expression that it reads may differ for each outer row. */
+static Query *keeper_of(Query *query, const Expr *expr)
+{
+    query = query->sharing ? query->sharing : query;
+    while (expr->subquery.is_closed && query->parent &&
+           !(query->ctes && plan_traits(expr->subquery.plan).reads_cte))
+        query = (Query *)query->parent;
+    return query;
 }
 
 static SharedSubquery *shared_get(Query *query, const Expr *expr)
@@ -532,8 +544,7 @@ Status eval_init_subquery(Worker *worker, Eval *eval, const Visible *visible)
         correlated |= visible_has(&state->visible, expr->subquery.outer[i]);
     eval->fn = correlated ? run_correlated : run_shared;
     if (!correlated)
-        state->shared =
-            shared_get(worker->query->sharing ? worker->query->sharing : worker->query, expr);
+        state->shared = shared_get(keeper_of(worker->query, expr), expr);
     state->tries_first_rows = !correlated && tries_first_rows(worker->query, expr);
     return OK;
 }

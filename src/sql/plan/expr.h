@@ -96,6 +96,7 @@ struct Expr {
              */
             bool reads_present;
             bool is_stable; /* the optimiser has found that its plan is not volatile */
+            bool is_closed; /* plan_resolve has found that it reads no enclosing query's column */
             Plan *plan;
             ColumnId *outputs; /* the subquery's columns: 1 for SCALAR and ARRAY */
             uint32_t outputs_count;

@@ -18,6 +18,7 @@ typedef struct Visible {
 typedef struct Enclosing {
     const Visible *view;
     const struct Enclosing *up;
+    bool *is_closed; /* of a subquery: cleared when a column is looked for here; or NULL */
 } Enclosing;
 
 typedef struct Resolver {
@@ -28,6 +29,7 @@ typedef struct Resolver {
     Visible view;               /* of the expression being resolved */
     const Enclosing *enclosing; /* columns of enclosing queries, innermost first */
     U64Map *seen;               /* plans already numbered: shared by copies of a subquery */
+    U64Map *closed;             /* those of them that read no outer column; NULL: none yet */
 } Resolver;
 
 static void resolve_plan(Resolver *r, Plan *plan, const Enclosing *enclosing, const Visible *index);
@@ -67,12 +69,32 @@ static void resolve_column(Resolver *r, Expr *expr)
     if (expr->column.slot >= 0)
         return;
     for (const Enclosing *e = r->enclosing; e; e = e->up) {
+        if (e->is_closed)
+            *e->is_closed = false;
         if (view_find(e->view, expr->column.id) >= 0)
             return;
     }
     if (r->status == OK)
         r->status = error_raise(r->ctx, E_INTERNAL, "column %u (%s) is made nowhere below its use",
                                 expr->column.id, expr->column.name ? expr->column.name : "?");
+}
+
+static void resolve_subquery(Resolver *r, Expr *expr)
+{
+    Plan *plan = expr->subquery.plan;
+    Visible view = r->view;
+    const Enclosing *enclosing = r->enclosing;
+    bool is_closed = expr->subquery.outer_count == 0;
+
+    if (!u64map_get(r->seen, (uintptr_t)plan)) {
+        resolve_plan(r, plan, &(Enclosing){&view, enclosing, &is_closed}, NULL);
+        r->view = view;
+        r->enclosing = enclosing;
+        r->closed = r->closed ? r->closed : u64map_new(r->scope);
+        if (is_closed)
+            u64map_put(r->closed, (uintptr_t)plan, plan);
+    }
+    expr->subquery.is_closed = r->closed && u64map_get(r->closed, (uintptr_t)plan);
 }
 
 static Expr *resolve_node(void *arg, Expr *expr)
@@ -83,14 +105,8 @@ static Expr *resolve_node(void *arg, Expr *expr)
         return expr;
     if (expr->kind == EXPR_COLUMN) {
         resolve_column(r, expr);
-    } else if (expr->kind == EXPR_SUBQUERY &&
-               !u64map_get(r->seen, (uintptr_t)expr->subquery.plan)) {
-        Visible view = r->view;
-        const Enclosing *enclosing = r->enclosing;
-        Enclosing inner = {.view = &view, .up = enclosing};
-        resolve_plan(r, expr->subquery.plan, &inner, NULL);
-        r->view = view;
-        r->enclosing = enclosing;
+    } else if (expr->kind == EXPR_SUBQUERY) {
+        resolve_subquery(r, expr);
     }
     return expr;
 }

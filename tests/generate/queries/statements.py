@@ -184,6 +184,7 @@ class Statements(Idioms):
         lookup = f"(select count(*) from generate_series(1, 90) j where j {self.pick(['=', '<'])} n)"
         query = self.pick([f"select nextval('s') as n from {rows}", f"select i as n from {rows} i where nextval('s') % 2 = 0",
                            f"select nextval('s') + i as n from {rows} i order by i desc",
+                           f"select (select i + (select nextval('s'))) as n from {rows} i",
                            f"select nextval('s') as n from {rows} union all select nextval('s')",
                            f"select i as n from {rows} i union all (select nextval('s') from {rows} order by 1) limit 2",
                            f"with w as (select nextval('s') as n from {rows}) select n from w",
