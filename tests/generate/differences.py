@@ -255,6 +255,9 @@ INTENDED = {
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
+    "text-search-grouping": Intended(
+        "The released format is the text, which has no such grouping in PostgreSQL either. The same documents match.",
+        "types.md", "A chain of `&` or of `|` is grouped from the left"),
     "keys-without-privileges": Intended(
         "The released versions accept such statements.", "sql.md",
         "The checks of a foreign key, unlike its actions, need no privileges of the tables' owners"),

@@ -16,6 +16,8 @@ SESSION = ("timezone = 'Europe/Berlin'", "synchronous_commit = off", "client_min
 FIRST_USER_OID = 16384
 PRICE_TYPMOD = (11 << 16 | 2) + 4
 RECORD = 2249
+TSQUERY = 3615
+TS_LEXEME, TS_NOT, TS_PHRASE = b"\1", b"\2\1", b"\2\4"
 FLOATS = {700: "!f", 701: "!d"}
 # A statement that runs out of time or memory has no outcome.
 RESOURCES = ("57014", "53", "54")
@@ -118,6 +120,8 @@ class Connection:
             return None
         if kind in FLOATS:
             return "NaN" if math.isnan(struct.unpack(FLOATS[kind], value)[0]) else value
+        if kind == TSQUERY and value[4:] and intended("text-search-grouping"):
+            return value[:4], ungrouped(value[4:])
         if kind not in self.row_types and kind not in self.array_types:
             return value
         at, parts = 4, []
@@ -134,6 +138,20 @@ class Connection:
         if kind in self.array_types:  # PostgreSQL keeps the flag in a slice that has no NULL
             parts[0] = parts[0] and None in parts[3:]
         return tuple(parts)
+
+
+def ungrouped(data):
+    """The tree of a binary tsquery, in which a chain of & or of | is one node; and the bytes that follow it."""
+    if data.startswith(TS_LEXEME):
+        end = data.index(b"\0", 3) + 1
+        return (data[:end],), data[end:]
+    is_phrase, is_not = data.startswith(TS_PHRASE), data.startswith(TS_NOT)
+    operator = data[:4 if is_phrase else 2]
+    node, data = (operator,), data[len(operator):]
+    for _ in range(1 if is_not else 2):
+        operand, data = ungrouped(data)
+        node += operand[1:] if operand[0] == operator and not is_phrase and not is_not else (operand,)
+    return node, data
 
 
 def is_of_evaluation(error):
