@@ -133,6 +133,12 @@ INTENDED = {
     "snapshot-after-locks": Intended(
         "A snapshot from before the wait could only cause serialization failures.",
         "transactions.md", "A transaction's first statement takes its snapshot after its table locks"),
+    "copy-after-locks": Intended(
+        "It sees what its query alone would see. With the older snapshot, PostgreSQL finds a rewritten table empty.",
+        "transactions.md", "So does `COPY (query)` at `READ COMMITTED`"),
+    "moved-row-unlocked": Intended(
+        "Neither server returns or changes the row. PostgreSQL locks it before it finds that the key no longer matches.",
+        "transactions.md", "If the row has got another key, it stays unlocked"),
     "key-lookup-runs-again": Intended(
         "Such a statement takes a fast path that repeats the lookup. PostgreSQL follows the old row, and finds none.",
         "transactions.md", "If that row was deleted and another inserted under the key, it acts on the new one"),

@@ -62,6 +62,9 @@ class Comparison:
         self.freed_keys = set()  # of (connection, table): it may have deleted a key
         self.reuses_key = set()  # the connections of keeps_snapshot that may have written such a key
         self.refilled = set()  # of (connection, table, key): it may have deleted the key and written it again
+        self.moved = set()  # of (connection, key): its transaction may have given that row another key
+        self.lost_row = set()  # the connections that have waited for such a row by its old key
+        self.copies_late = set()  # the connections whose COPY has waited for a table
         self.key_sharers = []  # the connection of each FOR KEY SHARE so far
         self.locks_for_update = set()  # the connections whose transactions have used FOR UPDATE
         self.outwaited = set()  # the connections whose statements have waited through a commit or an update of another
@@ -72,6 +75,11 @@ class Comparison:
         if len(self.theirs.pending) < 2:
             return False
         return len(set(blockers)) < len(blockers) or self._queues_for_row()
+
+    def _note_copies(self, step):
+        self.copies_late.discard(step.name)
+        self.copies_late |= {name for name in self.theirs.pending if "COPY (" in self.last[name] and self.theirs.control.rows(
+            f"SELECT 1 FROM pg_locks WHERE locktype = 'relation' AND NOT granted AND pid = {self.theirs.clients[name].pid}")}
 
     def _queues_for_row(self):
         return self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'tuple' AND NOT granted")
@@ -124,7 +132,20 @@ class Comparison:
             self.has_cursor.add(step.name)
         self._note_keys(step)
 
+    def _note_moves(self, step):
+        """Notes the connections that ask for one key, and wait for a transaction that gives the row another."""
+        if move := re.search(r"UPDATE \w+ SET id = \d WHERE id = (\d)", step.text):
+            self.moved.add((step.name, move[1]))
+        if step.text not in ("COMMIT", "ROLLBACK"):
+            return
+        own = {(name, key) for name, key in self.moved if name == step.name}
+        self.moved -= own
+        self.lost_row.discard(step.name)
+        self.lost_row |= {name for name in self.theirs.pending for _, key in own
+                          if step.text == "COMMIT" and re.search(rf"WHERE (\w\.)?id = {key}\b", self.last[name])}
+
     def _note_keys(self, step):
+        self._note_moves(step)
         if step.text.startswith("BEGIN") and "READ COMMITTED" not in step.text:
             self.keeps_snapshot.add(step.name)
         elif step.text in ("COMMIT", "ROLLBACK"):
@@ -236,6 +257,10 @@ class Comparison:
             return intended("pending-events")
         if all(name != step.name and self._awaited_refilled_key(name) for name in differing):
             return intended("key-lookup-runs-again")
+        if all(ours.get(name) != WAITS and any((name, holder) in self.theirs.edges for holder in self.lost_row) for name in differing):
+            return intended("moved-row-unlocked")
+        if differing <= self.copies_late and not any("ERROR XX" in ours[name] for name in differing):
+            return intended("copy-after-locks")
         if differing & self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
         if own == "ERROR 40001" and other == WAITS:
@@ -252,6 +277,7 @@ class Comparison:
             return None
         may_race = self._may_race()
         self._note(step)
+        self._note_copies(step)
         theirs = self.theirs.step(step.name, step.text)
         ours = self.ours.step(step.name, step.text)
         releases = any(word in step.text for word in ("ROLLBACK", "unlock")) or step.text == "COMMIT"

@@ -119,7 +119,8 @@ def updates(c):
 
 def by_ctid(assignment, first, c):
     if c.pick([True, False, False]):
-        return (f"DO $$ DECLARE at tid; k int; BEGIN SELECT ctid, id INTO at, k {first}; "
+        # A wait between its statements would give the second a newer snapshot, in which our ctid is still the row's.
+        return (f"DO $$ DECLARE at tid; k int; BEGIN LOCK parent IN ROW EXCLUSIVE MODE; SELECT ctid, id INTO at, k {first}; "
                 f"UPDATE parent SET {assignment} WHERE ctid = at{c.pick(['', ' AND id = k'])}; END $$")
     condition = c.pick([f"ctid = (SELECT ctid {first})", f"(tableoid, ctid) IN (SELECT tableoid, ctid {first})",
                         f"EXISTS (SELECT FROM (SELECT ctid AS at {first}) b WHERE at = parent.ctid)"])
