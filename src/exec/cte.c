@@ -29,11 +29,11 @@ static const CteSlot *find_cte(const Query *query, uint32_t id)
 typedef struct ReaderSearch {
     const Query *query;
     uint32_t id;
-    bool may_stop;           /* the node being visited may be left before its last row */
-    bool in_subquery;        /* it may not run at all */
-    bool any_stops;          /* a reader of any common table expression may stop */
-    bool stops, may_not_run; /* a reader of this one */
-    bool reads_on_demand;    /* a reader of one that is known to be computed on demand */
+    bool may_stop;                    /* the node being visited may be left before its last row */
+    bool in_subquery;                 /* it may not run at all */
+    bool any_stops;                   /* a reader of any common table expression may stop */
+    bool is_read, stops, may_not_run; /* a reader of this one */
+    bool reads_on_demand;             /* a reader of one that is known to be computed on demand */
 } ReaderSearch;
 
 static void search_plan(ReaderSearch *search, const Plan *plan);
@@ -62,6 +62,7 @@ static void note_reader(ReaderSearch *search, uint32_t id)
 {
     const CteSlot *slot = find_cte(search->query, id);
 
+    search->is_read |= id == search->id;
     search->any_stops |= search->may_stop;
     search->stops |= id == search->id && search->may_stop;
     search->may_not_run |= id == search->id && search->in_subquery;
@@ -87,6 +88,17 @@ static void search_plan(ReaderSearch *search, const Plan *plan)
     if (plan->children[0])
         search_plan(search, plan->children[0]);
     search->may_stop = outer;
+}
+
+bool query_has_cte_for(const Query *query, const Plan *plan)
+{
+    ReaderSearch search = {0};
+
+    for (const CteSlot *slot = query->ctes; slot && !search.is_read; slot = slot->next) {
+        search.id = slot->id;
+        search_plan(&search, plan);
+    }
+    return search.is_read;
 }
 
 static bool is_computed_on_demand(const Query *query, const Plan *plan, const Stage *to)

@@ -15,5 +15,7 @@ struct CteSlot {
 };
 
 void query_add_cte(Query *query, CteSlot *slot);
+/* Whether the plan reads one of this query's own slots. */
+bool query_has_cte_for(const Query *query, const Plan *plan);
 
 #endif

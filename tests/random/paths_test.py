@@ -81,6 +81,8 @@ TEMPLATES = [
     "select x.id from x where x.{c} {no} in (select y.{c} from y where {y})",
     "select x.id, x.b in (select y.a from y where {y}), exists (select from y where {on}) from x where {x}",
     "select x.id, (select {agg}(y.{c}) from y where {on}) from x order by {xs}, x.id {limit}",
+    "select x.id, (select x.id + (select count(*) from y where {y})) from x where {x}",
+    "select x.id, (select {agg}(y.{c}) from y where {on} and y.id > (select min(x.id) from x where {x})) from x order by {xs}, x.id {limit}",
     "select x.id, q.id from x {join} lateral (select y.id from y where {on} order by {ys}, y.id limit 2) q on true"
     " order by x.id, q.id {limit}",
     "select x.id, q.m from x {join} (select y.{c}, max(y.{d}) m from y group by 1) q using ({c}) where {x}",

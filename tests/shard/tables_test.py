@@ -149,6 +149,9 @@ def test_correlated_lookups_give_the_rows_of_unsharded_tables(server):
                "SELECT id, ARRAY(SELECT id FROM sale WHERE buyer = b.id ORDER BY day, id) FROM buyer b",
                "SELECT b.id, s.* FROM buyer b LEFT JOIN LATERAL (SELECT total FROM sale WHERE id < b.id * 9 ORDER BY id DESC LIMIT 40) s ON true",
                "SELECT (SELECT (SELECT divisor FROM buyer WHERE id = s.buyer LIMIT 1) FROM sale s WHERE id = b.id LIMIT 1) FROM buyer b",
+               # The inner result is kept for the statement, so it must not be that of a rehearsal.
+               "SELECT (SELECT b.id + (SELECT max(total) FROM sale)) FROM buyer b",
+               "SELECT ARRAY(SELECT id FROM sale WHERE buyer = b.id ORDER BY id LIMIT (SELECT divisor FROM buyer WHERE id = 2)) FROM buyer b",
                # On the empty answers of a rehearsal this divides by zero.
                "SELECT (SELECT 1000 / count(*) FROM (SELECT FROM sale WHERE id >= b.id ORDER BY id LIMIT 5) s) FROM buyer b",
                "UPDATE buyer b SET divisor = (SELECT divisor FROM buyer WHERE id > b.id ORDER BY id LIMIT 1) RETURNING divisor")

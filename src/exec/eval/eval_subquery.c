@@ -8,12 +8,12 @@
 #include "exec/eval/value_set.h"
 #include "exec/row_store.h"
 
+#include "exec/cte.h"
 #include "exec/fast_paths.h"
 #include "exec/join/look_ahead.h"
 #include "exec/join/memo.h"
 #include "func/datum_kernel.h"
 #include "sql/plan/effects.h"
-#include "sql/plan/traits.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -62,7 +62,7 @@ static Query *keeper_of(Query *query, const Expr *expr)
 {
     query = query->sharing ? query->sharing : query;
     while (expr->subquery.is_closed && query->parent &&
-           !(query->ctes && plan_traits(expr->subquery.plan).reads_cte))
+           !query_has_cte_for(query, expr->subquery.plan))
         query = (Query *)query->parent;
     return query;
 }
@@ -158,6 +158,8 @@ static Status shared_run(Worker *worker, Eval *eval, bool first_only, const RowS
         NestedRun run = {.plan = plan,
                          .scope = state->run_scope,
                          .rows_max = first_only ? FIRST_ROWS : rows_needed(eval->expr)};
+        if (eval->expr->subquery.is_closed)
+            run.env = look_ahead_real_env(worker->query);
         row_store_init(rows, shared->scope, plan_types(shared->scope, plan), plan->columns_count);
         TRY(run_subquery(worker, eval, &run, rows));
         *is_filled = true;

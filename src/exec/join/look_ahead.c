@@ -163,3 +163,13 @@ Status look_ahead_prepare(Worker *worker, LookAhead *self, NestedRun *run)
 done:
     return st;
 }
+
+const ExecEnv *look_ahead_real_env(const Query *query)
+{
+    for (;; query = query->parent) {
+        const Snapshot *snapshot = query->env->snapshot;
+        if (!snapshot || !snapshot->remote || !read_ahead_serves(snapshot))
+            return query->env;
+        ASSERT(query->parent != NULL);
+    }
+}

@@ -20,5 +20,7 @@ typedef struct LookAhead {
 
 /* Before each run, for the rows of a batch in order from the first. Sets the run's `env`. */
 Status look_ahead_prepare(Worker *worker, LookAhead *self, NestedRun *run);
+/* For a result that outlives the run for one row, and so must not come from a rehearsal's data. */
+const ExecEnv *look_ahead_real_env(const Query *query);
 
 #endif
