@@ -41,6 +41,7 @@ typedef struct Optimiser {
     const Table *unpopulated; /* a materialized view without data that the plan still scans */
     uint32_t trials;          /* subtrees planned once more, to compare costs */
     double page_rows;         /* while unnesting: the LIMIT above the node; 0: none */
+    bool is_repeated;         /* likewise: the node runs for each outer row or recursive step */
     bool has_limit, may_change_settings; /* of the statement as it was bound */
     bool has_guards;                     /* some partition is pruned at run time */
     const char *broken; /* the first invariant that a rewrite found broken; NULL: none */

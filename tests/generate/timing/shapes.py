@@ -39,6 +39,8 @@ QUERIES = [
     "select count(*) from A where a.text_0 ~ '^(c4c)(a|b)'",
     "select count(*) from small s, items_of(s.id) a where {p}",
     "select count(*) from A where is_popular(a.int4_0) and a.id % 500 = 0",
+    "select a.id, is_popular(a.int4_0) from A order by a.numeric_0, a.id limit 20",
+    "select a.id, (select count(*) from item i where i.int4_0 = a.id and i.int4_1 > (select min(id) from small)) from A order by a.id limit 20",
     "select count(*) from A join B on a.id = b.id or a.int4_0 = b.id where a.id < 50",
     "with c as (select a.int4_0 k, a.int4_1 one, b.int4_1 other from A, B where a.int4_0 = b.int4_0 and a.id <> b.id) "
     "select count(distinct id) from item where int4_1 < 9 and int4_0 in (select k from c) "

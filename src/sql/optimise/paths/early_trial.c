@@ -22,7 +22,7 @@
 #define NEXT_FACTOR_MIN      3.0
 #define NEXT_FACTOR_MAX      12.0
 #define SCANS_MANY           8
-#define TRIALS_MAX           3u
+#define TRIALS_MAX           4u
 /* Of the rows. Each partition gives as many as the head has. */
 #define HEAD_READ_SHARE_MAX  0.025
 #define HEAD_COST_SHARE_MAX  0.5

@@ -9,10 +9,12 @@
 #define COST_ROUND_TRIP 200.0
 #define COST_PLAN_ARM   10.0
 
-/* An uncorrelated subquery would run again with every probe. */
+/* An uncorrelated subquery runs once, but every probe would hash or copy its rows again. */
 static bool find_repeated(void *found, Expr *expr)
 {
-    *(bool *)found |= expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count == 0;
+    *(bool *)found |= expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count == 0 &&
+                      expr->subquery.kind != SUBQUERY_SCALAR &&
+                      expr->subquery.kind != SUBQUERY_EXISTS;
     return true;
 }
 

@@ -147,6 +147,13 @@ static bool tests_volatile_value(const Expr *subquery)
     return false;
 }
 
+/* As a join, it would run again whenever the query around it does. */
+static bool must_run_once(const Unnest *u, const Expr *subquery)
+{
+    return u->o->is_repeated && subquery->subquery.outer_count == 0 &&
+           plan_is_volatile(subquery->subquery.plan);
+}
+
 /* x op ANY (…): a semijoin; NOT of it, and ALL: an antijoin on what would make it untrue. */
 static bool any_as_join(Unnest *u, Expr *subquery, bool negated)
 {
@@ -192,7 +199,7 @@ bool unnest_conjunct(Unnest *u, Expr *conjunct)
         conjunct = conjunct->args[0];
     }
     if (conjunct->kind != EXPR_SUBQUERY || conjunct->subquery.reads_present ||
-        tests_volatile_value(conjunct))
+        tests_volatile_value(conjunct) || must_run_once(u, conjunct))
         return false;
     switch (conjunct->subquery.kind) {
     case SUBQUERY_EXISTS: return exists_as_join(u, conjunct, negated);
@@ -235,7 +242,8 @@ Expr *unnest_any_value(Unnest *u, Expr *subquery, LiftMode mode)
 
     if (subquery->subquery.kind == SUBQUERY_ALL || (correlated && !certain && !mode.false_is_null))
         return subquery;
-    if ((!compares_equal(subquery) && !correlated) || tests_volatile_value(subquery))
+    if ((!compares_equal(subquery) && !correlated) || tests_volatile_value(subquery) ||
+        must_run_once(u, subquery))
         return subquery;
     Expr *test = comparisons(u, subquery);
     if (!free_plan(u, subquery->subquery.plan, &right, &conds))
@@ -296,7 +304,10 @@ static bool unnest_inside(void *arg, Expr *expr)
     if (visit->status == OK)
         visit->status = ctx_check_cancel(visit->o->ctx);
     if (expr->kind == EXPR_SUBQUERY && visit->status == OK) {
+        bool was_repeated = visit->o->is_repeated;
+        visit->o->is_repeated = expr->subquery.outer_count > 0;
         visit->status = unnest_node(visit->o, &expr->subquery.plan);
+        visit->o->is_repeated = was_repeated;
         subquery_renew_outer(visit->o, expr);
     }
     return visit->status == OK;
@@ -415,6 +426,9 @@ static Status unnest_node(Optimiser *o, Plan **slot)
     Plan *plan = *slot;
     NestedVisit visit = {.o = o};
     double page_rows = o->page_rows;
+    bool is_repeated = o->is_repeated;
+    bool repeats_right =
+        plan->kind == PLAN_RECURSIVE || (plan->kind == PLAN_JOIN && plan->join.dependent);
 
     if (plan->kind == PLAN_FILTER)
         guard_lateral(o, plan);
@@ -422,8 +436,10 @@ static Status unnest_node(Optimiser *o, Plan **slot)
         o->page_rows = plan->kind == PLAN_PROJECT || plan->kind == PLAN_SORT ? page_rows : 0;
         if (plan->kind == PLAN_LIMIT)
             o->page_rows = wanted_rows(plan->limit.limit, plan->limit.offset);
+        o->is_repeated = is_repeated || (i == 1 && repeats_right);
         TRY(unnest_node(o, &plan->children[i]));
     }
+    o->is_repeated = is_repeated;
     o->page_rows = 0;
     plan_each_expr(plan, unnest_inside_expr, &visit);
     TRY(visit.status);
