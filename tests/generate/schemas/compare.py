@@ -248,7 +248,8 @@ def key_lost_attribute(steps, message):
     """Whether the key that the message names has a column of a row type that has lost an attribute."""
     script = "\n".join(map(str, steps))
     types = re.findall(r"ALTER TYPE (\w+) DROP ATTRIBUTE", script)
-    return any(f"_{column}_" in message for name in types for column in re.findall(rf"\b(c\d+) {name}\b", script))
+    return any(f"_{column}_" in message or ('_pkey"' in message and re.search(rf"PRIMARY KEY \([^)]*\b{column}\b", script))
+               for name in types for column in re.findall(rf"\b(c\d+) {name}\b", script))
 
 
 def skips_broken_view(steps, ours, theirs):
