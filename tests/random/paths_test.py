@@ -24,6 +24,7 @@ from wire import Client, Server, error_of  # noqa: E402
 
 ROWS = 90
 QUERIES = 60
+ROUTINE = "create or replace function twice(n numeric) returns numeric stable language plpgsql as 'begin return 2 * n; end'"
 FRACTION = re.compile(rb"-?\d+\.\d+")
 # Stored values by column. The times lie around the changes of Berlin's offset.
 TIMES = [f"'2024-{day} 0{hour}:30'" for day in ("03-31", "10-27") for hour in range(5)] + ["'infinity'"]
@@ -81,6 +82,8 @@ TEMPLATES = [
     "select x.id from x where x.{c} {no} in (select y.{c} from y where {y})",
     "select x.id, x.b in (select y.a from y where {y}), exists (select from y where {on}) from x where {x}",
     "select x.id, (select {agg}(y.{c}) from y where {on}) from x order by {xs}, x.id {limit}",
+    "select x.id, x.w + 1, x.z from (select *, twice(a) w, twice(id) z from x) x where {x} order by {xs}, x.id {limit}",
+    "select x.w, y.w, y.w + x.a from (select *, twice(a) w from x) x {join} (select *, twice(a) w from y) y on {on} order by x.w, x.id, y.id {limit}",
     "select x.id, (select x.id + (select count(*) from y where {y})) from x where {x}",
     "select x.id, (select {agg}(y.{c}) from y where {on} and y.id > (select min(x.id) from x where {x})) from x order by {xs}, x.id {limit}",
     "select x.id, q.id from x {join} lateral (select y.id from y where {on} order by {ys}, y.id limit 2) q on true"
@@ -250,7 +253,7 @@ def check_schema(seed, ours, theirs, unseen):
             answer = outcome(client, text)
             assert answer[0] == "rows", (seed, text, answer)
 
-    for text in ["set time zone 'Europe/Berlin'", *generator.schema()]:
+    for text in ["set time zone 'Europe/Berlin'", ROUTINE, *generator.schema()]:
         both(text)
     for number in range(QUERIES):
         if number % 10 == 0:

@@ -195,21 +195,6 @@ static bool is_sort_key(const Tail *tail, uint32_t target)
     return found;
 }
 
-static bool find_costly(void *found, Expr *expr)
-{
-    *(bool *)found |=
-        expr->kind == EXPR_FUNC && (expr->func.info->runs_model || expr->func.info->is_routine);
-    return true;
-}
-
-static bool is_costly(Expr *expr)
-{
-    bool found = false;
-
-    expr_walk(expr, find_costly, &found);
-    return found;
-}
-
 /* As in PostgreSQL, volatile and set-returning targets that are no sort keys are computed after
    ORDER BY and DISTINCT ON; with a LIMIT, so are routines and predictions. False if there are none;
    *sets: all set-returning calls can wait. */
@@ -226,7 +211,7 @@ static bool postpones_targets(const Level *level, const Tail *tail, bool *sets)
         if (is_sort_key(tail, i))
             *sets = *sets && !bind_uses_set(level, expr);
         else
-            any |= expr_is_volatile(expr) || (tail->limit && is_costly(expr));
+            any |= expr_is_volatile(expr) || (tail->limit && expr_is_costly(expr));
     }
     return any || *sets;
 }

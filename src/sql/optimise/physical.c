@@ -27,12 +27,14 @@ double wanted_rows(const Expr *limit, const Expr *offset)
     return MAX(rows, 1);
 }
 
-/* LIMIT over a sort, maybe with a projection between, becomes the sort's own. */
+/* LIMIT over a sort, maybe with projections between, becomes the sort's own. */
 static void merge_limit(Plan **slot)
 {
     Plan *limit = *slot, *child = limit->children[0];
-    Plan *sort = child->kind == PLAN_PROJECT ? child->children[0] : child;
+    Plan *sort = child;
 
+    while (sort->kind == PLAN_PROJECT)
+        sort = sort->children[0];
     if (limit->limit.with_ties || !is_plain_sort(sort))
         return;
     /* Rows that OFFSET skips are still computed. */

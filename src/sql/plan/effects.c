@@ -53,6 +53,21 @@ bool expr_runs_model(const Expr *expr)
     return found;
 }
 
+static bool find_costly(void *found, Expr *expr)
+{
+    *(bool *)found |=
+        expr->kind == EXPR_FUNC && (expr->func.info->runs_model || expr->func.info->is_routine);
+    return true;
+}
+
+bool expr_is_costly(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_costly, &found);
+    return found;
+}
+
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value)
 {
     Expr *expr = expr_new(scope, EXPR_CASE, value->type, 3);

@@ -22,6 +22,8 @@ static inline bool datum_stalls_loop(const Datum *value)
 bool expr_is_partial(const Expr *expr);
 /* True if it calls predict(), which is worth evaluating on as few rows as possible. */
 bool expr_runs_model(const Expr *expr);
+/* Whether it calls a routine or runs a model. */
+bool expr_is_costly(const Expr *expr);
 /* CASE WHEN guard THEN value END */
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value);
 /* True for an IN subquery whose rows the executor can hash on first use, without a join. */

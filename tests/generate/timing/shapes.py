@@ -39,6 +39,7 @@ QUERIES = [
     "select count(*) from A where a.text_0 ~ '^(c4c)(a|b)'",
     "select count(*) from small s, items_of(s.id) a where {p}",
     "select count(*) from A where is_popular(a.int4_0) and a.id % 500 = 0",
+    "select * from (select a.id, a.numeric_0, is_popular(a.int4_0) from A) q order by 2, 1 limit 20",
     "select a.id, is_popular(a.int4_0) from A order by a.numeric_0, a.id limit 20",
     "select a.id, (select count(*) from item i where i.int4_0 = a.id and i.int4_1 > (select min(id) from small)) from A order by a.id limit 20",
     "select count(*) from A join B on a.id = b.id or a.int4_0 = b.id where a.id < 50",

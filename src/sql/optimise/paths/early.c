@@ -446,6 +446,7 @@ void early_limit(Optimiser *o, Plan *limit)
     if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
         one_time_is_gate(count))
         return;
+    early_defer_costly(o, &limit->children[0]);
     Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
                  .needs_ties = limit->limit.with_ties,
                  .limit = early_rows_needed(o, limit->limit.limit, limit->limit.offset)};

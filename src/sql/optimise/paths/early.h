@@ -102,6 +102,8 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal);
 bool early_is_guess(const Plan *stream);
 /* `few`, a cut of the plan. If it is such a guess, the plan takes over once it has read too far. */
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal);
+/* `slot` holds the input of a LIMIT. */
+void early_defer_costly(Optimiser *o, Plan **slot);
 /* Whether a copy of the plan may run before it. */
 bool early_can_repeat(const Plan *plan);
 /* Extra cost of reading all the rows that a policy shows, which may be far more than estimated. */
