@@ -8,11 +8,30 @@
 #include "storage/write/load.h"
 #include "txn/txn_int.h"
 
+const Snapshot *txn_newer_row_begin(Txn *txn, TxnNewerRow *row)
+{
+    const Snapshot *newer = txn_consequence_begin(txn, false, &row->first);
+
+    row->outer = txn->newer_row;
+    row->depth = txn->frames + txn->consequences;
+    txn->newer_row = row;
+    return newer;
+}
+
+void txn_newer_row_end(Txn *txn, const TxnNewerRow *row)
+{
+    ASSERT(txn->newer_row == row);
+    txn->newer_row = row->outer;
+    txn_consequence_end(txn, &row->first);
+}
+
 void txn_frame_push(Txn *txn, TxnFrame *frame)
 {
     frame->suspends = txn->snapshot.view != NULL;
     if (!frame->suspends)
         return;
+    const TxnNewerRow *row = txn->newer_row;
+    frame->first = row && row->depth == txn->frames + txn->consequences ? &row->first : NULL;
     frame->snapshot = txn->snapshot;
     frame->statement_ts = txn->statement_ts;
     frame->mark = txn->statement_mark;
@@ -39,7 +58,7 @@ void txn_frame_pop(Txn *txn, const TxnFrame *frame)
 
 Snapshot txn_frame_snapshot(const TxnFrame *frame)
 {
-    Snapshot snapshot = frame->snapshot;
+    Snapshot snapshot = frame->first ? *frame->first : frame->snapshot;
 
     if (snapshot.own && snapshot.own_mark == 0)
         snapshot.own_mark = frame->mark;

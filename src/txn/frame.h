@@ -10,10 +10,22 @@
 typedef struct TxnFrame {
     bool suspends; /* a statement was open */
     Snapshot snapshot;
+    const Snapshot *first; /* the statement's own, if it has a newer one for one row; else NULL */
     Timestamp statement_ts;
     WriteMark mark;
     uint32_t hooks;
 } TxnFrame;
+
+typedef struct TxnNewerRow {
+    Snapshot first;
+    const struct TxnNewerRow *outer;
+    uint32_t depth; /* of frames and consequences */
+} TxnNewerRow;
+
+/* As txn_consequence_begin, for writing a row that has changed since the statement began. Its
+   stable routines keep the snapshot that it began with. */
+const Snapshot *txn_newer_row_begin(Txn *txn, TxnNewerRow *row);
+void txn_newer_row_end(Txn *txn, const TxnNewerRow *row);
 
 /* Until txn_frame_pop, txn_statement_begin starts nested statements. The outer snapshot stays
  * published, which also protects their newer ones. */

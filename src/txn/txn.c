@@ -346,6 +346,7 @@ Status txn_insert_begin(Ctx *ctx, Txn *txn)
 const Snapshot *txn_consequence_begin(Txn *txn, bool newest, Snapshot *outer)
 {
     *outer = txn->snapshot;
+    txn->consequences++;
     if (newest || !txn_has_one_snapshot(txn)) {
         txn_advance_snapshot(txn, &txn->snapshot);
         txn->read_from_ts = txn->snapshot.read_ts;
@@ -365,6 +366,7 @@ const Snapshot *txn_consequence_begin(Txn *txn, bool newest, Snapshot *outer)
 void txn_consequence_end(Txn *txn, const Snapshot *outer)
 {
     txn_drop_view(txn);
+    txn->consequences--;
     txn->snapshot = *outer;
     txn->snapshot.own = txn->writes; /* it may have made the first write */
 }

@@ -140,15 +140,17 @@ struct Txn {
     uint32_t absent_count; /* how many were not there */
     DrawnValues drawn;
     BulkLocks bulk;
-    KeyChanges *key_changes; /* NULL: none */
-    uint32_t waits_in_place; /* see txn_wait_in_place */
-    uint32_t claims_count;   /* see claim.h */
-    bool is_restarted;       /* by txn_restart */
-    uint32_t row_restarts;   /* how often its statements ran again after a wait for a row lock */
-    bool is_parked_on_row;   /* the statement runs again after a wait for a row lock */
-    bool locks_for_update;   /* it has locked a row FOR UPDATE without writing it */
-    bool is_branch;          /* see branch.h */
-    bool has_cursors;        /* it has opened one, so its changes to sharded keys are noted */
+    KeyChanges *key_changes;             /* NULL: none */
+    uint32_t consequences;               /* open ones; see txn_consequence_begin */
+    const struct TxnNewerRow *newer_row; /* the innermost; NULL: none */
+    uint32_t waits_in_place;             /* see txn_wait_in_place */
+    uint32_t claims_count;               /* see claim.h */
+    bool is_restarted;                   /* by txn_restart */
+    uint32_t row_restarts; /* how often its statements ran again after a wait for a row lock */
+    bool is_parked_on_row; /* the statement runs again after a wait for a row lock */
+    bool locks_for_update; /* it has locked a row FOR UPDATE without writing it */
+    bool is_branch;        /* see branch.h */
+    bool has_cursors;      /* it has opened one, so its changes to sharded keys are noted */
     EndHook *hooks;
     uint32_t hooks_count;
     uint32_t hooks_cap;

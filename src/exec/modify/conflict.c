@@ -10,6 +10,7 @@
 #include "exec/modify/row_shards.h"
 #include "sql/plan/recheck.h"
 #include "txn/delegated.h"
+#include "txn/frame.h"
 #include "txn/rows/row_lock.h"
 
 #define SEEN_SLOT_BYTES 64
@@ -369,14 +370,14 @@ static Status insert_row(Conflict *self, const Batch *row, uint64_t *written)
 {
     Txn *txn = self->writer->txn;
     Status st = take_turn(self, row, written);
-    Snapshot outer;
+    TxnNewerRow newer;
 
     while (st == STATUS_RETRY && self->is_stale && !txn_is_delegated(txn)) {
-        txn_consequence_begin(txn, false, &outer);
+        txn_newer_row_begin(txn, &newer);
         st = ctx_check_cancel(self->writer->worker->ctx);
         if (st == OK)
             st = take_turn(self, row, written);
-        txn_consequence_end(txn, &outer);
+        txn_newer_row_end(txn, &newer);
     }
     return st;
 }

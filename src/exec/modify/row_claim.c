@@ -5,6 +5,7 @@
 #include "exec/modify/row_claim.h"
 
 #include "exec/modify/recheck.h"
+#include "txn/frame.h"
 
 struct RowClaims {
     Worker *worker;
@@ -95,19 +96,19 @@ static Status write_changed(RowClaims *self, const Batch *in, uint32_t row)
 {
     Status st = OK;
     Txn *txn = self->worker->query->env->txn;
-    Snapshot outer;
+    TxnNewerRow newer;
     Batch now;
 
     TRY(rechecker_run(self->rechecker, in, row, self->plan->kind == MODIFY_MERGE, &now));
     if (now.rows_count == 0)
         goto done;
     RowWriter *writer = writer_of(self, &now, 0);
-    Snapshot seen = *txn_consequence_begin(txn, false, &outer);
+    Snapshot seen = *txn_newer_row_begin(txn, &newer);
     seen.own_mark = seen.own ? writeset_mark(seen.own) : 0;
     writer->rechecked_at = &seen;
     st = self->sink.write(self->worker, self->sink.arg, &now);
     writer->rechecked_at = NULL;
-    txn_consequence_end(txn, &outer);
+    txn_newer_row_end(txn, &newer);
 done:
     return st;
 }
