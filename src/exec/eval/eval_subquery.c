@@ -18,9 +18,11 @@
 #include "types/cast.h"
 
 /* Memory for one value of a hashed IN: its copy, its hash and its slots. */
-#define SET_ENTRY_BYTES (2 * sizeof(Datum) + 24)
+#define SET_ENTRY_BYTES      (2 * sizeof(Datum) + 24)
 /* ANY and ALL try so many rows of a subquery before they read all, if there are many more. */
-#define FIRST_ROWS      256
+#define FIRST_ROWS           256
+/* A join may then read its other side twice, such as the members that a policy lists. */
+#define FIRST_ROWS_SIDE_COST 100.0
 
 struct SharedSubquery {
     SharedSubquery *next;
@@ -388,7 +390,11 @@ static bool streams(const Plan *plan)
 {
     if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL)
         return streams(plan->children[0]) && streams(plan->children[1]);
-    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER ||
+        (plan->kind == PLAN_LIMIT && plan->limit.is_barrier) ||
+        (plan->kind == PLAN_JOIN &&
+         (plan->join.type == JOIN_SEMI || plan->join.type == JOIN_INNER) &&
+         plan->children[1]->cost < FIRST_ROWS_SIDE_COST))
         return streams(plan->children[0]);
     return plan->kind == PLAN_SCAN;
 }
