@@ -84,6 +84,8 @@ TEMPLATES = [
     "select x.id, (select {agg}(y.{c}) from y where {on}) from x order by {xs}, x.id {limit}",
     "select x.id, x.w + 1, x.z from (select *, twice(a) w, twice(id) z from x) x where {x} order by {xs}, x.id {limit}",
     "select x.w, y.w, y.w + x.a from (select *, twice(a) w from x) x {join} (select *, twice(a) w from y) y on {on} order by x.w, x.id, y.id {limit}",
+    "select x.id, case when x.a <> 3 then x.r end from (select *, 60 / (a - 3) r from x) x where {x} order by {xs}, x.id {limit}",
+    "select x.{c}, sum(x.r) filter (where x.a <> 3) from (select *, 60 / (a - 3) r from x) x where {x} group by 1",
     "select x.id, (select x.id + (select count(*) from y where {y})) from x where {x}",
     "select x.id, (select {agg}(y.{c}) from y where {on} and y.id > (select min(x.id) from x where {x})) from x order by {xs}, x.id {limit}",
     "select x.id, q.id from x {join} lateral (select y.id from y where {on} order by {ys}, y.id limit 2) q on true"

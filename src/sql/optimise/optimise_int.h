@@ -249,6 +249,8 @@ Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t 
 
 /* How scans read, limits and sorts that become one, sorts that a key's order makes needless. */
 void physical_plan(Optimiser *o, Plan **plan);
+/* Computes a view's column behind the CASE or FILTER of this node that guards it. */
+void guarded_columns_expand(Optimiser *o, Plan *plan);
 /* How many rows these let through, as far as it is known; 0: all. */
 double wanted_rows(const Expr *limit, const Expr *offset);
 /* Splits conditions into hash keys and the rest, and settles the method. */

@@ -6,6 +6,7 @@
 #include "sql/optimise/paths/early.h"
 
 #include "sql/plan/effects.h"
+#include "sql/plan/row_order.h"
 
 /* A projection of the plan's columns, for expressions to move into. */
 static Plan *project_all(Optimiser *o, Plan *plan)
@@ -26,7 +27,7 @@ static U64Map *costly_columns(Optimiser *o, const Plan *project, const IdSet *ne
     for (uint32_t i = 0; i < project->columns_count; i++) {
         Expr *expr = project->project.exprs.data[i];
         if (idset_has(needed, project->columns[i].id) || !expr_is_costly(expr) ||
-            expr_has_subquery(expr))
+            expr_is_volatile(expr) || expr_has_subquery(expr))
             continue;
         costly = costly ? costly : u64map_new(o->scope);
         u64map_put(costly, project->columns[i].id, expr);
@@ -116,7 +117,7 @@ static void raise_over_sort(Optimiser *o, Plan **slot)
     Plan *sort = *slot, *project = sort->children[0];
     IdSet keys = {0};
 
-    if (project->kind != PLAN_PROJECT || plan_is_volatile(sort))
+    if (project->kind != PLAN_PROJECT || (plan_is_volatile(sort) && plan_may_change_settings(sort)))
         return;
     raise_to(o, project);
     for (uint32_t i = 0; i < sort->sort.keys_count; i++) {
