@@ -4,6 +4,7 @@
 // a scratch scope, so that a batch holds only its results.
 #include "func/datum_kernel.h"
 
+#include "func/padded.h"
 #include "types/compare.h"
 
 Status kernel_each_row(FuncCall *call, const Vector *const *args, uint32_t rows, DatumFunc func,
@@ -112,7 +113,7 @@ Status kernel_elements(FuncCall *call, const Datum *array, DatumList *out)
     ArrayView view;
 
     *out = (DatumList){0};
-    array_view(datum_str(array), &view);
+    padded_array_view(datum_str(array), array->type, &view);
     for (uint32_t i = 0; i < view.count && st == OK; i++)
         st = kernel_push(call, out, array_get(&view, i));
     return st;

@@ -3,6 +3,7 @@
 // Values as JSON: to_json, json_build_object, json_build_array, and their twins for jsonb, which
 // read that text. See json_out.h and func.h.
 #include "func/json_out.h"
+#include "func/padded.h"
 #include "func/rows.h"
 #include "types/record.h"
 
@@ -27,12 +28,12 @@ static void append_dimension(StrBuf *buf, const TypeIoContext *io, const ArrayVi
     strbuf_append_char(buf, ']');
 }
 
-static void append_array(StrBuf *buf, const TypeIoContext *io, Str bytes)
+static void append_array(StrBuf *buf, const TypeIoContext *io, const Datum *array)
 {
     ArrayView view;
     uint32_t at = 0;
 
-    array_view(bytes, &view);
+    padded_array_view(strview_str(&array->string), array->type, &view);
     if (view.dimensions == 0)
         strbuf_append_c(buf, "[]");
     else
@@ -97,7 +98,7 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
         return;
     }
     if (type_is_array(info)) {
-        append_array(buf, io, strview_str(&value->string));
+        append_array(buf, io, value);
         return;
     }
     if (type_is_row(value->type.oid)) {

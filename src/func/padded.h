@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The text of a value as LIKE and regular expressions see it. For the kernels of both, in any
-// thread.
+// The blanks of char(n), for the kernels that must see them: patterns, and those that print an
+// array's elements. Any thread.
 #ifndef DBASPOT_FUNC_PADDED_H
 #define DBASPOT_FUNC_PADDED_H
 
+#include "types/array.h"
 #include "types/vector.h"
 
 #include <string.h>
@@ -24,6 +25,14 @@ static inline Str padded_text(Scope *scope, Str text, SqlType type)
         memcpy(bytes, text.ptr, text.len);
     memset(bytes + text.len, ' ', wanted - length);
     return (Str){bytes, text.len + wanted - length};
+}
+
+/* An array's bytes do not hold the n of char(n); its type does. */
+static inline void padded_array_view(Str bytes, SqlType array, ArrayView *out)
+{
+    array_view(bytes, out);
+    if (array.oid == OID_BPCHAR_ARRAY)
+        out->element.typmod = array.typmod;
 }
 
 #endif

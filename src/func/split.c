@@ -5,6 +5,7 @@
 // cuts nothing. See kernel.h.
 #include "func/datum_kernel.h"
 #include "func/elements.h"
+#include "func/padded.h"
 #include "func/rows.h"
 
 /* A string being cut: at `delimiter`, or (has_delimiter false) into characters. */
@@ -125,7 +126,7 @@ KERNEL_TEXT_ROWS(func_array_to_string, {
         continue;
     }
     const Str *null_shown = optional_text(call, args, 2, i, &null_text);
-    array_view(KERNEL_STR(0), &view);
+    padded_array_view(KERNEL_STR(0), args[0]->type, &view);
     for (uint32_t k = 0; k < view.count; k++) {
         Datum element = array_get(&view, k);
         if (element.is_null && null_shown == NULL)
