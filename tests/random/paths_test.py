@@ -144,7 +144,7 @@ class Generator(random.Random):
         return f"insert into {table} values " + ", ".join(f"({', '.join(row)})" for row in rows)
 
     def schema(self):
-        yield "drop table if exists x, y"
+        yield f"drop table if exists x, y; {ROUTINE}"
         for table in "xy":
             key = self.choice([["id"], ["id"], ["a", "id"], []])
             columns = ", ".join(f"{name} {kind}" for name, (kind, _) in COLUMNS.items())
@@ -255,7 +255,7 @@ def check_schema(seed, ours, theirs, unseen):
             answer = outcome(client, text)
             assert answer[0] == "rows", (seed, text, answer)
 
-    for text in ["set time zone 'Europe/Berlin'", ROUTINE, *generator.schema()]:
+    for text in ["set time zone 'Europe/Berlin'", *generator.schema()]:
         both(text)
     for number in range(QUERIES):
         if number % 10 == 0:
