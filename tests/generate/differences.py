@@ -327,6 +327,9 @@ INTENDED = {
     "default-partition-rows": Intended(
         "With a NULL in the list, it looks only for NULLs there.",
         "sql.md", "`ATTACH PARTITION` checks the default partition for all values of a list"),
+    "orphaned-column": Intended(
+        "It still counts the column as inherited, although no parent has it.",
+        "partitioning.md", "A generated column that a child keeps, when `CASCADE` drops it from the parent, becomes the child's own"),
     "partitions-not-null": Intended(
         "Its partitions only lose the constraint, or get the actions in another order.",
         "sql.md", "The actions of one `ALTER TABLE` have the same effect on partitions as on their parent"),
