@@ -338,6 +338,7 @@ def test_rand_is_drawn_once_for_each_use(server):
     with fresh(server) as c:
         rows = "UNWIND range(1, 200) AS i "
         same(flat(c, rows + "RETURN DISTINCT CASE toInteger(rand() * 2) WHEN 0 THEN 0 WHEN 1 THEN 1 END AS v ORDER BY v"), [0, 1])
+        same(flat(c, rows + "RETURN DISTINCT any(x IN [1] WHERE rand() < 0.5) AS v ORDER BY v"), [False, True])
         for text, count in ((rows + "RETURN [x IN [1] | rand()]", 200), (rows + "RETURN [x IN [rand()] | x]", 200),
                             ("MATCH (a) RETURN [x IN [1] | rand()]", 3),
                             ("UNWIND [1, 1, 1] AS i RETURN [x IN [1] | rand()]", 3),

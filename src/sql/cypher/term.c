@@ -209,6 +209,8 @@ static Value compile_iteration(Compiler *c, Block *block, const Term *term)
     block_define(c, inner, term->name,
                  (Value){item_kinds(term->args.data[0]), .sql = build_column(b, alias, STR("c1"))});
     AstNode *filter = compile_condition(c, inner, term->args.data[1]);
+    if (term->is_random) /* a constant list would leave this subquery uncorrelated */
+        block_add_condition(c, inner, correlation(c, block));
     if (term->kind == TERM_COMPREHENSION) {
         block_add_condition(c, inner, filter);
         result = compile_sql(c, compile_term(c, inner, term->args.data[2]));
