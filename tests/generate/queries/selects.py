@@ -78,7 +78,9 @@ class Selects(Sources):
         group = sql(" group by §", self.group_by(keys)) if keys else " group by ()"
         having = optional(" having §", self.expression("bool", scope, 1)) if self.chance(25) else ""
         # PostgreSQL 15 does not sort by a key that equals a constant, although a grouping set makes it NULL. Nor do its windows.
-        may_skip_sort = " = " in str(clauses) and any(word in str(group) for word in ("rollup", "cube", "grouping sets"))
+        # The same holds for a subquery's column that repeats another.
+        may_be_equal = " = " in str(clauses) or re.search(r" (\S+) as c\d+,.* \1 as c\d", str(clauses))
+        may_skip_sort = may_be_equal and any(word in str(group) for word in ("rollup", "cube", "grouping sets"))
         if may_skip_sort and re.search(r" over \((partition|order) by", str(targets)):
             group = sql(" group by §", listed(keys))
         query = sql("select §§§§", targets, clauses, group, having, kind="query")
