@@ -5,6 +5,7 @@
 #include "copy/copy_in.h"
 
 #include "sql/parse/parse.h"
+#include "sql/plan/recheck.h"
 #include "sql/plan/row_order.h"
 #include "txn/undo.h"
 
@@ -223,7 +224,7 @@ static Status cut_short(CopyIn *copy, uint32_t rows)
     return st;
 }
 
-/* Columns that are not in the input: defaults, then what is computed from the whole row. */
+/* Gives the columns that are not in the input their defaults. */
 static Status complete_rows(CopyIn *copy)
 {
     Status st = OK;
@@ -243,11 +244,6 @@ static Status complete_rows(CopyIn *copy)
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (copy->defaults[i] && table->columns[i].generated != GENERATED_STORED)
             TRY(exec_eval(copy->ctx, copy->batch_scope, copy->defaults[i], &copy->env, &none,
-                          &columns[i]));
-    }
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (copy->defaults[i] && table->columns[i].generated == GENERATED_STORED)
-            TRY(exec_eval(copy->ctx, copy->batch_scope, copy->defaults[i], &copy->env, &row,
                           &columns[i]));
     }
     copy->pending = row;
@@ -328,6 +324,25 @@ done:
     return st;
 }
 
+/* After the filter, since an expression may fail for a row that it rejects. BEFORE triggers may
+   change the row, so they compute these columns themselves. */
+static Status generate_pending(CopyIn *copy)
+{
+    Status st = OK;
+    const Table *table = copy->table;
+    Batch *rows = &copy->pending;
+
+    if (!copy->target.plan->modify.routing && modify_has_before_row(&copy->target.plan->modify))
+        return OK;
+    for (uint32_t i = 0; i < table->columns_count && rows->rows_count; i++) {
+        if (copy->defaults[i] && table->columns[i].generated == GENERATED_STORED)
+            TRY(exec_eval(copy->ctx, copy->batch_scope, copy->defaults[i], &copy->env, rows,
+                          &rows->columns[i]));
+    }
+done:
+    return st;
+}
+
 /* Names the line of the pending row that has failed, if it is known which one that is. */
 static void describe_bad_row(const CopyIn *copy)
 {
@@ -382,6 +397,7 @@ Status copy_in_drain(CopyIn *copy)
         if (copy->input_at < copy->input.rows_count) {
             TRY(complete_rows(copy));
             TRY(filter_pending(copy));
+            TRY(generate_pending(copy));
             continue;
         }
         if (copy->late.error.status != OK) {

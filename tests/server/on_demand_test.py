@@ -127,4 +127,26 @@ def test_copy_completes_one_row_at_a_time(server):
         expect(error["C"] == "23514" and "line 2" in error["W"], error)
 
 
+def test_copy_generates_columns_only_for_the_rows_that_it_keeps(server):
+    with Client(server) as c:
+        c.rows("CREATE TABLE share (n int, part int GENERATED ALWAYS AS (12 / n) STORED)")
+        for data in b"3\n0\n4\n", b"0\n":
+            expect(error_of(copy_in(c, "COPY share FROM STDIN WHERE n <> 0", data)) is None, data)
+        rows = c.rows("SELECT n, part FROM share ORDER BY n")
+        expect(rows == [["3", "4"], ["4", "3"]], rows)
+
+
+def test_copy_generates_columns_after_its_triggers(server):
+    with Client(server) as c:
+        c.rows("""CREATE TABLE mended (n int, part int GENERATED ALWAYS AS (12 / n) STORED);
+            CREATE FUNCTION mend() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = 1; RETURN NEW; END';
+            CREATE TRIGGER mend BEFORE INSERT ON mended FOR EACH ROW WHEN (NEW.n = 0) EXECUTE FUNCTION mend()""")
+        for before, data in (("SELECT", b"0\n2\n"), ("SET session_replication_role = replica", b"3\n"),
+                             ("RESET session_replication_role; ALTER TABLE mended DISABLE TRIGGER mend", b"4\n")):
+            c.rows(before)
+            expect(error_of(copy_in(c, "COPY mended FROM STDIN", data)) is None, before)
+        rows = c.rows("SELECT n, part FROM mended ORDER BY n")
+        expect(rows == [["1", "12"], ["2", "6"], ["3", "4"], ["4", "3"]], rows)
+
+
 main(Server)
