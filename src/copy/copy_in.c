@@ -325,14 +325,14 @@ done:
 }
 
 /* After the filter, since an expression may fail for a row that it rejects. BEFORE triggers may
-   change the row, so they compute these columns themselves. */
+   change the row, so then its writer computes these columns. */
 static Status generate_pending(CopyIn *copy)
 {
     Status st = OK;
     const Table *table = copy->table;
     Batch *rows = &copy->pending;
 
-    if (!copy->target.plan->modify.routing && modify_has_before_row(&copy->target.plan->modify))
+    if (modify_has_before_row(&copy->target.plan->modify))
         return OK;
     for (uint32_t i = 0; i < table->columns_count && rows->rows_count; i++) {
         if (copy->defaults[i] && table->columns[i].generated == GENERATED_STORED)

@@ -149,4 +149,15 @@ def test_copy_generates_columns_after_its_triggers(server):
         expect(rows == [["1", "12"], ["2", "6"], ["3", "4"], ["4", "3"]], rows)
 
 
+def test_copy_generates_columns_after_the_triggers_of_partitions(server):
+    with Client(server) as c:
+        c.rows("""CREATE TABLE routed (n int, part int GENERATED ALWAYS AS (12 / n) STORED) PARTITION BY LIST (n);
+            CREATE TABLE zeros PARTITION OF routed FOR VALUES IN (0); CREATE TABLE rest PARTITION OF routed DEFAULT;
+            CREATE FUNCTION pass_over() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+            CREATE TRIGGER pass_over BEFORE INSERT ON zeros FOR EACH ROW EXECUTE FUNCTION pass_over()""")
+        expect(error_of(copy_in(c, "COPY routed FROM STDIN", b"2\n0\n3\n")) is None, "the load")
+        rows = c.rows("SELECT n, part FROM routed ORDER BY n")
+        expect(rows == [["2", "6"], ["3", "4"]], rows)
+
+
 main(Server)

@@ -239,19 +239,22 @@ done:
 }
 
 /* Computes the new row from `in`, the existing and the proposed one. Generated columns come last,
-   and find the new values in the place of the existing ones. */
+   and find the new values in the place of the existing ones. BEFORE triggers compute them after
+   they have run. */
 static Status compute_row(const Conflict *self, const Batch *in, Vector *out)
 {
     Status st = OK;
     const Table *table = self->source->table;
+    int passes = row_writer_has_before(self->writer, MODIFY_UPDATE) ? 1 : 2;
     const Vector *v;
 
-    for (int is_late = 0; is_late < 2; is_late++) {
+    for (int is_late = 0; is_late < passes; is_late++) {
         for (uint32_t i = 0; i < table->columns_count; i++) {
-            if ((table->columns[i].generated == GENERATED_STORED) == is_late) {
+            bool is_generated = table->columns[i].generated == GENERATED_STORED;
+            v = &in->columns[i];
+            if (is_generated == is_late)
                 TRY(eval_run(self->writer->worker, self->new_row[i], in, &v));
-                out[own_position(self, i)] = *v;
-            }
+            out[own_position(self, i)] = *v;
         }
         for (uint32_t i = 0; !is_late && i < table->columns_count; i++)
             in->columns[i] = out[own_position(self, i)];

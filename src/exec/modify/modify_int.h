@@ -59,6 +59,8 @@ Batch rows_narrow(Scope *scope, const Batch *rows, const uint32_t *positions, ui
 struct PartitionLeaf;
 Status rows_for_child(RowWriter *root, const struct PartitionLeaf *leaf, const Batch *rows,
                       Batch *out);
+/* Computes the generated columns that the plan has left to the leaf, whose order the rows have. */
+Status rows_generate(Worker *worker, const struct PartitionLeaf *leaf, Batch *rows);
 /* Sets xmax or tableoid, which an INSERT's rows may have from column `first` on. */
 void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type, int64_t value);
 

@@ -69,6 +69,19 @@ done:
     return st;
 }
 
+Status rows_generate(Worker *worker, const PartitionLeaf *leaf, Batch *rows)
+{
+    Status st = OK;
+    Batch new_rows = {rows->rows_count, leaf->table->columns_count, rows->columns};
+
+    for (uint32_t i = 0; leaf->generated && i < new_rows.columns_count; i++) {
+        if (leaf->generated[i])
+            TRY(generate_column(worker, leaf->generated[i], &new_rows, &rows->columns[i]));
+    }
+done:
+    return st;
+}
+
 Status rows_for_child(RowWriter *root, const PartitionLeaf *leaf, const Batch *rows, Batch *out)
 {
     Status st = OK;
@@ -86,12 +99,8 @@ Status rows_for_child(RowWriter *root, const PartitionLeaf *leaf, const Batch *r
             from == NO_ROOT_COLUMN ? old_row[i % width] : rows->columns[i / width * count + from];
     }
     memcpy(old_row + width, keys, rest * sizeof *columns);
-    for (uint32_t i = 0; leaf->generated && i < width; i++) {
-        if (leaf->generated[i])
-            TRY(generate_column(root->worker, leaf->generated[i],
-                                &(Batch){rows->rows_count, width, columns}, &columns[i]));
-    }
     *out = (Batch){rows->rows_count, copies * width + rest, columns};
+    TRY(rows_generate(root->worker, leaf, out));
 done:
     return st;
 }

@@ -235,8 +235,10 @@ static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const
     }
     mapped =
         rows_reorder(worker->batch, rows, leaf->from_root, count, kind == MODIFY_UPDATE ? 2 : 1);
-    if (root->plan->kind == MODIFY_INSERT)
+    if (root->plan->kind == MODIFY_INSERT) {
         rows_set_system_column(worker->batch, &mapped, count, OID_OID, leaf->table->object.oid);
+        TRY(rows_generate(worker, leaf, &mapped));
+    }
     TRY(rows_drop_rewritten(worker, leaf->plans[kind], &mapped));
     TRY(open->conflict ? conflict_insert(open->conflict, &mapped, &own.count)
                        : (kind == MODIFY_UPDATE ? row_writer_write : row_writer_apply)(
@@ -364,6 +366,7 @@ static Status update_with_triggers(RowWriter *root, Route route, const Batch *ro
 
     batch_range(&row, scope, rows, route.row, 1);
     row = rows_reorder(scope, &row, leaf->from_root, count, 2);
+    TRY(rows_generate(root->worker, leaf, &row));
     TRY(open_leaf(root, route.from, MODIFY_UPDATE, NULL));
     TRY(row_writer_before(root->router->leaves[route.from]->writers[MODIFY_UPDATE], MODIFY_UPDATE,
                           &row));

@@ -3,7 +3,7 @@
 // Generated columns: a projection over the new rows computes them from the other columns, after
 // defaults and SET lists have had their say. One thread.
 #include "sql/bind/query_int.h"
-#include "sql/plan/routine_call.h"
+#include "sql/plan/recheck.h"
 
 static bool has_generated(const Table *table)
 {
@@ -79,11 +79,8 @@ void bind_update_generated(ModifyPlan *modify)
 void bind_leave_generated_to_triggers(Binder *b, const ModifyPlan *modify, Plan *project)
 {
     const Table *table = modify->table;
-    uint32_t event = modify->kind == MODIFY_INSERT ? TRIGGER_INSERT : TRIGGER_UPDATE;
 
-    for (uint32_t i = 0;
-         modify->triggers && modify->triggers->before_row & event && i < table->columns_count;
-         i++) {
+    for (uint32_t i = 0; modify_has_before_row(modify) && i < table->columns_count; i++) {
         if (table->columns[i].generated == GENERATED_STORED)
             project->project.exprs.data[i] = expr_null(b->scope, project->columns[i].type);
     }

@@ -375,7 +375,9 @@ static Status bind_generated_rows(Binder *b, Merge *m, const ModifyPlan *merge, 
     for (uint32_t i = 0; i < merge->actions_count; i++) {
         const MergeAction *action = &merge->actions[i];
 
-        if (action->modify && action->modify->kind != MODIFY_DELETE)
+        /* BEFORE triggers may change the row, so its writer computes them afterwards. */
+        if (action->modify && action->modify->kind != MODIFY_DELETE &&
+            !modify_has_before_row(action->modify))
             TRY(add_generated(b, m, i, action, project));
     }
     *plan = project;

@@ -255,7 +255,12 @@ static Status add_row_domain_checks(Binder *b, const ModifyPlan *modify, const R
 
     for (int generated = 0; generated <= 1; generated++) {
         for (uint32_t i = 0; i < modify->table->columns_count; i++) {
-            if ((modify->table->columns[i].generated == GENERATED_STORED) == generated)
+            if ((modify->table->columns[i].generated == GENERATED_STORED) != generated)
+                continue;
+            /* Partitions check their generated columns, which may not be computed before routing.
+             */
+            if (!generated ||
+                !catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid))
                 TRY(add_domain_checks(b, modify, i, row->columns[i].expr, checks));
         }
     }

@@ -29,7 +29,9 @@ typedef struct PartitionLeaf {
     /* By leaf column, its position in the root; and the reverse. A child's further columns have
        NO_ROOT_COLUMN. */
     uint32_t *from_root, *to_root;
-    Expr **generated; /* of a child under UPDATE: by column, over its new row; may be NULL */
+    /* Of a child under UPDATE, or if any leaf has BEFORE triggers: by column, over its new row. May
+     * be NULL. */
+    Expr **generated;
     ModifyPlan *plans[MODIFY_MERGE]; /* by ModifyKind; NULL where the statement needs none */
 } PartitionLeaf;
 

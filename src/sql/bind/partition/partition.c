@@ -489,7 +489,7 @@ done:
 
 /* Over the leaf's new row as parameters. BEFORE triggers compute the columns after they have run.
  */
-static Status bind_leaf_generated(Binder *b, PartitionLeaf *leaf)
+static Status bind_leaf_generated(Binder *b, PartitionLeaf *leaf, ModifyKind kind)
 {
     Status st = OK;
     const Table *table = leaf->table;
@@ -502,7 +502,7 @@ static Status bind_leaf_generated(Binder *b, PartitionLeaf *leaf)
             continue;
         if (leaf->generated == NULL)
             leaf->generated = scope_new_array(b->scope, Expr *, table->columns_count);
-        if (modify_has_before_row(leaf->plans[MODIFY_UPDATE]))
+        if (modify_has_before_row(leaf->plans[kind]))
             leaf->generated[i] = expr_null(b->scope, table->columns[i].type);
         else
             TRY(bind_generated_value(b, table, i, row, &leaf->generated[i]));
@@ -539,7 +539,7 @@ static Status bind_family_routing(Binder *b, ModifyPlan *modify)
         TRY(check_layout(b, modify->table, table));
         TRY(bind_leaf(b, modify, &leaf, modify->kind));
         if (modify->kind == MODIFY_UPDATE)
-            TRY(bind_leaf_generated(b, &leaf));
+            TRY(bind_leaf_generated(b, &leaf, MODIFY_UPDATE));
         routing->has_before_row |= modify_has_before_row(leaf.plans[modify->kind]);
         *node = (RoutingNode){.table = table, .leaf = routing->leaves.count};
         u64map_put(routing->by_relation, table->relation_id, node);
@@ -576,6 +576,9 @@ Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values)
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_DELETE));
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_INSERT));
     }
+    for (uint32_t i = 0;
+         routing->has_before_row && modify->kind != MODIFY_DELETE && i < routing->leaves.count; i++)
+        TRY(bind_leaf_generated(b, &routing->leaves.data[i], modify->kind));
     for (uint32_t i = 0;
          modify->updated && routing->has_before_row && i < modify->table->columns_count; i++)
         modify->updated[i] = true;
