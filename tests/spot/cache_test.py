@@ -134,6 +134,18 @@ def test_admission_and_restart(site):
 
 
 @case
+def test_a_report_does_not_fill_the_cache(site):
+    server = site.start("a")
+    sql(server, *WIDE)
+    report = ("select sum((select parent from t where id = i and random() < 2))"
+              f" from generate_series(0, {ROWS - 1}) i")
+    with Client(server) as client:
+        for _ in range(5):
+            expect(int(client.value(report)) == sum(i * 7919 % 1500 for i in range(ROWS)), "the sum")
+        expect(0 < figure(client, "rows") <= 512, f"{figure(client, 'rows')} rows were decoded whole")
+
+
+@case
 def test_predictors(site):
     server = site.start("a", *TINY)
     sql(server, *WIDE, "create index on t (parent); create index on t (rank)",

@@ -74,6 +74,7 @@ SpotReader *spot_reader_begin(SpotReader *reader)
         return NULL;
     reader->thread = settings_bool(*reader->settings, SETTING_SPOT_PREFETCH) ? &this_thread : NULL;
     reader->history->phase = PHASE_FIRST_ACCESS;
+    atomic_store_explicit(&reader->partial_keys, 0, memory_order_relaxed);
     return reader;
 }
 

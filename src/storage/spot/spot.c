@@ -149,6 +149,20 @@ RowCache *spot_read_probe(SpotRead *read, const KeyPlace *at, RowProbe *out)
     return spot->cache;
 }
 
+bool spot_read_may_widen(const SpotRead *read)
+{
+    const uint32_t keys_max = 512;
+    _Atomic uint32_t *keys = &read->snapshot->spot->partial_keys;
+
+    if (!read->is_partial)
+        return true;
+    /* Workers may lose each other's counts, which only admits a few more rows. */
+    uint32_t before = atomic_load_explicit(keys, memory_order_relaxed);
+    if (before < keys_max)
+        atomic_store_explicit(keys, before + 1, memory_order_relaxed);
+    return before < keys_max;
+}
+
 void spot_read_missed(SpotRead *read)
 {
     if (read->miss_start_ns == 0)

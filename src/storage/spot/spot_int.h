@@ -68,6 +68,7 @@ struct SpotReader {
     struct Settings *const *settings;
     const void *thread; /* the one whose reads are learned from; NULL: none */
     struct History *history;
+    _Atomic uint32_t partial_keys; /* of the statement: see spot_read_may_widen */
 };
 
 // --- spot.c -------------------------------------------------------------------------------------
@@ -94,6 +95,9 @@ typedef struct SpotRead {
 
 /* Starts a key's lookup; NULL if it bypasses the cache. */
 RowCache *spot_read_probe(SpotRead *read, const KeyPlace *at, RowProbe *out);
+/* Counts a key whose row is in a file. False if the cache must not decode that row whole: a
+   statement that needs a few columns of many rows would otherwise decode most of the table. */
+bool spot_read_may_widen(const SpotRead *read);
 /* The lookup goes on in the tiers. */
 void spot_read_missed(SpotRead *read);
 void spot_read_end(const SpotRead *read, RelationId relation, const Str *keys);

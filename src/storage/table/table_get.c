@@ -116,13 +116,14 @@ static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace 
     }
     if (file == NULL)
         goto done;
+    bool may_admit = cache && spot_read_may_widen(read);
     probe.is_in_file = true;
     probe.file_id = file->id;
     probe.stored_ts = where->file_ts;
     *found = get_cached(scope, read, cache, &probe, row);
     if (*found)
         goto done;
-    if (cache == NULL || !row_cache_admits(cache, &probe)) {
+    if (!may_admit || !row_cache_admits(cache, &probe)) {
         where->file = file;
         goto done;
     }
