@@ -8,16 +8,14 @@
 #include "sql/bind/access.h"
 #include "sql/bind/security/policies.h"
 #include "sql/plan/cursor_key.h"
+#include "sql/plan/lock_clause.h"
 #include "sql/plan/partition.h"
 
-static const struct {
-    const char *words;
-    RowLock mode;
-} strengths[] = {
-    [AST_LOCK_KEY_SHARE] = {"FOR KEY SHARE", ROW_KEY_SHARE},
-    [AST_LOCK_SHARE] = {"FOR SHARE", ROW_SHARE},
-    [AST_LOCK_NO_KEY_UPDATE] = {"FOR NO KEY UPDATE", ROW_NO_KEY_UPDATE},
-    [AST_LOCK_UPDATE] = {"FOR UPDATE", ROW_UPDATE},
+static const RowLock modes[] = {
+    [AST_LOCK_KEY_SHARE] = ROW_KEY_SHARE,
+    [AST_LOCK_SHARE] = ROW_SHARE,
+    [AST_LOCK_NO_KEY_UPDATE] = ROW_NO_KEY_UPDATE,
+    [AST_LOCK_UPDATE] = ROW_UPDATE,
 };
 
 /* What rules locking out, NULL if nothing does. */
@@ -66,7 +64,7 @@ static Status check_names(Binder *b, const Level *level, const AstLocking *locki
                            error_raise(b->ctx, E_UNDEFINED_TABLE,
                                        "relation \"%.*s\" in %s clause not found in FROM clause",
                                        STR_ARGS(ref->name.name),
-                                       strengths[locking->strength].words));
+                                       lock_clause_words(modes[locking->strength])));
     }
     return OK;
 }
@@ -149,7 +147,7 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
                         TargetList *targets)
 {
     Status st = OK;
-    const char *words = strengths[locking->strength].words;
+    const char *words = lock_clause_words(modes[locking->strength]);
 
     if (item->table == NULL && item->lock == NULL) {
         if (locking->tables.count > 0 && item->is_join)
@@ -160,9 +158,9 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
                       "%s cannot be applied to a function or WITH query", words);
         goto done;
     }
-    if (item->nullable)
-        BIND_FAIL(b, locking->node.location, E_FEATURE_NOT_SUPPORTED,
-                  "%s cannot be applied to the nullable side of an outer join", words);
+    /* For rows with keys the optimiser decides, since WHERE may make the join an inner one. */
+    if (item->nullable && item->table == NULL && item->lock->tables.count == 0)
+        TRY(lock_clause_refuse_optional(b->ctx, modes[locking->strength]));
     for (uint32_t i = 0; item->lock && i < item->lock->tables.count; i++)
         keep_key(b, item->lock->tables.data[i].key, targets);
     if (item->table == NULL)
@@ -208,7 +206,8 @@ Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *t
         const char *because = obstacle(level, ast);
         if (because)
             BIND_FAIL(b, locking->node.location, E_FEATURE_NOT_SUPPORTED,
-                      "%s is not allowed with %s", strengths[locking->strength].words, because);
+                      "%s is not allowed with %s", lock_clause_words(modes[locking->strength]),
+                      because);
         TRY(check_names(b, level, locking));
         for (uint32_t j = 0; j < level->items.count; j++) {
             if (is_named(locking, level->items.data[j]))
@@ -232,7 +231,7 @@ Plan *bind_lock_plan(Binder *b, Level *level, const AstSelect *ast, Plan *child)
         list_tables(b, level, locking, &all);
         plan->lock_rows.tables = scope_new_array(b->scope, const Table *, all.tables.count + 1);
         plan->lock_rows.keys = scope_new_array(b->scope, ColumnId, all.tables.count + 1);
-        plan->lock_rows.mode = strengths[locking->strength].mode;
+        plan->lock_rows.mode = modes[locking->strength];
         plan->lock_rows.nowait = locking->wait == AST_LOCK_NOWAIT;
         plan->lock_rows.skip_locked = locking->wait == AST_LOCK_SKIP_LOCKED;
         plan->lock_rows.count = all.tables.count;

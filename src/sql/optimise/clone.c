@@ -305,3 +305,14 @@ Plan *plan_clone(Optimiser *o, const Plan *plan, U64Map *map)
     rename_uses(&r, copy);
     return copy;
 }
+
+void subquery_clone_plan(Optimiser *o, Expr *subquery)
+{
+    U64Map *ids = u64map_new(o->scope);
+    ColumnId *outputs = scope_new_array(o->scope, ColumnId, subquery->subquery.outputs_count + 1);
+
+    subquery->subquery.plan = plan_clone(o, subquery->subquery.plan, ids);
+    for (uint32_t i = 0; i < subquery->subquery.outputs_count; i++)
+        outputs[i] = (ColumnId)(uintptr_t)u64map_get(ids, subquery->subquery.outputs[i]);
+    subquery->subquery.outputs = outputs;
+}

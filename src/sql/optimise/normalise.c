@@ -25,15 +25,8 @@ static Expr *own_subquery(void *arg, Expr *expr)
     if (expr->kind != EXPR_SUBQUERY)
         return expr;
     Plan *plan = expr->subquery.plan;
-    if (u64map_get(n->seen, (uintptr_t)plan)) {
-        U64Map *ids = u64map_new(n->o->scope);
-        expr->subquery.plan = plan_clone(n->o, plan, ids);
-        ColumnId *outputs =
-            scope_new_array(n->o->scope, ColumnId, expr->subquery.outputs_count + 1);
-        for (uint32_t i = 0; i < expr->subquery.outputs_count; i++)
-            outputs[i] = (ColumnId)(uintptr_t)u64map_get(ids, expr->subquery.outputs[i]);
-        expr->subquery.outputs = outputs;
-    }
+    if (u64map_get(n->seen, (uintptr_t)plan))
+        subquery_clone_plan(n->o, expr);
     u64map_put(n->seen, (uintptr_t)plan, plan);
     normalise_plan(n, &expr->subquery.plan);
     expr->subquery.is_stable = !plan_is_volatile(expr->subquery.plan);

@@ -34,6 +34,7 @@ typedef struct Survey {
     uint32_t depth;
     uint32_t cte_max;
     bool has_limit, has_subquery;
+    bool needs_guards; /* a node other than the top one computes what a CASE may have to guard */
     Status status;
 } Survey;
 
@@ -63,6 +64,7 @@ static void survey_plan(Survey *s, const Plan *plan)
         error_hint(s->ctx, "The statement's plan is more than %d nodes deep.", OPTIMISE_DEPTH_MAX);
         return;
     }
+    s->needs_guards |= s->depth > 1 && guarded_columns_may_come_from(plan);
     s->has_limit |= plan->kind == PLAN_LIMIT;
     s->has_subquery |= plan->kind == PLAN_JOIN && plan->join.dependent;
     if (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE)
@@ -448,7 +450,9 @@ static Status plan_statement(Optimiser *o, uint32_t first_rows)
     o->cte_next = survey.cte_max + 1;
     o->has_limit = survey.has_limit;
     o->may_change_settings = survey.has_subquery && plan_may_change_settings(o->statement->plan);
-    locking_plan(o);
+    if (survey.needs_guards)
+        guarded_columns_expand(o);
+    TRY(locking_plan(o));
     TRY(rewrite_logical(o));
     origins_note(o, o->statement->plan);
     TRY(plan_query(o, &o->statement->plan, &none, true, first_rows));

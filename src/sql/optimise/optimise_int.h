@@ -101,12 +101,21 @@ ColumnId column_new(Optimiser *o);
 Plan *plan_clone(Optimiser *o, const Plan *plan, U64Map *map);
 /* The same plan, ids included, in nodes of its own. */
 Plan *plan_copy(Optimiser *o, const Plan *plan);
+/* Gives the subquery a clone of its plan. */
+void subquery_clone_plan(Optimiser *o, Expr *subquery);
 /* Notes anew which columns a subquery takes from outside, after its plan has changed. */
 void subquery_renew_outer(Optimiser *o, Expr *subquery);
 /* Columns replaced by expressions: `map` from id to Expr *; the others stay. Also inside nested
    subqueries' plans. */
 Expr *expr_substitute(Optimiser *o, const Expr *expr, const U64Map *map);
 void list_substitute(Optimiser *o, ExprList *list, const U64Map *map);
+
+// --- guards of computed columns (guarded_columns.c) ---
+
+/* Whether the node computes a column that can fail or is costly. */
+bool guarded_columns_may_come_from(const Plan *node);
+/* In the bound plan, computes such columns behind the CASE or FILTER that guards them. */
+void guarded_columns_expand(Optimiser *o);
 
 // --- the first pass (normalise.c) ---
 
@@ -249,8 +258,6 @@ Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t 
 
 /* How scans read, limits and sorts that become one, sorts that a key's order makes needless. */
 void physical_plan(Optimiser *o, Plan **plan);
-/* Computes a view's column behind the CASE or FILTER of this node that guards it. */
-void guarded_columns_expand(Optimiser *o, Plan *plan);
 /* How many rows these let through, as far as it is known; 0: all. */
 double wanted_rows(const Expr *limit, const Expr *offset);
 /* Splits conditions into hash keys and the rest, and settles the method. */

@@ -98,7 +98,6 @@ void physical_plan(Optimiser *o, Plan **slot)
         if (plan->children[i])
             physical_plan(o, &plan->children[i]);
     }
-    guarded_columns_expand(o, plan);
     if (plan->kind == PLAN_SCAN)
         choose_scan(o, plan);
     /* Policies may have become conditions of these. */

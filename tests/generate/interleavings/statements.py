@@ -94,6 +94,8 @@ def row_locks(c):
         f"SELECT p.v, c.v FROM parent p JOIN child c ON c.parent = p.id WHERE {rows(c, 'p.')} ORDER BY p.id, c.id "
         f"FOR {c.pick(STRENGTHS)} OF {c.pick(['p', 'c', 'p, c'])}",
         f"SELECT p.v, c.v FROM parent p LEFT JOIN child c ON c.v = p.v WHERE p.id = {key(c)} FOR UPDATE OF p",
+        f"SELECT p.v, c.v FROM parent p {c.pick(['LEFT', 'RIGHT', 'FULL'])} JOIN child c ON c.parent = p.id "
+        f"WHERE p.id = {key(c)} AND c.v >= 0 ORDER BY c.id FOR {c.pick(STRENGTHS)} OF {c.pick(['p', 'c'])}",
         "SELECT id, code, v FROM parent",
     ])
 

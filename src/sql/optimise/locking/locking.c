@@ -7,6 +7,7 @@
 
 #include "catalog/table_shards.h"
 #include "sql/plan/ctid.h"
+#include "sql/plan/lock_clause.h"
 
 // --- statements about one row -------------------------------------------------------------------
 
@@ -116,6 +117,7 @@ static bool may_run_again(Plan *plan)
 typedef struct Walk {
     Optimiser *o;
     U64Map *seen; /* copies of a subquery share its plan */
+    Status status;
 } Walk;
 
 static void walk_plan(Walk *walk, Plan *plan);
@@ -237,6 +239,10 @@ static void plan_lock(Walk *walk, Plan *plan)
     Optimiser *o = walk->o;
     Plan *lock = scope_new(o->scope, Plan);
 
+    for (uint32_t i = 0; i < plan->lock_rows.count && walk->status == OK; i++) {
+        if (!locking_require_row(o, plan->children[0], plan->lock_rows.keys[i]))
+            walk->status = lock_clause_refuse_optional(o->ctx, plan->lock_rows.mode);
+    }
     *lock = *plan;
     lock->lock_rows.recheck =
         recheck_plan(o, lock, lock->lock_rows.tables, lock->lock_rows.keys, lock->lock_rows.count);
@@ -266,11 +272,13 @@ static void walk_plan(Walk *walk, Plan *plan)
     }
 }
 
-void locking_plan(Optimiser *o)
+Status locking_plan(Optimiser *o)
 {
     PlannedStatement *statement = o->statement;
 
     if (statement->reads_only || (!statement->runs_routines && may_run_again(statement->plan)))
-        return;
-    walk_plan(&(Walk){.o = o, .seen = u64map_new(o->scope)}, statement->plan);
+        return OK;
+    Walk walk = {.o = o, .seen = u64map_new(o->scope)};
+    walk_plan(&walk, statement->plan);
+    return walk.status;
 }

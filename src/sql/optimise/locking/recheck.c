@@ -5,6 +5,7 @@
 // the steps whose results nobody reads, and carries the columns of the others up to the lock.
 #include "sql/optimise/locking/locking.h"
 
+#include "sql/optimise/carry.h"
 #include "sql/plan/ctid.h"
 #include "sql/plan/effects.h"
 
@@ -29,17 +30,8 @@ typedef struct Keys {
 
 static bool works_by_row(const Plan *plan)
 {
-    switch (plan->kind) {
-    case PLAN_PROJECT:
-    case PLAN_FILTER:
-    case PLAN_SORT:
-    case PLAN_LOCK_ROWS: return true;
-    case PLAN_LIMIT: return plan->limit.is_barrier;
-    case PLAN_JOIN:
-        return plan->join.type == JOIN_INNER || plan->join.type == JOIN_LEFT ||
-               plan->join.type == JOIN_RIGHT;
-    default: return false;
-    }
+    return plan_can_carry(plan) && plan->kind != PLAN_WINDOW &&
+           (plan->kind != PLAN_JOIN || plan->join.type != JOIN_FULL);
 }
 
 static void add_step(Deriver *d, RecheckStep step, const PlanColumn *column)
@@ -252,18 +244,6 @@ static void add_projection(Deriver *d, const Plan *project)
     }
 }
 
-/* Whether the node is the select list or the HAVING of a query that groups, has windows or sorts.
- */
-static bool follows_summary(const Plan *plan)
-{
-    const Plan *below = plan->children[0];
-
-    if (below->kind == PLAN_FILTER)
-        below = below->children[0];
-    return below->kind == PLAN_AGGREGATE || below->kind == PLAN_WINDOW ||
-           below->kind == PLAN_SORT || below->kind == PLAN_PROJECT_SET;
-}
-
 /* PostgreSQL merges such a subquery into its parent, and so evaluates it again. Of any other it
    keeps the row. */
 static bool is_merged(const Plan *plan)
@@ -271,7 +251,7 @@ static bool is_merged(const Plan *plan)
     switch (plan->kind) {
     case PLAN_VALUES: return plan->values.rows_count == 1;
     case PLAN_PROJECT:
-    case PLAN_FILTER: return !follows_summary(plan);
+    case PLAN_FILTER: return !plan_follows_summary(plan);
     case PLAN_JOIN: return plan->join.type == JOIN_INNER;
     default: return false;
     }
@@ -344,7 +324,7 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
     for (int i = 0; i < 2 && !d->failed; i++) {
         if (plan->children[i] && keys_below(d, plan, plan->children[i], keys, &below)) {
             ExprList *outer = d->of_match;
-            if (plan->kind == PLAN_JOIN && plan->join.type == (i ? JOIN_LEFT : JOIN_RIGHT))
+            if (plan->kind == PLAN_JOIN && join_side_is_optional(plan, i))
                 d->of_match = &inner;
             derive(d, plan->children[i], &below);
             d->of_match = outer;
@@ -369,42 +349,6 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
 
 // --- their columns ------------------------------------------------------------------------------
 
-static void append_column(Optimiser *o, Plan *plan, const PlanColumn *column)
-{
-    PlanColumn *columns = scope_new_array(o->scope, PlanColumn, plan->columns_count + 1);
-
-    for (uint32_t i = 0; i < plan->columns_count; i++)
-        columns[i] = plan->columns[i];
-    columns[plan->columns_count++] = *column;
-    plan->columns = columns;
-}
-
-/* Makes the column one of the plan's. NULL if it belongs to an enclosing query. */
-static const PlanColumn *carry(Optimiser *o, Plan *plan, ColumnId id)
-{
-    const PlanColumn *column = plan_column(plan, id);
-
-    if (column || !works_by_row(plan))
-        return column;
-    for (int i = 0; i < 2 && column == NULL; i++)
-        column = plan->children[i] ? carry(o, plan->children[i], id) : NULL;
-    if (column == NULL)
-        return NULL;
-    if (plan->kind == PLAN_JOIN) {
-        join_set_columns(o, plan);
-    } else if (plan->kind == PLAN_PROJECT) {
-        ExprList exprs = {0};
-        list_append(o->scope, &exprs, &plan->project.exprs);
-        array_push(o->scope, &exprs, plan_column_expr(o->scope, column));
-        plan->project.exprs = exprs;
-        append_column(o, plan, column);
-    } else {
-        plan->columns = plan->children[0]->columns;
-        plan->columns_count = plan->children[0]->columns_count;
-    }
-    return column;
-}
-
 static Recheck *keep_needed(Deriver *d, Plan *input)
 {
     Scope *scope = d->o->scope;
@@ -426,7 +370,7 @@ static Recheck *keep_needed(Deriver *d, Plan *input)
             idset_add_expr(scope, &needed, step->value);
     }
     for (ColumnId id = idset_next(&needed, 0); id; id = idset_next(&needed, id))
-        carry(d->o, input, id);
+        plan_carry(d->o, input, id);
     for (uint32_t i = 0; i < d->all.steps.count; i++) {
         RecheckStep step = d->all.steps.data[i];
         if (!keeps[i])
