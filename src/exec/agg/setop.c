@@ -229,10 +229,12 @@ Status build_setop(Query *query, const Plan *plan, Stage *to)
         return build_enough(query, plan, to);
     if (plan->setop.op != SETOP_UNION_ALL)
         return build_counted(query, plan, to);
-    for (int i = 0; i < 2; i++)
-        TRY(plan->setop.of_partitions ? build_unless_pruned(query, plan->children[i], to)
-            : i > 0                   ? build_unless_satisfied(query, plan->children[i], to)
-                                      : build_plan(query, plan->children[i], to));
+    if (plan->setop.of_partitions) {
+        TRY(build_unless_pruned(query, plan->children[0], to));
+        return build_later_partitions(query, plan->children[1], to);
+    }
+    TRY(build_plan(query, plan->children[0], to));
+    TRY(build_unless_satisfied(query, plan->children[1], to));
 done:
     return st;
 }

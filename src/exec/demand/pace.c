@@ -4,6 +4,8 @@
 // wanted. See pace.h.
 #include "exec/demand/pace.h"
 
+#include "exec/fast_paths.h"
+#include "exec/guard.h"
 #include "exec/limit.h"
 #include "sql/plan/row_order.h"
 
@@ -77,6 +79,55 @@ Status build_unless_satisfied(Query *query, const Plan *plan, Stage *to)
     Status st = build_plan(query, plan, to);
     self->behind = query->steps_end;
     return st;
+}
+
+/* With what the query held when their turn to be built came. */
+typedef struct LaterPartitions {
+    const Plan *plan;
+    Stage *to;
+    ExecCounter *counted;
+    struct JoinFilter *join_filters;
+} LaterPartitions;
+
+/* The query's list of steps is lent to those that are built now. */
+static Status run_partitions(Query *query, void *arg)
+{
+    Status st = OK;
+    const LaterPartitions *self = arg;
+
+    if (limit_is_reached(self->to) || pace_reader_is_done(query, self->to))
+        return OK;
+    Query before = {.steps = query->steps,
+                    .steps_end = query->steps_end,
+                    .counted = query->counted,
+                    .join_filters = query->join_filters,
+                    .below_limit = query->below_limit};
+    query->steps = NULL;
+    query->steps_end = &query->steps;
+    query->counted = self->counted;
+    query->join_filters = self->join_filters;
+    query->below_limit = true;
+    TRY(build_unless_pruned(query, self->plan, self->to));
+    TRY(query_execute(query));
+done:
+    query->steps = before.steps;
+    query->steps_end = before.steps_end;
+    query->counted = before.counted;
+    query->join_filters = before.join_filters;
+    query->below_limit = before.below_limit;
+    return st;
+}
+
+Status build_later_partitions(Query *query, const Plan *plan, Stage *to)
+{
+    /* A producer could not pause within the one step that runs them all. */
+    if (!query->outer || !query->below_limit || query->producer || query->row_by_row ||
+        !query_has_fast_paths(query) || !pace_may_end_early(query, to))
+        return build_unless_pruned(query, plan, to);
+    LaterPartitions *self = scope_new(query->scope, LaterPartitions);
+    *self = (LaterPartitions){plan, to, query->counted, query->join_filters};
+    query_add_step(query, run_partitions, self);
+    return OK;
 }
 
 // --- one by one ---------------------------------------------------------------------------------

@@ -20,6 +20,9 @@ bool pace_plan_has_effects(const Plan *plan);
 bool pace_reader_is_done(const Query *query, const Stage *stage);
 /* build_plan for rows that follow others into `to`. The plan does not run if those were enough. */
 Status build_unless_satisfied(Query *query, const Plan *plan, Stage *to);
+/* build_unless_pruned for such rows. A subquery that runs for each outer row builds the steps of
+   these partitions only once it needs them, since that costs more than reading one row. */
+Status build_later_partitions(Query *query, const Plan *plan, Stage *to);
 
 /* `to` is a stage of `node`. Returns where the node's input is to be pushed. */
 Stage *pace_before(Query *query, const Plan *node, Stage *to);
