@@ -5,7 +5,7 @@
 // the row being the innermost frame of outer columns: slow, and only for what could not be
 // unnested.
 #include "exec/eval/eval.h"
-#include "exec/eval/value_set.h"
+#include "exec/eval/row_set.h"
 #include "exec/row_store.h"
 
 #include "exec/cte.h"
@@ -17,8 +17,6 @@
 #include "types/array.h"
 #include "types/cast.h"
 
-/* Memory for one value of a hashed IN: its copy, its hash and its slots. */
-#define SET_ENTRY_BYTES      (2 * sizeof(Datum) + 24)
 /* ANY and ALL try so many rows of a subquery before they read all, if there are many more. */
 #define FIRST_ROWS           256
 /* A join may then read its other side twice, such as the members that a policy lists. */
@@ -32,6 +30,7 @@ struct SharedSubquery {
     bool done, has_first_rows;
     RowStore rows;
     RowStore first_rows; /* of ANY and ALL, which these often decide */
+    RowSet *set;         /* of IN; NULL: not hashed */
 };
 
 typedef struct SubqueryState {
@@ -40,9 +39,9 @@ typedef struct SubqueryState {
     Scope *scope;     /* of one row's run */
     Scope *run_scope; /* of a shared run */
     const SqlType *types;
-    uint32_t *slots; /* of the outputs in the plan's columns */
-    FuncCall *calls; /* ANY, ALL: one operator a column */
-    ValueSet *set;   /* of a shared IN; NULL: not hashed */
+    uint32_t *slots;   /* of the outputs in the plan's columns */
+    FuncCall *calls;   /* ANY, ALL: one operator a column */
+    const RowSet *set; /* the shared one, once this worker has seen it */
     bool tries_first_rows;
     LookAhead look_ahead;
     Memo memo;
@@ -346,43 +345,63 @@ static void set_row(Worker *worker, Eval *eval, uint32_t row, const Datum *datum
     bitmap_clear(eval->validity, row);
 }
 
-/* Integers of different widths are hashed as bigint. */
-static Status hash_key(Worker *worker, const Eval *eval, const Vector *v, uint32_t rows,
-                       Vector *out)
+/* Converts the compared columns of either side in place: integers of different widths are hashed as
+ * bigint. */
+static Status widen_keys(Worker *worker, Scope *scope, const Eval *eval, Batch *keys)
 {
-    const OperatorInfo *op = eval->expr->subquery.compare[0];
+    Status st = OK;
 
-    *out = *v;
-    if (op->left == op->right || v->type.oid == OID_INT8)
-        return OK;
-    return cast_vector(worker->ctx, worker->batch, v, v->form == VECTOR_CONST ? 1 : rows,
-                       sql_type(OID_INT8), false, worker->query->env->io, out);
+    for (uint32_t i = 0; i < keys->columns_count; i++) {
+        const OperatorInfo *op = eval->expr->subquery.compare[i];
+        Vector v = keys->columns[i];
+        if (op->left != op->right && v.type.oid != OID_INT8)
+            TRY(cast_vector(worker->ctx, scope, &v, v.form == VECTOR_CONST ? 1 : keys->rows_count,
+                            sql_type(OID_INT8), false, worker->query->env->io, &keys->columns[i]));
+    }
+done:
+    return st;
 }
 
-/* Hashes the rows of an IN subquery, if there are any and they fit the budget. */
-static Status build_set(Worker *worker, Eval *eval, const RowStore *rows)
+/* Hashes the rows of an IN subquery, if they fit the budget and no worker has done so. */
+static Status build_set(Worker *worker, Eval *eval)
 {
     Status st = OK;
     SubqueryState *state = eval->special;
-    size_t bytes = rows->rows_count * SET_ENTRY_BYTES;
-    uint32_t count = 0;
-    Vector keys = {0};
+    SharedSubquery *shared = state->shared;
+    const RowStore *rows = &shared->rows;
+    size_t bytes = rows->rows_count * (ROW_SET_ENTRY_BYTES + eval->args_count * sizeof(int64_t));
 
-    if (bytes == 0 || bytes > INT32_MAX || !subquery_is_hashable(eval->expr) ||
-        !scope_fits(worker->scope, bytes * worker->query->workers_max))
-        return OK;
-    TRY(scope_charge(worker->ctx, worker->scope, bytes));
-    Datum *values = scope_new_array(worker->batch, Datum, rows->rows_count);
+    mutex_lock(&shared->lock);
+    if (shared->set || bytes > INT32_MAX || !scope_fits(worker->scope, bytes))
+        goto done;
+    TRY(scope_charge(worker->ctx, shared->scope, bytes));
+    Batch *keys = scope_new_array(shared->scope, Batch, rows->batches.count + 1);
     for (uint32_t i = 0; i < rows->batches.count; i++) {
         const Batch *batch = &rows->batches.data[i];
-        TRY(ctx_check_cancel(worker->ctx));
-        TRY(hash_key(worker, eval, &batch->columns[state->slots[0]], batch->rows_count, &keys));
-        for (uint32_t row = 0; row < batch->rows_count; row++)
-            values[count++] = datum_from_vector(&keys, row);
+        keys[i] = (Batch){batch->rows_count, eval->args_count,
+                          scope_new_array(shared->scope, Vector, eval->args_count)};
+        for (uint32_t k = 0; k < eval->args_count; k++)
+            keys[i].columns[k] = batch->columns[state->slots[k]];
+        TRY(widen_keys(worker, shared->scope, eval, &keys[i]));
     }
-    TRY(value_set_new(worker->ctx, worker->scope, keys.type, values, count, &state->set));
+    TRY(row_set_new(worker->ctx, shared->scope, keys, rows->batches.count, &shared->set));
 done:
+    state->set = shared->set;
+    mutex_unlock(&shared->lock);
     return st;
+}
+
+static Status probe_set(Worker *worker, Eval *eval, uint32_t rows_count, uint8_t *out,
+                        uint64_t *validity)
+{
+    const SubqueryState *state = eval->special;
+    Batch keys = {rows_count, eval->args_count,
+                  scope_new_array(worker->batch, Vector, eval->args_count)};
+
+    for (uint32_t i = 0; i < eval->args_count; i++)
+        keys.columns[i] = *eval->vectors[i];
+    Status st = widen_keys(worker, worker->batch, eval, &keys);
+    return st == OK ? row_set_probe(worker->ctx, state->set, &keys, out, validity) : st;
 }
 
 /* Whether its first rows cost little, and are among those of a second run. */
@@ -445,21 +464,26 @@ static Status run_shared(Worker *worker, Eval *eval, const Batch *in, const Vect
             goto done;
     }
     TRY(shared_run(worker, eval, false, &rows));
+    /* One value is worth a set only if further outer rows will bring others. */
+    if (state->set == NULL && subquery_is_hashable(eval->expr) &&
+        (!constant || (eval->expr->subquery.is_closed && worker->query->parent)))
+        TRY(build_set(worker, eval));
+    if (constant && state->set) {
+        uint8_t found = 0;
+        uint64_t is_known = 1;
+        TRY(probe_set(worker, eval, 1, &found, &is_known));
+        eval_result_const(worker, eval, is_known ? &found : NULL);
+        goto done;
+    }
     if (constant) {
         TRY(one_result(worker, eval, rows, 0, &datum));
         eval_result_const(worker, eval, datum.is_null ? NULL : datum.bytes);
         goto done;
     }
     eval_result_flat(worker, eval, in->rows_count);
-    if (state->set == NULL)
-        TRY(build_set(worker, eval, rows));
-    if (state->set) {
-        Vector keys;
-        TRY(hash_key(worker, eval, eval->vectors[0], in->rows_count, &keys));
-        value_set_probe(state->set, &keys, in->rows_count, eval->values,
-                        eval_result_validity(worker, eval, in->rows_count));
-        goto done;
-    }
+    if (state->set)
+        return probe_set(worker, eval, in->rows_count, eval->values,
+                         eval_result_validity(worker, eval, in->rows_count));
     for (uint32_t row = 0; row < in->rows_count; row++) {
         TRY(one_result(worker, eval, rows, row, &datum));
         set_row(worker, eval, row, &datum);

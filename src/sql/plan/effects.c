@@ -83,14 +83,29 @@ static bool is_integer(Oid oid)
     return oid == OID_INT2 || oid == OID_INT4 || oid == OID_INT8;
 }
 
+/* For a polymorphic operator. Anonymous rows may differ in their fields. */
+static bool compares_one_type(const Expr *subquery, uint32_t at)
+{
+    const Plan *plan = subquery->subquery.plan;
+    Oid type = subquery->args[at]->type.oid;
+
+    for (uint32_t i = 0; i < plan->columns_count; i++) {
+        if (plan->columns[i].id == subquery->subquery.outputs[at])
+            return plan->columns[i].type.oid == type && type_info(type)->category != 'P';
+    }
+    return false;
+}
+
 bool subquery_is_hashable(const Expr *subquery)
 {
-    if (subquery->subquery.kind != SUBQUERY_ANY || subquery->args_count != 1)
-        return false;
-    const OperatorInfo *op = subquery->subquery.compare[0];
-    if (op->means.compare != COMPARE_EQ || type_info(op->left)->category == 'P')
-        return false;
-    return op->left == op->right || (is_integer(op->left) && is_integer(op->right));
+    for (uint32_t i = 0; i < subquery->args_count; i++) {
+        const OperatorInfo *op = subquery->subquery.compare[i];
+        if (op->means.compare != COMPARE_EQ ||
+            (type_info(op->left)->category == 'P' && !compares_one_type(subquery, i)) ||
+            (op->left != op->right && !(is_integer(op->left) && is_integer(op->right))))
+            return false;
+    }
+    return subquery->subquery.kind == SUBQUERY_ANY && subquery->args_count > 0;
 }
 
 static const FuncInfo with_operand_func = {
