@@ -96,6 +96,30 @@ def test_outer_rows_prune_partitions(program):
             expect(runs == 5, f"{runs} scans:\n{found}")
 
 
+def test_a_lateral_limit_opens_only_the_partitions_that_it_reads(program):
+    with database(program, READINGS) as client:
+        query = "SELECT sum(sensor) FROM few, LATERAL (SELECT sensor FROM reading WHERE at > n ORDER BY sensor DESC LIMIT 1) r"
+        found = plan(client, query, "ANALYZE, COSTS OFF, TIMING OFF")
+        runs = sum(int(loops) for loops in re.findall(r"Scan.* on reading_\d+.* loops=(\d+)", found))
+        expect(client.value(query) == str(5 * 639) and runs == 5, f"{runs} scans:\n{found}")
+
+
+def test_no_table_is_read_or_compared_again_for_each_row(program):
+    with database(program, """CREATE TABLE a AS SELECT i AS x, ARRAY[i, -i] AS list FROM generate_series(1, 20000) i;
+                              CREATE TABLE b AS SELECT 2 * x AS y FROM a; CREATE TABLE one AS SELECT 1 AS n""") as client:
+        for source in ("a JOIN b ON y = x + (TABLE one)",
+                       "a LEFT JOIN b ON y = (SELECT n + x FROM one LIMIT 1) WHERE y IS NULL",
+                       "a JOIN b ON y = (SELECT n + x FROM one LIMIT 1)",
+                       "a, unnest(list) e JOIN b ON y = e",
+                       "a, LATERAL (SELECT x + y AS s FROM b WHERE y = x) q WHERE s > 0",
+                       "a WHERE (SELECT x IN (TABLE b))",
+                       "a WHERE EXISTS (SELECT FROM b WHERE y = x AND y < x + (TABLE one))",
+                       "a LEFT JOIN one ON EXISTS (SELECT FROM b WHERE y = x) WHERE n IS NULL"):
+            found = plan(client, f"SELECT count(*) FROM {source}", "ANALYZE, COSTS OFF, TIMING OFF")
+            expect(re.findall(r" on b .* loops=(\d+)", found) == ["1"] and "Filter: (b.y = " not in found, found)
+            expect(client.value(f"SELECT count(*) FROM {source}") == "10000", source)
+
+
 def test_views_and_functions_lock_only_their_partitions(program):
     with database(program, READINGS) as client:
         client.rows("""CREATE VIEW recent AS SELECT at, sensor AS s FROM reading WHERE at > 5;

@@ -246,11 +246,35 @@ static bool picks_rows_once(Block *b, Expr *cond, RelMask mask)
            b->rels[__builtin_ctzll(mask)].op == JOIN_INNER;
 }
 
+static bool is_key_member(const Block *b, const ClassMember *member)
+{
+    const ColumnOrigin *origin = column_origin(b->o, member->column->column.id);
+
+    return origin && origin->unique;
+}
+
+/* As `b.id = (SELECT … WHERE parent = a.id LIMIT 1)`. Unless a key joins a and b, testing it after
+   the joins would mean testing most of their pairs. */
+static bool links_relations(const Block *b, const Expr *cond)
+{
+    if (predicate_compare(cond) != COMPARE_EQ || expr_is_volatile(cond))
+        return false;
+    RelMask left = block_mask(b, cond->args[0]), right = block_mask(b, cond->args[1]);
+    for (uint32_t i = 0; i < b->classes.count; i++) {
+        const ClassMember *one = class_member_in(&b->classes.data[i], left),
+                          *other = class_member_in(&b->classes.data[i], right);
+        if (one && other && (is_key_member(b, one) || is_key_member(b, other)))
+            return false;
+    }
+    return left && right && !(left & right);
+}
+
 static void place_condition(Block *b, Expr *cond)
 {
     RelMask mask = block_mask(b, cond);
 
-    if (is_late(b, cond) && b->rels_count > 1 && !picks_rows_once(b, cond, mask)) {
+    if (is_late(b, cond) && b->rels_count > 1 && !picks_rows_once(b, cond, mask) &&
+        !links_relations(b, cond)) {
         array_push(b->o->scope, &b->late, cond);
         return;
     }

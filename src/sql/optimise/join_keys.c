@@ -15,8 +15,7 @@ static SqlType common_type(SqlType a, SqlType b)
     static const Oid chains[][3] = {{OID_INT2, OID_INT4, OID_INT8},
                                     {OID_FLOAT4, OID_FLOAT8, OID_INVALID},
                                     {OID_DATE, OID_TIMESTAMP, OID_TIMESTAMPTZ},
-                                    {OID_NAME, OID_TEXT, OID_INVALID},
-                                    {OID_VARCHAR, OID_TEXT, OID_INVALID}};
+                                    {OID_NAME, OID_VARCHAR, OID_TEXT}};
 
     if (a.oid == b.oid)
         return a;

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Only numeric arithmetic is moved: it costs more than carrying its result, and it cannot fail on a
-// row that has no match, short of values with 131,072 digits. See join_operands.h.
+// Numeric arithmetic is moved because it costs more than carrying its result, and it cannot fail on
+// a row that has no match, short of values with 131,072 digits. An operand with a subquery is moved
+// only to become a hash key, which is computed for every row anyway. See join_operands.h.
 #include "sql/optimise/join_operands.h"
+
+#include <math.h>
 
 #define PAIRS_PER_ROW_MIN 8
 
@@ -55,5 +58,71 @@ void join_precompute_operands(Optimiser *o, Plan *join)
             continue;
         *condition = expr_copy(o->scope, *condition);
         (*condition)->args[i % 2] = add_column(o, small, operand);
+    }
+}
+
+/* How many pairs of rows meet on the equalities that are hash keys as they stand. */
+static double pairs_on_plain_keys(Optimiser *o, const Plan *join, const IdSet *right)
+{
+    double rows[] = {join->children[0]->rows_estimate, join->children[1]->rows_estimate};
+    double pairs = rows[0] * rows[1];
+    bool has_key = false;
+    Expr *inner, *outer;
+
+    for (uint32_t i = 0; i < join->join.conditions.count; i++) {
+        const Expr *condition = join->join.conditions.data[i];
+        if (expr_has_subquery(condition) ||
+            !condition_separates(o, condition, right, &inner, &outer))
+            continue;
+        double values = fmax(expr_distinct(o, outer, rows[0]), expr_distinct(o, inner, rows[1]));
+        pairs /= fmax(values, 1);
+        has_key = true;
+    }
+    return has_key && !paths_are_forced(o) ? pairs : INFINITY;
+}
+
+/* The only side whose columns the operand reads; -1: none or both. */
+static int side_of(Optimiser *o, const Expr *operand, const IdSet sides[2])
+{
+    IdSet used = idset_of_expr(o->scope, operand);
+    bool is_right = idset_overlaps(&used, &sides[1]);
+
+    return idset_overlaps(&used, &sides[0]) == is_right ? -1 : is_right;
+}
+
+static Expr *without_subqueries(Optimiser *o, Plan *join, Expr *equality)
+{
+    IdSet sides[] = {idset_of_plan(o->scope, join->children[0]),
+                     idset_of_plan(o->scope, join->children[1])};
+    int first = side_of(o, equality->args[0], sides);
+    double pairs = pairs_on_plain_keys(o, join, &sides[1]);
+
+    if (first < 0 || side_of(o, equality->args[1], sides) != !first)
+        return equality;
+    equality = expr_copy(o->scope, equality);
+    for (int i = 0; i < 2; i++) {
+        Plan **side = &join->children[i ? !first : first];
+        if (expr_has_subquery(equality->args[i]) && pairs > 2 * (*side)->rows_estimate)
+            equality->args[i] = add_column(o, side, equality->args[i]);
+    }
+    return equality;
+}
+
+void join_precompute_keys(Optimiser *o, Plan *join)
+{
+    ExprList *conditions = &join->join.conditions;
+
+    if (join->join.dependent || o->env->planner.as_written)
+        return;
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        Expr *condition = conditions->data[i];
+        bool is_equality = predicate_compare(condition) == COMPARE_EQ ||
+                           (condition->kind == EXPR_DISTINCT && condition->test.negated);
+        if (!is_equality || !expr_has_subquery(condition) || expr_is_volatile(condition))
+            continue;
+        ExprList own = {0};
+        list_append(o->scope, &own, conditions);
+        own.data[i] = without_subqueries(o, join, condition);
+        *conditions = own;
     }
 }

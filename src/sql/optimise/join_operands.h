@@ -9,5 +9,7 @@
 
 /* May add columns to the children; the caller then renews the join's own. */
 void join_precompute_operands(Optimiser *o, Plan *join);
+/* The same for operands of equalities that have subqueries, so that they can be hash keys. */
+void join_precompute_keys(Optimiser *o, Plan *join);
 
 #endif

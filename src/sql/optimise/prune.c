@@ -204,6 +204,8 @@ static Plan *prune_join(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
     for (uint32_t i = 0; exact && i < plan->columns_count; i++)
         idset_add(o->scope, &used, plan->columns[i].id);
     bool by_index = plan->join.method == JOIN_INDEX;
+    if (!by_index)
+        join_precompute_keys(o, plan);
     if (!by_index && !exact)
         join_precompute_operands(o, plan);
     need_exprs(o, &used, by_index ? &plan->join.residual : &plan->join.conditions);

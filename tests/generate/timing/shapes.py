@@ -52,6 +52,27 @@ QUERIES = [
     "select a.id, sum(a.numeric_0) over (order by a.id rows 20 preceding) from A where {p}",
     "select d, count(a.id) from generate_series(0, 30) d left join A on a.date_0 = date '2020-01-01' + d group by 1",
 ]
+# Each test with a subquery, in each place where a condition can stand. No index serves numeric_0.
+TESTS = [
+    "a.numeric_0 {not}in (select b.numeric_0 from B)",
+    "(a.int4_1, a.numeric_0) {not}in (select b.int4_1, b.numeric_0 from B)",
+    "a.numeric_0 + (select min(id) from small) in (select b.numeric_0 from B)",
+]
+PLACES = [
+    "select count(*) from A where a.id < {rows} and @test",
+    "select count(e.id) from A left join item e on e.id = a.id and @test where a.id < {rows}",
+    "select count((select @test)) from A where a.id < {rows}",
+    "select count(*) from A, lateral (values (@test), (false)) v (passes) where a.id < {rows} and passes",
+]
+QUERIES += [place.replace("@test", test) for place in PLACES for test in TESTS] + [
+    "select count(b.id) from A {join} B on b.numeric_0 = a.numeric_0 + (select min(id) from small)",
+    "select count(b.id) from A {join} B on b.id = (select i.id from item i where i.int4_0 = a.id order by i.id desc limit 1) "
+    "where a.id < {rows}",
+    "select count(e.id) from A left join item e on e.id = a.id and exists (select from B where b.numeric_0 = a.numeric_0 + 400)",
+    "select count(*) from A where {not}exists (select from B where b.numeric_0 = a.numeric_0 and b.id > a.id + (select min(id) from small))",
+    "select count(*) from A, unnest(a.tags) tag join B on b.id + 0 = tag where a.id < {rows}",
+    "select sum(s.n) from A, lateral (select a.int4_1 + b.int4_1 n from B where b.numeric_0 = a.numeric_0) s where a.id < {rows}",
+]
 CHANGES = [
     "update T set int4_1 = int4_1 + 1 where {k}",
     "update T set int4_0 = b.id from B where b.id = a.id and b.id < 500",

@@ -46,6 +46,29 @@ static bool keys_use(Pull *p, const SortKey *keys, uint32_t count)
     return false;
 }
 
+typedef struct OuterUse {
+    const IdSet *outer;
+    bool found;
+} OuterUse;
+
+static bool find_outer_use(void *arg, Expr *expr)
+{
+    OuterUse *use = arg;
+
+    for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
+        use->found |= idset_has(use->outer, expr->subquery.outer[i]);
+    return true;
+}
+
+/* In a join's condition, such a subquery would run for each pair of rows. */
+static bool subquery_uses_outer(const Pull *p, const Expr *expr)
+{
+    OuterUse use = {.outer = &p->outer};
+
+    expr_walk((Expr *)expr, find_outer_use, &use);
+    return use.found;
+}
+
 /* `own`: the columns that the condition sees besides the outer ones. */
 static bool conditions_can_move(Pull *p, const ExprList *list, const IdSet *own, bool keyed)
 {
@@ -54,7 +77,7 @@ static bool conditions_can_move(Pull *p, const ExprList *list, const IdSet *own,
         Expr *inner, *outer;
         if (!expr_uses(p->o, cond, &p->outer))
             continue;
-        if (expr_has_subquery(cond) || expr_is_volatile(cond))
+        if (subquery_uses_outer(p, cond) || expr_is_volatile(cond))
             return false;
         if (keyed && !condition_separates(p->o, cond, own, &inner, &outer))
             return false;

@@ -199,7 +199,8 @@ bool unnest_conjunct(Unnest *u, Expr *conjunct)
         conjunct = conjunct->args[0];
     }
     if (conjunct->kind != EXPR_SUBQUERY || conjunct->subquery.reads_present ||
-        tests_volatile_value(conjunct) || must_run_once(u, conjunct))
+        tests_volatile_value(conjunct) || must_run_once(u, conjunct) ||
+        (negated && unnest_prefers_set(u, conjunct)))
         return false;
     switch (conjunct->subquery.kind) {
     case SUBQUERY_EXISTS: return exists_as_join(u, conjunct, negated);
@@ -243,7 +244,7 @@ Expr *unnest_any_value(Unnest *u, Expr *subquery, LiftMode mode)
     if (subquery->subquery.kind == SUBQUERY_ALL || (correlated && !certain && !mode.false_is_null))
         return subquery;
     if ((!compares_equal(subquery) && !correlated) || tests_volatile_value(subquery) ||
-        must_run_once(u, subquery))
+        must_run_once(u, subquery) || unnest_prefers_set(u, subquery))
         return subquery;
     Expr *test = comparisons(u, subquery);
     if (!free_plan(u, subquery->subquery.plan, &right, &conds))
@@ -410,6 +411,8 @@ static void unnest_exprs(Optimiser *o, Plan **slot)
         split_join_conditions(o, plan, &above);
         if (plan->join.dependent)
             unnest_lateral(o, &plan);
+        else if (plan->join.type == JOIN_LEFT || plan->join.type == JOIN_FULL)
+            unnest_outer_join(o, &plan);
         *slot = plan_filter(o->scope, plan, &above);
         u.child = plan;
         if (above.count)

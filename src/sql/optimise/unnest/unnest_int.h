@@ -55,6 +55,12 @@ Expr *guard_hoist_result(Optimiser *o, Plan **plan, ColumnId result);
 void guard_lateral(Optimiser *o, Plan *filter);
 /* A dependent join, made independent if it can be. */
 void unnest_lateral(Optimiser *o, Plan **slot);
+/* lateral.c: the same if the right side's conditions cannot simply be pulled. False if it stays. */
+bool lateral_merge(Pull *p, Plan **slot);
+/* Whether the executor should hash this IN subquery once, since a join would do so in every run. */
+bool unnest_prefers_set(const Unnest *u, const Expr *subquery);
+/* Joins the costly EXISTS tests of an outer join's ON to the side that they are about. */
+void unnest_outer_join(Optimiser *o, Plan **slot);
 
 /* keep_order.c: the Sort in whose order the rows of `input` come, or NULL. */
 const Plan *input_sort(const Plan *input);

@@ -9,8 +9,15 @@
 #include "sql/optimise/paths/probe.h"
 #include "sql/optimise/unnest/unnest_int.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/partition.h"
+#include "sql/plan/traits.h"
 
 #include <math.h>
+
+/* A hashed IN cannot spill to disk. */
+#define SET_ROWS_MAX   1e6
+/* One run of a subquery that finds its rows through an index costs less. */
+#define CHEAP_RUN_COST (5 * COST_NESTED_RUN)
 
 bool unnest_limit_is_idle(const Plan *limit)
 {
@@ -247,7 +254,7 @@ void unnest_lateral(Optimiser *o, Plan **slot)
     if ((plan->join.type != JOIN_INNER && plan->join.type != JOIN_LEFT) ||
         (unnest_meets_other_settings(o, plan->children[1]) && needs_all_rows(plan->children[1])) ||
         plan_is_volatile(plan->children[1]) || lateral_aggregate(o, slot) ||
-        !pull_is_possible(&p, plan->children[1], false))
+        lateral_merge(&p, slot) || !pull_is_possible(&p, plan->children[1], false))
         return;
     plan->children[1] = pull_conditions(&p, plan->children[1]);
     list_append(o->scope, &plan->join.conditions, &p.conds);
@@ -300,4 +307,60 @@ Expr *unnest_lift(Unnest *u, Expr *expr, LiftMode mode)
     Expr *guarded = expr_copy(u->o->scope, copy);
     Expr *lifted = guard_subquery(u, guarded, mode) ? lift_subquery(u, guarded, mode) : guarded;
     return lifted == guarded ? copy : lifted;
+}
+
+bool unnest_prefers_set(const Unnest *u, const Expr *subquery)
+{
+    Optimiser *o = u->o;
+    const Plan *plan = subquery->subquery.plan;
+    IdSet outputs = {0};
+
+    if (!o->is_repeated || subquery->subquery.outer_count || !subquery_is_hashable(subquery) ||
+        largest_table(o, plan) > SET_ROWS_MAX)
+        return false;
+    for (uint32_t i = 0; i < subquery->subquery.outputs_count; i++)
+        idset_add(o->scope, &outputs, subquery->subquery.outputs[i]);
+    /* A join can look up a table's rows in the other's key. */
+    return !plan_traits(u->child).has_table || plan_guarded(plan)->kind != PLAN_SCAN ||
+           !plan_is_unique(o, plan, &outputs);
+}
+
+// --- in the conditions of outer joins ------------------------------------------------------------
+
+static Expr *lift_to_side(void *arg, Expr *expr)
+{
+    Unnest *sides = arg;
+    Optimiser *o = sides->o;
+
+    if (expr->kind != EXPR_SUBQUERY || expr->subquery.kind != SUBQUERY_EXISTS)
+        return expr;
+    IdSet left = idset_of_plan(o->scope, sides[0].child),
+          right = idset_of_plan(o->scope, sides[1].child);
+    bool uses_right = expr_uses(o, expr, &right);
+    if (expr_uses(o, expr, &left) == uses_right)
+        return expr;
+    const Plan *probe = trial(o, expr->subquery.plan);
+    if (probe == NULL || (probe_cost(probe) < CHEAP_RUN_COST && !paths_are_forced(o)))
+        return expr;
+    return unnest_lift(&sides[uses_right], expr, (LiftMode){.conditional = true});
+}
+
+void unnest_outer_join(Optimiser *o, Plan **slot)
+{
+    Plan *join = *slot;
+    Unnest sides[] = {{o, join->children[0]}, {o, join->children[1]}};
+    ExprList *conditions = &join->join.conditions;
+    const PlanColumn *columns = join->columns;
+    uint32_t count = join->columns_count;
+
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        if (expr_has_subquery(conditions->data[i]))
+            conditions->data[i] = expr_rewrite(o->scope, conditions->data[i], lift_to_side, sides);
+    }
+    if (sides[0].child == join->children[0] && sides[1].child == join->children[1])
+        return;
+    join->children[0] = sides[0].child;
+    join->children[1] = sides[1].child;
+    join_set_columns(o, join);
+    *slot = plan_shaped(o->scope, join, columns, count);
 }
