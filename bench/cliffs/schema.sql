@@ -1,0 +1,33 @@
+CREATE TABLE item (batch int, id int, owner int, tags int[], doc jsonb, span int4range, PRIMARY KEY (batch, id));
+INSERT INTO item
+SELECT i / 4000, i, i * 7919 % 20000, ARRAY[i % 40000, -(i % 50) - 1],
+       jsonb_build_object('owner', i % 20000, 'kind', 'k' || i % 20), int4range(i * 10, i * 10 + 15)
+FROM generate_series(0, 199999) i;
+CREATE INDEX ON item (owner);
+CREATE INDEX ON item USING gin (tags);
+CREATE INDEX ON item USING gin (doc);
+
+CREATE TABLE booking AS SELECT id, span FROM item;
+CREATE INDEX ON booking USING gist (span);
+CREATE TABLE few AS SELECT generate_series(1, 300) AS id;
+
+CREATE TABLE reading (device int, at int, value int, PRIMARY KEY (device, at)) PARTITION BY RANGE (at);
+DO $$ BEGIN
+    FOR i IN 0..199 LOOP
+        EXECUTE format('CREATE TABLE reading_%s PARTITION OF reading FOR VALUES FROM (%s) TO (%s)', i, i * 1000, i * 1000 + 1000);
+    END LOOP;
+END $$;
+INSERT INTO reading SELECT i % 300 + 1, i, i % 97 FROM generate_series(0, 199999) i;
+CREATE VIEW valid_reading AS SELECT * FROM reading WHERE value <> 13;
+
+CREATE TABLE entry (account int, amount int);
+INSERT INTO entry SELECT i % 20000, 1 FROM generate_series(0, 199999) i;
+CREATE INDEX ON entry (account);
+
+CREATE FUNCTION items() RETURNS SETOF item LANGUAGE sql STABLE AS 'SELECT * FROM item WHERE batch <> 13';
+CREATE FUNCTION is_popular(k int) RETURNS bool LANGUAGE plpgsql STABLE
+    AS 'BEGIN RETURN (SELECT count(*) > 9 FROM item WHERE owner = k); END';
+CREATE FUNCTION count_items(k int) RETURNS bigint LANGUAGE plpgsql STABLE
+    AS 'BEGIN RETURN (SELECT count(*) FROM item WHERE k IS NULL OR owner = k); END';
+CREATE FUNCTION value_at(t int) RETURNS int LANGUAGE plpgsql STABLE
+    AS 'BEGIN RETURN (SELECT value FROM valid_reading WHERE device = t % 300 + 1 AND at = t); END';
