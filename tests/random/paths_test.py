@@ -92,6 +92,7 @@ TEMPLATES = [
     "select x.id, sum(case when x.a <> 3 then x.r end) over (order by x.id) from (select *, 60 / (a - 3) r from x) x where {x}",
     "select x.id, y.id from x {join} y on y.a = x.a + (select count(*) % 3 from y where {y}) where {x}",
     "select x.id, z.id from x {join} y z on z.id = (select y.id from y where {on} order by {ys}, y.id limit 1) where {x}",
+    "select x.id, z.id from x {join} y z on z.a = (select count(*) from y where {on} and y.id < x.id) where {x}",
     "select x.id, z.id from x {join} y z on z.id = x.id and exists (select from y where {on} and {y}) where {x}",
     "select x.id, z.id from y z {join} x on z.id = x.id and (z.a = 1 or not exists (select from y where {on} and {y}))",
     "select x.id from x where not exists (select from y where {on} and y.id > x.id + (select count(*) % 3 from y where {y}))",

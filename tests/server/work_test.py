@@ -110,6 +110,7 @@ def test_no_table_is_read_or_compared_again_for_each_row(program):
         for source in ("a JOIN b ON y = x + (TABLE one)",
                        "a LEFT JOIN b ON y = (SELECT n + x FROM one LIMIT 1) WHERE y IS NULL",
                        "a JOIN b ON y = (SELECT n + x FROM one LIMIT 1)",
+                       "a JOIN b ON y = (SELECT sum(n + x) FROM one WHERE n <= x)",
                        "a, unnest(list) e JOIN b ON y = e",
                        "a, LATERAL (SELECT x + y AS s FROM b WHERE y = x) q WHERE s > 0",
                        "a WHERE (SELECT x IN (TABLE b))",

@@ -293,3 +293,13 @@ void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const Acc
         bounds_check_filters(o, scan, conjuncts);
     scan->cost = path->cost;
 }
+
+bool access_reads_all(Optimiser *o, const Plan *scan)
+{
+    AccessPath path;
+
+    if (scan->scan.method != SCAN_METHOD_NONE)
+        return false;
+    access_choose(o, scan, &scan->scan.filters, &path);
+    return path.method == SCAN_FULL && !path.terms && !path.branches.count;
+}

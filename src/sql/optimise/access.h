@@ -21,6 +21,8 @@ typedef struct AccessPath {
     const struct TermPlan *terms; /* SCAN_FULL */
 } AccessPath;
 
+/* Whether the scan has no path yet, and no index serves its filters. */
+bool access_reads_all(Optimiser *o, const Plan *scan);
 /* The cheapest path. */
 void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, AccessPath *out);
 /* Fills in the scan, with the conjuncts that the path leaves as its filters. */

@@ -118,8 +118,6 @@ static bool are_same(const ExprList *a, const ExprList *b)
    value narrows. */
 static double miss_cost(Optimiser *o, const Plan *plan)
 {
-    AccessPath path;
-
     if (plan == NULL || plan->kind == PLAN_LIMIT)
         return 0;
     if (plan->kind == PLAN_CTE_REF)
@@ -128,11 +126,7 @@ static double miss_cost(Optimiser *o, const Plan *plan)
         double left = miss_cost(o, plan->children[0]), right = miss_cost(o, plan->children[1]);
         return plan->kind == PLAN_SETOP && plan->setop.picks_one ? MAX(left, right) : left + right;
     }
-    if (plan->scan.method != SCAN_METHOD_NONE)
-        return COST_LOOKUP;
-    access_choose(o, plan, &plan->scan.filters, &path);
-    return path.method == SCAN_FULL && !path.terms && !path.branches.count ? plan->cost
-                                                                           : COST_LOOKUP;
+    return access_reads_all(o, plan) ? plan->cost : COST_LOOKUP;
 }
 
 static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)

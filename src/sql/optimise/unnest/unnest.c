@@ -336,6 +336,35 @@ static void lift_list(Unnest *u, ExprList *list)
     }
 }
 
+static bool uses_both_sides(Optimiser *o, const Expr *condition, const Plan *join)
+{
+    IdSet left = idset_of_plan(o->scope, join->children[0]),
+          right = idset_of_plan(o->scope, join->children[1]);
+
+    return expr_uses(o, condition, &left) && expr_uses(o, condition, &right);
+}
+
+/* Whether the equality joins the sides of a join in `plan` that neither its own conditions nor the
+ * `others` do. */
+static bool is_only_link(Optimiser *o, const Plan *plan, const Expr *equality,
+                         const ExprList *others)
+{
+    ExprList all = {0};
+
+    if (plan->kind != PLAN_JOIN)
+        return false;
+    if (!uses_both_sides(o, equality, plan))
+        return is_only_link(o, plan->children[0], equality, others) ||
+               is_only_link(o, plan->children[1], equality, others);
+    list_append(o->scope, &all, others);
+    list_append(o->scope, &all, &plan->join.conditions);
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (uses_both_sides(o, all.data[i], plan))
+            return false;
+    }
+    return plan->join.type == JOIN_INNER && !plan->join.dependent;
+}
+
 static void unnest_filter(Unnest *u, Plan **slot)
 {
     Plan *plan = *slot;
@@ -352,6 +381,8 @@ static void unnest_filter(Unnest *u, Plan **slot)
 
     for (uint32_t i = 0; i < nested.count; i++) {
         Expr *cond = nested.data[i];
+        u->is_only_link = predicate_compare(cond) == COMPARE_EQ &&
+                          is_only_link(u->o, plan->children[0], cond, &plain);
         if (!unnest_conjunct(u, cond)) {
             cond = unnest_lift(u, cond, (LiftMode){.false_is_null = true});
             array_push(u->o->scope, &rest, cond);

@@ -11,6 +11,9 @@
 typedef struct Unnest {
     Optimiser *o;
     Plan *child;
+    /* The condition at hand alone joins two parts of the child. A domain join would store all their
+     * pairs. */
+    bool is_only_link;
 } Unnest;
 
 /* Where in an expression a subquery stands. */

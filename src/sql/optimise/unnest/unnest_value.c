@@ -5,6 +5,7 @@
 // values at once and joined; where a row finds none, count is 0 and every other aggregate NULL, and
 // what the subquery computes of it is computed above the join, so that the "count bug" cannot
 // happen.
+#include "sql/optimise/access.h"
 #include "sql/optimise/paced.h"
 #include "sql/optimise/paths/probe.h"
 #include "sql/optimise/unnest/unnest_int.h"
@@ -15,9 +16,7 @@
 #include <math.h>
 
 /* A hashed IN cannot spill to disk. */
-#define SET_ROWS_MAX   1e6
-/* One run of a subquery that finds its rows through an index costs less. */
-#define CHEAP_RUN_COST (5 * COST_NESTED_RUN)
+#define SET_ROWS_MAX 1e6
 
 bool unnest_limit_is_idle(const Plan *limit)
 {
@@ -193,7 +192,8 @@ Expr *unnest_scalar_aggregate(Unnest *u, Expr *subquery)
 
     while (at < plan->columns_count && plan->columns[at].id != subquery->subquery.outputs[0])
         at++;
-    if (at == plan->columns_count || !find_aggregate(o, plan, &s))
+    if (at == plan->columns_count || !find_aggregate(o, plan, &s) ||
+        (u->is_only_link && !aggregate_is_free(&p, s.aggregate)))
         return NULL;
     Plan *join = join_aggregate(&p, u->child, &s);
     if (join == NULL)
@@ -318,14 +318,25 @@ bool unnest_prefers_set(const Unnest *u, const Expr *subquery)
     if (!o->is_repeated || subquery->subquery.outer_count || !subquery_is_hashable(subquery) ||
         largest_table(o, plan) > SET_ROWS_MAX)
         return false;
-    for (uint32_t i = 0; i < subquery->subquery.outputs_count; i++)
-        idset_add(o->scope, &outputs, subquery->subquery.outputs[i]);
+    if (!plan_traits(u->child).has_table)
+        return true;
+    /* This node may yet be unnested itself, and test a whole table. A join then compares rows with
+     * NULLs faster. */
+    if (subquery->args_count > 1)
+        return o->page_rows > 0;
     /* A join can look up a table's rows in the other's key. */
-    return !plan_traits(u->child).has_table || plan_guarded(plan)->kind != PLAN_SCAN ||
-           !plan_is_unique(o, plan, &outputs);
+    idset_add(o->scope, &outputs, subquery->subquery.outputs[0]);
+    return plan_guarded(plan)->kind != PLAN_SCAN || !plan_is_unique(o, plan, &outputs);
 }
 
 // --- in the conditions of outer joins ------------------------------------------------------------
+
+static bool uses_index(Optimiser *o, const Plan *plan)
+{
+    if (plan && plan->kind == PLAN_SCAN)
+        return !access_reads_all(o, plan);
+    return plan && (uses_index(o, plan->children[0]) || uses_index(o, plan->children[1]));
+}
 
 static Expr *lift_to_side(void *arg, Expr *expr)
 {
@@ -340,7 +351,8 @@ static Expr *lift_to_side(void *arg, Expr *expr)
     if (expr_uses(o, expr, &left) == uses_right)
         return expr;
     const Plan *probe = trial(o, expr->subquery.plan);
-    if (probe == NULL || (probe_cost(probe) < CHEAP_RUN_COST && !paths_are_forced(o)))
+    if (probe == NULL ||
+        (!paths_are_forced(o) && (uses_index(o, probe) || probe->cost < 4 * COST_NESTED_RUN)))
         return expr;
     return unnest_lift(&sides[uses_right], expr, (LiftMode){.conditional = true});
 }
@@ -348,7 +360,7 @@ static Expr *lift_to_side(void *arg, Expr *expr)
 void unnest_outer_join(Optimiser *o, Plan **slot)
 {
     Plan *join = *slot;
-    Unnest sides[] = {{o, join->children[0]}, {o, join->children[1]}};
+    Unnest sides[] = {{.o = o, .child = join->children[0]}, {.o = o, .child = join->children[1]}};
     ExprList *conditions = &join->join.conditions;
     const PlanColumn *columns = join->columns;
     uint32_t count = join->columns_count;
