@@ -331,11 +331,13 @@ bool unnest_prefers_set(const Unnest *u, const Expr *subquery)
 
 // --- in the conditions of outer joins ------------------------------------------------------------
 
-static bool uses_index(Optimiser *o, const Plan *plan)
+/* Whether an index serves a scan that reads outer columns. Others, such as those of a policy, do
+ * not make a run cheap. */
+static bool looks_up(Optimiser *o, const Plan *plan, const IdSet *outer)
 {
     if (plan && plan->kind == PLAN_SCAN)
-        return !access_reads_all(o, plan);
-    return plan && (uses_index(o, plan->children[0]) || uses_index(o, plan->children[1]));
+        return plan_uses(o, plan, outer) && !access_reads_all(o, plan);
+    return plan && (looks_up(o, plan->children[0], outer) || looks_up(o, plan->children[1], outer));
 }
 
 static Expr *lift_to_side(void *arg, Expr *expr)
@@ -352,7 +354,8 @@ static Expr *lift_to_side(void *arg, Expr *expr)
         return expr;
     const Plan *probe = trial(o, expr->subquery.plan);
     if (probe == NULL ||
-        (!paths_are_forced(o) && (uses_index(o, probe) || probe->cost < 4 * COST_NESTED_RUN)))
+        (!paths_are_forced(o) &&
+         (looks_up(o, probe, uses_right ? &right : &left) || probe->cost < 4 * COST_NESTED_RUN)))
         return expr;
     return unnest_lift(&sides[uses_right], expr, (LiftMode){.conditional = true});
 }
