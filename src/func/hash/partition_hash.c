@@ -27,24 +27,34 @@ uint64_t partition_hash_add(uint64_t hash, const Datum *value)
     return hash ^ (own + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
 }
 
-static uint64_t hash_sort_key(const Datum *value, const Collator *collator)
+typedef struct SortKeys {
+    const Collator *collator;
+    Ctx *ctx; /* NULL: making them cannot be cancelled */
+    Status status;
+} SortKeys;
+
+static uint64_t hash_sort_key(const Datum *value, SortKeys *keys)
 {
     uint64_t hash = 1;
     StrBuf key = {0};
     ArrayView view;
 
-    if (value->is_null)
+    if (value->is_null || keys->status != OK)
         return 0;
     if (type_info(value->type.oid)->element) {
         array_view(datum_str(value), &view);
         for (uint32_t i = 0; i < view.count; i++) {
             Datum element = array_get(&view, i);
 
-            hash = hash * 31 + hash_sort_key(&element, collator);
+            hash = hash * 31 + hash_sort_key(&element, keys);
         }
         return hash;
     }
-    collator_append_key(collator, datum_str(value), &key);
+    if (keys->ctx)
+        keys->status =
+            collator_sort_key(keys->ctx, (Collator *)keys->collator, datum_str(value), &key);
+    else
+        collator_append_key(keys->collator, datum_str(value), &key);
     strbuf_append_char(&key, '\0');
     Datum bytes = datum_string(OID_BYTEA, strbuf_str(&key));
 
@@ -53,16 +63,17 @@ static uint64_t hash_sort_key(const Datum *value, const Collator *collator)
     return hash;
 }
 
-static Datum collated_hash(const Datum *value, const Collator *collator)
+static Datum collated_hash(const Datum *value, SortKeys *keys)
 {
     return (Datum){.type = sql_type(PARTITION_HASH_TYPE),
                    .is_null = value->is_null,
-                   .string = lsn_value(hash_sort_key(value, collator))};
+                   .string = lsn_value(hash_sort_key(value, keys))};
 }
 
 Datum partition_hash_collated(const Datum *value, Str locale)
 {
-    return collated_hash(value, key_collation_get(locale, (Str){0})->collator);
+    return collated_hash(value,
+                         &(SortKeys){.collator = key_collation_get(locale, (Str){0})->collator});
 }
 
 static Status open_collator(Ctx *ctx, Scope *scope, Str locale, void **out)
@@ -75,9 +86,11 @@ DATUM_KERNEL(func_collated_hash)
     void *collator;
     Status st = kernel_compiled(call, datum_str(&arg[1]), open_collator, &collator);
 
-    if (st == OK)
-        *out = collated_hash(&arg[0], collator);
-    return st;
+    if (st != OK)
+        return st;
+    SortKeys keys = {.collator = collator, .ctx = call->ctx};
+    *out = collated_hash(&arg[0], &keys);
+    return keys.status;
 }
 
 DATUM_KERNEL(func_partition_hash)

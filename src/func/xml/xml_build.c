@@ -23,6 +23,9 @@ static Str without_declaration(Str text)
 
 void xml_append_name(StrBuf *out, Str name, bool fully)
 {
+    static const char digits[] = "0123456789ABCDEF";
+    char piece[512];
+    size_t used = 0;
     bool is_reserved = name.len >= 3 && str_equal_nocase(str_make(name.ptr, 3), STR("xml"));
 
     for (size_t i = 0; i < name.len; i++) {
@@ -31,10 +34,17 @@ void xml_append_name(StrBuf *out, Str name, bool fully)
                         (c == '_' && !(i + 1 < name.len && name.ptr[i + 1] == 'x')) ||
                         (i > 0 && (isdigit(c) || c == '.' || c == '-' || c == ':'));
 
-        if (is_plain && !(fully && (c == ':' || (i == 0 && is_reserved))))
-            strbuf_append_char(out, (char)c);
-        else
-            strbuf_printf(out, "_x%04X_", c);
+        if (is_plain && !(fully && (c == ':' || (i == 0 && is_reserved)))) {
+            piece[used++] = (char)c;
+        } else {
+            const char escape[] = {'_', 'x', '0', '0', digits[c >> 4], digits[c & 15], '_'};
+            memcpy(piece + used, escape, sizeof escape);
+            used += sizeof escape;
+        }
+        if (used > sizeof piece / 2 || i + 1 == name.len) {
+            strbuf_append(out, piece, used);
+            used = 0;
+        }
     }
 }
 

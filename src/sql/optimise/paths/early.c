@@ -497,13 +497,15 @@ static Expr *bound_of_number(Optimiser *o, const Plan *plan, const Expr *conditi
 
 Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions)
 {
-    if (paths_are_off(o) || plan->window.partition_count || plan_is_volatile(plan))
+    if (paths_are_off(o) || plan->window.partition_count)
         return plan;
     for (uint32_t i = 0; i < conditions->count; i++) {
         bool counts_groups = false;
         Expr *bound = bound_of_number(o, plan, conditions->data[i], &counts_groups);
         if (bound == NULL)
             continue;
+        if (plan_is_volatile(plan)) /* asked last, since it walks all the windows below */
+            break;
         bound = simplify(o, binary(o, EXPR_GREATEST, expr_copy(o->scope, bound), bigint(o, 0)));
         Goal goal = {
             .rows = wanted_rows(bound, NULL), .limit = bound, .counts_groups = counts_groups};
