@@ -121,6 +121,15 @@ def test_no_table_is_read_or_compared_again_for_each_row(program):
             expect(client.value(f"SELECT count(*) FROM {source}") == "10000", source)
 
 
+def test_earlier_conditions_guard_a_subquery_in_a_hash_key(program):
+    with database(program, "CREATE TABLE a AS SELECT i AS x, i % 3 AS y FROM generate_series(1, 30) i") as client:
+        for condition, matched in (("a.y > 0 AND b.x = (SELECT 10 / a.y FROM a c LIMIT 1)", 20),
+                                   ("a.y = 1 AND b.x = (SELECT c.x FROM a c WHERE c.x <= a.y)", 10),
+                                   ("a.y >= (SELECT min(x) FROM a) AND b.x = (SELECT max(x) FROM a) / a.y", 20)):
+            found = client.value(f"SELECT count(b.x) FROM a LEFT JOIN a b ON {condition}")
+            expect(found == str(matched), f"{condition}: {found}")
+
+
 def test_views_and_functions_lock_only_their_partitions(program):
     with database(program, READINGS) as client:
         client.rows("""CREATE VIEW recent AS SELECT at, sensor AS s FROM reading WHERE at > 5;

@@ -60,8 +60,7 @@ static bool is_side(const JoinSides *s, const Expr *expr, const IdSet *own, cons
     return idset_overlaps(&used, own) && !idset_overlaps(&used, other);
 }
 
-/* The join tells UNKNOWN from false, for IN or NOT IN. A hash join does so only for its keys. */
-static bool is_three_valued(const Optimiser *o, const JoinPlan *join)
+bool join_is_three_valued(const Optimiser *o, const JoinPlan *join)
 {
     return join->type == JOIN_ANTI_NULL ||
            (join->type == JOIN_MARK && !idset_has(&o->two_valued, join->mark));
@@ -72,7 +71,7 @@ static bool is_constant_operand(const JoinSides *s, const Plan *join, const Expr
 {
     IdSet used = idset_of_expr(s->o->scope, expr);
 
-    return is_three_valued(s->o, &join->join) && !idset_overlaps(&used, &s->right);
+    return join_is_three_valued(s->o, &join->join) && !idset_overlaps(&used, &s->right);
 }
 
 static bool as_key(JoinSides *s, Plan *join, Expr *condition, bool *null_safe)
@@ -126,7 +125,7 @@ void join_choose_keys(Optimiser *o, Plan *plan)
         return;
     split_conditions(o, plan);
     bool hash = join->left_keys.count > 0 && !join->dependent &&
-                !(join->residual.count && is_three_valued(o, join));
+                !(join->residual.count && join_is_three_valued(o, join));
     if (hash) {
         if (join->method != JOIN_HASH) {
             bool mirrored = join->type == JOIN_INNER || join->type == JOIN_LEFT ||

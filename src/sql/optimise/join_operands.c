@@ -2,8 +2,10 @@
 //
 // Numeric arithmetic is moved because it costs more than carrying its result, and it cannot fail on
 // a row that has no match, short of values with 131,072 digits. An operand with a subquery is moved
-// only to become a hash key, which is computed for every row anyway. See join_operands.h.
+// only to become a hash key, and keeps the guards of its own side. See join_operands.h.
 #include "sql/optimise/join_operands.h"
+
+#include "sql/plan/effects.h"
 
 #include <math.h>
 
@@ -90,8 +92,25 @@ static int side_of(Optimiser *o, const Expr *operand, const IdSet sides[2])
     return idset_overlaps(&used, &sides[0]) == is_right ? -1 : is_right;
 }
 
-static Expr *without_subqueries(Optimiser *o, Plan *join, Expr *equality)
+/* The operand of condition `at`, for the rows that pass the earlier conditions on its side. */
+static Expr *with_guards(Optimiser *o, const JoinPlan *join, uint32_t at, const IdSet *other,
+                         Expr *operand)
 {
+    ExprList guards = {0};
+
+    for (uint32_t i = 0; i < at && !join_is_three_valued(o, join); i++) {
+        const Expr *condition = join->conditions.data[i];
+        if (!expr_uses(o, condition, other) && !expr_is_volatile(condition))
+            array_push(o->scope, &guards, expr_copy(o->scope, condition));
+    }
+    return guards.count
+               ? expr_guarded(o->scope, expr_and(o->scope, guards.data, guards.count), operand)
+               : operand;
+}
+
+static Expr *without_subqueries(Optimiser *o, Plan *join, uint32_t at)
+{
+    Expr *equality = join->join.conditions.data[at];
     IdSet sides[] = {idset_of_plan(o->scope, join->children[0]),
                      idset_of_plan(o->scope, join->children[1])};
     int first = side_of(o, equality->args[0], sides);
@@ -101,9 +120,11 @@ static Expr *without_subqueries(Optimiser *o, Plan *join, Expr *equality)
         return equality;
     equality = expr_copy(o->scope, equality);
     for (int i = 0; i < 2; i++) {
-        Plan **side = &join->children[i ? !first : first];
+        int own = i ? !first : first;
+        Plan **side = &join->children[own];
         if (expr_has_subquery(equality->args[i]) && pairs > 2 * (*side)->rows_estimate)
-            equality->args[i] = add_column(o, side, equality->args[i]);
+            equality->args[i] = add_column(
+                o, side, with_guards(o, &join->join, at, &sides[!own], equality->args[i]));
     }
     return equality;
 }
@@ -122,7 +143,7 @@ void join_precompute_keys(Optimiser *o, Plan *join)
             continue;
         ExprList own = {0};
         list_append(o->scope, &own, conditions);
-        own.data[i] = without_subqueries(o, join, condition);
+        own.data[i] = without_subqueries(o, join, i);
         *conditions = own;
     }
 }

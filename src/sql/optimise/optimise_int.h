@@ -260,6 +260,8 @@ Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t 
 void physical_plan(Optimiser *o, Plan **plan);
 /* How many rows these let through, as far as it is known; 0: all. */
 double wanted_rows(const Expr *limit, const Expr *offset);
+/* The join tells UNKNOWN from false, for IN or NOT IN. A hash join does so only for its keys. */
+bool join_is_three_valued(const Optimiser *o, const JoinPlan *join);
 /* Splits conditions into hash keys and the rest, and settles the method. */
 void join_choose_keys(Optimiser *o, Plan *join);
 
