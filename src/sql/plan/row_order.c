@@ -5,7 +5,9 @@
 #include "sql/plan/row_order.h"
 
 #include "sql/plan/effects.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/recheck.h"
+#include "sql/plan/routine_call.h"
 
 /* Beyond so many sequences, a statement is assumed to use one of them twice. */
 #define STATES_MAX 16
@@ -23,6 +25,7 @@ typedef struct Survey {
     uint32_t uses_count;
     const Plan *node;   /* whose expressions are being visited */
     bool enters_stable; /* subqueries */
+    bool is_in_write;   /* a subquery in a modification's own expressions is being visited */
     bool is_shared;
     bool touches_while_writing;
     bool touches_anything, reads_settings;
@@ -30,15 +33,40 @@ typedef struct Survey {
 
 static void survey_plan(Survey *survey, const Plan *plan);
 
-/* Also the checks of MERGE's clauses, which belong to plans of their own. */
-static void each_own_expr(const Plan *plan, void (*visit)(void *arg, Expr **expr), void *arg)
+typedef void Visit(void *arg, Expr **expr);
+
+static void each_of_part(const ModifyPlan *part, Visit *visit, void *arg);
+
+static void each_beside_plan(const ModifyPlan *modify, Visit *visit, void *arg)
+{
+    for (uint32_t i = 0; modify->triggers && i < modify->triggers->triggers.count; i++) {
+        if (modify->triggers->triggers.data[i].when)
+            visit(arg, &modify->triggers->triggers.data[i].when);
+    }
+    for (uint32_t i = 0; i < modify->actions_count; i++)
+        each_of_part(modify->actions[i].modify, visit, arg);
+    for (uint32_t i = 0; modify->routing && i < modify->routing->leaves.count; i++) {
+        for (int kind = 0; kind < MODIFY_MERGE; kind++)
+            each_of_part(modify->routing->leaves.data[i].plans[kind], visit, arg);
+    }
+}
+
+static void each_of_part(const ModifyPlan *part, Visit *visit, void *arg)
+{
+    if (part == NULL)
+        return;
+    for (uint32_t i = 0; i < part->checks_count; i++)
+        visit(arg, &part->checks[i].expr);
+    each_beside_plan(part, visit, arg);
+}
+
+/* Also the conditions of triggers, and the checks of partitions and of MERGE's clauses, which
+   belong to plans of their own. */
+static void each_own_expr(const Plan *plan, Visit *visit, void *arg)
 {
     plan_each_expr((Plan *)plan, visit, arg);
-    for (uint32_t i = 0; plan->kind == PLAN_MODIFY && i < plan->modify.actions_count; i++) {
-        ModifyPlan *action = plan->modify.actions[i].modify;
-        for (uint32_t k = 0; action && k < action->checks_count; k++)
-            visit(arg, &action->checks[k].expr);
-    }
+    if (plan->kind == PLAN_MODIFY)
+        each_beside_plan(&plan->modify, visit, arg);
 }
 
 static bool states_overlap(int64_t a, int64_t b)
@@ -94,9 +122,12 @@ static bool survey_expr(void *arg, Expr *expr)
     if (expr->kind == EXPR_FUNC)
         note_call(survey, expr);
     if (expr->kind == EXPR_SUBQUERY && (!expr->subquery.is_stable || survey->enters_stable)) {
+        bool was_in_write = survey->is_in_write;
+        survey->is_in_write |= survey->node->kind == PLAN_MODIFY;
         survey->touches_while_writing |=
             survey->node->kind == PLAN_MODIFY && plan_is_volatile(expr->subquery.plan);
         survey_plan(survey, expr->subquery.plan);
+        survey->is_in_write = was_in_write;
     }
     return true;
 }
@@ -112,6 +143,8 @@ static void survey_node(Survey *survey, const Plan *plan)
     survey->node = plan;
     if (plan->kind == PLAN_MODIFY && modify_has_before_row(&plan->modify))
         survey->is_shared = survey->touches_while_writing = survey->touches_anything = true;
+    /* A lock skips the rows that the statement has written so far. */
+    survey->is_shared |= plan->kind == PLAN_LOCK_ROWS && survey->is_in_write;
     each_own_expr(plan, survey_slot, survey);
 }
 

@@ -8,6 +8,7 @@
 #include "catalog/table_shards.h"
 #include "sql/plan/ctid.h"
 #include "sql/plan/lock_clause.h"
+#include "sql/plan/row_order.h"
 
 // --- statements about one row -------------------------------------------------------------------
 
@@ -224,7 +225,7 @@ static void plan_modify(Walk *walk, Plan *plan)
         return;
     if (reaches_shards(walk->o)) {
         note_effects_below(plan, &effects);
-        if (!effects.is_volatile && !modify_has_before_row(modify) &&
+        if (!effects.is_volatile && !node_is_volatile(plan) && !modify_has_before_row(modify) &&
             !(effects.has_ctid && is_given_ctids(plan->children[0])))
             return;
     }
