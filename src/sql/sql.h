@@ -59,6 +59,7 @@ typedef struct BindEnv {
     uint32_t inline_depth;
     bool is_referential; /* the action of a foreign key, which no policy restricts */
     bool reads_rows;     /* with `defines`: the query will run, so partitions are expanded */
+    bool filters_input;  /* the WHERE of COPY, whose rows have the tableoid of the named table */
     bool is_edge_user;   /* a client's session at an edge node */
     Oid edge_table;      /* at an edge: gets a row from the centre, which has checked it */
     /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */

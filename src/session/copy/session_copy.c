@@ -86,6 +86,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     if (ast->where) {
         session_bind_env(session, &env, NULL, 0);
         env.text = run->text;
+        env.filters_input = true;
         TRY(sql_bind_expr(&session->ctx, scope, &env, ast->where, copy->table, sql_type(OID_BOOL),
                           &copy->where));
         TRY(copy_check_filter(&session->ctx, copy->table, copy->where));

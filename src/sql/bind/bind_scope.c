@@ -389,7 +389,8 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
         bind_need_tableoid(b, item->table->object.oid);
     if (item->tableoid)
         return expr_copy(b->scope, item->tableoid);
-    if (!item->scan && catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
+    if (!item->scan && !b->env->filters_input &&
+        catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
         return NULL; /* the row has not been routed yet */
 
     Datum oid = {.type = sql_type(OID_OID), .int64 = item->table->object.oid};

@@ -101,6 +101,8 @@ class Writes(Changes):
         data = "".join(("," if is_csv else "\t").join(copy_field(value, is_csv) for value in row) + "\n"
                        for row in rows)
         where = self.maybe(15, f" WHERE {self.condition(columns, lenient=True)}")
+        if where and relation.kind != "v":
+            where += self.maybe(30, f" AND tableoid = '{relation.name}'::regclass")
         return self.write(f"COPY {relation.name} ({names(columns)}) FROM STDIN{' (FORMAT csv)' * is_csv}{where}",
                           many_rows=len(rows) > 1, data=data)
 
