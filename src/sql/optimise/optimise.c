@@ -13,6 +13,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/nearest.h"
 #include "sql/optimise/unread.h"
+#include "sql/plan/denied_call.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/verify.h"
@@ -486,6 +487,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     TRY(plan_statement(&o, rows >= FIRST_ROWS_OF_CURSOR && distribute_is_needed(&o) ? 0 : rows));
     if (o.unpopulated && !env->defines)
         TRY(view_check_populated(ctx, o.unpopulated));
+    if (statement->runs_routines)
+        TRY(denied_calls_check(ctx, statement->plan));
     drop_duplicates(&o, statement->plan);
     TRY(verify_step(&o, "removing duplicates"));
     if (distribute_is_needed(&o))

@@ -172,9 +172,10 @@ static bool agg_same(const Expr *a, const Expr *b)
     return true;
 }
 
+/* The kernels differ if one call is denied: no index on the function may answer that one. */
 static bool same_routine(const FuncInfo *a, const FuncInfo *b)
 {
-    return a->is_routine && b->is_routine && a->oid == b->oid &&
+    return a->is_routine && b->is_routine && a->oid == b->oid && a->kernel == b->kernel &&
            ((const RoutineCall *)a)->collation == ((const RoutineCall *)b)->collation;
 }
 

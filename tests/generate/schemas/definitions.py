@@ -37,6 +37,8 @@ CREATE FUNCTION kept.log_tick() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
     INSERT INTO kept.log (name, depth, new) VALUES (TG_NAME, nextval('kept.clock'), NEW);
     RETURN NEW;
 END $$;
+CREATE FUNCTION kept.secret(int) RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN RETURN $1; END $$;
+REVOKE EXECUTE ON FUNCTION kept.secret FROM PUBLIC;
 CREATE FUNCTION kept.skip() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NULL; END $$;
 CREATE FUNCTION kept.refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'refused'; END $$;
 """
@@ -308,8 +310,9 @@ class Definitions(Expressions):
     def ordered_trigger(self):
         """Numbers the inserted rows. An update inserts into partitions in no defined order, so they get none."""
         table = self.one_of(each for each in self.catalog.of_kind("r") if not each.parent)
+        when = self.maybe(30, "WHEN (nextval('kept.clock') > 0) ")
         return [Step(f"CREATE TRIGGER {self.name('tick')} {self.pick(('BEFORE', 'AFTER'))} INSERT ON {table.name} "
-                     "FOR EACH ROW EXECUTE FUNCTION kept.log_tick()")]
+                     f"FOR EACH ROW {when}EXECUTE FUNCTION kept.log_tick()")]
 
     def view_trigger(self):
         view = self.one_of(self.catalog.of_kind("v"))
@@ -382,8 +385,8 @@ class Definitions(Expressions):
             return [Step(f"CREATE VIEW {name} AS {query}"), *self.grant_all(name)]
         targets = ["*"] if self.chance(40) else [each.name for each in source.columns if self.chance(75)]
         if self.chance(25):
-            targets.append(f"{self.pick(('to_jsonb(x)', 'x::text', self.expression('int', source.columns)))} "
-                           f"AS {self.name('e')}")
+            value = self.expression("int", source.columns)
+            targets.append(f"{self.pick(('to_jsonb(x)', 'x::text', value, f'kept.secret(({value})::int)'))} AS {self.name('e')}")
         options = self.maybe(25, f" WITH ({self.pick(('security_barrier', 'security_invoker'))})")
         tail = self.maybe(60, f" WHERE {self.condition(source.columns, lenient=self.chance(60))}")
         tail += self.maybe(35, f" WITH {self.pick(('LOCAL', 'CASCADED'))} CHECK OPTION")

@@ -10,6 +10,7 @@
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
+#include "sql/plan/denied_call.h"
 
 static void describe_result(const Catalog *catalog, Scope *scope, RoutineCall *call)
 {
@@ -156,17 +157,25 @@ done:
     return st;
 }
 
-Status bind_check_execute(Binder *b, const Routine *routine)
+static bool may_execute(const BindEnv *env, const Routine *routine)
 {
-    const BindEnv *env = b->env;
     Oid role = env->view ? env->view->object.owner : env->role;
 
-    if (env->session == NULL || env->session->routines == NULL)
+    return env->defines ||
+           (acl_privileges(env->catalog, role, &routine->head.object) & ACL_EXECUTE);
+}
+
+Status bind_check_execute(Binder *b, const Routine *routine)
+{
+    if (b->env->session == NULL || b->env->session->routines == NULL)
         return bind_unsupported(b, -1, "user-defined functions outside a session are");
-    if (env->defines || (acl_privileges(env->catalog, role, &routine->head.object) & ACL_EXECUTE))
-        return OK;
-    return error_raise(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %s",
-                       routine_noun(routine), routine->head.object.name.ptr);
+    return may_execute(b->env, routine) ? OK : denied_call_raise(b->ctx, routine);
+}
+
+/* Whether the call disappears from the plan if nothing reads its column of a view. */
+static bool may_stay_unread(const Binder *b, const Routine *routine)
+{
+    return b->views_depth > 0 && !routine->returns_set && routine->volatility != VOLATILE;
 }
 
 static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Expr **out)
@@ -176,7 +185,9 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
     RoutineCall *call = routine_plain_call(b->env->catalog, b->scope, routine);
     Expr **args = scope_new_array(b->scope, Expr *, routine->params_count + 1);
 
-    TRY(bind_check_execute(b, routine));
+    bool is_denied = may_stay_unread(b, routine) && !may_execute(b->env, routine);
+    if (!is_denied)
+        TRY(bind_check_execute(b, routine));
     TRY(arrange_args(b, site, match, args));
     TRY(resolve_types(b, match, call));
     *out = expr_new(b->scope, EXPR_FUNC, call->result.base, call->args_count);
@@ -205,11 +216,15 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
         call->collation = input.collation;
     if (routine->kind == ROUTINE_PROCEDURE)
         return OK;
-    if (routine->returns_set)
+    b->runs_routines |= is_denied;
+    if (is_denied)
+        denied_call_mark(call);
+    else if (routine->returns_set)
         call->info.set = b->env->session->routines->call_set;
     else
         call->info.kernel = b->env->session->routines->call;
-    TRY(bind_inline(b, out));
+    if (!is_denied)
+        TRY(bind_inline(b, out));
     b->last_call = NULL;
     b->last_output = call->info.column_names;
     if (input.collation == OID_INVALID)
