@@ -172,10 +172,10 @@ Status bind_check_execute(Binder *b, const Routine *routine)
     return may_execute(b->env, routine) ? OK : denied_call_raise(b->ctx, routine);
 }
 
-/* Whether the call disappears from the plan if nothing reads its column of a view. */
+/* Whether the call can disappear from the plan if nothing reads its column of a view. */
 static bool may_stay_unread(const Binder *b, const Routine *routine)
 {
-    return b->views_depth > 0 && !routine->returns_set && routine->volatility != VOLATILE;
+    return b->views_depth > 0 && !routine->returns_set;
 }
 
 static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Expr **out)
