@@ -97,6 +97,14 @@ static bool may_conflict(const RowWriter *writer, const Index *index)
     return writer->plan->conflict->arbiters.count == 0 || is_arbiter(writer, index);
 }
 
+/* The arbiters come first. Otherwise the older index does, as in PostgreSQL. */
+static bool is_checked_before(const RowWriter *writer, const Index *a, const Index *b)
+{
+    if (is_arbiter(writer, a) != is_arbiter(writer, b))
+        return is_arbiter(writer, a);
+    return a->object.oid < b->object.oid;
+}
+
 static Status init_indexes(RowWriter *writer)
 {
     Status st = OK;
@@ -119,11 +127,12 @@ static Status init_indexes(RowWriter *writer)
                              .predicate =
                                  plan->index_predicates ? plan->index_predicates[i] : NULL};
         TRY(index_writer_init(writer, &source, to));
-        if (is_arbiter(writer, index)) {
-            IndexWriter moved = *to, *place = &writer->indexes[writer->arbiters_count++];
-            memmove(place + 1, place, sizeof moved * (size_t)(to - place));
-            *place = moved;
+        for (; to > writer->indexes && is_checked_before(writer, index, to[-1].index); to--) {
+            IndexWriter moved = *to;
+            *to = to[-1];
+            to[-1] = moved;
         }
+        writer->arbiters_count += is_arbiter(writer, index);
         writer->indexes_count++;
     }
 done:
