@@ -158,9 +158,6 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
                       "%s cannot be applied to a function or WITH query", words);
         goto done;
     }
-    /* For rows with keys the optimiser decides, since WHERE may make the join an inner one. */
-    if (item->nullable && item->table == NULL && item->lock->tables.count == 0)
-        TRY(lock_clause_refuse_optional(b->ctx, modes[locking->strength]));
     for (uint32_t i = 0; item->lock && i < item->lock->tables.count; i++)
         keep_key(b, item->lock->tables.data[i].key, targets);
     if (item->table == NULL)
