@@ -47,6 +47,22 @@ def test_a_queue_worker_locks_one_job(server):
                 client.rows("ROLLBACK")
 
 
+def test_a_subquery_under_a_large_scan_locks_what_it_returns(server):
+    """The scan is large enough for several threads, but locks belong to the session's."""
+    with Client(server) as a, Client(server) as b:
+        a.rows("CREATE TABLE lane AS SELECT i AS id, i % 1000 AS rest FROM generate_series(1, 400000) i")
+        a.rows("CREATE TABLE task (id int PRIMARY KEY); INSERT INTO task SELECT generate_series(10, 400000, 10)")
+        a.rows("VACUUM lane")
+        first = "(SELECT id FROM task WHERE id = lane.id LIMIT 1 FOR UPDATE SKIP LOCKED)"
+        for claim, count in [(f"SELECT t.id FROM lane, LATERAL {first} t WHERE rest = 0 LIMIT 250", 250),
+                             (f"SELECT {first} FROM lane WHERE rest = 0 LIMIT 250", 250),
+                             (f"SELECT t.id FROM lane, LATERAL {first} t WHERE rest % 10 = 0", 40000)]:
+            expect(a.value(f"BEGIN; SELECT count(id) FROM ({claim}) claimed") == str(count), claim)
+            free = int(b.value("SELECT count(*) FROM (SELECT FROM task FOR UPDATE SKIP LOCKED) free"))
+            expect(free == 40000 - count, f"{claim}: {free} are free")
+            a.rows("ROLLBACK")
+
+
 def test_a_portal_ends_with_its_savepoint(server):
     with Client(server) as c:
         c.rows("CREATE SEQUENCE calls; CREATE TABLE pile (n int)")

@@ -154,9 +154,6 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
             FAIL(query->ctx, E_INTERNAL, "no key column of a table to be locked");
         self->slots[i] = at;
     }
-    /* The recheck of a sharded row moves the snapshot that other threads would be reading. */
-    if (plan->lock_rows.recheck && txn_can_shard(query->env->txn))
-        query->workers_max = 1;
     TRY(build_plan(query, child, stage_init(query, &self->stage, &lock_ops, to, true)));
 done:
     return st;

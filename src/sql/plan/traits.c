@@ -99,6 +99,7 @@ static void add_plan(Walk *walk, const Plan *plan)
     traits->has_table |= plan->kind == PLAN_SCAN || plan->kind == PLAN_MODIFY;
     traits->has_virtual_table |= plan->kind == PLAN_VIRTUAL;
     traits->is_recursive |= plan->kind == PLAN_RECURSIVE;
+    traits->needs_session_thread |= plan->kind == PLAN_LOCK_ROWS;
     traits->reads_cte |= plan->kind == PLAN_CTE_REF;
     if (plan->kind == PLAN_MODIFY)
         add_modification(walk, &plan->modify);

@@ -110,6 +110,24 @@ def query(c):
     ])
 
 
+def claim(c):
+    """Locks a different row of `fresh` for each row that it returns, so the order of the scan does not change their number."""
+    lock = f"(select f.id from fresh f where f.id = a.id / 30{c.pick(['', ' limit 1'])} for {c.pick(['update', 'share'])})"
+    table, where = c.pick(["filed", "changed"]), f"where a.id % 30 = 0 and {condition(c, 'a')}"
+    rows = c.pick([f"select {lock} from {table} a {where}", f"select l.id from {table} a {c.pick(['', 'left'])} join lateral {lock} l on true {where}"])
+    return f"begin; select count(id) from ({rows} limit {c.pick([1, 40, 700, 2500, 'all'])}) q"
+
+
+def outcome(client, watcher, step):
+    """The rows. After a step that begins a transaction, also how many rows it has left unlocked."""
+    if not step.startswith("begin"):
+        return client.rows(step)
+    try:
+        return client.rows(step), watcher.rows("select count(*) from (select from fresh for update skip locked) free")
+    finally:
+        client.rows("rollback")
+
+
 class Bulk:
     name = "bulk"
 
@@ -117,6 +135,7 @@ class Bulk:
         with contextlib.ExitStack() as stack:
             servers = Server(options.program), Postgres("-c jit=off -c enable_nestloop=off -c max_parallel_workers_per_gather=0")
             self.ours, self.theirs = (stack.enter_context(Client(stack.enter_context(server))) for server in servers)
+            self.our_watcher, self.their_watcher = (stack.enter_context(Client(server)) for server in servers)
             self.theirs.rows("set work_mem = '256MB'; set statement_timeout = '5s'")
             for text in schema():
                 self.ours.rows(text)
@@ -124,6 +143,8 @@ class Bulk:
             self.stack = stack.pop_all()
 
     def make(self, c):
+        if c.chance(10):
+            return [claim(c)]
         digest = f"select count(*), sum(('x' || left(md5(q::text), 8))::bit(32)::int4) from ({query(c)}) q"
         return ["set work_mem = '1MB'", digest] if c.chance(20) else [digest]
 
@@ -132,12 +153,12 @@ class Bulk:
         self.ours.rows("reset work_mem")
         for step in steps:
             try:
-                theirs = self.theirs.rows(step) if step.startswith("select") else []
+                theirs = [] if step.startswith("set ") else outcome(self.theirs, self.their_watcher, step)
             except Failed as failure:
                 if "57014" in str(failure):
                     return None
                 raise
-            ours = self.ours.rows(step)
+            ours = outcome(self.ours, self.our_watcher, step)
             if ours != theirs:
                 return harness.Difference("rows", ours, theirs)
         return None
