@@ -6,8 +6,8 @@
 #include "catalog/constraint/violation.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_writer.h"
+#include "exec/trigger/trigger.h"
 #include "func/domain.h"
-#include "sql/plan/routine_call.h"
 #include "storage/overflow/overflow.h"
 #include "types/compare.h"
 
@@ -146,21 +146,9 @@ static Status check_not_null(RowWriter *writer, const Batch *rows)
     return raise_null(writer, text_of(writer, table->columns[bad_column].name), rows, bad_row);
 }
 
-/* Whether a row that was routed here has since passed a trigger of the partitioned table. */
 static bool is_moved_by_trigger(const RowWriter *writer)
 {
-    const TriggerSet *set = writer->plan->triggers;
-    uint32_t wanted = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_INSERT;
-
-    if (set == NULL || writer->routed_by == NULL || writer->plan->kind != MODIFY_INSERT)
-        return false;
-    for (uint32_t i = 0; i < set->triggers.count; i++) {
-        const Trigger *trigger = set->triggers.data[i].trigger;
-
-        if (trigger->inherited_from && (trigger->type & wanted) == wanted)
-            return true;
-    }
-    return false;
+    return writer->routed_by && writer->triggers && triggers_parent_changed_row(writer->triggers);
 }
 
 static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch *rows,

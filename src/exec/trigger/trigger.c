@@ -8,6 +8,7 @@
 #include "catalog/routine/builtin.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
+#include "types/compare.h"
 
 typedef struct TriggerTarget {
     struct TriggerTarget *next;
@@ -38,6 +39,7 @@ struct Triggers {
     HoldTest *holds;     /* by trigger */
     Scalar **generated;  /* by column */
     bool has_generated;
+    bool is_changed_by_parent; /* the last row that was inserted */
 };
 
 static bool has_side(uint32_t event, int side)
@@ -304,6 +306,20 @@ static const Datum *without_generated(const Triggers *self, const Datum *row)
     return copy ? copy : row;
 }
 
+static bool has_changed_row(const TriggerFiring *firing)
+{
+    for (uint32_t i = 0; i < firing->shape->count; i++) {
+        if (!datum_is_identical(&firing->result[i], &firing->rows[TRIGGER_NEW_ROW][i]))
+            return true;
+    }
+    return false;
+}
+
+bool triggers_parent_changed_row(const Triggers *triggers)
+{
+    return triggers->is_changed_by_parent;
+}
+
 Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Batch *row)
 {
     Status st = OK;
@@ -313,6 +329,7 @@ Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Bat
     TriggerFiring firing = new_firing(triggers, event, row, 0);
     bool holds;
 
+    triggers->is_changed_by_parent = false;
     for (uint32_t i = 0; i < set->triggers.count; i++) {
         if (!is_due(triggers, i, event, timing))
             continue;
@@ -325,6 +342,8 @@ Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Bat
             row->rows_count = 0;
             return OK;
         }
+        if (event == TRIGGER_INSERT && set->triggers.data[i].trigger->inherited_from)
+            triggers->is_changed_by_parent |= has_changed_row(&firing);
         if (event != TRIGGER_DELETE)
             firing.rows[TRIGGER_NEW_ROW] = firing.result;
     }

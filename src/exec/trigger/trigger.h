@@ -31,6 +31,8 @@ void trigger_queue_rewind(TriggerQueue *queue, const TriggerQueue *before);
 /* Fires BEFORE ROW or INSTEAD OF triggers on one row and replaces its new values, in `scope`.
  * rows_count becomes 0 if the row is to be skipped. */
 Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Batch *row);
+/* Whether that row was inserted, and changed by the copy of a partitioned table's trigger. */
+bool triggers_parent_changed_row(const Triggers *triggers);
 /* Queues AFTER ROW events and fills the transition tables. */
 Status triggers_after_rows(Triggers *triggers, uint32_t event, const Batch *rows);
 /* For updated rows that have left their partition and that no other has taken: only the OLD TABLE
