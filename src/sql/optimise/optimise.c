@@ -482,12 +482,15 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
 {
     Status st = OK;
     Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
+    bool has_denied_calls = statement->runs_routines && denied_calls_exist(statement->plan);
 
+    if (has_denied_calls)
+        TRY(denied_calls_check_output(ctx, scope, statement->plan));
     /* A cursor reads shards to their end when it opens. */
     TRY(plan_statement(&o, rows >= FIRST_ROWS_OF_CURSOR && distribute_is_needed(&o) ? 0 : rows));
     if (o.unpopulated && !env->defines)
         TRY(view_check_populated(ctx, o.unpopulated));
-    if (statement->runs_routines)
+    if (has_denied_calls)
         TRY(denied_calls_check(ctx, statement->plan));
     drop_duplicates(&o, statement->plan);
     TRY(verify_step(&o, "removing duplicates"));
