@@ -81,6 +81,9 @@ INTENDED = {
     "merge-skips-policies": Intended(
         "PostgreSQL demands the privileges of policies that it never evaluates, and the released versions do not.",
         "sql.md", "`MERGE` binds only the policies of its own actions"),
+    "copy-without-buffer": Intended(
+        "In PostgreSQL the order of the calls depends on when its buffer is full.",
+        "values.md", "`COPY` stores each row before the next one's volatile calls"),
     "copy-checks-domains": Intended(
         "PostgreSQL would store a NULL that the domain forbids.",
         "sql.md", "`COPY` checks the domain of a column that it leaves out"),

@@ -277,8 +277,8 @@ def is_excused(steps, ours, theirs):
     if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
         return intended("evaluation-order")  # a constant that no row needs
     is_in_literal = theirs.outcome.is_located or re.match(r"(CREATE|ALTER) .* (DEFAULT |(GENERATED|CHECK|USING) .*)'[{(]", str(step))
-    if re.search(r"domain dom\d", message) and is_in_literal and may_leave_literal_unused(step):
-        return intended("literal-domains")
+    if re.search(r"domain dom\d", message) and is_in_literal and (may_leave_literal_unused(step) or "domain dom" in ours.outcome.message):
+        return intended("literal-domains")  # or an earlier column fails first
     if re.search(r"domain dom\d", message) and re.match(r"(SET ROLE \w+; )?COPY .* WHERE ", str(step)):
         return intended("copy-filters-first")
     if message.startswith("permission denied for table") and re.match(r"SET ROLE \w+; COPY .* WHERE ", str(step)):

@@ -311,7 +311,7 @@ class Definitions(Expressions):
         """Numbers the inserted rows. An update inserts into partitions in no defined order, so they get none."""
         table = self.one_of(each for each in self.catalog.of_kind("r") if not each.parent)
         when = self.maybe(30, "WHEN (nextval('kept.clock') > 0) ")
-        return [Step(f"CREATE TRIGGER {self.name('tick')} {self.pick(('BEFORE', 'AFTER'))} INSERT ON {table.name} "
+        return [Step(f"CREATE TRIGGER {self.name('ticking' if when else 'tick')} {self.pick(('BEFORE', 'AFTER'))} INSERT ON {table.name} "
                      f"FOR EACH ROW {when}EXECUTE FUNCTION kept.log_tick()")]
 
     def view_trigger(self):

@@ -98,6 +98,8 @@ class Writes(Changes):
             columns += [each for each in relation.columns
                         if each.type.startswith("dom") and not each.generated and each not in columns]
         rows = [[self.long_input(relation, column) for column in columns] for _ in range(self.pick((1, 1, 2, 4)))]
+        if any(row[1].startswith("ticking") for row in self.catalog.rows["triggers"]) and intended("copy-without-buffer"):
+            del rows[1:]
         data = "".join(("," if is_csv else "\t").join(copy_field(value, is_csv) for value in row) + "\n"
                        for row in rows)
         where = self.maybe(15, f" WHERE {self.condition(columns, lenient=True)}")
