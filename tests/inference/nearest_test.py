@@ -32,7 +32,8 @@ class History:
         self.client, self.seed, self.chance = client, seed, random.Random(seed)
         self.dimensions = self.chance.choice((3, 20, 100))
         self.point = Points(self.chance, self.dimensions)
-        self.next_id = self.found = self.wanted = self.indexed = 0
+        self.next_id = self.found = self.wanted = self.indexed = self.indexable = 0
+        self.layout = layout
         self.create(layout)
 
     def create(self, layout: str) -> None:
@@ -86,7 +87,9 @@ class History:
                  f" WHERE {chance.choice(FILTERS)} ORDER BY distance")
         limit, offset = chance.choice((1, 5, 10, 10, 60, 2000)), chance.choice((0, 0, 0, 7))
         search = f"{whole} LIMIT {limit} OFFSET {offset}"
-        client.rows(f"SET ROLE {chance.choice(('NONE', 'NONE', 'reader'))}; SET hnsw.ef_search = {chance.choice((10, 40, 200))}")
+        role = chance.choice(("NONE", "NONE", "reader"))
+        client.rows(f"SET ROLE {role}; SET hnsw.ef_search = {chance.choice((10, 40, 200))}")
+        self.indexable += (self.layout, role) != ("partitioned", "reader")  # partitions under a policy are searched exactly
         self.indexed += "Order By" in plan(client, search)
         found, everything = client.rows(search), exact(client, whole)
         client.rows("RESET ROLE")
@@ -116,7 +119,7 @@ class History:
             self.search(target)
             self.search(self.point())
         expect(self.found >= 0.95 * self.wanted, f"seed {self.seed}: recall {self.found} of {self.wanted}")
-        expect(self.indexed >= 15, f"seed {self.seed}: only {self.indexed} of 30 searches used the index")
+        expect(2 * self.indexed >= self.indexable, f"seed {self.seed}: only {self.indexed} of {self.indexable} searches used the index")
 
 
 def run_histories(client: Client, layouts: list[str]) -> None:
