@@ -7,7 +7,7 @@ import re
 from samples import SPECIAL
 from tables import USER_FUNCTIONS
 from tree import Node, listed, optional, some, sql
-from values import (COLLATABLE, INEXACT, NUMBERS, VALUES, WITHOUT_ORDER, family_of, is_key_type, quoted, type_name)
+from values import (COLLATABLE, INEXACT, NUMBERS, VALUES, WITH_CONSTRUCTOR, WITHOUT_ORDER, family_of, is_key_type, quoted, type_name)
 
 COMPARISONS = ["=", "=", "<", ">", "<=", ">=", "<>"]
 DIRECTIONS = ["", "", " desc", " nulls first", " desc nulls last", " using >"]
@@ -86,6 +86,8 @@ class Expressions:
             self.parameters.append((kind, value))
             cast = f"::{type_name(kind)}" * (kind == "bpchar")  # A parameter's type has no length.
             return sql(f"${len(self.parameters)}{cast}", kind=kind, plain=node)
+        if kind in WITH_CONSTRUCTOR and self.chance(20):
+            return sql(f"{kind}({quoted(value)})", kind=kind, plain=node)
         if kind == "int4" and value is not None and len(value) < 9:
             return sql(f"({value})", kind=kind)
         return node

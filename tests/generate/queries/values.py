@@ -28,6 +28,8 @@ NUMBERS = ["int2", "int4", "int8", "numeric", "float8"]
 FAMILIES = [NUMBERS, ["text", "varchar", "bpchar"], ["date", "timestamp", "timestamptz"], ["inet", "cidr"]]
 COLLATABLE = ("text", "varchar", "bpchar", "_text")
 WITHOUT_ORDER = ("json", "jsonpath", "tsvector", "tsquery", "xml", "point", "line", "lseg", "box", "path", "polygon", "circle")
+# Types whose names are also those of functions with one argument.
+WITH_CONSTRUCTOR = ("pg_lsn", "point", "lseg", "box", "path", "polygon", "circle", *(kind for kind in VALUES if kind.endswith("multirange")))
 # In these types, equal values can print differently. The form, if any, makes them identical.
 INEXACT = {"numeric": "trim_scale(§)", "float8": "(§ + 0::float8)", "float4": "(§ + 0::float4)",
            "interval": "justify_interval(§)", "jsonb": None, "bpchar": None, "_numeric": None, "_float4": None,

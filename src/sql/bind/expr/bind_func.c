@@ -328,6 +328,22 @@ static Status call_as_cast(Binder *b, const Call *call, Expr **out)
     return bind_coerce(b, call->args[0], sql_type(type->oid), CAST_EXPLICIT, call->location, out);
 }
 
+/* An untyped argument makes it a cast even if a function has that name, as in pg_lsn('0/0'). The
+   released versions also accept a range there for a multirange. */
+static bool prefers_cast(const Call *call)
+{
+    if (call->args_count != 1 || call->args[0]->type.oid != OID_UNKNOWN)
+        return false;
+    const TypeInfo *type = type_by_name(call->name);
+    const Expr *arg = call->args[0];
+    if (type == NULL || type->category != 'R')
+        return type != NULL;
+    if (arg->kind != EXPR_CONST || arg->constant.is_null)
+        return false;
+    Str text = str_trim(datum_str(&arg->constant));
+    return text.len > 0 && text.ptr[0] == '{';
+}
+
 /* f(row) stands for (row).f if no function fits. It comes before a cast, as in name(row). */
 static Expr *call_as_field(Binder *b, const Call *call)
 {
@@ -353,14 +369,12 @@ static Status bind_bound_call(Binder *b, Level *level, const Call *call, Expr **
     if (call->args_count > CALL_ARGS_MAX)
         BIND_FAIL(b, call->location, E_TOO_MANY_ARGUMENTS,
                   "cannot pass more than %d arguments to a function", CALL_ARGS_MAX);
-    st = choose(b, call, &info, &declared);
-    if (st == E_AMBIGUOUS_FUNCTION && call->args_count == 1 &&
-        call->args[0]->type.oid == OID_UNKNOWN && type_by_name(call->name)) {
-        error_clear(b->ctx); /* box('0,0,1,1') */
-        st = call_as_cast(b, call, out);
-        return st == OK && *out == NULL ? no_function(b, call, true) : st;
+    if (prefers_cast(call)) {
+        TRY(call_as_cast(b, call, out));
+        if (*out)
+            goto done;
     }
-    TRY(st);
+    TRY(choose(b, call, &info, &declared));
     if (info != NULL) {
         TRY(make_call(b, level, call, info, declared, out));
         goto done;

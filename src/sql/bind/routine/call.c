@@ -299,6 +299,14 @@ static bool has_newer_function(const CallSite *site)
     return found;
 }
 
+/* As pg_lsn('0/0') is, although a built-in routine of that name accepts the argument. */
+static bool is_cast_of_untyped(const CallSite *site, const RoutineMatch *match)
+{
+    return match && match->routine->head.object.oid < OID_USER_MIN && site->args_count == 1 &&
+           !site->arg_names && site->args[0]->type.oid == OID_UNKNOWN &&
+           type_by_name(site->name.name);
+}
+
 Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
@@ -329,6 +337,8 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     TRY(bind_choose_routine(b, &site, routines, &match));
     if (match == NULL && aggregates && built_in[0]->is_newer)
         return OK;
+    if (is_cast_of_untyped(&site, match))
+        return bind_built_in_call(b, level, ast, site.args, out);
     /* A type's name with one argument may be a cast. */
     if (match == NULL &&
         (site.built_in.count || has_newer_function(&site) ||
