@@ -111,7 +111,8 @@ class Checker:
             return
         environment = dict(self.environment)
         if self.sanitize: # its library comes first, and Python itself leaks
-            environment["LD_PRELOAD"] = run(["cc", "-print-file-name=libasan.so"]).strip()
+            runtime = "libtsan.so" if "thread" in self.sanitize[0] else "libasan.so"
+            environment["LD_PRELOAD"] = run(["cc", f"-print-file-name={runtime}"]).strip()
             environment["ASAN_OPTIONS"] = "detect_leaks=0"
         library = os.path.join(self.lib_dir, "libdbaspot.so")
         for script in (os.path.join(EXAMPLES, "frame.py"),
