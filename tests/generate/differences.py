@@ -270,6 +270,9 @@ INTENDED = {
     "keys-without-privileges": Intended(
         "The released versions accept such statements.", "sql.md",
         "The checks of a foreign key, unlike its actions, need no privileges of the tables' owners"),
+    "early-collation-conflict": Intended(
+        "PostgreSQL accepts the expression, and raises the same error for the first values that it compares.", "sql.md",
+        "Ordering columns of two collations against each other fails with 42P22 at once"),
     "unused-collations": Intended(
         "The released versions accept such queries, and no collation could change their results.", "sql.md",
         "Two different `COLLATE` clauses conflict only where the result depends on the collation"),

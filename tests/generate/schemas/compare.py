@@ -7,6 +7,7 @@ import re
 
 from catalog import names_in
 from differences import intended
+from expressions import COLLATIONS
 from harness import Difference
 from step import Event
 
@@ -100,6 +101,12 @@ def differ_in_index_names(ours, theirs):
         return [sorted(([row[0], *row[2:]] if row[0] in partitions else row for row in side.catalog.get(what, [])), key=repr)
                 for what in ("indexes", "constraints")]
     return ours.catalog.get("indexes") != theirs.catalog.get("indexes") and unnamed(ours) == unnamed(theirs)
+
+
+def names_two_collations(steps):
+    """Whether the last step names a column that was declared with each collation."""
+    declared = re.findall(r'\b(c\d+) [^,;]*?COLLATE ("[^"]+")', ";".join(map(str, steps)))
+    return {name for column, name in declared if re.search(rf"\b{column}\b", str(steps[-1]))} == set(COLLATIONS)
 
 
 def may_leave_literal_unused(step):
@@ -283,6 +290,8 @@ def is_excused(steps, ours, theirs):
         return intended("copy-filters-first")
     if message.startswith("permission denied for table") and re.match(r"SET ROLE \w+; COPY .* WHERE ", str(step)):
         return intended("copy-where-privilege")
+    if ours.outcome.error == "42P22" and names_two_collations(steps):
+        return intended("early-collation-conflict")
     if skips_broken_view(steps, ours, theirs):
         return intended("evaluation-order")
     if denies_owner_a_key_check(steps, theirs):
