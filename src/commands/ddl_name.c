@@ -281,7 +281,9 @@ Status ddl_open(Ddl *d, const AstName *name, OpenSpec spec, const Object **out)
 
     *out = NULL;
     TRY(check_database(d, name));
-    TRY(ddl_check_usage(d, name));
+    spec.anybody |= d->cascading;
+    if (!d->cascading)
+        TRY(ddl_check_usage(d, name));
     for (object = ddl_find(d, name); object; object = again) {
         if (spec.kind && object->kind != spec.kind)
             return ddl_wrong_kind(d, object, spec.kind);
