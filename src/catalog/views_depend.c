@@ -96,13 +96,13 @@ uint32_t view_text_columns(const Table *table, Str sql, int64_t *out)
     return count;
 }
 
-/* The next '123'::regclass of a text; 0 at its end. */
-static Oid next_sequence(Str *sql)
+/* The next '123'::regclass, '123'::regtype or the like of a text; 0 at its end. */
+static Oid next_oid_constant(Str *sql)
 {
     while (sql->len) {
         Str token = next_token(sql);
         char *end;
-        if (token.ptr[0] != '\'' || sql->len < 10 || memcmp(sql->ptr, "::regclass", 10) != 0)
+        if (token.ptr[0] != '\'' || sql->len < 5 || memcmp(sql->ptr, "::reg", 5) != 0)
             continue;
         unsigned long oid = strtoul(token.ptr + 1, &end, 10);
         if (end == token.ptr + token.len - 1)
@@ -159,9 +159,16 @@ Oid view_default_oid(const Table *table, const Column *column)
 
 static void write_edge(const ViewWalk *walk, Part self, Dependency edge);
 
-/* On the routines, operators, types and extensions that a stored expression names as "#oid". */
+/* On the objects that a stored expression names as "#oid" or in a constant. */
 static void write_text_depends(const ViewWalk *walk, Part self, Str sql)
 {
+    Str rest = sql;
+
+    for (Oid oid; (oid = next_oid_constant(&rest)) != 0;) {
+        const Object *used = catalog_by_oid(walk->catalog, oid);
+        if (used && used->kind != OBJECT_ROLE)
+            write_edge(walk, self, (Dependency){.oid = oid});
+    }
     while (sql.len) {
         Str token = next_token(&sql);
         if (token.len > 3 && token.ptr[0] == '"' && token.ptr[1] == '#' &&
@@ -172,10 +179,12 @@ static void write_text_depends(const ViewWalk *walk, Part self, Str sql)
 
 static void write_expression_depends(const ViewWalk *walk, const Table *table)
 {
-    for (uint32_t i = 0; i < table->columns_count; i++)
-        write_text_depends(walk,
-                           (Part){CLASS_DEFAULT, view_default_oid(table, &table->columns[i]), 0},
-                           table->columns[i].default_sql);
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        if (!column_is_identity(column))
+            write_text_depends(walk, (Part){CLASS_DEFAULT, view_default_oid(table, column), 0},
+                               column->default_sql);
+    }
     for (uint32_t i = 0; i < table->checks_count; i++)
         write_text_depends(walk, (Part){CLASS_CONSTRAINT, table->checks[i].oid, 0},
                            table->checks[i].expr_sql);
@@ -188,15 +197,12 @@ static void write_default_depends(RowWriter *w, const Table *table, const Column
     bool is_generated = column->generated == GENERATED_STORED;
     int64_t *used =
         is_generated ? scope_new_array(writer_scope(w), int64_t, table->columns_count) : NULL;
-    Oid sequence;
 
     write_depend(w, self, (Part){CLASS_RELATION, table->object.oid, view_attnum(column->id)},
                  is_generated ? "i" : "a");
     for (uint32_t i = 0, count = is_generated ? view_text_columns(table, sql, used) : 0; i < count;
          i++)
         write_depend(w, self, (Part){CLASS_RELATION, table->object.oid, (int)used[i]}, "n");
-    while ((sequence = next_sequence(&sql)) != 0)
-        write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
 }
 
 static void write_collation_depend(const ViewWalk *walk, Part self, Oid collation)
@@ -471,9 +477,6 @@ static bool write_type_depends(void *arg, const Object *object)
     }
     if (type->not_null && writer_is_18(w))
         write_depend(w, (Part){CLASS_CONSTRAINT, domain_not_null_oid(type), 0}, self, "a");
-    Str sql = type->default_sql;
-    for (Oid sequence; sql.len > 0 && (sequence = next_sequence(&sql)) != 0;)
-        write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
     return true;
 }
 
