@@ -69,6 +69,9 @@ INTENDED = {
     "trigger-copies": Intended(
         "Programs for the released versions rename each copy themselves.",
         "partitioning.md", "copy of a trigger can be renamed by itself"),
+    "names-per-table": Intended(
+        "Migrations that were written for the released versions drop constraints by these names.",
+        "sql.md", "The generated name of a check or foreign key gets a number only if its own table has that name"),
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),

@@ -103,6 +103,16 @@ def differ_in_index_names(ours, theirs):
     return ours.catalog.get("indexes") != theirs.catalog.get("indexes") and unnamed(ours) == unnamed(theirs)
 
 
+def avoids_name_of_other_table(ours, theirs):
+    """Whether the constraints differ only in the numbers of generated names that another table has too."""
+    own, other = (side.catalog.get("constraints", []) for side in (ours, theirs))
+
+    def unnumbered(rows):
+        return sorted(([row[0], re.sub(r"(_check|_fkey)\d+$", r"\1", row[1]), *row[2:]] for row in rows), key=repr)
+    return own != other and unnumbered(own) == unnumbered(other) and all(
+        any(row[1] == mine[1] and row[0] != mine[0] for row in other) for mine in only_in(own, other))
+
+
 def names_two_collations(steps):
     """Whether the last step names a column that was declared with each collation."""
     declared = re.findall(r'\b(c\d+) [^,;]*?COLLATE ("[^"]+")', ";".join(map(str, steps)))
@@ -292,6 +302,8 @@ def is_excused(steps, ours, theirs):
         return intended("copy-where-privilege")
     if ours.outcome.error == "42P22" and names_two_collations(steps):
         return intended("early-collation-conflict")
+    if avoids_name_of_other_table(ours, theirs):
+        return intended("names-per-table")
     if skips_broken_view(steps, ours, theirs):
         return intended("evaluation-order")
     if denies_owner_a_key_check(steps, theirs):
