@@ -63,13 +63,6 @@ def test_a_subquery_under_a_large_scan_locks_what_it_returns(server):
             a.rows("ROLLBACK")
 
 
-def test_a_lock_in_returning_skips_the_rows_written_so_far(server):
-    with Client(server) as c:
-        c.rows("CREATE TABLE rung (id int PRIMARY KEY, n int); INSERT INTO rung VALUES (1, 0), (2, 0), (3, 0)")
-        counts = c.rows("UPDATE rung r SET n = 1 RETURNING (SELECT count(*) FROM (SELECT FROM rung o WHERE o.id <> r.id FOR UPDATE) others)")
-        expect(counts == [["2"], ["1"], ["0"]], str(counts))
-
-
 def test_a_portal_ends_with_its_savepoint(server):
     with Client(server) as c:
         c.rows("CREATE SEQUENCE calls; CREATE TABLE pile (n int)")

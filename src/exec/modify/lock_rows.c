@@ -30,10 +30,11 @@ static Status check_rewritten(const Worker *worker, const KeyPlace *at, bool *ou
                        .keys_count = 1};
 
     *out = false;
+    if (snapshot->own && snapshot->own_mark == 0) /* it sees all of the transaction's writes */
+        return OK;
     if (!relation_is_sharded(at->relation))
-        *out = (snapshot->own == NULL || snapshot->own_mark) &&
-               table_is_rewritten(snapshot, txn_profile(env->txn).writes, at->relation, at->key);
-    else if (snapshot->own_mark && txn_savepoint(env->txn).writes > snapshot->own_mark)
+        *out = table_is_rewritten(snapshot, txn_profile(env->txn).writes, at->relation, at->key);
+    else if (txn_has_written(env->txn) && txn_savepoint(env->txn).writes > snapshot->own_mark)
         return remote_table_get(worker->ctx, &read, NULL, out);
     return OK;
 }
