@@ -87,6 +87,9 @@ INTENDED = {
     "copy-without-buffer": Intended(
         "In PostgreSQL the order of the calls depends on when its buffer is full.",
         "values.md", "`COPY` stores each row before the next one's volatile calls"),
+    "gap-after-failure": Intended(
+        "Writing each row before the next draw would slow down every load, and no sequence promises the size of its gaps.",
+        "values.md", "A statement that fails may have drawn sequence values for rows after the failing one"),
     "copy-checks-domains": Intended(
         "PostgreSQL would store a NULL that the domain forbids.",
         "sql.md", "`COPY` checks the domain of a column that it leaves out"),

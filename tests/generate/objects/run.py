@@ -108,6 +108,8 @@ def is_of_extension(function):
 def is_excused(steps, ours, theirs):
     """For the last of the steps."""
     statement = steps[-1]
+    if ours.error == theirs.error == "23514" and statement.startswith("INSERT") and "nextval" in statement and "draw()" not in statement:
+        return intended("gap-after-failure")
     if not ours.error and theirs.error == "42P07" and "ALTER TYPE pair RENAME TO renamed" in steps:
         return "renamed" in theirs.message and intended("shared-type-names")
     if re.search("pg_get_viewdef|pg_policies", statement) and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
