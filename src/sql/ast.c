@@ -7,6 +7,7 @@
 #include "sql/ast_partition.h"
 #include "sql/ast_routine.h"
 #include "sql/deparse.h"
+#include "sql/parse/call_syntax.h"
 #include "sql/statement.h"
 #include "types/datetime.h"
 
@@ -405,8 +406,7 @@ static NameStrength figure_name(const AstNode *node, Str *name)
         const AstFuncCall *call = (const AstFuncCall *)node;
         bool is_test = call->json
                            ? call->json->kind == AST_JSON_IS
-                           : str_is(call->name.name, "xml_is_document") && call->name.schema.ptr &&
-                                 str_is(call->name.schema, "pg_catalog");
+                           : call->name.schema.ptr && call_syntax(call) == CALL_SYNTAX_IS_DOCUMENT;
 
         return is_test ? NAME_NONE : strong(call->name.name, name);
     }

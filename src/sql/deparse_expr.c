@@ -5,6 +5,7 @@
 // the tree's depth. Callable from any thread.
 #include "sql/deparse.h"
 
+#include "sql/parse/call_syntax.h"
 #include "sql/parse/parse.h"
 
 #include <inttypes.h>
@@ -541,48 +542,33 @@ static void deparse_overlaps(StrBuf *buf, const AstList *args)
     strbuf_append_c(buf, "))");
 }
 
-static bool deparse_trim_call(StrBuf *buf, Str name, const AstList *args)
-{
-    static const char *const sides[][2] = {
-        {"btrim", "BOTH"}, {"ltrim", "LEADING"}, {"rtrim", "TRAILING"}};
-
-    for (size_t i = 0; i < ARRAY_COUNT(sides) && (args->count == 1 || args->count == 2); i++) {
-        if (str_is(name, sides[i][0])) {
-            deparse_trim(buf, sides[i][1], args);
-            return true;
-        }
-    }
-    return false;
-}
-
 /* SQL's own syntax for some functions; false: print it as a plain call. */
 static bool deparse_sql_syntax(StrBuf *buf, const AstFuncCall *call)
 {
     static const char *const substring_words[] = {" FROM ", " FOR "};
     static const char *const overlay_words[] = {" PLACING ", " FROM ", " FOR "};
-    Str name = call->name.name;
     const AstList *args = &call->args;
 
-    if (str_is(name, "extract") && args->count == 2)
-        deparse_extract(buf, args);
-    else if (str_is(name, "timezone") && args->count == 2)
+    switch (call_syntax(call)) {
+    case CALL_SYNTAX_EXTRACT: deparse_extract(buf, args); break;
+    case CALL_SYNTAX_AT_TIME_ZONE:
         deparse_infix(buf, args->items[1], " AT TIME ZONE ", args->items[0]);
-    else if (str_is(name, "timezone") && args->count == 1)
-        deparse_postfix(buf, args->items[0], " AT LOCAL");
-    else if (str_is(name, "position") && args->count == 2) {
+        break;
+    case CALL_SYNTAX_AT_LOCAL: deparse_postfix(buf, args->items[0], " AT LOCAL"); break;
+    case CALL_SYNTAX_POSITION:
         deparse_wrapped(buf, "POSITION(", args->items[1]);
         deparse_wrapped(buf, " IN ", args->items[0]);
         strbuf_append_char(buf, ')');
-    } else if (str_is(name, "substring") && (args->count == 2 || args->count == 3))
-        deparse_with_words(buf, "SUBSTRING", substring_words, args);
-    else if (str_is(name, "overlay") && (args->count == 3 || args->count == 4))
-        deparse_with_words(buf, "OVERLAY", overlay_words, args);
-    else if (str_is(name, "overlaps") && args->count == 4)
-        deparse_overlaps(buf, args);
-    else if (str_is(name, "pg_collation_for") && args->count == 1)
-        deparse_wrapped(buf, "COLLATION FOR ", args->items[0]);
-    else
-        return deparse_trim_call(buf, name, args);
+        break;
+    case CALL_SYNTAX_SUBSTRING: deparse_with_words(buf, "SUBSTRING", substring_words, args); break;
+    case CALL_SYNTAX_OVERLAY: deparse_with_words(buf, "OVERLAY", overlay_words, args); break;
+    case CALL_SYNTAX_OVERLAPS: deparse_overlaps(buf, args); break;
+    case CALL_SYNTAX_COLLATION_FOR: deparse_wrapped(buf, "COLLATION FOR ", args->items[0]); break;
+    case CALL_SYNTAX_TRIM_BOTH: deparse_trim(buf, "BOTH", args); break;
+    case CALL_SYNTAX_TRIM_LEADING: deparse_trim(buf, "LEADING", args); break;
+    case CALL_SYNTAX_TRIM_TRAILING: deparse_trim(buf, "TRAILING", args); break;
+    default: return false;
+    }
     return true;
 }
 

@@ -9,6 +9,7 @@
 #include "sql/ast_routine.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/routine/routine.h"
+#include "sql/parse/call_syntax.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/trace.h"
 #include "types/cast.h"
@@ -252,7 +253,7 @@ static Oid shown_coercion(const Show *s, const AstNode *parent, NodeTrace value)
     case AST_FUNC_CALL:
         if (((const AstFuncCall *)parent)->json) /* a cast could change what the construct does */
             return value.type == OID_UNKNOWN && value.coerced == OID_TEXT ? OID_TEXT : 0;
-        if (str_is(((const AstFuncCall *)parent)->name.name, "extract"))
+        if (call_syntax((const AstFuncCall *)parent) == CALL_SYNTAX_EXTRACT)
             return value.domain ? value.type : 0;
         break;
     case AST_NAMED_ARG: break;

@@ -6,6 +6,7 @@
 
 #include "sql/ast_walk.h"
 #include "sql/deparse.h"
+#include "sql/parse/call_syntax.h"
 #include "sql/stored/show_xml.h"
 #include "sql/stored/stored.h"
 
@@ -87,9 +88,12 @@ static bool needs_parentheses(const AstNode *node, const AstNode *parent)
 
     if (rank && outer)
         return rank < outer || (rank == outer && node != ((const AstOp *)parent)->left);
-    if (parent->kind == AST_FUNC_CALL)
-        return ((const AstFuncCall *)parent)->sql_syntax &&
-               str_is(((const AstFuncCall *)parent)->name.name, "timezone");
+    if (parent->kind == AST_FUNC_CALL) {
+        const AstFuncCall *call = (const AstFuncCall *)parent;
+        CallSyntax syntax = call->sql_syntax ? call_syntax(call) : CALL_SYNTAX_NONE;
+
+        return syntax == CALL_SYNTAX_AT_TIME_ZONE || syntax == CALL_SYNTAX_AT_LOCAL;
+    }
     return is_operation(parent) || parent->kind == AST_CAST || parent->kind == AST_SUBLINK;
 }
 

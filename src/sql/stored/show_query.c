@@ -6,6 +6,7 @@
 
 #include "sql/ast_merge.h"
 #include "sql/deparse.h"
+#include "sql/parse/call_syntax.h"
 #include "sql/stored/show_xml.h"
 
 enum { QUERY_INDENT = 8 };
@@ -50,7 +51,7 @@ static const AstList *unnested_arrays(const AstNode *node)
     const AstFuncCall *call = (const AstFuncCall *)item->function;
 
     if (!ast_is(item->function, AST_FUNC_CALL) || item->column_defs.count ||
-        !str_is(call->name.name, "unnest") || call->name.schema.ptr || call->args.count == 0)
+        call_syntax(call) != CALL_SYNTAX_UNNEST || call->name.schema.ptr)
         return NULL;
     return &call->args;
 }
