@@ -93,6 +93,7 @@ PLANTED = {
     "file: too long": ("file", {"src/base/x.c": "\n" * 1000}),
     "file: a header too long": ("file", {"src/base/x.h": "\n" * 300}),
     "file: a README too long": ("file", {"src/base/README.md": "\n" * 150}),
+    "file: the session layer too long": ("file", {"src/LAYERS": "session  above\n", "src/session/x.def": HEAD + "\n" * 18000}),
     "spdx: missing": ("spdx", {"src/base/z.h": "// One.\n// Two.\n// Three.\n// Four.\n"}),
     "spdx: a script": ("spdx", {"tools/z": "#!/bin/sh\n"}),
     "comment: none": ("comment", {"src/base/z.h": "// SPDX-License-Identifier: Apache-2.0\nint z;\n"}),

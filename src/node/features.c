@@ -12,6 +12,7 @@
 #include "plpgsql/plpgsql.h"
 #include "retention/retention.h"
 #include "serverless/serverless.h"
+#include "sqlfunc/sqlfunc.h"
 #include "stream/stream.h"
 
 static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
@@ -36,7 +37,7 @@ static void register_all(void)
         &stream_feature, &edge_feature,  &iceberg_feature, &retention_feature, &serverless_feature};
 
     session_register_declarations();
-    routine_register_plpgsql(&plpgsql_language);
+    routine_register_languages(&sql_language, &plpgsql_language);
     for (size_t i = 0; i < ARRAY_COUNT(features); i++)
         feature_register(features[i]);
 }

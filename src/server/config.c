@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "os/file.h"
+#include "server/login/login.h"
 
 /* The file that is named, or pg_hba.conf in the data directory if it exists; else none. */
 static Status find_hba(Ctx *ctx, Scope *scope, const Settings *settings, const char **out)

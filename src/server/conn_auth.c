@@ -7,6 +7,7 @@
 #include "server/conn.h"
 #include "server/inner/inner.h"
 #include "server/log.h"
+#include "server/login/login.h"
 #include "server/scram.h"
 
 #define AUTH_SASL          10

@@ -39,18 +39,6 @@ int64_t node_setting(Node *node, SettingId id);
 /* For new sessions; those that are there keep theirs. Any thread. */
 void node_set_settings(Node *node, const Settings *settings);
 
-/* What a server asks about a role that a client wants to be. Any thread. */
-typedef struct Login {
-    bool exists;
-    bool expired; /* VALID UNTIL is over */
-    Str password; /* a SCRAM verifier; empty: none */
-} Login;
-void node_find_login(Node *node, Scope *scope, Str user, Login *out);
-/* Directly or through others; false for names that do not exist. */
-bool node_is_member(Node *node, Str user, Str role);
-/* Some superuser has a password, so that there is a way in with one. */
-bool node_has_password(Node *node);
-
 /* Before the first session is opened. */
 void node_set_control(Node *node, const NodeControl *control);
 /* Into the server's log, if there is one. */

@@ -212,8 +212,6 @@ Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **pa
 void session_plan_free(PlannedStatement *plan);
 /* After SET: plans that were made for another search path or role are made anew. */
 void session_check_names(Session *session);
-/* By search path or schema; NULL if there is none (no error is raised). */
-const Object *session_find_relation(Session *session, const AstName *name);
 
 /* session_run.c */
 Status session_lock_tables(Session *session, const PlannedStatement *plan); /* STATUS_LOCK_WAIT */
@@ -241,8 +239,8 @@ Status session_check_failed(Session *session, const AstNode *ast);
 /* session_utility.c: statements that need no plan. */
 RunAnswer session_utility(Session *session, Run *run, bool on_pool);
 void session_apply_settings(Session *session);
-void session_reset_settings(Session *session);                    /* RESET ALL */
-const Settings *session_initial_settings(const Session *session); /* restored by RESET */
+void session_reset_settings(Session *session); /* RESET ALL */
+
 Status session_set_modes(Session *session, const AstSet *ast);
 /* ROLLBACK TO and RELEASE of a savepoint. */
 void session_settings_rollback(Session *session, Savepoint *savepoint);

@@ -12,10 +12,7 @@ typedef struct SettingReports {
     StrBuf sent; /* the reported values in table order, each with its terminator */
 } SettingReports;
 
-bool session_may_show(const Session *session, SettingId id);
 /* 42501 if the name is a setting that the current role may not see. */
 Status session_check_show(const Session *session, Ctx *ctx, Str name);
-/* As SHOW prints it. */
-const char *session_setting_value(Session *session, Scope *scope, SettingId id);
 
 #endif

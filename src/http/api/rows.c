@@ -5,8 +5,8 @@
 // Written values are converted by json_populate_record. See api.h.
 #include "http/api/api.h"
 #include "http/api/row_request.h"
+#include "http/lookup.h"
 #include "http/text.h"
-#include "session/gateway/gateway.h"
 
 #define PAGE_ROWS     100
 #define ARGUMENTS_MAX 100

@@ -6,10 +6,10 @@
 
 #include "catalog/password.h"
 #include "http/auth/provider.h"
+#include "http/lookup.h"
 #include "http/text.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "session/gateway/gateway.h"
 #include "types/unicode.h"
 
 /* Users can store verifiers of any cost, and the key is derived on an event loop. */

@@ -7,9 +7,9 @@
 
 #include "base/memory.h"
 #include "http/auth/jwt.h"
+#include "http/lookup.h"
 #include "http/text.h"
 #include "os/clock.h"
-#include "session/gateway/gateway.h"
 
 #define MS_NS               INT64_C(1000000)
 #define WATCH_MS            4

@@ -2,6 +2,7 @@
 //
 // The fields of a session that features may read and change.
 // See feature.h.
+#include "catalog/security/tenant.h"
 #include "session/session_int.h"
 
 Node *session_node(const Session *session)
@@ -117,4 +118,32 @@ Status nested_wait_for_lock(Session *session, Ctx *ctx)
 void nested_act_as_replica(Session *session, Oid table)
 {
     session->nested.synced_table = table;
+}
+
+void session_identity(const Session *session, SessionIdentity *out)
+{
+    const Catalog *catalog = session->catalog;
+    const Object *role = catalog_by_oid(catalog, session->login_role);
+    const Object *database = catalog_by_oid(catalog, session->database);
+
+    *out = (SessionIdentity){
+        .role = session->login_role,
+        .database = session->database,
+        .role_limit = role ? ((const Role *)role)->connection_limit : -1,
+        .database_limit = database ? ((const Database *)database)->connection_limit : -1,
+        .superuser = role && ((const Role *)role)->superuser,
+        .tenant = session->info.tenant,
+        .tenant_limit = (int32_t)tenant_limit(catalog_by_oid(catalog, session->info.tenant),
+                                              TENANT_CONNECTIONS),
+    };
+}
+
+Str session_user(const Session *session)
+{
+    return session->info.session_user;
+}
+
+Str session_database(const Session *session)
+{
+    return session->info.database;
 }

@@ -91,6 +91,12 @@ bool session_awaits_repeatable_snapshot(const Session *session);
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count);
 void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
                       uint32_t params_count, ExecEnv *out);
+/* By search path or schema; NULL if there is none (no error is raised). */
+const Object *session_find_relation(Session *session, const AstName *name);
+const Settings *session_initial_settings(const Session *session); /* restored by RESET */
+bool session_may_show(const Session *session, SettingId id);
+/* As SHOW prints it. */
+const char *session_setting_value(Session *session, Scope *scope, SettingId id);
 /* NULL if there is no such cursor or portal. */
 const PlannedStatement *session_cursor_plan(const Session *session, Str name);
 Status session_txn_ensure(Session *session);

@@ -1,37 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a front end that pools sessions and issues tokens needs beyond session.h. Functions of a
-// node may be called on any thread, those of a session between its requests.
+// What a front end that pools sessions needs beyond session.h. It is called between a session's
+// requests.
 #ifndef DBASPOT_SESSION_GATEWAY_GATEWAY_H
 #define DBASPOT_SESSION_GATEWAY_GATEWAY_H
 
 #include "session/session.h"
 
-typedef struct TokenRole {
-    Str verifier;        /* empty: no such role, no LOGIN, no password, or the token is revoked */
-    int64_t valid_until; /* seconds since 1970 */
-    bool may_log_in;     /* also without a password */
-} TokenRole;
-
-TokenRole node_token_role(Node *node, Scope *scope, Str user, Str token_id);
-/* Changes with every committed DDL statement. */
-uint64_t node_catalog_version(Node *node);
-/* Some commits do not pass through this node's storage. */
-bool node_has_shards(Node *node);
-
 /* Prepares the session for an unrelated request. False if it differs from a new one by more than
  * `statements_count` statements that the protocol prepared. */
 bool session_recycle(Session *session, uint32_t statements_count);
-
-typedef struct PrimaryKey {
-    Str *names; /* of its columns */
-    uint32_t count;
-    bool has_children; /* whose rows it does not cover */
-} PrimaryKey;
-
-/* `count` is 0 if there is none. False: no such relation is known. */
-bool session_primary_key(Session *session, Scope *scope, Str schema, Str name, PrimaryKey *out);
-/* The name of the schema in which the session finds the relation; empty if it finds none. */
-Str session_relation_schema(Session *session, Scope *scope, Str schema, Str name);
 
 #endif

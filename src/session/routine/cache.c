@@ -14,16 +14,19 @@ typedef struct RoutineCache {
     U64Map *domains;  /* NestedQuery */
 } RoutineCache;
 
-static const Language *_Atomic plpgsql;
+static struct {
+    const Language *sql, *plpgsql;
+} languages;
 
-void routine_register_plpgsql(const Language *language)
+void routine_register_languages(const Language *sql, const Language *plpgsql)
 {
-    plpgsql = language;
+    languages.sql = sql;
+    languages.plpgsql = plpgsql;
 }
 
 const Language *routine_language(const Routine *routine)
 {
-    return routine->language == LANGUAGE_SQL ? &sql_language : plpgsql;
+    return routine->language == LANGUAGE_SQL ? languages.sql : languages.plpgsql;
 }
 
 static void release(void *arg)

@@ -104,7 +104,7 @@ static Status run_body(Invocation *invocation, const Compiled *compiled)
 static bool is_tracked(const Session *session, const Compiled *compiled)
 {
     enum { TRACK_NONE, TRACK_PL, TRACK_ALL }; /* the choices of track_functions */
-    int64_t needed = compiled->language == &sql_language ? TRACK_ALL : TRACK_PL;
+    int64_t needed = compiled->call->routine->language == LANGUAGE_SQL ? TRACK_ALL : TRACK_PL;
 
     return settings_int(session->settings, SETTING_TRACK_FUNCTIONS) >= needed &&
            compiled->call->routine->head.object.oid >= OID_USER_MIN;

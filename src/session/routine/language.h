@@ -32,10 +32,8 @@ typedef struct Language {
     Status (*run)(Invocation *invocation, void *compiled);
 } Language;
 
-extern const Language sql_language;
-
 /* Before the first session opens. */
-void routine_register_plpgsql(const Language *language);
+void routine_register_languages(const Language *sql, const Language *plpgsql);
 /* These convert and copy the result, or the next row of a set. `scratch` is for temporary values.
  */
 Status routine_return_value(Invocation *invocation, Scope *scratch, Datum value);

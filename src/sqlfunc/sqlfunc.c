@@ -2,9 +2,11 @@
 //
 // LANGUAGE sql: runs the body's statements in order as nested statements, and returns the result of
 // the last one. If that is a query whose reader may stop, its rows are computed on demand.
+#include "sqlfunc/sqlfunc.h"
+
 #include "catalog/sync/versions.h"
+#include "session/feature/feature.h"
 #include "session/open_query.h"
-#include "session/routine/routine_int.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
@@ -50,7 +52,7 @@ static Status complete_conflict_row(Session *session, Scope *scope, const Routin
                                     AstList statements)
 {
     Status st = OK;
-    const Table *table = versioned_by_function(session->catalog, &routine->head.object);
+    const Table *table = versioned_by_function(session_catalog(session), &routine->head.object);
     AstList *list =
         table && statements.count ? listed_values(statements.items[statements.count - 1]) : NULL;
 
@@ -63,7 +65,7 @@ static Status complete_conflict_row(Session *session, Scope *scope, const Routin
         strbuf_init_in(field, scope);
         strbuf_append_c(field, "($2).");
         sql_quote_identifier(field, table->columns[i].name);
-        TRY(sql_parse_expr(&session->ctx, scope, strbuf_str(field), &items[i]));
+        TRY(sql_parse_expr(session_ctx(session), scope, strbuf_str(field), &items[i]));
         if (!ast_is(items[0], AST_TARGET))
             continue;
         AstTarget *target = ast_new(scope, AST_TARGET, AstTarget, -1);
@@ -82,7 +84,7 @@ static Status compile(Session *session, Scope *scope, const Routine *routine, vo
     AstList statements;
     Str text;
 
-    TRY(routine_parse_body(&session->ctx, scope, routine, &text, &statements));
+    TRY(routine_parse_body(session_ctx(session), scope, routine, &text, &statements));
     TRY(complete_conflict_row(session, scope, routine, statements));
     *body = (SqlBody){routine, scope_new_array(scope, NestedQuery, statements.count + 1),
                       statements.count};

@@ -2,11 +2,11 @@
 //
 // What a server asks about roles before there is a session. Each call looks at the newest committed
 // catalog. Any thread.
-#include "session/session_int.h"
+#include "server/login/login.h"
 
 #include "catalog/acl.h"
-#include "catalog/security/tenant.h"
 #include "os/clock.h"
+#include "session/node_state.h"
 
 void node_find_login(Node *node, Scope *scope, Str user, Login *out)
 {
@@ -62,32 +62,4 @@ bool node_has_password(Node *node)
     }
     scope_close(work);
     return found;
-}
-
-void session_identity(const Session *session, SessionIdentity *out)
-{
-    const Catalog *catalog = session->catalog;
-    const Object *role = catalog_by_oid(catalog, session->login_role);
-    const Object *database = catalog_by_oid(catalog, session->database);
-
-    *out = (SessionIdentity){
-        .role = session->login_role,
-        .database = session->database,
-        .role_limit = role ? ((const Role *)role)->connection_limit : -1,
-        .database_limit = database ? ((const Database *)database)->connection_limit : -1,
-        .superuser = role && ((const Role *)role)->superuser,
-        .tenant = session->info.tenant,
-        .tenant_limit = (int32_t)tenant_limit(catalog_by_oid(catalog, session->info.tenant),
-                                              TENANT_CONNECTIONS),
-    };
-}
-
-Str session_user(const Session *session)
-{
-    return session->info.session_user;
-}
-
-Str session_database(const Session *session)
-{
-    return session->info.database;
 }

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Roles as authentication sees them, before there is a session. Each call reads the newest
+// committed catalog.
+#ifndef DBASPOT_SERVER_LOGIN_LOGIN_H
+#define DBASPOT_SERVER_LOGIN_LOGIN_H
+
+#include "session/session.h"
+
+/* What a server asks about a role that a client wants to be. Any thread. */
+typedef struct Login {
+    bool exists;
+    bool expired; /* VALID UNTIL is over */
+    Str password; /* a SCRAM verifier; empty: none */
+} Login;
+void node_find_login(Node *node, Scope *scope, Str user, Login *out);
+/* Directly or through others; false for names that do not exist. */
+bool node_is_member(Node *node, Str user, Str role);
+/* Some superuser has a password, so that there is a way in with one. */
+bool node_has_password(Node *node);
+
+#endif
