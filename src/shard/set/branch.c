@@ -40,6 +40,15 @@ void branch_reset(Branch *branch)
     strbuf_free(&branch->savepoints);
 }
 
+static void list_locked(Participant *self, Branch *branch)
+{
+    branch->next = self->branches;
+    branch->link = &self->branches;
+    if (branch->next)
+        branch->next->link = &branch->next;
+    self->branches = branch;
+}
+
 Status branch_enter(Ctx *ctx, Served *call)
 {
     Participant *self = call->participant;
@@ -57,8 +66,8 @@ Status branch_enter(Ctx *ctx, Served *call)
         branch->pid = call->header.pid;
         branch->owner = call->header.owner;
         branch->home_term = call->header.home_term;
-        branch->next = self->branches;
-        self->branches = branch->is_listed ? branch : self->branches;
+        if (branch->is_listed)
+            list_locked(self, branch);
     }
     branch->participant = branch->is_listed ? self : NULL;
     branch->is_in_call = true;
@@ -81,10 +90,10 @@ void branch_leave(Served *call, bool aborts)
         txn_branch_unpin(branch->txn);
     mutex_lock(&self->mutex);
     if (ends) {
-        Branch **at = &self->branches;
-        while (*at != branch)
-            at = &(*at)->next;
-        *at = branch->next;
+        ASSERT(*branch->link == branch);
+        *branch->link = branch->next;
+        if (branch->next)
+            branch->next->link = branch->link;
         watch_end_locked(branch);
         branch->is_listed = false;
         branch->participant = NULL;

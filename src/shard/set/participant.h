@@ -55,6 +55,7 @@ typedef struct Participant {
     Condition changed, stopped;
     uint32_t calls;
     Branch *branches;
+    uint32_t watches_count; /* of those */
     CommitOrder order;
     bool is_writing, is_pushing;
     uint32_t held_asked;     /* how many held transactions the next question skips */
@@ -82,7 +83,7 @@ typedef struct Participant {
 struct Branch {
     Scope *scope;             /* of the call at hand */
     Participant *participant; /* NULL: it holds nothing, and is in no call */
-    Branch *next;
+    Branch *next, **link;
     bool is_listed; /* false although `participant` is set: the leader has changed */
     uint64_t home_term;
     int32_t pid;

@@ -17,6 +17,8 @@ void watch_note_locked(Participant *self, const WriteSet *set)
 {
     WriteItem item;
 
+    if (self->watches_count == 0)
+        return;
     for (const Branch *branch = self->branches; branch; branch = branch->next) {
         Watch *watch = branch->watch;
         if (watch && writeset_has_load(set, watch->piece))
@@ -37,17 +39,17 @@ void watch_note_locked(Participant *self, const WriteSet *set)
 bool watch_is_active(Participant *self)
 {
     mutex_lock(&self->mutex);
-    const Branch *branch = self->branches;
-    while (branch && !branch->watch)
-        branch = branch->next;
+    bool is_active = self->watches_count > 0;
     mutex_unlock(&self->mutex);
-    return branch != NULL;
+    return is_active;
 }
 
 void watch_end_locked(Branch *branch)
 {
-    if (branch->watch)
-        strbuf_free(&branch->watch->keys);
+    if (!branch->watch)
+        return;
+    branch->participant->watches_count--;
+    strbuf_free(&branch->watch->keys);
     mem_free(branch->watch);
     branch->watch = NULL;
 }
@@ -61,8 +63,10 @@ Status watch_serve(Ctx *ctx, Served *call)
     TRY(call_check(ctx, &call->body));
     TRY(participant_await_reads(ctx, self, call->header.read_ts, &piece, 1));
     mutex_lock(&self->mutex);
-    if (!call->branch->watch)
+    if (!call->branch->watch) {
         call->branch->watch = mem_alloc_zero(sizeof(Watch));
+        self->watches_count++;
+    }
     Watch *watch = call->branch->watch;
     watch->piece = piece.relation;
     bytes_put_u64(call->reply, self->order.last_ts);
