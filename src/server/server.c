@@ -406,13 +406,14 @@ static void on_served_all(uv_check_t *served_all)
 
 /* A loop and a client that keep each other busy have two cores for themselves until the scheduler
    looks, some milliseconds later, while other loops and clients wait. Where long statements run,
-   too, those would get the core. */
+   too, those would get the core. A loop with relayed sessions soon waits for another node anyway.
+ */
 static void on_turn(uv_prepare_t *turn)
 {
     Loop *loop = turn->data;
 
     flush_answers(loop);
-    if (loop_serves_one(loop) || !loop->has_node)
+    if (loop_serves_one(loop) || !loop->has_node || (loop->cluster && trunks_have_streams(loop)))
         return;
     loop->polled_ns = clock_mono_ns();
     if (loop->has_slept || loop->polled_ns - loop->turn_ns < TURN_NS ||

@@ -25,6 +25,7 @@ bool spread_prefers_first_loop(Server *server);
 /* trunk.c: at the end of each turn of the loop. */
 void trunks_flush(Loop *loop);
 /* Refuses new sessions of other nodes, and holds the loop until they know. */
+bool trunks_have_streams(const Loop *loop);
 void trunks_stop(Loop *loop);
 
 typedef enum Gate {

@@ -414,6 +414,15 @@ void trunks_flush(Loop *loop)
     }
 }
 
+bool trunks_have_streams(const Loop *loop)
+{
+    const Trunk *trunk = loop->cluster->trunks;
+
+    while (trunk && trunk->streams_count == 0)
+        trunk = trunk->next;
+    return trunk != NULL;
+}
+
 void trunks_check_nodes(Loop *loop)
 {
     for (Trunk *trunk = loop->cluster->trunks; trunk; trunk = trunk->next) {
