@@ -25,8 +25,31 @@ typedef struct CustomSetting {
 struct Settings {
     SettingValue values[SETTINGS_COUNT];
     CustomSetting *custom;
-    bool was_set[SETTINGS_COUNT]; /* otherwise it has the initial value */
+    uint64_t set_bits[(SETTINGS_COUNT + 63) / 64]; /* the others have their initial values */
 };
+
+static bool was_set(const Settings *settings, int id)
+{
+    return settings->set_bits[id / 64] >> id % 64 & 1;
+}
+
+static void mark_set(Settings *settings, int id, bool is_set)
+{
+    settings->set_bits[id / 64] &= ~(UINT64_C(1) << id % 64);
+    settings->set_bits[id / 64] |= (uint64_t)is_set << id % 64;
+}
+
+/* The first from `id` on that was set in either; SETTINGS_COUNT if there is none. */
+static int next_set(const Settings *a, const Settings *b, int id)
+{
+    for (; id < SETTINGS_COUNT; id += 64 - id % 64) {
+        uint64_t bits = (a->set_bits[id / 64] | b->set_bits[id / 64]) >> id % 64;
+
+        if (bits)
+            return id + __builtin_ctzll(bits);
+    }
+    return SETTINGS_COUNT;
+}
 
 static const SettingInfo setting_rows[SETTINGS_COUNT] = {
 #define SETTING(id, name, kind, unit, context, initial, low, high, choices, help_, ...) \
@@ -109,7 +132,7 @@ const char *setting_bare_unit(const SettingInfo *info, int64_t *factor)
 
 static void free_text(Settings *settings, int id)
 {
-    if (settings->was_set[id])
+    if (was_set(settings, id))
         mem_free((char *)settings->values[id].text);
 }
 
@@ -139,7 +162,7 @@ Settings *settings_new(void)
         }
         Status st = settings_set(&ctx, settings, (SettingId)id, str_from(info->initial));
         ASSERT(st == OK);
-        settings->was_set[id] = false;
+        mark_set(settings, id, false);
     }
     return settings;
 }
@@ -150,8 +173,8 @@ Settings *settings_copy(const Settings *from)
 
     *settings = *from;
     settings->custom = NULL;
-    for (int id = 0; id < SETTINGS_COUNT; id++) {
-        if (from->was_set[id] && from->values[id].text)
+    for (int id = 0; (id = next_set(from, from, id)) < SETTINGS_COUNT; id++) {
+        if (from->values[id].text)
             settings->values[id].text = mem_strdup(from->values[id].text);
     }
     for (const CustomSetting *at = from->custom; at; at = at->next)
@@ -163,7 +186,7 @@ void settings_free(Settings *settings)
 {
     if (settings == NULL)
         return;
-    for (int id = 0; id < SETTINGS_COUNT; id++)
+    for (int id = 0; (id = next_set(settings, settings, id)) < SETTINGS_COUNT; id++)
         free_text(settings, id);
     while (settings->custom) {
         CustomSetting *custom = settings->custom;
@@ -228,9 +251,9 @@ void settings_reset(Settings *settings, const Settings *from, SettingId id)
 
     free_text(settings, id);
     *value = from->values[id];
-    settings->was_set[id] = from->was_set[id];
+    mark_set(settings, id, was_set(from, id));
 
-    if (value->text && from->was_set[id])
+    if (value->text && was_set(from, id))
         value->text = mem_strdup(value->text);
 }
 
@@ -393,7 +416,7 @@ Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text)
     }
     free_text(settings, id);
     settings->values[id] = value;
-    settings->was_set[id] = true;
+    mark_set(settings, id, true);
 
 done:
     return st;
@@ -477,12 +500,7 @@ Str settings_plain(const Settings *settings, Scope *scope, SettingId id)
 /* The first setting from `id` on that may differ from `base`. Few are ever set. */
 static int next_candidate(const Settings *settings, const Settings *base, int id)
 {
-    if (!base || id == SETTINGS_COUNT)
-        return id;
-    const bool *found = memchr(settings->was_set + id, true, (size_t)(SETTINGS_COUNT - id));
-    int end = found ? (int)(found - settings->was_set) : SETTINGS_COUNT;
-    found = memchr(base->was_set + id, true, (size_t)(end - id));
-    return found ? (int)(found - base->was_set) : end;
+    return base ? next_set(settings, base, id) : id;
 }
 
 void settings_encode(StrBuf *out, const Settings *settings, const Settings *base)
@@ -496,7 +514,7 @@ void settings_encode(StrBuf *out, const Settings *settings, const Settings *base
         scope = scope ? scope : scope_open(NULL, "settings");
         bytes_put_u8(out, false);
         bytes_put_str(out, str_from(setting_rows[id].name));
-        bytes_put_str(out, settings->was_set[id] ? settings_show(settings, scope, (SettingId)id)
+        bytes_put_str(out, was_set(settings, id) ? settings_show(settings, scope, (SettingId)id)
                                                  : str_from(setting_rows[id].initial));
     }
     for (const CustomSetting *at = settings->custom; at; at = at->next) {
@@ -523,7 +541,7 @@ Status settings_decode(Ctx *ctx, Settings *settings, Str bytes)
         if (is_custom)
             settings_set_custom(settings, name, value);
         else if (id != SETTINGS_COUNT &&
-                 (settings->was_set[id] || !str_is(value, setting_rows[id].initial)))
+                 (was_set(settings, id) || !str_is(value, setting_rows[id].initial)))
             TRY(settings_set(ctx, settings, id, value));
     }
 done:

@@ -58,8 +58,7 @@ Status session_prepared_add(Session *session, Prepared *prepared)
         return error_raise(&session->ctx, E_DUPLICATE_PREPARED,
                            "prepared statement \"%.*s\" already exists", (int)prepared->name.len,
                            prepared->name.ptr);
-    if (old)
-        session_close_statement(session, prepared->name);
+    session_close_statement(session, prepared->name);
     strmap_put(session->prepared, prepared->name, prepared);
     return OK;
 }
@@ -202,6 +201,8 @@ bool prepared_is_empty(const Prepared *prepared)
 
 void session_close_statement(Session *session, Str name)
 {
+    if (name.len) /* also before one of that name is added */
+        session->routing.twins_in_step = 0;
     session_prepared_unref(strmap_remove(session->prepared, name));
 }
 

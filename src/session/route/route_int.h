@@ -13,19 +13,19 @@ typedef enum Consistency { EVENTUAL, READ_COMMITTED, LINEARIZABLE } Consistency;
 
 typedef struct Routing {
     RouteContext context;
-    Route verdict;                         /* of the request that stopped */
-    uint32_t node;                         /* of ROUTE_NODE */
-    uint32_t resume_at;                    /* its next statement */
-    Timestamp seen_ts;                     /* local reads must not be older */
-    uint32_t twin_counts[ROUTE_TWINS_MAX]; /* prepared statements that each twin session has */
-    bool has_advanced;                     /* that query ran a statement before it stopped */
-    bool has_led; /* the transaction has run a statement on this node as the leader */
+    Route verdict;          /* of the request that stopped */
+    uint32_t node;          /* of ROUTE_NODE */
+    uint32_t resume_at;     /* its next statement */
+    Timestamp seen_ts;      /* local reads must not be older */
+    uint32_t twins_in_step; /* a bit for each twin session that has the same named statements */
+    bool has_advanced;      /* that query ran a statement before it stopped */
+    bool has_led;           /* the transaction has run a statement on this node as the leader */
     bool block_lost, wants_leader;
     bool savepoints_lost; /* with the node that ran the latest block */
     uint32_t starts_over; /* of the statement, after changes of leader */
     /* See delegation.h. */
     bool delegates;            /* this node coordinates the transaction */
-    uint64_t admitted_version; /* of the catalog, when the last statement was admitted */
+    uint64_t admitted_version; /* of the definitions, when the last statement was admitted */
     bool has_arrived;          /* the transaction has moved here and is not adopted yet */
     bool is_first;             /* the running statement has found the transaction untouched */
     bool needs_leader;         /* it has reached something that only the leader has */

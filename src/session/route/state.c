@@ -213,20 +213,18 @@ static uint32_t count_named(const Session *session)
 static void put_statements(StrBuf *out, Session *session, uint32_t twin, bool complete)
 {
     Prepared *unnamed = strmap_get(session->prepared, STR(""));
-    bool changed = complete || count_named(session) != session->routing.twin_counts[twin];
+    bool changed = complete || !(session->routing.twins_in_step & 1u << twin);
     void *prepared;
     Str name;
 
     bytes_put_u8(out, unnamed != NULL);
     if (unnamed)
         put_statement(out, unnamed, twin, complete);
-    for (uint32_t at = 0; !changed && strmap_next(session->prepared, &at, &name, &prepared);)
-        changed = !is_shared(prepared, twin);
     bytes_put_u8(out, changed);
     if (!changed)
         return;
-    session->routing.twin_counts[twin] = count_named(session);
-    bytes_put_u32(out, session->routing.twin_counts[twin]);
+    session->routing.twins_in_step |= 1u << twin;
+    bytes_put_u32(out, count_named(session));
     for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
         if (name.len)
             put_statement(out, prepared, twin, complete);
@@ -252,7 +250,7 @@ static void take_statements(ByteReader *reader, Session *session, uint32_t twin)
         if (!is_shared(prepared, twin))
             session_close_statement(session, name);
     }
-    session->routing.twin_counts[twin] = count_named(session);
+    session->routing.twins_in_step |= 1u << twin;
 }
 
 // --- currval and lastval ------------------------------------------------------------------------
