@@ -232,12 +232,26 @@ Oid catalog_look_at(Catalog *catalog, Oid database)
     return before;
 }
 
-uint64_t catalog_version(const Catalog *catalog)
+static uint64_t own_version(const Catalog *catalog)
 {
     if (catalog->overlay_id)
-        return (catalog->overlay_id << 32) ^ catalog->base->id ^ (1ULL << 63);
-    return catalog->local ? (catalog->local->id << 32) ^ catalog->base->id ^ (1ULL << 62)
-                          : catalog->base->id;
+        return (catalog->overlay_id << 32) ^ (1ULL << 63);
+    return catalog->local ? (catalog->local->id << 32) ^ (1ULL << 62) : 0;
+}
+
+uint64_t catalog_version(const Catalog *catalog)
+{
+    return own_version(catalog) ^ catalog->base->id;
+}
+
+DatabaseVersion catalog_database_version(const Catalog *catalog)
+{
+    const CatalogVersion *base = catalog->base;
+    DatabaseVersion shared = catalog->database ? base->databases[catalog->database % DATABASE_SLOTS]
+                                               : (DatabaseVersion){base->id, base->id};
+    uint64_t own = own_version(catalog);
+
+    return (DatabaseVersion){own ^ shared.definitions, own ^ shared.statistics};
 }
 
 uint32_t catalog_objects_count(const Catalog *catalog)
@@ -637,7 +651,7 @@ static CatalogVersion *next_version(Catalog *catalog, CatalogVersion *old, bool 
             continue;
         if (version == NULL)
             version = version_copy(old, id);
-        version_remove(version, change->oid);
+        version_remove(version, change->oid, change->entry);
     }
     for (uint32_t i = 0; version && i < catalog->changes.count; i++) {
         Entry *entry = catalog->changes.data[i].entry;

@@ -24,13 +24,13 @@ static Status apply_rows(Ctx *ctx, CatalogVersion *version, const WriteSet *set,
     static_assert(RELATION_CATALOG == 1, "its rows come first");
     while (writeset_iter_next(iter, &item) && item.relation == RELATION_CATALOG) {
         ByteReader key = {.rest = item.key};
-        Entry *entry;
+        Entry *entry = NULL;
 
-        version_remove(version, __builtin_bswap32(bytes_take_u32(&key)));
-        if (item.tombstone)
-            continue;
-        TRY(entry_decode(ctx, item.row, commit_ts, &entry));
-        version_add(version, entry);
+        if (!item.tombstone)
+            TRY(entry_decode(ctx, item.row, commit_ts, &entry));
+        version_remove(version, __builtin_bswap32(bytes_take_u32(&key)), entry);
+        if (entry)
+            version_add(version, entry);
     }
 done:
     scope_close(scope);
@@ -83,7 +83,7 @@ static void publish_prepared(void *arg, Timestamp commit_ts)
         CatalogVersion *version = version_copy(manager->current, manager->current->id + 1);
 
         for (uint32_t i = 0; i < self->changes.count; i++)
-            version_remove(version, self->changes.data[i].oid);
+            version_remove(version, self->changes.data[i].oid, self->changes.data[i].entry);
         for (uint32_t i = 0; i < self->changes.count; i++) {
             Entry *entry = self->changes.data[i].entry;
 

@@ -5,6 +5,9 @@
 // catalog's size on average. See version_int.h.
 #include "catalog/version_int.h"
 
+#include "catalog/fill_time.h"
+#include "catalog/statistics.h"
+
 /* A smaller catalog is copied whole, which spares each look-up a second map. Test builds have
    few objects, and should reach both forms. */
 #ifdef NDEBUG
@@ -17,12 +20,19 @@
 
 static Entry removed;
 
+static void note_change_in_all(CatalogVersion *version)
+{
+    for (uint32_t i = 0; i < DATABASE_SLOTS; i++)
+        version->databases[i] = (DatabaseVersion){version->id, version->id};
+}
+
 CatalogVersion *version_new(uint64_t id)
 {
     CatalogVersion *version = mem_alloc_zero(sizeof *version);
 
     atomic_init(&version->refs, 1);
     version->id = id;
+    note_change_in_all(version);
     version->scope = scope_open(NULL, "catalog version");
     version->by_oid = u64map_new(version->scope);
     version->by_name = strmap_new(version->scope);
@@ -73,9 +83,37 @@ void version_add(CatalogVersion *version, Entry *entry)
     }
 }
 
-void version_remove(CatalogVersion *version, Oid oid)
+/* ANALYZE records when the table's definition last changed, and any other change clears that. */
+static bool is_only_analysed(const Object *old, const Object *next)
 {
-    if (version_find(version, oid) == NULL)
+    const TableStatistics *statistics =
+        next->kind == OBJECT_TABLE ? ((const Table *)next)->statistics : NULL;
+
+    return statistics && statistics->since && statistics->since == object_changed_at(old);
+}
+
+/* Either may be NULL. */
+static void note_change(CatalogVersion *version, const Entry *old, const Entry *next)
+{
+    if (!old && !next)
+        return;
+    Oid database = (old ? old : next)->object->database;
+    DatabaseVersion *slot = &version->databases[database % DATABASE_SLOTS];
+
+    if (database == 0)
+        note_change_in_all(version);
+    else if (old && next && is_only_analysed(old->object, next->object))
+        slot->statistics = version->id;
+    else
+        *slot = (DatabaseVersion){version->id, version->id};
+}
+
+void version_remove(CatalogVersion *version, Oid oid, const Entry *next)
+{
+    const Entry *old = version_find(version, oid);
+
+    note_change(version, old, next);
+    if (old == NULL)
         return;
     Entry *entry = u64map_remove(version->by_oid, oid);
 
@@ -141,6 +179,7 @@ CatalogVersion *version_copy(CatalogVersion *from, uint64_t id)
     uint64_t changes = from->base ? u64map_count(from->by_oid) : 0;
     VersionWalk walk = {.version = from};
 
+    memcpy(version->databases, from->databases, sizeof version->databases);
     if (from->objects_count < SHARED_OBJECTS_MIN ||
         changes * changes > (uint64_t)CHANGES_FACTOR * from->objects_count) {
         for (Entry *entry; (entry = version_next(&walk));)

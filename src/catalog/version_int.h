@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "catalog/class/class.h"
 #include "catalog/codec.h"
+#include "catalog/database_version.h"
 #include "catalog/manager_int.h"
 
 /* One decoded object. */
@@ -40,6 +41,10 @@ static inline uint64_t group_key(ObjectKind kind, Oid parent, Str name)
     return (parent ? parent : hash_xxh64(name.ptr, name.len)) << 8 | kind;
 }
 
+/* Databases that share a slot only have their plans made more often. A prime, since the oids of
+   databases with equal schemas lie equally far apart. */
+#define DATABASE_SLOTS 251u
+
 struct CatalogVersion {
     _Atomic uint32_t refs;
     uint64_t id;
@@ -51,6 +56,7 @@ struct CatalogVersion {
     U64Map *by_oid;  /* Entry; one without an object hides the base's */
     StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
     U64Map *groups;  /* group_key -> GroupMember */
+    DatabaseVersion databases[DATABASE_SLOTS]; /* ids of versions */
 };
 
 static inline Entry *entry_ref(Entry *entry)
@@ -136,7 +142,9 @@ CatalogVersion *version_copy(CatalogVersion *from, uint64_t id);
 void version_unref(void *arg);
 /* Takes over the caller's reference. REQUIRES: the version has no object with that oid. */
 void version_add(CatalogVersion *version, Entry *entry);
-void version_remove(CatalogVersion *version, Oid oid);
+/* Removes the object, and notes the change for its database. The caller then adds `next`, unless it
+   is NULL. */
+void version_remove(CatalogVersion *version, Oid oid, const Entry *next);
 
 /* NULL: there is none. */
 static inline Entry *version_find(const CatalogVersion *version, Oid oid)

@@ -36,7 +36,7 @@ static Entry *make_entry(Oid oid, uint32_t name)
 /* Drops an object; if the name is free, makes it again under that name. */
 static void change(Model *model, Oid oid, uint32_t name)
 {
-    version_remove(model->version, oid);
+    version_remove(model->version, oid, NULL);
     for (uint32_t i = 0; i < NAMES_MAX; i++) {
         if (model->owners[i] == oid)
             model->owners[i] = 0;

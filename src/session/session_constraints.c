@@ -45,7 +45,7 @@ void session_forget_internal_plans(Session *session)
 /* Plans of another version of the catalog are of no use. */
 static void forget_stale(InternalPlans *plans)
 {
-    uint64_t version = catalog_version(plans->session->catalog);
+    uint64_t version = catalog_database_version(plans->session->catalog).statistics;
 
     if (plans->by_text && plans->catalog_version == version)
         return;
@@ -121,12 +121,12 @@ static Status plan_internal(void *arg, Ctx *ctx, Str text, const SqlType *params
         TRY(delegation_admit_consequence(plans->session, &plan->plan));
         TRY(session_lock_tables(plans->session, &plan->plan));
         catalog_refresh(catalog);
-        if (plans->catalog_version == catalog_version(catalog))
+        if (plans->catalog_version == catalog_database_version(catalog).statistics)
             break;
         /* A table may have had other storage before its lock was granted. The old plans are kept:
            a cascade may be running one of them. */
         plans->by_text = strmap_new(plans->scope);
-        plans->catalog_version = catalog_version(catalog);
+        plans->catalog_version = catalog_database_version(catalog).statistics;
     }
     *out = &plan->plan;
 done:

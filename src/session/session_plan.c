@@ -13,6 +13,7 @@
 #include "sql/ident.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
+#include "sql/plan/validity.h"
 
 #define SEARCH_PATH_MAX  64
 /* So many operators of a tenant fit in its memory quota before they spill. */
@@ -205,7 +206,7 @@ static Status plan_statement(Session *session, const Prepared *prepared, const A
     env.on_loop = session->request.on_loop;
     TRY(sql_bind_to_run(&session->ctx, out->scope, &env, ast, out));
     TRY(optimise(session, &env, ast, out));
-    out->catalog_version = catalog_version(session->catalog);
+    plan_note_catalog(out, session->catalog);
     *params = out->params;
     *params_count = out->params_count;
 done:

@@ -13,6 +13,7 @@
 #include "session/session_int.h"
 #include "session/session_replay.h"
 #include "session/session_spot.h"
+#include "sql/plan/validity.h"
 
 struct PointPath {
     Session *session;
@@ -42,7 +43,7 @@ static bool is_current(Session *session, const PointPath *path)
 {
     catalog_refresh(session->catalog);
     return !session->search_path_stale && path->prepared->plan_epoch == session->plan_epoch &&
-           catalog_version(session->catalog) == path->prepared->plan.catalog_version;
+           plan_is_current(&path->prepared->plan, session->catalog);
 }
 
 /* Made anew when the statement was planned anew. */

@@ -25,6 +25,7 @@
 #include "session/session_constraints.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/validity.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
 #include "txn/undo.h"
@@ -137,7 +138,7 @@ static Status take_plan(Session *session, Run *run)
     if (session->search_path_stale)
         session_check_names(session);
     if (prepared->plan.scope && prepared->plan_epoch == session->plan_epoch &&
-        prepared->plan.catalog_version == catalog_version(session->catalog))
+        plan_is_current(&prepared->plan, session->catalog))
         goto done;
     TRY(plan_again(session, prepared));
 done:
@@ -231,18 +232,17 @@ done:
 static Status plan_and_lock(Session *session, Run *run)
 {
     Status st = OK;
-    uint64_t version;
 
-    do {
+    for (;;) {
         TRY(take_plan(session, run));
         TRY(lock_tables(session, run));
         if (session_coordinates(session) && !(run->portal && run->portal->complete))
             TRY(delegation_validate(session, run_plan(run)));
-        version = run_plan(run)->catalog_version;
         catalog_refresh(session->catalog);
-        if (version != catalog_version(session->catalog))
-            drop_plan(run);
-    } while (version != catalog_version(session->catalog));
+        if (plan_is_current(run_plan(run), session->catalog))
+            break;
+        drop_plan(run);
+    }
 done:
     return st;
 }

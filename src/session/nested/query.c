@@ -19,6 +19,7 @@
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/validity.h"
 #include "txn/undo.h"
 
 #define STACK_PARAMS_MAX 8
@@ -145,8 +146,10 @@ static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *e
     PlannedStatement *statement = &plan->statement;
     Scope *scope = statement->scope;
 
-    plan->needs_leader =
-        txn_manager_has_shards(session->node->txns) && !delegation_suits_plan(session, statement);
+    /* Also without shards: the plan stays if another database gets the first. */
+    bool may_delegate =
+        session->routing.context.enabled || txn_manager_has_shards(session->node->txns);
+    plan->needs_leader = may_delegate && !delegation_suits_plan(session, statement);
     statement->params_count = plan->variables.count;
     statement->params = scope_new_array(scope, SqlType, plan->variables.count + 1);
     for (uint32_t i = 0; i < plan->variables.count; i++)
@@ -321,7 +324,7 @@ done:
 static inline bool is_current(const Session *session, const NestedPlan *plan)
 {
     return plan->epoch == session->plan_epoch &&
-           plan->statement.catalog_version == catalog_version(session->catalog);
+           plan_is_current(&plan->statement, session->catalog);
 }
 
 int64_t nested_integer(const Session *session, const NestedQuery *query, const Datum *values)
@@ -479,7 +482,7 @@ static Status lock_tables(const Execution *e, NestedPlan *plan)
     plan->locked_txn = txn_id(session->txn);
     plan->locked_at = txn_releases(session->txn);
     catalog_refresh(session->catalog);
-    if (statement->catalog_version != catalog_version(session->catalog))
+    if (!plan_is_current(statement, session->catalog))
         return STATUS_RETRY;
 done:
     return st;

@@ -18,6 +18,7 @@
 #include "session/route/move.h"
 #include "session/session_concurrency.h"
 #include "sql/plan/traits.h"
+#include "sql/plan/validity.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
 #include "txn/undo.h"
@@ -292,7 +293,7 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
     if (!session_coordinates(session))
         return OK;
     if (!delegation_suits_cursors(session, plan) ||
-        (plan->catalog_version != session->routing.admitted_version &&
+        (plan->database_version.definitions != session->routing.admitted_version &&
          !delegation_suits_plan(session, plan)))
         return move_to_leader(session, &session->ctx);
     return begin_statement(session, run->scope, plan,
@@ -381,7 +382,7 @@ Status delegation_admit_copy(Session *session, const PlannedStatement *plan, con
     TRY(lock_referenced(session, plan));
     TRY(delegation_validate(session, NULL));
     catalog_refresh(session->catalog);
-    if (plan->catalog_version != catalog_version(session->catalog))
+    if (!plan_is_current(plan, session->catalog))
         TRY(move_to_leader(session, &session->ctx));
 done:
     return st;

@@ -13,6 +13,7 @@
 #include "session/session_constraints.h"
 #include "session/session_int.h"
 #include "sql/plan/traits.h"
+#include "sql/plan/validity.h"
 #include "txn/replica.h"
 
 /* No statement that a follower would keep is longer; saves parsing twice. */
@@ -165,8 +166,7 @@ static bool test_plan(Session *session, const Routed *routed,
     else
         catalog_refresh(session->catalog);
     if (prepared && prepared->plan.plan && prepared->plan_epoch == session->plan_epoch &&
-        !session->search_path_stale &&
-        prepared->plan.catalog_version == catalog_version(session->catalog))
+        !session->search_path_stale && plan_is_current(&prepared->plan, session->catalog))
         return test(session, &prepared->plan);
     PlannedStatement plan = {.scope = scope_open(session->scope, "routing")};
     uint32_t count = prepared ? prepared->params_count : 0;
@@ -272,7 +272,7 @@ static bool coordinates_here(Session *session, const Routed *routed)
         return false;
     if (!routed->is_parse) {
         session->routing.delegates = true;
-        session->routing.admitted_version = catalog_version(session->catalog);
+        session->routing.admitted_version = catalog_database_version(session->catalog).definitions;
     }
     return true;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Caches compiled bodies per session. The whole cache belongs to one catalog version; running calls
-// keep an outdated one alive by reference.
+// Caches compiled bodies per session. The whole cache belongs to one version of the database's
+// definitions; running calls keep an outdated one alive by reference.
 #include "catalog/types/domain.h"
 #include "session/routine/routine_int.h"
 #include "sql/parse/parse.h"
@@ -46,7 +46,7 @@ void routine_cache_close(Session *session)
 static RoutineCache *hold(Session *session, Scope *holder)
 {
     RoutineCache *cache = session->nested.cache;
-    uint64_t version = catalog_version(session->catalog);
+    uint64_t version = catalog_database_version(session->catalog).definitions;
 
     if (cache == NULL || cache->catalog_version != version) {
         Scope *scope = scope_open(session->scope, "routines");

@@ -15,6 +15,7 @@
 #include "sql/bind/view_target.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
+#include "sql/plan/validity.h"
 #include "types/contrib/embedding.h"
 
 // --- errors ------------------------------------------------------------------------------------
@@ -270,7 +271,7 @@ Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statem
     out->runs_routines = b.runs_routines;
     out->reads_outside = b.reads_outside;
     out->procedure = b.procedure;
-    out->catalog_version = catalog_version(env->catalog);
+    plan_note_catalog(out, env->catalog);
     out->columns_next = b.ids.count;
     list_tables(&b, out);
     for (uint32_t i = 0; b.tables.count > 1 && i < b.tables.count; i++) /* it comes with a source */

@@ -16,6 +16,7 @@
 #include "sql/plan/denied_call.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
+#include "sql/plan/validity.h"
 #include "sql/plan/verify.h"
 
 #include <math.h>
@@ -507,6 +508,7 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);
     statement->is_short = statement->is_small && !o.distributed;
     statement->row_order = plan_row_order(statement->plan);
+    statement->uses_statistics = plan_uses_statistics(statement->plan);
     statement->no_fast_paths = paths_are_off(&o);
     statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
                           !paths_are_off(&o) && !env->planner.as_written &&

@@ -8,6 +8,7 @@
 #define DBASPOT_SQL_PLAN_PLAN_H
 
 #include "catalog/catalog.h"
+#include "catalog/database_version.h"
 #include "sql/ast_query.h"
 #include "sql/plan/conflict_plan.h"
 #include "sql/plan/exchange.h"
@@ -251,8 +252,10 @@ typedef struct PlannedStatement {
     bool waits_in_place;    /* for row locks, instead of running again */
     bool reads_outside;     /* files or servers, as they were described for this one execution */
     bool reads_incremental; /* an incremental view is among its tables */
+    bool uses_statistics;   /* others might give another plan */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
-    uint64_t catalog_version;            /* stale when the catalog's differs */
+    uint64_t catalog_version;            /* in which it was made */
+    DatabaseVersion database_version;    /* see validity.h */
     uint64_t joins_tried;                /* while it was planned */
     ColumnId columns_next;               /* the first ColumnId that no node uses yet */
     uint32_t nodes_count;                /* with those of subqueries: each node_id is below it */
