@@ -21,6 +21,10 @@ session b
     b8  DELETE FROM job USING picked WHERE job.ctid = at
     b9  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN DELETE FROM job WHERE ctid = at; END'
     b0  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN DELETE FROM job WHERE id = 1 AND ctid = at; END'
+    bu  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN UPDATE job SET state = ''b'' WHERE ctid = at; END'
+    bl  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN PERFORM FROM job WHERE ctid = at FOR UPDATE; ASSERT NOT FOUND; END'
+    bk  DELETE FROM job WHERE ctid = '(0,1)'
+    bs  SELECT id FROM job WHERE ctid = '(0,1)' FOR UPDATE
     bc  COMMIT
 run a1 b1 ac bc
 read committed
@@ -241,3 +245,91 @@ optimistic repeatable read, serializable
     ac ERROR 40001
     bc COMMIT
     check no rows
+
+run a1 bu ac bc
+read committed
+    a1 UPDATE 1
+    bu waits
+    ac COMMIT
+    bu DO
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    bu waits
+    ac COMMIT
+    bu ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    bu DO
+    ac ERROR 40001
+    bc COMMIT
+    check 1 b
+
+run a1 bl ac bc
+read committed
+    a1 UPDATE 1
+    bl waits
+    ac COMMIT
+    bl DO
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    bl waits
+    ac COMMIT
+    bl ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    bl ERROR P0004
+    ac COMMIT
+    bc ROLLBACK
+    check 1 a
+
+run a1 bk ac bc
+read committed
+    a1 UPDATE 1
+    bk waits
+    ac COMMIT
+    bk DELETE 0
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    bk waits
+    ac COMMIT
+    bk ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    bk DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1 a
+
+run a1 bs ac bc
+read committed
+    a1 UPDATE 1
+    bs waits
+    ac COMMIT
+    bs no rows
+    bc COMMIT
+    check 1 a
+repeatable read, serializable
+    a1 UPDATE 1
+    bs waits
+    ac COMMIT
+    bs ERROR 40001
+    bc ROLLBACK
+    check 1 a
+optimistic repeatable read, serializable
+    a1 UPDATE 1
+    bs 1
+    ac ERROR 40001
+    bc COMMIT
+    check 1 new

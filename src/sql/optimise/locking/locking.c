@@ -202,14 +202,24 @@ static bool is_given_ctids(Plan *source)
     return use.first && (use.meets_value || !use.has_second);
 }
 
-static bool reaches_shards(const Optimiser *o)
+static bool reaches_shards(const Optimiser *o, TableLock mode)
 {
     for (uint32_t i = 0; i < o->statement->tables_count; i++) {
-        if (o->statement->table_modes[i] == TABLE_ROW_EXCLUSIVE &&
+        if (o->statement->table_modes[i] >= mode &&
             table_reaches_shards(o->env->catalog, o->statement->tables[i], false))
             return true;
     }
     return false;
+}
+
+/* A ctid names the version that was read, so the statement must neither fetch a shard's newest row
+   with its lock nor start over on a follower. Statements with routines do neither. */
+static void keep_versions(const Optimiser *o, const Recheck *recheck)
+{
+    for (uint32_t i = 0; recheck && i < recheck->steps.count; i++) {
+        if (recheck->steps.data[i].is_rewritten && reaches_shards(o, TABLE_ROW_SHARE))
+            o->statement->runs_routines = true;
+    }
 }
 
 /* A recheck locks the rows of a shard one by one, so there it is planned only where it must be. */
@@ -223,7 +233,7 @@ static void plan_modify(Walk *walk, Plan *plan)
     /* A row that no longer matches would need two actions, so the statement runs again. */
     if (modify->has_unmatched_target)
         return;
-    if (reaches_shards(walk->o)) {
+    if (reaches_shards(walk->o, TABLE_ROW_EXCLUSIVE)) {
         note_effects_below(plan, &effects);
         if (!effects.is_volatile && !node_is_volatile(plan) && !modify_has_before_row(modify) &&
             !(effects.has_ctid && is_given_ctids(plan->children[0])))
@@ -232,6 +242,7 @@ static void plan_modify(Walk *walk, Plan *plan)
     uint32_t key_at = modify_old_row_at(modify) + modify->table->columns_count;
     modify->recheck =
         recheck_plan(walk->o, plan, &modify->table, &plan->children[0]->columns[key_at].id, 1);
+    keep_versions(walk->o, modify->recheck);
 }
 
 /* The columns that the recheck adds go no further than the lock. */
@@ -247,6 +258,7 @@ static void plan_lock(Walk *walk, Plan *plan)
     *lock = *plan;
     lock->lock_rows.recheck =
         recheck_plan(o, lock, lock->lock_rows.tables, lock->lock_rows.keys, lock->lock_rows.count);
+    keep_versions(o, lock->lock_rows.recheck);
     const PlanColumn *columns = plan->columns;
     uint32_t count = plan->columns_count;
     lock->columns = lock->children[0]->columns;
