@@ -17,7 +17,6 @@ import argparse
 import collections
 import dataclasses
 import os
-import subprocess
 import sys
 import time
 
@@ -26,6 +25,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(HERE), name) for name in ("random",
 sys.dont_write_bytecode = True
 
 from choices import Choices
+from rotation import commit_number
 
 SHRINK_SECONDS = 30
 SEEDS_PER_COMMIT = 1000
@@ -44,8 +44,7 @@ def seed_of_commit():
     """A seed that changes with every commit. TEST_SEED overrides it."""
     if "TEST_SEED" in os.environ:
         return int(os.environ["TEST_SEED"])
-    found = subprocess.run(["git", "rev-parse", "HEAD"], cwd=HERE, capture_output=True, text=True)
-    return int(found.stdout[:7], 16) * SEEDS_PER_COMMIT if found.returncode == 0 else 1
+    return commit_number() * SEEDS_PER_COMMIT
 
 
 def shrink(generator, steps, difference, seconds):

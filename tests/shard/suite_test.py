@@ -12,6 +12,9 @@ import subprocess
 import sys
 import zlib
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tools"))
+
+from rotation import commit_number
 from sharded import TESTS, ShardedServer
 
 # These look at dbaspot.files and dbaspot.tiers, which describe the home group's storage.
@@ -20,8 +23,7 @@ ABOUT_LOCAL_FILES = {"storage/bloom.slt", "storage/tiers.slt"}
 
 def main():
     program = pathlib.Path(sys.argv[1]).resolve()
-    commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=TESTS, capture_output=True, text=True, check=False).stdout
-    turn = int(commit[:7] or "0", 16) % 8
+    turn = commit_number() % 8
     is_whole = os.environ.get("ALL_FILES") or os.environ.get("SOAK")
     files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
              if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES
