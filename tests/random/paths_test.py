@@ -303,7 +303,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--schemas", type=int, default=500 if os.environ.get("SOAK") else 12)
+    soaked = 100 if "--sharded" in sys.argv else 500  # a part has 20 minutes
+    parser.add_argument("--schemas", type=int, default=soaked if os.environ.get("SOAK") else 12)
     parser.add_argument("--sharded", action="store_true")
     options = parser.parse_args()
     if not is_installed():
