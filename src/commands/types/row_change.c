@@ -8,6 +8,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/rewrite.h"
 #include "commands/types/composite.h"
+#include "exec/referential/referential.h"
 #include "sql/stored/attribute.h"
 
 typedef struct Users {
@@ -49,24 +50,48 @@ static bool has_attribute(RowType type, const Column *attribute)
     return ddl_column_at(type.columns, type.count, attribute->name) != UINT32_MAX;
 }
 
-/* Converts a stored value. Several attributes go at once if a column has generated ones. */
-static AstNode *reshaped(Ddl *d, const RowChange *change, AstNode *value)
+typedef ARRAY(Reshape) Reshapes;
+
+/* Several attributes go at once if a column has generated ones. */
+static Reshapes list_reshapes(Ddl *d, const RowChange *change)
 {
     RowType before = change->before, after = catalog_row_type(d->catalog, change->type);
+    Reshapes steps = {0};
 
     for (uint32_t at = before.count; at-- > 0;) {
         if (!has_attribute(after, &before.columns[at]))
-            value = stored_reshape_call(d->scope,
-                                        &(AttributeChange){.type = change->type, .at = at}, value);
+            array_push(d->scope, &steps, (Reshape){.type = change->type, .at = at});
     }
     for (uint32_t at = 0; at < after.count; at++) {
-        AttributeChange adding = {
-            .type = change->type, .at = at, .added = after.columns[at].type.oid};
-
         if (!has_attribute(before, &after.columns[at]))
-            value = stored_reshape_call(d->scope, &adding, value);
+            array_push(d->scope, &steps, (Reshape){change->type, at, after.columns[at].type.oid});
+    }
+    return steps;
+}
+
+/* Converts a stored value. */
+static AstNode *reshaped(Ddl *d, const RowChange *change, AstNode *value)
+{
+    Reshapes steps = list_reshapes(d, change);
+
+    for (uint32_t i = 0; i < steps.count; i++) {
+        AttributeChange step = {
+            .type = change->type, .at = steps.data[i].at, .added = steps.data[i].added};
+
+        value = stored_reshape_call(d->scope, &step, value);
     }
     return value;
+}
+
+static Status reshape_deferred(Ddl *d, const RowChange *change)
+{
+    Status st = OK;
+    Reshapes steps = list_reshapes(d, change);
+
+    for (uint32_t i = 0; d->env->exec.deferred && i < steps.count; i++)
+        TRY(deferred_keys_reshape(d->ctx, d->env->exec.deferred, d->txn, &steps.data[i]));
+done:
+    return st;
 }
 
 static Status rewrite(Ddl *d, const Table *table, const RowChange *change)
@@ -182,6 +207,8 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
         if (before.count != after.count)
             TRY(rewrite(d, (const Table *)table, change));
     }
+    if (users.tables.count && before.count != after.count)
+        TRY(reshape_deferred(d, change));
     catalog_each(d->catalog, OBJECT_VIEW, add_view, &users);
     for (uint32_t i = 0; i < users.views.count && !d->cascading; i++)
         TRY(check_definitions(d, change->type, catalog_by_oid(d->catalog, users.views.data[i])));

@@ -4,6 +4,7 @@
 // CONSTRAINTS says so, and which constraints wait at the moment. Memory belongs to the
 // transaction. See referential.h.
 #include "base/map.h"
+#include "exec/eval/scalar.h"
 #include "exec/fragment/fragment.h"
 #include "exec/index/exclusion.h"
 #include "exec/referential/referential.h"
@@ -132,10 +133,10 @@ bool deferred_keys_has_modes(const DeferredKeys *self)
 }
 
 /* A rollback to a savepoint may bring back the violation that a check found repaired. */
-static void mark_checked(const ExecEnv *env, bool *checked)
+static void mark_checked(Txn *txn, bool *checked)
 {
     *checked = true;
-    txn_on_end(env->txn, uncheck, checked);
+    txn_on_end(txn, uncheck, checked);
 }
 
 void deferred_keys_finish(DeferredKeys *self, Txn *txn)
@@ -308,7 +309,7 @@ Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
             continue;
         if (index && index->relation_id == pending->relation) /* a rebuild has checked all rows */
             TRY(exclusion_check(ctx, scope, env, index, strbuf_str(&pending->claims), false));
-        mark_checked(env, &pending->checked);
+        mark_checked(env->txn, &pending->checked);
     }
     for (uint32_t i = 0; i < self->events.count; i++) {
         DeferredEvent *deferred = self->events.data[i];
@@ -317,8 +318,57 @@ Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
             continue;
         if (find_objects(env->catalog, deferred, &event))
             TRY(referential_run(ctx, scope, env, &event));
-        mark_checked(env, &deferred->checked);
+        mark_checked(env->txn, &deferred->checked);
     }
+done:
+    return st;
+}
+
+// --- after a change of a row type ---------------------------------------------------------------
+
+static Status append_reshaped(Ctx *ctx, const Reshape *change, const Batch *keys, RowStore *to)
+{
+    Status st = OK;
+    Scope *scratch = scope_open(to->scope, "reshaped keys");
+    Batch batch = {keys->rows_count, to->columns_count,
+                   scope_new_array(scratch, Vector, to->columns_count)};
+
+    TRY(ctx_check_cancel(ctx));
+    for (uint32_t i = 0; i < batch.columns_count; i++) {
+        vector_init_flat(&batch.columns[i], scratch, to->types[i], batch.rows_count);
+        for (uint32_t row = 0; row < batch.rows_count; row++) {
+            Datum value = datum_from_vector(&keys->columns[i], row);
+
+            TRY(row_reshape(ctx, scratch, change, &value));
+            scalar_store(scratch, &value, row, batch.rows_count, &batch.columns[i]);
+        }
+    }
+    TRY(row_store_append(ctx, to, &batch));
+done:
+    scope_close(scratch);
+    return st;
+}
+
+/* The old events count as checked, until a rollback to a savepoint. */
+Status deferred_keys_reshape(Ctx *ctx, DeferredKeys *self, Txn *txn, const Reshape *change)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0, count = self->events.count; i < count; i++) {
+        DeferredEvent *old = self->events.data[i];
+
+        if (old->checked || !old->is_live)
+            continue;
+        DeferredEvent *next = scope_new(self->scope, DeferredEvent);
+        *next = *old;
+        row_store_init(&next->keys, self->scope, old->keys.types, old->keys.columns_count);
+        for (uint32_t k = 0; k < old->keys.batches.count; k++)
+            TRY(append_reshaped(ctx, change, &old->keys.batches.data[k], &next->keys));
+        array_push(self->scope, &self->events, next);
+        txn_on_end(txn, uncheck, &next->is_live);
+        mark_checked(txn, &old->checked);
+    }
+    TRY(deferred_triggers_reshape(ctx, &self->triggers, txn, change));
 done:
     return st;
 }

@@ -58,6 +58,8 @@ typedef struct ReferentialEvent {
 typedef struct DeferredKeys DeferredKeys;
 DeferredKeys *deferred_keys_new(Scope *transaction);
 DeferredTriggers *deferred_keys_triggers(DeferredKeys *deferred);
+/* Converts the values that wait for checks and triggers, as their tables have been. */
+Status deferred_keys_reshape(Ctx *ctx, DeferredKeys *self, Txn *txn, const Reshape *change);
 /* SET CONSTRAINTS: of one constraint (its oid), or of all (0). `txn` may be NULL if it has no
    savepoint. */
 void deferred_keys_set(DeferredKeys *deferred, Txn *txn, Oid key, bool is_deferred);

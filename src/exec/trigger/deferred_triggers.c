@@ -76,6 +76,50 @@ bool deferred_triggers_concern(const DeferredTriggers *self, const Catalog *cata
     return false;
 }
 
+static Status reshape_firing(Ctx *ctx, Scope *scratch, const Reshape *change,
+                             DeferredFiring *firing)
+{
+    Status st = OK;
+
+    for (size_t side = 0; side < 2; side++) {
+        if (firing->rows[side] == NULL)
+            continue;
+        Datum *row = scope_new_array(scratch, Datum, firing->columns_count + 1);
+        for (uint32_t i = 0; i < firing->columns_count; i++) {
+            row[i] = firing->rows[side][i];
+            TRY(row_reshape(ctx, scratch, change, &row[i]));
+        }
+        firing->rows[side] = row;
+    }
+done:
+    return st;
+}
+
+/* The old firings stay in the list, for a rollback to a savepoint. */
+Status deferred_triggers_reshape(Ctx *ctx, DeferredTriggers *self, Txn *txn, const Reshape *change)
+{
+    Status st = OK;
+    Scope *scratch = scope_open(self->scope, "reshaped rows");
+    const DeferredFiring *last = self->last;
+
+    for (DeferredFiring *at = self->first; at; at = at == last ? NULL : at->next) {
+        DeferredFiring copy = *at;
+
+        if (!at->is_pending)
+            continue;
+        copy.next = NULL;
+        scope_reset(scratch);
+        TRY(ctx_check_cancel(ctx));
+        TRY(reshape_firing(ctx, scratch, change, &copy));
+        TRY(append(ctx, self, &copy));
+        txn_on_end(txn, toggle, self->last);
+        deferred_triggers_take(txn, at);
+    }
+done:
+    scope_close(scratch);
+    return st;
+}
+
 void deferred_triggers_finish(DeferredTriggers *self, Txn *txn)
 {
     txn_forget_hooks(txn, toggle);

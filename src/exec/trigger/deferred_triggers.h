@@ -6,6 +6,7 @@
 #define DBASPOT_EXEC_TRIGGER_DEFERRED_TRIGGERS_H
 
 #include "base/bytes.h"
+#include "func/parts/reshape.h"
 #include "sql/plan/routine_call.h"
 #include "txn/txn.h"
 
@@ -33,6 +34,8 @@ Status deferred_triggers_add(Ctx *ctx, DeferredTriggers *self, Txn *txn,
 void deferred_triggers_take(Txn *txn, DeferredFiring *firing);
 /* Whether one of the table's triggers waits. */
 bool deferred_triggers_concern(const DeferredTriggers *self, const Catalog *catalog, Oid table);
+/* Replaces each pending firing with one whose rows are converted. */
+Status deferred_triggers_reshape(Ctx *ctx, DeferredTriggers *self, Txn *txn, const Reshape *change);
 /* After the last firing, before the commit. */
 void deferred_triggers_finish(DeferredTriggers *self, Txn *txn);
 

@@ -3,6 +3,7 @@
 // Changes to row values: assignment to a field, and the conversion of stored values when their type
 // gains or loses an attribute. See datum_kernel.h.
 #include "func/datum_kernel.h"
+#include "func/parts/reshape.h"
 #include "types/record.h"
 
 /* (row, position, value). The binder replaces a NULL row with a row of NULLs. */
@@ -17,12 +18,6 @@ DATUM_KERNEL(func_row_set)
     fields[at] = arg[2];
     return record_make(call->ctx, call->scope, fields, count, (Str){0}, &out->string);
 }
-
-typedef struct Reshape {
-    Oid type;
-    uint32_t at;
-    Oid added; /* the type of a new last attribute; 0: attribute `at` is dropped */
-} Reshape;
 
 static Status reshape(FuncCall *call, const Reshape *change, Datum *value);
 
@@ -62,6 +57,11 @@ static Status reshape(FuncCall *call, const Reshape *change, Datum *value)
     TRY(record_make(call->ctx, call->scope, fields, count, (Str){0}, &value->string));
 done:
     return st;
+}
+
+Status row_reshape(Ctx *ctx, Scope *scope, const Reshape *change, Datum *value)
+{
+    return reshape(&(FuncCall){.ctx = ctx, .scope = scope}, change, value);
 }
 
 DATUM_KERNEL(func_row_reshape)
