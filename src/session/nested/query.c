@@ -3,6 +3,7 @@
 // Caches the plan of each nested statement until the catalog, the role, the search path or a
 // variable's type changes. A statement that reads no table is evaluated without a snapshot. See
 // nested.h.
+#include "catalog/types/row_value.h"
 #include "exec/demand/stream.h"
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
@@ -568,6 +569,11 @@ static Status attempt(Execution *e, NestedResult *result)
     if (plan->scalars)
         return run_simple(e, plan, result);
     TRY(lock_tables(e, plan));
+    for (uint32_t i = 0; !plan->statement.reads_only && i < plan->variables.count; i++) {
+        if (e->params[i]->type.oid >= OID_ROW_TYPE_MIN)
+            TRY(row_value_check(&session->ctx, e->scope, session->catalog, e->params[i],
+                                plan->statement.tables, plan->statement.tables_count));
+    }
     plan = choose_plan(e, plan);
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     bool has_shards = txn_manager_has_shards(session->node->txns);
