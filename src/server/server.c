@@ -406,8 +406,7 @@ static void on_served_all(uv_check_t *served_all)
 
 /* A loop and a client that keep each other busy have two cores for themselves until the scheduler
    looks, some milliseconds later, while other loops and clients wait. Where long statements run,
-   too, those would get the core. A loop with relayed sessions soon waits for another node anyway.
- */
+   too, those would get the core. A loop that relays soon waits for another node anyway. */
 static void on_turn(uv_prepare_t *turn)
 {
     Loop *loop = turn->data;
