@@ -6,8 +6,14 @@
 
 #include "admin/admin_int.h"
 #include "audit/keys.h"
+#include "os/clock.h"
+#include "os/host.h"
 #include "os/kms/kms.h"
 #include "storage/keys/rotation.h"
+
+/* How long a rotation waits for replicas that are being opened. */
+#define OPENING_NS      INT64_C(10000000000)
+#define OPENING_POLL_NS INT64_C(20000000)
 
 static void write_optional(RowWriter *writer, const char *text)
 {
@@ -92,6 +98,75 @@ done:
     return st;
 }
 
+typedef Status (*AddKeyrings)(Ctx *ctx, Scope *scope, const char *dir, KeyringDirs *dirs);
+
+static Status add_own_keyring(Ctx *ctx, Scope *scope, const char *dir, KeyringDirs *dirs)
+{
+    bool exists;
+    Status st =
+        files_exists(ctx, files_os(), scope_printf(scope, "%s/" KEYRING_NAME, dir), &exists);
+
+    if (st == OK && exists)
+        array_push(scope, dirs, dir);
+    return st;
+}
+
+/* `parent` need not exist. */
+static Status add_children(Ctx *ctx, Scope *scope, const char *parent, AddKeyrings add,
+                           KeyringDirs *dirs)
+{
+    uint32_t count;
+    char **names;
+    Status st = files_list(ctx, scope, files_os(), parent, &names, &count);
+
+    if (st == E_UNDEFINED_FILE) {
+        error_clear(ctx);
+        return OK;
+    }
+    for (uint32_t i = 0; st == OK && i < count; i++)
+        st = add(ctx, scope, scope_printf(scope, "%s/%s", parent, names[i]), dirs);
+    return st;
+}
+
+/* Those of a snapshot that waits beside the Raft log, of the log, and of the database. */
+static Status add_replica(Ctx *ctx, Scope *scope, const char *dir, KeyringDirs *dirs)
+{
+    Status st = OK;
+    const char *raft = scope_printf(scope, "%s/" NODE_RAFT_DIR, dir);
+
+    /* Twice, since a snapshot is renamed once, which can hide it from one listing. */
+    TRY(add_children(ctx, scope, raft, add_own_keyring, dirs));
+    TRY(add_children(ctx, scope, raft, add_own_keyring, dirs));
+    TRY(add_own_keyring(ctx, scope, raft, dirs));
+    TRY(add_own_keyring(ctx, scope, dir, dirs));
+done:
+    return st;
+}
+
+/* A cluster node has replicas closed after its start, a lost election or a snapshot. */
+static Status rotate_node(Ctx *ctx, const Node *node, RotationKind kind, bool *complete)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "keyrings");
+    int64_t deadline_ns = clock_mono_ns() + OPENING_NS;
+    KeyringDirs dirs = {0};
+
+    while (node->is_clustered) {
+        TRY(add_replica(ctx, scope, node->dir, &dirs));
+        TRY(add_children(ctx, scope, scope_printf(scope, "%s/" NODE_SETS_DIR, node->dir),
+                         add_replica, &dirs));
+        if (!rotation_find_closed(&dirs) || clock_mono_ns() >= deadline_ns)
+            break;
+        TRY(host_sleep_until(ctx, clock_mono_ns() + OPENING_POLL_NS));
+        scope_reset(scope);
+        dirs = (KeyringDirs){0};
+    }
+    TRY(rotation_run(ctx, node->dir, &dirs, kind, complete));
+done:
+    scope_close(scope);
+    return st;
+}
+
 /* The variant is the RotationKind. */
 Status admin_rotate_keys(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
@@ -103,7 +178,7 @@ Status admin_rotate_keys(Session *session, FuncCall *call, const Datum *arg UNUS
     if (!node->dir)
         FAIL(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "a database in memory is not encrypted");
     exec_pool_wait_begin(node->pool);
-    st = rotation_run(call->ctx, node->dir, kind, &complete);
+    st = rotate_node(call->ctx, node, kind, &complete);
     if (st == OK && kind == ROTATE_MASTER_KEY)
         st = rewrap_audit_keys(call->ctx, session);
     exec_pool_wait_end(node->pool);

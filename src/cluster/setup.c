@@ -298,6 +298,8 @@ Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member)
     bool has_data;
 
     TRY(setup_lock(ctx, cluster->scratch, dir, &cluster->lock));
+    TRY(files_remove_tree(ctx, files_os(),
+                          scope_printf(cluster->scratch, ENGINE_INCOMING_DIR, dir)));
     TRY(check_disk(ctx, cluster));
     TRY(node_is_cluster_member(ctx, dir, is_member));
     if (*is_member)

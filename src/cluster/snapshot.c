@@ -242,14 +242,17 @@ done:
 }
 
 /* A snapshot whose keys cannot be unwrapped now must not replace the database. Afterwards opening
-   it needs no key service (KMS-1). */
-static Status check_keys(Transfer *transfer)
+   it needs no key service (KMS-1). They are wrapped anew, since the sender may still use a master
+   key that this node has left behind. */
+static Status adopt_keys(Transfer *transfer)
 {
     const RaftLogOptions *disk = &transfer->cluster->disk;
     KeyringPlace place = {disk->files, transfer->dir, KEYRING_NAME, disk->keys};
     Keyring *ring = NULL;
     Status st = disk->keys.unwrap ? keyring_open(&transfer->ctx, &place, &ring) : OK;
 
+    if (st == OK && ring)
+        st = keyring_rewrap(&transfer->ctx, ring);
     keyring_close(ring);
     return st;
 }
@@ -268,7 +271,7 @@ static Status fetch(Transfer *transfer)
     if (transfer->is_in_store)
         goto done;
     TRY(checkpoint_writer_finish(&transfer->ctx, transfer->writer));
-    TRY(check_keys(transfer));
+    TRY(adopt_keys(transfer));
 done:
     checkpoint_writer_close(transfer->writer);
     return st;

@@ -12,7 +12,8 @@ import threading
 from pathlib import Path
 
 import support
-from support import Client, Workload, archived, case, expect, key_file, kill, sql, url, value, wait_for, wire
+from nodes import STEADY
+from support import Client, Cluster, Workload, archived, case, expect, key_file, kill, sql, url, value, wait_for, wire
 
 STRIDE = 1 if os.environ.get("SOAK") else 5
 KEYS = "SELECT key_id, state FROM dbaspot.encryption_keys"
@@ -176,6 +177,43 @@ def test_the_audit_log_follows_the_master_key(site):
     server.stop()
     use_masters(site, second)
     expect(value(site.start("primary", "--audit-dir", site.root / "audit"), "SELECT healthy FROM dbaspot.audit") == "t", "no audit")
+
+
+@case
+def test_no_replica_keeps_the_old_master_key(site):
+    first, second = key_file(site.root / "first"), key_file(site.root / "second")
+    use_masters(site, first)
+
+    def keyrings_under_the_first(node):
+        return [path for path in wire.list_files(node.data) if path.name == "key" and first.encode() in path.read_bytes()]
+
+    with Cluster(site.program, 1, (*STEADY, *site.key)) as cluster:
+        founder = cluster.leader()
+        founder.rows("CREATE TABLE t (id int PRIMARY KEY) WITH (shard_key = 'id', shards = 2); INSERT INTO t VALUES (1), (2)")
+        use_masters(site, second, first)
+        joiner = cluster.add()
+        wait_for(lambda: cluster.leader().rows("SELECT min(cardinality(replicas)) FROM dbaspot.sets") == [["2"]], "the replicas")
+        expect(len(keyrings_under_the_first(founder)) >= 4, "the founder's keyrings were not found")
+        wait_for(lambda: not keyrings_under_the_first(joiner), "new wrappings of the snapshots' keys")
+
+        founder.kill()
+        state = Path(founder.data, "sets/1/raft/state")
+        intact = state.read_bytes()
+        state.write_bytes(intact[:-1])  # this replica does not open
+        founder.start().ready()
+        with founder.connect() as client:
+            client.send(wire.query("SELECT dbaspot_rotate_master_key()"))
+            expect(wire.error_of(client.until_ready()) == "55006", "a rotation that has missed a replica succeeds")
+        founder.kill()
+        state.write_bytes(intact)
+        founder.start().ready().rows("SELECT dbaspot_rotate_master_key()")
+        expect(not keyrings_under_the_first(founder), keyrings_under_the_first(founder))
+        cluster.stop()
+        use_masters(site, second)
+        for node in cluster.nodes:
+            node.start()
+        cluster.await_health()
+        expect(cluster.leader().rows("SELECT count(*) FROM t") == [["2"]], "rows are missing")
 
 
 support.wire.main()

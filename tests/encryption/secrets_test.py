@@ -97,9 +97,9 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
         write(follower, 1501)
         follower.rows("VACUUM")
         site.run("backup", cluster.leader().url, "--to", site.dest)
-        for node in cluster.nodes:
-            wait_for(lambda node=node: len(node.rows("TABLE dbaspot.encryption_keys")) == len(cluster.nodes[0].rows(
-                "TABLE dbaspot.encryption_keys")) > 2, f"the replicas of the sets on {node}")
+        wait_for(lambda: cluster.leader().rows("SELECT bool_and(cardinality(replicas) = 3) FROM dbaspot.sets") == [["t"]],
+                 "the replicas on the new node")
+        cluster.await_health()  # a later snapshot would bring its sender's data key
         seen = files_below(cluster.directory)
         keys = support.data_keys(cluster.directory, master)
         for node in cluster.nodes:

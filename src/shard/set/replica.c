@@ -222,7 +222,7 @@ static Status close_group(Ctx *ctx, Replica *self)
 static Status discard(Ctx *ctx, Replica *self, Scope *scratch)
 {
     Status st = OK;
-    const char *removed = scope_printf(scratch, "%s/removed", self->sets_dir),
+    const char *removed = scope_printf(scratch, REPLICA_REMOVED_DIR, self->sets_dir),
                *dir = dir_of(self, scratch);
     bool exists;
 

@@ -9,6 +9,9 @@
 #include "shard/set/participant.h"
 #include "shard/set/refounding.h"
 
+/* Below the directory of the sets: a replica that is being deleted. */
+#define REPLICA_REMOVED_DIR "%s/removed"
+
 typedef struct Replica {
     Participant participant;
     Participant reader;

@@ -229,6 +229,8 @@ Status replicas_start(Ctx *ctx, Replicas *self)
 {
     Status st = OK;
 
+    TRY(files_remove_tree(ctx, files_os(),
+                          scope_printf(self->scratch, REPLICA_REMOVED_DIR, self->all[0].sets_dir)));
     for (SetId id = 1; id < SETS_MAX; id++)
         TRY(replica_find_on_disk(ctx, &self->all[id], self->scratch));
     TRY(thread_start(ctx, &self->thread, "shard-replicas", supervisor_main, self));

@@ -4,7 +4,6 @@
 // each back when it is done with it or when its owner wants to close. See rotation.h.
 #include "storage/keys/rotation.h"
 
-#include "base/array.h"
 #include "base/memory.h"
 #include "os/thread.h"
 
@@ -130,11 +129,31 @@ uint32_t rotation_status(Scope *scope, const char *dir, KeyStatus **out)
     return all.count;
 }
 
-static Status claim_all(Ctx *ctx, const char *dir, const void *claim, uint32_t *count)
+static const char *find_closed_locked(const KeyringDirs *dirs)
+{
+    for (uint32_t i = 0; dirs && i < dirs->count; i++) {
+        const Registered *entry = list;
+
+        while (entry && strcmp(keyring_dir(entry->ring), dirs->data[i]) != 0)
+            entry = entry->next;
+        if (!entry)
+            return dirs->data[i];
+    }
+    return NULL;
+}
+
+const char *rotation_find_closed(const KeyringDirs *dirs)
+{
+    mutex_lock(&list_mutex);
+    const char *closed = find_closed_locked(dirs);
+    mutex_unlock(&list_mutex);
+    return closed;
+}
+
+static Status claim_all_locked(Ctx *ctx, const char *dir, const void *claim, uint32_t *count)
 {
     Status st = OK;
 
-    mutex_lock(&list_mutex);
     for (Registered *entry = list; entry; entry = entry->next) {
         if (is_below(entry, dir) && entry->claim)
             FAIL(ctx, E_OBJECT_IN_USE, "a key rotation is already in progress");
@@ -148,7 +167,6 @@ static Status claim_all(Ctx *ctx, const char *dir, const void *claim, uint32_t *
     if (*count == 0)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this database is not encrypted, or is read-only");
 done:
-    mutex_unlock(&list_mutex);
     return st;
 }
 
@@ -197,11 +215,15 @@ static Status rotate_master_key(Ctx *ctx, Keyring *ring, bool is_first)
     return st == OK ? keyring_rewrap(ctx, ring) : st;
 }
 
-Status rotation_run(Ctx *ctx, const char *dir, RotationKind kind, bool *complete)
+Status rotation_run(Ctx *ctx, const char *dir, const KeyringDirs *expected, RotationKind kind,
+                    bool *complete)
 {
     uint32_t claimed = 0, visited = 0;
-    Status st = claim_all(ctx, dir, ctx, &claimed);
 
+    mutex_lock(&list_mutex);
+    const char *closed = find_closed_locked(expected);
+    Status st = claim_all_locked(ctx, dir, ctx, &claimed);
+    mutex_unlock(&list_mutex);
     *complete = true;
     for (Registered *entry = NULL; (entry = take_next(entry, ctx)) != NULL; visited++) {
         bool is_done = true;
@@ -217,6 +239,10 @@ Status rotation_run(Ctx *ctx, const char *dir, RotationKind kind, bool *complete
     if (st == OK && visited < claimed) {
         st = error_raise(ctx, E_OBJECT_IN_USE, "a directory was closed during key rotation");
         error_hint(ctx, "Nothing is lost. Repeat the call.");
+    } else if (st == OK && closed) { /* KEYS-4 */
+        st = error_raise(ctx, E_OBJECT_IN_USE, "the keys in \"%s\" were not rotated", closed);
+        error_hint(ctx,
+                   "That replica is closed or is being copied. Repeat the call when it is open.");
     }
     return st;
 }

@@ -6,6 +6,7 @@
 #ifndef DBASPOT_STORAGE_KEYS_ROTATION_H
 #define DBASPOT_STORAGE_KEYS_ROTATION_H
 
+#include "base/array.h"
 #include "storage/keys/keyring.h"
 
 /* Moves the owner's files to the newest key. *complete: no file needs an older one any more. */
@@ -28,9 +29,16 @@ typedef enum RotationKind {
     ROTATE_RESUME,     /* re-encrypts files under old keys, and retires those */
 } RotationKind;
 
+/* Directories that have a keyring on disk. */
+typedef ARRAY(const char *) KeyringDirs;
+
+/* The first whose keyring is not registered; NULL: all are. */
+const char *rotation_find_closed(const KeyringDirs *dirs);
 /* *complete false: files that are still being written keep an old key in use.
-   E_NOT_IN_PREREQUISITE_STATE without keyrings, E_OBJECT_IN_USE during another rotation. */
-Status rotation_run(Ctx *ctx, const char *dir, RotationKind kind, bool *complete);
+   E_NOT_IN_PREREQUISITE_STATE without keyrings, E_OBJECT_IN_USE during another rotation, and
+   after rotating the others if one of `expected` is closed (KEYS-4). NULL expects none. */
+Status rotation_run(Ctx *ctx, const char *dir, const KeyringDirs *expected, RotationKind kind,
+                    bool *complete);
 /* The keys of all those keyrings, in `scope`. */
 uint32_t rotation_status(Scope *scope, const char *dir, KeyStatus **out);
 

@@ -119,11 +119,11 @@ static void data_key_survives_each_step(void **state UNUSED)
         Storage *storage = fill(step, "a");
 
         sim_disk_fail(disk, SIM_WRITE | SIM_SYNC | SIM_CREATE, step, EIO);
-        finished = rotation_run(&ctx, dir, ROTATE_DATA_KEY, &complete) == OK;
+        finished = rotation_run(&ctx, dir, NULL, ROTATE_DATA_KEY, &complete) == OK;
         lose_power(storage, step);
         storage = open_under("a");
         expect_rows(storage, ROWS);
-        check(rotation_run(&ctx, dir, ROTATE_RESUME, &complete));
+        check(rotation_run(&ctx, dir, NULL, ROTATE_RESUME, &complete));
         assert_true(complete && (only_key() == 1 || !finished));
         commit_row_durably(storage, RELATION, ROWS, numbered(row, ROWS));
         check(storage_checkpoint(&ctx, storage)); /* into journals that were replaced */
@@ -144,7 +144,7 @@ static void master_key_survives_each_step(void **state UNUSED)
 
         snprintf(masters, sizeof masters, "ba");
         sim_disk_fail(disk, SIM_WRITE | SIM_SYNC | SIM_CREATE, step, EIO);
-        finished = rotation_run(&ctx, dir, ROTATE_MASTER_KEY, &complete) == OK;
+        finished = rotation_run(&ctx, dir, NULL, ROTATE_MASTER_KEY, &complete) == OK;
         lose_power(storage, step);
         if (finished)
             assert_int_equal(try_open("a", &storage), E_CONFIG_FILE);
@@ -227,7 +227,7 @@ static void rotates_beside_a_writer(void **state UNUSED)
 
     check(thread_start(&ctx, &writer, "writer", write_rows, storage));
     for (uint32_t i = 1; i <= rounds; i++) {
-        check(rotation_run(&ctx, dir, ROTATE_DATA_KEY, &complete));
+        check(rotation_run(&ctx, dir, NULL, ROTATE_DATA_KEY, &complete));
         assert_true(complete);
         assert_int_equal(only_key(), i);
     }
@@ -248,10 +248,11 @@ static void waits_for_a_checkpoint(void **state UNUSED)
     bool complete;
 
     check(checkpoint_open(&ctx, storage, &checkpoint));
-    assert_int_equal(rotation_run(&canceled, dir, ROTATE_DATA_KEY, &complete), E_QUERY_CANCELED);
+    assert_int_equal(rotation_run(&canceled, dir, NULL, ROTATE_DATA_KEY, &complete),
+                     E_QUERY_CANCELED);
     assert_int_equal(only_key(), 0);
     checkpoint_close(checkpoint);
-    check(rotation_run(&ctx, dir, ROTATE_DATA_KEY, &complete));
+    check(rotation_run(&ctx, dir, NULL, ROTATE_DATA_KEY, &complete));
     assert_int_equal(only_key(), 1);
     storage_close(storage);
     ctx_free(&canceled);
