@@ -131,6 +131,13 @@ static Value compile_special(Compiler *c, const Term *term, Values args)
     return (Value){0};
 }
 
+bool term_calls(const Term *term, CypherOp op)
+{
+    const char *name = cypher_functions[op].name;
+
+    return term->kind == TERM_CALL && strncmp(name, "age_", 4) == 0 && str_is(term->name, name + 4);
+}
+
 Value compile_call(Compiler *c, Block *block, const Term *term)
 {
     Values args = {0};
@@ -147,8 +154,7 @@ Value compile_call(Compiler *c, Block *block, const Term *term)
         array_push(c->b.scope, &args, compile_term(c, block, term->args.data[i]));
     for (CypherOp op = 0; op < CYPHER_OPS_COUNT; op++) {
         const CypherFunction *function = &cypher_functions[op];
-        if (strncmp(function->name, "age_", 4) == 0 && str_is(term->name, function->name + 4) &&
-            takes(c, term, function->required, function->all))
+        if (term_calls(term, op) && takes(c, term, function->required, function->all))
             return compile_operator(c, op, args);
     }
     return compile_special(c, term, args);
@@ -228,6 +234,13 @@ static Aggregate aggregate_of(const Term *term)
 bool term_is_aggregate(const Term *term)
 {
     return aggregate_of(term) != NO_AGGREGATE;
+}
+
+bool term_ignores_duplicates(const Term *aggregate)
+{
+    Aggregate which = aggregate_of(aggregate);
+
+    return aggregate->distinct || which == MINIMUM || which == MAXIMUM;
 }
 
 /* The list of the values that are not null. */

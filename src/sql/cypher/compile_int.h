@@ -133,6 +133,8 @@ Value compile_call(Compiler *c, Block *block, const Term *term);
 Value compile_sql_call(Compiler *c, Block *block, const Term *term);
 Value compile_operator(Compiler *c, CypherOp op, Values args);
 bool term_is_aggregate(const Term *term);
+bool term_ignores_duplicates(const Term *aggregate);
+bool term_calls(const Term *term, CypherOp op);
 /* The value as an aggregate of the block's rows. */
 Value compile_aggregate(Compiler *c, Block *block, const Term *term);
 

@@ -517,17 +517,21 @@ static Term *parse_comparisons(Parser *p, Term *left)
     return all->args.count > 1 ? all : all->args.count ? all->args.data[0] : left;
 }
 
-/* The function behind the operator; NULL if none follows. */
-static const char *take_container_operator(Parser *p)
+/* NULL if none follows. */
+static const ContainerOperator *take_container_operator(Parser *p)
 {
-    static const char *const operators[][2] = {
-        {"?", "agtype_exists"}, {"?|", "agtype_exists_any"},   {"?&", "agtype_exists_all"},
-        {"@>", "agtype_holds"}, {"<@", "agtype_contained_by"}, {"#>", "agtype_extract_path"},
+    static const ContainerOperator operators[] = {
+        {"?", .function = "agtype_exists", .takes_string = true},
+        {"?|", .function = "agtype_exists_any"},
+        {"?&", .function = "agtype_exists_all"},
+        {"@>", .function = "agtype_holds"},
+        {"<@", .function = "agtype_contained_by"},
+        {"#>", .function = "agtype_extract_path", .gives_value = true},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(operators); i++) {
-        if (parser_take(p, operators[i][0]))
-            return operators[i][1];
+        if (parser_take(p, operators[i].symbol))
+            return &operators[i];
     }
     return NULL;
 }
@@ -536,7 +540,7 @@ static Term *parse_level(Parser *p, Precedence level)
 {
     static const char *const words[] = {"OR", "XOR", "AND"};
     static const TermKind kinds[] = {TERM_OR, TERM_XOR, TERM_AND};
-    const char *function;
+    const ContainerOperator *container;
     CypherOp op;
 
     if (level == AT_UNARY) {
@@ -558,9 +562,10 @@ static Term *parse_level(Parser *p, Precedence level)
             term = apply(p, op, term, parse_level(p, level + 1));
         } else if (level == AT_PREDICATE && parser_take(p, "=~")) {
             term = add(p, make(p, TERM_REGEX, term), parse_level(p, level + 1));
-        } else if (level == AT_PREDICATE && (function = take_container_operator(p))) {
+        } else if (level == AT_PREDICATE && (container = take_container_operator(p))) {
             term = add(p, make(p, TERM_CONTAINER, term), parse_level(p, level + 1));
-            term->name = str_from(function);
+            term->name = str_from(container->function);
+            term->container = container;
         } else if (level == AT_PREDICATE && parser_take(p, "IS")) {
             term = make(p, TERM_IS_NULL, term);
             term = parser_take(p, "NOT") ? make(p, TERM_NOT, term) : term;

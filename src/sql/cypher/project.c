@@ -111,10 +111,8 @@ void block_allow_distinct(const Compiler *c, const Block *block, Terms aggregate
 {
     bool allowed = !c->is_random;
 
-    for (uint32_t i = 0; i < aggregates.count; i++) {
-        const Term *call = aggregates.data[i];
-        allowed &= call->distinct || str_is(call->name, "min") || str_is(call->name, "max");
-    }
+    for (uint32_t i = 0; i < aggregates.count; i++)
+        allowed &= term_ignores_duplicates(aggregates.data[i]);
     for (uint32_t i = 0; allowed && i < block->traverses.count; i++)
         block->traverses.data[i]->flags->integer |= TRAVERSE_DISTINCT;
 }

@@ -64,10 +64,17 @@ typedef enum TermKind {
     TERM_COUNT         /* the rows of `query` */
 } TermKind;
 
+typedef struct ContainerOperator {
+    const char *symbol, *function;
+    bool takes_string; /* on its right */
+    bool gives_value;  /* instead of a truth value */
+} ContainerOperator;
+
 struct Term {
     TermKind kind;
     CypherOp op;
     Str name;
+    const ContainerOperator *container; /* of TERM_CONTAINER */
     Terms args;
     bool distinct;
     bool is_random; /* it calls rand(), perhaps in `query` */

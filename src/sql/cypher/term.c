@@ -303,16 +303,17 @@ static Value compile_regex(Compiler *c, Value text, Value pattern)
     return truth(build_op(b, CALL_AGE(b, "agtype_if_string", compile_sql(c, text)), "~", whole));
 }
 
-static Value compile_lookup(Compiler *c, Str function, Value container, Value operand)
+static Value compile_lookup(Compiler *c, const ContainerOperator *op, Value container,
+                            Value operand)
 {
     const Builder *b = &c->b;
     AstNode *right = compile_sql(c, operand);
 
-    if (str_is(function, "agtype_exists"))
+    if (op->takes_string)
         right = CALL_AGE(b, "agtype_if_string", right);
-    AstNode *call = CALL_AGE(b, function.ptr, compile_sql(c, container), right);
+    AstNode *call = CALL_AGE(b, op->function, compile_sql(c, container), right);
 
-    return str_is(function, "agtype_extract_path") ? (Value){IS_ANY, .sql = call} : truth(call);
+    return op->gives_value ? (Value){IS_ANY, .sql = call} : truth(call);
 }
 
 /* After grouping, a term that was computed below. An inner variable of the same name hides it. */
@@ -344,7 +345,7 @@ static Value compile_strict(Compiler *c, Block *block, const Term *term)
     if (term->kind == TERM_PROPERTY)
         return property_of(c, args.data[0], term->name);
     if (term->kind == TERM_CONTAINER)
-        return compile_lookup(c, term->name, args.data[0], array_last(&args));
+        return compile_lookup(c, term->container, args.data[0], array_last(&args));
     if (term->kind == TERM_REGEX)
         return compile_regex(c, args.data[0], array_last(&args));
     return truth(value_is_null(c, args.data[0]));
@@ -451,7 +452,7 @@ static bool filter_element(Compiler *c, Block *block, const Term *side, const Te
                                 compile_term(c, block, other));
         return true;
     }
-    if (!element || side->kind != TERM_CALL || side->distinct || !str_is(side->name, "id"))
+    if (!element || side->distinct || !term_calls(side, CY_ID))
         return false;
     AstNode *id =
         CALL_AGE(&c->b, "agtype_if_integer", compile_sql(c, compile_term(c, block, other)));

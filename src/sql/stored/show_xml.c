@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Recognizes the calls by their names and constant arguments, which may have gained casts. A call
-// that was written by hand with other arguments stays a call. See show_xml.h.
+// Recognizes the calls by call_syntax.h and their constant arguments, which may have gained casts.
+// A call that was written by hand with other arguments stays a call. See show_xml.h.
 #include "sql/stored/show_xml.h"
 
 #include "sql/deparse.h"
+#include "sql/parse/call_syntax.h"
 
 typedef struct Printer {
     ShowStyle style;
     StrBuf *out;
 } Printer;
 
-static const AstFuncCall *call_of(const AstNode *node, const char *name)
+static const AstFuncCall *call_of(const AstNode *node, CallSyntax syntax)
 {
     const AstFuncCall *call = ast_is(node, AST_FUNC_CALL) ? (const AstFuncCall *)node : NULL;
 
-    return call && str_is(call->name.schema, "pg_catalog") && str_is(call->name.name, name) &&
-                   !call->variadic
-               ? call
-               : NULL;
+    return call && call->name.schema.ptr && call_syntax(call) == syntax && !call->variadic ? call
+                                                                                           : NULL;
 }
 
 static AstNode *without_cast(AstNode *node)
@@ -87,37 +86,31 @@ static const char *document_word(const AstList *args)
 
 // --- expressions --------------------------------------------------------------------------------
 
-static bool is_list(const AstList *args)
-{
-    return args->count > 0;
-}
-
 static bool is_named(const AstList *args)
 {
-    return args->count > 0 && constant_of(args->items[0], AST_CONST_STRING);
+    return constant_of(args->items[0], AST_CONST_STRING);
 }
 
 static bool is_element(const AstList *args)
 {
-    return args->count >= 2 && is_named(args) && constant_of(args->items[1], AST_CONST_INT) &&
+    return is_named(args) && constant_of(args->items[1], AST_CONST_INT) &&
            attribute_items(args) <= args->count - 2 &&
            are_pairs(args->items + 2, attribute_items(args));
 }
 
 static bool is_forest(const AstList *args)
 {
-    return args->count > 0 && are_pairs(args->items, args->count);
+    return are_pairs(args->items, args->count);
 }
 
 static bool is_flagged(const AstList *args)
 {
-    return args->count == 2 && constant_of(args->items[1], AST_CONST_BOOL);
+    return constant_of(args->items[1], AST_CONST_BOOL);
 }
 
 static bool is_root(const AstList *args)
 {
-    const AstConst *standalone =
-        args->count == 3 ? constant_of(args->items[2], AST_CONST_INT) : NULL;
+    const AstConst *standalone = constant_of(args->items[2], AST_CONST_INT);
 
     return standalone && standalone->integer >= 0 && standalone->integer <= 3;
 }
@@ -189,20 +182,20 @@ static void print_serialize(const Printer *p, const AstList *args)
 
 /* `print` leaves out the closing parenthesis. */
 typedef struct Construct {
-    const char *function;
-    bool (*accepts)(const AstList *args);
+    CallSyntax syntax;
+    bool (*accepts)(const AstList *args); /* NULL: any */
     void (*print)(const Printer *p, const AstList *args);
 } Construct;
 
 static const Construct constructs[] = {
-    {"xmlconcat", is_list, print_concat},
-    {"xmlelement", is_element, print_element},
-    {"xmlforest", is_forest, print_forest},
-    {"xmlparse", is_flagged, print_parse},
-    {"xmlpi", is_named, print_instruction},
-    {"xmlroot", is_root, print_root},
-    {"xml_is_document", is_list, print_is_document},
-    {"xmlserialize", is_flagged, print_serialize},
+    {CALL_SYNTAX_XML_CONCAT, NULL, print_concat},
+    {CALL_SYNTAX_XML_ELEMENT, is_element, print_element},
+    {CALL_SYNTAX_XML_FOREST, is_forest, print_forest},
+    {CALL_SYNTAX_XML_PARSE, is_flagged, print_parse},
+    {CALL_SYNTAX_XML_PI, is_named, print_instruction},
+    {CALL_SYNTAX_XML_ROOT, is_root, print_root},
+    {CALL_SYNTAX_IS_DOCUMENT, NULL, print_is_document},
+    {CALL_SYNTAX_XML_SERIALIZE, is_flagged, print_serialize},
 };
 
 static const Construct *construct_of(const AstNode *node)
@@ -210,9 +203,10 @@ static const Construct *construct_of(const AstNode *node)
     bool is_cast = ast_is(node, AST_CAST);
 
     for (const Construct *c = constructs; c < constructs + ARRAY_COUNT(constructs); c++) {
-        const AstFuncCall *call = call_of(without_cast((AstNode *)node), c->function);
+        const AstFuncCall *call = call_of(without_cast((AstNode *)node), c->syntax);
 
-        if (call && is_cast == (c->print == print_serialize) && c->accepts(&call->args))
+        if (call && is_cast == (c->syntax == CALL_SYNTAX_XML_SERIALIZE) &&
+            (!c->accepts || c->accepts(&call->args)))
             return c;
     }
     return NULL;
@@ -237,7 +231,7 @@ void show_print_xml(ShowStyle style, AstNode *node, StrBuf *out)
 
 // --- XMLTABLE -----------------------------------------------------------------------------------
 
-enum { TABLE_ROW_PATH, TABLE_DOCUMENT, TABLE_NAMESPACES, TABLE_PATHS, TABLE_TYPES, TABLE_ARGS };
+enum { TABLE_ROW_PATH, TABLE_DOCUMENT, TABLE_NAMESPACES, TABLE_PATHS, TABLE_TYPES };
 
 typedef struct TableColumn {
     const AstTypeName *type; /* NULL: FOR ORDINALITY */
@@ -260,12 +254,12 @@ static AstNode *as_written(AstNode *value)
 static bool read_column(AstNode *value, const AstList *paths, TableColumn *out)
 {
     if (!ast_is(value, AST_CAST))
-        return call_of(value, "int4") != NULL;
+        return call_of(value, CALL_SYNTAX_XML_TABLE_ORDINALITY) != NULL;
     out->type = ((AstCast *)value)->type;
     value = without_cast(value);
-    const AstFuncCall *check = call_of(value, "xmltable_not_null");
+    const AstFuncCall *check = call_of(value, CALL_SYNTAX_XML_TABLE_NOT_NULL);
 
-    out->not_null = check && check->args.count;
+    out->not_null = check != NULL;
     value = out->not_null ? check->args.items[0] : value;
     if (ast_is(value, AST_COALESCE) && ((AstCoalesce *)value)->args.count == 2) {
         out->fallback = as_written(without_cast(((AstCoalesce *)value)->args.items[1]));
@@ -311,9 +305,8 @@ static const AstFuncCall *table_call(const AstSelect *select)
         select->distinct || select->group.count || select->order.count || select->with)
         return NULL;
     const AstNode *first = ((const AstRangeFunction *)item)->functions.items[0];
-    const AstFuncCall *call = call_of(((const AstRowsFromItem *)first)->function, "xmltable");
 
-    return call && call->args.count == TABLE_ARGS ? call : NULL;
+    return call_of(((const AstRowsFromItem *)first)->function, CALL_SYNTAX_XML_TABLE);
 }
 
 bool show_print_xml_table(ShowStyle style, AstNode *query, StrBuf *out)
