@@ -226,6 +226,18 @@ static void values_that_do_not_fit_are_refused(void **state UNUSED)
     dbaspot_stmt_free(stmt);
 }
 
+static void now_is_read_when_it_is_bound(void **state UNUSED)
+{
+    run("CREATE TABLE earlier AS SELECT now() AS at");
+    dbaspot_stmt *stmt = prepare("SELECT 'now' > at, $1::timestamptz > 'now' FROM earlier");
+
+    assert_int_equal(dbaspot_bind_text(stmt, 1, "now", DBASPOT_TEXT), DBASPOT_OK);
+    assert_int_equal(dbaspot_step(stmt), DBASPOT_ROW);
+    assert_int_equal(dbaspot_get_int64(stmt, 0), 1);
+    assert_int_equal(dbaspot_get_int64(stmt, 1), 1);
+    dbaspot_stmt_free(stmt);
+}
+
 static void names_of_relations_are_read_from_a_stream(void **state UNUSED)
 {
     dbaspot_stmt *stmt = prepare("SELECT 'pg_class'::regclass, $1::regtype");
@@ -857,6 +869,7 @@ int main(void)
         cmocka_unit_test(settings_are_defaults_of_connections),
         cmocka_unit_test(values_go_in_and_out_by_type),
         cmocka_unit_test(values_that_do_not_fit_are_refused),
+        cmocka_unit_test(now_is_read_when_it_is_bound),
         cmocka_unit_test(names_of_relations_are_read_from_a_stream),
         cmocka_unit_test(a_statement_runs_again_with_new_values),
         cmocka_unit_test(rows_by_key_follow_all_changes),

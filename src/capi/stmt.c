@@ -147,6 +147,8 @@ static Status convert(Ctx *ctx, dbaspot_stmt *stmt, const Datum *in, SqlType tar
     mutex_lock(&conn->lock);
     if (type_leaves_as_name(target.oid))
         conn_settle(conn);
+    if (conn->stmt == NULL)
+        session_begin_input(conn->session);
     Status st = value_convert(ctx, stmt->scratch, in, target, session_io(conn->session), out);
     mutex_unlock(&conn->lock);
     return st;

@@ -20,6 +20,8 @@ typedef enum Protocol {
     PROTOCOL_TRIGGERS, /* deferred triggers and SET CONSTRAINTS move */
     PROTOCOL_LOSSES,   /* a branch says whether an optimistic write has lost */
     PROTOCOL_PORTALS,  /* portals of the wire protocol move, and so does a COPY that has begun */
+    PROTOCOL_LITERALS, /* a prepared statement moves with the settings that its literals were read
+                          by */
     PROTOCOLS_END
 } Protocol;
 

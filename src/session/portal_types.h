@@ -11,6 +11,7 @@
 #include "session/session_txn.h"
 #include "sql/sql.h"
 #include "txn/rows/row_lock.h"
+#include "types/io.h"
 
 /* The epoch of a plan that must be made again before its next use. */
 #define PLAN_EPOCH_NONE UINT64_MAX
@@ -34,7 +35,8 @@ typedef struct Prepared {
     uint64_t plan_epoch; /* the session's when the plan was made */
     bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;
-    uint64_t text_hash;     /* of the statement, 0: not needed yet */
+    TypeIoContext io;   /* as when its plan was made; custom plans and twins read literals alike */
+    uint64_t text_hash; /* of the statement, 0: not needed yet */
     uint32_t custom_misses; /* runs since a custom plan last paid */
     PreparedTwin twin;
     NestedQuery *call; /* of CALL and DO, once run */

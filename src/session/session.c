@@ -436,6 +436,9 @@ static void start_run(Session *session, Str text, const AstNode *ast)
     if (session->now_ns == 0) {
         session->now_ns = clock_mono_ns();
         session->now_us = clock_wall_us() - EPOCH_2000_US;
+        if (session->txn == NULL && !session->has_start)
+            session->io.now_us = session->now_us;
+        session->has_start = session->txn == NULL;
     }
     session->run_started_ns = session->now_ns;
     session->info.statement_start_us = session->now_us;
@@ -818,16 +821,6 @@ static SessionStep step_parse(Session *session, bool on_pool)
     return st == OK ? STEP_DONE : fail(session);
 }
 
-static Portal *find_portal(Session *session, Str name)
-{
-    Portal *portal = strmap_get(session->portals, name);
-
-    if (portal == NULL)
-        error_raise(&session->ctx, E_INVALID_CURSOR_NAME, "portal \"%.*s\" does not exist",
-                    (int)name.len, name.ptr);
-    return portal;
-}
-
 /* False: an empty query. */
 static bool start_portal(Session *session, Portal *portal)
 {
@@ -847,7 +840,7 @@ static SessionStep step_execute(Session *session, bool on_pool)
     Request *request = &session->request;
 
     if (!request->running) {
-        Portal *portal = find_portal(session, request->name);
+        Portal *portal = session_portal_find(session, request->name);
         if (portal == NULL)
             return fail(session);
         if (!start_portal(session, portal))
@@ -951,6 +944,7 @@ static SessionStep step_request(Session *session, bool on_pool)
         session_rest(session);
         statement_stats_tell(session->node->statements, &session->tally);
         session->now_ns = 0;
+        session->has_start = false;
     }
     return step;
 }
@@ -969,26 +963,4 @@ SessionStep session_step(Session *session, bool on_pool)
     crash_statement = outer_statement;
     file_wait_watch(outer_cancel);
     return step;
-}
-
-const PlannedStatement *session_describe_statement(Session *session, Str name)
-{
-    Prepared *prepared;
-
-    error_clear(&session->ctx);
-    prepared = session_prepared_find(session, name);
-    if (prepared == NULL)
-        session_txn_fail(session);
-    return prepared ? &prepared->plan : NULL;
-}
-
-const PlannedStatement *session_describe_portal(Session *session, Str name)
-{
-    Portal *portal;
-
-    error_clear(&session->ctx);
-    portal = find_portal(session, name);
-    if (portal == NULL)
-        session_txn_fail(session);
-    return portal ? session_describe_named(session, portal->prepared) : NULL;
 }

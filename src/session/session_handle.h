@@ -25,6 +25,8 @@ void session_start_prepared(Session *session, Prepared *prepared, const Datum *p
 /* Rows returned or changed by the statement whose completion the sink is being told of. */
 uint64_t session_rows_affected(const Session *session);
 const Settings *session_settings(const Session *session);
+/* Before parameters are read: brings labels, names and the meaning of 'now' up to date. */
+void session_begin_input(Session *session);
 /* Rolls back the open transaction, if any. */
 void session_txn_abort(Session *session);
 

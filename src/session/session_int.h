@@ -169,9 +169,10 @@ struct Session {
     _Atomic int64_t lock_deadline_ns; /* INT64_MAX: none, or no wait */
     struct Watchdog *watchdog;        /* NULL until options.keeps_time needs it */
     bool waits_for_lock;
-    struct Replay *replay;           /* session_replay.h */
-    uint32_t careful, careful_left;  /* session_concurrency.h: transactions that lock as they go */
-    int64_t now_ns, now_us;          /* for the next statement; 0: ask the clocks. us: since 2000 */
+    struct Replay *replay;          /* session_replay.h */
+    uint32_t careful, careful_left; /* session_concurrency.h: transactions that lock as they go */
+    int64_t now_ns, now_us;         /* for the next statement; 0: ask the clocks. us: since 2000 */
+    bool has_start; /* io.now_us is the start of the transaction that is about to begin */
     int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
     StrBuf slow_plan;
     ParseCache parsed;
@@ -248,6 +249,9 @@ void session_settings_release(Session *session, Savepoint *savepoint);
 
 /* session_prepared.c */
 Prepared *session_prepared_find(Session *session, Str name);
+Portal *session_portal_find(Session *session, Str name);
+/* Outside a transaction, sets io.now_us unless has_start. */
+void session_read_clock(Session *session);
 Status session_prepared_add(Session *session, Prepared *prepared);
 Status session_prepare_text(Session *session, Str name, Str text, const Oid *types, uint32_t count);
 Prepared *session_prepared_ref(Prepared *prepared);

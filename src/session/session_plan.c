@@ -184,6 +184,7 @@ static Status optimise(Session *session, BindEnv *env, const AstNode *ast, Plann
 void session_bind_env_for(Session *session, BindEnv *env, const Prepared *prepared)
 {
     session_bind_env(session, env, prepared->params, prepared->params_count);
+    env->io = &prepared->io;
     env->param_domains = prepared->domains;
     env->param_domains_count = prepared->domains ? prepared->declared.count : 0;
 }

@@ -9,6 +9,7 @@
 #include "exec/demand/stream.h"
 #include "session/audit/audit.h"
 #include "session/route/cursors.h"
+#include "sql/plan/result_columns.h"
 #include "types/cast.h"
 
 static Status revive(Session *session, Prepared *prepared);
@@ -117,6 +118,8 @@ Prepared *session_prepared_new(Session *session, Str name, Str text)
     prepared->name = str_copy(scope, name);
     prepared->text = str_copy(scope, text);
     prepared->made_us = session->info.statement_start_us;
+    session_read_clock(session);
+    prepared->io = session->io;
     return prepared;
 }
 
@@ -146,6 +149,7 @@ Status session_prepare_text(Session *session, Str name, Str text, const Oid *typ
     Status st = OK;
     Prepared *prepared = session_prepared_new(session, name, text);
 
+    session->has_start = session->txn == NULL;
     TRY(prepare(session, prepared, types, count));
     TRY(session_prepared_add(session, prepared));
     return OK;
@@ -273,6 +277,12 @@ Portal *session_portal_new(Session *session, Str name, Prepared *prepared)
     return portal;
 }
 
+void session_begin_input(Session *session)
+{
+    catalog_refresh(session->catalog);
+    session_read_clock(session);
+}
+
 void session_start_bind(Session *session, Str name, Str statement, const Str *values,
                         const uint8_t *formats, uint32_t count)
 {
@@ -280,6 +290,8 @@ void session_start_bind(Session *session, Str name, Str statement, const Str *va
     Portal *portal = NULL;
 
     session->request.kind = REQUEST_BIND;
+    session_begin_input(session);
+    session->has_start = session->txn == NULL;
     error_clear(&session->ctx);
     Prepared *prepared = session_prepared_find(session, statement);
     if (prepared == NULL) {
@@ -314,6 +326,49 @@ done:
         session_audit_failure(session, prepared->text);
     if (st != OK)
         session_txn_fail(session);
+}
+
+Portal *session_portal_find(Session *session, Str name)
+{
+    Portal *portal = strmap_get(session->portals, name);
+
+    if (portal == NULL)
+        error_raise(&session->ctx, E_INVALID_CURSOR_NAME, "portal \"%.*s\" does not exist",
+                    (int)name.len, name.ptr);
+    return portal;
+}
+
+/* As in PostgreSQL, a failed transaction describes no rows. NULL stands for an error. */
+static const PlannedStatement *describe(Session *session, const PlannedStatement *plan)
+{
+    if (plan && (plan->result_columns_count == 0 ||
+                 session_check_failed(session, &(AstNode){.kind = AST_SELECT}) == OK))
+        return plan;
+    session_txn_fail(session);
+    return NULL;
+}
+
+const PlannedStatement *session_describe_statement(Session *session, Str name)
+{
+    error_clear(&session->ctx);
+    Prepared *prepared = route_find_prepared(session, name);
+
+    /* One from another node cannot be planned now, and without a result it need not be. */
+    if (session->block == BLOCK_FAILED && prepared && prepared->twin.is_dormant &&
+        !prepared->twin.shape && statement_is_planned(prepared->statement->body->kind))
+        prepared->plan =
+            (PlannedStatement){.params = prepared->params, .params_count = prepared->params_count};
+    else
+        prepared = session_prepared_find(session, name);
+    return describe(session, prepared ? &prepared->plan : NULL);
+}
+
+const PlannedStatement *session_describe_portal(Session *session, Str name)
+{
+    error_clear(&session->ctx);
+    Portal *portal = session_portal_find(session, name);
+
+    return describe(session, portal ? session_describe_named(session, portal->prepared) : NULL);
 }
 
 Str session_unopened_portal(const Session *session)
@@ -379,9 +434,11 @@ static Status revive(Session *session, Prepared *prepared)
     session->request.on_loop = false; /* a look-up cannot move to the pool */
     TRY(parse_dormant(session, prepared));
     prepared->twin.is_dormant = false; /* it may EXECUTE itself */
+    if (prepared->twin.lacks_context)
+        prepared->io = session->io;
     if (prepared->statement)
         TRY(plan_prepared(session, prepared));
-    if (prepared->twin.shape && prepared->twin.shape != route_result_shape(&prepared->plan)) {
+    if (prepared->twin.shape && prepared->twin.shape != result_columns_hash(&prepared->plan)) {
         session_plan_free(&prepared->plan);
         st = session_result_changed(session);
     }

@@ -25,6 +25,8 @@
 #include "session/session_constraints.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/literal_context.h"
+#include "sql/plan/result_columns.h"
 #include "sql/plan/validity.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
@@ -74,20 +76,6 @@ Status session_check_failed(Session *session, const AstNode *ast)
                        "block");
 }
 
-static bool same_columns(const PlannedStatement *a, const PlannedStatement *b)
-{
-    if (a->result_columns_count != b->result_columns_count)
-        return false;
-    for (uint32_t i = 0; i < a->result_columns_count; i++) {
-        const PlanColumn *x = &a->result_columns[i];
-        const PlanColumn *y = &b->result_columns[i];
-        if (x->type.oid != y->type.oid || x->type.typmod != y->type.typmod ||
-            strcmp(x->name, y->name) != 0)
-            return false;
-    }
-    return true;
-}
-
 Status session_result_changed(Session *session)
 {
     error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED, "cached plan must not change result type");
@@ -103,8 +91,11 @@ static Status plan_again(Session *session, Prepared *prepared)
     uint32_t params_count = prepared->params_count;
     PlannedStatement plan;
 
+    if (!literal_settings_equal(&prepared->io, &session->io))
+        prepared->twin.shared = session->routing.twins_in_step = 0;
+    prepared->io = session->io;
     TRY(session_plan_prepared(session, prepared, &params, &params_count, &plan));
-    if (prepared->plan.scope && !same_columns(&prepared->plan, &plan)) {
+    if (prepared->plan.scope && !result_columns_equal(&prepared->plan, &plan)) {
         session_plan_free(&plan);
         return session_result_changed(session);
     }

@@ -52,6 +52,12 @@ static void roll_back(Session *session)
     txn_abort(session->txn);
 }
 
+void session_read_clock(Session *session)
+{
+    if (session->txn == NULL && !session->has_start)
+        session->io.now_us = clock_wall_us() - EPOCH_2000_US;
+}
+
 Status session_txn_ensure(Session *session)
 {
     Status st = OK;
@@ -71,8 +77,9 @@ Status session_txn_ensure(Session *session)
         .pid = session->info.backend_pid,
         .waiter = &session->nested.waiter,
     };
-    session->info.transaction_start_us = clock_wall_us() - EPOCH_2000_US;
-    session->io.now_us = session->info.transaction_start_us;
+    session_read_clock(session);
+    session->has_start = false;
+    session->info.transaction_start_us = session->io.now_us;
     TRY(txn_begin(&session->ctx, atomic_load(&session->node->txns), &options, &session->txn));
     txn_set_database(session->txn, session->database);
     if (session_is_ahead_of_log(session))
@@ -377,7 +384,7 @@ void session_txn_abort(Session *session)
         quota_end(&session->tenancy.storage, false);
     }
     session->txn = NULL;
-    session->waits_for_lock = false;
+    session->waits_for_lock = session->has_start = false;
     keep_settings(session, session->settings_before, session->settings_after);
     back_to_defaults(session);
 }

@@ -96,6 +96,9 @@ INTENDED = {
     "copy-filters-first": Intended(
         "A row that is not stored cannot violate anything.",
         "sql.md", "checks no domain in the rows that its `WHERE` rejects"),
+    "privilege-before-result": Intended(
+        "Both errors apply. Privileges are checked while the statement is planned, and in PostgreSQL when it starts.",
+        "compatibility.md", "fails with 42501, even if its result type has changed too"),
     "copy-where-privilege": Intended(
         "The condition reads only the client's own input, and the released versions accept it.",
         "compatibility.md", "`COPY … WHERE` needs no `SELECT` privilege"),

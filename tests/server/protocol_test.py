@@ -383,6 +383,43 @@ def test_statements_begin_when_they_come(server):
         expect(second - first >= 0.05, f"{second - first} s apart")
 
 
+def test_now_outside_a_transaction_block(server):
+    with Client(server) as client:
+        for _ in range(2):
+            client.send(parse("SELECT 'now' = now(), $1 = now(), 'today' = current_date"), bind([b"now"]), execute(), SYNC)
+            row = client.until_ready()[2].columns()
+            expect(row == [b"t"] * 3, row)
+        expect(client.value("SELECT now() = statement_timestamp()") == "t", "a statement is older than its transaction")
+        before = client.value("SELECT now()")
+        client.rows("PREPARE p AS SELECT 'now'::timestamptz")
+        expect(client.value("EXECUTE p") != before, "PREPARE has read the time of the transaction before it")
+
+
+def test_a_parameter_sees_another_sessions_definitions(server):
+    with Client(server) as client, Client(server) as other:
+        other.rows("CREATE TYPE growing AS ENUM (); CREATE TYPE widened AS (a int); CREATE TABLE replaced ()")
+        for kind, change, value in [("growing", "ALTER TYPE growing ADD VALUE 'a'", b"a"),
+                                    ("growing[]", "ALTER TYPE growing RENAME VALUE 'a' TO 'b'", b"{b}"),
+                                    ("widened", "ALTER TYPE widened ADD ATTRIBUTE b int", b"(1,2)"),
+                                    ("regclass", "ALTER TABLE replaced RENAME TO former; CREATE TABLE replaced ()", b"replaced"),
+                                    ("regrole", "CREATE ROLE newcomer", b"newcomer")]:
+            client.send(parse(f"SELECT $1::{kind}::text"), SYNC)
+            client.until_ready()
+            other.rows(change)
+            client.send(bind([value]), execute(), SYNC)
+            answer = client.until_ready()
+            expect(kinds(answer) == "2DCZ" and answer[1].columns() == [value], answer)
+
+
+def test_a_failed_transaction_describes_no_rows(server):
+    with Client(server) as client:
+        client.rows("CREATE TEMP TABLE undescribed (a int); PREPARE reads AS SELECT 1; PREPARE writes AS DELETE FROM undescribed")
+        client.run("BEGIN; SELECT 1 / 0")
+        client.send(describe("S", "reads"), SYNC, describe("S", "writes"), SYNC)
+        expect(error_of(client.until_ready()) == "25P02", "a query is described")
+        expect(kinds(client.until_ready()) == "tnZ", "a statement without a result is not described")
+
+
 def test_failed_transaction(server):
     """25P02 in both protocols until ROLLBACK; COMMIT answers ROLLBACK."""
     with Client(server) as c:

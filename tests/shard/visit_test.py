@@ -73,6 +73,21 @@ def test_a_lone_insert_stays_with_its_client(server):
                           for _ in range(20)} == {table.first}, "twenty inserts on the client's node")
 
 
+def test_every_node_reads_a_prepared_literal_alike(server):
+    table = Table(server, "dated")
+    with table.nodes[table.first].connect() as client:
+        client.rows("SET DateStyle = 'ISO, MDY'; SET TimeZone = 'Asia/Tokyo'")
+        client.send(wire.parse("UPDATE dated SET v = 1 WHERE k = $1 RETURNING concat(date '01/02/2020', ' ', "
+                               "timestamptz '2020-01-01 12:00')", "s"), wire.SYNC)
+        client.until_ready()
+        client.rows("SET DateStyle = 'ISO, DMY'; SET TimeZone = UTC")
+        for key in table.key.values():
+            client.send(wire.bind([b"%d" % key], statement="s"), wire.execute(), wire.SYNC)
+            expect_equal(first_value(client.until_ready()), "2020-01-02 2020-01-01 03:00:00+00")
+            answer = extended(client, "UPDATE dated SET v = 2 WHERE k = $1 RETURNING 'now' = now() AND $2 = now()", key, "now")
+            expect_equal(first_value(answer), "t")
+
+
 def test_a_transaction_runs_where_its_first_row_is(server):
     table = Table(server, "visited")
     update = "UPDATE visited SET v = v + 1 WHERE k = $1 RETURNING dbaspot_cluster_node()"

@@ -25,6 +25,7 @@ typedef struct RouteContext {
     bool carries_checks;      /* deferred checks can go along to every other node */
     bool carries_triggers;    /* and so can deferred triggers and SET CONSTRAINTS */
     bool carries_portals;     /* and named portals, and the input of a COPY */
+    bool carries_literals;    /* and what a prepared statement's literals mean */
     uint32_t node;            /* this one */
 } RouteContext;
 

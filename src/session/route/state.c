@@ -4,7 +4,6 @@
 // It crosses the network with every relayed request, so settings are sent as differences from the
 // session's initial ones, and prepared statements only when they change. See route.h.
 #include "base/bytes.h"
-#include "base/hash.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
@@ -12,6 +11,8 @@
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
+#include "sql/plan/literal_context.h"
+#include "sql/plan/result_columns.h"
 #include "txn/drawn.h"
 #include "txn/read_only.h"
 #include "txn/writer_id.h"
@@ -20,6 +21,8 @@
 
 /* The last two are set only if the route carries such things. */
 enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2, TXN_HAS_TRIGGERS = 4 };
+enum { STATE_MOVES = 1, STATE_HAS_START = 2 /* since PROTOCOL_LITERALS */ };
+enum { STATEMENT_IS_FROM_SQL = 1, STATEMENT_HAS_CONTEXT = 2 /* since PROTOCOL_LITERALS */ };
 
 static Status malformed(Ctx *ctx)
 {
@@ -137,29 +140,17 @@ static void take_roles(ByteReader *reader, Session *session, StrMap *names, bool
 
 // --- prepared statements ------------------------------------------------------------------------
 
-uint64_t route_result_shape(const PlannedStatement *plan)
-{
-    uint64_t shape = plan->result_columns_count;
-
-    for (uint32_t i = 0; i < plan->result_columns_count; i++) {
-        const PlanColumn *column = &plan->result_columns[i];
-        uint64_t fields[] = {shape, column->type.oid, (uint32_t)column->type.typmod,
-                             hash_xxh64(column->name, strlen(column->name))};
-
-        shape = hash_xxh64(fields, sizeof fields);
-    }
-    return shape;
-}
-
 static bool is_shared(const Prepared *prepared, uint32_t twin)
 {
     static_assert(ROUTE_TWINS_MAX <= 8 * sizeof prepared->twin.shared, "a bit each");
     return prepared->twin.shared & 1u << twin;
 }
 
-static void put_statement(StrBuf *out, Prepared *prepared, uint32_t twin, bool complete)
+static void put_statement(StrBuf *out, const Session *session, Prepared *prepared, uint32_t twin,
+                          bool complete)
 {
     bool is_new = complete || !is_shared(prepared, twin);
+    bool has_context = session->routing.context.carries_literals && !prepared->twin.lacks_context;
 
     bytes_put_str(out, prepared->name);
     bytes_put_u8(out, is_new);
@@ -167,11 +158,14 @@ static void put_statement(StrBuf *out, Prepared *prepared, uint32_t twin, bool c
     if (!is_new)
         return;
     bytes_put_str(out, prepared->text);
-    bytes_put_u8(out, prepared->from_sql);
+    bytes_put_u8(out, (prepared->from_sql ? STATEMENT_IS_FROM_SQL : 0) |
+                          (has_context ? STATEMENT_HAS_CONTEXT : 0));
+    if (has_context)
+        literal_context_encode(out, &prepared->io);
     bytes_put_u32(out, prepared->twin.position);
     bytes_put_u64(out, (uint64_t)prepared->made_us);
-    bytes_put_u64(out,
-                  prepared->plan.plan ? route_result_shape(&prepared->plan) : prepared->twin.shape);
+    bytes_put_u64(out, prepared->plan.plan ? result_columns_hash(&prepared->plan)
+                                           : prepared->twin.shape);
     bytes_put_u32(out, prepared->params_count);
     for (uint32_t i = 0; i < prepared->params_count; i++) {
         bytes_put_u32(out, prepared->params[i].oid);
@@ -187,7 +181,11 @@ static void take_statement(ByteReader *reader, Session *session, uint32_t twin)
     if (bytes_take_u8(reader)) {
         session_close_statement(session, name);
         prepared = session_prepared_new(session, name, bytes_take_str(reader));
-        prepared->from_sql = bytes_take_u8(reader);
+        uint8_t flags = bytes_take_u8(reader);
+        prepared->from_sql = flags & STATEMENT_IS_FROM_SQL;
+        prepared->twin.lacks_context = !(flags & STATEMENT_HAS_CONTEXT);
+        if (flags & STATEMENT_HAS_CONTEXT)
+            literal_context_decode(reader, &prepared->io);
         prepared->twin.position = bytes_take_u32(reader);
         prepared->made_us = (int64_t)bytes_take_u64(reader);
         prepared->twin.shape = bytes_take_u64(reader);
@@ -219,7 +217,7 @@ static void put_statements(StrBuf *out, Session *session, uint32_t twin, bool co
 
     bytes_put_u8(out, unnamed != NULL);
     if (unnamed)
-        put_statement(out, unnamed, twin, complete);
+        put_statement(out, session, unnamed, twin, complete);
     bytes_put_u8(out, changed);
     if (!changed)
         return;
@@ -227,7 +225,7 @@ static void put_statements(StrBuf *out, Session *session, uint32_t twin, bool co
     bytes_put_u32(out, count_named(session));
     for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
         if (name.len)
-            put_statement(out, prepared, twin, complete);
+            put_statement(out, session, prepared, twin, complete);
     }
 }
 
@@ -378,7 +376,10 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     bytes_put_u64(out, atomic_load(&session->random_state));
     bytes_put_u32(out, routing->resume_at);
     bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
-    bytes_put_u8(out, moves);
+    bool has_start = moves && session->has_start && routing->context.carries_literals;
+    bytes_put_u8(out, (moves ? STATE_MOVES : 0) | (has_start ? STATE_HAS_START : 0));
+    if (has_start)
+        bytes_put_u64(out, (uint64_t)session->io.now_us);
     if (!moves)
         return;
     put_settings(out, session->settings_before ? session->settings : NULL, initial);
@@ -507,7 +508,11 @@ Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
     atomic_store(&session->random_state, bytes_take_u64(&reader));
     session->routing.resume_at = bytes_take_u32(&reader);
     session->block = (Block)bytes_take_u8(&reader);
-    if (bytes_take_u8(&reader)) {
+    uint8_t flags = bytes_take_u8(&reader);
+    session->has_start = flags & STATE_HAS_START;
+    if (session->has_start)
+        session->io.now_us = (int64_t)bytes_take_u64(&reader);
+    if (flags & STATE_MOVES) {
         TRY(take_block(ctx, &reader, session));
         session_audit_import(session, &reader);
     }

@@ -4,6 +4,7 @@
 // into a statement without a plan. See result_columns.h.
 #include "sql/plan/result_columns.h"
 
+#include "base/hash.h"
 #include "sql/plan/cursor_key.h"
 
 void result_columns_encode(StrBuf *out, const PlannedStatement *plan)
@@ -40,4 +41,32 @@ void result_columns_decode(ByteReader *reader, Scope *scope, PlannedStatement *p
         CursorKey key = {.relation = bytes_take_u32(reader)};
         array_push(scope, &plan->cursor_keys, key);
     }
+}
+
+uint64_t result_columns_hash(const PlannedStatement *plan)
+{
+    uint64_t shape = plan->result_columns_count;
+
+    for (uint32_t i = 0; i < plan->result_columns_count; i++) {
+        const PlanColumn *column = &plan->result_columns[i];
+        uint64_t fields[] = {shape, column->type.oid, (uint32_t)column->type.typmod,
+                             hash_xxh64(column->name, strlen(column->name))};
+
+        shape = hash_xxh64(fields, sizeof fields);
+    }
+    return shape;
+}
+
+bool result_columns_equal(const PlannedStatement *a, const PlannedStatement *b)
+{
+    if (a->result_columns_count != b->result_columns_count)
+        return false;
+    for (uint32_t i = 0; i < a->result_columns_count; i++) {
+        const PlanColumn *x = &a->result_columns[i];
+        const PlanColumn *y = &b->result_columns[i];
+        if (x->type.oid != y->type.oid || x->type.typmod != y->type.typmod ||
+            strcmp(x->name, y->name) != 0)
+            return false;
+    }
+    return true;
 }

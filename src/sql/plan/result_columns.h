@@ -11,5 +11,8 @@
 void result_columns_encode(StrBuf *out, const PlannedStatement *plan);
 /* Sets only the result's columns and the cursor keys of `plan`. */
 void result_columns_decode(ByteReader *reader, Scope *scope, PlannedStatement *plan);
+/* Both look at the names and types. Nodes exchange the hash, which is 0 without columns. */
+uint64_t result_columns_hash(const PlannedStatement *plan);
+bool result_columns_equal(const PlannedStatement *a, const PlannedStatement *b);
 
 #endif

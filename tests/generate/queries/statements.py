@@ -18,6 +18,10 @@ CONSUMERS = ["§ into r", "§ into strict r", "execute $q$ § $q$ into r", "exec
              "for r in § loop exit; end loop", "for r in execute $q$ § $q$ loop k = k + 1; exit when k = 12; end loop",
              "open c no scroll for §; fetch c into r", "open c no scroll for execute $q$ § $q$; move forward 3 in c",
              "return query select q.n::text from (§) q", "return query execute $q$ select q.n::text from (§) q $q$"]
+RELATIVE_TIMES = [("timestamptz", "now", "now()"), ("timestamp", "now", "localtimestamp"), ("time", "now", "localtime"),
+                  ("date", "today", "current_date"), ("timestamp", "yesterday", "current_date - 1")]
+STYLED_LITERALS = [("date '01/02/2020'", "datestyle = 'iso, dmy'"), ("timestamptz '2020-01-01 12:00'", "timezone = 'Asia/Tokyo'"),
+                   ("interval '-1 2:00'", "intervalstyle = sql_standard")]
 SETTING_READERS = ["current_setting('my.k')::int", "inlined_k()", "called_k()"]
 SETTING_SETUP = [
     "set local my.k = 0", "create table numbers as select n from generate_series(1, 90) n",
@@ -99,6 +103,20 @@ class Statements(Idioms):
         return step(sql(f"prepare q ({kinds}) as §", query),
                     *[optional(f"execute q ({', '.join(quoted(value) for _, value in values)})")
                       for values in (self.parameters, again)])
+
+    def outside_a_block(self):
+        """Parse and Bind come before the transaction that the statement begins, and still see its time."""
+        kind, word, meaning = self.pick(RELATIVE_TIMES)
+        value = self.pick([f"'{word}'::{kind}", "$1"])
+        return step("rollback", f"select {value} = {meaning}, count(*) from {self.relation().name}", "begin",
+                    protocol="text", parameters=((kind, word),))
+
+    def after_a_new_style(self):
+        """A prepared statement keeps the values of its literals, in a custom plan too."""
+        literal, setting = self.pick(STYLED_LITERALS)
+        mode = self.pick(["auto", "force_custom_plan", "force_generic_plan"])
+        return step(f"set local plan_cache_mode = {mode}", f"prepare q (int) as select {literal}, $1", f"set local {setting}",
+                    "execute q (1)")
 
     def described(self):
         """A query with one part in another's place, or with untyped parameters. It is bound, but not run."""
@@ -256,5 +274,5 @@ class Statements(Idioms):
     def any_step(self):
         makers = [self.simple] * 9 + [self.extended] * 4 + [self.prepared, self.stored, self.returning] * 2 + [
             self.cursor, self.reused_name, self.volatile, self.consumed, self.in_order, self.function, self.explained,
-            self.change] + [self.described] * 3
+            self.change, self.pick([self.outside_a_block, self.after_a_new_style])] + [self.described] * 3
         return self.pick(makers)()
