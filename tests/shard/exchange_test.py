@@ -129,6 +129,16 @@ def test_a_planned_transfer_waits_for_a_query(server):
     cluster.await_shards("count(DISTINCT leader) = 3")
 
 
+def test_a_constant_that_is_never_needed_does_not_fail(server):
+    with connect(server) as client:
+        client.rows("CREATE FUNCTION refused(code text) RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RAISE USING errcode = code; END'")
+        for call, code in [("current_setting('app.unset')::int", "42704"), *((f"refused('{c}')", c) for c in ("P0001", "42501", "ZZ001"))]:
+            expect_equal(client.value(f"SELECT max(coalesce(k, {call})) FROM a"), "6000")
+            expect_equal(client.value(f"SELECT count(*) FROM a JOIN b USING (x) WHERE CASE WHEN a.k > 0 THEN 1 ELSE {call} END = 1"),
+                         client.value("SELECT count(*) FROM whole.a JOIN whole.b USING (x)"))
+            expect_equal(wire.error_of(client.run(f"SELECT max(coalesce(x, {call})) FROM a")), code)
+
+
 def test_a_lost_outbox_fails_the_statement(server):
     cluster = server.cluster
     with connect(server) as client:

@@ -11,6 +11,7 @@
 #include "base/scratch.h"
 #include "base/select.h"
 #include "base/vectorize.h"
+#include "exec/eval/own_error.h"
 #include "exec/fast_paths.h"
 #include "os/clock.h"
 
@@ -221,14 +222,6 @@ static bool is_measured(Filter *filter)
     return filter->batches <= REORDER_BATCHES || filter->batches % MEASURE_BATCHES == 0;
 }
 
-/* Any error of the expression itself, whose message could also show a row that a policy hides. */
-static bool is_own_error(Status st)
-{
-    return st != STATUS_TO_POOL && st != STATUS_RETRY && st != STATUS_LOCK_WAIT &&
-           st != E_QUERY_CANCELED && strncmp(error_sqlstate(st), "40", 2) != 0 &&
-           strncmp(error_sqlstate(st), "57", 2) != 0;
-}
-
 Status filter_run(Worker *worker, Filter *filter, const Batch *in, Batch *out,
                   const uint32_t **selected)
 {
@@ -257,7 +250,7 @@ Status filter_run(Worker *worker, Filter *filter, const Batch *in, Batch *out,
         uint32_t rows = out->rows_count;
         const Vector *v;
         st = run_conjunct(worker, c, measured, out, &v);
-        if (st != OK && filter->written && i < filter->tried_end && is_own_error(st)) {
+        if (st != OK && filter->written && i < filter->tried_end && eval_is_own_error(st)) {
             error_clear(worker->ctx);
             filter->conjuncts = filter->written;
             filter->written = NULL;

@@ -8,6 +8,7 @@
 // An input from other shards is a gather too, which runs first and to its end. It leaves its rows
 // in outboxes on the data nodes, so only their addresses pass through the coordinator.
 #include "exec/eval/eval.h"
+#include "exec/eval/own_error.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/scan.h"
 #include "os/clock.h"
@@ -192,7 +193,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
         goto done;
     if (st == OK)
         st = encode_common(query, self);
-    if (st != OK && (st == E_CARDINALITY_VIOLATION || strncmp(error_sqlstate(st), "22", 2) == 0)) {
+    if (eval_is_own_error(st)) {
         error_clear(query->ctx);
         return OK;
     }

@@ -5,6 +5,7 @@
 #include "exec/offload/offload.h"
 
 #include "base/hash.h"
+#include "exec/eval/own_error.h"
 #include "exec/offload/choice.h"
 #include "exec/offload/run.h"
 #include "os/clock.h"
@@ -143,19 +144,6 @@ static bool prefers_device(const Fused *fused, const GpuDevice *device, const Pi
 
 // --- running ------------------------------------------------------------------------------------
 
-/* By the class of its SQLSTATE. A value may be a name or a query, so syntax errors are among them.
- */
-static bool can_depend_on_value(Status status)
-{
-    static const char *const classes[] = {"0A", "21", "22", "23", "3D", "3F", "42", "54"};
-
-    for (size_t i = 0; i < ARRAY_COUNT(classes); i++) {
-        if (strncmp(error_sqlstate(status), classes[i], 2) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Errors of the data count too: the device may have met a row that the CPU never evaluates. */
 static bool count_fallback(GpuDevice *device, Status status)
 {
@@ -163,7 +151,7 @@ static bool count_fallback(GpuDevice *device, Status status)
                          : status == E_OUT_OF_MEMORY ? GPU_MEMORY_FALLBACKS
                                                      : GPU_VALUE_FALLBACKS;
 
-    if (counter == GPU_VALUE_FALLBACKS && !can_depend_on_value(status))
+    if (counter == GPU_VALUE_FALLBACKS && (!eval_is_own_error(status) || status == E_INTERNAL))
         return false;
     device->counters[counter]++;
     return true;

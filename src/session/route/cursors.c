@@ -4,6 +4,7 @@
 // cursor. Its rows are decoded when they are first needed. See cursors.h.
 #include "session/route/cursors.h"
 
+#include "exec/eval/own_error.h"
 #include "exec/fragment/fragment.h"
 #include "session/open_query.h"
 #include "session/route/move.h"
@@ -49,9 +50,7 @@ Status cursors_pack_rows(Session *session, Ctx *ctx, Portal *portal, const Batch
 
 Status cursors_defer_error(Session *session, Status outcome)
 {
-    const char *sqlstate = outcome == OK ? "" : error_sqlstate(outcome);
-
-    if (strncmp(sqlstate, "21", 2) != 0 && strncmp(sqlstate, "22", 2) != 0)
+    if (!eval_is_own_error(outcome) || !move_is_possible(session))
         return outcome;
     error_clear(&session->ctx);
     return move_to_leader(session, &session->ctx);

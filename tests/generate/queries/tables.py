@@ -23,6 +23,8 @@ USER_FUNCTIONS = [
      "first_of(anyarray) returns anyelement language sql stable as 'select x from unnest($1) x order by 1 limit 1'"),
     ("int4", "twice(n => §)", "int4", "twice(n int, factor int = 2) returns int strict immutable return n * factor"),
     ("text", "shown(§)", "bpchar", "shown(c char) returns text language plpgsql as 'begin return concat(c, 0); end'"),
+    ("int4", "coalesce(§, length(current_user) * 0, refused(), current_setting('my.unset')::int)", "int4",
+     "refused() returns int language plpgsql stable as 'begin raise insufficient_privilege; end'"),
     ("pair", "paired(§, §)", "int4 text",
      "paired(n int, s text) returns pair language sql immutable as 'select n, s'"),
 ]
