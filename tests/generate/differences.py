@@ -285,6 +285,9 @@ INTENDED = {
     "unused-collations": Intended(
         "The released versions accept such queries, and no collation could change their results.", "sql.md",
         "Two different `COLLATE` clauses conflict only where the result depends on the collation"),
+    "sets-in-conditions": Intended(
+        "The released versions accept such queries, which mean the same as with any other operator.", "sql.md",
+        "an operand of `AND`, `OR`, `NOT`, `IN` or `IS TRUE` can call a set-returning function"),
     "unordered-types": Intended(
         "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `jsonpath`, `xml` and the geometric types"),
     "comparison-sign": Intended(

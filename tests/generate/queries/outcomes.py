@@ -25,6 +25,7 @@ RESOURCES = ("57014", "53", "54")
 EVALUATION = ("22", "21000", "23514", "42P22")
 NUMERIC = 1700
 NO_DATA = ("NoData", 0, -1)  # in place of a description, which may have no columns
+SET_IN_CONDITION = re.compile(r"argument of (AND|OR|NOT|IN|IS [A-Z ]+) must not return a set")
 FOLDED = re.compile(r"\b(case|coalesce|union all)\b")
 UNORDERED = r"(json|jsonpath|xml|point|line|lseg|box|path|polygon|circle)(\[\])?"
 DOMAIN = re.compile(r"\b(small|price|label)\b")
@@ -187,6 +188,8 @@ def compare_errors(ours, theirs):
     if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
         return None
     if errors[0] is theirs and re.match(rf"could not identify an \w+ operator for type {UNORDERED}$", theirs.message) and intended("unordered-types"):
+        return None
+    if errors[0] is theirs and SET_IN_CONDITION.match(theirs.message) and intended("sets-in-conditions"):
         return None
     return f"{'refused' if errors[0] is ours else 'accepted'}: {errors[0].code} {without_names(errors[0].message)}"
 
