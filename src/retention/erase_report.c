@@ -130,6 +130,18 @@ static uint32_t list_members(Scope *scope, Node *node, ClusterNodeRow **out)
     return 1;
 }
 
+/* In place of an EraseWait: the record has a standby's position and name. Older programs skip it.
+ */
+#define ANSWER_STANDBY UINT8_MAX
+
+static void put_answer(StrBuf *out, uint32_t id, Timestamp ts, uint8_t wait, Str rest)
+{
+    bytes_put_u32(out, id);
+    bytes_put_u64(out, ts);
+    bytes_put_u8(out, wait);
+    bytes_put_str(out, rest);
+}
+
 void erase_describe_node(Node *node, StrBuf *out)
 {
     Scope *scope = scope_open(NULL, "erase state");
@@ -138,10 +150,16 @@ void erase_describe_node(Node *node, StrBuf *out)
 
     for (uint32_t i = 0; i < count; i++)
         id = members[i].is_local ? members[i].id : id;
-    bytes_put_u32(out, id);
-    bytes_put_u64(out, node_retention(node)->erased_ts);
-    bytes_put_u8(out, (uint8_t)node_retention(node)->wait);
-    bytes_put_str(out, read_copies(scope, node->dir));
+    Timestamp erased_ts = node_retention(node)->erased_ts;
+    put_answer(out, id, erased_ts, (uint8_t)node_retention(node)->wait,
+               read_copies(scope, node->dir));
+    RetentionStatus *log = scope_new(scope, RetentionStatus);
+    retention_status(node->storage, log);
+    for (uint32_t i = 0; i < log->slots_count; i++) {
+        if (strcmp(log->slots[i].name, ARCHIVE_SLOT) != 0 &&
+            strcmp(log->slots[i].name, REMOTE_SLOT) != 0)
+            put_answer(out, id, log->slots[i].ts, ANSWER_STANDBY, str_from(log->slots[i].name));
+    }
     scope_close(scope);
 }
 
@@ -219,20 +237,26 @@ static void add_node(Scope *scope, uint32_t id, Str answers, Timestamp ts, Erase
     report->is_finished = false;
 }
 
-static Status add_consumers(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *report)
+static void add_standbys(Scope *scope, Str answers, Timestamp ts, EraseReport *report)
+{
+    for (ByteReader reader = {.rest = answers}; reader.rest.len && !reader.bad;) {
+        bytes_take_u32(&reader);
+        bool has_request = bytes_take_u64(&reader) > ts;
+        bool is_standby = bytes_take_u8(&reader) == ANSWER_STANDBY;
+        Str name = bytes_take_str(&reader);
+
+        if (is_standby && !reader.bad)
+            add(scope, report, "standby", str_to_c(scope, name),
+                has_request ? "it has the request; see dbaspot.erasure there"
+                            : "it has not received the request yet");
+    }
+}
+
+static Status add_consumers(Ctx *ctx, Scope *scope, Node *node, EraseReport *report)
 {
     Status st = OK;
-    RetentionStatus *log = scope_new(scope, RetentionStatus);
     SlotList slots;
 
-    retention_status(node->storage, log);
-    for (uint32_t i = 0; i < log->slots_count; i++) {
-        if (strcmp(log->slots[i].name, ARCHIVE_SLOT) != 0 &&
-            strcmp(log->slots[i].name, REMOTE_SLOT) != 0)
-            add(scope, report, "standby", log->slots[i].name,
-                log->slots[i].ts > ts ? "it has the request; see dbaspot.erasure there"
-                                      : "it has not received the request yet");
-    }
     TRY(slots_list(ctx, scope, node, &slots));
     for (uint32_t i = 0; i < slots.count; i++)
         add(scope, report, "slot", slots.data[i].name, "its consumer receives copies of rows");
@@ -338,6 +362,7 @@ void erase_report_nodes(Scope *scope, Node *node, Timestamp ts, EraseReport *out
     strbuf_append_str(&answers, cluster_activity_erasures(scope, &monitored));
     for (uint32_t i = 0; i < count; i++)
         add_node(scope, members[i].id, strbuf_str(&answers), ts, out);
+    add_standbys(scope, strbuf_str(&answers), ts, out);
     strbuf_free(&answers);
 }
 
@@ -361,7 +386,7 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
         st = add_snapshots(ctx, scope, node, ts, out);
     if (st == OK && bucket_is_in_use(node->bucket))
         st = add_object_store(ctx, scope, node, ts, out);
-    return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
+    return st == OK ? add_consumers(ctx, scope, node, out) : st;
 }
 
 Status erase_write_view(Session *session, Ctx *ctx, RowWriter *writer)

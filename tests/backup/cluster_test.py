@@ -26,6 +26,8 @@ def test_failovers_leave_no_gap(site):
         leader.admin("transfer-leader", leader.id())
         work.load(cluster.leader())
         wait_for(lambda: sql(standby, work.QUERY) == work.expected(), "the standby")
+        leader.rows("VACUUM (ERASE)", options="-c lock_timeout=100")
+        wait_for(lambda: leader.rows("SELECT FROM dbaspot.erasure WHERE kind = 'standby'"), "the follower's standby in the report")
         cluster.stop()
     site.run("backup", "verify", site.dest)
     expect(site.restored(work.QUERY) == work.expected(), "the archive lost commits")
