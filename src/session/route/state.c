@@ -4,6 +4,7 @@
 // It crosses the network with every relayed request, so settings are sent as differences from the
 // session's initial ones, and prepared statements only when they change. See route.h.
 #include "base/bytes.h"
+#include "base/settings_delta.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
@@ -31,39 +32,6 @@ static Status malformed(Ctx *ctx)
 
 // --- settings and roles -------------------------------------------------------------------------
 
-static void put_settings(StrBuf *out, const Settings *settings, const Settings *base)
-{
-    bytes_put_u8(out, settings != NULL);
-    bytes_put_u32(out, 0);
-    size_t start = out->len;
-    if (settings)
-        settings_encode(out, settings, base);
-    uint32_t length = (uint32_t)(out->len - start);
-    memcpy(out->ptr + start - sizeof length, &length, sizeof length);
-}
-
-/* Sets *changed unless *settings stays as it is. */
-static Status take_settings(Ctx *ctx, ByteReader *reader, const Settings *base, Settings **settings,
-                            bool *changed)
-{
-    bool exists = bytes_take_u8(reader);
-    Str bytes = bytes_take_str(reader);
-    StrBuf present = {0};
-
-    if (!exists)
-        return OK;
-    if (*settings)
-        settings_encode(&present, *settings, base);
-    bool is_same = *settings && str_equal(strbuf_str(&present), bytes);
-    strbuf_free(&present);
-    if (is_same)
-        return OK;
-    settings_free(*settings);
-    *settings = settings_copy(base);
-    *changed = true;
-    return settings_decode(ctx, *settings, bytes);
-}
-
 Str session_login_name(const Session *session)
 {
     const Object *role = catalog_by_oid(session->catalog, session->login_role);
@@ -77,7 +45,7 @@ static void put_login(StrBuf *out, const Session *session)
     bytes_put_u32(out, session->login_role);
     bytes_put_u32(out, session->database);
     bytes_put_u8(out, session->takes_commands);
-    put_settings(out, session_initial_settings(session), NULL);
+    settings_put_delta(out, session_initial_settings(session), NULL);
 }
 
 /* They replace the defaults that a twin has got from its role and database, which lack the client's
@@ -292,8 +260,8 @@ static void put_savepoints(StrBuf *out, const Session *session)
         bytes_put_str(out, at->name);
         bytes_put_u64(out, at->mark.writes);
         bytes_put_u8(out, at->read_only);
-        put_settings(out, at->settings, initial);
-        put_settings(out, at->settings_after, initial);
+        settings_put_delta(out, at->settings, initial);
+        settings_put_delta(out, at->settings_after, initial);
     }
     bytes_put_u8(out, false);
 }
@@ -310,8 +278,8 @@ static Status take_savepoints(Ctx *ctx, ByteReader *reader, Session *session)
         savepoint->name = str_copy(session->txn_scope, bytes_take_str(reader));
         savepoint->mark.writes = bytes_take_u64(reader);
         savepoint->read_only = bytes_take_u8(reader);
-        TRY(take_settings(ctx, reader, initial, &savepoint->settings, &changed));
-        TRY(take_settings(ctx, reader, initial, &savepoint->settings_after, &changed));
+        TRY(settings_take_delta(ctx, reader, initial, &savepoint->settings, &changed));
+        TRY(settings_take_delta(ctx, reader, initial, &savepoint->settings_after, &changed));
     }
 done:
     return st;
@@ -365,8 +333,8 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
         put_login(out, session);
     put_roles(out, session->role_state.roles);
     put_roles(out, session->role_state.session_roles);
-    put_settings(out, session->settings_before ? session->settings_before : session->settings,
-                 initial);
+    settings_put_delta(out, session->settings_before ? session->settings_before : session->settings,
+                       initial);
     put_statements(out, session, twin, complete);
     bytes_put_str(out, strbuf_str(&session->reports.sent));
     bytes_put_u64(out, MAX(routing->seen_ts, storage_durable_ts(session->node->storage)));
@@ -382,8 +350,8 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
         bytes_put_u64(out, (uint64_t)session->io.now_us);
     if (!moves)
         return;
-    put_settings(out, session->settings_before ? session->settings : NULL, initial);
-    put_settings(out, session->settings_after, initial);
+    settings_put_delta(out, session->settings_before ? session->settings : NULL, initial);
+    settings_put_delta(out, session->settings_after, initial);
     bytes_put_u8(out, session->isolation);
     bytes_put_u8(out, began_read_only(session));
     bytes_put_u8(out, session->read_only);
@@ -454,14 +422,14 @@ static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
     Settings *inner = NULL;
     bool changed = false;
 
-    st = take_settings(ctx, reader, initial, &inner, &changed);
+    st = settings_take_delta(ctx, reader, initial, &inner, &changed);
     if (inner) {
         session->settings_before = session->settings;
         session->settings = inner;
         session_apply_settings(session);
     }
     TRY(st);
-    TRY(take_settings(ctx, reader, initial, &session->settings_after, &changed));
+    TRY(settings_take_delta(ctx, reader, initial, &session->settings_after, &changed));
     session->isolation = (Isolation)bytes_take_u8(reader);
     session->read_only = bytes_take_u8(reader);
     bool read_only = bytes_take_u8(reader);
@@ -491,8 +459,8 @@ Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
         TRY(take_login(ctx, &reader, session));
     take_roles(&reader, session, session->role_state.roles, &changed);
     take_roles(&reader, session, session->role_state.session_roles, &changed);
-    TRY(take_settings(ctx, &reader, session_initial_settings(session), &session->settings,
-                      &changed));
+    TRY(settings_take_delta(ctx, &reader, session_initial_settings(session), &session->settings,
+                            &changed));
     if (changed) {
         session_apply_settings(session);
         session_txn_abort(session); /* to the new defaults */
