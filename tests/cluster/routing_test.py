@@ -235,6 +235,10 @@ IN_FLIGHT = (
     ("BEGIN; INSERT INTO t VALUES (-1)", extended(SLEEP), ("40001", b"E")),
     ("BEGIN", wire.query(f"{SLEEP}; COMMIT"), ("08007", None)),
     ("BEGIN", extended(SLEEP, "END"), ("08007", None)),
+    ("BEGIN; INSERT INTO t VALUES (-1); SAVEPOINT s", extended(SLEEP, "ROLLBACK TO s"), ("40001", b"E")),
+    ("BEGIN; INSERT INTO t VALUES (-1)", wire.query(f"{SLEEP}; ROLLBACK"), ("40001", b"E")),
+    ("BEGIN", wire.query(f"{SLEEP}; ROLLBACK; INSERT INTO t VALUES (-1)"), ("08007", None)),
+    ("BEGIN", extended(SLEEP, "ROLLBACK", "INSERT INTO t VALUES (-1)"), ("08007", None)),
     ("", wire.query(f"WITH w AS (INSERT INTO t VALUES (-1)) {SLEEP}"), ("08007", b"I")),
     ("", extended(SLEEP, "INSERT INTO t VALUES (-1)"), ("08007", b"I")),
     ("", wire.query(SLEEP), ("40001", b"I")),
@@ -278,6 +282,24 @@ def test_sessions_survive_leader_changes(program):
         running.rows("COMMIT PREPARED 'x'")
         same(running.value("SELECT sum(a) FROM t"), "11")
         expect(int(running.value("SELECT nextval('s')")) > taken, "a sequence value was repeated")
+
+
+def test_a_rollback_in_flight_is_not_in_doubt(program):
+    requests = {wire.query("ROLLBACK"): (None, b"I"), extended("ROLLBACK"): (None, b"I"), wire.query("ROLLBACK TO s"): ("40001", b"E")}
+    with Cluster(program, flags=STEADY) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows("CREATE TABLE t (a int)")
+        clients = {request: follower.connect() for request in requests}
+        for client in clients.values():
+            client.rows("BEGIN; INSERT INTO t VALUES (1); SAVEPOINT s")
+        leader.pause()
+        for request, client in clients.items():
+            client.send(request)
+        follower.local("SELECT pg_sleep(0.2)")  # by then it has forwarded them
+        leader.kill()
+        for request, client in clients.items():
+            answer = client.until_ready()
+            same((wire.error_of(answer), answer[-1].body), requests[request])
 
 
 def test_a_lost_savepoint_asks_for_a_retry(program):

@@ -8,15 +8,15 @@
 
 typedef struct Request {
     Conn *conn;
-    bool in_block;
+    bool began_in_block, in_block;
     Str parsed, bound; /* the names in its last Parse and Bind */
 } Request;
 
-static bool text_may_commit(const Request *request, Str text)
+static bool text_may_commit(Request *request, Str text)
 {
     StrBuf decoded = {0};
     bool may = conn_decode_text(request->conn, &text, &decoded) != OK ||
-               session_text_may_commit(request->conn->session, text, request->in_block);
+               session_text_may_commit(request->conn->session, text, &request->in_block);
 
     strbuf_free(&decoded);
     return may;
@@ -27,6 +27,19 @@ static bool is_named(Str last, Str name)
     return last.ptr && str_equal(last, name);
 }
 
+/* After a ROLLBACK, the verdicts on the request's earlier Parse messages no longer hold. */
+static bool bind_may_commit(Request *request, Str statement)
+{
+    if (is_named(request->parsed, statement))
+        return false;
+    if (request->in_block != request->began_in_block)
+        return true;
+    bool may = session_statement_may_commit(request->conn->session, statement, &request->in_block);
+    if (request->in_block != request->began_in_block)
+        request->parsed = (Str){0};
+    return may;
+}
+
 static bool message_may_commit(Request *request, char type, WireReader *payload)
 {
     Str first = wire_read_string(payload);
@@ -35,10 +48,7 @@ static bool message_may_commit(Request *request, char type, WireReader *payload)
     switch (type) {
     case 'Q': return text_may_commit(request, first);
     case 'P': request->parsed = first; return text_may_commit(request, second);
-    case 'B':
-        request->bound = first;
-        return !is_named(request->parsed, second) &&
-               session_statement_may_commit(request->conn->session, second, request->in_block);
+    case 'B': request->bound = first; return bind_may_commit(request, second);
     case 'E': return !is_named(request->bound, first);
     default: return !strchr("DSH", type);
     }
@@ -47,7 +57,8 @@ static bool message_may_commit(Request *request, char type, WireReader *payload)
 bool relay_may_have_committed(Conn *conn)
 {
     const Relay *relay = &conn->route->relay;
-    Request request = {.conn = conn, .in_block = relay->status != 'I'};
+    bool in_block = relay->status != 'I';
+    Request request = {.conn = conn, .began_in_block = in_block, .in_block = in_block};
     ByteReader reader = {.rest = strbuf_str(&relay->unanswered)};
     bool may = relay->is_answered || !conn->session;
 

@@ -83,8 +83,8 @@ static void tell_loss(Ctx *ctx, Conn *conn, uint32_t twin, bool is_clean)
     bool is_harmless = is_in_doubt && !relay->is_bound && !relay_may_have_committed(conn);
 
     /* Only the beginning of a visit runs again. A statement that crashed the leader would crash the
-       next one too. */
-    if (is_harmless && !(relay->is_visit && relay->departure.len)) {
+       next one too. A lost block takes its request back as well, and refuses all but ROLLBACK. */
+    if (is_harmless && !(relay->departure.len ? relay->is_visit : relay->status != 'I')) {
         if (relay->status != 'I')
             session_lose_block(conn->session, true);
         if (storage_leader_changed(ctx) != OK)

@@ -481,19 +481,22 @@ void session_abandon_query(Session *session)
 
 // --- losses -------------------------------------------------------------------------------------
 
-static bool may_commit(Session *session, Routed routed, bool in_block)
+static bool may_commit(Session *session, Routed routed, bool *in_block)
 {
     if (ast_is(routed.ast, AST_TRANSACTION)) {
         AstTransactionKind kind = ((const AstTransaction *)routed.ast)->kind;
 
-        return !in_block ||
-               (kind != AST_TX_BEGIN && kind != AST_TX_SAVEPOINT && kind != AST_TX_RELEASE);
+        if (!*in_block)
+            return true;
+        *in_block = kind != AST_TX_ROLLBACK;
+        return kind != AST_TX_BEGIN && kind != AST_TX_SAVEPOINT && kind != AST_TX_RELEASE &&
+               kind != AST_TX_ROLLBACK_TO && kind != AST_TX_ROLLBACK;
     }
-    return !in_block && (!ast_is(routed.ast, AST_SELECT) ||
-                         test_plan(session, &routed, plan_needs_leader, true));
+    return !*in_block && (!ast_is(routed.ast, AST_SELECT) ||
+                          test_plan(session, &routed, plan_needs_leader, true));
 }
 
-bool session_text_may_commit(Session *session, Str text, bool in_block)
+bool session_text_may_commit(Session *session, Str text, bool *in_block)
 {
     Scope *scope = scope_open(session->scope, "routing");
     AstList statements;
@@ -510,7 +513,7 @@ bool session_text_may_commit(Session *session, Str text, bool in_block)
     return may;
 }
 
-bool session_statement_may_commit(Session *session, Str statement, bool in_block)
+bool session_statement_may_commit(Session *session, Str statement, bool *in_block)
 {
     const Prepared *prepared = route_find_prepared(session, statement);
 

@@ -76,9 +76,10 @@ bool session_is_distributed(const Session *session);
  * the client knows that the block has failed. */
 void session_lose_block(Session *session, bool has_failed);
 bool session_has_lost_block(const Session *session);
-/* False only if running the text, or the prepared statement, commits nothing and ends no block. */
-bool session_text_may_commit(Session *session, Str text, bool in_block);
-bool session_statement_may_commit(Session *session, Str statement, bool in_block);
+/* False only if running the text, or the prepared statement, commits nothing. A ROLLBACK
+   clears *in_block. */
+bool session_text_may_commit(Session *session, Str text, bool *in_block);
+bool session_statement_may_commit(Session *session, Str statement, bool *in_block);
 
 typedef struct SavepointStep {
     bool releases;
