@@ -29,6 +29,7 @@ SCHEMA = """
     grant usage on schema shop to app; grant all on all tables in schema shop to app; grant all on s to app"""
 KEYS = ["1", "2", "3", "4"]
 LABELS = ["sad", "ok", "glad"]
+WIDEN = "alter table t alter n type bigint"
 
 # Each topic has statements with the values of their parameter, and changes that concern them.
 TOPICS = [
@@ -48,7 +49,7 @@ TOPICS = [
       "insert into t (id) values ($1) on conflict (id) do update set n = 3 returning n": KEYS, "call bump($1)": KEYS,
       "select id, n from t where n >= $1 order by id": KEYS},
      ["alter table t add x int default 7", "alter table t drop x", "alter table t alter n set default 4", "truncate t",
-      "alter table t rename n to k", "alter table t rename k to n", "drop view v", "alter table t alter n type bigint",
+      "alter table t rename n to k", "alter table t rename k to n", "drop view v", WIDEN,
       "alter table t add check (n < 3) not valid", "create unique index by_n on t (n)", "drop index by_n", "analyze t",
       "create trigger d before insert or update on t for each row execute function doubled()", "alter table t disable trigger d",
       "alter table t enable row level security; create policy p on t using (id <> 2)", "alter policy p on t using (id <> 1)",
@@ -121,7 +122,11 @@ class Cached:
                 for at in range(30)]
 
     def check(self, steps):
+        is_wide = False
         for step, ours, theirs in zip(steps, *(list(outcomes(server, steps)) for server in self.servers), strict=True):
+            if step.text == WIDEN and is_wide and intended("same-type-under-view"):
+                return None
+            is_wide |= step.text == WIDEN and isinstance(theirs, list)
             if ours != theirs and not ((ours, theirs) == ("42501", "0A000") and intended("privilege-before-result")):
                 return harness.Difference(step.text, ours, theirs)
         return None

@@ -23,7 +23,7 @@ class Outcome:
     rows: list = dataclasses.field(default_factory=list)
     message: str = dataclasses.field(default="", compare=False)
     detail: str = dataclasses.field(default="", compare=False, repr=False)
-    is_located: bool = dataclasses.field(default=False, compare=False, repr=False)  # the error is in the text
+    is_located: bool = dataclasses.field(default=False, compare=False, repr=False)  # the error is in the text, or in a routine's
     names: dict = dataclasses.field(default_factory=dict, compare=False, repr=False)  # of what it is about
 
 
@@ -38,7 +38,7 @@ def outcome_of(answer):
     for message in answer:
         if message.kind == "E":
             fields = message.fields()
-            return Outcome(fields["C"], message=fields["M"], detail=fields.get("D", ""), is_located="P" in fields,
+            return Outcome(fields["C"], message=fields["M"], detail=fields.get("D", ""), is_located="P" in fields or "p" in fields,
                            names={field: fields[field] for field in NAME_FIELDS if field in fields})
     rows = [[value and value.decode() if value != b"" else "" for value in message.columns()]
             for message in answer if message.kind == "D"]
