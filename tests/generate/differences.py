@@ -96,6 +96,9 @@ INTENDED = {
     "copy-filters-first": Intended(
         "A row that is not stored cannot violate anything.",
         "sql.md", "checks no domain in the rows that its `WHERE` rejects"),
+    "stale-trigger-plan": Intended(
+        "PostgreSQL keeps the function's plans for the old type and fails. It gives our answer in a new connection.",
+        "sql.md", "keeps working after a column's type has changed"),
     "privilege-before-result": Intended(
         "Both errors apply. Privileges are checked while the statement is planned, and in PostgreSQL when it starts.",
         "compatibility.md", "fails with 42501, even if its result type has changed too"),

@@ -29,6 +29,7 @@ SCHEMA = """
     grant usage on schema shop to app; grant all on all tables in schema shop to app; grant all on s to app"""
 KEYS = ["1", "2", "3", "4"]
 LABELS = ["sad", "ok", "glad"]
+STALE_PLAN = "does not match that when preparing the plan"
 WIDEN = "alter table t alter n type bigint"
 
 # Each topic has statements with the values of their parameter, and changes that concern them.
@@ -78,6 +79,8 @@ class Step:
 
 
 def outcome(messages):
+    if any(m.kind == "E" and STALE_PLAN in m.fields()["M"] for m in messages):
+        return STALE_PLAN
     return wire.error_of(messages) or [m.columns() if m.kind == "D" else m.body for m in messages if m.kind in "DC"]
 
 
@@ -125,6 +128,8 @@ class Cached:
         is_wide = False
         for step, ours, theirs in zip(steps, *(list(outcomes(server, steps)) for server in self.servers), strict=True):
             if step.text == WIDEN and is_wide and intended("same-type-under-view"):
+                return None
+            if theirs == STALE_PLAN and intended("stale-trigger-plan"):
                 return None
             is_wide |= step.text == WIDEN and isinstance(theirs, list)
             if ours != theirs and not ((ours, theirs) == ("42501", "0A000") and intended("privilege-before-result")):
