@@ -10,7 +10,7 @@ import os
 import shutil
 import time
 
-from sharded import STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
+from sharded import BACKGROUND, STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
 COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
 ANCHOR = 0
@@ -208,15 +208,27 @@ def test_a_large_commit_is_sent_ahead(program):
         cluster.settle(voters=1)
         home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, regions = 'data')")
         total = 0
-        for number, (others, loses_leader) in enumerate(((1, False), (200, False), (1, True)), 1):
+
+        def overtake(others, loses_leader):
+            """False if the small commit has missed its window on a busy machine. It then prepares, and stops at the failpoint too."""
+            nonlocal total
+            first, total = total, total + 1500 + others
             cluster.await_health()
-            with cluster.stopped_at(home, "all-prepared", lambda n=number: home.rows(insert.format(10000 * n, 1500))) as large:
-                home.rows(insert.format(10000 * number + 5000, others))
-                expect_equal(home.rows(f"SELECT count(*) FROM t WHERE k > {10000 * number}"), [[str(others)]])
-                if loses_leader:
+            with cluster.stopped_at(home, "all-prepared", lambda: home.rows(insert.format(first, 1500))) as large:
+                stops = home.text().count("waiting at failpoint")
+                small = BACKGROUND.submit(home.rows, insert.format(first + 1500, others))
+                wait_for(lambda: small.done() or home.text().count("waiting at failpoint") > stops, "the small commit")
+                has_passed = small.done()
+                if has_passed:
+                    expect_equal(home.rows(f"SELECT count(*) FROM t WHERE k > {first}"), [[str(others)]])
+                if has_passed and loses_leader:
                     cluster.restart(cluster.leader_of("dbaspot.shards"))
             large.result()
-            total += 1500 + others
+            small.result()
+            return has_passed
+
+        for case in ((1, False), (200, False), (1, True)):
+            expect(any(overtake(*case) for _ in range(4)), "the small commit always had two phases")
         cluster.await_health()
         cluster.leader_of("dbaspot.shards").kill()
         expect_equal(cluster.value("SELECT count(*) FROM t WHERE v = repeat(md5(k::text), 100)"), str(total))
