@@ -25,14 +25,14 @@ class Parts(unittest.TestCase):
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def attempt(self, commit):
+    def attempt(self, commit, jobs=1):
         """The part "bad" fails until the file "mended" exists. Returns the parts that ran, and how many are missing."""
         tests = [run_tests.Test({"name": "good", "command": ["true"]}),
                  run_tests.Test({"name": "bad", "command": ["test", "-e", str(self.directory / "mended")]})]
         report, record = run_tests.Report(verbose=False), parts.Record(self.directory / "parts.json", commit)
         with (mock.patch.object(run_tests, "list_tests", return_value=tests), mock.patch.object(parts.subprocess, "run"),
               contextlib.redirect_stdout(io.StringIO())):
-            missing = parts.run_group(parts.Group("soak", "tsan", ()), record, "", report)
+            missing = parts.run_group(parts.Group("soak", "tsan", ()), record, "", report, jobs)
         return [name.split("/")[-1] for name in report.seconds], missing
 
     def test_only_what_is_missing_runs_again(self):
@@ -41,6 +41,17 @@ class Parts(unittest.TestCase):
         self.assertEqual(self.attempt("a"), (["bad"], 0))
         self.assertEqual(self.attempt("a"), ([], 0))
         self.assertEqual(self.attempt("b"), (["good", "bad"], 0))
+
+    def test_a_new_commit_begins_with_what_has_waited_longest(self):
+        self.attempt("a")
+        (self.directory / "mended").touch()
+        self.assertEqual(self.attempt("b"), (["bad", "good"], 0))
+        self.assertEqual(self.attempt("c"), (["bad", "good"], 0))
+
+    def test_parts_that_run_together_are_recorded(self):
+        ran, missing = self.attempt("a", jobs=2)
+        self.assertEqual((sorted(ran), missing), (["bad", "good"], 1))
+        self.assertEqual(self.attempt("a", jobs=2), (["bad"], 1))
 
     def test_a_changed_work_tree_records_nothing(self):
         for _ in range(2):
