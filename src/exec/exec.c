@@ -11,6 +11,7 @@
 #include "exec/trigger/trigger.h"
 #include "os/clock.h"
 #include "sql/plan/traits.h"
+#include "txn/delegated.h"
 #include "txn/frame.h"
 #include "txn/rows/row_lock.h"
 #include "txn/undo.h"
@@ -222,7 +223,7 @@ done:
 }
 
 /* Fires the BEFORE STATEMENT triggers, then runs the plan as a nested statement, so that a newer
- * row restarts only the plan. */
+ * row restarts only the plan. A follower restarts it all, since only that retracts notices. */
 static Status run_after_triggers(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
                                  const ExecEnv *env, const ExecSink *sink, uint64_t *rows_affected)
 {
@@ -241,11 +242,15 @@ static Status run_after_triggers(Ctx *ctx, Scope *scope, const PlannedStatement 
     if (before.targets == NULL)
         return run_plan(ctx, scope, statement, env, sink, rows_affected);
     txn_frame_push(env->txn, &frame);
+    bool is_delegated = txn_runs_delegated_routines(env->txn);
+    DelegatedStatement rest = {.runs_routines = true, .is_nested = true, .continues = true};
     st = STATUS_RETRY;
-    for (uint32_t i = 0; st == STATUS_RETRY && i < NESTED_ATTEMPTS_MAX; i++) {
+    for (uint32_t i = 0; st == STATUS_RETRY && i < (is_delegated ? 1 : NESTED_ATTEMPTS_MAX); i++) {
         error_clear(ctx);
         trigger_queue_rewind(env->triggers, &before);
         st = txn_statement_begin(ctx, env->txn, false, &nested.snapshot);
+        if (st == OK && is_delegated)
+            st = txn_begin_delegated_statement(ctx, env->txn, &rest);
         if (st == OK)
             st = run_plan(ctx, scope, statement, &nested, sink, rows_affected);
         txn_statement_finish(env->txn, st);

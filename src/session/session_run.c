@@ -440,7 +440,7 @@ static Status execute_once(Session *session, Run *run)
                    : run_pipelines(session, run, snapshot, &exec_sink);
     file_wait.is_committed = outer_wait;
     if (session->routing.context.enabled)
-        st = delegation_end(session, st);
+        st = delegation_end(session, txn_take_retry(&session->ctx, session->txn, st));
     if (st == STATUS_RETRY && run->rows_sent)
         st = session_cannot_run_again(session);
     if ((st == STATUS_TO_POOL || st == STATUS_LOCK_WAIT) && run->rows_sent) {

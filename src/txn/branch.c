@@ -51,7 +51,7 @@ void txn_branch_skip_to(Txn *txn, WriteMark mark)
     writeset_skip_to(txn->writes, mark);
 }
 
-Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict)
+static Status apply_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict)
 {
     *flag = false;
     *verdict = TXN_GRANTED;
@@ -83,6 +83,23 @@ Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
                             verdict);
     }
     return error_raise(ctx, E_PROTOCOL_VIOLATION, "unknown row operation %d", (int)op->kind);
+}
+
+/* A row that turns out to be deleted is unlocked again. A fetch does that itself, once it has read
+   the key under the lock. */
+Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict)
+{
+    Status st = apply_row(ctx, txn, op, flag, verdict);
+    KeyPlace at = {op->relation, op->key};
+    bool is_live = true;
+    Timestamp newest;
+
+    if (st == OK && *verdict == TXN_RETRY && op->kind < ROW_OP_FETCH)
+        st = storage_newest(ctx, txn->manager->storage, at.relation, at.key, &newest, &is_live);
+    /* A waiter has the plain mode and the written one. */
+    for (int i = 0; st == OK && !is_live && i < 2; i++)
+        txn_unlock_key(txn, &at, UINT8_MAX);
+    return st;
 }
 
 static uint8_t lock_mode_of(const RowOp *op)

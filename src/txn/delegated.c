@@ -228,6 +228,7 @@ bool txn_offers_route(const Txn *txn)
 Status txn_move(Ctx *ctx, Txn *txn, uint32_t node)
 {
     txn->remote.move_target = node;
+    txn->remote.may_retry_instead = false;
     error_raise(ctx, STATUS_MOVE,
                 "could not serialize access because the transaction cannot move to another node");
     error_hint(ctx, "The transaction might succeed if retried.");
@@ -237,6 +238,27 @@ Status txn_move(Ctx *ctx, Txn *txn, uint32_t node)
 uint32_t txn_move_target(const Txn *txn)
 {
     return txn->remote.move_target;
+}
+
+Status txn_ask_for_retry(Ctx *ctx, Txn *txn)
+{
+    Status st = txn_move(ctx, txn, 0);
+
+    txn->remote.may_retry_instead = true;
+    return st;
+}
+
+Status txn_take_retry(Ctx *ctx, Txn *txn, Status st)
+{
+    if (LIKELY(st != STATUS_MOVE) || !txn->remote.may_retry_instead)
+        return st;
+    error_clear(ctx);
+    return STATUS_RETRY;
+}
+
+bool txn_waits_in_place(const Txn *txn)
+{
+    return txn->waits_in_place > 0;
 }
 
 void txn_start_over(Txn *txn)
@@ -335,6 +357,11 @@ void txn_end_delegated_statement(Txn *txn)
 bool txn_runs_delegated_routines(const Txn *txn)
 {
     return txn->remote.runs_routines;
+}
+
+bool txn_can_advance_snapshot(const Txn *txn)
+{
+    return !txn->remote.is_delegated || txn->remote.runs_routines;
 }
 
 void txn_stamp_delegated(Txn *txn, Snapshot *snapshot)

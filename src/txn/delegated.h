@@ -47,6 +47,8 @@ typedef struct DelegatedStatement {
     /* It has several snapshots, so each gets its timestamp when it is taken. */
     bool runs_routines;
     bool is_nested;
+    bool inherits;  /* it reads at the snapshot of a statement that encloses it */
+    bool continues; /* it is the rest of that statement, whose retries are its own */
     bool is_final; /* it cannot run again or move once it has begun, and has its table locks by then
                     */
 } DelegatedStatement;
@@ -127,6 +129,8 @@ Status txn_exact_consequence_begin(Ctx *ctx, Txn *txn, bool newest, Snapshot *ou
 void txn_end_delegated_statement(Txn *txn);
 /* Between those calls for a statement that runs routines. */
 bool txn_runs_delegated_routines(const Txn *txn);
+/* False for a follower's statement that has only one timestamp. */
+bool txn_can_advance_snapshot(const Txn *txn);
 Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t cache, int64_t *out);
 /* Whether this node gets the values of that sequence in blocks, although it has no CACHE. */
 bool txn_borrows_sequence(Txn *txn, uint32_t sequence);
@@ -139,6 +143,13 @@ bool txn_offers_route(const Txn *txn);
 /* Raises STATUS_MOVE. `node` 0: the leader. */
 Status txn_move(Ctx *ctx, Txn *txn, uint32_t node);
 uint32_t txn_move_target(const Txn *txn);
+/* Raises a STATUS_MOVE that the nearest enclosing statement with a snapshot of its own may turn
+   into STATUS_RETRY, with the second function. If none does, the transaction moves to the leader.
+ */
+Status txn_ask_for_retry(Ctx *ctx, Txn *txn);
+Status txn_take_retry(Ctx *ctx, Txn *txn, Status st);
+/* Whether a running statement goes on with its snapshot after a lock wait. */
+bool txn_waits_in_place(const Txn *txn);
 /* Makes it untouched again, but for the values that its undone statement has drawn. */
 void txn_start_over(Txn *txn);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps the drawn values in their order, and hands them out again while a new attempt asks for the
-// same sequences. Only the outermost statement starts over here. See drawn.h.
+// same sequences. See drawn.h.
 #include "txn/drawn.h"
 
 #include "base/memory.h"
@@ -60,6 +60,16 @@ void txn_note_drawn(Txn *txn, uint32_t sequence, int64_t value)
 uint32_t txn_drawn_count(const Txn *txn)
 {
     return txn->drawn.next;
+}
+
+void txn_rewind_drawn(Txn *txn, uint32_t count)
+{
+    txn->drawn.next = MIN(txn->drawn.next, count);
+}
+
+void txn_drop_undrawn(Txn *txn)
+{
+    txn->drawn.count = txn->drawn.next;
 }
 
 void txn_export_drawn(const Txn *txn, StrBuf *out)

@@ -32,6 +32,10 @@ bool txn_redraw(Txn *txn, uint32_t sequence, int64_t *out);
 void txn_note_drawn(Txn *txn, uint32_t sequence, int64_t value);
 
 uint32_t txn_drawn_count(const Txn *txn);
+/* For a nested statement that runs again: `count` is from before it. Once it has ended, the values
+   that it did not draw again are dropped. */
+void txn_rewind_drawn(Txn *txn, uint32_t count);
+void txn_drop_undrawn(Txn *txn);
 /* Those of an undone statement, which runs again on another node. */
 void txn_export_drawn(const Txn *txn, StrBuf *out);
 void txn_import_drawn(Txn *txn, ByteReader *reader);

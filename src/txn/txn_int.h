@@ -46,6 +46,7 @@ typedef struct RemoteState {
     DurableWaiter *waiter; /* see txn_offer_waiter */
     Timestamp arrived_ts;  /* of the one snapshot that it has brought along; 0: none */
     uint32_t move_target;
+    bool may_retry_instead;       /* of that move */
     CatalogChange catalog_change; /* the greatest so far; savepoints do not lower it */
     uint32_t database;
     uint32_t defined_database; /* of all the definitions that it has changed; 0: no single one */

@@ -87,9 +87,11 @@ class ShardedServer:
 
     poll_seconds = 0.01
 
-    def __init__(self, program, *flags):
+    def __init__(self, program, *flags, on_follower="follower" in SHARDING):
         self.cluster = ShardedCluster(program, flags=(*STEADY, *SHARD_ALL, *flags)).__enter__()
-        node = self.cluster.roles()[1] if "follower" in SHARDING else self.cluster.leader()
+        node = self.cluster.roles()[1] if on_follower else self.cluster.leader()
+        for each in self.cluster.nodes if on_follower else ():
+            (each.disk / "eager-leases").touch()  # otherwise the leader runs what comes just after DDL
         self.address, self.url, self.process, self.text = node.address, node.url, node.process, node.text
 
     def clean(self):

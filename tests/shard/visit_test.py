@@ -367,6 +367,18 @@ def test_copy_stays_unless_it_may_need_the_leader(server):
         expect_equal(client.rows("SELECT count(*), (SELECT count(*) FROM child), (TABLE at_home) FROM loaded"), [["4916", "0", "1"]])
 
 
+def test_a_stable_function_stays_when_its_set_is_ahead(server):
+    """Another set commits between the statement's snapshot and the function's read."""
+    table = Table(server, "overtaken")
+    table.nodes[table.home].rows(f"""CREATE FUNCTION late_read() RETURNS int STABLE LANGUAGE plpgsql AS
+        'BEGIN PERFORM pg_sleep(0.3); RETURN (SELECT v FROM overtaken {table.where(table.second)}); END'""")
+    with table.visit(table.first, table.first) as client, table.nodes[table.second].connect() as writer:
+        answer = BACKGROUND.submit(client.rows, "SELECT late_read() = late_read(), dbaspot_cluster_node()")
+        while not answer.done():
+            writer.rows(table.touch(table.second))
+        expect_equal(answer.result(), [["t", table.first]])
+
+
 def test_copy_with_routines_stays_until_they_need_the_leader(server):
     table = Table(server, "stamped")
     table.nodes[table.home].rows("""CREATE TABLE lines (k int PRIMARY KEY, t text, n serial, node int) WITH (shards = 3);

@@ -375,7 +375,7 @@ static Status insert_row(Conflict *self, const Batch *row, uint64_t *written)
     Status st = take_turn(self, row, written);
     TxnNewerRow newer;
 
-    while (st == STATUS_RETRY && self->is_stale && !txn_is_delegated(txn)) {
+    while (st == STATUS_RETRY && self->is_stale && txn_can_advance_snapshot(txn)) {
         txn_newer_row_begin(txn, &newer);
         st = ctx_check_cancel(self->writer->worker->ctx);
         if (st == OK)

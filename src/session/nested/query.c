@@ -21,6 +21,7 @@
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/validity.h"
+#include "txn/drawn.h"
 #include "txn/undo.h"
 
 #define STACK_PARAMS_MAX 8
@@ -581,6 +582,8 @@ static Status attempt(Execution *e, NestedResult *result)
         st = delegation_begin_nested(session, &plan->statement);
     if (st == OK)
         st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
+    if (has_shards && !frame->inherits)
+        st = txn_take_retry(&session->ctx, session->txn, st);
     if (has_shards)
         st = delegation_end(session, st);
     txn_statement_finish(session->txn, st);
@@ -592,15 +595,20 @@ static Status run_planned(Execution *e, NestedResult *result)
 {
     Session *session = e->session;
     size_t noticed = session->routing.notices.len;
+    uint32_t drawn = txn_drawn_count(session->txn), retries = 0;
     Status st;
 
     while ((st = attempt(e, result)) == STATUS_RETRY || st == STATUS_LOCK_WAIT) {
+        retries++;
+        txn_rewind_drawn(session->txn, drawn);
         session->routing.notices.len = noticed;
         error_clear(&session->ctx);
         TRY(st == STATUS_RETRY ? ctx_check_cancel(&session->ctx)
                                : session->nested.waiter.wait(session, &session->ctx));
     }
 done:
+    if (retries)
+        txn_drop_undrawn(session->txn);
     return st;
 }
 

@@ -296,8 +296,12 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
         (plan->database_version.definitions != session->routing.admitted_version &&
          !delegation_suits_plan(session, plan)))
         return move_to_leader(session, &session->ctx);
+    /* A recheck needs further snapshots, as routines do. */
+    bool rechecks = plan->waits_in_place && session->isolation == ISOLATION_READ_COMMITTED &&
+                    !expected_row(plan).kind && plan_traits(plan->plan).has_recheck;
     return begin_statement(session, run->scope, plan,
-                           (DelegatedStatement){.can_retry = delegation_holds_rows(session, plan)});
+                           (DelegatedStatement){.can_retry = delegation_holds_rows(session, plan),
+                                                .runs_routines = rechecks});
 }
 
 Status delegation_enter_unplanned(Session *session)
@@ -461,9 +465,9 @@ Status delegation_begin_nested(Session *session, const PlannedStatement *plan)
     describe(session, plan);
     if (!session_coordinates(session))
         return OK;
-    return txn_begin_delegated_statement(
-        &session->ctx, session->txn,
-        &(DelegatedStatement){.runs_routines = true, .is_nested = true});
+    DelegatedStatement statement = {
+        .runs_routines = true, .is_nested = true, .inherits = session->nested.frame->inherits};
+    return txn_begin_delegated_statement(&session->ctx, session->txn, &statement);
 }
 
 Status delegation_end(Session *session, Status st)

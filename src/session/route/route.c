@@ -266,6 +266,8 @@ static bool coordinates_here(Session *session, const Routed *routed)
 {
     if (!routed->is_direct || !delegation_suits_session(session))
         return false;
+    if (UNLIKELY(settings_string(session->settings, SETTING_FAILPOINT_DIRECTORY).len))
+        (void)delegation_admits_call(session); /* a test may wait for the lease and its catalog */
     if (statement_is_planned(routed->ast->kind)
             ? !test_plan(session, routed, is_for_delegation, false)
             : !admits_unplanned(session, routed->ast))

@@ -116,6 +116,8 @@ Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set)
     if (!node || node == shard_home_view(service).self || service->is_down[set] ||
         !cluster_is_reachable(*service->home, node))
         return OK;
+    if (node == shard_home_view(service).leader && shard_failpoint_is_set(service, EAGER_LEASES))
+        return OK;
     return txn_move(ctx, self->txn, node);
 }
 

@@ -54,6 +54,7 @@ typedef struct Delegated {
     _Atomic Timestamp read_ts;
     bool is_fixed, is_exact; /* read_ts will not be raised; it needs no check in any set */
     bool was_behind;         /* the last attempt failed that check */
+    bool has_waited;         /* for a row, in any attempt of the outermost statement */
     /* Of a further snapshot that needs no check: the last one if the statement has several, and
        else the first of a constraint. 0: none. */
     Timestamp exact_ts;
@@ -116,6 +117,8 @@ static inline ByteReader *remote_reply(RemoteTxn *self, SetId set)
 /* delegate/read_time.c: before the requests of a read, for each, and after their exchange. */
 typedef enum ReadSpread { READ_ONE_SET, READ_SEVERAL_SETS, READ_UNCHECKED } ReadSpread;
 Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts);
+/* When a row's lock was not granted within one poll. May ask for a retry at an exact snapshot. */
+Status read_time_before_wait(Ctx *ctx, RemoteTxn *self, bool may_leave_queue);
 /* Before any other request that has a timestamp. */
 Status read_time_fix(Ctx *ctx, RemoteTxn *self);
 void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header);

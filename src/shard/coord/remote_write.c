@@ -75,7 +75,8 @@ static Status note_wait(Ctx *ctx, RemoteTxn *self, RemoteWait *wait, const RowsR
     if (self->coordinator->holder->reported_waits_count >= PROMPT_REPORTS_MAX)
         delay_ns = LATE_REPORT_NS;
     bool is_early = !self->delegated.has_reported_wait && asked_ns - since_ns < delay_ns;
-    return is_early ? OK : delegated_report_wait(ctx, self, wait->set, result);
+    Status st = read_time_before_wait(ctx, self, !is_early);
+    return is_early || st != OK ? st : delegated_report_wait(ctx, self, wait->set, result);
 }
 
 static Status take_result(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *result)

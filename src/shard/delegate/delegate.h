@@ -21,6 +21,9 @@
 #define RENEWAL_NS     (100 * SHARD_MS_NS)
 /* After a recall, so that a series of DDL statements needs only one. */
 #define PAUSE_NS       (30 * SHARD_MS_NS)
+/* With this failpoint there is no pause, a follower waits for its lease, and nothing is steered to
+   the leader. Otherwise that would run most statements of a test, which come just after DDL. */
+#define EAGER_LEASES   "eager-leases"
 /* How often a lease is ended to cover tables that have become free. */
 #define WIDEN_NS       (2000 * SHARD_MS_NS)
 
@@ -136,6 +139,7 @@ typedef struct Holder {
     Condition changed, committed, drawn, renewed;
     bool is_running, has_news;
     int64_t used_ns, suspended_until_ns;
+    int64_t eager_from_ns; /* after a wait for EAGER_LEASES was in vain */
     uint64_t term;
     Timestamp epoch, recalled_epoch;
     int64_t until_ns; /* boot time */

@@ -7,6 +7,7 @@
 #define RETRY_NS      (20 * SHARD_MS_NS)
 #define IDLE_NS       (60000 * SHARD_MS_NS)
 #define SUSPENSION_NS (5000 * SHARD_MS_NS)
+#define EAGER_NS      (500 * SHARD_MS_NS)
 
 Timestamp holder_now_locked(const Holder *self)
 {
@@ -137,6 +138,30 @@ static void holder_main(void *arg)
     call_close(&call);
 }
 
+static bool has_lease_locked(const Holder *self, Oid database)
+{
+    return held_leases_find(self, database) && holder_is_valid_locked(self);
+}
+
+/* For tests only, since it blocks an event loop. */
+static void await_lease_locked(Holder *self, Oid database)
+{
+    int64_t deadline_ns = self->used_ns + EAGER_NS;
+
+    while (!has_lease_locked(self, database)) {
+        if (clock_mono_ns() > deadline_ns) {
+            self->eager_from_ns = deadline_ns + EAGER_NS;
+            return;
+        }
+        self->has_news = true;
+        condition_signal(&self->changed);
+        mutex_unlock(&self->mutex);
+        cluster_request_barrier(*self->coordinator->service->home); /* applies without delay */
+        shard_sleep(2 * SHARD_MS_NS);
+        mutex_lock(&self->mutex);
+    }
+}
+
 bool holder_covers(void *coordinator, uint32_t database, uint32_t table)
 {
     Holder *self = ((Coordinator *)coordinator)->holder;
@@ -151,6 +176,9 @@ bool holder_covers(void *coordinator, uint32_t database, uint32_t table)
         ctx_free(&ctx);
     }
     held_leases_want(self, database, self->used_ns);
+    if (self->used_ns >= self->eager_from_ns &&
+        shard_failpoint_is_set(self->coordinator->service, EAGER_LEASES))
+        await_lease_locked(self, database);
     const HeldLease *lease = held_leases_find(self, database);
     bool is_valid = holder_is_valid_locked(self);
     bool covers =

@@ -338,9 +338,10 @@ void leases_end_due(Ctx *ctx, Grantor *self)
         mutex_unlock(&self->mutex);
         if (!grantor_recall(ctx, self, (Recall){lease->id, lease->database, lease->grantees}))
             return;
+        bool is_eager = shard_failpoint_is_set(self->coordinator->service, EAGER_LEASES);
         mutex_lock(&self->mutex);
         release_locked(lease);
-        lease->rests_until_ns = clock_mono_ns() + PAUSE_NS;
+        lease->rests_until_ns = is_eager ? 0 : clock_mono_ns() + PAUSE_NS;
         mutex_unlock(&self->mutex);
     }
     mutex_lock(&self->mutex);

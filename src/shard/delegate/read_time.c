@@ -7,12 +7,15 @@
 // a later set is ahead. Any other asks first: the leader, or its sets if they are nearer.
 // A statement that runs routines has several snapshots. Each takes this node's clock, which covers
 // the sets that the node leads. If another set is ahead, it is retried with the leader's clock.
+// So is a statement that is about to wait in place: by then, some set would be ahead.
 // A REPEATABLE READ transaction asks once: the set that has all rows of its database, or the
 // leader. So does each check or action of a constraint, for a snapshot of its own.
 #include "shard/delegate/delegate.h"
 
 /* A statement whose routines are retried more often moves to the leader, which never is behind. */
-#define BEHIND_MAX 8u
+#define BEHIND_MAX           8u
+/* Fewer, since the whole calling statement runs again. */
+#define INHERITED_BEHIND_MAX 3u
 
 static bool has_one_snapshot(const RemoteTxn *self)
 {
@@ -297,12 +300,19 @@ static Status begin_with_routines(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
         delegated->is_fixed = true;
         delegated->is_exact = false;
         delegated->behind_count = delegated->was_behind ? delegated->behind_count : 0;
+        delegated->was_behind |=
+            delegated->statement.relations_count && !delegated->statement.can_retry;
     }
-    if (delegated->was_behind) {
+    if (delegated->was_behind ||
+        (delegated->statement.continues && (delegated->has_waited || delegated->behind_count))) {
         call_begin(&delegated->call, CALL_CLOCK);
         TRY(ask_leader(ctx, self, ts));
         delegated->exact_ts = *ts;
         shard_raise(&self->coordinator->holder->floor_ts, *ts);
+    }
+    if (delegated->was_behind && !delegated->statement.is_nested) {
+        delegated->read_ts = *ts;
+        delegated->is_exact = true;
     }
     TRY(check_definitions(ctx, self));
 done:
@@ -327,6 +337,7 @@ Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedState
 
     TRY(remote_enter_briefly(ctx, self));
     self->delegated.statement = *statement;
+    self->delegated.has_waited &= statement->is_nested || self->delegated.was_behind;
     if (!has_several_snapshots(self) && !statement->is_nested)
         self->delegated.exact_ts = 0;
     if (has_one_snapshot(self))
@@ -343,11 +354,13 @@ done:
 static Status retry_behind(Ctx *ctx, RemoteTxn *self)
 {
     Delegated *delegated = &self->delegated;
+    bool inherits = delegated->statement.inherits;
 
-    if (has_several_snapshots(self) && ++delegated->behind_count > BEHIND_MAX)
+    if (has_several_snapshots(self) &&
+        ++delegated->behind_count > (inherits ? INHERITED_BEHIND_MAX : BEHIND_MAX))
         return txn_move(ctx, self->txn, 0);
     delegated->was_behind = true;
-    return STATUS_RETRY;
+    return inherits ? txn_ask_for_retry(ctx, self->txn) : STATUS_RETRY;
 }
 
 /* Otherwise `ts` stands for the statement's or the transaction's one snapshot. */
@@ -360,8 +373,25 @@ static bool is_own_snapshot(const RemoteTxn *self, Timestamp ts)
 
 static bool is_exact(const RemoteTxn *self, Timestamp ts)
 {
-    return has_several_snapshots(self) ? ts == self->delegated.exact_ts
-                                       : self->delegated.is_exact || is_own_snapshot(self, ts);
+    const Delegated *delegated = &self->delegated;
+
+    if (!has_several_snapshots(self))
+        return delegated->is_exact || is_own_snapshot(self, ts);
+    return ts == delegated->exact_ts || (delegated->is_exact && ts == delegated->read_ts);
+}
+
+Status read_time_before_wait(Ctx *ctx, RemoteTxn *self, bool may_leave_queue)
+{
+    Delegated *delegated = &self->delegated;
+    bool is_first = !delegated->has_waited;
+
+    delegated->has_waited = true;
+    if (!is_first || !may_leave_queue || has_one_snapshot(self) || !txn_waits_in_place(self->txn) ||
+        !(delegated->statement.can_retry || delegated->statement.is_nested) ||
+        is_exact(self, txn_profile(self->txn).snapshot->cluster_ts))
+        return OK;
+    delegated->was_behind = true;
+    return txn_ask_for_retry(ctx, self->txn);
 }
 
 Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts)

@@ -82,6 +82,7 @@ static void add_modification(Walk *walk, const ModifyPlan *modify)
     const TriggerSet *set = modify->triggers;
 
     walk->traits.removes_keys |= removes_keys(modify);
+    walk->traits.has_recheck |= modify->recheck || modify->conflict;
     for (uint32_t i = 0; set && i < set->triggers.count; i++) {
         if (set->triggers.data[i].when)
             expr_walk(set->triggers.data[i].when, add_node, walk);
@@ -100,6 +101,7 @@ static void add_plan(Walk *walk, const Plan *plan)
     traits->has_virtual_table |= plan->kind == PLAN_VIRTUAL;
     traits->is_recursive |= plan->kind == PLAN_RECURSIVE;
     traits->needs_session_thread |= plan->kind == PLAN_LOCK_ROWS;
+    traits->has_recheck |= plan->kind == PLAN_LOCK_ROWS && plan->lock_rows.recheck;
     traits->reads_cte |= plan->kind == PLAN_CTE_REF;
     if (plan->kind == PLAN_MODIFY)
         add_modification(walk, &plan->modify);

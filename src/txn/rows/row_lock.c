@@ -322,17 +322,14 @@ static Status lock_sharded(Ctx *ctx, Scope *scope, Txn *txn, const RowRequest *r
     Snapshot outer;
     Str row;
 
-    if (st != STATUS_RETRY || (txn->remote.is_delegated && !txn->remote.runs_routines))
+    if (st != STATUS_RETRY || !txn_can_advance_snapshot(txn))
         return st;
     const Snapshot *newest = txn_consequence_begin(txn, false, &outer);
-    st = lock_as_read(ctx, txn, request, out);
-    if (st == OK && *out == ROW_CURRENT) {
+    st = table_get(ctx, scope, newest, request->place.relation, request->place.key, &row, &found);
+    if (st == OK)
+        st = found ? lock_as_read(ctx, txn, request, out) : STATUS_RETRY;
+    if (st == OK && *out == ROW_CURRENT)
         *out = ROW_CHANGED;
-        st = table_get(ctx, scope, newest, request->place.relation, request->place.key, &row,
-                       &found);
-        if (st == OK && !found)
-            st = STATUS_RETRY;
-    }
     txn_consequence_end(txn, &outer);
     return st;
 }

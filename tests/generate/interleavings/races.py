@@ -17,6 +17,7 @@ import harness
 # isort: split
 import statements
 from connections import messages_of
+from sharded import ShardedServer
 from wire import Client, Server, error_of
 
 CLIENTS = "abcdef"
@@ -39,12 +40,16 @@ def row_types(c):
 class Races:
     name = "races"
 
+    @staticmethod
+    def add_arguments(parser):
+        parser.add_argument("--sharded", action="store_true", help="on sharded tables, through a follower")
+
     def __init__(self, options):
-        self.program = options.program
+        self.program, self.is_sharded = options.program, options.sharded
         self.start()
 
     def start(self):
-        self.server = Server(self.program)
+        self.server = ShardedServer(self.program, on_follower=True) if self.is_sharded else Server(self.program)
         with Client(self.server) as client:
             client.rows(statements.ONCE)
 

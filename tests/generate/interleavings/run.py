@@ -306,6 +306,10 @@ class Comparison:
         return None
 
 
+def choose_features(options):
+    return [feature for feature in statements.FEATURES if not options.features or feature.__name__ in options.features.split(",")]
+
+
 class Interleavings:
     name = "interleavings"
 
@@ -314,8 +318,7 @@ class Interleavings:
         parser.add_argument("--features", help="only these functions of statements.py, separated by commas")
 
     def __init__(self, options):
-        self.features = [feature for feature in statements.FEATURES
-                         if not options.features or feature.__name__ in options.features.split(",")]
+        self.features = choose_features(options)
         with contextlib.ExitStack() as stack:
             self.ours = Connections(stack.enter_context(Server(options.program)), NAMES, OUR_SETTINGS)
             stack.callback(self.ours.close)
