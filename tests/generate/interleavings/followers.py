@@ -18,6 +18,8 @@ from connections import Connections, outcome_of
 from run import NAMES, OUR_SETTINGS, SETUP, Interleavings, Step, choose_features, kind_of
 from sharded import ShardedServer
 
+# A follower that has held a notice for 0.2 s leaves the statement to the leader, so notices would make a case depend on timing.
+SETTINGS = f"{OUR_SETTINGS}; SET search_path = work, public; SET client_min_messages = warning"
 ENDING = [Step(name, text) for name in NAMES * 2 for text in ("COMMIT", "SELECT pg_advisory_unlock_all()")]
 ROUTINES = """
 CREATE FUNCTION stable_v(k int) RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT v FROM parent WHERE id = k); END';
@@ -72,7 +74,7 @@ class Followers(Interleavings):
             server = stack.enter_context(ShardedServer(options.program, on_follower=True))
             server.cluster.leader().rows(f"{statements.ONCE}; {ROUTINES}")
             for locally in "on", "off":
-                settings = f"{OUR_SETTINGS}; SET search_path = work, public; SET dbaspot.coordinate_locally = {locally}"
+                settings = f"{SETTINGS}; SET dbaspot.coordinate_locally = {locally}"
                 self.sides.append(stack.enter_context(contextlib.closing(Connections(server, NAMES, settings))))
             self.stack = stack.pop_all()
 
