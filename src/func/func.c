@@ -137,10 +137,13 @@ static void add(StrMap *map, const char *name, const void *row)
 
 static const FuncInfo *find_func(const char *name, const Oid *args, uint32_t count)
 {
-    for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++) {
-        if (strcmp(funcs[i].name, name) == 0 && funcs[i].args_count == count &&
-            memcmp(funcs[i].args, args, count * sizeof *args) == 0)
-            return &funcs[i];
+    const Overloads *named = strmap_get(tables.funcs, str_from(name));
+
+    for (uint32_t i = 0; named && i < named->rows.count; i++) {
+        const FuncInfo *info = named->rows.data[i];
+
+        if (info->args_count == count && memcmp(info->args, args, count * sizeof *args) == 0)
+            return info;
     }
     return NULL;
 }
