@@ -207,6 +207,7 @@ def test_a_large_commit_is_sent_ahead(program):
             cluster.add("--region", "data")
         cluster.settle(voters=1)
         home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, regions = 'data')")
+        home.rows("CREATE TABLE unsharded (k int)")
         total = 0
 
         def overtake(others, loses_leader):
@@ -215,6 +216,7 @@ def test_a_large_commit_is_sent_ahead(program):
             first, total = total, total + 1500 + others
             cluster.await_health()
             with cluster.stopped_at(home, "all-prepared", lambda: home.rows(insert.format(first, 1500))) as large:
+                home.rows("INSERT INTO unsharded VALUES (1)")  # after a pause in the home group's log, a commit has two phases
                 stops = home.text().count("waiting at failpoint")
                 small = BACKGROUND.submit(home.rows, insert.format(first + 1500, others))
                 wait_for(lambda: small.done() or home.text().count("waiting at failpoint") > stops, "the small commit")
