@@ -15,11 +15,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PIECE_BYTES     ((size_t)16 << 10) /* a record's most */
-/* RFC 8446, section 5.5, allows an AES-GCM key 2^24.5 full records. */
+#define PIECE_BYTES    ((size_t)16 << 10) /* a record's most */
+#define PSK_IDENTITY   "dbaspot cluster"
+#define PSK_ITERATIONS 20000u
+
+/* RFC 8446, section 5.5, allows an AES-GCM key 2^24.5 full records. Builds for tests replace keys
+   early, so that every kind of connection does it there. */
+#ifdef NDEBUG
 #define RECORDS_PER_KEY (UINT64_C(1) << 23)
-#define PSK_IDENTITY    "dbaspot cluster"
-#define PSK_ITERATIONS  20000u
+#else
+#define RECORDS_PER_KEY UINT64_C(500)
+#endif
 
 struct TlsContext {
     _Atomic uint32_t refs;
@@ -37,6 +43,7 @@ struct Tls {
     Str received;
     StrBuf *sealed;
     bool offers_postgresql;
+    bool is_open; /* the library is asked only after reads that may have changed it */
     uint64_t records_count, records_max; /* sent under the current key */
 };
 
@@ -447,6 +454,8 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
         if (got > 0)
             plain->len += (size_t)got;
     } while (got > 0 && !is_drained(tls));
+    if (got <= 0 || !was_open)
+        tls->is_open = SSL_is_init_finished(tls->ssl);
     /* A failed handshake also wants to read. */
     if (got <= 0 && !(tls_is_open(tls) && SSL_want_read(tls->ssl)) && !wants_more(tls, got))
         st = fail_connection(ctx, tls);
@@ -456,10 +465,11 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
     return st;
 }
 
-/* The peer changes its own key in the same way. TLS 1.2 has no key updates. */
-static void count_record(Tls *tls)
+/* A write must follow at once: until then, the library counts the connection as not established.
+   The peer changes its own key in the same way. TLS 1.2 has no key updates. */
+static void replace_worn_key(Tls *tls)
 {
-    if (++tls->records_count < tls->records_max || SSL_version(tls->ssl) < TLS1_3_VERSION)
+    if (tls->records_count < tls->records_max || SSL_version(tls->ssl) < TLS1_3_VERSION)
         return;
     if (SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
         tls->records_count = 0;
@@ -476,11 +486,12 @@ void tls_send(Tls *tls, Str plain, StrBuf *sealed)
     tls->sealed = sealed;
     while (plain.len) {
         int piece = (int)MIN(plain.len, PIECE_BYTES);
+        replace_worn_key(tls);
         int sent = SSL_write(tls->ssl, plain.ptr, piece);
         if (sent <= 0)
             break; /* the peer has ended the connection: nobody will read it */
         plain = (Str){plain.ptr + sent, plain.len - (size_t)sent};
-        count_record(tls);
+        tls->records_count++;
     }
     if (plain.len)
         forget_errors();
@@ -496,7 +507,7 @@ void tls_end(Tls *tls, StrBuf *sealed)
 
 bool tls_is_open(const Tls *tls)
 {
-    return SSL_is_init_finished(tls->ssl);
+    return tls->is_open;
 }
 
 const char *tls_version(const Tls *tls)

@@ -16,7 +16,7 @@ static void deliver(Tls *to, StrBuf *sent, StrBuf *plain, StrBuf *answer)
     strbuf_clear(sent);
 }
 
-static void keys_are_replaced_after_many_records(void **state UNUSED)
+static void check_key_updates(bool is_answered)
 {
     /* A record adds a header, a type and a tag (RFC 8446, section 5.2); a KeyUpdate has 5 bytes. */
     enum { OVERHEAD = 5 + 1 + 16, KEY_UPDATE = OVERHEAD + 5 };
@@ -35,10 +35,13 @@ static void keys_are_replaced_after_many_records(void **state UNUSED)
         tls_send(client, STR("a"), &up);
         assert_int_equal(up.len, 1 + OVERHEAD + (i > 0 && i % 3 == 0 ? KEY_UPDATE : 0));
         deliver(server, &up, &plain, &down);
+        assert_true(tls_is_open(client) && tls_is_open(server));
+        if (!is_answered)
+            continue;
         tls_send(server, STR("b"), &down);
         deliver(client, &down, &plain, &up);
     }
-    assert_string_equal(strbuf_c(&plain), "abababababababababab");
+    assert_string_equal(strbuf_c(&plain), is_answered ? "abababababababababab" : "aaaaaaaaaa");
     tls_free(client);
     tls_free(server);
     tls_context_unref(context);
@@ -47,10 +50,21 @@ static void keys_are_replaced_after_many_records(void **state UNUSED)
     strbuf_free(&plain);
 }
 
+static void keys_are_replaced_after_many_records(void **state UNUSED)
+{
+    check_key_updates(true);
+}
+
+static void keys_are_replaced_while_the_peer_is_silent(void **state UNUSED)
+{
+    check_key_updates(false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_replaced_after_many_records),
+        cmocka_unit_test(keys_are_replaced_while_the_peer_is_silent),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
