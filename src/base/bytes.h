@@ -29,7 +29,8 @@ static inline uint64_t bytes_take_uint(ByteReader *reader, size_t width)
     Str taken = bytes_take(reader, width);
     uint64_t value = 0;
 
-    memcpy(&value, taken.ptr, taken.len);
+    if (taken.len == width) /* a constant width becomes one load */
+        memcpy(&value, taken.ptr, width);
     return value;
 }
 
@@ -74,26 +75,9 @@ static inline void bytes_take_text(ByteReader *reader, char *out, size_t size)
         reader->bad = true;
 }
 
-static inline void bytes_put_u8(StrBuf *out, uint8_t value)
-{
-    strbuf_append(out, &value, sizeof value);
-}
-
-static inline void bytes_put_u32(StrBuf *out, uint32_t value)
-{
-    strbuf_append(out, &value, sizeof value);
-}
-
-static inline void bytes_put_u64(StrBuf *out, uint64_t value)
-{
-    strbuf_append(out, &value, sizeof value);
-}
-
-static inline void bytes_put_str(StrBuf *out, Str value)
-{
-    ASSERT(value.len <= UINT32_MAX);
-    bytes_put_u32(out, (uint32_t)value.len);
-    strbuf_append_str(out, value);
-}
+void bytes_put_u8(StrBuf *out, uint8_t value);
+void bytes_put_u32(StrBuf *out, uint32_t value);
+void bytes_put_u64(StrBuf *out, uint64_t value);
+void bytes_put_str(StrBuf *out, Str value);
 
 #endif
