@@ -228,6 +228,8 @@ void inbound_accept(uv_stream_t *listener, int result);
 void inbound_adopt(Cluster *cluster, LinkSocket socket, Str hello);
 /* Those from one node; 0: all. */
 void inbound_close(Cluster *cluster, NodeId from);
+/* Acts on a frame of a peer; marks its payload as bad if it is malformed. */
+void inbound_dispatch(Cluster *cluster, Peer *from, Frame *frame);
 
 /* snapshot.c */
 void snapshot_serve(Cluster *cluster, LinkSocket socket, NodeId to);

@@ -77,11 +77,19 @@ static void needs_snapshot(void *arg, uint64_t id)
         peer->needs_snapshot = true;
 }
 
+static StrBuf *output_for(Cluster *cluster, const RaftMessage *message)
+{
+    NodeId to = (NodeId)message->to;
+
+    if (message->kind == RAFT_APPEND_RESPONSE)
+        return peers_answer_output(cluster, to);
+    return peers_output(cluster, to, message->kind == RAFT_APPEND ? LINK_APPEND : LINK_CONTROL);
+}
+
 static void send_message(void *arg, const RaftMessage *message)
 {
     Cluster *cluster = arg;
-    StrBuf *out = peers_output(cluster, (NodeId)message->to,
-                               message->kind == RAFT_APPEND ? LINK_APPEND : LINK_CONTROL);
+    StrBuf *out = output_for(cluster, message);
 
     if (!out || has_failed(cluster))
         return;

@@ -16,7 +16,10 @@ typedef struct Inbound {
 static void drop(Inbound *inbound)
 {
     Inbound **at = &inbound->cluster->inbound;
+    Peer *peer = peers_find(inbound->cluster, inbound->from);
 
+    if (peer && peer->appends_from == inbound->link)
+        peer->appends_from = NULL;
     while (*at != inbound)
         at = &(*at)->next;
     *at = inbound->next;
@@ -142,6 +145,8 @@ static void greet(Inbound *inbound, ByteReader *payload)
         reports_note_frame(cluster, peer);
         peer->is_absent = false;
         peer->digest = hello.digest;
+        if (hello.purpose == LINK_APPEND)
+            peer->appends_from = link;
         if (hello.purpose == LINK_CONTROL) { /* it may have restarted */
             peer->is_report_current = peer->is_deaf = false;
             if (!peer->links[LINK_CONTROL])
@@ -170,7 +175,7 @@ static void pass_on(Inbound *inbound, ByteReader payload)
     drop(inbound);
 }
 
-static void dispatch(Cluster *cluster, Peer *from, Frame *frame)
+void inbound_dispatch(Cluster *cluster, Peer *from, Frame *frame)
 {
     ByteReader *payload = &frame->payload;
     LogPoint base;
@@ -220,7 +225,7 @@ static Status on_received(Ctx *ctx, Link *link)
             break;
         Inbound *inbound = link->owner;
         if (inbound->from)
-            dispatch(cluster, peers_find(cluster, inbound->from), &frame);
+            inbound_dispatch(cluster, peers_find(cluster, inbound->from), &frame);
         else if (frame.version != FRAME_VERSION)
             refuse_version(inbound, &frame);
         else if (frame.kind == FRAME_HELLO)

@@ -147,7 +147,7 @@ static int channel_of(const Peer *peer, const Link *link)
     return peer->links[LINK_APPEND] == link ? LINK_APPEND : LINK_CONTROL;
 }
 
-static Status on_received(Ctx *ctx, Link *link)
+static Status take_welcome(Ctx *ctx, Link *link)
 {
     Status st = OK;
     Peer *peer = link->owner;
@@ -168,6 +168,27 @@ static Status on_received(Ctx *ctx, Link *link)
     if (channel_of(peer, link) == LINK_CONTROL) {
         reports_send(peer->cluster, peer);
         peers_dial(peer->cluster);
+    }
+done:
+    return st;
+}
+
+static Status on_received(Ctx *ctx, Link *link)
+{
+    Status st = OK;
+    Peer *peer = link->owner;
+    Frame frame;
+    bool found;
+
+    if (!peer->is_welcome[channel_of(peer, link)])
+        TRY(take_welcome(ctx, link));
+    while (!atomic_load(&peer->cluster->failed)) {
+        TRY(link_take_frame(ctx, link, &frame, &found));
+        if (!found)
+            break;
+        inbound_dispatch(peer->cluster, peer, &frame);
+        if (frame.payload.bad)
+            FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed answer of kind %d", (int)frame.kind);
     }
 done:
     return st;
@@ -224,6 +245,19 @@ StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel)
         return &peer->links[channel]->output;
     peer->lost_appends = peer->lost_appends || channel == LINK_APPEND;
     return NULL;
+}
+
+/* On the link of the appends, TCP's acknowledgements travel with the messages, which halves the
+   packets. The home group does without that, so that it notices links that are cut one way. */
+StrBuf *peers_answer_output(Cluster *cluster, NodeId id)
+{
+    StrBuf *control = peers_output(cluster, id, LINK_CONTROL);
+    Link *back = control ? peers_find(cluster, id)->appends_from : NULL;
+
+    if (!back || !cluster->home || cluster_protocol(cluster) < PROTOCOL_ANSWERS ||
+        link_unsent_bytes(back) >= UNSENT_BYTES_MAX)
+        return control;
+    return &back->output;
 }
 
 bool peers_can_lead(const Peer *peer)
@@ -336,5 +370,7 @@ void peers_flush(Cluster *cluster)
             link_flush(peer->links[LINK_CONTROL]);
         if (peer->links[LINK_APPEND] && !holds_appends(cluster, peer))
             link_flush(peer->links[LINK_APPEND]);
+        if (peer->appends_from)
+            link_flush(peer->appends_from);
     }
 }

@@ -14,6 +14,7 @@ typedef struct Peer {
     NodeId id; /* 0: the slot is free; changed under shared.mutex, as is `address` */
     char address[MEMBER_ADDRESS_BYTES];
     Link *links[PEER_CHANNELS]; /* outgoing */
+    Link *appends_from;         /* its incoming LINK_APPEND, which inbound.c owns */
     NodeId node;                /* its id in the home group; changed under shared.mutex too */
     bool is_welcome[PEER_CHANNELS];
     bool is_absent;          /* its address refuses connections, or answers as another node */
@@ -52,6 +53,8 @@ void peers_forget(Peer *peer);
 void peers_dial(Cluster *cluster);
 /* Where frames for the peer go; NULL: they would be lost. */
 StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel);
+/* The same for the answer to an append. */
+StrBuf *peers_answer_output(Cluster *cluster, NodeId id);
 /* It is connected and not stopping. NULL allowed. */
 bool peers_can_lead(const Peer *peer);
 /* Begins a FRAME_RAFT or FRAME_GOSSIP. */

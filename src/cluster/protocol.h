@@ -22,6 +22,7 @@ typedef enum Protocol {
     PROTOCOL_PORTALS,  /* portals of the wire protocol move, and so does a COPY that has begun */
     PROTOCOL_LITERALS, /* a prepared statement moves with the settings that its literals were read
                           by */
+    PROTOCOL_ANSWERS,  /* in a set, an append is answered on the link that has brought it */
     PROTOCOLS_END
 } Protocol;
 
