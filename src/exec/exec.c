@@ -243,7 +243,7 @@ static Status run_after_triggers(Ctx *ctx, Scope *scope, const PlannedStatement 
         return run_plan(ctx, scope, statement, env, sink, rows_affected);
     txn_frame_push(env->txn, &frame);
     bool is_delegated = txn_runs_delegated_routines(env->txn);
-    DelegatedStatement rest = {.runs_routines = true, .is_nested = true, .continues = true};
+    DelegatedStatement rest = {.nests_snapshots = true, .is_nested = true, .continues = true};
     st = STATUS_RETRY;
     for (uint32_t i = 0; st == STATUS_RETRY && i < (is_delegated ? 1 : NESTED_ATTEMPTS_MAX); i++) {
         error_clear(ctx);

@@ -316,7 +316,7 @@ Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid)
 Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement)
 {
     ASSERT(!statement->is_nested || txn->remote.runs_routines);
-    txn->remote.runs_routines = statement->runs_routines;
+    txn->remote.runs_routines = statement->nests_snapshots;
     return ops_of(txn->manager)
         ->begin_statement(ctx, txn_remote(txn), statement, &txn->snapshot.cluster_ts);
 }

@@ -44,8 +44,8 @@ typedef struct DelegatedStatement {
     const RelationId *relations; /* of its sharded tables */
     uint32_t relations_count;
     bool can_retry; /* any of its reads may return STATUS_RETRY */
-    /* It has several snapshots, so each gets its timestamp when it is taken. */
-    bool runs_routines;
+    /* For routines or rechecks. Each snapshot gets its timestamp when it is taken. */
+    bool nests_snapshots;
     bool is_nested;
     bool inherits;  /* it reads at the snapshot of a statement that encloses it */
     bool continues; /* it is the rest of that statement, whose retries are its own */

@@ -20,7 +20,7 @@ enum { EXPORTS_CURSOR = 1, EXPORTS_PORTAL = 2 /* since PROTOCOL_PORTALS */ };
 bool cursors_suit_plan(const PlannedStatement *plan)
 {
     return plan->reads_only && !plan->runs_routines && !plan_is_volatile(plan->plan) &&
-           !plan_traits(plan->plan).is_recursive;
+           !statement_traits(plan).is_recursive;
 }
 
 void cursors_make_portable(Portal *portal)

@@ -73,7 +73,7 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 {
     if (!plan->reads_only && tenancy_limits_storage(session)) /* the leader keeps the ledger */
         return false;
-    PlanTraits traits = plan_traits(plan->plan);
+    PlanTraits traits = statement_traits(plan);
     bool suits = !plan->reads_outside && !traits.has_virtual_table && !traits.has_placed_builtin;
     for (uint32_t i = 0; suits && i < plan->tables_count; i++) {
         const Table *table = find_table(session->catalog, plan->tables[i]);
@@ -91,7 +91,7 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 bool delegation_suits_cursors(const Session *session, const PlannedStatement *plan)
 {
     return plan->reads_only || !route_has_named_portals(session) ||
-           !plan_traits(plan->plan).removes_keys;
+           !statement_traits(plan).removes_keys;
 }
 
 bool delegation_suits_session(const Session *session)
@@ -280,7 +280,7 @@ static Status begin_statement(Session *session, Scope *scope, const PlannedState
     }
     statement.relations = relations.data;
     statement.relations_count = relations.count;
-    statement.runs_routines |= plan->runs_routines;
+    statement.nests_snapshots |= plan->runs_routines;
     return txn_begin_delegated_statement(&session->ctx, session->txn, &statement);
 }
 
@@ -296,12 +296,11 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
         (plan->database_version.definitions != session->routing.admitted_version &&
          !delegation_suits_plan(session, plan)))
         return move_to_leader(session, &session->ctx);
-    /* A recheck needs further snapshots, as routines do. */
     bool rechecks = plan->waits_in_place && session->isolation == ISOLATION_READ_COMMITTED &&
-                    !expected_row(plan).kind && plan_traits(plan->plan).has_recheck;
+                    !expected_row(plan).kind && statement_traits(plan).has_recheck;
     return begin_statement(session, run->scope, plan,
                            (DelegatedStatement){.can_retry = delegation_holds_rows(session, plan),
-                                                .runs_routines = rechecks});
+                                                .nests_snapshots = rechecks});
 }
 
 Status delegation_enter_unplanned(Session *session)
@@ -321,7 +320,7 @@ Status delegation_begin_call(Session *session)
     move_offer(session, &session->request.run, NULL);
     if (session_coordinates(session))
         TRY(txn_begin_delegated_statement(&session->ctx, session->txn,
-                                          &(DelegatedStatement){.runs_routines = true}));
+                                          &(DelegatedStatement){.nests_snapshots = true}));
 done:
     return st;
 }
@@ -401,7 +400,7 @@ Status delegation_begin_copy(Session *session, const PlannedStatement *plan, con
     session_settle_sequences(session, OK);
     Status st =
         begin_statement(session, session->request.scope, plan,
-                        (DelegatedStatement){.runs_routines = may_move, .is_final = !may_move});
+                        (DelegatedStatement){.nests_snapshots = may_move, .is_final = !may_move});
     session->routing.keeps_copied = may_move && st == OK;
     return st;
 }
@@ -466,7 +465,7 @@ Status delegation_begin_nested(Session *session, const PlannedStatement *plan)
     if (!session_coordinates(session))
         return OK;
     DelegatedStatement statement = {
-        .runs_routines = true, .is_nested = true, .inherits = session->nested.frame->inherits};
+        .nests_snapshots = true, .is_nested = true, .inherits = session->nested.frame->inherits};
     return txn_begin_delegated_statement(&session->ctx, session->txn, &statement);
 }
 

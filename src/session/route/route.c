@@ -123,12 +123,12 @@ static Need need_of(Session *session, Routed *routed)
 
 static bool plan_needs_leader(Session *session UNUSED, const PlannedStatement *plan)
 {
-    return !plan->reads_only || plan_traits(plan->plan).has_placement[ON_LEADER];
+    return !plan->reads_only || statement_traits(plan).has_placement[ON_LEADER];
 }
 
 static bool plan_needs_client_node(Session *session UNUSED, const PlannedStatement *plan)
 {
-    PlanTraits traits = plan_traits(plan->plan);
+    PlanTraits traits = statement_traits(plan);
 
     return traits.has_placement[ON_CLIENT_NODE] && !traits.has_table;
 }

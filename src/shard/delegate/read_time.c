@@ -24,7 +24,7 @@ static bool has_one_snapshot(const RemoteTxn *self)
 
 static bool has_several_snapshots(const RemoteTxn *self)
 {
-    return self->delegated.statement.runs_routines && !has_one_snapshot(self);
+    return self->delegated.statement.nests_snapshots && !has_one_snapshot(self);
 }
 
 /* Fails if a definition may have changed at or below a timestamp that was chosen before the call.
@@ -36,7 +36,7 @@ static Status check_definitions(Ctx *ctx, RemoteTxn *self)
     Status st = delegated_await_renewal(ctx, self);
     if (st != OK || delegated_is_current(self))
         return st;
-    return has_one_snapshot(self) || self->delegated.statement.runs_routines ||
+    return has_one_snapshot(self) || self->delegated.statement.nests_snapshots ||
                    self->delegated.statement.is_final
                ? txn_move(ctx, self->txn, 0)
                : STATUS_RETRY;
@@ -188,7 +188,7 @@ static Status check_vouched(Ctx *ctx, RemoteTxn *self)
 
     if (delegated->statement.is_final)
         return OK;
-    if (has_one_snapshot(self) || delegated->statement.runs_routines)
+    if (has_one_snapshot(self) || delegated->statement.nests_snapshots)
         return txn_move(ctx, self->txn, 0);
     return delegated->leader_ts && delegated->vouched_bytes == delegated->locks.len ? OK
                                                                                     : STATUS_RETRY;
@@ -324,7 +324,7 @@ static Status begin_repeatable(Ctx *ctx, RemoteTxn *self)
 {
     const DelegatedStatement *statement = &self->delegated.statement;
     bool may_wait =
-        txn_offers_route(self->txn) && (statement->relations_count || statement->runs_routines);
+        txn_offers_route(self->txn) && (statement->relations_count || statement->nests_snapshots);
 
     return self->delegated.is_fixed || may_wait ? check_definitions(ctx, self)
                                                 : read_time_fix(ctx, self);
@@ -343,7 +343,8 @@ Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedState
     if (has_one_snapshot(self))
         st = begin_repeatable(ctx, self);
     else
-        st = statement->runs_routines ? begin_with_routines(ctx, self, ts) : begin_plain(ctx, self);
+        st = statement->nests_snapshots ? begin_with_routines(ctx, self, ts)
+                                        : begin_plain(ctx, self);
     self->delegated.was_behind &= st == STATUS_TO_POOL;
 done:
     return remote_leave(self, st);

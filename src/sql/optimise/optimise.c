@@ -16,6 +16,7 @@
 #include "sql/plan/denied_call.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
+#include "sql/plan/traits.h"
 #include "sql/plan/validity.h"
 #include "sql/plan/verify.h"
 
@@ -514,6 +515,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
                           !paths_are_off(&o) && !env->planner.as_written &&
                           statement->plan->cost < CHEAP_COST_MAX && is_metered(statement->plan);
     statement->columns_next = o.column_next;
+    if (o.distributed || statement->runs_routines) /* the router asks at every run */
+        statement_keep_traits(scope, statement);
 done:
     return st;
 }

@@ -254,6 +254,7 @@ typedef struct PlannedStatement {
     bool reads_incremental; /* an incremental view is among its tables */
     bool uses_statistics;   /* others might give another plan */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
+    const struct PlanTraits *traits;     /* see statement_traits; may be NULL */
     uint64_t catalog_version;            /* in which it was made */
     DatabaseVersion database_version;    /* see validity.h */
     uint64_t joins_tried;                /* while it was planned */

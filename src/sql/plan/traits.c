@@ -125,3 +125,16 @@ PlanTraits expr_traits(Expr *expr)
     expr_walk(expr, add_node, &walk);
     return walk.traits;
 }
+
+PlanTraits statement_traits(const PlannedStatement *statement)
+{
+    return statement->traits ? *statement->traits : plan_traits(statement->plan);
+}
+
+void statement_keep_traits(Scope *scope, PlannedStatement *statement)
+{
+    PlanTraits *traits = scope_new(scope, PlanTraits);
+
+    *traits = plan_traits(statement->plan);
+    statement->traits = traits;
+}

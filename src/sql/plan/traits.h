@@ -22,5 +22,9 @@ typedef struct PlanTraits {
 /* Of the plan and its subqueries. */
 PlanTraits plan_traits(const Plan *plan);
 PlanTraits expr_traits(Expr *expr);
+/* The same as plan_traits, but without a walk after statement_keep_traits. */
+PlanTraits statement_traits(const PlannedStatement *statement);
+/* REQUIRES: the plan does not change any more. */
+void statement_keep_traits(Scope *scope, PlannedStatement *statement);
 
 #endif
