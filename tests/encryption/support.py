@@ -1,15 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the encryption tests share: a recording proxy, a search for secrets, and a reader of keyrings."""
+"""What the encryption tests share: a search for secrets, and a reader of keyrings."""
 
 import base64
-import contextlib
 import os
-import select
-import socket
 import struct
 import subprocess
 import sys
-import threading
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -19,8 +15,9 @@ sys.dont_write_bytecode = True
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from fixture import Client, Cluster, Workload, archived, case, expect, kill, sql, url, value, wait_for, wire
+from recorder import Recorder
 
-__all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
+__all__ = ["Client", "Cluster", "Recorder", "Workload", "archived", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
 
 
 def key_file(path):
@@ -72,45 +69,3 @@ def data_keys(root, master_file):
     """The plain keys of all keyrings below a directory."""
     master = bytes.fromhex(master_file.read_text())
     return {unwrap(master, wrapped) for path in wire.list_files(root) if path.name == "key" for wrapped in wrapped_keys(path)}
-
-
-class Recorder:
-    """A TCP proxy on loopback that keeps what passes through it. While `is_down` it closes all connections."""
-
-    def __init__(self, target, host="127.0.0.1"):
-        self.target = target
-        self.listener = socket.create_server((host, 0))
-        self.address = self.listener.getsockname()
-        self.port = self.address[1]
-        self.is_down = False
-        self.recorded = []
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self._relay, args=(self.listener.accept()[0],), daemon=True).start()
-
-    def _relay(self, near):
-        with contextlib.suppress(OSError), near, socket.create_connection(self.target) as far:
-            routes = {near: (far, bytearray()), far: (near, bytearray())}
-            for end, (_, record) in routes.items():
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                self.recorded.append(record)
-            while not self.is_down:
-                for source in select.select(list(routes), [], [])[0]:
-                    data = source.recv(1 << 16)
-                    if not data:
-                        return
-                    routes[source][1].extend(data)
-                    routes[source][0].sendall(data)
-
-    def streams(self):
-        return {f"stream {at} to {self.target}": bytes(record) for at, record in enumerate(self.recorded)}
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()

@@ -13,6 +13,9 @@ import threading
 
 from sharded import BACKGROUND, STEADY, TESTS, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
+# isort: split
+from recorder import Recorder
+
 ACCOUNTS = """CREATE TABLE account (k int PRIMARY KEY, balance int, mail text UNIQUE) WITH (shards = 3);
               INSERT INTO account SELECT g, 100, 'mail ' || g FROM generate_series(1, 200) g;
               CREATE TABLE home (n int); INSERT INTO home VALUES (0)"""
@@ -93,6 +96,23 @@ def test_a_standby_follows_changes_moves_and_failovers(program):
         expect_equal(standby.rows("SELECT k FROM account WHERE mail = 'mail 7'; SELECT count(*) FROM loaded WHERE k = 7"), [["7"], ["1"]])
         standby.stop()
         expect_equal(cluster.run("check", standby.data).returncode, 0)
+
+
+def test_a_standby_on_a_slow_link_gets_past_a_move(program):
+    """The standby discards what a move copies, and sending that takes longer than one of its requests."""
+    with ShardedCluster(program, size=1, flags=STEADY) as cluster:
+        leader = cluster.leader()
+        leader.rows(f"""CREATE TABLE document (k int PRIMARY KEY, a text) WITH (shards = 1);
+                        INSERT INTO document VALUES (1, repeat({LARGE.format('a')} || {LARGE.format('b')}, 100))""")
+        with Recorder(leader.address) as link:
+            standby = cluster.new(member=False).launch("--standby-of", f"postgresql://postgres@127.0.0.1:{link.port}/postgres").ready()
+            link.bytes_per_second = 8 << 20
+            leader.rows("ALTER TABLE document SET (shards = 2)")
+            cluster.await_shards("count(*) = 2")
+            leader.rows("INSERT INTO document VALUES (2, 'after the move')")
+            await_equal(leader, standby)
+            sent = len(link.recorded[-1]) / int(leader.rows("SELECT max(length(a)) FROM document")[0][0])
+            expect(sent < 2.1, f"the move logs the value twice, but it was sent {sent:.1f} times")
 
 
 def test_a_standby_from_before_the_shards_takes_over(program):

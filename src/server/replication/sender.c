@@ -375,6 +375,8 @@ static Status run_follow(Ctx *ctx, Sender *sender, const uint64_t *args)
     ShardService *shards = server_shards(sender->conn->loop->server);
     int64_t began_ns = clock_mono_ns();
     FeedProgress progress = {0};
+    /* A standby that could not apply the last answer yet must get a longer one. */
+    Timestamp sent_ts = sender->fed_ts == TIMESTAMP_MAX ? 0 : sender->fed_ts;
 
     if (!shards)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
@@ -395,7 +397,9 @@ static Status run_follow(Ctx *ctx, Sender *sender, const uint64_t *args)
 
         sender->stream.has_caught_up |= is_current;
         TRY(send_records(ctx, sender, is_current));
-        if (clock_mono_ns() - began_ns >= (is_current || has_advanced ? STREAM_NS : TICK_WAIT_NS))
+        bool is_repeating = has_advanced && progress.ts <= sent_ts;
+        if (!is_repeating &&
+            clock_mono_ns() - began_ns >= (is_current || has_advanced ? STREAM_NS : TICK_WAIT_NS))
             break;
         if (!has_advanced)
             TRY(host_sleep_until(ctx, clock_mono_ns() + FEED_POLL_NS));

@@ -29,6 +29,7 @@ struct Feed {
     /* Of the step. */
     Coordinator *coordinator;
     Timestamp through_ts;
+    int64_t deadline_ns; /* 0: nothing is emitted yet */
     FeedEmit emit;
     void *arg;
 };
@@ -176,7 +177,8 @@ done:
     return st;
 }
 
-/* Emits the oldest commit that is left; *has_ended if there is none. */
+/* Emits the oldest commit that is left; *has_ended if there is none. A standby discards what a
+   move copies and would ask for it again, so only the home group's commits end a step early. */
 static Status emit_next(Ctx *ctx, Feed *self, Str ids, bool *has_ended)
 {
     Status st = OK;
@@ -194,12 +196,15 @@ static Status emit_next(Ctx *ctx, Feed *self, Str ids, bool *has_ended)
     *has_ended = ts > self->through_ts;
     if (*has_ended)
         goto done;
+    if (!self->deadline_ns) /* asking distant sets can take a whole step's time */
+        self->deadline_ns = clock_mono_ns() + STEP_NS;
     if (ts == home_ts) /* first, since it may bring the maps of the others' pieces */
         TRY(log_cursor_next(ctx, self->cursor, emit_from_home, self, &found));
     for (size_t i = 0; i < ids.len; i++)
         TRY(emit_from_set(ctx, self, &self->sets[(uint8_t)ids.ptr[i]], ts));
     TRY(self->emit(ctx, self->arg, FEED_COMMIT, &(StreamRecord){STREAM_COMMIT, ts, STR("")}));
     self->ts = ts;
+    *has_ended = ts == home_ts && clock_mono_ns() > self->deadline_ns;
 done:
     return st;
 }
@@ -207,9 +212,9 @@ done:
 static Status step(Ctx *ctx, Feed *self)
 {
     Status st = OK;
-    int64_t deadline_ns = clock_mono_ns() + STEP_NS;
     StrBuf ids = {0};
 
+    self->deadline_ns = 0;
     self->newest_ts = storage_durable_ts(self->home);
     self->through_ts = MAX(storage_synced_ts(self->home), self->ts);
     TRY(list_sets(ctx, self, &ids));
@@ -220,7 +225,6 @@ static Status step(Ctx *ctx, Feed *self)
     for (bool has_ended = false; !has_ended;) {
         TRY(ctx_check_cancel(ctx));
         TRY(emit_next(ctx, self, strbuf_str(&ids), &has_ended));
-        has_ended |= clock_mono_ns() > deadline_ns;
     }
 done:
     strbuf_free(&ids);
