@@ -212,7 +212,7 @@ Status launcher_start(Ctx *ctx, Gateway *self, Target *target)
 bool launcher_is_running_locked(Gateway *self, Target *target, bool *has_failed)
 {
     *has_failed = false;
-    if (target->pid == 0 || !subprocess_has_ended(target->pid, has_failed))
+    if (target->pid == 0 || !subprocess_has_ended(target->pid, target->is_stopping, has_failed))
         return target->pid != 0;
     target->pid = 0;
     target->is_stopping = false;

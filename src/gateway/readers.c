@@ -61,7 +61,7 @@ uint32_t readers_reap_locked(Gateway *gateway, Target *target, bool stops)
     for (uint32_t slot = 0; slot < GATEWAY_READERS_MAX; slot++) {
         Reader *reader = &target->readers.all[slot];
 
-        if (reader->pid && subprocess_has_ended(reader->pid, &has_failed)) {
+        if (reader->pid && subprocess_has_ended(reader->pid, reader->is_stopping, &has_failed)) {
             reader->pid = 0;
             reader->is_ready = false;
             reader->has_ended = true;

@@ -132,12 +132,13 @@ Status subprocess_start_self(Ctx *ctx, const char *const *arguments, int *pid)
                  : OK;
 }
 
-bool subprocess_has_ended(int pid, bool *has_failed)
+bool subprocess_has_ended(int pid, bool was_stopped, bool *has_failed)
 {
     int status = 0;
     bool has_ended = waitpid(pid, &status, WNOHANG) != 0;
 
-    *has_failed = status != 0;
+    *has_failed =
+        status != 0 && !(was_stopped && WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM);
     return has_ended;
 }
 

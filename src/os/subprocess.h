@@ -15,8 +15,9 @@ Status subprocess_run(Ctx *ctx, Scope *scope, const char *name, const char *comm
 /* Starts this program again, with these arguments, which end with NULL and include its name. It
    writes to our standard error. */
 Status subprocess_start_self(Ctx *ctx, const char *const *arguments, int *pid);
-/* False while it runs. Once it is true, the id must not be used again. */
-bool subprocess_has_ended(int pid, bool *has_failed);
+/* False while it runs. Once it is true, the id must not be used again. A process that was
+   stopped has not failed if the signal ended it, as it does one that is still starting. */
+bool subprocess_has_ended(int pid, bool was_stopped, bool *has_failed);
 /* Sends it SIGTERM. */
 void subprocess_stop(int pid);
 

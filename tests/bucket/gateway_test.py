@@ -352,6 +352,18 @@ def test_expiry_wakes_a_branch_that_nobody_has_opened(site):
 
 
 @case
+def test_a_server_that_is_stopped_while_it_starts_has_not_failed(site):
+    site.open("a").stop()
+    rules = site.root / "rules"
+    os.mkfifo(rules)  # the server waits to open it
+    gateway = Gateway(site, "g", "--wake-timeout", "3s", "--", "--hba-file", rules)
+    with contextlib.suppress(wire.Refused):
+        on(gateway, "main", "select 1")
+    gateway.stop()
+    expect("is asleep" in gateway.text() and "woke branch" not in gateway.text(), gateway.text())
+
+
+@case
 def test_a_branch_is_woken_for_the_expiry_of_its_own_time(site):
     server = site.open("a", "--retention-interval", "10ms")
     sql(server, "create table t (at timestamptz) with (expire_column = at, expire_after = '1 day')")
