@@ -110,7 +110,7 @@ static Copy copy_in(const Copies *self, const Catalog *catalog, const Table *tab
                                     quoted_name(self->scope, catalog, &table->object),
                                     catalog_by_oid(catalog, table->object.database)->name.ptr);
 
-    return (Copy){.place = {kind, name, detail}};
+    return (Copy){.place = {.kind = kind, .name = name, .detail = detail}};
 }
 
 /* A table that cannot be renewed now is reported, and does not keep the rest from being erased. */
