@@ -22,7 +22,7 @@ static char dir[] = "/tmp/dbaspot-paged-XXXXXX";
 static Ctx ctx;
 static CipherPaged *paged;
 static uint64_t *words, *model;
-static char *foreign;
+static char *volatile foreign; /* the signal handler reads it */
 
 static void on_foreign_fault(int number UNUSED, siginfo_t *info, void *context UNUSED)
 {
