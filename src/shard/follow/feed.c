@@ -177,8 +177,8 @@ done:
     return st;
 }
 
-/* Emits the oldest commit that is left; *has_ended if there is none. A standby discards what a
-   move copies and would ask for it again, so only the home group's commits end a step early. */
+/* Emits the oldest commit that is left. The step ends if there is none, or at a commit of the home
+   group after its deadline: a standby discards what a move copies, and would ask for it again. */
 static Status emit_next(Ctx *ctx, Feed *self, Str ids, bool *has_ended)
 {
     Status st = OK;
