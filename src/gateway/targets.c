@@ -99,6 +99,12 @@ done:
     return st;
 }
 
+static void stop_server_locked(Target *target)
+{
+    target->is_stopping = true;
+    subprocess_stop(target->pid);
+}
+
 /* True while the server that this gateway started is starting or stopping. */
 static bool try_own_server(Wake *self)
 {
@@ -109,7 +115,7 @@ static bool try_own_server(Wake *self)
     mutex_lock(&gateway->mutex);
     bool is_running = launcher_is_running_locked(gateway, target, &has_failed);
     if (is_running && target->group != self->branch.group) /* the branch has been reset */
-        subprocess_stop(target->pid);
+        stop_server_locked(target);
     if (!is_running)
         target->group = self->branch.group;
     mutex_unlock(&gateway->mutex);
@@ -362,10 +368,8 @@ uint32_t targets_reap(Gateway *gateway, bool stops)
 
         uint32_t readers_count = readers_reap_locked(gateway, target, stops || !is_running);
 
-        if (is_running && !target->is_waking && stops && !target->is_stopping && !readers_count) {
-            target->is_stopping = true;
-            subprocess_stop(target->pid);
-        }
+        if (is_running && !target->is_waking && stops && !target->is_stopping && !readers_count)
+            stop_server_locked(target);
         running_count += is_running + readers_count;
         if (is_running || readers_count || target->users ||
             (!stops && root_find(&gateway->root, target->name))) {
