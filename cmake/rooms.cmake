@@ -66,7 +66,8 @@ function(dbaspot_add_planted_test folder count)
   foreach(part RANGE ${count})
     add_test(NAME "${folder}/planted/${part}" COMMAND tests/${folder}/planted_test.py --part ${part}/${count}
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("${folder}/planted/${part}" PROPERTIES LABELS "soak;search" TIMEOUT 1200)
+    # All parts share one copy of the sources, so two at once would find each other's bugs.
+    set_tests_properties("${folder}/planted/${part}" PROPERTIES LABELS "soak;search" TIMEOUT 1200 RUN_SERIAL TRUE)
   endforeach()
 endfunction()
 
