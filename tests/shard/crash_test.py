@@ -10,7 +10,7 @@ import os
 import shutil
 import time
 
-from sharded import BACKGROUND, STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
+from sharded import BACKGROUND, MOVE_STEPS, STEADY, ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
 COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
 ANCHOR = 0
@@ -34,7 +34,6 @@ ANCHORED_STEPS = (("commit-logged", ANCHOR, ANCHOR, True), ("all-prepared", FOLL
                   ("decision-received", FOLLOWER, FOLLOWER, True), ("decision-received", FOLLOWER, ANCHOR, True),
                   ("commit-logged", ANCHOR, FOLLOWER, True), ("commit-logged", ANCHOR, PARTICIPANT, True),
                   ("all-prepared", FOLLOWER, ANCHOR, False), ("prepare-logged", PARTICIPANT, PARTICIPANT, False))
-MOVE_STEPS = ("move-recorded", "move-copied", "move-locked", "move-drained", "move-switched")
 
 
 def victims(turn):

@@ -14,6 +14,7 @@ from nodes import SHARD_ALL, SHARDING, STEADY, TESTS, UNREACHABLE, Cluster, Fail
 __all__ = ["TESTS", "Failed", "expect", "wait_for", "wire"]
 
 SMALL = ("--log-segment-size", "2MB", "--delta-generation-size", "4MB", "--cluster-timeout", "30s")
+MOVE_STEPS = ("move-recorded", "move-copied", "move-locked", "move-drained", "move-switched")  # failpoints
 BACKGROUND = concurrent.futures.ThreadPoolExecutor(8)
 
 

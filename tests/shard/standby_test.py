@@ -5,13 +5,14 @@
     tests/shard/standby_test.py PROGRAM [TEST...]"""
 
 import contextlib
+import functools
 import os
 import random
 import re
 import subprocess
 import threading
 
-from sharded import BACKGROUND, STEADY, TESTS, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+from sharded import BACKGROUND, MOVE_STEPS, STEADY, TESTS, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 # isort: split
 from recorder import Recorder
@@ -138,6 +139,43 @@ def test_a_standby_from_before_the_shards_takes_over(program):
             expect_equal(client.rows(f"INSERT INTO line VALUES ('new'); SELECT count(*) FROM line; {TOTAL}"), [["4"], ["20007"]])
             expect_error(client, "INSERT INTO account VALUES (0, 0, 'mail 1')", "23505")
         await_equal(standby, cascade)
+
+
+def test_a_standby_takes_over_at_each_step_of_a_move(program):
+    """The rows are then in two places, and must come out once."""
+    for step in MOVE_STEPS:
+        with ShardedCluster(program, size=1, flags=STEADY) as cluster:
+            leader = cluster.leader()
+            leader.rows(f"""CREATE TABLE t (k int PRIMARY KEY, u int UNIQUE, a text) WITH (shards = 1);
+                            INSERT INTO t SELECT k, k, CASE WHEN k < 9 THEN {LARGE.format('a')} END FROM generate_series(1, 50) k""")
+            standby = follow(cluster, leader)
+            wanted = contents(leader)
+            with cluster.stopped_at(leader, step, functools.partial(leader.rows, "ALTER TABLE t SET (shards = 2)")):
+                if step not in ("move-locked", "move-drained"):
+                    leader.rows(f"DELETE FROM t WHERE k < 3; UPDATE t SET u = -u; UPDATE t SET a = {LARGE.format('b')} WHERE k % 5 = 0")
+                    wanted = contents(leader)
+                expect_equal(standby.rows("SELECT pg_promote()"), [["t"]])
+                expect_equal((step, contents(standby)), (step, wanted))
+            with standby.connect() as client:
+                expect_error(client, "INSERT INTO t SELECT 0, u FROM t WHERE k = 7", "23505")
+                client.rows("DELETE FROM t WHERE k < 6; INSERT INTO t VALUES (0, 0); ALTER TABLE t ALTER u TYPE bigint")
+                expect_equal(client.rows("SELECT count(*), max(length(a)) FROM t"), [["46", "64000"]])
+            standby.stop()
+            expect_equal(cluster.run("check", standby.data).returncode, 0)
+
+
+def test_a_standby_follows_a_database_to_its_set_and_back(program):
+    with ShardedCluster(program, size=1, flags=STEADY) as cluster:
+        leader = cluster.leader()
+        leader.rows(f"""{ACCOUNTS.replace('WITH (shards = 3)', '')}; CREATE TABLE mark (n serial);
+                        CREATE TABLE document AS SELECT 0 n, {LARGE.format('a')} a""")
+        standby = follow(cluster, leader)
+        for placement, shards in (("auto", "4"), ("home", "0")):
+            with transfers(leader, standby):
+                leader.rows(f"ALTER DATABASE postgres SET dbaspot.placement = {placement}")
+                wait_for(lambda shards=shards: cluster.value("SELECT count(*) FROM dbaspot.shards") == shards, "the placement")
+                leader.rows("UPDATE document SET n = n + 1")
+            await_equal(leader, standby)
 
 
 def test_a_slot_keeps_the_logs_of_the_sets(program):
