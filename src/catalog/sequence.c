@@ -33,6 +33,7 @@ struct SequenceTable {
     Mutex mutex;
     U64Map *states;
     _Atomic uint32_t doomed_count;
+    _Atomic Timestamp written_ts; /* of the newest reservation */
 };
 
 void counters_open(CatalogManager *manager)
@@ -108,6 +109,8 @@ static Status write_rows(Ctx *ctx, CatalogManager *manager, const SequenceWrite 
     txn_statement_end(txn);
     st = txn_commit(ctx, txn, &durable_ts);
     txn = NULL;
+    if (st == OK)
+        manager->sequences->written_ts = durable_ts;
 done:
     if (txn)
         txn_abort(txn);
@@ -140,6 +143,11 @@ done:
     mutex_unlock(&manager->sequences->mutex);
     scope_close(scope);
     return st;
+}
+
+bool sequences_are_durable(const CatalogManager *manager)
+{
+    return manager->sequences->written_ts <= storage_durable_ts(manager->storage);
 }
 
 static Status state_of(Ctx *ctx, CatalogManager *manager, uint32_t id, int64_t start,

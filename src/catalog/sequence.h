@@ -17,6 +17,8 @@ Status sequence_set(Ctx *ctx, CatalogManager *manager, const Sequence *sequence,
 /* last_value and is_called, as the sequence's own row shows them. */
 Status sequence_state(Ctx *ctx, CatalogManager *manager, const Sequence *sequence, int64_t *value,
                       bool *is_called);
+/* While false, the next leader could repeat a value, so no other node may commit it. */
+bool sequences_are_durable(const CatalogManager *manager);
 /* Gives back what was written ahead, so that a clean stop leaves no gap; all in one commit. */
 Status sequences_release(Ctx *ctx, CatalogManager *manager);
 /* Forgets the cached state of a dropped or restarted sequence. */

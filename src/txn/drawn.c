@@ -72,6 +72,11 @@ void txn_drop_undrawn(Txn *txn)
     txn->drawn.count = txn->drawn.next;
 }
 
+void txn_forget_drawn(Txn *txn)
+{
+    drawn_forget(&txn->drawn);
+}
+
 void txn_export_drawn(const Txn *txn, StrBuf *out)
 {
     uint32_t count = txn->drawn.is_undone ? txn->drawn.count : 0;

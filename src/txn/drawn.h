@@ -36,6 +36,8 @@ uint32_t txn_drawn_count(const Txn *txn);
    that it did not draw again are dropped. */
 void txn_rewind_drawn(Txn *txn, uint32_t count);
 void txn_drop_undrawn(Txn *txn);
+/* The next attempt draws new values. */
+void txn_forget_drawn(Txn *txn);
 /* Those of an undone statement, which runs again on another node. */
 void txn_export_drawn(const Txn *txn, StrBuf *out);
 void txn_import_drawn(Txn *txn, ByteReader *reader);

@@ -5,18 +5,20 @@
     tests/cluster/cut_link_test.py PROGRAM [TEST...]"""
 
 import contextlib
+import itertools
 
 from nodes import UNREACHABLE, Cluster, command, enter_namespaces, expect, wait_for, wire
 
 FLAGS = ("--cluster-election-timeout", "1s", "--cluster-timeout", "5s", "--autovacuum=off", "--log-segment-size", "2MB")
+PATIENT = (*FLAGS, "--cluster-election-timeout", "3s", "--cluster-timeout", "60s")
 TABLES = ("CREATE TABLE plain (k int);"
           "CREATE TABLE t (k int PRIMARY KEY) WITH (shard_key = 'k', replicas = 1); INSERT INTO t SELECT generate_series(1, 100)")
 
 
 @contextlib.contextmanager
-def cut(a, b):
-    command("nft", "table ip cut { chain input { type filter hook input priority 0; "
-                   f"ip saddr {a.host} ip daddr {b.host} drop; ip saddr {b.host} ip daddr {a.host} drop; }}; }}")
+def cut(a, *others):
+    rules = "".join(f"ip saddr {a.host} ip daddr {b.host} drop; ip saddr {b.host} ip daddr {a.host} drop;" for b in others)
+    command("nft", f"table ip cut {{ chain input {{ type filter hook input priority 0; {rules} }}; }}")
     try:
         yield
     finally:
@@ -65,6 +67,41 @@ def test_without_such_a_voter_every_node_reports_it(program):
                 leader.rows("INSERT INTO plain VALUES (1)")
             wait_for(lambda: other.local("SELECT lag >= 30 FROM dbaspot.nodes WHERE is_local") == [["t"]], "the lag")
         cluster.await_health()
+
+
+def test_a_statement_that_starts_over_drops_an_unreplicated_sequence_value(program):
+    with Cluster(program, flags=PATIENT) as cluster:
+        leader, *others = cluster.roles()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, n serial)")
+        with leader.connect() as holder, leader.connect() as client:
+            holder.rows("BEGIN; INSERT INTO t VALUES (1, 0)")
+            with cut(leader, *others):
+                client.send(wire.query("INSERT INTO t VALUES (1)"))
+                wait_for(lambda: "no longer the leader" in leader.text(), "the end of its term")
+                wait_for(lambda: others[0].local("INSERT INTO t VALUES (2) ON CONFLICT (k) DO UPDATE SET k = 2 RETURNING 1"), "a leader")
+            answer = client.until_ready()
+            expect(wire.error_of(answer) is None, answer)
+        rows = leader.rows("SELECT n FROM t")
+        expect(len(rows) == 2 and rows[0] != rows[1], rows)
+
+
+def test_a_visit_takes_no_unreplicated_sequence_value_along(program):
+    """The fourth node has no vote, but can commit to a set of its own while the leader lacks a quorum."""
+    with Cluster(program, flags=PATIENT) as cluster:
+        leader, *voters = cluster.roles()
+        fourth = cluster.add().id()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, n serial) WITH (shards = 4, replicas = 1)")
+        with leader.connect() as client:
+            def node_of(values):
+                node = client.value(f"BEGIN; INSERT INTO t VALUES ({values}) RETURNING dbaspot_cluster_node()")
+                client.rows("ROLLBACK")
+                return node
+            keys = itertools.count()
+            wait_for(lambda: node_of(f"{next(keys)}, 0") == fourth, "a visit")
+            key = next(keys) - 1
+            with cut(leader, *voters):
+                expect(node_of(key) != fourth, "the visit has a value that the next leader could repeat")
+            wait_for(lambda: node_of(key) == fourth, "a visit with a replicated value")
 
 
 if __name__ == "__main__":

@@ -4,10 +4,12 @@
 // state. A later statement can move only to the leader, which adopts the transaction. See move.h.
 #include "session/route/move.h"
 
+#include "catalog/sequence.h"
 #include "session/audit/audit.h"
 #include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/session_replay.h"
+#include "txn/drawn.h"
 
 /* Few, since it may be the statement that makes the leaders fail. A node that stops hands over its
    sets and the cluster one after another. */
@@ -122,6 +124,8 @@ bool move_after_leader_change(Session *session)
     routing->starts_over++;
     if (session->txn)
         txn_cancel_wait(session->txn);
+    if (session->txn && !sequences_are_durable(session->node->catalogs))
+        txn_forget_drawn(session->txn);
     session->waits_for_lock = false;
     rewind_request(session, ROUTE_CONFIRM, true);
     return true;

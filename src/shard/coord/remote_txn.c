@@ -4,6 +4,7 @@
 // See remote_txn.h.
 #include "shard/coord/remote_txn.h"
 
+#include "catalog/sequence.h"
 #include "shard/delegate/delegate.h"
 #include "txn/replica.h"
 
@@ -117,6 +118,8 @@ Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set)
         !cluster_is_reachable(*service->home, node))
         return OK;
     if (node == shard_home_view(service).leader && shard_failpoint_is_set(service, EAGER_LEASES))
+        return OK;
+    if (!sequences_are_durable(self->coordinator->node->catalogs)) /* SHARD-20 */
         return OK;
     return txn_move(ctx, self->txn, node);
 }
