@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "bucket/bucket_int.h"
+#include "os/durable_dir.h"
 #include "os/file_wait.h"
 #include "os/kms/kms.h"
 #include "os/random.h"
@@ -80,7 +81,7 @@ static Status copy_branch(Ctx *ctx, Scope *scope, Bucket *bucket, const char *na
     bucket->has_parts = root_has_parts(&root, branch->group);
     bucket->commons->branch = name;
     bucket->commons->branch_group = branch->group;
-    TRY(files_make_dir(ctx, files_os(), dir));
+    TRY(durable_dir_make(ctx, dir));
     TRY(files_make_dir(ctx, files_os(), scope_printf(scope, "%s/" BUCKET_DIR, dir)));
     bucket->local =
         (LocalState){.phase = PHASE_BUILDING, .url = stores_url(bucket->stores), .branch = name};

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "bucket/branch.h"
 #include "os/clock.h"
+#include "os/durable_dir.h"
 #include "os/host.h"
 #include "os/path.h"
 #include "os/random.h"
@@ -137,12 +138,8 @@ static Status lock_directory(Ctx *ctx, Bucket *bucket, File **storage_lock)
     Status st = OK;
     Scope *scope = bucket->scope;
     const char *dir = bucket->options.dir;
-    bool existed;
 
-    TRY(files_exists(ctx, files_os(), dir, &existed));
-    TRY(files_make_dir(ctx, files_os(), dir));
-    if (!existed)
-        TRY(files_sync_dir(ctx, files_os(), scope_printf(scope, "%s/..", dir)));
+    TRY(durable_dir_make(ctx, dir));
     TRY(take_lock(ctx, bucket, STORAGE_LOCK_NAME, storage_lock));
     TRY(files_make_dir(ctx, files_os(), scope_printf(scope, "%s/" BUCKET_DIR, dir)));
     TRY(take_lock(ctx, bucket, BUCKET_DIR "/lock", &bucket->lock));

@@ -4,6 +4,7 @@
 // of the data directory. Runs before the cluster's threads start.
 #include "cluster/cluster_int.h"
 #include "monitor/replication.h"
+#include "os/durable_dir.h"
 #include "os/kms/kms.h"
 #include "os/random.h"
 #include "os/resources.h"
@@ -224,12 +225,9 @@ Status setup_lock(Ctx *ctx, Scope *scope, const char *dir, File **out)
 {
     Status st = OK;
     const char *raft_dir = scope_printf(scope, "%s/" NODE_RAFT_DIR, dir);
-    bool exists, locked;
+    bool locked;
 
-    TRY(files_exists(ctx, files_os(), dir, &exists));
-    TRY(files_make_dir(ctx, files_os(), dir));
-    if (!exists)
-        TRY(files_sync_dir(ctx, files_os(), scope_printf(scope, "%s/..", dir)));
+    TRY(durable_dir_make(ctx, dir));
     TRY(files_make_dir(ctx, files_os(), raft_dir));
     TRY(files_sync_dir(ctx, files_os(), dir));
     TRY(file_open(ctx, files_os(), scope_printf(scope, "%s/lock", raft_dir),

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "bucket/local_state.h"
 #include "os/clock.h"
+#include "os/durable_dir.h"
 #include "os/file.h"
 #include "os/random.h"
 #include "os/subprocess.h"
@@ -86,7 +87,7 @@ static Status start_process(Ctx *ctx, Scope *scope, const Gateway *self, const T
                                        "--cluster-replace-after", "5s", NULL});
     add_arguments(scope, &arguments, options->server_arguments);
     if (options->audit_dir) {
-        TRY(files_make_dir(ctx, files_os(), options->audit_dir));
+        TRY(durable_dir_make(ctx, options->audit_dir));
         array_push(
             scope, &arguments,
             scope_printf(scope, "--audit-dir=%s/%s", options->audit_dir, launch->audit_name));

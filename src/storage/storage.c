@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "os/cipher_paged.h"
+#include "os/durable_dir.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
 #include "storage/ann/ann_int.h"
@@ -122,8 +123,6 @@ static Status check_has_database(Ctx *ctx, const Storage *storage)
 static Status make_dirs(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
-    Files *files = files_os();
-    char *parent = mem_printf("%s/..", storage->dir);
     char *log = mem_printf("%s/log", storage->dir);
 
     storage->ros.dir = mem_printf("%s/ros", storage->dir);
@@ -133,11 +132,7 @@ static Status make_dirs(Ctx *ctx, Storage *storage)
         TRY(storage_open_key(ctx, storage));
         goto done;
     }
-    bool existed;
-    TRY(files_exists(ctx, files, storage->dir, &existed));
-    TRY(files_make_dir(ctx, files, storage->dir));
-    if (!existed) /* the parent of an existing directory need not be readable */
-        TRY(files_sync_dir(ctx, files, parent));
+    TRY(durable_dir_make(ctx, storage->dir));
     TRY(lock_dir(ctx, storage));
     TRY(files_make_dir(ctx, storage->files, storage->dir));
     TRY(storage_open_key(ctx, storage));
@@ -145,7 +140,6 @@ static Status make_dirs(Ctx *ctx, Storage *storage)
     TRY(files_make_dir(ctx, storage->files, storage->ros.dir));
     TRY(files_sync_dir(ctx, storage->files, storage->dir));
 done:
-    mem_free(parent);
     mem_free(log);
     return st;
 }
@@ -208,6 +202,8 @@ static Status open_wos(Ctx *ctx, Storage *storage)
     bool found;
 
     TRY(wos_open(ctx, &options, &storage->wos));
+    if (!storage->options.read_only) /* RocksDB creates its directory, but syncs only within it */
+        TRY(files_sync_dir(ctx, storage->files, storage->dir));
     TRY(check_format(ctx, scope, storage));
     TRY(wos_each_relation(ctx, storage->wos, RELATION_OVERFLOW_BIT, overflow_note_relation));
     TRY(wos_meta_get(ctx, scope, storage->wos, META_FLUSHED, &bytes, &found));

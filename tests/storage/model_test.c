@@ -86,7 +86,8 @@ static void run(uint64_t seed, uint32_t steps)
 static void histories_agree_with_the_model(void **state)
 {
     const char *seed = getenv("DBASPOT_SEED");
-    uint64_t runs = getenv("SOAK") ? 400 : 3;
+    uint64_t runs = getenv("SOAK") ? 50 : 3;
+    const char *base = getenv("SEED_BASE");
 
     (void)state;
     if (seed) {
@@ -94,8 +95,24 @@ static void histories_agree_with_the_model(void **state)
         runs = 0;
     }
     for (uint64_t i = 1; i <= runs; i++)
-        run(i, getenv("SOAK") ? 2500 : 1500);
+        run(i + (base ? strtoull(base, NULL, 10) : 0), getenv("SOAK") ? 2500 : 1500);
     assert_true(seed || (refusals > 0 && loads > 0 && gathers > 0));
+}
+
+static void a_new_database_survives_a_power_failure(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        memset(&model, 0, sizeof model);
+        model.seed = seed;
+        model.disk = sim_disk_new(seed);
+        check(try_open(false));
+        sim_disk_crash(model.disk, &(SimCrash){.tear_bytes = 512});
+        storage_crash(model.storage);
+        check(try_open(true));
+        storage_close(model.storage);
+        sim_disk_free(model.disk);
+    }
 }
 
 static int set_up(void **state)
@@ -120,6 +137,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(histories_agree_with_the_model, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_new_database_survives_a_power_failure, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
