@@ -97,19 +97,35 @@ AGG_FINISH(string_agg, TextState, !s->any,
                                                            : "",
                                                        s->text.count - s->first_delimiter))
 
-/* --- xmlagg: the same without delimiters, and without the values' declarations --- */
+/* --- xmlagg: the same without delimiters, and with one declaration for all values --- */
 
-AGG_BYTES(xmlagg, TextState)
+typedef struct XmlState {
+    AggText content;
+    XmlDeclaration declaration;
+    bool any;
+} XmlState;
 
-static Status add_xml(AggCall *call, TextState *s, const Vector *values, uint32_t row)
+AGG_BYTES(xmlagg, XmlState)
+
+static Status append_xml(AggCall *call, XmlState *s, XmlDeclaration declaration, Str content)
+{
+    if (!s->any && declaration.version.ptr)
+        s->declaration.version = str_copy(call->scope, declaration.version);
+    if (!s->any)
+        s->declaration.standalone = STR("yes");
+    xml_declaration_merge(&s->declaration, declaration);
+    s->any = true;
+    return agg_text_append(call, &s->content, content);
+}
+
+static Status add_xml(AggCall *call, XmlState *s, const Vector *values, uint32_t row)
 {
     if (vector_is_null(values, row))
         return OK;
     Str text = strview_str(&vector_at(values, StrView, row));
-    size_t skipped = xml_declaration(text).bytes;
+    XmlDeclaration own = xml_declaration(text);
 
-    s->any = true;
-    return agg_text_append(call, &s->text, str_make(text.ptr + skipped, text.len - skipped));
+    return append_xml(call, s, own, str_make(text.ptr + own.bytes, text.len - own.bytes));
 }
 
 Status agg_xmlagg_update(AggCall *call, const Vector *const *in, uint32_t rows, void *const *states)
@@ -134,12 +150,34 @@ done:
 
 Status agg_xmlagg_combine(AggCall *call, void *into, const void *from)
 {
-    return agg_string_agg_combine(call, into, from);
+    const XmlState *f = from;
+
+    return f->any
+               ? append_xml(call, into, f->declaration, (Str){f->content.bytes, f->content.count})
+               : OK;
 }
 
-AGG_FINISH(xmlagg, TextState, !s->any,
-           vector_flat(out, StrView)[i] = strview_make(s->text.count ? s->text.bytes : "",
-                                                       s->text.count))
+static Status finish_xml(AggCall *call, const XmlState *s, StrView *out)
+{
+    Status st = OK;
+    AggText whole = s->content;
+    StrBuf declaration = {0};
+
+    xml_append_declaration(&declaration, s->declaration);
+    if (declaration.len) {
+        whole = (AggText){0};
+        TRY(agg_text_append(call, &whole, strbuf_str(&declaration)));
+        TRY(agg_text_append(call, &whole, (Str){s->content.bytes, s->content.count}));
+    }
+    *out = strview_make(whole.count ? whole.bytes : "", whole.count);
+done:
+    strbuf_free(&declaration);
+    return st;
+}
+
+AGG_FINISH(xmlagg, XmlState, !s->any,
+           if (finish_xml(call, s, &vector_flat(out, StrView)[i]) !=
+               OK) return call->ctx->error.status)
 
 /* --- array_agg --- */
 

@@ -38,6 +38,8 @@ KNOWN_DIFFERENCES = [
     ("PostgreSQL calls it only for an aggregate", r'"int4_avg_combine"', "value XX000"),
     ("a negative integer equals no xid", r""""xid".*'-\d+'::"int4""", "value value"),
     ("PostgreSQL ignores weights and prefix marks", r'(=|<>|tsquery_(eq|ne)).*"tsquery"', "value value"),
+    ("PostgreSQL's negation overflows", r"""("inet" -|"inetmi_int8".*) '-9223372036854775808'""", "value (value|22003)"),
+    ("ABC is an alias of WIN1258, which is not supported", r"""(?i)"convert.*'a,?b,*c'::"name""", "22023 value"),
     ("IPv6 networks are abbreviated as they are printed", r'"abbrev".*:.*\'::"cidr"', "value value"),
     ("PostgreSQL reports an internal error", r"_to_tsvector", "22023 XX000"),
     ("the encoding is checked even for empty input", r'"length".*bytea', "22023 .*|.* 22023"),

@@ -228,10 +228,7 @@ DATUM_KERNEL(func_xml_concat)
 
         if (count++ == 0)
             all = own;
-        if (!own.bytes || !str_equal(all.version, own.version))
-            all.version = (Str){0};
-        if (all.standalone.ptr && (!own.standalone.ptr || str_is(own.standalone, "no")))
-            all.standalone = own.standalone;
+        xml_declaration_merge(&all, own);
     }
     xml_append_declaration(text, all);
     for (uint32_t i = 0; i < call->args_count; i++) {

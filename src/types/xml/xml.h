@@ -39,6 +39,8 @@ typedef struct XmlDeclaration {
 } XmlDeclaration;
 
 XmlDeclaration xml_declaration(Str text);
+/* Keeps what `next` declares too. It takes no pointer from `next`. */
+void xml_declaration_merge(XmlDeclaration *all, XmlDeclaration next);
 /* Appends nothing for one that says only what holds by default. */
 void xml_append_declaration(StrBuf *out, XmlDeclaration declaration);
 

@@ -57,6 +57,16 @@ XmlDeclaration xml_declaration(Str text)
     return found;
 }
 
+void xml_declaration_merge(XmlDeclaration *all, XmlDeclaration next)
+{
+    if (!next.version.ptr || !str_equal(all->version, next.version))
+        all->version = (Str){0};
+    if (!next.standalone.ptr)
+        all->standalone = (Str){0};
+    else if (all->standalone.ptr && str_is(next.standalone, "no"))
+        all->standalone = STR("no");
+}
+
 void xml_append_declaration(StrBuf *out, XmlDeclaration declaration)
 {
     Str version = declaration.version.ptr ? declaration.version : STR("1.0");
