@@ -7,6 +7,7 @@
 
 #include "sql/parse/call_syntax.h"
 #include "sql/parse/parse.h"
+#include "types/numeric.h"
 
 #include <inttypes.h>
 
@@ -194,7 +195,7 @@ static void deparse_const(StrBuf *buf, const AstConst *constant)
     switch (constant->kind) {
     case AST_CONST_NULL: strbuf_append_c(buf, "NULL"); break;
     case AST_CONST_BOOL: strbuf_append_c(buf, constant->boolean ? "true" : "false"); break;
-    case AST_CONST_INT: strbuf_printf(buf, "%" PRId32, constant->integer); break;
+    case AST_CONST_INT: int64_print(buf, constant->integer); break;
     case AST_CONST_FLOAT: strbuf_append_str(buf, constant->text); break;
     case AST_CONST_STRING: sql_quote_literal(buf, constant->text); break;
     case AST_CONST_BITS:

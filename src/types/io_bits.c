@@ -67,6 +67,8 @@ static Status bits_input(IO_ARGS)
     char *to = bits;
     for (size_t i = 0; i < digits.len; i++) {
         int value = hex_digit(digits.ptr[i]);
+        if (i % 65536 == 65535)
+            TRY(ctx_check_cancel(ctx));
         if (hex && value < 0)
             TRY(bad_digit(ctx, digits, i, "hexadecimal"));
         if (!hex && (value < 0 || value > 1))

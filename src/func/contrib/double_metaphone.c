@@ -293,14 +293,17 @@ DATUM_KERNEL(func_double_metaphone)
     Word word = {.text = datum_str(arg)};
     StrBuf *code = kernel_buffer(call);
 
-    for (; word.at < (int64_t)word.text.len && !word.is_slavic; word.at++)
+    for (; word.at < (int64_t)word.text.len && !word.is_slavic; word.at++) {
+        if (word.at % 4096 == 0 && ctx_check_cancel(call->ctx) != OK)
+            return call->ctx->error.status;
         word.is_slavic = has(&word, 0, "W|K|CZ");
+    }
     word.at = 0;
     word.at = has(&word, 0, "GN|KN|PN|WR|PS");
-    while (word.at < (int64_t)word.text.len && code->len < CODE_LENGTH) {
+    for (uint32_t step = 0; word.at < (int64_t)word.text.len && code->len < CODE_LENGTH; step++) {
         Sound sound = sound_of(&word);
 
-        if (word.at % 4096 == 0 && ctx_check_cancel(call->ctx) != OK)
+        if (step % 4096 == 0 && ctx_check_cancel(call->ctx) != OK)
             return call->ctx->error.status;
         strbuf_append_c(code, call->func->variant ? sound.alternative : sound.primary);
         word.at += sound.length;
