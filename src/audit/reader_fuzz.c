@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Arbitrary bytes as a segment, an entry, a checkpoint and a statement. An entry that decodes must
-// give exactly one line in each format for collectors.
+// give exactly one line for each part in the formats for collectors.
 #include "audit/reader.h"
 #include "audit/render.h"
 #include "base/crc32c.h"
 #include "os/sim_disk.h"
+
+#include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 
@@ -49,6 +51,14 @@ done:
     return st;
 }
 
+static size_t expected_lines(AuditFormat format, StrBuf *out)
+{
+    static const char label[] = " cn2Label=parts cn2=";
+    const char *parts = format == AUDIT_CEF ? strstr(strbuf_c(out), label) : NULL;
+
+    return parts ? strtoul(parts + strlen(label), NULL, 10) : format != AUDIT_SYSLOG_FRAMED;
+}
+
 static void render(Ctx *ctx, Str entry)
 {
     StrBuf out = {0};
@@ -64,7 +74,7 @@ static void render(Ctx *ctx, Str entry)
         for (size_t i = 0; i < out.len; i++)
             controls += (uint8_t)out.ptr[i] < ' ';
         ASSERT(str_utf8_valid(strbuf_str(&out), &bad_at));
-        ASSERT(format == AUDIT_TEXT || controls == (format != AUDIT_SYSLOG_FRAMED));
+        ASSERT(format == AUDIT_TEXT || controls == expected_lines(format, &out));
     }
     error_clear(ctx);
     strbuf_free(&out);

@@ -113,7 +113,8 @@ bool table_layout_next_id(Str *ids, uint32_t *out)
 
     for (; length < ids->len && ids->ptr[length] >= '0' && ids->ptr[length] <= '9'; length++)
         id = id * 10 + (uint32_t)(ids->ptr[length] - '0');
-    *ids = str_make(ids->ptr + length, ids->len - length);
+    if (length)
+        *ids = str_make(ids->ptr + length, ids->len - length);
     *out = id;
     return length > 0;
 }

@@ -171,7 +171,7 @@ Token lexer_next(Lexer *lexer)
     Token token = {.line = lexer->newlines + 1};
 
     token.kind = closed ? scan(lexer) : TOKEN_INVALID;
-    token.text = (Str){lexer->text.ptr + start, lexer->at - start};
+    token.text = (Str){start ? lexer->text.ptr + start : lexer->text.ptr, lexer->at - start};
     return token;
 }
 

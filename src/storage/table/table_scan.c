@@ -88,7 +88,8 @@ static void init_set(Scope *scope, ColumnSet *set, const ScanSpec *spec, uint32_
     set->first = first;
     set->with_key = spec->with_key && end == spec->columns_count;
     set->count = end - first + set->with_key;
-    set->codec = row_codec_new(scope, spec->relation, spec->columns + first, end - first);
+    set->codec = row_codec_new(scope, spec->relation, first ? spec->columns + first : spec->columns,
+                               end - first);
     set->columns = scope_new_array(scope, Column, set->count);
     set->vectors = scope_new_array(scope, Vector, set->count);
     for (uint32_t i = 0; i < end - first; i++) {

@@ -193,7 +193,11 @@ static Status shape_receive(TYPE_READ_PARAMS)
     TRY(shape_new_points(ctx, scope, count / 2 + 1, &points));
     for (size_t i = 0; i < count; i++) {
         uint64_t bits = io_get_be(text.ptr + header + i * sizeof bits, sizeof bits);
-        memcpy((char *)points + i * sizeof bits, &bits, sizeof bits);
+        double number;
+
+        memcpy(&number, &bits, sizeof bits);
+        number = isnan(number) ? (double)NAN : number; /* as text input gives it */
+        memcpy((char *)points + i * sizeof bits, &number, sizeof bits);
     }
     if (type.oid == OID_LINE)
         return make_line(ctx, scope, (Line){points[0].x, points[0].y, points[1].x},
