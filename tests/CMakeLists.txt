@@ -318,7 +318,7 @@ if(TARGET dbaspot)
     set_tests_properties("crash/${work}" PROPERTIES LABELS crash TIMEOUT 300)
   endforeach()
 
-  dbaspot_add_planted_test(cluster 6)
+  dbaspot_add_planted_test(cluster 3)
   dbaspot_add_planted_test(crash 4)
   dbaspot_add_planted_test(fuzz 3)
 

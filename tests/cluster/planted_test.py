@@ -31,8 +31,8 @@ FAULTS = "tests/cluster/faults_test.py {}/dbaspot --faults 4 --only partition,is
 # Only a power failure loses an unsynced write, so that bug needs the simulated disk.
 POWER_FAILURES = "ctest --test-dir {} --output-on-failure -R cluster/log/raft_log"
 SYMPTOMS = {
-    "early_ack": (FAULTS, "lost writes|stale read|anomaly"),
-    "deposed_read": (FAULTS, "stale read at|anomaly"),
+    "early_ack": (FAULTS, "lost writes|stale (read|look-up)|anomaly"),
+    "deposed_read": (FAULTS, "stale (read|look-up)|anomaly"),
     "unsynced_vote": (POWER_FAILURES, "a vote was lost"),
     None: (FAULTS, ".+"),
 }
@@ -42,6 +42,8 @@ def find(build, name):
     command, symptom = SYMPTOMS[name]
     code, output = planted.execute([word.format(build) for word in command.split()], cwd=planted.COPY, timeout=600)
     match = re.search(symptom, output)
+    if code and not (match and name):
+        print(output[-3000:])
     return match.group() if code and match else ""
 
 

@@ -62,5 +62,5 @@ def find(build, name):
 
 
 if __name__ == "__main__":
-    planter = planted.Planter("fuzz", lambda name: [name] if name else list(BUGS), find)
+    planter = planted.Planter("fuzz", lambda name: [name or "fuzzers"], find)
     sys.exit(planter.run(sys.argv[1:], BUGS))

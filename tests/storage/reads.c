@@ -138,6 +138,28 @@ typedef struct ColumnScan {
     uint32_t row;
 } ColumnScan;
 
+/* Mostly bounded by the extreme of some neighbouring rows, which is often that of their group. */
+static ScanZone choose_zone(const uint32_t *keys, uint32_t count, Timestamp ts)
+{
+    bool is_low = below(2);
+    uint32_t bound = 0;
+
+    for (uint32_t i = 0, end = below(count + 1); i < end; i++) {
+        uint32_t value = model_get(keys[i], ts);
+
+        if (value && (!bound || (value > bound) == is_low))
+            bound = value;
+    }
+    if (below(4) == 0)
+        bound = below(model.next_value + 1);
+    Datum square = {.type = columns[0].type, .int64 = (int64_t)bound * bound};
+    return (ScanZone){.column_id = columns[0].column_id,
+                      .has_low = is_low,
+                      .has_high = !is_low,
+                      .low = square,
+                      .high = square};
+}
+
 static Status open_column_scan(Scope *scope, const Snapshot *snapshot, KeyRange range,
                                ColumnScan *out)
 {
@@ -145,9 +167,6 @@ static Status open_column_scan(Scope *scope, const Snapshot *snapshot, KeyRange 
 
     for (uint32_t i = 0; i < COLUMNS; i++)
         out->at[i] = (i + model.next_value) % COLUMNS;
-    out->zone = (ScanZone){.column_id = columns[0].column_id, .has_low = true};
-    out->zone.low = (Datum){.type = columns[0].type, .int64 = below(model.next_value + 1)};
-    out->zone.low.int64 *= out->zone.low.int64;
     out->spec = (ScanSpec){.relation = &relation,
                            .columns = out->at,
                            .columns_count = count,
@@ -213,7 +232,7 @@ static Status scan_by_columns(const Snapshot *snapshot)
     uint32_t last = first + below(KEYS - first);
     char low[16], high[16], bytes[16];
     Datum expected[COLUMNS];
-    ColumnScan scan = {0};
+    ColumnScan scan = {.zone = choose_zone(order + first, last - first, snapshot->read_ts)};
     bool same;
 
     KeyRange range = {key_of(order[first], low), key_of(order[last], high), true};
@@ -225,7 +244,9 @@ static Status scan_by_columns(const Snapshot *snapshot)
         if (value == 0)
             continue;
         datums_of(value, body, expected);
-        bool wanted = scan.spec.zones_count == 0 || expected[0].int64 >= scan.zone.low.int64;
+        bool wanted = scan.spec.zones_count == 0 ||
+                      (scan.zone.has_low ? expected[0].int64 >= scan.zone.low.int64
+                                         : expected[0].int64 <= scan.zone.high.int64);
         TRY(read_next(&scan, key_of(key, bytes), expected, &same));
         if (!same && wanted)
             fail_msg("seed %llu: a scan by columns misses key %u", (unsigned long long)model.seed,

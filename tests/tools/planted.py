@@ -5,7 +5,7 @@ expects the test to fail each time.
 A bug is a piece of source and what takes its place; a piece that is no longer there, or there twice, is
 an error, so the lists stay true. The copy is build/planted, with builds of its own. `make test` only
 looks for the pieces, with --places. `make soak` runs --part K/N for each K from 0 to N: part 0 builds the
-copy and tests it without a bug, and the others share the bugs.
+copy, and the others share the bugs. Each first tests the copy without a bug.
 """
 
 import os
@@ -106,6 +106,8 @@ class Planter:
         if names[:1] == ["--part"]:
             part, count = map(int, names[1].split("/"))
             names = list(bugs)[part - 1::count] if part else []
+            if count > len(bugs):
+                sys.exit(f"planted: {len(bugs)} bugs leave some of {count} parts empty")
         elif not names:
             names = list(bugs)
         copy_sources()
@@ -113,7 +115,7 @@ class Planter:
         if code != 0:
             sys.exit("planted: the copy is not configured:\n" + output[-3000:])
         self.build(None)
-        if not part and self.find(self.build_dir, None):
+        if self.find(self.build_dir, None):
             sys.exit("planted: the test fails without any bug")
         found = [True] if part == 0 else [self.plant(name, *bugs[name]) for name in names]
         print(f"{sum(found)} passed, {len(found) - sum(found)} failed")
