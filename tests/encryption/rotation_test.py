@@ -202,8 +202,10 @@ def test_no_replica_keeps_the_old_master_key(site):
         state.write_bytes(intact[:-1])  # this replica does not open
         founder.start().ready()
         with founder.connect() as client:
-            client.send(wire.query("SELECT dbaspot_rotate_master_key()"))
-            expect(wire.error_of(client.until_ready()) == "55006", "a rotation that has missed a replica succeeds")
+            error = wire.error_of(client.run("SELECT dbaspot_rotate_master_key()"))
+            if error == "40001":  # it was elected, and has handed over because of that replica
+                error = wire.error_of(client.run("SELECT dbaspot_rotate_master_key()"))
+            expect(error == "55006", f"a rotation that has missed a replica gives {error}")
         founder.kill()
         state.write_bytes(intact)
         founder.start().ready().rows("SELECT dbaspot_rotate_master_key()")
