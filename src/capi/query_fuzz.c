@@ -6,6 +6,9 @@
 #include "dbaspot.h"
 
 #include "base/scope.h"
+#include "base/str.h"
+
+#include <ctype.h>
 
 #define RUNS_MAX 2000
 
@@ -89,4 +92,28 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     }
     scope_close(scope);
     return 0;
+}
+
+/* Weak, since the replay of the corpus has no libFuzzer. */
+__attribute__((weak)) size_t LLVMFuzzerMutate(uint8_t *bytes, size_t count, size_t count_max);
+size_t LLVMFuzzerCustomMutator(uint8_t *bytes, size_t count, size_t count_max, unsigned seed);
+
+/* Most changes of bytes end in the parser, so every other one gives a number an edge value. */
+size_t LLVMFuzzerCustomMutator(uint8_t *bytes, size_t count, size_t count_max, unsigned seed)
+{
+    static const char *const edges[] = {
+        "0", "0.0", "(-1)", "NULL", "2147483647", "9223372036854775807", "1e308", "'NaN'"};
+    Str edge = str_from(edges[seed / 2 % ARRAY_COUNT(edges)]);
+    size_t start = seed / 2 / ARRAY_COUNT(edges) % (count + 1);
+
+    while (start < count && !isdigit(bytes[start]))
+        start++;
+    if (seed % 2 || start == count || count + edge.len > count_max)
+        return LLVMFuzzerMutate(bytes, count, count_max);
+    size_t end = start;
+    while (end < count && isdigit(bytes[end]))
+        end++;
+    memmove(bytes + start + edge.len, bytes + end, count - end);
+    memcpy(bytes + start, edge.ptr, edge.len);
+    return count - (end - start) + edge.len;
 }

@@ -552,6 +552,7 @@ bool conn_next_message(Conn *conn, char *type, Str *payload)
         return false;
     *type = at[0];
     *payload = (Str){at + 5, length - 4};
+    ASSERT(payload->len < left); /* the buffer's spare room would hide that from ASan */
     conn->in_at += (size_t)length + 1;
     return true;
 }
