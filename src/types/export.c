@@ -10,6 +10,7 @@
 static bool refers_to_catalog(Oid oid)
 {
     switch (oid) {
+    case OID_ANYARRAY:
     case OID_RECORD:
     case OID_REGPROC:
     case OID_REGPROCEDURE:

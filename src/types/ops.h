@@ -47,14 +47,14 @@ void type_write_bytes(TYPE_WRITE_PARAMS);
 /* Ends an `input` or `receive`: copies the bytes to `scope`, within its memory budget. */
 Status type_keep_bytes(Ctx *ctx, Scope *scope, Str bytes, Datum *out);
 
-/* NULL for a basic type. */
+/* NULL for a basic type, and for anyarray, whose values are text. */
 static inline const TypeOps *type_ops(Oid oid)
 {
     const TypeInfo *info = type_info(oid);
 
     if (info == NULL)
         return NULL;
-    return info->element || oid == OID_ANYARRAY ? &array_ops : info->ops;
+    return info->element ? &array_ops : info->ops;
 }
 
 static inline bool type_is_collatable(Oid oid)
