@@ -75,8 +75,10 @@ Status session_declare_cursor(Session *session, Run *run)
         types[i] = run->params[i].type;
     TRY(session_txn_ensure(session));
     TRY(session_prepare_inner(session, run, ast->name, types, run->params_count, &prepared));
+    if (prepared->params_count > run->params_count)
+        FAIL(&session->ctx, E_UNDEFINED_PARAMETER, "there is no parameter $%u",
+             prepared->params_count);
     Portal *portal = session_portal_new(session, ast->name, prepared);
-    session_prepared_unref(prepared); /* the portal's reference is enough */
     for (uint32_t i = 0; i < run->params_count; i++)
         portal->params[i] = datum_copy(portal->scope, &run->params[i]);
     portal->cursor = scope_new(portal->scope, Cursor);
@@ -94,6 +96,8 @@ Status session_declare_cursor(Session *session, Run *run)
     run->params = portal->params;
     snprintf(run->tag, sizeof run->tag, "DECLARE CURSOR");
 done:
+    if (prepared)
+        session_prepared_unref(prepared); /* the portal's reference is enough */
     return st;
 }
 

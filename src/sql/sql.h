@@ -36,10 +36,9 @@ typedef struct BindEnv {
     const Oid *param_domains; /* of the first parameters, as PREPARE declared them; 0: none */
     uint32_t param_domains_count;
     PlannerSettings planner;
-    const View *view;  /* whose stored query is bound: names mean what they meant then */
-    bool on_loop;      /* binding that would read files raises STATUS_TO_POOL instead */
-    bool params_fixed; /* a $n beyond params_count is 42P02: a simple query has none */
-    bool defines;      /* a definition is bound, without privilege checks: the plan cannot be run */
+    const View *view; /* whose stored query is bound: names mean what they meant then */
+    bool on_loop;     /* binding that would read files raises STATUS_TO_POOL instead */
+    bool defines;     /* a definition is bound, without privilege checks: the plan cannot be run */
     /* Hears of each table, view or sequence that the statement itself names (those inside views are
        the views' affair), and of each of their columns that it reads by name or `*`, or assigns:
        what a definition depends on. Both are set, or neither. */
