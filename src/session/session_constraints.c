@@ -258,8 +258,7 @@ typedef struct KeySearch {
     ARRAY(FoundKey) found; /* constraints of different tables can share a name */
     const Catalog *catalog;
     Session *session;
-    bool is_deferred, found_trigger;
-
+    bool is_deferred, found_trigger, found_check;
 } KeySearch;
 
 static bool find_key(void *arg, const Object *object)
@@ -270,6 +269,8 @@ static bool find_key(void *arg, const Object *object)
 
     if (search->schema && search->schema != object->schema)
         return true;
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        search->found_check |= str_equal(table->checks[i].name, search->name);
     for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
         const ForeignKey *key = &table->foreign_keys[i];
         if (str_equal(key->name, search->name))
@@ -357,16 +358,19 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
     }
     if (search.found_trigger)
         TRY(routine_fire_deferred(session, false));
+    else if (search.found.count == 0 && search.found_check)
+        array_push(session->request.scope, &search.found, (FoundKey){.deferrable = false});
     else if (search.found.count == 0)
         FAIL(&session->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" does not exist",
              (int)search.name.len, search.name.ptr);
     for (uint32_t i = 0; i < search.found.count; i++) {
         const FoundKey *key = &search.found.data[i];
 
-        if (!key->deferrable)
+        if (key->deferrable)
+            TRY(set_key(session, key->table, key->oid, is_deferred));
+        else if (is_deferred)
             FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "constraint \"%.*s\" is not deferrable",
                  (int)search.name.len, search.name.ptr);
-        TRY(set_key(session, key->table, key->oid, is_deferred));
     }
 done:
     return st;

@@ -128,10 +128,6 @@ static Status bind_pure(Binder *b, Level *level, const AstFuncCall *ast, Expr **
     Status st = OK;
     Expr *call = expr_new(b->scope, EXPR_WINDOW, sql_type(OID_INVALID), ast->args.count);
 
-    if (ast->star)
-        BIND_FAIL(b, ast->node.location, E_WRONG_OBJECT_TYPE,
-                  "%.*s(*) specified, but %.*s is not an aggregate function",
-                  STR_ARGS(ast->name.name), STR_ARGS(ast->name.name));
     for (uint32_t i = 0; i < ast->args.count; i++)
         TRY(bind_expr(b, level, ast->args.items[i], &call->args[i]));
     TRY(choose(b, ast, call));
