@@ -301,7 +301,7 @@ Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode)
 /* A claim only grows, so the locks go all together or stay. */
 void txn_release_delegated(Txn *txn, TxnSavepoint savepoint)
 {
-    if (savepoint.locks || savepoint.writes != TXN_BEGINNING.writes || txn->remote.runs_routines)
+    if (savepoint.locks || savepoint.writes != TXN_BEGINNING.writes || txn->remote.nests_snapshots)
         return;
     if (txn->remote.txn)
         ops_of(txn->manager)->release_locks(txn->remote.txn);
@@ -315,8 +315,8 @@ Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid)
 
 Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement)
 {
-    ASSERT(!statement->is_nested || txn->remote.runs_routines);
-    txn->remote.runs_routines = statement->nests_snapshots;
+    ASSERT(!statement->is_nested || txn->remote.nests_snapshots);
+    txn->remote.nests_snapshots = statement->nests_snapshots;
     return ops_of(txn->manager)
         ->begin_statement(ctx, txn_remote(txn), statement, &txn->snapshot.cluster_ts);
 }
@@ -351,17 +351,17 @@ done:
 
 void txn_end_delegated_statement(Txn *txn)
 {
-    txn->remote.runs_routines = false;
+    txn->remote.nests_snapshots = false;
 }
 
 bool txn_runs_delegated_routines(const Txn *txn)
 {
-    return txn->remote.runs_routines;
+    return txn->remote.nests_snapshots;
 }
 
 bool txn_can_advance_snapshot(const Txn *txn)
 {
-    return !txn->remote.is_delegated || txn->remote.runs_routines;
+    return !txn->remote.is_delegated || txn->remote.nests_snapshots;
 }
 
 void txn_stamp_delegated(Txn *txn, Snapshot *snapshot)

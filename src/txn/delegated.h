@@ -68,7 +68,7 @@ typedef struct DelegationOps {
     Status (*lock)(Ctx *ctx, RemoteTxn *remote, const LockTag *tag, uint8_t mode);
     void (*release_locks)(RemoteTxn *remote);
     Status (*validate_pin)(Ctx *ctx, RemoteTxn *remote, bool runs_routines, bool *is_valid);
-    /* With `runs_routines` it may replace *ts, the timestamp of the statement's snapshot. */
+    /* With `nests_snapshots` it may replace *ts, the timestamp of the statement's snapshot. */
     Status (*begin_statement)(Ctx *ctx, RemoteTxn *remote, const DelegatedStatement *statement,
                               Timestamp *ts);
     Timestamp (*next_snapshot)(RemoteTxn *remote);

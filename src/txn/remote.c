@@ -71,9 +71,9 @@ void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
     Timestamp published_ts = txn_published_ts(txn->manager);
     snapshot->read_ts = storage_installed_ts(txn->manager->storage);
     txn_stamp_snapshot(txn, snapshot, published_ts);
-    if (txn->remote.runs_routines)
+    if (txn->remote.nests_snapshots)
         txn_stamp_delegated(txn, snapshot);
-    if (txn->remote.is_delegated && (!txn->remote.runs_routines || txn_has_one_snapshot(txn)))
+    if (txn->remote.is_delegated && (!txn->remote.nests_snapshots || txn_has_one_snapshot(txn)))
         snapshot->cluster_ts = earlier_ts; /* the home group's time says nothing about the sets */
 }
 

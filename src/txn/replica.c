@@ -37,7 +37,7 @@ bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
     bool is_replica = txn_manager_is_replica(manager);
 
     if (LIKELY(!is_replica && !txn->is_pinned) || txn->past_ts || txn_has_read_snapshot(txn) ||
-        txn->snapshot.view || txn->remote.runs_routines)
+        txn->snapshot.view || txn->remote.nests_snapshots)
         return false;
     txn->is_pinned = txn->has_snapshot = is_replica;
     if (!is_replica) { /* promoted: table locks must be taken from now on */

@@ -308,7 +308,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
         txn->serial = serial_join(manager->serial, txn->snapshot.read_ts);
         txn->snapshot.observer = serial_observer(txn->serial);
     }
-    if (UNLIKELY(txn->remote.runs_routines))
+    if (UNLIKELY(txn->remote.nests_snapshots))
         txn_stamp_delegated(txn, &txn->snapshot);
     ASSERT(snapshot_protects(txn->slot, txn->snapshot.read_ts)); /* TXN-2 */
     txn->snapshot.view = storage_view_pin(manager->storage);
@@ -564,7 +564,7 @@ void txn_open_writes(Txn *txn)
 
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
-    if (UNLIKELY(txn->remote.runs_routines) && !relation_is_sharded(relation))
+    if (UNLIKELY(txn->remote.nests_snapshots) && !relation_is_sharded(relation))
         return txn_move(ctx, txn, 0);
     if ((txn_read_only(txn) && !txn->writes_temporary) ||
         (txn->remote.is_delegated && !relation_is_sharded(relation)))

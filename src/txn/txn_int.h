@@ -51,7 +51,7 @@ typedef struct RemoteState {
     uint32_t database;
     uint32_t defined_database; /* of all the definitions that it has changed; 0: no single one */
     bool is_delegated, has_arrived, has_lost_snapshot;
-    bool runs_routines; /* see DelegatedStatement */
+    bool nests_snapshots; /* see DelegatedStatement */
     bool is_small;
     bool may_have_lost; /* a branch may have written a row without its lock */
     _Atomic bool offers_route;
