@@ -228,12 +228,14 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("bucket/${test}" PROPERTIES LABELS crash TIMEOUT 600)
   endforeach()
-  foreach(script history/history_test.py isolation/run)
-    get_filename_component(name ${script} DIRECTORY)
-    add_test(NAME "bucket/${name}" COMMAND tests/${script} $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set(half_history "history/history_test.py;--transactions;25000")
+  foreach(test "history/1;${half_history}" "history/2;${half_history}" "isolation;isolation/run")
+    list(POP_FRONT test name script)
+    add_test(NAME "bucket/${name}" COMMAND tests/${script} $<TARGET_FILE:dbaspot> ${test} WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("bucket/${name}" PROPERTIES LABELS "soak;search" ENVIRONMENT IN_STORE=1)
   endforeach()
-  foreach(test "faults;cluster/faults_test.py" "sharded_faults;cluster/faults_test.py;--sharded" "suite;shard/suite_test.py"
+  foreach(test "faults;cluster/faults_test.py" "sharded_faults;cluster/faults_test.py;--sharded"
+      "suite/1;shard/suite_test.py;1;3" "suite/2;shard/suite_test.py;2;3" "suite/3;shard/suite_test.py;3;3"
       "isolation;isolation/run;--sharded")
     list(POP_FRONT test name script)
     add_test(NAME "bucket/cluster/${name}" COMMAND tests/${script} $<TARGET_FILE:dbaspot> ${test}

@@ -4,7 +4,7 @@
 runs, which rotates with the commit.
 Fragments are off, since some expected results rely on the order of a scan; shard/random covers them.
 
-    tests/shard/suite_test.py PROGRAM"""
+    tests/shard/suite_test.py PROGRAM [PART PARTS]"""
 
 import os
 import pathlib
@@ -28,9 +28,10 @@ def main():
     files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
              if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES
              and (is_whole or path.name == "large_values.slt" or zlib.crc32(path.name.encode()) % 8 == turn)]
+    part, parts = map(int, sys.argv[2:] or (1, 1))
     with ShardedServer(str(program), "--dbaspot-fragment-rows=-1") as server:
         return subprocess.run([program.parent / "tests" / "slt", "--url", server.url,
-                               *files], check=False).returncode
+                               *files[part - 1::parts]], check=False).returncode
 
 
 if __name__ == "__main__":
