@@ -31,9 +31,9 @@ static void add_type(Uses *uses, Oid type)
 {
     const Catalog *catalog = uses->d->catalog;
     const Object *object = type ? catalog_type_object(catalog, type) : NULL;
+    const TypeInfo *info = type ? type_info(type) : NULL;
 
-    if (type && !object) {
-        const TypeInfo *info = type_info(type);
+    if (info && !object) { /* with neither, it is a domain that this statement has dropped */
         const char *extension = (info->element ? type_info(info->element) : info)->extension;
 
         object = extension ? catalog_extension(catalog, extension) : NULL;
