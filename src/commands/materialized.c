@@ -76,6 +76,21 @@ typedef struct Refresh {
     const Table *table;
 } Refresh;
 
+/* ALTER TABLE can add a column, for which the query has no value. */
+static Status check_columns(Ddl *d, const Table *table, const PlannedStatement *query)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].id < query->result_columns_count)
+            continue;
+        Status st = error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                                "column \"%.*s\" is not in the query of materialized view \"%.*s\"",
+                                STR_ARGS(table->columns[i].name), STR_ARGS(table->object.name));
+        error_hint(d->ctx, "Drop the column, or create the view again.");
+        return st;
+    }
+    return OK;
+}
+
 static Status populate(void *arg)
 {
     Status st = OK;
@@ -86,10 +101,13 @@ static Status populate(void *arg)
     ExecSink sink;
 
     TRY(bind_definition(d, table->definition, &query));
+    TRY(check_columns(d, table, &query));
     TRY(ddl_copy_sink(d, table, &sink));
     TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
-    for (uint32_t i = 0; i < table->indexes_count; i++)
-        TRY(ddl_build_index(d, table, table->indexes[i]));
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (!table->indexes[i]->clustered)
+            TRY(ddl_build_index(d, table, table->indexes[i]));
+    }
 done:
     return st;
 }

@@ -163,6 +163,7 @@ typedef struct Copying {
     const Table *table;
     Scope *scratch;
     Inserter *inserter;
+    bool has_dropped_columns; /* the input has each column at its id */
 } Copying;
 
 static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink,
@@ -188,10 +189,12 @@ Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
                       const ExecSink *sink)
 {
     ExecCounters *counters = d->env->counts_plan ? &d->env->counters : NULL;
+    Copying *copying = sink->arg;
 
+    copying->has_dropped_columns = query->result_columns_count > copying->table->columns_count;
     if (sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query) != OK)
         return d->ctx->error.status;
-    return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED, counters}, sink, sink->arg);
+    return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED, counters}, sink, copying);
 }
 
 AstNode *ddl_ast_column(Ddl *d, Str name)
@@ -447,7 +450,10 @@ static Status copy_batch(void *arg, Ctx *ctx, const Batch *batch)
     scope_reset(copying->scratch);
     row.columns = scope_new_array(copying->scratch, Vector, table->columns_count + 1);
     for (uint32_t i = 0; i < table->columns_count; i++) {
-        const Vector *in = &batch->columns[i];
+        uint32_t at = copying->has_dropped_columns ? table->columns[i].id : i;
+
+        ASSERT(at < batch->columns_count);
+        const Vector *in = &batch->columns[at];
         if (table->columns[i].id == ROW_STAMP_COLUMN_ID) {
             row.columns[i] = stamps_of_xids(copying->scratch, in, batch->rows_count);
         } else if (type_equal(in->type, table->columns[i].type)) {
