@@ -403,6 +403,12 @@ static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *objec
     uint32_t whole = ast->privileges.count ? privileges : all_privileges(d, ast, object->kind);
     ClassObjects lists = catalog_parts(d->catalog, d->scope, OBJECT_COLUMN_ACL, object->oid);
 
+    if (object->kind == OBJECT_SEQUENCE && (whole & ~acl_valid(OBJECT_SEQUENCE))) {
+        ddl_notice(d, "01000",
+                   "sequence \"%.*s\" only supports USAGE, SELECT, and UPDATE privileges",
+                   STR_ARGS(object->name));
+        whole &= acl_valid(OBJECT_SEQUENCE);
+    }
     if (whole)
         TRY(edit_object(d, ast, object, whole));
     for (uint32_t i = 0; i < lists.count && !ast->grant; i++) {

@@ -469,7 +469,7 @@ Status alter_identity(Ddl *d, Oid table, const AstAlterCommand *command)
     Column *column = &draft.columns.data[at];
     if (command->kind == AST_ALTER_ADD_IDENTITY) {
         TRY(add_identity(d, from, column, command->constraint));
-    } else if (column->generated == GENERATED_NONE) {
+    } else if (!column_is_identity(column)) {
         const char *text =
             scope_printf(d->scope, "column \"%.*s\" of relation \"%.*s\" is not an identity column",
                          STR_ARGS(command->name), STR_ARGS(from->object.name));
