@@ -295,7 +295,7 @@ Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
                   "column \"%s\" must appear in the GROUP BY clause or be used in an aggregate "
                   "function",
                   (*expr)->column.name);
-    group = grouping->sets.count ? as_group(b, grouping, *expr) : NULL;
+    group = grouping->sets.count || b->collated ? as_group(b, grouping, *expr) : NULL;
     if (group == NULL && (*expr)->kind == EXPR_COLUMN)
         group = as_any_value(b, grouping, *expr);
     if (group != NULL) { /* it has just become one: its key is grouped by */
