@@ -34,6 +34,8 @@ set_tests_properties("generate/fresh/schemas_follower" PROPERTIES ENVIRONMENT SH
 foreach(guard erasure holds quotas)
   dbaspot_add_search(guards_${guard} schemas/guards.py --guard ${guard})
 endforeach()
+dbaspot_add_search(mutants mutants/run.py)
+dbaspot_add_search(transplants mutants/run.py --transplant)
 dbaspot_add_search(objects objects/run.py)
 dbaspot_add_search(forms objects/run.py --forms)
 dbaspot_add_search(features objects/run.py --features)
