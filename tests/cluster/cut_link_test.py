@@ -69,6 +69,23 @@ def test_without_such_a_voter_every_node_reports_it(program):
         cluster.await_health()
 
 
+def test_a_set_that_moves_behind_cut_links_stays_available(program):
+    with Cluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        leader, observer, source = cluster.add(), cluster.add(), cluster.add("--region", "eu")
+        cluster.settle(voters=1)
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 2, replicas = 1, regions = 'eu')")
+        target = cluster.add("--region", "eu")
+        cluster.await_health()
+        (moved,), = leader.rows(f"SELECT id FROM dbaspot.sets WHERE leader = {source.id()}")
+        state, wanted = f"SELECT state, replicas FROM dbaspot.sets WHERE id = {moved}", [["healthy", f"{{{target.id()}}}"]]
+        with cut(observer, source, target):
+            leader.admin("drain", source.id())
+            wait_for(lambda: leader.local(state) == wanted, "the move")
+            source.kill()
+            wait_for(lambda: "node_down" in kinds(observer), "the end of the source")
+            wait_for(lambda: observer.local(state) == wanted and "set_unavailable" not in kinds(observer), "the observer's view")
+
+
 def test_a_statement_that_starts_over_drops_an_unreplicated_sequence_value(program):
     with Cluster(program, flags=PATIENT) as cluster:
         leader, *others = cluster.roles()

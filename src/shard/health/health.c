@@ -150,6 +150,24 @@ static NodeId find_unheard_leader(const Standing *standing, SetId set)
     return !has_witness && is_live_but_unheard(standing, directed) ? directed : 0;
 }
 
+/* The last report that came over a cut link can be from before a replica moved. */
+static bool is_view_outdated(const Standing *standing, SetId set, const GroupStanding *group)
+{
+    bool has_former_voter = false;
+
+    for (uint32_t i = 0; i < standing->nodes_count; i++) {
+        if (health_replica(standing, standing->nodes[i].id, set))
+            return false;
+    }
+    for (uint32_t i = 0; group->view && i < group->view->seats_count; i++) {
+        const SeatState *seat = &group->view->seats[i];
+
+        has_former_voter |= seat->is_voter && seat->node != group->leader &&
+                            !node_list_has(&standing->facts.table.sets[set].members, seat->node);
+    }
+    return has_former_voter;
+}
+
 static void add_voter(const Standing *standing, SetId set, const SeatState *seat, bool is_led,
                       GroupStanding *out)
 {
@@ -198,6 +216,8 @@ static void assess_group(const Standing *standing, SetId set, GroupStanding *out
     out->is_used = set == 0 || standing->facts.is_used[set];
     if (!is_led)
         out->leader = find_unheard_leader(standing, set);
+    if (out->leader && is_view_outdated(standing, set, out))
+        out->view = NULL;
     for (uint32_t i = 0; out->view && i < out->view->seats_count; i++) {
         if (out->view->seats[i].is_voter)
             add_voter(standing, set, &out->view->seats[i], is_led, out);
