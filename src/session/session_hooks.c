@@ -15,6 +15,7 @@
 #include "catalog/system_views.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
+#include "catalog/types/oid_alias.h"
 #include "catalog/types/row_type.h"
 #include "commands/routine/definition.h"
 #include "session/route/delegation.h"
@@ -581,20 +582,6 @@ static bool append_member(Session *session, Oid type, Oid oid, StrBuf *out)
     return true;
 }
 
-/* The oid alias type that names this kind of object, if it has no output of its own. */
-static Oid alias_type_of(const Object *object)
-{
-    switch (object->kind) {
-    case OBJECT_ROLE: return OID_REGROLE;
-    case OBJECT_SCHEMA: return OID_REGNAMESPACE;
-    case OBJECT_TABLE:
-    case OBJECT_INDEX:
-    case OBJECT_SEQUENCE:
-    case OBJECT_VIEW: return OID_REGCLASS;
-    default: return OID_INVALID;
-    }
-}
-
 bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
 {
     Session *session = arg;
@@ -640,7 +627,7 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
     }
     if (names_code(type))
         return function_name_output(type, (Oid)value, out);
-    if (object && alias_type_of(object) != type)
+    if (object && oid_alias_of(object) != type)
         object = NULL;
     if (object == NULL && type == OID_REGCLASS && session->catalog) /* of a composite type */
         object = catalog_by_oid(session->catalog, type_of_relation((Oid)value));
