@@ -68,6 +68,16 @@ def test_a_cancelled_statement_leaves_no_writes(server):
             expect(other.rows("DELETE FROM undone WHERE id > 1 RETURNING *; TABLE undone") == [["2", "2"], ["1", "1"]], "writes are left")
 
 
+def test_cancel_while_a_load_writes_its_files(server):
+    """The thread that writes them outlives the statement."""
+    with Client(server) as c:
+        c.rows("CREATE TABLE numbers AS SELECT generate_series(1, 90000) i")
+        for command in ("CREATE TABLE loaded AS", "CREATE TABLE loaded (i int, t text, c bool); INSERT INTO loaded"):
+            answer = c.run(f"{command} SELECT i, i::text t, CASE WHEN i = 68000 THEN pg_cancel_backend(pg_backend_pid()) END c FROM numbers")
+            expect(error_of(answer) == "57014", answer)
+        expect(c.value("SELECT to_regclass('loaded') IS NULL") == "t", "the table exists")
+
+
 def test_planning_has_a_time_limit(server):
     """Of a short text and a long one, in both protocols."""
     hops = "SELECT * FROM cypher('hops', $$MATCH ()" + "-->()" * 120 + " RETURN 1$$) AS (a agtype)"

@@ -200,6 +200,25 @@ void writeset_adopt_load(WriteSet *set, RosTable *table)
     load->ending = true;
 }
 
+/* A cancelled statement frees its memory before its writes are undone and the helper ends. */
+static void copy_columns(Scope *scope, RosWriterSpec *files)
+{
+    RowSchema *schema = scope_new(scope, RowSchema);
+    uint32_t count = files->schema->columns_count;
+    RowColumn *columns = scope_new_array(scope, RowColumn, count + 1);
+    Str *names = scope_new_array(scope, Str, count + 1);
+
+    for (uint32_t i = 0; i < count; i++) {
+        columns[i] = files->schema->columns[i];
+        columns[i].missing = datum_null(columns[i].type); /* a file has all its values */
+        names[i] = str_copy(scope, files->names[i]);
+    }
+    *schema = *files->schema;
+    schema->columns = columns;
+    files->schema = schema;
+    files->names = names;
+}
+
 Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLoad **out)
 {
     Status st = OK;
@@ -220,6 +239,7 @@ Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLo
         goto done;
     TableLoad *load = new_load(spec->set, files.relation);
     load->storage = storage;
+    copy_columns(load->scope, &files);
     TRY(ros_writer_open(ctx, load->files, &files, &load->writer));
     TRY(thread_start(ctx, &load->helper, "load", helper_main, load));
     *out = load;

@@ -32,6 +32,7 @@ UNDONE = " -- rolled back"
 BRACKETS = {b"I": ("BEGIN", "ROLLBACK"), b"T": ("SAVEPOINT mutant", "ROLLBACK TO mutant; RELEASE mutant"), b"E": ("", "")}
 AS_IN_POSTGRES = re.compile("unrecognized object type abbreviation")  # bad input that it reports as XX000 too
 LAST_WORDS = re.compile(r"broken invariant.*|SUMMARY: .*|\S+ runtime error|crashed: .*(\n.*){0,5}")
+REPORT = re.compile(rf"==ERROR|{LAST_WORDS.pattern}")  # a sanitizer's summary comes after its stacks
 
 
 def step_of(choices, copy):
@@ -115,7 +116,7 @@ class Mutants:
             text = f"{log.getvalue()}{failure!r}"
             words = LAST_WORDS.search(text)
             if words:
-                return harness.Difference(re.sub(r"\s+#\d+ 0x\w+", ",", words[0]), text[words.start():], "an answer")
+                return harness.Difference(re.sub(r"\s+#\d+ 0x\w+", ",", words[0]), text[REPORT.search(text).start():], "an answer")
             return harness.Difference(type(failure).__name__, text[-2000:], "an answer")
         return None
 
