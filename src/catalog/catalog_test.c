@@ -614,6 +614,23 @@ static void test_a_table_comes_back_with_all_its_parts(void **state)
     assert_true(s->bounds[1].int64 == 1000 && s->correlation == -0.5);
 }
 
+static void test_a_generated_column_stored_as_an_identity_is_generated_again(void **state)
+{
+    Fixture *f = *state;
+    const Object *objects[16];
+    StrBuf bytes = {0};
+    Object *back;
+
+    some_objects(f->scope, objects);
+    Column *columns = (Column *)((const Table *)objects[0])->columns;
+    columns[1].generated = GENERATED_BY_DEFAULT_IDENTITY;
+    catalog_encode(&bytes, objects[0]);
+    assert_int_equal(catalog_decode(&f->ctx, f->scope, strbuf_str(&bytes), &back), OK);
+    strbuf_free(&bytes);
+    assert_int_equal(((const Table *)back)->columns[0].generated, GENERATED_ALWAYS_IDENTITY);
+    assert_int_equal(((const Table *)back)->columns[1].generated, GENERATED_STORED);
+}
+
 static void test_damaged_bytes_are_refused_or_read_harmlessly(void **state)
 {
     Fixture *f = *state;
@@ -904,6 +921,7 @@ int main(void)
         TEST(test_two_transactions_cannot_make_one_name),
         TEST(test_objects_survive_as_bytes),
         TEST(test_a_table_comes_back_with_all_its_parts),
+        TEST(test_a_generated_column_stored_as_an_identity_is_generated_again),
         TEST(test_damaged_bytes_are_refused_or_read_harmlessly),
         TEST(test_a_sequence_counts),
         TEST(test_a_sequence_ends_or_begins_again_at_its_bounds),

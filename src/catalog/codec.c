@@ -207,6 +207,10 @@ static void code_column(Coder *c, Column *column)
     code_str(c, &column->default_sql);
     code(c, &column->generated);
     code(c, &column->sequence);
+    /* Earlier releases stored a generated column in this state after SET GENERATED. */
+    if (c->out == NULL && column_is_identity(column) && column->sequence == 0 &&
+        column->default_sql.len)
+        column->generated = GENERATED_STORED;
     code_str(c, &column->comment);
     code_datum(c, &column->missing);
     if (c->format >= 2)

@@ -357,7 +357,7 @@ void array_output(StrBuf *out, SqlType type, const Vector *v, uint32_t row, cons
         strbuf_append_c(out, "{}");
         return;
     }
-    /* An anyarray shows its own elements. */
+    /* The value says what its elements are. */
     if (type_info(type.oid)->element != view.element.oid)
         element = view.element;
     append_dimensions(out, &view);
