@@ -90,4 +90,17 @@ def test_views_survive_changes_and_a_dump():
             expect(psql("restored", read, where), expected, f"restored at {where}")
 
 
+def test_altered_materialized_views_survive_a_dump():
+    """PostgreSQL refuses these statements."""
+    changes = {"DROP b": "a|c\n1|3\n", "DROP c": "a|b\n1|2\n", "ALTER b TYPE numeric(3, 1)": "a|b|c\n1|2.0|3\n",
+               "DROP a, ADD a text": "b|c|a\n2|3|\n", "ADD PRIMARY KEY (a)": "a|b|c\n1|2|3\n"}
+    psql("postgres", "CREATE DATABASE altered; CREATE DATABASE altered_copy;")
+    for i, change in enumerate(changes):
+        psql("altered", f"CREATE MATERIALIZED VIEW m{i} AS SELECT 1 a, 2 b, 3 c; ALTER TABLE m{i} {change};")
+    psql("altered_copy", run(["pg_dump", "altered"]))
+    for i, (change, rows) in enumerate(changes.items()):
+        for database in ("altered", "altered_copy"):
+            expect(psql(database, f"TABLE m{i}"), rows + "(1 row)\n", change)
+
+
 main()

@@ -320,6 +320,65 @@ static Str wrapped(Scope *scope, Str query, Str name, const Column *columns, uin
     return strbuf_str(buf);
 }
 
+static bool has_type_of_query(const Column *column, const PlannedStatement *query)
+{
+    if (column->id >= query->result_columns_count)
+        return false;
+    SqlType type = query->result_columns[column->id].type;
+
+    return type_equal(column->type, type.oid == OID_UNKNOWN ? sql_type(OID_TEXT) : type) ||
+           type_equal(column->type, query->plan->columns[column->id].type);
+}
+
+/* ALTER TABLE can drop, add and convert the columns of a materialized view. If it has, this gives
+   the bound query, which has each remaining column at its id. */
+static bool is_altered(Ctx *ctx, Scope *scope, BindEnv owner, const Table *table,
+                       PlannedStatement *query)
+{
+    AstNode *ast;
+
+    owner.view = table->definition;
+    owner.defines = true;
+    if (stored_parse_query(ctx, scope, table->definition->query_sql, &ast) != OK ||
+        sql_bind(ctx, scope, &owner, ast, query) != OK) {
+        error_clear(ctx);
+        return false;
+    }
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (!has_type_of_query(&table->columns[i], query))
+            return true;
+    }
+    return table->columns_count != query->result_columns_count;
+}
+
+/* SELECT c1 AS name, c3::type AS name, NULL::type AS name FROM (text) q(c1, c2, c3) */
+static Str with_altered_columns(Scope *scope, const BindEnv *env, Str text, const Table *table,
+                                const PlannedStatement *query)
+{
+    StrBuf *buf = scope_new(scope, StrBuf);
+
+    strbuf_init_in(buf, scope);
+    strbuf_append_c(buf, "SELECT ");
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+
+        strbuf_append_c(buf, i ? ", " : "");
+        if (column->id < query->result_columns_count)
+            strbuf_printf(buf, "c%u", column->id + 1);
+        else
+            strbuf_append_c(buf, "NULL");
+        if (!has_type_of_query(column, query))
+            strbuf_printf(buf, "::%s", sql_type_format(env, scope, column->type));
+        strbuf_append_c(buf, " AS ");
+        sql_quote_identifier(buf, column->name);
+    }
+    strbuf_printf(buf, " FROM (%.*s) q", STR_ARGS(text));
+    for (uint32_t i = 0; i < query->result_columns_count; i++)
+        strbuf_printf(buf, "%sc%u", i ? ", " : "(", i + 1);
+    strbuf_append_c(buf, query->result_columns_count ? ")" : "");
+    return strbuf_str(buf);
+}
+
 static void display_names(ViewDisplay *v, AstNode **tree)
 {
     ast_walk(tree, collect_mentioned, v);
@@ -337,6 +396,7 @@ Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *
     Status st = OK;
     BindEnv owner = *env;
     Str sql = view->query_sql;
+    PlannedStatement bound;
     AstNode *query;
     uint32_t count;
 
@@ -350,6 +410,12 @@ Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *
     ast_walk(&query, find_star, &display.has_star);
     display_names(&display, &query);
     const Object *relation = catalog_by_oid(env->catalog, view->object.oid);
+    if (relation && relation->kind == OBJECT_TABLE &&
+        is_altered(ctx, scope, owner, (const Table *)relation, &bound)) {
+        *out = with_altered_columns(scope, env, stored_text(scope, query), (const Table *)relation,
+                                    &bound);
+        return OK;
+    }
     const Column *columns = columns_of(relation ? relation : &view->object, &count);
     bool named =
         !ast_is(query, AST_SELECT) || name_targets(scope, (const AstSelect *)query, columns, count);
