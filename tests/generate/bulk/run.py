@@ -136,10 +136,10 @@ class Bulk:
             servers = Server(options.program), Postgres("-c jit=off -c enable_nestloop=off -c max_parallel_workers_per_gather=0")
             self.ours, self.theirs = (stack.enter_context(Client(stack.enter_context(server))) for server in servers)
             self.our_watcher, self.their_watcher = (stack.enter_context(Client(server)) for server in servers)
-            self.theirs.rows("set work_mem = '256MB'; set statement_timeout = '5s'")
             for text in schema():
                 self.ours.rows(text)
                 self.theirs.rows(text)
+            self.theirs.rows("set work_mem = '256MB'; set statement_timeout = '5s'")
             self.stack = stack.pop_all()
 
     def make(self, c):
