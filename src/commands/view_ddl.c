@@ -292,15 +292,6 @@ done:
     return st;
 }
 
-static bool writes_or_locks_rows(const PlannedStatement *query)
-{
-    for (uint32_t i = 0; i < query->tables_count; i++) {
-        if (query->table_modes[i] > TABLE_ACCESS_SHARE)
-            return true;
-    }
-    return false;
-}
-
 Status ddl_create_view(Ddl *d, const AstCreateView *ast)
 {
     Status st = OK;
@@ -311,8 +302,9 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     Oid schema;
 
     TRY(bind_view(d, ast->query, &sources, &query));
-    if (writes_or_locks_rows(&query))
-        TRY(ddl_unsupported(d, -1, "data changes and row locks in a view are", NULL));
+    if (modifies_data(query.plan))
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+             "views must not contain data-modifying statements in WITH");
     if (ast->persistence != AST_TEMPORARY && reads_temporary(d, &sources)) {
         ddl_notice(d, "00000", "view \"%.*s\" will be a temporary view",
                    STR_ARGS(ast->view->name.name));

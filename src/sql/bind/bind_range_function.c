@@ -297,6 +297,20 @@ done:
     return st;
 }
 
+/* FOR UPDATE passes over functions, so it must not reach the subquery that stands for them. */
+static Status bind_unlocked(Binder *b, Level *level, const AstSubselect *item, Plan **out)
+{
+    InheritedLock *inherited = level->inherited;
+    AstList locking = level->locking;
+
+    level->inherited = NULL;
+    level->locking = (AstList){0};
+    Status st = bind_subselect_item(b, level, item, out);
+    level->inherited = inherited;
+    level->locking = locking;
+    return st;
+}
+
 /* Sets that run side by side, the shorter ones filled up with NULLs: what a target list of them
    gives. */
 static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
@@ -319,7 +333,7 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
     }
     item->lateral = true;
     Status st = ast->ordinality ? number_rows(b, item) : OK;
-    return st == OK ? bind_subselect_item(b, level, item, out) : st;
+    return st == OK ? bind_unlocked(b, level, item, out) : st;
 }
 
 /* Replaces a column's definition with that field of the row. */
