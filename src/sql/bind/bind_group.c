@@ -12,13 +12,21 @@
 #include "sql/plan/collation_key.h"
 #include "sql/plan/effects.h"
 
-static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
+static const RangeItem *item_of(Binder *b, const Level *level, ColumnId id, Expr **column)
 {
     for (uint32_t i = 0; i < level->items.count; i++) {
         const RangeItem *item = level->items.data[i];
         for (uint32_t j = 0; item->table && j < item->columns_count; j++) {
             if (item->columns[j].expr->column.id == id) {
-                *at = j;
+                *column = item->columns[j].expr;
+                return item;
+            }
+        }
+        for (uint32_t j = item->columns_count;
+             item->table && item->scan && j < item->scan->columns_count; j++) {
+            const PlanColumn *system = &item->scan->columns[j];
+            if (system->id == id) {
+                *column = expr_column(b->scope, id, system->type, system->name);
                 return item;
             }
         }
@@ -95,13 +103,14 @@ static bool reads_children(Binder *b, const Level *level)
 static Expr *as_any_value(Binder *b, const Grouping *grouping, const Expr *column)
 {
     Level *level = grouping->level;
-    uint32_t at, k = 0;
-    const RangeItem *item = item_of(level, column->column.id, &at);
+    uint32_t k = 0;
+    Expr *own;
+    const RangeItem *item = item_of(b, level, column->column.id, &own);
 
     if (!item || is_grouped(grouping, column->column.id) || !has_children(b, item) ||
         !primary_key_grouped(grouping, item))
         return NULL;
-    Expr *agg = bind_any_value(b, item->columns[at].expr);
+    Expr *agg = bind_any_value(b, own);
     while (k < level->aggs.count && !expr_equal(level->aggs.data[k].agg, agg))
         k++;
     if (k == level->aggs.count) {
@@ -117,11 +126,11 @@ static Expr *as_any_value(Binder *b, const Grouping *grouping, const Expr *colum
 static bool may_stand(Binder *b, Grouping *grouping, ColumnId id)
 {
     const ColumnInfo *info = bind_column_info(b, id);
-    uint32_t at;
+    Expr *own;
 
     if (info->level != grouping->level || info->computed || is_grouped(grouping, id))
         return true;
-    const RangeItem *item = item_of(grouping->level, id, &at);
+    const RangeItem *item = item_of(b, grouping->level, id, &own);
     if (item == NULL || (grouping->sets.count && grouping->groups.count >= GROUPS_OF_SETS_MAX) ||
         !primary_key_grouped(grouping, item))
         return false;
@@ -130,7 +139,7 @@ static bool may_stand(Binder *b, Grouping *grouping, ColumnId id)
         return true;
     for (uint32_t i = 0; i < grouping->sets.count; i++)
         grouping->sets.data[i] |= 1ULL << grouping->groups.count;
-    add_group(b, grouping, expr_copy(b->scope, item->columns[at].expr));
+    add_group(b, grouping, expr_copy(b->scope, own));
     return true;
 }
 

@@ -455,16 +455,18 @@ static Status returning_level(Binder *b, Merge *m, ModifyPlan *modify, Level *le
     }
     RangeItem *row = bind_row_item(b, level, m->table, m->named->name, written);
 
-    if (m->view) {
-        row->rel_visible = row->cols_visible = false;
-        TRY(bind_view_columns(b, m->view, level, row, m->named->name, &(ViewConditions){0}, &row));
-    } else if (catalog_partition_key(b->env->catalog, b->scope, m->table->object.oid)) {
+    if (catalog_partition_key(b->env->catalog, b->scope, m->table->object.oid)) {
         TRY(bind_update_identity(b, row, m->target));
     } else if (m->target->tableoid &&
                inheritance_has_children(b->env->catalog, b->scope, m->table->object.oid)) {
         Datum own = {.type = sql_type(OID_OID), .int64 = m->table->object.oid};
         Target choices[] = {{.expr = m->target->tableoid}, {.expr = expr_const(b->scope, &own)}};
         TRY(bind_over_values(b, "coalesce(c0, c1)", &(TargetList){choices, 2, 2}, &row->tableoid));
+    }
+    rows.tableoid = row->tableoid;
+    if (m->view) {
+        row->rel_visible = row->cols_visible = false;
+        TRY(bind_view_columns(b, m->view, level, row, m->named->name, &(ViewConditions){0}, &row));
     }
     TRY(bind_name_row_versions(b, level, &rows));
     rows.before.ids = old;

@@ -367,6 +367,21 @@ static Status check_column_clause(Binder *b, const Level *level, int32_t locatio
                                "cannot use column reference in DEFAULT expression"));
 }
 
+/* The tableoid of a row that has not been routed yet, for a view or a policy. */
+static Expr *future_leaf(Binder *b, const RangeItem *item)
+{
+    RangeItem *row = scope_new(b->scope, RangeItem);
+    Expr *leaf;
+
+    *row = *item;
+    row->columns_count += item->later_count;
+    row->columns = scope_new_array(b->scope, RangeColumn, row->columns_count + 1);
+    for (uint32_t i = 0; i < row->columns_count; i++)
+        row->columns[i] =
+            (RangeColumn){.name = item->table->columns[i].name, .expr = item->columns[i].expr};
+    return bind_leaf_of_row(b, row, &leaf) == OK ? leaf : NULL;
+}
+
 static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t location)
 {
     bool needs_grant =
@@ -391,7 +406,7 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
         return expr_copy(b->scope, item->tableoid);
     if (!item->scan && !b->env->filters_input &&
         catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
-        return NULL; /* the row has not been routed yet */
+        return b->view ? future_leaf(b, item) : NULL;
 
     Datum oid = {.type = sql_type(OID_OID), .int64 = item->table->object.oid};
     Expr *expr = expr_const(b->scope, &oid);
@@ -402,17 +417,24 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
 /* A system column without its table's name: of the one table that has it. */
 static Status system_column_here(Binder *b, Level *level, Str name, int32_t location, Expr **out)
 {
-    for (uint32_t i = 0; i < level->items.count; i++) {
+    Status st = OK;
+
+    for (uint32_t i = level->visible_from; i < level->items.count; i++) {
         const RangeItem *item = level->items.data[i];
         Expr *found = item->cols_visible ? system_column(b, item, name, location) : NULL;
-        if (found && *out)
-            return bind_at(b, location,
-                           error_raise(b->ctx, E_AMBIGUOUS_COLUMN,
-                                       "column reference \"%.*s\" is ambiguous", STR_ARGS(name)));
-        if (found)
-            *out = found;
+        if (found == NULL)
+            continue;
+        if (*out)
+            BIND_FAIL(b, location, E_AMBIGUOUS_COLUMN, "column reference \"%.*s\" is ambiguous",
+                      STR_ARGS(name));
+        *out = found;
+        if (found->kind == EXPR_CONST) /* it needs no row */
+            continue;
+        TRY(check_lateral(b, level, item, location));
+        note_lateral(level);
     }
-    return OK;
+done:
+    return st;
 }
 
 static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, Expr **out)

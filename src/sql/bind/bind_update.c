@@ -193,6 +193,7 @@ static Status add_versions(Binder *b, Level *level, const ChangedTable *target, 
         scanned[i] = scan->columns[i].id;
     rows.table = target->table;
     rows.view = target->view;
+    rows.tableoid = level->items.data[0]->tableoid;
     TRY(bind_name_row_versions(b, level, &rows));
     rows.before.ids = scanned;
     rows.after.ids = ids ? ids : scanned;

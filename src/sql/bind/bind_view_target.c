@@ -90,6 +90,7 @@ static Status bind_inner(Binder *b, const ViewTarget *t, Level *level, const Ran
         item->table = t->table;
         item->key = base->key;
         item->stamp = base->stamp;
+        item->tableoid = base->tableoid;
         item->table_name = t->table->object.name;
     }
     bind_apply_source(b, &ref->name, t->inner ? t->inner->view->columns : t->table->columns, item);

@@ -40,6 +40,7 @@ typedef struct RowVersions {
     const AstRowNames *names;
     const Table *table;
     const ViewTarget *view; /* may be NULL */
+    Expr *tableoid;         /* of the changed row, for the view; NULL: the table's own */
     RowVersion before, after;
 } RowVersions;
 

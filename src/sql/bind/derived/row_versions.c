@@ -4,6 +4,7 @@
 // named. They are added only if the list mentions them. See derived.h.
 #include "sql/ast_walk.h"
 #include "sql/bind/derived/derived.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
@@ -106,7 +107,10 @@ static Status add_version(Binder *b, Level *level, const RowVersions *rows, cons
     level_init(own, NULL);
     for (uint32_t i = 0; i < rows->table->columns_count; i++)
         kept[i] = *bind_column_info(b, row->ids[i]);
-    bind_row_item(b, own, rows->table, row->name, row->ids);
+    RangeItem *base = bind_row_item(b, own, rows->table, row->name, row->ids);
+    /* A partition can differ between the versions, and follows from their values. */
+    if (rows->view && !catalog_partition_key(b->env->catalog, b->scope, rows->table->object.oid))
+        base->tableoid = rows->tableoid;
     for (uint32_t i = 0; i < rows->table->columns_count; i++)
         bind_column_info(b, row->ids[i])->level = kept[i].level;
     if (rows->view)

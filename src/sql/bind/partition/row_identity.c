@@ -104,13 +104,13 @@ void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert
 
 Status bind_update_identity(Binder *b, RangeItem *item, const RangeItem *scanned)
 {
-    if (!mentions(b, STR("tableoid")))
+    if (item->table == NULL || (scanned->tableoid == NULL && !mentions(b, STR("tableoid"))))
         return OK;
     if (!catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid)) {
         item->tableoid = scanned->tableoid; /* a child's row stays in its table */
         return OK;
     }
-    return bind_leaf_of_row(b, item, &item->tableoid);
+    return mentions(b, STR("tableoid")) ? bind_leaf_of_row(b, item, &item->tableoid) : OK;
 }
 
 static Status hash_row(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
@@ -230,6 +230,13 @@ static Expr *bind_catalog_identity(Binder *b, const RangeItem *item, Str name)
                : NULL;
 }
 
+/* Such a row is neither scanned nor routed, so its key does not begin with its relation yet. */
+static bool is_inserted_into_parent(Binder *b, const RangeItem *item)
+{
+    return item->scan == NULL && item->tableoid == NULL &&
+           !catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid);
+}
+
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
 {
     if (item->catalog_xmin)
@@ -249,6 +256,12 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
         return ctid_expr(b->scope, item->table, is_partitioned, NULL);
     bind_need(b, item->table->object.oid, ACL_SELECT);
     bind_column_info(b, item->key)->is_named = true;
-    return ctid_expr(b->scope, item->table, is_partitioned,
-                     expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"));
+    Expr *key = expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid");
+    if (is_partitioned && is_inserted_into_parent(b, item)) {
+        Datum prefix = datum_string(
+            OID_BYTEA, partition_join_key(b->scope, item->table->relation_id, STR("")));
+        if (bind_apply_op(b, STR("||"), expr_const(b->scope, &prefix), key, -1, &key) != OK)
+            return NULL;
+    }
+    return ctid_expr(b->scope, item->table, is_partitioned, key);
 }
