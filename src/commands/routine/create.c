@@ -302,6 +302,7 @@ static Status validate_sql(Ddl *d, Routine *routine, bool checks_result)
     BindEnv env = *d->bind;
     VariableRefs refs = {0};
     RowShape result = {0};
+    bool has_result = false;
     BodyUses uses = {d, routine};
     PlannedStatement bound;
     AstList body;
@@ -318,7 +319,7 @@ static Status validate_sql(Ddl *d, Routine *routine, bool checks_result)
     }
     routine_use_variables(&env, &args.variables, &refs);
     for (uint32_t i = 0; i < body.count; i++) {
-        result.count = 0;
+        has_result = false;
         if (!is_query(body.items[i]) && routine->body_path_count)
             FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
                  "%s is not yet supported in unquoted SQL function body",
@@ -327,9 +328,10 @@ static Status validate_sql(Ddl *d, Routine *routine, bool checks_result)
             continue;
         TRY(sql_bind(d->ctx, d->scope, &env, body.items[i], &bound));
         result = routine_result_shape(d->scope, &bound);
+        has_result = result.count || body.items[i]->kind == AST_SELECT;
     }
     if (checks_result)
-        TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
+        TRY(routine_check_result(d->ctx, d->scope, &env, call, has_result ? &result : NULL));
     if (routine->body_path_count == 0)
         return OK;
     TRY(ddl_resolve_body(d, &env, routine));
