@@ -372,6 +372,12 @@ INTENDED = {
     "folded-collation": Intended(
         "It takes the collation of the branch that a constant condition leaves, except WITH NO DATA.",
         "sql.md", "A column that `CREATE TABLE AS` or a materialized view makes from a `CASE` has the collation of the whole expression"),
+    "partition-key-types": Intended(
+        "A row must go to the same partition as in PostgreSQL, and only these types have its hash functions.",
+        "partitioning.md", "Hash keys must be numbers"),
+    "key-size": Intended(
+        "PostgreSQL's limit is lower, but applies after compression.",
+        "limits.md", "Encoded primary or index key"),
     "internal-errors": Intended(
         "An internal error, or a dump that does not restore, is no behaviour to copy.",
         "sql.md", "Statements on which PostgreSQL fails internally, and dumps that it cannot restore, can succeed"),

@@ -21,15 +21,13 @@ import mutation
 import suite
 import transplant
 import wire
+from session import BRACKETS, Session
 from sharded import ShardedServer
 
 COPIES = 12
 KEPT_PERCENT = 2
 TRANSPLANTED_FILES = 4
-ROWS_MAX = 20_000
 UNDONE = " -- rolled back"
-# By the state of the transaction: how a copy begins, and how it is undone.
-BRACKETS = {b"I": ("BEGIN", "ROLLBACK"), b"T": ("SAVEPOINT mutant", "ROLLBACK TO mutant; RELEASE mutant"), b"E": ("", "")}
 AS_IN_POSTGRES = re.compile("unrecognized object type abbreviation")  # bad input that it reports as XX000 too
 LAST_WORDS = re.compile(r"broken invariant.*|SUMMARY: .*|\S+ runtime error|crashed: .*(\n.*){0,5}")
 REPORT = re.compile(rf"==ERROR|{LAST_WORDS.pattern}")  # a sanitizer's summary comes after its stacks
@@ -44,24 +42,11 @@ def is_internal(error):
     return error["C"].startswith("XX") and not AS_IN_POSTGRES.match(error["M"])
 
 
-class Session:
-    def __init__(self, client):
-        self.client, self.state = client, b"I"
-
-    def answer(self):
-        messages = []
-        while (message := self.client.receive()).kind != "Z":
-            if message.kind == "E" or len(messages) < ROWS_MAX:
-                messages.append(message)
-        self.state = message.body
-        return messages
-
-    def run(self, step):
-        """The limit is set each time, since a statement can change it."""
-        begin, undo = BRACKETS[self.state] if step.endswith(UNDONE) else ("", "")
-        limit = 200 if step.endswith(UNDONE) else 0 if step in transplant.SETUP else 3000
-        self.client.send(*map(wire.query, (f"{begin}; SET statement_timeout = {limit}", step, undo)))
-        return [self.answer() for _ in range(3)][1]
+def run_step(session, step):
+    """The limit is set each time, since a statement can change it."""
+    begin, undo = BRACKETS[session.state] if step.endswith(UNDONE) else ("", "")
+    limit = 200 if step.endswith(UNDONE) else 0 if step in transplant.SETUP else 3000
+    return session.exchange(f"{begin}; SET statement_timeout = {limit}", step, undo)[1]
 
 
 class Mutants:
@@ -107,7 +92,7 @@ class Mutants:
                 client.rows("CREATE TABLE first (a int); DROP TABLE first")  # a cluster takes seconds to make its sets
                 session = Session(client)
                 for count, step in enumerate(steps, 1):
-                    error = next((message.fields() for message in session.run(step) if message.kind == "E"), None)
+                    error = next((message.fields() for message in run_step(session, step) if message.kind == "E"), None)
                     if error and (is_internal(error) or (step in transplant.SETUP and steps[:count] == transplant.SETUP[:count])):
                         del steps[count:]
                         return harness.Difference(re.sub(r'\d+|"[^"]*"', "_", error["M"]), error, "no such error")
