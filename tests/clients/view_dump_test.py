@@ -9,6 +9,7 @@ from cases import expect, main
 from postgres import Postgres
 
 TABLES = """
+CREATE SEQUENCE counter;
 CREATE TYPE e AS ENUM ('a', 'b');
 CREATE TABLE t (id int PRIMARY KEY, a int, k e, at timestamptz);
 CREATE TABLE u (id int, z int);
@@ -30,6 +31,8 @@ VIEWS = [
     "AS SELECT (t).*, ROW(u.*)::text FROM t, u",
     "AS SELECT (SELECT max(z + a) FROM t) FROM u",
     "AS SELECT c2 FROM w x(c1, c2)",
+    "AS SELECT latest FROM counter c(latest)",
+    "AS SELECT z FROM t JOIN u USING (id) FOR UPDATE OF u SKIP LOCKED",
     "AS SELECT public.u.z FROM public.u",
     "AS WITH u AS (SELECT z + 1 AS z FROM u) SELECT * FROM u",
     "(x, y) AS SELECT id, z FROM u",

@@ -76,6 +76,8 @@ static AstNames column_aliases(ViewDisplay *v, const ViewSource *source, const O
     Str *names = scope_new_array(v->scope, Str, count + 1);
     bool differs = false;
 
+    if (object->kind == OBJECT_SEQUENCE) /* its columns never change */
+        return written;
     for (uint32_t i = 0; i < count; i++) {
         Str own = columns[i].name;
         while (at < source->columns_count && source->column_ids[at] != columns[i].id)
