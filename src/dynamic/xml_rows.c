@@ -8,10 +8,15 @@
 #include "session/nested/nested.h"
 #include "sql/parse/parse.h"
 
+#define XML_NAME_BYTES_MAX 1024 /* far above an identifier's limit */
+
 Status dynamic_xml_name(Session *session UNUSED, FuncCall *call, const Datum *arg, Datum *out)
 {
     StrBuf *text = kernel_buffer(call);
 
+    if (datum_str(arg).len > XML_NAME_BYTES_MAX)
+        return error_raise(call->ctx, E_NAME_TOO_LONG, "name is longer than %d bytes",
+                           XML_NAME_BYTES_MAX);
     xml_append_name(text, datum_str(arg), true);
     return kernel_return(strbuf_str(text), out);
 }

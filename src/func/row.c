@@ -14,6 +14,7 @@ static Status make_rows(FuncCall *call, const Vector *const *args, uint32_t firs
     Datum *fields = scope_new_array(call->scope, Datum, call->args_count + 1);
 
     for (uint32_t row = 0; row < rows; row++) {
+        TRY(kernel_check_cancel(call));
         Str names = first ? strview_str(&vector_at(args[0], StrView, row)) : (Str){0};
         for (uint32_t k = 0; k < call->args_count - first; k++) {
             fields[k] = datum_from_vector(args[first + k], row);
