@@ -36,21 +36,25 @@ static Status apply_set(Ddl *d, const AstSet *set, Routine *routine)
     RoutineSetting added = {.name = id == SETTINGS_COUNT ? set->name
                                                          : str_from(setting_info(id)->name)};
     ARRAY(RoutineSetting) kept = {0};
-    bool found;
+    bool found, is_pending = set->kind == AST_SET_CURRENT || set->kind == AST_SET_VALUE;
 
-    for (uint32_t i = 0; set->kind != AST_SET_RESET_ALL && i < routine->settings_count; i++) {
-        if (!str_equal_nocase(routine->settings[i].name, added.name))
-            array_push(d->scope, &kept, routine->settings[i]);
-    }
     if (set->kind == AST_SET_CURRENT)
         TRY(session->hooks->setting_get(session->session, d->ctx, d->scope, set->name, false,
                                         &added.value, &found));
     else if (set->kind == AST_SET_VALUE)
         TRY(ast_set_text(d->ctx, d->scope, set, set_form_of(id), &added.value));
-    if (set->kind == AST_SET_CURRENT || set->kind == AST_SET_VALUE) {
+    if (is_pending)
         TRY(check_setting(d, id, &added));
-        array_push(d->scope, &kept, added);
+    for (uint32_t i = 0; set->kind != AST_SET_RESET_ALL && i < routine->settings_count; i++) {
+        if (!str_equal_nocase(routine->settings[i].name, added.name)) {
+            array_push(d->scope, &kept, routine->settings[i]);
+        } else if (is_pending) { /* it keeps its place */
+            array_push(d->scope, &kept, added);
+            is_pending = false;
+        }
     }
+    if (is_pending)
+        array_push(d->scope, &kept, added);
     routine->settings = kept.data;
     routine->settings_count = kept.count;
 done:
