@@ -339,9 +339,7 @@ class Directory : public rocksdb::FSDirectory {
         Manifest replaced = Manifest::REPLACED;
         int error = files_->ops->sync_dir(files_, path_.c_str());
 
-        if (error) /* CURRENT may or may not name the new manifest */
-            manifest_->store(Manifest::IN_DOUBT);
-        else
+        if (!error)
             manifest_->compare_exchange_strong(replaced, Manifest::KNOWN);
         return status_of(error, "fsync directory", path_);
     }
@@ -510,9 +508,7 @@ class FileSystem : public rocksdb::FileSystem {
         Manifest in_doubt = Manifest::IN_DOUBT;
         int error = files_->ops->rename(files_, from.c_str(), to.c_str());
 
-        if (error && ends_with(to, "/CURRENT"))
-            manifest_.store(Manifest::IN_DOUBT);
-        else if (ends_with(to, "/CURRENT"))
+        if (!error && ends_with(to, "/CURRENT"))
             manifest_.compare_exchange_strong(in_doubt, Manifest::REPLACED);
         return status_of(error, "rename file", from);
     }

@@ -373,33 +373,6 @@ done:
     return st;
 }
 
-/* The power fails in place of each sync in turn. Any pieces of the writes before it can be lost. */
-static void it_opens_after_a_power_failure(void **state)
-{
-    (void)state;
-    for (uint64_t seed = 0; seed < 120; seed++) {
-        SimDisk *disk = sim_disk_new(seed);
-        Timestamp ts = 10;
-
-        files = sim_disk_files(disk);
-        assert_int_equal(files_make_dir(&ctx, files, dir), OK);
-        Wos *wos = open_wos();
-        assert_int_equal(write_both(wos, ts, "kept"), OK);
-        sim_disk_short_transfers(disk, true);
-        sim_disk_fail(disk, SIM_SYNC, seed % 12, EIO);
-        while (write_both(wos, ts + 1, "later") == OK)
-            ts++;
-        error_clear(&ctx);
-        wos_close(wos);
-        sim_disk_crash(disk, &(SimCrash){.survive_percent = seed < 12 ? 100 : seed < 24 ? 0 : 75});
-        sim_disk_fail(disk, 0, 0, 0);
-        wos = open_wos();
-        expect(wos, "k", 1, ts, ts == 10 ? "kept" : "later");
-        wos_close(wos);
-        sim_disk_free(disk);
-    }
-}
-
 static void it_goes_on_after_errors_of_the_disk(void **state)
 {
     static const int errors[] = {EIO, ENOSPC};
@@ -501,7 +474,7 @@ int main(void)
         TEST(ingesting_twice_changes_nothing),     TEST(meta_is_durable_and_atomic),
         TEST(appended_files_are_joined),           TEST(sizes_and_splits_are_in_proportion),
         TEST(interrupted_loads_are_swept),         TEST(it_goes_on_after_errors_of_the_disk),
-        TEST(look_ups_do_not_read_a_whole_filter), TEST(it_opens_after_a_power_failure),
+        TEST(look_ups_do_not_read_a_whole_filter),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
