@@ -51,10 +51,12 @@ struct SimDisk {
     uint64_t syncs;
     uint64_t limit_bytes;
     uint64_t fail_skip;
+    uint64_t powered_calls; /* how many more calls can change the disk */
     uint32_t fail_kinds;
     int fail_error;
     bool lying;
     bool short_transfers;
+    bool unordered_names;
 };
 
 typedef struct SimFile {
@@ -222,8 +224,19 @@ static uint64_t disk_bytes(SimDisk *disk)
 
 /* --- faults -------------------------------------------------------------------------------- */
 
+/* For each call that changes the disk. */
+static bool use_power(SimDisk *disk)
+{
+    if (disk->powered_calls == 0)
+        return false;
+    disk->powered_calls--;
+    return true;
+}
+
 static int fault(SimDisk *disk, SimFault kind)
 {
+    if ((kind & ~SIM_READ) && !use_power(disk))
+        return EIO;
     if (!(disk->fail_kinds & kind) || disk->fail_error == 0)
         return 0;
     if (disk->fail_skip > 0) {
@@ -397,16 +410,20 @@ static int sim_lock(File *base)
 static int sim_rename(Files *files, const char *from, const char *to)
 {
     SimDisk *disk = disk_of(files);
-    SimInode *inode;
+    int error = 0;
 
     mutex_lock(&disk->mutex);
-    inode = lookup(disk, from);
-    if (inode) {
+    SimInode *inode = lookup(disk, from);
+    if (!inode) {
+        error = ENOENT;
+    } else if (!use_power(disk)) {
+        error = EIO;
+    } else {
         change_name(disk, to, inode, true);
         change_name(disk, from, NULL, false);
     }
     mutex_unlock(&disk->mutex);
-    return inode ? 0 : ENOENT;
+    return error;
 }
 
 static int sim_link(Files *files, const char *from, const char *to)
@@ -420,6 +437,8 @@ static int sim_link(Files *files, const char *from, const char *to)
         error = ENOENT;
     else if (lookup(disk, to))
         error = EEXIST;
+    else if (!use_power(disk))
+        error = EIO;
     else
         change_name(disk, to, inode, false);
     mutex_unlock(&disk->mutex);
@@ -437,6 +456,8 @@ static int sim_unlink(Files *files, const char *path)
         error = ENOENT;
     else if (inode->directory)
         error = EISDIR;
+    else if (!use_power(disk))
+        error = EIO;
     else
         change_name(disk, path, NULL, false);
     mutex_unlock(&disk->mutex);
@@ -451,6 +472,8 @@ static int sim_make_dir(Files *files, const char *path)
     mutex_lock(&disk->mutex);
     if (lookup(disk, path))
         error = EEXIST;
+    else if (!use_power(disk))
+        error = EIO;
     else
         change_name(disk, path, new_inode(disk, true), false);
     mutex_unlock(&disk->mutex);
@@ -472,6 +495,8 @@ static int sim_remove_dir(Files *files, const char *path)
         if (lies_in(name->path, path))
             error = ENOTEMPTY;
     }
+    if (!error && !use_power(disk))
+        error = EIO;
     if (!error)
         change_name(disk, path, NULL, false);
     mutex_unlock(&disk->mutex);
@@ -560,6 +585,7 @@ SimDisk *sim_disk_new(uint64_t seed)
     disk->files.ops = &ops;
     mutex_init(&disk->mutex);
     random_seed(&disk->random, seed);
+    disk->powered_calls = UINT64_MAX;
     disk->changes_end = &disk->changes;
     return disk;
 }
@@ -608,17 +634,29 @@ static void crash_inode(SimDisk *disk, SimInode *inode, const SimCrash *crash)
     strbuf_append(&inode->current, inode->durable.ptr, inode->durable.len);
 }
 
+void sim_disk_cut_power(SimDisk *disk, uint64_t skip)
+{
+    mutex_lock(&disk->mutex);
+    disk->powered_calls = skip;
+    mutex_unlock(&disk->mutex);
+}
+
 void sim_disk_crash(SimDisk *disk, const SimCrash *crash)
 {
     mutex_lock(&disk->mutex);
+    disk->powered_calls = UINT64_MAX;
     disk->crashes++;
     for (SimInode *inode = disk->inodes; inode; inode = inode->next)
         crash_inode(disk, inode, crash);
     bool joined = false;
+    bool survives = true;
     for (SimName *change = disk->changes; change; change = change->next) {
-        if (!joined && random_below(&disk->random, 100) >= crash->survive_percent)
+        if (!joined)
+            survives = random_below(&disk->random, 100) < crash->survive_percent;
+        if (survives)
+            set_name(&disk->durable_names, change->path, change->inode);
+        else if (!disk->unordered_names)
             break;
-        set_name(&disk->durable_names, change->path, change->inode);
         joined = change->joined;
     }
     free_names(disk->changes);
@@ -651,6 +689,13 @@ void sim_disk_short_transfers(SimDisk *disk, bool on)
 {
     mutex_lock(&disk->mutex);
     disk->short_transfers = on;
+    mutex_unlock(&disk->mutex);
+}
+
+void sim_disk_unordered_names(SimDisk *disk, bool on)
+{
+    mutex_lock(&disk->mutex);
+    disk->unordered_names = on;
     mutex_unlock(&disk->mutex);
 }
 

@@ -22,6 +22,9 @@ typedef struct SimCrash {
     uint32_t tear_bytes;      /* a surviving write may be cut at a multiple of this; 0: never */
 } SimCrash;
 
+/* After `skip` further changes, every change answers EIO until `sim_disk_crash`. Stop the threads
+   that use the disk between the two calls, or they would go on changing what survived. */
+void sim_disk_cut_power(SimDisk *disk, uint64_t skip);
 /* The power fails: files that are open answer EIO from now on, the disk holds what survived. */
 void sim_disk_crash(SimDisk *disk, const SimCrash *crash);
 /* Syncs say yes and do nothing: a planted bug, which a crash test must find. */
@@ -33,6 +36,8 @@ typedef enum SimFault { SIM_WRITE = 1, SIM_SYNC = 2, SIM_READ = 4, SIM_CREATE = 
 void sim_disk_fail(SimDisk *disk, uint32_t faults, uint64_t skip, int error);
 /* Transfers are cut at a random place. */
 void sim_disk_short_transfers(SimDisk *disk, bool on);
+/* At a crash, each unsynced change of a name survives by itself, as POSIX allows. */
+void sim_disk_unordered_names(SimDisk *disk, bool on);
 /* Writes beyond this many bytes on the disk answer ENOSPC; 0: no limit. */
 void sim_disk_limit(SimDisk *disk, uint64_t bytes);
 uint64_t sim_disk_syncs(const SimDisk *disk);

@@ -34,6 +34,7 @@ static bool history_survives(uint64_t seed, bool lying)
     char row[32];
 
     random_seed(&random, seed);
+    sim_disk_unordered_names(disk, seed % 2);
     options.generation_bytes = (size_t)1 << 16;
     options.segment_bytes = (size_t)1 << 16;
     for (int life = 0; life < 4 && right; life++) {
@@ -64,8 +65,9 @@ static bool history_survives(uint64_t seed, bool lying)
                 acknowledged = number;
             }
         }
-        sim_disk_crash(disk, &crash);
+        sim_disk_cut_power(disk, 0);
         storage_crash(storage);
+        sim_disk_crash(disk, &crash);
         sim_disk_lie(disk, false);
     }
     if (right && storage_open_on(&ctx, &options, sim_disk_files(disk), &storage) == OK)

@@ -49,6 +49,19 @@ static Timestamp inspect_files(void)
     return installed;
 }
 
+/* At once, or in the middle of work that replaces files. */
+static void lose_power(void)
+{
+    uint32_t skip = below(2) ? 0 : below(1U << (4 + below(7)));
+
+    model.failing = true;
+    sim_disk_cut_power(model.disk, skip);
+    if (skip && went_well(storage_checkpoint(&ctx, model.storage)) &&
+        went_well(storage_settle(&ctx, model.storage, RELATION)))
+        wos_compact(model.storage->wos);
+    sim_disk_cut_power(model.disk, 0);
+}
+
 void restart(bool crash)
 {
     SimCrash power = {.survive_percent = below(100), .tear_bytes = 512};
@@ -62,12 +75,15 @@ void restart(bool crash)
     if (model.failing || wal_check(&ctx, model.storage->wal) != OK)
         last = model.acknowledged;
     error_clear(&ctx);
-    if (crash && model.disk && below(2))
-        sim_disk_crash(model.disk, &power);
+    bool loses_power = crash && model.disk && below(2);
+    if (loses_power)
+        lose_power();
     if (crash)
         storage_crash(model.storage);
     else
         storage_close(model.storage);
+    if (loses_power)
+        sim_disk_crash(model.disk, &power);
     heal_disk();
     Timestamp inspected = below(3) ? 0 : inspect_files();
     open_storage();

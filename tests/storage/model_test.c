@@ -69,6 +69,8 @@ static void run(uint64_t seed, uint32_t steps)
         model.disk = sim_disk_new(seed);
     if (seed % 4 == 1)
         sim_disk_short_transfers(model.disk, true);
+    if (model.disk)
+        sim_disk_unordered_names(model.disk, seed % 8 < 4);
     check(try_open(false));
     set_horizon();
     for (uint32_t i = 0; i < steps; i++)
@@ -107,8 +109,9 @@ static void a_new_database_survives_a_power_failure(void **state)
         model.seed = seed;
         model.disk = sim_disk_new(seed);
         check(try_open(false));
-        sim_disk_crash(model.disk, &(SimCrash){.tear_bytes = 512});
+        sim_disk_cut_power(model.disk, 0);
         storage_crash(model.storage);
+        sim_disk_crash(model.disk, &(SimCrash){.tear_bytes = 512});
         check(try_open(true));
         storage_close(model.storage);
         sim_disk_free(model.disk);

@@ -93,8 +93,9 @@ static void crash(World *world)
 {
     NodeState state;
 
-    sim_disk_crash(world->disk, &(SimCrash){50 * random_below(&world->random, 2), 512});
+    sim_disk_cut_power(world->disk, 0);
     raftlog_close(world->log);
+    sim_disk_crash(world->disk, &(SimCrash){50 * random_below(&world->random, 2), 512});
     assert_int_equal(raftlog_open(&world->ctx, &world->options, &state, &world->log), OK);
     if (state.hard.term != world->hard.term || state.hard.vote != world->hard.vote)
         fail_msg("a vote was lost");

@@ -85,9 +85,10 @@ static void expect_rows(Storage *storage, uint64_t count)
 
 static void lose_power(Storage *storage, uint64_t step)
 {
-    sim_disk_crash(disk, &(SimCrash){.survive_percent = step % 3 * 50, .tear_bytes = 512});
+    sim_disk_cut_power(disk, 0);
     if (storage)
         storage_crash(storage);
+    sim_disk_crash(disk, &(SimCrash){.survive_percent = step % 3 * 50, .tear_bytes = 512});
     sim_disk_fail(disk, 0, 0, 0);
 }
 

@@ -241,7 +241,9 @@ static void make_options(Wos *wos)
     rocksdb_options_set_write_buffer_size(wos->meta_options, 1 << 20);
     wos->db_options = rocksdb_options_create();
     rocksdb_options_set_env(wos->db_options, wos->env);
-    rocksdb_options_set_max_manifest_file_size(wos->db_options, 16 << 20);
+    /* Each change writes a new manifest, which counts once it is synced. A power failure can leave
+       a hole in an appended record, and RocksDB would then refuse to open. */
+    rocksdb_options_set_max_manifest_file_size(wos->db_options, 1);
     /* RocksDB would create the folder even to read it. */
     rocksdb_options_set_create_if_missing(wos->db_options, !wos->options.read_only);
     rocksdb_options_set_create_missing_column_families(wos->db_options, 1);

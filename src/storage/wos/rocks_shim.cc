@@ -337,9 +337,12 @@ class Directory : public rocksdb::FSDirectory {
     IOStatus Fsync(const IOOptions &, IODebugContext *) override
     {
         Manifest replaced = Manifest::REPLACED;
+        bool follows_switch = manifest_->load() == replaced;
         int error = files_->ops->sync_dir(files_, path_.c_str());
 
-        if (!error)
+        if (error) /* CURRENT may or may not name the new manifest */
+            manifest_->store(Manifest::IN_DOUBT);
+        else if (follows_switch)
             manifest_->compare_exchange_strong(replaced, Manifest::KNOWN);
         return status_of(error, "fsync directory", path_);
     }
@@ -371,6 +374,15 @@ bool ends_with(const std::string &path, const std::string &end)
 bool is_table(const std::string &path)
 {
     return ends_with(path, ".sst");
+}
+
+/* 0: the file is no manifest. */
+uint64_t manifest_number(const std::string &path)
+{
+    const std::string prefix = "MANIFEST-";
+    std::string name = path.substr(path.rfind('/') + 1);
+
+    return name.rfind(prefix, 0) == 0 ? std::strtoull(&name[prefix.size()], nullptr, 10) : 0;
 }
 
 class FileSystem : public rocksdb::FileSystem {
@@ -450,6 +462,9 @@ class FileSystem : public rocksdb::FileSystem {
         /* What no manifest names is removed when the database is opened. */
         if (manifest_.load() != Manifest::KNOWN)
             return IOStatus::OK();
+        /* After some failures RocksDB takes a manifest that it never finished for the current. */
+        if (manifest_number(path) == current_manifest_.load())
+            return IOStatus::OK();
         return status_of(files_->ops->unlink(files_, path.c_str()), "remove file", path);
     }
 
@@ -505,11 +520,10 @@ class FileSystem : public rocksdb::FileSystem {
     IOStatus RenameFile(const std::string &from, const std::string &to, const IOOptions &,
                         IODebugContext *) override
     {
-        Manifest in_doubt = Manifest::IN_DOUBT;
-        int error = files_->ops->rename(files_, from.c_str(), to.c_str());
+        int error = ends_with(to, "/CURRENT")
+                        ? switch_manifest(from, to)
+                        : files_->ops->rename(files_, from.c_str(), to.c_str());
 
-        if (!error && ends_with(to, "/CURRENT"))
-            manifest_.compare_exchange_strong(in_doubt, Manifest::REPLACED);
         return status_of(error, "rename file", from);
     }
 
@@ -563,6 +577,25 @@ class FileSystem : public rocksdb::FileSystem {
     }
 
   private:
+    /* The new manifest's name must be durable before `current` refers to it. `draft` is named
+       after the manifest's number. */
+    int switch_manifest(const std::string &draft, const std::string &current)
+    {
+        Manifest in_doubt = Manifest::IN_DOUBT;
+        std::string dir = without_slash(current.substr(0, current.rfind('/')));
+        int error = files_->ops->sync_dir(files_, dir.c_str());
+
+        if (!error)
+            error = files_->ops->rename(files_, draft.c_str(), current.c_str());
+        if (error) {
+            manifest_.store(Manifest::IN_DOUBT);
+            return error;
+        }
+        current_manifest_.store(std::strtoull(&draft[draft.rfind('/') + 1], nullptr, 10));
+        manifest_.compare_exchange_strong(in_doubt, Manifest::REPLACED);
+        return 0;
+    }
+
     template <typename Opened, typename Result>
     IOStatus open_as(const std::string &path, Result *result)
     {
@@ -584,13 +617,14 @@ class FileSystem : public rocksdb::FileSystem {
         if (error)
             return status_of(error, "open file", path);
         error = file->files->ops->size(file, &bytes);
-        bool is_manifest = path.find("/MANIFEST-") != std::string::npos;
+        bool is_manifest = manifest_number(path) != 0;
         result->reset(new WritableFile(file, path, bytes, is_manifest ? &manifest_ : nullptr));
         return status_of(error, "stat file", path);
     }
 
     Files *files_;
     std::atomic<Manifest> manifest_{Manifest::KNOWN};
+    std::atomic<uint64_t> current_manifest_{UINT64_MAX}; /* none before the first switch */
 };
 
 } // namespace

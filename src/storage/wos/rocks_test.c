@@ -373,6 +373,64 @@ done:
     return st;
 }
 
+/* The power fails in place of each change in turn. Any pieces of unsynced changes can be lost. */
+static void it_opens_after_a_power_failure(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 240; seed++) {
+        SimDisk *disk = sim_disk_new(seed);
+        Timestamp ts = 10;
+
+        files = sim_disk_files(disk);
+        assert_int_equal(files_make_dir(&ctx, files, dir), OK);
+        Wos *wos = open_wos();
+        assert_int_equal(write_both(wos, ts, "kept"), OK);
+        sim_disk_short_transfers(disk, seed % 2);
+        sim_disk_unordered_names(disk, true);
+        sim_disk_cut_power(disk, seed % 2 ? seed / 2 : seed / 2 % 24);
+        while (write_both(wos, ts + 1, "later") == OK)
+            ts++;
+        error_clear(&ctx);
+        wos_close(wos);
+        sim_disk_crash(disk, &(SimCrash){.survive_percent = 60});
+        wos = open_wos();
+        expect(wos, "k", 1, ts, ts == 10 ? "kept" : "later");
+        wos_close(wos);
+        sim_disk_free(disk);
+    }
+}
+
+/* Each call of one kind fails in turn, while files can still be removed. */
+static void it_opens_after_a_failed_change(void **state)
+{
+    static const SimFault kinds[] = {SIM_READ, SIM_CREATE, SIM_WRITE, SIM_SYNC};
+
+    (void)state;
+    for (uint64_t i = 0; i < 10 * ARRAY_COUNT(kinds); i++) {
+        SimDisk *disk = sim_disk_new(i);
+        Timestamp ts = 10;
+
+        files = sim_disk_files(disk);
+        assert_int_equal(files_make_dir(&ctx, files, dir), OK);
+        Wos *wos = open_wos();
+        assert_int_equal(write_both(wos, ts, "kept"), OK);
+        wos_halt(wos); /* so that it does not open anew after the failure */
+        sim_disk_fail(disk, kinds[i % ARRAY_COUNT(kinds)], i / ARRAY_COUNT(kinds), EIO);
+        while (write_both(wos, ts + 1, "later") == OK)
+            ts++;
+        error_clear(&ctx);
+        /* Even one that fails ends with a search for files to remove. */
+        if (wos_checkpoint(&ctx, wos, "/checkpoint") != OK)
+            error_clear(&ctx);
+        wos_close(wos);
+        sim_disk_fail(disk, 0, 0, 0);
+        wos = open_wos();
+        expect(wos, "k", 1, ts, ts == 10 ? "kept" : "later");
+        wos_close(wos);
+        sim_disk_free(disk);
+    }
+}
+
 static void it_goes_on_after_errors_of_the_disk(void **state)
 {
     static const int errors[] = {EIO, ENOSPC};
@@ -474,7 +532,8 @@ int main(void)
         TEST(ingesting_twice_changes_nothing),     TEST(meta_is_durable_and_atomic),
         TEST(appended_files_are_joined),           TEST(sizes_and_splits_are_in_proportion),
         TEST(interrupted_loads_are_swept),         TEST(it_goes_on_after_errors_of_the_disk),
-        TEST(look_ups_do_not_read_a_whole_filter),
+        TEST(look_ups_do_not_read_a_whole_filter), TEST(it_opens_after_a_power_failure),
+        TEST(it_opens_after_a_failed_change),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
