@@ -307,7 +307,9 @@ Status files_replace(Ctx *ctx, Files *files, const char *path, Str bytes)
     char *dir = slash ? mem_printf("%.*s", (int)MAX(slash - path, 1), path) : mem_strdup(".");
     File *file = NULL;
 
-    (void)files->ops->unlink(files, draft); /* an encrypted file cannot be written twice */
+    int error = files->ops->unlink(files, draft); /* an encrypted file cannot be written twice */
+    if (error && error != ENOENT)
+        TRY(fail(ctx, error, "remove file", draft));
     TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &file));
     TRY(file_write(ctx, file, bytes.ptr, bytes.len, 0));
     TRY(file_sync(ctx, file));
