@@ -2,8 +2,8 @@
 //
 // A disk in memory. An inode has its current bytes, its durable bytes and the writes between them,
 // in order; a sync empties that list. Names are a table of (path, inode) with a list of changes
-// that a directory sync empties. A crash applies a random subset of an inode's writes and a random
-// prefix of the name changes to what was durable.
+// that a directory sync empties. A crash applies a random subset of an inode's writes and of the
+// name changes to what was durable.
 #include "os/sim_disk.h"
 
 #include "base/memory.h"
@@ -56,7 +56,6 @@ struct SimDisk {
     int fail_error;
     bool lying;
     bool short_transfers;
-    bool unordered_names;
 };
 
 typedef struct SimFile {
@@ -655,8 +654,6 @@ void sim_disk_crash(SimDisk *disk, const SimCrash *crash)
             survives = random_below(&disk->random, 100) < crash->survive_percent;
         if (survives)
             set_name(&disk->durable_names, change->path, change->inode);
-        else if (!disk->unordered_names)
-            break;
         joined = change->joined;
     }
     free_names(disk->changes);
@@ -689,13 +686,6 @@ void sim_disk_short_transfers(SimDisk *disk, bool on)
 {
     mutex_lock(&disk->mutex);
     disk->short_transfers = on;
-    mutex_unlock(&disk->mutex);
-}
-
-void sim_disk_unordered_names(SimDisk *disk, bool on)
-{
-    mutex_lock(&disk->mutex);
-    disk->unordered_names = on;
     mutex_unlock(&disk->mutex);
 }
 

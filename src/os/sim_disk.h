@@ -2,8 +2,8 @@
 //
 // The simulated twin of the file system: a disk in memory that behaves as badly as a real one may.
 // At a crash whatever was not synced is lost, except a random subset of it, which may be torn;
-// names whose directory was not synced come back in order up to a random point. It fails on demand.
-// A seed replays everything. Thread-safe.
+// each change of a name whose directory was not synced survives or not by itself. It fails on
+// demand. A seed replays everything. Thread-safe.
 #ifndef DBASPOT_OS_SIM_DISK_H
 #define DBASPOT_OS_SIM_DISK_H
 
@@ -36,8 +36,6 @@ typedef enum SimFault { SIM_WRITE = 1, SIM_SYNC = 2, SIM_READ = 4, SIM_CREATE = 
 void sim_disk_fail(SimDisk *disk, uint32_t faults, uint64_t skip, int error);
 /* Transfers are cut at a random place. */
 void sim_disk_short_transfers(SimDisk *disk, bool on);
-/* At a crash, each unsynced change of a name survives by itself, as POSIX allows. */
-void sim_disk_unordered_names(SimDisk *disk, bool on);
 /* Writes beyond this many bytes on the disk answer ENOSPC; 0: no limit. */
 void sim_disk_limit(SimDisk *disk, uint64_t bytes);
 uint64_t sim_disk_syncs(const SimDisk *disk);

@@ -34,7 +34,6 @@ static bool history_survives(uint64_t seed, bool lying)
     char row[32];
 
     random_seed(&random, seed);
-    sim_disk_unordered_names(disk, seed % 2);
     options.generation_bytes = (size_t)1 << 16;
     options.segment_bytes = (size_t)1 << 16;
     for (int life = 0; life < 4 && right; life++) {

@@ -14,6 +14,19 @@ void heal_disk(void)
     model.failing = false;
 }
 
+bool lose_power_while_opening(uint32_t skip)
+{
+    model.failing = true;
+    sim_disk_cut_power(model.disk, skip);
+    bool opened = went_well(try_open(false));
+    sim_disk_cut_power(model.disk, 0);
+    if (opened)
+        storage_crash(model.storage);
+    sim_disk_crash(model.disk, &(SimCrash){.survive_percent = below(100), .tear_bytes = 512});
+    heal_disk();
+    return opened;
+}
+
 static void open_storage(void)
 {
     if (model.disk && below(4) == 0) {
@@ -85,6 +98,8 @@ void restart(bool crash)
     if (loses_power)
         sim_disk_crash(model.disk, &power);
     heal_disk();
+    if (model.disk && below(3) == 0)
+        (void)lose_power_while_opening(below(1U << (4 + below(6))));
     Timestamp inspected = below(3) ? 0 : inspect_files();
     open_storage();
     set_horizon();

@@ -96,6 +96,8 @@ void expect_everything(void);
 /* faults.c */
 void heal_disk(void);
 void restart(bool crash);
+/* After `skip` changes of the disk. True if that was enough to open it. */
+bool lose_power_while_opening(uint32_t skip);
 void fail_disk(void);
 void end_failures(void);
 

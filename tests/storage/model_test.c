@@ -69,8 +69,6 @@ static void run(uint64_t seed, uint32_t steps)
         model.disk = sim_disk_new(seed);
     if (seed % 4 == 1)
         sim_disk_short_transfers(model.disk, true);
-    if (model.disk)
-        sim_disk_unordered_names(model.disk, seed % 8 < 4);
     check(try_open(false));
     set_horizon();
     for (uint32_t i = 0; i < steps; i++)
@@ -118,6 +116,23 @@ static void a_new_database_survives_a_power_failure(void **state)
     }
 }
 
+static void an_interrupted_creation_can_be_repeated(void **state)
+{
+    bool opened = false;
+
+    (void)state;
+    for (uint32_t seed = 0; !opened; seed++) {
+        memset(&model, 0, sizeof model);
+        model.seed = seed;
+        random_seed(&model.random, seed);
+        model.disk = sim_disk_new(seed);
+        opened = lose_power_while_opening(seed / 4);
+        check(try_open(false));
+        storage_close(model.storage);
+        sim_disk_free(model.disk);
+    }
+}
+
 static int set_up(void **state)
 {
     const char *parent = getenv("TMPDIR");
@@ -141,6 +156,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(histories_agree_with_the_model, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_new_database_survives_a_power_failure, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_interrupted_creation_can_be_repeated, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

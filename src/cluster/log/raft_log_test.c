@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-enum { SEEDS = 6, STEPS = 60, JUMP_MAX = 4 };
+enum { SEEDS = 12, STEPS = 60, JUMP_MAX = 4 };
 
 static const MemberTable MEMBERS = {.cluster_id = 1,
                                     .last_id = 1,
@@ -26,6 +26,7 @@ typedef struct World {
     SimDisk *disk;
     RaftLogOptions options;
     RaftLog *log;
+    bool may_fail, failed;
     /* The model. */
     RaftHardState hard;
     uint64_t base, last;
@@ -43,11 +44,19 @@ static Str entry_data(StrBuf *out, uint64_t index, uint64_t term)
     return strbuf_str(out);
 }
 
+static void check(World *world, Status st)
+{
+    if (st != OK && !(st == E_IO && world->may_fail))
+        fail_msg("%s", world->ctx.error.message);
+    world->failed |= st != OK;
+    error_clear(&world->ctx);
+}
+
 static void vote(World *world)
 {
     world->hard.term += world->hard.vote != 0;
     world->hard.vote = random_below(&world->random, 3);
-    assert_int_equal(raftlog_append(&world->ctx, world->log, &world->hard, NULL, 0), OK);
+    check(world, raftlog_append(&world->ctx, world->log, &world->hard, NULL, 0));
 }
 
 /* A new leader replaces some of the uncommitted tail. */
@@ -65,7 +74,7 @@ static void append(World *world)
 
         entries[i] = (RaftEntry){index, term, false, entry_data(&data[i], index, term)};
     }
-    assert_int_equal(raftlog_append(&world->ctx, world->log, &world->hard, entries, count), OK);
+    check(world, raftlog_append(&world->ctx, world->log, &world->hard, entries, count));
     for (size_t i = 0; i < count; i++)
         strbuf_free(&data[i]);
 }
@@ -75,8 +84,8 @@ static void compact(World *world)
     world->base = world->hard.commit;
     raftlog_compact(world->log, world->base);
     if (random_below(&world->random, 2))
-        assert_int_equal(raftlog_set_members(&world->ctx, world->log, world->base, &MEMBERS), OK);
-    assert_int_equal(raftlog_trim(&world->ctx, world->log), OK);
+        check(world, raftlog_set_members(&world->ctx, world->log, world->base, &MEMBERS));
+    check(world, raftlog_trim(&world->ctx, world->log));
 }
 
 static void install_snapshot(World *world)
@@ -86,10 +95,10 @@ static void install_snapshot(World *world)
 
     world->base = world->last = world->hard.commit = index;
     world->terms[index] = point.term;
-    assert_int_equal(raftlog_reset(&world->ctx, world->log, &point, &MEMBERS), OK);
+    check(world, raftlog_reset(&world->ctx, world->log, &point, &MEMBERS));
 }
 
-static void crash(World *world)
+static RaftHardState reopen(World *world)
 {
     NodeState state;
 
@@ -97,9 +106,47 @@ static void crash(World *world)
     raftlog_close(world->log);
     sim_disk_crash(world->disk, &(SimCrash){50 * random_below(&world->random, 2), 512});
     assert_int_equal(raftlog_open(&world->ctx, &world->options, &state, &world->log), OK);
-    if (state.hard.term != world->hard.term || state.hard.vote != world->hard.vote)
-        fail_msg("a vote was lost");
     assert_in_range(state.hard.commit, state.base.index, world->hard.commit);
+    return state.hard;
+}
+
+static bool has_vote(const World *world, RaftHardState hard)
+{
+    return hard.term == world->hard.term && hard.vote == world->hard.vote;
+}
+
+static void crash(World *world)
+{
+    if (!has_vote(world, reopen(world)))
+        fail_msg("a vote was lost");
+}
+
+/* The power fails during an action. The log is then as before it, or has a prefix of its work. */
+static void interrupt(World *world)
+{
+    static void (*const actions[])(World *) = {append, append, vote, compact, install_snapshot};
+    const World before = *world;
+
+    world->may_fail = true;
+    world->failed = false;
+    sim_disk_cut_power(world->disk, random_below(&world->random, 6));
+    actions[random_below(&world->random, ARRAY_COUNT(actions))](world);
+    world->may_fail = false;
+    if (!world->failed) {
+        crash(world);
+        return;
+    }
+    RaftHardState hard = reopen(world);
+    uint64_t last = raftlog_last_index(world->log);
+    assert_true(has_vote(world, hard) || has_vote(&before, hard));
+    if (last == before.last && raftlog_point(world->log, last).term == before.terms[last])
+        memcpy(world->terms, before.terms, sizeof world->terms);
+    else /* the last entry is one of the action's */
+        assert_true(last <= world->last && (last > before.last || last == world->base ||
+                                            world->terms[last] != before.terms[last]));
+    world->hard = hard;
+    world->base = raftlog_base(world->log).index;
+    world->last = last;
 }
 
 static void compare(World *world)
@@ -145,9 +192,9 @@ static void close_world(World *world)
 
 static void votes_and_entries_survive_power_failures(void **state)
 {
-    static void (*const actions[])(World *) = {append, append, append, append,  append,
-                                               vote,   vote,   vote,   compact, install_snapshot,
-                                               crash,  crash};
+    static void (*const actions[])(World *) = {
+        append, append,  append,           append, append, vote,      vote,
+        vote,   compact, install_snapshot, crash,  crash,  interrupt, interrupt};
     World world;
 
     (void)state;

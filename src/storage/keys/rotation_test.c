@@ -21,6 +21,7 @@ enum { ROWS = 12 };
 /* Master keys are letters: the first wraps, and all unwrap. */
 static char masters[3];
 static SimDisk *disk;
+static bool cuts_power;
 
 static Status wrap(Ctx *unused UNUSED, const void *arg UNUSED, const uint8_t *key, StrBuf *out)
 {
@@ -83,6 +84,15 @@ static void expect_rows(Storage *storage, uint64_t count)
         expect_row(storage, RELATION, i, numbered(row, i));
 }
 
+/* Unlike a disk without power, one that fails lets its user clean up. */
+static void interrupt_at(uint64_t step)
+{
+    if (cuts_power)
+        sim_disk_cut_power(disk, step);
+    else
+        sim_disk_fail(disk, SIM_WRITE | SIM_SYNC | SIM_CREATE, step, EIO);
+}
+
 static void lose_power(Storage *storage, uint64_t step)
 {
     sim_disk_cut_power(disk, 0);
@@ -119,7 +129,7 @@ static void data_key_survives_each_step(void **state UNUSED)
     for (; !finished; step++) {
         Storage *storage = fill(step, "a");
 
-        sim_disk_fail(disk, SIM_WRITE | SIM_SYNC | SIM_CREATE, step, EIO);
+        interrupt_at(step);
         finished = rotation_run(&ctx, dir, NULL, ROTATE_DATA_KEY, &complete) == OK;
         lose_power(storage, step);
         storage = open_under("a");
@@ -144,7 +154,7 @@ static void master_key_survives_each_step(void **state UNUSED)
         Storage *storage = fill(step, "a");
 
         snprintf(masters, sizeof masters, "ba");
-        sim_disk_fail(disk, SIM_WRITE | SIM_SYNC | SIM_CREATE, step, EIO);
+        interrupt_at(step);
         finished = rotation_run(&ctx, dir, NULL, ROTATE_MASTER_KEY, &complete) == OK;
         lose_power(storage, step);
         if (finished)
@@ -167,7 +177,7 @@ static Status convert(uint64_t fail_at)
     assert_true(opened == OK || opened == E_NOT_IN_PREREQUISITE_STATE);
     error_clear(&ctx);
     snprintf(masters, sizeof masters, "a");
-    sim_disk_fail(disk, SIM_WRITE | SIM_SYNC | SIM_CREATE, fail_at, EIO);
+    interrupt_at(fail_at);
     if (storage) {
         st = convert_begin(&ctx, storage, provider);
         storage_close_fast(storage);
@@ -280,6 +290,15 @@ static void refuses_cut_keyrings(void **state UNUSED)
     scope_close(scope);
 }
 
+static void each_survives_a_power_failure(void **state)
+{
+    cuts_power = true;
+    data_key_survives_each_step(state);
+    master_key_survives_each_step(state);
+    conversion_survives_each_step(state);
+    cuts_power = false;
+}
+
 static int set_up(void **state UNUSED)
 {
     char path[] = "/tmp/dbaspot-keys-XXXXXX";
@@ -294,6 +313,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(data_key_survives_each_step, set_up, tear_down),
         cmocka_unit_test_setup_teardown(master_key_survives_each_step, set_up, tear_down),
         cmocka_unit_test_setup_teardown(conversion_survives_each_step, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(each_survives_a_power_failure, set_up, tear_down),
         cmocka_unit_test_setup_teardown(rotates_beside_a_writer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(waits_for_a_checkpoint, set_up, tear_down),
         cmocka_unit_test_setup_teardown(refuses_cut_keyrings, set_up, tear_down),

@@ -569,6 +569,13 @@ static bool survives(uint64_t seed, bool lying)
         SimCrash crash = {(uint32_t)random_below(&random, 101), random_below(&random, 2) ? 512 : 1};
         Wal *wal = NULL;
 
+        if (random_below(&random, 3) == 0) { /* the power also fails during recovery */
+            sim_disk_cut_power(disk, random_below(&random, 16));
+            if (try_open(disk, keep, &wal) == OK)
+                wal_abandon(wal);
+            sim_disk_crash(disk, &crash);
+            error_clear(&ctx);
+        }
         right = try_open(disk, keep, &wal) == OK;
         if (!right)
             break;
@@ -578,26 +585,30 @@ static bool survives(uint64_t seed, bool lying)
         right = right && last >= acknowledged && last <= number;
         acknowledged = number = last;
         sim_disk_lie(disk, lying);
-        for (uint64_t steps = random_below(&random, 60); steps > 0; steps--) {
+        sim_disk_cut_power(disk, random_below(&random, 60));
+        Status st = OK;
+        for (uint64_t steps = random_below(&random, 60); steps > 0 && st == OK; steps--) {
             uint64_t kind = random_below(&random, 10);
 
             if (kind < 7) {
-                assert_int_equal(commit(wal, ++number, random_below(&random, 6000)), OK);
-            } else if (kind < 9) {
-                assert_int_equal(wal_wait_durable(&ctx, wal, number), OK);
-                acknowledged = number;
-            } else if (number > 0 && !lying) {
-                assert_int_equal(wal_wait_durable(&ctx, wal, number), OK);
-                acknowledged = number;
+                st = commit(wal, ++number, random_below(&random, 6000));
+                continue;
+            }
+            st = wal_wait_durable(&ctx, wal, number);
+            acknowledged = st == OK ? number : acknowledged;
+            if (st == OK && kind == 9 && number > 0 && !lying) {
                 keep = wal_durable_position(wal);
                 replay_first = number + 1;
                 start_ts = number;
                 wal_trim(wal, keep);
             }
         }
+        assert_true(st == OK || st == E_IO);
+        error_clear(&ctx);
+        sim_disk_cut_power(disk, 0);
+        wal_abandon(wal);
         sim_disk_crash(disk, &crash);
         sim_disk_lie(disk, false);
-        wal_abandon(wal);
     }
     sim_disk_free(disk);
     start_ts = 0;

@@ -386,7 +386,6 @@ static void it_opens_after_a_power_failure(void **state)
         Wos *wos = open_wos();
         assert_int_equal(write_both(wos, ts, "kept"), OK);
         sim_disk_short_transfers(disk, seed % 2);
-        sim_disk_unordered_names(disk, true);
         sim_disk_cut_power(disk, seed % 2 ? seed / 2 : seed / 2 % 24);
         while (write_both(wos, ts + 1, "later") == OK)
             ts++;
