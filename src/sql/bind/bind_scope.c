@@ -368,10 +368,9 @@ static Status check_column_clause(Binder *b, const Level *level, int32_t locatio
 }
 
 /* The tableoid of a row that has not been routed yet, for a view or a policy. */
-static Expr *future_leaf(Binder *b, const RangeItem *item)
+static Status future_leaf(Binder *b, const RangeItem *item, Expr **out)
 {
     RangeItem *row = scope_new(b->scope, RangeItem);
-    Expr *leaf;
 
     *row = *item;
     row->columns_count += item->later_count;
@@ -379,20 +378,21 @@ static Expr *future_leaf(Binder *b, const RangeItem *item)
     for (uint32_t i = 0; i < row->columns_count; i++)
         row->columns[i] =
             (RangeColumn){.name = item->table->columns[i].name, .expr = item->columns[i].expr};
-    return bind_leaf_of_row(b, row, &leaf) == OK ? leaf : NULL;
+    return bind_leaf_of_row(b, row, out);
 }
 
-static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t location)
+/* *out NULL: the item has none of that name. */
+static Status system_column(Binder *b, const RangeItem *item, Str name, int32_t location,
+                            Expr **out)
 {
     bool needs_grant =
         item->table && location >= 0 && !b->stored && b->stored_depth == 0 && !b->is_expression;
 
     if ((item->table == NULL && item->tableoid == NULL) || !str_is(name, "tableoid")) {
-        Expr *identity = bind_row_identity(b, item, name);
-
-        if (identity && needs_grant)
+        *out = bind_row_identity(b, item, name);
+        if (*out && needs_grant)
             bind_need(b, item->table->object.oid, ACL_SELECT);
-        return identity;
+        return OK;
     }
     if (item->table && item->columns_count && !b->stored) /* the row counts as read for policies */
         bind_note_named(b, &(Expr){.kind = EXPR_COLUMN,
@@ -402,27 +402,33 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
         b->survey->is_void = true;
     if (needs_grant)
         bind_need_tableoid(b, item->table->object.oid);
-    if (item->tableoid)
-        return expr_copy(b->scope, item->tableoid);
+    *out = item->tableoid ? expr_copy(b->scope, item->tableoid) : NULL;
+    if (*out)
+        return OK;
     if (!item->scan && !b->env->filters_input &&
         catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
-        return b->view ? future_leaf(b, item) : NULL;
+        return b->view ? future_leaf(b, item, out) : OK;
 
     Datum oid = {.type = sql_type(OID_OID), .int64 = item->table->object.oid};
     Expr *expr = expr_const(b->scope, &oid);
     expr->location = location;
-    return bind_if_matched(b, item, expr);
+    *out = bind_if_matched(b, item, expr);
+    return OK;
 }
 
-/* A system column without its table's name: of the one table that has it. */
-static Status system_column_here(Binder *b, Level *level, Str name, int32_t location, Expr **out)
+/* A system column without its table's name: of the one table from `first` on that has it. */
+static Status system_column_here(Binder *b, Level *level, uint32_t first, Str name,
+                                 int32_t location, Expr **out)
 {
     Status st = OK;
 
-    for (uint32_t i = level->visible_from; i < level->items.count; i++) {
+    for (uint32_t i = first; i < level->items.count; i++) {
         const RangeItem *item = level->items.data[i];
-        Expr *found = item->cols_visible ? system_column(b, item, name, location) : NULL;
-        if (found == NULL)
+        Expr *found = NULL;
+
+        if (item->cols_visible)
+            TRY(system_column(b, item, name, location, &found));
+        if (found == NULL || (i < level->visible_from && found->kind != EXPR_CONST))
             continue;
         if (*out)
             BIND_FAIL(b, location, E_AMBIGUOUS_COLUMN, "column reference \"%.*s\" is ambiguous",
@@ -449,7 +455,7 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
         else
             *out = NULL;
         if (*out == NULL && level_open(l))
-            TRY(system_column_here(b, l, name, location, out));
+            TRY(system_column_here(b, l, l->visible_from, name, location, out));
         if (*out != NULL)
             goto done;
     }
@@ -458,7 +464,13 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
         return bind_whole_row(b, item, location, out);
     if (str_is(name, "system_user")) /* a keyword since PostgreSQL 16; columns of this name win */
         return bind_call(b, name, NULL, 0, location, out);
-    TRY(missing_column(b, level, (Str){0}, name, location));
+    /* Unlike in PostgreSQL, ON has seen the tableoid of a table outside its join since 0.1.0. */
+    for (Level *l = level; l && *out == NULL; l = l->up) {
+        if (level_open(l))
+            TRY(system_column_here(b, l, 0, name, location, out));
+    }
+    if (*out == NULL)
+        TRY(missing_column(b, level, (Str){0}, name, location));
 done:
     return st;
 }
@@ -519,7 +531,7 @@ static Status ref_by_table(Binder *b, Level *level, const AstColumnRef *ref, Exp
     if (column != NULL)
         *out = bind_named_ref(b, column, location);
     else
-        *out = system_column(b, item, name, location);
+        TRY(system_column(b, item, name, location, out));
     if (*out == NULL)
         TRY(ref_as_call(b, level, ref, out));
     if (*out == NULL)
