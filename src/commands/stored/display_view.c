@@ -326,31 +326,40 @@ static bool has_type_of_query(const Column *column, const PlannedStatement *quer
 {
     if (column->id >= query->result_columns_count)
         return false;
+    if (column->domain)
+        return query->result_domains && query->result_domains[column->id] == column->domain;
     SqlType type = query->result_columns[column->id].type;
 
     return type_equal(column->type, type.oid == OID_UNKNOWN ? sql_type(OID_TEXT) : type) ||
            type_equal(column->type, query->plan->columns[column->id].type);
 }
 
+/* A query that no longer binds is shown as it was stored. */
+static Status ignore_invalid(Ctx *ctx, Status st)
+{
+    if (st == OK || st == E_QUERY_CANCELED || st == E_OUT_OF_MEMORY)
+        return st;
+    error_clear(ctx);
+    return OK;
+}
+
 /* ALTER TABLE can drop, add and convert the columns of a materialized view. If it has, this gives
    the bound query, which has each remaining column at its id. */
-static bool is_altered(Ctx *ctx, Scope *scope, BindEnv owner, const Table *table,
-                       PlannedStatement *query)
+static Status find_alteration(Ctx *ctx, Scope *scope, BindEnv owner, const Table *table,
+                              PlannedStatement *query, bool *is_altered)
 {
+    Status st = OK;
     AstNode *ast;
 
     owner.view = table->definition;
     owner.defines = true;
-    if (stored_parse_query(ctx, scope, table->definition->query_sql, &ast) != OK ||
-        sql_bind(ctx, scope, &owner, ast, query) != OK) {
-        error_clear(ctx);
-        return false;
-    }
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (!has_type_of_query(&table->columns[i], query))
-            return true;
-    }
-    return table->columns_count != query->result_columns_count;
+    TRY(stored_parse_query(ctx, scope, table->definition->query_sql, &ast));
+    TRY(sql_bind(ctx, scope, &owner, ast, query));
+    *is_altered = table->columns_count != query->result_columns_count;
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        *is_altered |= !has_type_of_query(&table->columns[i], query);
+done:
+    return ignore_invalid(ctx, st);
 }
 
 /* SELECT c1 AS name, c3::type AS name, NULL::type AS name FROM (text) q(c1, c2, c3) */
@@ -363,6 +372,7 @@ static Str with_altered_columns(Scope *scope, const BindEnv *env, Str text, cons
     strbuf_append_c(buf, "SELECT ");
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
+        SqlType type = column->domain ? sql_type(column->domain) : column->type;
 
         strbuf_append_c(buf, i ? ", " : "");
         if (column->id < query->result_columns_count)
@@ -370,7 +380,7 @@ static Str with_altered_columns(Scope *scope, const BindEnv *env, Str text, cons
         else
             strbuf_append_c(buf, "NULL");
         if (!has_type_of_query(column, query))
-            strbuf_printf(buf, "::%s", sql_type_format(env, scope, column->type));
+            strbuf_printf(buf, "::%s", sql_type_format(env, scope, type));
         strbuf_append_c(buf, " AS ");
         sql_quote_identifier(buf, column->name);
     }
@@ -399,21 +409,23 @@ Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *
     BindEnv owner = *env;
     Str sql = view->query_sql;
     PlannedStatement bound;
+    bool is_altered = false;
     AstNode *query;
     uint32_t count;
 
     /* An earlier release may have stored it unresolved. */
     owner.stored = true;
     owner.role = view->object.owner;
-    if (stored_resolve_view(ctx, scope, &owner, view, &sql, &(StoredReferences){0}) != OK)
-        error_clear(ctx);
+    st = stored_resolve_view(ctx, scope, &owner, view, &sql, &(StoredReferences){0});
+    TRY(ignore_invalid(ctx, st));
     TRY(stored_parse_query(ctx, scope, sql, &query));
     ViewDisplay display = {.env = env, .scope = scope, .view = view};
     ast_walk(&query, find_star, &display.has_star);
     display_names(&display, &query);
     const Object *relation = catalog_by_oid(env->catalog, view->object.oid);
-    if (relation && relation->kind == OBJECT_TABLE &&
-        is_altered(ctx, scope, owner, (const Table *)relation, &bound)) {
+    if (relation && relation->kind == OBJECT_TABLE)
+        TRY(find_alteration(ctx, scope, owner, (const Table *)relation, &bound, &is_altered));
+    if (is_altered) {
         *out = with_altered_columns(scope, env, stored_text(scope, query), (const Table *)relation,
                                     &bound);
         return OK;
