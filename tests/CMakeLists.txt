@@ -320,6 +320,11 @@ if(TARGET dbaspot)
     set_tests_properties("crash/${work}" PROPERTIES LABELS crash TIMEOUT 300)
   endforeach()
 
+  foreach(test shard/backup bucket/gateway audit/entries stream/slots)
+    add_test(NAME "crash/names/${test}" COMMAND tests/crash/names_test.py tests/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("crash/names/${test}" PROPERTIES LABELS "soak;search")
+  endforeach()
   dbaspot_add_planted_test(cluster 3)
   dbaspot_add_planted_test(crash 4)
   dbaspot_add_planted_test(fuzz 3)

@@ -9,6 +9,7 @@
 #include "bucket/branch.h"
 #include "bucket/collect.h"
 #include "os/clock.h"
+#include "os/durable_dir.h"
 #include "os/file.h"
 #include "os/host.h"
 #include "os/notify.h"
@@ -251,7 +252,7 @@ Status gateway_run(Ctx *ctx, const GatewayOptions *options)
     TRY(root_read_or_create(ctx, self.root_scope, self.stores, &self.root));
     if (options->dir) {
         self.options.dir = files_absolute(self.scope, options->dir);
-        TRY(files_make_dir(ctx, files_os(), self.options.dir));
+        TRY(durable_dir_make(ctx, self.options.dir));
         TRY(launcher_prepare(ctx, &self));
     }
     TRY(dial_listen(ctx, options->listen, &listener, &bound));

@@ -120,7 +120,7 @@ static Status start_server(Ctx *ctx, Scope *scope, Gateway *self, Target *target
                      scope_printf(scope, "%s.%u", target->name, target->group), NULL};
     LocalState state;
 
-    TRY(files_make_dir(ctx, files_os(), scope_printf(scope, BRANCHES_DIR, dir)));
+    TRY(durable_dir_make(ctx, scope_printf(scope, BRANCHES_DIR, dir)));
     TRY(files_make_dir(ctx, files_os(), scope_printf(scope, SOCKETS_DIR, dir)));
     TRY(local_state_read(ctx, scope, launch.dir, &state));
     mutex_lock(&self->mutex);

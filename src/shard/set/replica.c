@@ -295,9 +295,11 @@ static Status prepare_directory(Ctx *ctx, Replica *self, const ReplicaOrders *or
         TRY(end_refounding(ctx, self));
     if (origin != ORIGIN_REPLICA)
         TRY(discard(ctx, self, orders->scratch));
-    if (origin == ORIGIN_BACKUP || origin == ORIGIN_STORE)
+    if (origin == ORIGIN_BACKUP || origin == ORIGIN_STORE) {
         TRY(files_rename(ctx, files_os(), restored_dir_of(self, orders->scratch),
                          dir_of(self, orders->scratch)));
+        TRY(files_sync_dir(ctx, files_os(), self->sets_dir));
+    }
     self->is_on_disk = false;
     self->prepared_for = orders->set.incarnation;
     self->participant.founded_ts = 0;
