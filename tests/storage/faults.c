@@ -27,6 +27,15 @@ bool lose_power_while_opening(uint32_t skip)
     return opened;
 }
 
+/* A flush may have begun before; the next one does what it could not. */
+static void resume_flushes(bool failed)
+{
+    model.failing = failed;
+    (void)went_well(storage_checkpoint(&ctx, model.storage));
+    model.failing = false;
+    check(storage_checkpoint(&ctx, model.storage));
+}
+
 static void open_storage(void)
 {
     if (model.disk && below(4) == 0) {
@@ -35,8 +44,10 @@ static void open_storage(void)
         sim_disk_fail(model.disk, 1 + below(ALL_FAULTS), below(60), EIO);
         bool opened = went_well(try_open(false));
         heal_disk();
-        if (opened && wal_check(&ctx, model.storage->wal) == OK)
+        if (opened && wal_check(&ctx, model.storage->wal) == OK) {
+            resume_flushes(true);
             return;
+        }
         error_clear(&ctx);
         if (opened)
             storage_crash(model.storage);
@@ -134,11 +145,7 @@ void end_failures(void)
 
     heal_disk();
     if (wal_check(&ctx, model.storage->wal) == OK) {
-        /* A flush may have begun before; the next one does what it could not. */
-        model.failing = failed;
-        (void)went_well(storage_checkpoint(&ctx, model.storage));
-        model.failing = false;
-        check(storage_checkpoint(&ctx, model.storage));
+        resume_flushes(failed);
         return;
     }
     error_clear(&ctx);
