@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from answers import column, equal, fails, outcome
 from sharded import ShardedCluster
 from tenant_test import add_tenant, refusal
-from wire import Client, Server, expect, files_with, main, query, wait_for
+from wire import Client, Refused, Server, expect, files_with, main, query, wait_for
 
 PLANTED = "resident-5be1d7"
 
@@ -48,10 +48,11 @@ def await_error(server, view, text):
 
 def await_rows(server, count, database="acme"):
     def has_them():
-        if refusal(server, user="postgres", database=database):
+        try:
+            with Client(server, user="postgres", database=database) as client:
+                return outcome(client, "SELECT count(*) FROM t")[1] == [[str(count).encode()]]
+        except Refused:  # a standby that catches up applies each limit that the tenant has had
             return False
-        with Client(server, user="postgres", database=database) as client:
-            return outcome(client, "SELECT count(*) FROM t")[1] == [[str(count).encode()]]
     wait_for(has_them, f"{count} rows")
 
 
