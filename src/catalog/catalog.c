@@ -418,38 +418,49 @@ static int by_name_and_oid(const void *a, const void *b)
     return order ? order : by_oid(a, b);
 }
 
+static void collect(const Catalog *catalog, const CatalogVersion *version, ObjectGroup group,
+                    Scope *scope, GroupObjects *out)
+{
+    uint32_t kept = out->count;
+
+    version_collect(version, group, scope, out);
+    for (uint32_t i = kept; i < out->count; i++) {
+        if (visible(catalog, out->data[i]) && !find_change(catalog, out->data[i]->oid))
+            out->data[kept++] = out->data[i];
+    }
+    out->count = kept;
+}
+
+/* The session's temporary objects, and all of the kind that the transaction has changed. */
+static void collect_own(const Catalog *catalog, ObjectGroup group, Scope *scope, GroupObjects *out)
+{
+    if (catalog->local)
+        collect(catalog, catalog->local, group, scope, out);
+    for (uint32_t i = 0; i < catalog->changes.count; i++) {
+        const Entry *entry = catalog->changes.data[i].entry;
+        if (entry && object_is_kind(entry->object, group.kind) && visible(catalog, entry->object))
+            array_push(scope, out, entry->object);
+    }
+}
+
 static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent,
                                Str name)
 {
-    const CatalogVersion *versions[] = {catalog->base, catalog->local};
-    ClassObjects found = {0};
-    uint32_t kept = 0;
+    ObjectGroup group = {kind, catalog->database, parent, name};
+    GroupObjects found = {0};
+    ClassObjects kept = {0};
 
-    for (size_t i = 0; i < ARRAY_COUNT(versions) && versions[i]; i++) {
-        for (const CatalogVersion *part = versions[i]; part; part = part->base) {
-            const GroupMember *member = u64map_get(part->groups, group_key(kind, parent, name));
-            for (; member; member = member->next) {
-                const Object *object = catalog_by_oid(catalog, member->oid);
-                if (object)
-                    array_push(scope, &found, (const ClassObject *)object);
-            }
-        }
-    }
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        const Entry *entry = catalog->changes.data[i].entry;
-        if (entry && entry->object->kind == kind && visible(catalog, entry->object))
-            array_push(scope, &found, (const ClassObject *)entry->object);
-    }
+    collect(catalog, catalog->base, group, scope, &found);
+    collect_own(catalog, group, scope, &found);
     if (found.count > 1)
         qsort(found.data, found.count, sizeof *found.data, by_name_and_oid);
     for (uint32_t i = 0; i < found.count; i++) {
-        const ClassObject *object = found.data[i];
+        const ClassObject *object = (const ClassObject *)found.data[i];
         if ((parent ? object->parent == parent : str_equal(object->object.name, name)) &&
-            (kept == 0 || found.data[kept - 1] != object))
-            found.data[kept++] = object;
+            (i == 0 || found.data[i] != found.data[i - 1]))
+            array_push(scope, &kept, object);
     }
-    found.count = kept;
-    return found;
+    return kept;
 }
 
 ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name)
@@ -466,48 +477,16 @@ ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind
     return find_group(catalog, scope, kind, parent, STR(""));
 }
 
-static bool is_kind(const Object *object, ObjectKind kind)
-{
-    return kind == OBJECT_ANY_CLASS ? object->kind > kind : object->kind == kind;
-}
-
-typedef ARRAY(const Object *) ObjectList;
-
-static void collect(const Catalog *catalog, const CatalogVersion *version, ObjectKind kind,
-                    Scope *scope, ObjectList *out)
-{
-    VersionWalk walk = {.version = version};
-
-    for (const CatalogVersion *part = version; part && kind_has_group(kind); part = part->base) {
-        const GroupMember *member = u64map_get(part->groups, group_key(kind, GROUP_ALL, STR("")));
-        for (; member; member = member->next) {
-            const Entry *entry = version_find(version, member->oid);
-            if (entry && visible(catalog, entry->object) && !find_change(catalog, member->oid))
-                array_push(scope, out, entry->object);
-        }
-    }
-    for (const Entry *entry; !kind_has_group(kind) && (entry = version_next(&walk));) {
-        const Object *object = entry->object;
-        if (is_kind(object, kind) && visible(catalog, object) && !find_change(catalog, object->oid))
-            array_push(scope, out, object);
-    }
-}
-
 void catalog_each_of(const Catalog *catalog, ObjectKind kind, bool for_temp_users,
                      bool (*visit)(void *arg, const Object *), void *arg)
 {
     Scope *scope = scope_open(NULL, "catalog_each");
-    ObjectList found = {0};
+    ObjectGroup group = {.kind = kind, .database = catalog->database, .parent = GROUP_ALL};
+    GroupObjects found = {0};
 
     if (!for_temp_users || catalog->temp->may_have_users)
-        collect(catalog, catalog->base, kind, scope, &found);
-    if (catalog->local)
-        collect(catalog, catalog->local, kind, scope, &found);
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        const Entry *entry = catalog->changes.data[i].entry;
-        if (entry && is_kind(entry->object, kind) && visible(catalog, entry->object))
-            array_push(scope, &found, entry->object);
-    }
+        collect(catalog, catalog->base, group, scope, &found);
+    collect_own(catalog, group, scope, &found);
     for (uint32_t i = 0; kind == OBJECT_ROLE && predefined_role_at(i); i++)
         array_push(scope, &found, predefined_role_at(i));
     if (found.count)

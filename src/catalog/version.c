@@ -18,6 +18,15 @@
 /* A new base is made when the square of the changes' number is this multiple of the objects'. */
 #define CHANGES_FACTOR 4
 
+/* A group has a list for each database, one for shared objects, and one under this for all. */
+#define EVERY_DATABASE UINT32_MAX
+
+/* It stays listed when its object changes, until the version is copied. */
+typedef struct GroupMember {
+    Oid oid;
+    struct GroupMember *next;
+} GroupMember;
+
 static Entry removed;
 
 static void note_change_in_all(CatalogVersion *version)
@@ -59,27 +68,79 @@ void version_unref(void *arg)
     mem_free(version);
 }
 
-static void group_add(CatalogVersion *version, const Object *object, Oid parent)
+/* A parent already implies the database. */
+static bool is_listed_by_database(ObjectGroup group)
 {
-    uint64_t key = group_key(object->kind, parent, object->name);
+    return group.parent == 0 || group.parent == GROUP_ALL;
+}
+
+static uint64_t list_key(ObjectGroup group, Oid database)
+{
+    uint64_t key = group.parent ? group.parent : hash_xxh64(group.name.ptr, group.name.len);
+
+    return hash_u64(key ^ (uint64_t)database << 32) ^ group.kind;
+}
+
+static void list_add(CatalogVersion *version, uint64_t key, Oid oid)
+{
     GroupMember *member = scope_new(version->scope, GroupMember);
 
-    *member = (GroupMember){object->oid, u64map_get(version->groups, key)};
+    *member = (GroupMember){oid, u64map_get(version->groups, key)};
     u64map_put(version->groups, key, member);
+}
+
+static void group_add(CatalogVersion *version, const Object *object, ObjectKind kind, Oid parent)
+{
+    ObjectGroup group = {.kind = kind, .parent = parent, .name = object->name};
+
+    list_add(version, list_key(group, EVERY_DATABASE), object->oid);
+    if (is_listed_by_database(group))
+        list_add(version, list_key(group, object->database), object->oid);
 }
 
 void version_add(CatalogVersion *version, Entry *entry)
 {
+    const Object *object = entry->object;
+
     version->objects_count++;
-    u64map_put(version->by_oid, entry->object->oid, entry);
-    strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
-    if (kind_has_group(entry->object->kind))
-        group_add(version, entry->object, GROUP_ALL);
-    if (entry->object->kind > OBJECT_ANY_CLASS) {
-        const ClassObject *object = (const ClassObject *)entry->object;
-        group_add(version, entry->object, 0);
-        if (object->parent)
-            group_add(version, entry->object, object->parent);
+    u64map_put(version->by_oid, object->oid, entry);
+    strmap_put(version->by_name, object_key(version->scope, object), entry);
+    group_add(version, object, object->kind, GROUP_ALL);
+    if (object->kind > OBJECT_ANY_CLASS) {
+        Oid parent = ((const ClassObject *)object)->parent;
+
+        group_add(version, object, OBJECT_ANY_CLASS, GROUP_ALL);
+        group_add(version, object, object->kind, 0);
+        if (parent)
+            group_add(version, object, object->kind, parent);
+    }
+}
+
+static void collect_list(const CatalogVersion *version, ObjectGroup group, Oid database,
+                         Scope *scope, GroupObjects *out)
+{
+    uint64_t key = list_key(group, database);
+
+    for (const CatalogVersion *part = version; part; part = part->base) {
+        const GroupMember *member = u64map_get(part->groups, key);
+
+        for (; member; member = member->next) {
+            const Entry *entry = version_find(version, member->oid);
+
+            if (entry && object_is_kind(entry->object, group.kind))
+                array_push(scope, out, entry->object);
+        }
+    }
+}
+
+void version_collect(const CatalogVersion *version, ObjectGroup group, Scope *scope,
+                     GroupObjects *out)
+{
+    if (group.database && is_listed_by_database(group)) {
+        collect_list(version, group, group.database, scope, out);
+        collect_list(version, group, 0, scope, out);
+    } else {
+        collect_list(version, group, EVERY_DATABASE, scope, out);
     }
 }
 

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_CATALOG_VERSION_INT_H
 #define DBASPOT_CATALOG_VERSION_INT_H
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/memory.h"
@@ -20,27 +21,6 @@ typedef struct Entry {
     const Object *object;
 } Entry;
 
-/* Class objects that share a name or a parent. A member may be stale or repeated, and a version's
-   base has further members. */
-typedef struct GroupMember {
-    Oid oid;
-    struct GroupMember *next;
-} GroupMember;
-
-/* As a parent: all objects of the kind. */
-#define GROUP_ALL UINT32_MAX
-
-/* Kinds that can be listed without a pass over all tables and indexes. */
-static inline bool kind_has_group(ObjectKind kind)
-{
-    return kind == OBJECT_SCHEMA || kind > OBJECT_ANY_CLASS;
-}
-
-static inline uint64_t group_key(ObjectKind kind, Oid parent, Str name)
-{
-    return (parent ? parent : hash_xxh64(name.ptr, name.len)) << 8 | kind;
-}
-
 /* Databases that share a slot only have their plans made more often. A prime, since the oids of
    databases with equal schemas lie equally far apart. */
 #define DATABASE_SLOTS 251u
@@ -55,7 +35,7 @@ struct CatalogVersion {
     uint32_t objects_count;
     U64Map *by_oid;  /* Entry; one without an object hides the base's */
     StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
-    U64Map *groups;  /* group_key -> GroupMember */
+    U64Map *groups;  /* for version_collect */
     DatabaseVersion databases[DATABASE_SLOTS]; /* ids of versions */
 };
 
@@ -158,6 +138,30 @@ static inline Entry *version_find(const CatalogVersion *version, Oid oid)
 
 /* By a name_key. */
 const Entry *version_find_named(const CatalogVersion *version, Str key);
+
+/* As a parent: all objects of the kind. */
+#define GROUP_ALL UINT32_MAX
+
+/* The objects of a kind in one database, with the shared ones. Class objects can also be selected
+   by their parent or their name. */
+typedef struct ObjectGroup {
+    ObjectKind kind;
+    Oid database; /* 0: every database */
+    Oid parent;   /* 0: by name */
+    Str name;
+} ObjectGroup;
+
+typedef ARRAY(const Object *) GroupObjects;
+
+/* Appends the group's objects, at a cost that other databases do not raise. Some may be repeated,
+   or have another parent or name by now. */
+void version_collect(const CatalogVersion *version, ObjectGroup group, Scope *scope,
+                     GroupObjects *out);
+
+static inline bool object_is_kind(const Object *object, ObjectKind kind)
+{
+    return kind == OBJECT_ANY_CLASS ? object->kind > kind : object->kind == kind;
+}
 
 /* Walks a version's objects in no order; starts as {version}. */
 typedef struct VersionWalk {

@@ -11,6 +11,7 @@
 #define OBJECTS_MAX 700
 #define NAMES_MAX   1000
 #define KEPT        8
+#define DATABASES   5 /* a name belongs to one; those of 0 are shared */
 
 typedef struct Model {
     CatalogVersion *version;
@@ -28,7 +29,10 @@ static Entry *make_entry(Oid oid, uint32_t name)
     Object *object = scope_new(scope, Object);
     Entry *entry = scope_new(scope, Entry);
 
-    *object = (Object){.kind = OBJECT_TABLE, .oid = oid, .name = name_of(scope, name)};
+    *object = (Object){.kind = OBJECT_TABLE,
+                       .oid = oid,
+                       .database = name % DATABASES,
+                       .name = name_of(scope, name)};
     *entry = (Entry){.refs = 1, .scope = scope, .object = object};
     return entry;
 }
@@ -47,6 +51,24 @@ static void change(Model *model, Oid oid, uint32_t name)
     version_add(model->version, make_entry(oid, name));
 }
 
+/* The objects of other databases are not even candidates. */
+static void check_group(const CatalogVersion *version, Scope *scope, Oid database)
+{
+    ObjectGroup group = {.kind = OBJECT_TABLE, .database = database, .parent = GROUP_ALL};
+    const Object *listed[OBJECTS_MAX + 1] = {0};
+    GroupObjects found = {0};
+
+    version_collect(version, group, scope, &found);
+    for (uint32_t i = 0; i < found.count; i++)
+        listed[found.data[i]->oid] = found.data[i];
+    for (Oid oid = 1; oid <= OBJECTS_MAX; oid++) {
+        const Entry *entry = version_find(version, oid);
+        bool belongs = database == 0 || oid % DATABASES == 0 || oid % DATABASES == database;
+
+        assert_ptr_equal(listed[oid], entry && belongs ? entry->object : NULL);
+    }
+}
+
 static void check(const Model *model)
 {
     Scope *scope = scope_open(NULL, "check");
@@ -56,7 +78,7 @@ static void check(const Model *model)
 
     for (uint32_t i = 0; i < NAMES_MAX; i++) {
         const Entry *entry = version_find_named(
-            model->version, name_key(scope, OBJECT_TABLE, 0, 0, name_of(scope, i)));
+            model->version, name_key(scope, OBJECT_TABLE, i % DATABASES, 0, name_of(scope, i)));
 
         assert_int_equal(entry ? entry->object->oid : 0, model->owners[i]);
         by_oid[model->owners[i]] = entry;
@@ -70,6 +92,7 @@ static void check(const Model *model)
         by_oid[entry->object->oid] = NULL;
     }
     assert_int_equal(count, 0);
+    check_group(model->version, scope, model->version->id % DATABASES);
     scope_close(scope);
 }
 
@@ -92,7 +115,8 @@ static void versions_agree_with_the_model(void **state UNUSED)
         shared_count += next->version->base != NULL;
         for (uint32_t i = 0; i <= id % 5; i++) {
             seed = hash_u64(seed);
-            change(next, 1 + seed % OBJECTS_MAX, (seed >> 32) % NAMES_MAX);
+            Oid oid = 1 + seed % OBJECTS_MAX;
+            change(next, oid, (seed >> 32) % (NAMES_MAX / DATABASES) * DATABASES + oid % DATABASES);
         }
     }
     assert_in_range(shared_count, 300, 780);
