@@ -52,11 +52,13 @@ static void collect_all(DatabaseCopy *c)
 {
     static const ObjectKind kinds[] = {OBJECT_SCHEMA, OBJECT_TYPE, OBJECT_SEQUENCE, OBJECT_TABLE,
                                        OBJECT_INDEX,  OBJECT_VIEW, OBJECT_ANY_CLASS};
+    Oid before = catalog_look_at(c->d->catalog, c->source->oid);
 
     c->objects.count = 0;
     catalog_pin(c->d->catalog, c->d->scope);
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
         catalog_each(c->d->catalog, kinds[i], collect, c);
+    catalog_look_at(c->d->catalog, before);
 }
 
 static Status put_table(Ddl *d, Table *table)

@@ -274,11 +274,12 @@ static void show_progress(Coordinator *self, MoveProgress progress)
     mutex_unlock(&self->mutex);
 }
 
-static Oid database_of(Coordinator *coordinator, RelationId relation)
+static Oid database_of(Coordinator *coordinator, const MovePlan *plan)
 {
     Scope *scope = scope_open(NULL, "move");
-    const Table *table = table_of_relation(
-        catalog_open(coordinator->node->catalogs, scope, 0, NULL), scope, relation);
+    const Catalog *catalog =
+        catalog_open(coordinator->node->catalogs, scope, plan->map->spec.database, NULL);
+    const Table *table = table_of_relation(catalog, scope, plan->relation);
     Oid database = table ? table->object.database : 0;
 
     scope_close(scope);
@@ -291,7 +292,7 @@ Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan
     uint32_t end = plan->first + plan->count;
     Move move = {.step.coordinator = coordinator,
                  .step.subject = plan->relation,
-                 .step.database = database_of(coordinator, plan->relation),
+                 .step.database = database_of(coordinator, plan),
                  .step.yields_to_erasure = true,
                  .step.began_ns = clock_mono_ns(),
                  .plan = plan,

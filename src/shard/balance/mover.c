@@ -94,12 +94,14 @@ static void check_size(const Search *search, const ShardMap *map)
 }
 
 /* Its table is about to be unsharded, so spreading it would be wasted. */
-static bool returns_home(const Catalog *catalog, Scope *scope, const ShardMap *map,
+static bool returns_home(const Search *search, Scope *scope, const ShardMap *map,
                          RelationId relation)
 {
-    const Table *table = database_placement(catalog, map->spec.database) == PLACEMENT_HOME
-                             ? table_of_relation(catalog, scope, relation)
-                             : NULL;
+    if (database_placement(search->catalog, map->spec.database) != PLACEMENT_HOME)
+        return false;
+    const Catalog *catalog =
+        catalog_open(search->coordinator->node->catalogs, scope, map->spec.database, NULL);
+    const Table *table = table_of_relation(catalog, scope, relation);
 
     return table && table_placement(catalog, table) == PLACEMENT_HOME;
 }
@@ -118,7 +120,7 @@ static Status examine(Ctx *ctx, void *arg, Str key, Str row)
     TRY(shard_map_decode(ctx, scope, row, &map));
     if (map->origin == MAP_FILLING)
         return convert_clean_up(ctx, scope, search->coordinator, relation);
-    if (returns_home(search->catalog, scope, map, relation))
+    if (returns_home(search, scope, map, relation))
         goto done;
     TRY(placed_find_set(ctx, search->coordinator, search->catalog, &map->spec, &database_set));
     const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec, database_set);
@@ -150,7 +152,7 @@ static Status move(Ctx *ctx, Scope *scope, Coordinator *self, const MovePlan *pl
     if (st != OK)
         return st;
     blocks_remove(self->blocks, plan->relation);
-    const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
+    const Catalog *catalog = catalog_open(self->node->catalogs, scope, map->spec.database, NULL);
     const Table *table = table_of_relation(catalog, scope, plan->relation);
     if (table)
         events_add(self->service->events,
