@@ -136,6 +136,14 @@ if(TARGET dbaspot)
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
   set_tests_properties(cluster/suite PROPERTIES TIMEOUT 1200) # every SQL file; it also starts first
+  if(DBASPOT_SANITIZE STREQUAL "thread") # too slow for one part of make soak
+    set_tests_properties(cluster/suite PROPERTIES DISABLED ON)
+    foreach(part RANGE 1 3)
+      add_test(NAME "cluster/suite/${part}" COMMAND tests/cluster/suite_test.py $<TARGET_FILE:dbaspot> ${part} 3
+        WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+      set_tests_properties("cluster/suite/${part}" PROPERTIES LABELS soak)
+    endforeach()
+  endif()
   set_tests_properties(cluster/faults PROPERTIES RUN_SERIAL ON) # it keeps two cores busy
   add_test(NAME "shard/faults" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

@@ -3,7 +3,7 @@
 """The SQL suite through a follower's port, with a failover half-way. Afterwards the replicas, a
 standby, and a backup from before the suite with the archived log, must have equal contents.
 
-    tests/cluster/suite_test.py PROGRAM"""
+    tests/cluster/suite_test.py PROGRAM [PART PARTS]"""
 
 import os
 import pathlib
@@ -35,7 +35,8 @@ def run(cluster):
     leader, follower, other = cluster.roles()
     succeed(cluster, "backup", follower.url, "--to", archive)
     standby = cluster.new(member=False).launch("--standby-of", other.url).ready()
-    files = sorted(TESTS.glob("sql/*/*.slt"))
+    part, parts = map(int, sys.argv[2:] or (1, 1))
+    files = sorted(TESTS.glob("sql/*/*.slt"))[part - 1::parts]
 
     run_files(cluster, follower, files[::2])
     leader.kill()
