@@ -17,7 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
 
 import wire
 from nodes import STEADY, Cluster
-from wire import Client, Server, expect, wait_for
+from wire import Client, Server, expect, log_tail, wait_for
 
 __all__ = ["STEADY", "Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url",
            "value", "wait_for", "wire"]
@@ -130,7 +130,7 @@ def case(test, kind=Site):
                         server.stop()
             except Exception:
                 for server in site.servers[-4:]:
-                    print(f"--- seed {SEED}, {server.directory}\n{server.text()[-3000:]}")
+                    print(f"--- seed {SEED}, {server.directory}\n{log_tail(server.text(), 3000)}")
                 raise
             finally:
                 for server in site.servers:

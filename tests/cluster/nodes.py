@@ -20,7 +20,7 @@ sys.path[:0] = [str(TESTS / "server"), str(TESTS / "history")]
 sys.dont_write_bytecode = True
 
 import wire
-from wire import Client, Failed, expect, wait_for
+from wire import Client, Failed, expect, log_tail, wait_for
 
 __all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
 
@@ -293,7 +293,7 @@ class Cluster:
             if node.is_running():
                 node.kill()
             if failed and node.process:
-                print(f"--- {node} ({node.process.returncode})\n{node.text()[-4000:]}")
+                print(f"--- {node} ({node.process.returncode})\n{log_tail(node.text(), 4000)}")
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def __exit__(self, kind, value, trace):

@@ -8,6 +8,7 @@ import hashlib
 import hmac
 import os
 import pathlib
+import re
 import resource
 import shutil
 import signal
@@ -40,6 +41,12 @@ def expect(condition, message):
     """Fails the test with `message` unless the condition holds."""
     if not condition:
         raise Failed(message)
+
+
+def log_tail(text, length):
+    """The end of a log. A sanitizer's report is longer, and says most at its start, so it is kept whole."""
+    report = re.search(r"^.*(WARNING|ERROR): \w+Sanitizer", text, re.M)
+    return text[-max(length, len(text) - report.start() if report else 0):]
 
 
 def wait_for(condition, what, seconds=ANSWER_SECONDS_MAX):
