@@ -14,8 +14,9 @@ export CCACHE_BASEDIR ?= $(CURDIR)
 export CCACHE_NOHASHDIR ?= 1
 
 # Builds of one preset take turns. Otherwise ccache can store an object that another compiler is still writing.
-build_preset = flock -o build/$(1).lock cmake --preset $(1) $(3) -Wno-dev >build/$(1).configure.log 2>&1 || \
-	{ cat build/$(1).configure.log; exit 1; }; flock -o build/$(1).lock cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
+configure_preset = flock -o build/$(1).lock cmake --preset $(1) $(2) -Wno-dev >build/$(1).configure.log 2>&1 || \
+	{ cat build/$(1).configure.log; exit 1; }
+build_preset = $(call configure_preset,$(1),$(3)); flock -o build/$(1).lock cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
 
 .PHONY: help
 help:  ## this list
@@ -89,6 +90,9 @@ release-check: | build  ## the parts of make soak and make integration that have
 setup-%: | build
 	@tools/setup $*
 
+configure-%: | build
+	@$(call configure_preset,$*)
+
 build-%: | build
 	@$(call build_preset,$*)
 
@@ -101,7 +105,7 @@ fuzz: | build  ## each libFuzzer target for FUZZ_SECONDS (60), from the corpora 
 .PHONY: lint
 lint: | build  ## the linters of make test, and clang's static analyzer; LINT=src/cluster for a folder or a file
 	@tools/setup test
-	@cmake --preset clang -Wno-dev >build/clang.configure.log 2>&1 || { cat build/clang.configure.log; exit 1; }
+	@$(call configure_preset,clang)
 	@tools/lint build/clang $(LINT) --analyze
 
 .PHONY: bench
