@@ -23,6 +23,7 @@ typedef enum Protocol {
     PROTOCOL_LITERALS, /* a prepared statement moves with the settings that its literals were read
                           by */
     PROTOCOL_ANSWERS,  /* in a set, an append is answered on the link that has brought it */
+    PROTOCOL_CURSORS,  /* the number of a session's last unnamed cursor moves */
     PROTOCOLS_END
 } Protocol;
 

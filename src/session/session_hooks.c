@@ -81,12 +81,17 @@ static void keep_earlier_locked(Session *session, Datum *slot)
     array_push(session->scope, &session->earlier_values, ((EarlierValue){slot, *slot}));
 }
 
-void session_settle_sequences(Session *session, Status outcome)
+void session_settle_attempt(Session *session, Status outcome)
 {
     bool runs_again = outcome == STATUS_RETRY || outcome == STATUS_LOCK_WAIT ||
                       outcome == STATUS_TO_POOL || outcome == STATUS_MOVE;
 
-    if (LIKELY(session->earlier_values.count == 0) || session->nested.frame)
+    if (session->nested.frame)
+        return;
+    if (runs_again)
+        session->nested.cursors_named = session->nested.cursors_settled;
+    session->nested.cursors_settled = session->nested.cursors_named;
+    if (LIKELY(session->earlier_values.count == 0))
         return;
     for (uint32_t i = 0; runs_again && i < session->earlier_values.count; i++)
         *session->earlier_values.data[i].slot = session->earlier_values.data[i].value;

@@ -271,7 +271,8 @@ RunAnswer session_copy_continue(Session *session, Run *run);
 void session_copy_free(Run *run);
 /* session_hooks.c */
 extern const SessionHooks session_hooks;
-/* After an attempt of a statement. If it will run again, currval and lastval go back. */
-void session_settle_sequences(Session *session, Status outcome);
+/* After an attempt of a statement. If it will run again, currval, lastval and the numbers of
+   unnamed cursors go back. */
+void session_settle_attempt(Session *session, Status outcome);
 
 #endif

@@ -425,7 +425,7 @@ static Status execute_once(Session *session, Run *run)
     TRY(session_past_check(session, plan));
     concurrency_choose(session);
     TRY(txn_statement_begin(&session->ctx, session->txn, durable_read, &snapshot));
-    session_settle_sequences(session, OK); /* of utilities and cursors */
+    session_settle_attempt(session, OK); /* of utilities and cursors */
     scope_reset(run->scope);
     replay_forget_rows(session);
     run->rows_sent = false;
@@ -459,7 +459,7 @@ static Status execute_once(Session *session, Run *run)
     txn_statement_finish(session->txn, st);
     if (st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL)
         advisory_undo(session->advisory);
-    session_settle_sequences(session, st);
+    session_settle_attempt(session, st);
 done:
     return st;
 }

@@ -580,6 +580,26 @@ def test_cursors_of_a_routine_stay_if_they_end_with_it(server):
             expect_equal((client.value(f"SELECT {call}"), client.value("SELECT dbaspot_cluster_node()")), (result, table.home))
 
 
+def test_unnamed_cursors_are_numbered_as_on_one_server(server):
+    table = Table(server, "numbered")
+    table.nodes[table.home].rows("""CREATE FUNCTION unnamed(key int, closes bool) RETURNS text LANGUAGE plpgsql AS $$
+        DECLARE c refcursor; BEGIN
+            OPEN c FOR SELECT v FROM numbered WHERE k = key;
+            IF closes THEN CLOSE c; END IF;
+            RETURN c; END $$""")
+
+    for node, target in itertools.product(table.nodes, repeat=2):
+        with table.nodes[node].connect() as client:
+            names = []
+            for ends in ((False, True), (True, True, False, False), (True,)):
+                client.rows("BEGIN")
+                names += [client.value(f"SELECT unnamed({table.key[target]}, {closes})") for closes in ends]
+                client.rows("COMMIT")
+            expect_equal(names, [f"<unnamed portal {number}>" for number in range(1, 8)])
+            client.rows('BEGIN; DECLARE "<unnamed portal 8>" CURSOR FOR SELECT k FROM numbered')  # PostgreSQL skips a name in use
+            expect_equal(client.value(f"SELECT unnamed({table.key[target]}, true)"), "<unnamed portal 9>")
+
+
 def test_new_statistics_move_no_transaction(server):
     table = Table(server, "analyzed")
     for node, level in itertools.product(table.nodes, LEVELS):

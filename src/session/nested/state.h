@@ -18,7 +18,8 @@ typedef struct NestedState {
     uintptr_t stack_base;
     TxnWaiter waiter;
     uint64_t last_txn; /* the last transaction in which a routine ran */
-    uint32_t cursors_named;
+    /* The number of the last unnamed cursor; and what it was before the statement's attempt. */
+    uint32_t cursors_named, cursors_settled;
     uint32_t key_actions; /* running actions of foreign keys; each counts as a trigger level */
     Oid synced_table;     /* it is being written on behalf of another site */
     StrMap *epochs;       /* role, search path and planner settings -> plan_epoch */

@@ -198,14 +198,23 @@ done:
     return st;
 }
 
+static Str choose_cursor_name(Session *session, Scope *scope)
+{
+    Str name;
+
+    do
+        name =
+            str_from(scope_printf(scope, "<unnamed portal %u>", ++session->nested.cursors_named));
+    while (strmap_get(session->portals, name));
+    return name;
+}
+
 Status nested_cursor_open(Session *session, NestedQuery *query, Variables *variables,
                           NestedCursor *cursor)
 {
     Status st = OK;
     Prepared *prepared = session_prepared_new(session, STR(""), query->text);
-    Str name = cursor->name.ptr ? cursor->name
-                                : str_from(scope_printf(prepared->scope, "<unnamed portal %u>",
-                                                        ++session->nested.cursors_named));
+    Str name = cursor->name.ptr ? cursor->name : choose_cursor_name(session, prepared->scope);
     Portal *portal = session_portal_new(session, name, prepared);
     NestedResult result = {.scope = portal->scope,
                            .keep = KEEP_ALL,

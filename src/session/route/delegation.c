@@ -315,7 +315,7 @@ Status delegation_begin_call(Session *session)
 {
     Status st = OK;
 
-    session_settle_sequences(session, OK);
+    session_settle_attempt(session, OK);
     TRY(delegation_enter_unplanned(session));
     move_offer(session, &session->request.run, NULL);
     if (session_coordinates(session))
@@ -333,7 +333,7 @@ Status delegation_end_call(Session *session, TxnSavepoint start, Status st)
     if (st == STATUS_MOVE) {
         txn_undo_writes(session->txn, start);
         txn_undo_hooks(session->txn, (uint32_t)start.hooks);
-        session_settle_sequences(session, st);
+        session_settle_attempt(session, st);
     }
     return st;
 }
@@ -397,7 +397,7 @@ Status delegation_begin_copy(Session *session, const PlannedStatement *plan, con
 
     if (!session_coordinates(session))
         return OK;
-    session_settle_sequences(session, OK);
+    session_settle_attempt(session, OK);
     Status st =
         begin_statement(session, session->request.scope, plan,
                         (DelegatedStatement){.nests_snapshots = may_move, .is_final = !may_move});
@@ -418,7 +418,7 @@ Status delegation_end_copy(Session *session, Run *run, Status st)
     if (!session_coordinates(session) || !txn_runs_delegated_routines(session->txn))
         return st;
     st = delegation_end(session, st);
-    session_settle_sequences(session, st);
+    session_settle_attempt(session, st);
     routing->copy_has_ended = run->copy_in->client_done;
     routing->keeps_copied &= st == STATUS_MOVE && run->rows_sent && cursors_are_portable(session);
     if (routing->keeps_copied)

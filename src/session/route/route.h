@@ -26,6 +26,7 @@ typedef struct RouteContext {
     bool carries_triggers;    /* and so can deferred triggers and SET CONSTRAINTS */
     bool carries_portals;     /* and named portals, and the input of a COPY */
     bool carries_literals;    /* and what a prepared statement's literals mean */
+    bool carries_numbers;     /* and the number of the last unnamed cursor */
     uint32_t node;            /* this one */
 } RouteContext;
 

@@ -22,7 +22,11 @@
 
 /* The last two are set only if the route carries such things. */
 enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2, TXN_HAS_TRIGGERS = 4 };
-enum { STATE_MOVES = 1, STATE_HAS_START = 2 /* since PROTOCOL_LITERALS */ };
+enum {
+    STATE_MOVES = 1,
+    STATE_HAS_START = 2,        /* since PROTOCOL_LITERALS */
+    STATE_HAS_CURSOR_NUMBER = 4 /* since PROTOCOL_CURSORS */
+};
 enum { STATEMENT_IS_FROM_SQL = 1, STATEMENT_HAS_CONTEXT = 2 /* since PROTOCOL_LITERALS */ };
 
 static Status malformed(Ctx *ctx)
@@ -345,9 +349,13 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     bytes_put_u32(out, routing->resume_at);
     bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
     bool has_start = moves && session->has_start && routing->context.carries_literals;
-    bytes_put_u8(out, (moves ? STATE_MOVES : 0) | (has_start ? STATE_HAS_START : 0));
+    bool has_number = session->nested.cursors_named && routing->context.carries_numbers;
+    bytes_put_u8(out, (moves ? STATE_MOVES : 0) | (has_start ? STATE_HAS_START : 0) |
+                          (has_number ? STATE_HAS_CURSOR_NUMBER : 0));
     if (has_start)
         bytes_put_u64(out, (uint64_t)session->io.now_us);
+    if (has_number)
+        bytes_put_u32(out, session->nested.cursors_named);
     if (!moves)
         return;
     settings_put_delta(out, session->settings_before ? session->settings : NULL, initial);
@@ -480,6 +488,8 @@ Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
     session->has_start = flags & STATE_HAS_START;
     if (session->has_start)
         session->io.now_us = (int64_t)bytes_take_u64(&reader);
+    if (flags & STATE_HAS_CURSOR_NUMBER)
+        session->nested.cursors_named = session->nested.cursors_settled = bytes_take_u32(&reader);
     if (flags & STATE_MOVES) {
         TRY(take_block(ctx, &reader, session));
         session_audit_import(session, &reader);
