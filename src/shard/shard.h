@@ -34,6 +34,8 @@ const char *shard_vetoes_removal(ShardService *service, NodeId id);
 void shard_health(ShardService *service, Scope *scope, ClusterHealth *out);
 /* Time since the most backward archive of a set that this node leads was up to date. */
 double shard_archive_lag_seconds(ShardService *service);
+/* The calls to other nodes that have read, locked, written or committed rows. */
+uint64_t shard_row_calls_count(const ShardService *service);
 /* Adds to the event log, soon and if a leader can be reached. The message is copied. */
 void shard_add_event(ShardService *service, ClusterEvent event);
 

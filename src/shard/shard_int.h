@@ -39,6 +39,7 @@ struct ShardService {
     /* From the monitor: the set has had no quorum for a while. */
     _Atomic bool is_down[SETS_MAX];
     _Atomic uint32_t fragments_count; /* running here */
+    _Atomic uint64_t row_calls_count; /* sent to other nodes */
     _Atomic bool has_cut_link;        /* from the monitor: between any two live nodes */
     struct Lines *lines;
     struct Outboxes *outboxes;

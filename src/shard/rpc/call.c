@@ -32,6 +32,11 @@ static bool is_local(const Call *call)
     return call->node == shard_home_view(call->service).self;
 }
 
+uint64_t shard_row_calls_count(const ShardService *service)
+{
+    return atomic_load_explicit(&service->row_calls_count, memory_order_relaxed);
+}
+
 StrBuf *call_begin(Call *call, CallKind kind)
 {
     call->lane = lanes[kind];
@@ -47,6 +52,8 @@ void call_send(Call *call, NodeId to)
     call->node = to;
     if (is_local(call))
         return;
+    if (call->lane == LANE_ROWS)
+        atomic_fetch_add_explicit(&call->service->row_calls_count, 1, memory_order_relaxed);
     if (!call->is_open)
         call->channel =
             channel_open(call->service->lines, to, call->lane, (Patience){is_worth_waiting, call});
