@@ -11,6 +11,7 @@
 #include "exec/fast_paths.h"
 #include "exec/index/key_cursor.h"
 #include "exec/index/nearest.h"
+#include "exec/index/prefetch.h"
 #include "exec/index/term_search.h"
 #include "exec/limit.h"
 #include "exec/scan_bounds.h"
@@ -25,6 +26,7 @@ typedef struct ScanState {
     Filter *filter;
     Scope *scope; /* of the morsel's cursor */
     TableScan *scan;
+    Prefetch prefetch;
 } ScanState;
 
 // --- codecs and key columns ---------------------------------------------------------------------
@@ -350,6 +352,7 @@ static Status range_begin(Worker *worker, Source *source, uint32_t morsel, void 
         *arg = state;
     }
     scan_scope_begin(worker, &state->scope);
+    TRY(prefetch_for_morsel(worker, &state->prefetch, self, morsel));
     ScanSpec spec = {.relation = &scan->table->relation,
                      .columns = scan->column_at,
                      .columns_count = self->columns_count,
@@ -358,7 +361,8 @@ static Status range_begin(Worker *worker, Source *source, uint32_t morsel, void 
                      .descending = scan->descending,
                      .first_rows = scan_first_rows(worker, self)};
     spec.zones = scan_zones_now(worker, self, state->scope, &spec.zones_count);
-    TRY(table_scan_open(worker->ctx, state->scope, self->snapshot, &spec, &state->scan));
+    TRY(table_scan_open(worker->ctx, state->scope,
+                        prefetch_snapshot(&state->prefetch, self->snapshot), &spec, &state->scan));
 done:
     return st;
 }

@@ -3,6 +3,7 @@
 // Range scans with filters, their own, those of joins above (join_filter.h), and the limit of a
 // sort above: the columns that these read are read first, the others only for the rows that pass.
 #include "base/scratch.h"
+#include "exec/index/prefetch.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
 
@@ -14,6 +15,7 @@ typedef struct LateState {
     JoinFilterState *joins;
     uint32_t joins_count;
     bool may_reorder; /* it does not matter which rows the scan's own filter sees */
+    Prefetch prefetch;
 } LateState;
 
 static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
@@ -36,6 +38,7 @@ static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void *
                 !expr_can_fail(scan->filters.data[i]) && !expr_is_volatile(scan->filters.data[i]);
     }
     scan_scope_begin(worker, &state->scope);
+    TRY(prefetch_for_morsel(worker, &state->prefetch, self, morsel));
     ScanSpec spec = {.relation = &scan->table->relation,
                      .columns = self->slots_at,
                      .columns_count = self->columns_count,
@@ -45,7 +48,8 @@ static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void *
                      .descending = scan->descending,
                      .first_rows = scan_first_rows(worker, self)};
     spec.zones = scan_zones_now(worker, self, state->scope, &spec.zones_count);
-    TRY(table_scan_open(worker->ctx, state->scope, self->snapshot, &spec, &state->scan));
+    TRY(table_scan_open(worker->ctx, state->scope,
+                        prefetch_snapshot(&state->prefetch, self->snapshot), &spec, &state->scan));
 done:
     return st;
 }

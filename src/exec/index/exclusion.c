@@ -5,6 +5,7 @@
 #include "exec/index/exclusion.h"
 
 #include "catalog/acl.h"
+#include "exec/index/prefetch.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "txn/delegated.h"
 #include "txn/rows/claim.h"
@@ -37,6 +38,11 @@ typedef struct Check {
     bool is_probe;
     bool is_stale;   /* a conflicting row has changed since the snapshot */
     StrBuf *met_row; /* gets the key of the conflicting row; may be NULL */
+    Scope *scope;    /* of the whole check; that of `call` is one claim's */
+    StrBuf locked;   /* the equality key of the last claim that was locked, if has_locked */
+    bool has_locked;
+    Prefetch prefetch;
+    Str unwanted; /* the claims from the next one on that may be fetched ahead */
 } Check;
 
 static bool is_equality(const IndexColumn *column)
@@ -241,8 +247,9 @@ static Status check_range(Check *c, const Claim *claim, KeyRange range)
     uint32_t count;
     RawScan *scan;
 
-    TRY(table_raw_scan_open(c->call.ctx, c->call.scope, c->snapshot, c->index->relation_id, range,
-                            false, &scan));
+    TRY(table_raw_scan_open(c->call.ctx, c->call.scope,
+                            prefetch_snapshot(&c->prefetch, c->snapshot), c->index->relation_id,
+                            range, false, &scan));
     do {
         TRY(ctx_check_cancel(c->call.ctx));
         TRY(table_raw_scan_next(c->call.ctx, scan, keys, values, ENTRIES_PER_READ, &count));
@@ -255,24 +262,22 @@ done:
     return st;
 }
 
-static Status check_claim(Check *c, const Claim *claim)
+typedef ARRAY(KeyRange) RangeList;
+
+/* Where the entries lie that may conflict with the claim. */
+static Status find_ranges(Check *c, const Claim *claim, RangeList *out)
 {
     Status st = OK;
     Scope *scope = c->call.scope;
-    bool inverted = index_is_inverted(c->index), found;
     TermSearch search = {0};
-    Str stored;
 
-    /* The row may have been changed, deleted or rolled back since. */
-    TRY(table_get(c->call.ctx, scope, c->snapshot, c->index->relation_id, claim->key, &stored,
-                  &found));
-    if (!found || (inverted && !str_equal(stored, claim->record)))
-        return OK;
-    if (!inverted) {
+    *out = (RangeList){0};
+    if (!index_is_inverted(c->index)) {
         StrBuf end = {(char *)str_copy(scope, claim->equal).ptr, claim->equal.len, 0};
         key_successor(&end);
-        return check_range(
-            c, claim, (KeyRange){.low = claim->equal, .high = strbuf_str(&end), .has_high = true});
+        array_push(scope, out,
+                   ((KeyRange){.low = claim->equal, .high = strbuf_str(&end), .has_high = true}));
+        return OK;
     }
     if (claim->probed == c->index->columns_count)
         search_add_range(&c->call, &search, STR(""), STR(""));
@@ -281,8 +286,45 @@ static Status check_claim(Check *c, const Claim *claim)
                 ->terms->search(&c->call, c->index->columns[claim->probed].excludes.ptr,
                                 &claim->values[claim->probed], &search));
     for (uint32_t i = 0; i < search.parts.count; i++)
-        TRY(check_range(c, claim, inverted_key_range(scope, claim->equal, search.parts.data[i])));
+        array_push(scope, out, inverted_key_range(scope, claim->equal, search.parts.data[i]));
 done:
+    return st;
+}
+
+static Status check_claim(Check *c, const Claim *claim)
+{
+    Status st = OK;
+    RangeList ranges;
+    bool found;
+    Str stored;
+
+    /* The row may have been changed, deleted or rolled back since. */
+    TRY(table_get(c->call.ctx, c->call.scope, prefetch_snapshot(&c->prefetch, c->snapshot),
+                  c->index->relation_id, claim->key, &stored, &found));
+    if (!found || (index_is_inverted(c->index) && !str_equal(stored, claim->record)))
+        return OK;
+    TRY(find_ranges(c, claim, &ranges));
+    for (uint32_t i = 0; i < ranges.count; i++)
+        TRY(check_range(c, claim, ranges.data[i]));
+done:
+    return st;
+}
+
+/* It is called for consecutive claims. */
+static Status want_claim(void *arg, uint32_t at UNUSED, ReadAhead *cache)
+{
+    Status st = OK;
+    Check *c = arg;
+    RangeList ranges;
+    Claim claim;
+
+    TRY(read_claim(&c->call, c->index, packed_next(&c->unwanted), &claim));
+    TRY(find_ranges(c, &claim, &ranges));
+    read_ahead_want_key(cache, c->index->relation_id, claim.key);
+    for (uint32_t i = 0; i < ranges.count; i++)
+        read_ahead_want_scan(cache, c->index->relation_id, ranges.data[i], false);
+done:
+    scope_reset(c->call.scope);
     return st;
 }
 
@@ -311,41 +353,83 @@ static Status lock_claim(Check *c, const Claim *claim)
                         .entry = index_is_inverted(c->index) ? claim->record : (Str){0},
                         .conflicts = claims_conflict,
                         .arg = &(Claimant){c, claim}};
+
+    if (relation_is_sharded(entry.group.relation)) { /* there a claim locks its whole group */
+        if (c->has_locked && str_equal(strbuf_str(&c->locked), claim->equal))
+            return OK;
+        strbuf_clear(&c->locked);
+        strbuf_append_str(&c->locked, claim->equal);
+        c->has_locked = true;
+    }
     Status st = txn_claim_entry(c->call.ctx, c->call.scope, c->env->txn, &entry, &verdict);
 
     return st == OK ? verdict_status(verdict) : st;
 }
 
-static Status each_claim(Check *c, Str claims, Status (*step)(Check *c, const Claim *claim))
+static Status lock_each(Check *c, Str claims)
+{
+    Status st = OK;
+    Claim claim;
+
+    for (; claims.len; scope_reset(c->call.scope)) {
+        TRY(read_claim(&c->call, c->index, packed_next(&claims), &claim));
+        TRY(lock_claim(c, &claim));
+    }
+done:
+    return st;
+}
+
+static Status check_each(Check *c, Str claims)
+{
+    Status st = OK;
+    ReadSeries series = {.scope = c->scope,
+                         .env = c->env,
+                         .snapshot = c->snapshot,
+                         .table = c->index->relation_id,
+                         .want = want_claim,
+                         .arg = c};
+    Claim claim;
+
+    for (Str rest = claims; rest.len; packed_next(&rest))
+        series.count++;
+    for (uint32_t at = 0; at < series.count; at++, scope_reset(c->call.scope)) {
+        c->unwanted = claims;
+        TRY(prefetch_prepare(c->call.ctx, &c->prefetch, &series, at));
+        TRY(read_claim(&c->call, c->index, packed_next(&claims), &claim));
+        TRY(check_claim(c, &claim));
+    }
+done:
+    prefetch_end(&c->prefetch);
+    return st;
+}
+
+static Status with_new_snapshot(Check *c, Str claims, Status (*step)(Check *c, Str claims))
 {
     Snapshot outer;
-    Claim claim;
     Status st = txn_exact_consequence_begin(c->call.ctx, c->env->txn, true, &outer, &c->snapshot);
 
     if (st != OK)
         return st;
-    while (claims.len && st == OK) {
-        st = read_claim(&c->call, c->index, packed_next(&claims), &claim);
-        if (st == OK)
-            st = step(c, &claim);
-        scope_reset(c->call.scope);
-    }
+    st = step(c, claims);
+    scope_reset(c->call.scope);
     txn_consequence_end(c->env->txn, &outer);
     return st;
 }
 
 static Status check_claims(Ctx *ctx, Scope *scope, Check *c, Str claims)
 {
-    c->call = inverted_call(ctx, scope_open(scope, "exclusion"), c->env);
+    c->scope = scope_open(scope, "exclusion");
+    c->call = inverted_call(ctx, scope_open(c->scope, "claim"), c->env);
+    strbuf_init_in(&c->locked, c->scope);
     c->table = (const Table *)catalog_by_oid(c->env->catalog, c->index->table);
-    Status st = c->building ? OK : each_claim(c, claims, lock_claim);
+    Status st = c->building ? OK : with_new_snapshot(c, claims, lock_each);
 
     /* Each round has a snapshot that is newer than the locks. */
     for (bool again = st == OK; again; again = c->is_stale) {
         c->is_stale = false;
-        st = each_claim(c, claims, check_claim);
+        st = with_new_snapshot(c, claims, check_each);
     }
-    scope_close(c->call.scope);
+    scope_close(c->scope);
     return st;
 }
 

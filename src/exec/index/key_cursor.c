@@ -4,6 +4,8 @@
 // it collects their row keys first, and the distinct keys become the ranges. See key_cursor.h.
 #include "exec/index/key_cursor.h"
 #include "base/sort.h"
+#include "exec/index/prefetch.h"
+#include "storage/table/table_each.h"
 
 #define ENTRIES_MAX 256u
 
@@ -25,6 +27,8 @@ struct KeyCursor {
     RowCodec *codec;
     uint32_t *parts; /* index-only: the entry's part for each column */
     uint32_t parts_count;
+    uint32_t outer_count;
+    Prefetch outer_ahead; /* for the seeks of these rows */
     /* The current seek. */
     Scope *scope;
     uint32_t row;
@@ -32,6 +36,7 @@ struct KeyCursor {
     RangeList ranges;
     uint32_t ranges_done;
     bool are_points, overflowed;
+    Prefetch ranges_ahead;
     /* The current range. */
     Scope *range_scope;
     RawScan *entries;
@@ -76,6 +81,7 @@ Status key_cursor_eval(KeyCursor *cursor, const Batch *outer)
 {
     Status st = OK;
 
+    cursor->outer_count = outer->rows_count;
     for (uint32_t i = 0; i < cursor->branches_count; i++) {
         Branch *branch = &cursor->branches[i];
         TRY(bounds_eval(cursor->worker, branch->bounds, outer));
@@ -114,28 +120,76 @@ static void add_key(const KeyCursor *cursor, Scope *scope, Str entry, Str key, R
     out->keys[out->count++] = str_copy(scope, key);
 }
 
-static Status open_range(KeyCursor *cursor, Scope *scope, uint32_t max, RowKeys *out)
+static KeyRange range_at(const KeyCursor *cursor, uint32_t at)
+{
+    return cursor->ranges.data[cursor->plan->scan.descending ? cursor->ranges.count - 1 - at : at];
+}
+
+static const Snapshot *seek_snapshot(const KeyCursor *cursor)
+{
+    return prefetch_snapshot(&cursor->outer_ahead, cursor->worker->query->env->snapshot);
+}
+
+static Status want_range(void *arg, uint32_t at, ReadAhead *cache)
+{
+    const KeyCursor *cursor = arg;
+    const ScanPlan *scan = &cursor->plan->scan;
+    RelationId relation = cursor->index ? cursor->index->relation_id : scan->table->relation_id;
+
+    if (!cursor->are_points)
+        read_ahead_want_scan(cache, relation, range_at(cursor, at), scan->descending);
+    else if (cursor->index) /* else it is the row's key, and nothing is read for it */
+        read_ahead_want_key(cache, relation, range_at(cursor, at).low);
+    return OK;
+}
+
+/* Several at once, so that a sharded index takes one round of calls for them. */
+static Status read_points(KeyCursor *cursor, Scope *scope, uint32_t max, RowKeys *out)
 {
     Status st = OK;
+    Worker *worker = cursor->worker;
+    uint32_t count = MIN(MIN(max, ENTRIES_MAX), cursor->ranges.count - cursor->ranges_done);
+    Str entries[ENTRIES_MAX], keys[ENTRIES_MAX];
+    bool found[ENTRIES_MAX];
+
+    TRY(budget_spend(worker->ctx, worker->query->budget, count * BUDGET_OF_LOOKUP));
+    for (uint32_t i = 0; i < count; i++) {
+        keys[i] = entries[i] = range_at(cursor, cursor->ranges_done++).low;
+        found[i] = true;
+    }
+    if (cursor->index)
+        TRY(table_get_each(worker->ctx, scope, seek_snapshot(cursor), cursor->index->relation_id,
+                           entries, count, keys, found));
+    for (uint32_t i = 0; i < count; i++) {
+        if (found[i])
+            add_key(cursor, scope, entries[i], keys[i], out);
+    }
+done:
+    return st;
+}
+
+static Status open_range(KeyCursor *cursor, uint32_t max)
+{
     Ctx *ctx = cursor->worker->ctx;
     const ScanPlan *scan = &cursor->plan->scan;
-    const Snapshot *snapshot = cursor->worker->query->env->snapshot;
+    ReadSeries ranges = {.scope = cursor->worker->scope,
+                         .env = cursor->worker->query->env,
+                         .snapshot = seek_snapshot(cursor),
+                         .table = scan->table->relation_id,
+                         .count = cursor->ranges.count,
+                         .want = want_range,
+                         .arg = cursor};
     uint32_t at = cursor->ranges_done++;
-    KeyRange range = cursor->ranges.data[scan->descending ? cursor->ranges.count - 1 - at : at];
+    KeyRange range = range_at(cursor, at);
 
-    if (cursor->are_points) {
-        Str key = range.low;
-        bool found = true;
-        if (cursor->index)
-            st = table_get(ctx, scope, snapshot, cursor->index->relation_id, key, &key, &found);
-        if (st == OK && found)
-            add_key(cursor, scope, range.low, key, out);
-        return st;
-    }
     if (cursor->range_scope)
         scope_reset(cursor->range_scope);
     else
         cursor->range_scope = scope_open(cursor->worker->scope, "key range");
+    Status st = prefetch_prepare(ctx, &cursor->ranges_ahead, &ranges, at);
+    if (st != OK)
+        return st;
+    const Snapshot *snapshot = prefetch_snapshot(&cursor->ranges_ahead, ranges.snapshot);
     if (cursor->index)
         return table_raw_scan_open(ctx, cursor->range_scope, snapshot, cursor->index->relation_id,
                                    range, scan->descending, &cursor->entries);
@@ -194,11 +248,15 @@ Status key_cursor_next(KeyCursor *cursor, Scope *scope, uint32_t max, RowKeys *o
             TRY(read_entries(cursor, scope, end - out->count, out));
         } else if (cursor->rows) {
             TRY(read_row_keys(cursor, scope, end - out->count, out));
-        } else if (cursor->ranges_done < cursor->ranges.count) {
-            TRY(budget_spend(cursor->worker->ctx, cursor->worker->query->budget, BUDGET_OF_LOOKUP));
-            TRY(open_range(cursor, scope, end - out->count, out));
-        } else {
+        } else if (cursor->ranges_done == cursor->ranges.count) {
+            if (cursor->ranges_ahead.scope)
+                prefetch_end(&cursor->ranges_ahead);
             break;
+        } else if (cursor->are_points) {
+            TRY(read_points(cursor, scope, end - out->count, out));
+        } else {
+            TRY(budget_spend(cursor->worker->ctx, cursor->worker->query->budget, BUDGET_OF_LOOKUP));
+            TRY(open_range(cursor, end - out->count));
         }
     }
 done:
@@ -309,14 +367,63 @@ done:
     return st;
 }
 
+static void begin_row(KeyCursor *cursor, uint32_t row)
+{
+    if (cursor->scope != cursor->worker->scope)
+        scope_reset(cursor->scope);
+    cursor->row = row;
+}
+
+static Status want_branches(KeyCursor *cursor, const Branch *branches, uint32_t count,
+                            ReadAhead *cache)
+{
+    Status st = seek_branches(cursor, branches, count);
+
+    for (uint32_t at = 0; st == OK && at < cursor->ranges.count; at++)
+        st = want_range(cursor, at, cache);
+    return st;
+}
+
+static Status want_row(void *arg, uint32_t row, ReadAhead *cache)
+{
+    Status st = OK;
+    KeyCursor *cursor = arg;
+    const ScanPlan *scan = &cursor->plan->scan;
+
+    begin_row(cursor, row);
+    if (scan->method != SCAN_FULL)
+        return want_branches(cursor, cursor->branches, cursor->branches_count, cache);
+    for (uint32_t i = 0; i < cursor->branches_count && st == OK; i++) {
+        const Branch *branch = &cursor->branches[i];
+
+        if (!branch->all && bounds_count(branch->bounds, row) <= scan->candidates_max)
+            st = want_branches(cursor, branch, 1, cache);
+    }
+    return st;
+}
+
+static Status prefetch_rows(KeyCursor *cursor, uint32_t row)
+{
+    const ExecEnv *env = cursor->worker->query->env;
+    ReadSeries rows = {.scope = cursor->worker->scope,
+                       .env = env,
+                       .snapshot = env->snapshot,
+                       .table = cursor->plan->scan.table->relation_id,
+                       .count = cursor->outer_count,
+                       .want = want_row,
+                       .arg = cursor};
+
+    return prefetch_prepare(cursor->worker->ctx, &cursor->outer_ahead, &rows, row);
+}
+
 Status key_cursor_seek(KeyCursor *cursor, uint32_t row)
 {
     Status st = OK;
     const Branch *end = cursor->branches + cursor->branches_count;
 
-    if (cursor->scope != cursor->worker->scope)
-        scope_reset(cursor->scope);
-    cursor->row = row;
+    if (relation_is_sharded(cursor->plan->scan.table->relation_id))
+        TRY(prefetch_rows(cursor, row));
+    begin_row(cursor, row);
     if (cursor->plan->scan.method != SCAN_FULL)
         return seek_branches(cursor, cursor->branches, cursor->branches_count);
     cursor->overflowed = true;

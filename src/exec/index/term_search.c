@@ -6,6 +6,7 @@
 #include "exec/index/term_search.h"
 #include "base/scratch.h"
 #include "exec/index/key_cursor.h"
+#include "exec/index/prefetch.h"
 #include "exec/spill.h"
 #include "types/array.h"
 
@@ -27,6 +28,7 @@ typedef struct Postings {
     KeyRange rest;
     Candidates found;
     bool sorted;
+    uint32_t number; /* in Search.lists */
 } Postings;
 
 typedef struct Search {
@@ -35,8 +37,10 @@ typedef struct Search {
     FuncCall call;
     Scope *scratch;
     uint64_t limit;
-    uint32_t unfinished; /* lists, in this round */
-    uint64_t entries;    /* read in all */
+    uint32_t unfinished;     /* lists, in this round */
+    uint64_t entries;        /* read in all */
+    ARRAY(Postings *) lists; /* of terms, in the order in which they are read */
+    Prefetch prefetch;
 } Search;
 
 static void attach(Search *s, const TermPlan *leaf, TermSearch *search)
@@ -51,7 +55,9 @@ static void attach(Search *s, const TermPlan *leaf, TermSearch *search)
                    .rest = inverted_key_range(
                        s->call.scope, str_make(&(char){(char)(leaf->column + 1)}, 1), search),
                    .found.overflow = true,
-                   .sorted = str_equal(search->low, search->high)};
+                   .sorted = str_equal(search->low, search->high),
+                   .number = s->lists.count};
+    array_push(s->call.scope, &s->lists, postings);
     search->source = postings;
 }
 
@@ -176,6 +182,34 @@ static void reserve_keys(Scope *scope, Candidates *c, uint32_t count)
     c->keys.cap = count;
 }
 
+/* A list that has been begun is long, and reads enough in a round trip of its own. */
+static Status want_list(void *arg, uint32_t at, ReadAhead *cache)
+{
+    const Postings *p = ((const Search *)arg)->lists.data[at];
+
+    if (p->found.overflow && p->found.keys.count == 0)
+        read_ahead_want_scan(cache, p->relation, p->rest, false);
+    return OK;
+}
+
+static Status open_list(Search *s, const Postings *p, RawScan **out)
+{
+    ReadSeries lists = {.scope = s->call.scope,
+                        .env = s->query->env,
+                        .snapshot = s->query->env->snapshot,
+                        .table = s->scan->scan.table->relation_id,
+                        .count = s->lists.count,
+                        .want = want_list,
+                        .arg = s};
+    Status st = prefetch_prepare(s->call.ctx, &s->prefetch, &lists, p->number);
+
+    if (st != OK)
+        return st;
+    return table_raw_scan_open(s->call.ctx, s->scratch,
+                               prefetch_snapshot(&s->prefetch, lists.snapshot), p->relation,
+                               p->rest, false, out);
+}
+
 static Status read_postings(Search *s, Postings *p)
 {
     Status st = OK;
@@ -184,8 +218,7 @@ static Status read_postings(Search *s, Postings *p)
     RawScan *scan;
     void *copy;
 
-    TRY(table_raw_scan_open(s->call.ctx, s->scratch, s->query->env->snapshot, p->relation, p->rest,
-                            false, &scan));
+    TRY(open_list(s, p, &scan));
     reserve_keys(s->call.scope, &p->found,
                  (uint32_t)MIN(s->limit, RESERVED_MAX) + ENTRIES_PER_READ);
     do {
@@ -322,6 +355,7 @@ Status term_search_run(Query *query, const Plan *scan, uint32_t limit, Candidate
     for (s.limit = FIRST_LIMIT;; s.limit *= LIMIT_GROWTH) {
         s.unfinished = 0;
         TRY(evaluate(&s, &search, out));
+        prefetch_end(&s.prefetch);
         uint64_t rows = out->overflow ? limit : out->keys.count;
         if (s.unfinished == 0 || is_full(&s) ||
             (out->overflow ? s.limit > rows

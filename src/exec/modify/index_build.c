@@ -10,6 +10,7 @@
 #include "exec/modify/backfill.h"
 #include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
+#include "storage/table/table_each.h"
 #include "storage/write/pressure.h"
 #include "txn/quota.h"
 #include "txn/remote.h"
@@ -331,24 +332,33 @@ done:
 
 // --- checking -----------------------------------------------------------------------------------
 
-static Status check_entry(Build *build, uint32_t row, Str *entries)
+/* Entries that the index should have, and for which rows of the scanned batch. */
+typedef struct Expected {
+    Str keys[BATCH_ROWS_MAX], values[BATCH_ROWS_MAX], stored[BATCH_ROWS_MAX];
+    uint32_t rows[BATCH_ROWS_MAX];
+    bool found[BATCH_ROWS_MAX];
+    uint32_t count;
+} Expected;
+
+static Status check_expected(Build *build, Expected *expected)
 {
     Status st = OK;
     Worker *worker = build->writer.worker;
-    Str row_key, key, value;
-    bool found;
 
-    index_next_entry(build->spec->index, entries, byte_list_at(&build->row_keys, row), &key,
-                     &value);
-
-    TRY(table_get(worker->ctx, worker->batch, worker->query->env->snapshot,
-                  build->spec->index->relation_id, key, &row_key, &found));
-    if (!found)
-        TRY(fail_at(build, row, E_INDEX_CORRUPTED, "a row has no entry in index", "is missing"));
-    if (!str_equal(row_key, value))
-        TRY(fail_at(build, row, E_INDEX_CORRUPTED, "an entry names the wrong row in index",
-                    "belongs to another row"));
-    build->entries_count++;
+    TRY(ctx_check_cancel(worker->ctx));
+    TRY(table_get_each(worker->ctx, worker->batch, worker->query->env->snapshot,
+                       build->spec->index->relation_id, expected->keys, expected->count,
+                       expected->stored, expected->found));
+    for (uint32_t i = 0; i < expected->count; i++) {
+        if (!expected->found[i])
+            TRY(fail_at(build, expected->rows[i], E_INDEX_CORRUPTED, "a row has no entry in index",
+                        "is missing"));
+        if (!str_equal(expected->stored[i], expected->values[i]))
+            TRY(fail_at(build, expected->rows[i], E_INDEX_CORRUPTED,
+                        "an entry names the wrong row in index", "belongs to another row"));
+    }
+    build->entries_count += expected->count;
+    expected->count = 0;
 done:
     return st;
 }
@@ -356,13 +366,22 @@ done:
 static Status check_batch(Build *build, const Batch *scanned)
 {
     Status st = OK;
+    Expected *expected = scope_new(build->writer.worker->batch, Expected);
 
     TRY(make_entries(build, scanned));
     for (uint32_t row = 0; row < scanned->rows_count; row++) {
         for (Str rest = byte_list_at(&build->index.keys, row);
-             build->index.present[row] && rest.len;)
-            TRY(check_entry(build, row, &rest));
+             build->index.present[row] && rest.len;) {
+            uint32_t at = expected->count++;
+
+            expected->rows[at] = row;
+            index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row),
+                             &expected->keys[at], &expected->values[at]);
+            if (expected->count == BATCH_ROWS_MAX)
+                TRY(check_expected(build, expected));
+        }
     }
+    TRY(check_expected(build, expected));
 done:
     return st;
 }

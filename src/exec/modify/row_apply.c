@@ -4,6 +4,7 @@
 // written before the next trigger runs; otherwise whole batches are.
 #include "exec/modify/modify_int.h"
 #include "exec/trigger/trigger.h"
+#include "storage/table/table_each.h"
 
 static uint32_t event_of(ModifyKind kind)
 {
@@ -17,22 +18,36 @@ bool row_writer_has_before(const RowWriter *writer, ModifyKind kind)
     return writer->triggers && (writer->plan->triggers->before_row & event_of(kind));
 }
 
-static Status was_rewritten(const RowWriter *writer, const Snapshot *seen, Str key, bool *out)
+/* Whether the transaction has changed any of the rows with these keys since `seen`. */
+static Status was_rewritten(const RowWriter *writer, const Snapshot *seen, const Vector *keys,
+                            uint32_t rows_count, bool *out)
 {
     Status st = OK;
     Worker *worker = writer->worker;
     const Snapshot *now = query_written(worker->query);
     RelationId relation = writer->table->relation_id;
-    Str before = {0}, after = {0};
-    bool existed, exists;
+    ARRAY(Str) suspects = {0};
 
     *out = false;
-    if (!relation_is_sharded(relation) &&
-        (now->own == NULL || writeset_get(now->own, relation, key, &after) == WRITE_ABSENT))
+    for (uint32_t row = 0; row < rows_count; row++) {
+        Str key = strview_str(&vector_at(keys, StrView, row)), own;
+
+        if (relation_is_sharded(relation) ||
+            (now->own && writeset_get(now->own, relation, key, &own) != WRITE_ABSENT))
+            array_push(worker->batch, &suspects, key);
+    }
+    uint32_t count = suspects.count;
+    if (count == 0)
         return OK;
-    TRY(table_get(worker->ctx, worker->batch, seen, relation, key, &before, &existed));
-    TRY(table_get(worker->ctx, worker->batch, now, relation, key, &after, &exists));
-    *out = existed != exists || (exists && !str_equal(before, after));
+    Str *before = scope_new_array(worker->batch, Str, 2 * (size_t)count), *after = before + count;
+    bool *existed = scope_new_array(worker->batch, bool, 2 * (size_t)count);
+    bool *exists = existed + count;
+    TRY(table_get_each(worker->ctx, worker->batch, seen, relation, suspects.data, count, before,
+                       existed));
+    TRY(table_get_each(worker->ctx, worker->batch, now, relation, suspects.data, count, after,
+                       exists));
+    for (uint32_t i = 0; i < count; i++)
+        *out |= existed[i] != exists[i] || (exists[i] && !str_equal(before[i], after[i]));
 done:
     return st;
 }
@@ -46,9 +61,8 @@ static Status check_unchanged(const RowWriter *writer, ModifyKind kind, const Sn
     Ctx *ctx = writer->worker->ctx;
     bool changed = false;
 
-    for (uint32_t row = 0; kind != MODIFY_INSERT && !changed && row < rows->rows_count; row++)
-        TRY(was_rewritten(writer, seen,
-                          strview_str(&vector_at(&rows->columns[key_at], StrView, row)), &changed));
+    if (kind != MODIFY_INSERT)
+        TRY(was_rewritten(writer, seen, &rows->columns[key_at], rows->rows_count, &changed));
     if (!changed)
         return OK;
     st = error_raise(

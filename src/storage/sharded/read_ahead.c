@@ -105,6 +105,18 @@ static const Entry *find(ReadAhead *self, ReadGroup group, KeyRange range)
     return NULL;
 }
 
+void read_ahead_want_key(ReadAhead *self, RelationId relation, Str key)
+{
+    self->rehearses = true;
+    find(self, (ReadGroup){relation, READ_KEY, false}, (KeyRange){.low = key});
+}
+
+void read_ahead_want_scan(ReadAhead *self, RelationId relation, KeyRange range, bool descending)
+{
+    self->rehearses = true;
+    find(self, (ReadGroup){relation, READ_SCAN, descending}, range);
+}
+
 // --- reading ------------------------------------------------------------------------------------
 
 static Status get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found)

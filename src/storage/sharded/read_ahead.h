@@ -16,6 +16,9 @@ bool read_ahead_serves(const Snapshot *snapshot);
 /* A snapshot that reads through the cache. It serves look-ups and scans, but no fragments. Unless
    it is for a rehearsal, it asks the shards for what is missing. */
 const Snapshot *read_ahead_snapshot(ReadAhead *self, bool rehearses);
+/* These note a read without a rehearsal. */
+void read_ahead_want_key(ReadAhead *self, RelationId relation, Str key);
+void read_ahead_want_scan(ReadAhead *self, RelationId relation, KeyRange range, bool descending);
 /* How many reads the cache could not serve since the last fetch. */
 uint64_t read_ahead_misses(const ReadAhead *self);
 Status read_ahead_fetch(Ctx *ctx, ReadAhead *self);

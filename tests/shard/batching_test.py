@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Statements over many sharded rows make few calls to other nodes, and give the results of unsharded tables.
+
+A call for each row gives the same results, so no comparison notices it. docs/sharding.md lists the statements that do make one.
+
+    tests/shard/batching_test.py PROGRAM"""
+
+import re
+
+from sharded import STEADY, ShardedCluster, expect, expect_equal, wire
+
+ROWS = 3000
+CALLS_MAX = ROWS // 6  # with one for each row, two thirds of them would go to other nodes
+TABLES = f"""
+    CREATE TABLE parent (k int PRIMARY KEY, u int UNIQUE, n int, tags int[], t text) {{0}};
+    CREATE INDEX ON parent (n); CREATE INDEX ON parent USING gin (tags); CREATE INDEX ON parent (lower(t)) WHERE n > 5;
+    CREATE TABLE child (id int PRIMARY KEY, k int REFERENCES parent ON DELETE CASCADE ON UPDATE CASCADE, v int) {{0}};
+    CREATE INDEX ON child (k);
+    CREATE TABLE by_u (id int PRIMARY KEY, u int REFERENCES parent (u) ON DELETE SET NULL) {{0}};
+    CREATE INDEX ON by_u (u);
+    CREATE TABLE plain (k int PRIMARY KEY, u int, v int) {{0}};
+    CREATE TABLE pairs (a int, b int, PRIMARY KEY (a, b)) {{0}};
+    INSERT INTO pairs SELECT g / 2, g FROM generate_series(1, {4 * ROWS}) g UNION ALL SELECT 70, -g FROM generate_series(1, 500) g;
+    INSERT INTO parent SELECT g, -g, g % 7000, ARRAY[g, g + 1], 'T' || g FROM generate_series(1, {4 * ROWS}) g;
+    INSERT INTO child SELECT g, g, 0 FROM generate_series(1, {ROWS}) g;
+    INSERT INTO by_u SELECT g, -g FROM generate_series({ROWS + 1}, {2 * ROWS}) g;
+    INSERT INTO plain SELECT g, -g, 0 FROM generate_series(1, {ROWS}) g;
+    CREATE FUNCTION int_array(int[]) RETURNS int[] STABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END'; -- hides the length
+    CREATE TABLE periods (k int PRIMARY KEY, r int4range, EXCLUDE USING gist (r WITH &&)) {{0}};
+    CREATE TABLE watched (k int PRIMARY KEY, v int) {{0}};
+    INSERT INTO watched SELECT k, 0 FROM plain;
+    CREATE FUNCTION ignore() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+    CREATE TRIGGER ignore AFTER UPDATE OR DELETE ON watched FOR EACH ROW EXECUTE FUNCTION ignore();
+    ANALYZE pairs, parent, child, by_u, plain"""
+SERIES = f"generate_series(1, {ROWS}) g"
+KEYS = "'{" + ",".join(str(k) for k in range(2, 2 * ROWS + 1, 2)) + "}'"  # adjacent ones would be one range
+UNIQUES = "'{" + ",".join(str(-k) for k in range(0, 2 * ROWS, 2)) + "}'"  # no row has 0
+PERIODS = "SELECT g, int4range(g, g + 1) FROM generate_series(1, 800) g"  # each has dozens of ranges to check
+# Fetching through indexes is what a plan does whose estimate is too low.
+WAYS = {"planned": "RESET ALL", "fetched": "SET dbaspot.fragment_rows = -1; SET dbaspot.fast_paths = force"}
+STATEMENTS = {
+    "keys": f"SELECT count(*), sum(n) FROM parent WHERE k = ANY ({KEYS})",
+    "unique keys": f"SELECT count(*), sum(n) FROM parent WHERE u = ANY ({UNIQUES})",
+    "unique keys in order": f"SELECT k FROM parent WHERE u = ANY ({UNIQUES}) ORDER BY u DESC LIMIT {ROWS - 10}",
+    "values of an index": f"SELECT count(*), sum(k) FROM parent WHERE n = ANY ({KEYS})",
+    "values of an index in order": f"SELECT n FROM parent WHERE n = ANY ({KEYS}) ORDER BY n DESC LIMIT {ROWS}",
+    "prefixes of a key": f"SELECT count(*), sum(b) FROM pairs WHERE a = ANY ({KEYS})",
+    "prefixes of a key in order": f"SELECT a, b FROM pairs WHERE a = ANY ({KEYS}) ORDER BY a DESC, b DESC LIMIT {3 * ROWS}",
+    "all terms": f"SELECT count(*) FROM parent WHERE tags <@ {KEYS}",
+    "terms": f"SELECT count(*), sum(n) FROM parent WHERE tags && {KEYS}",
+    "index range": f"SELECT count(*), sum(n) FROM parent WHERE u > -{ROWS}",
+    "join by key": f"SELECT sum(n) FROM {SERIES} JOIN parent ON k = g",
+    "join by unique key": f"SELECT sum(n) FROM {SERIES} JOIN parent ON u = -g",
+    "join by index": f"SELECT sum(id) FROM {SERIES} JOIN child ON k = g",
+    "semijoin by unique key": f"SELECT sum(k) FROM parent WHERE u IN (SELECT unnest(int_array({UNIQUES})))",
+    "antijoin by index": f"SELECT sum(g) FROM {SERIES} WHERE NOT EXISTS (SELECT FROM child WHERE k = 2 * g)",
+    "outer join by prefix": f"SELECT g, b FROM {SERIES} LEFT JOIN pairs ON a = 7 * g ORDER BY g, b",
+    "join by two indexes": f"SELECT count(*), sum(k) FROM {SERIES} JOIN parent ON u = -g OR n = g",
+    "correlated": f"SELECT sum((SELECT id FROM child WHERE k >= g ORDER BY k LIMIT 1)) FROM {SERIES}",
+    "insert": f"INSERT INTO parent SELECT -g, g, g, ARRAY[g], 'x' FROM {SERIES}",
+    "insert children": f"INSERT INTO child SELECT -g, g FROM {SERIES}",
+    "insert children of a unique key": f"INSERT INTO by_u SELECT -g, -g FROM {SERIES}",
+    "insert without conflicts": f"INSERT INTO plain SELECT -g FROM {SERIES} ON CONFLICT DO NOTHING",
+    "insert periods": f"INSERT INTO periods {PERIODS}",
+    "update with a trigger": "UPDATE watched SET v = 1",
+    "delete with a trigger": "DELETE FROM watched",
+    "update": "UPDATE plain SET v = 1",
+    "update indexed": f"UPDATE parent SET n = n + 1, t = t || 'x' WHERE k <= {ROWS}",
+    "update keys": "UPDATE plain SET k = -k",
+    "update by unique keys": f"UPDATE parent SET n = 0 WHERE u = ANY ({UNIQUES})",
+    "update references": "UPDATE child SET k = k + 1",
+    "update parents": f"UPDATE parent SET k = -k WHERE k <= {ROWS}",
+    "update from": "UPDATE plain SET v = n FROM parent WHERE parent.u = plain.u",
+    "delete": "DELETE FROM plain",
+    "delete with cascade": f"DELETE FROM parent WHERE k <= {ROWS}",
+    "delete with set null": f"DELETE FROM parent WHERE k BETWEEN {ROWS + 1} AND {2 * ROWS}",
+    "merge": f"MERGE INTO plain USING {SERIES} ON k = 2 * g WHEN MATCHED THEN UPDATE SET v = g WHEN NOT MATCHED THEN INSERT VALUES (-g)",
+    "copy a table": "CREATE TABLE copied AS TABLE parent",
+    "create an index": "CREATE INDEX ON plain (u)",
+    "add a unique key": "ALTER TABLE plain ADD UNIQUE (u)",
+    "add a deferrable key": "ALTER TABLE plain ADD UNIQUE (u) DEFERRABLE",
+    "add a foreign key": "ALTER TABLE plain ADD FOREIGN KEY (u) REFERENCES parent (u)",
+    "add a check": "ALTER TABLE plain ADD CHECK (v = 0)",
+    "change a type": "ALTER TABLE parent ALTER n TYPE bigint",
+    "check indexes": "REINDEX TABLE parent",
+    "analyze": "ANALYZE parent",
+}
+REFUSED = {  # by a row in the middle of a batch
+    "overlapping periods": (f"INSERT INTO periods {PERIODS}; INSERT INTO periods SELECT -g, int4range(700 - g, 701 - g) * "
+                            "CASE g WHEN 40 THEN int4range(0, 700) ELSE 'empty' END FROM generate_series(1, 100) g", "23P01"),
+    "a duplicate": ("UPDATE plain SET u = -2000 WHERE k = 2001; ALTER TABLE plain ADD UNIQUE (u) DEFERRABLE", "23505"),
+}
+
+
+def count_calls(cluster):
+    return sum(int(re.search(r"^dbaspot_shard_row_calls_total (\d+)$", node.get("/metrics")[1], re.M)[1]) for node in cluster.nodes)
+
+
+def outcome(client, text, sqlstate):
+    """The rows and the command tags. The changes are rolled back."""
+    answer = client.run(f"BEGIN; {text}")
+    client.rows("ROLLBACK")
+    expect(wire.error_of(answer) == sqlstate, f"{text[:200]}: {answer[-2:]}")
+    return [message.body for message in answer if message.kind in "DC"]
+
+
+def compare_and_count(cluster):
+    calls = {}
+    with cluster.leader().connect() as sharded, cluster.leader().connect() as whole:
+        whole.rows("CREATE SCHEMA whole; SET search_path = whole;" + TABLES.format(""))
+        sharded.rows(TABLES.format("WITH (shards = 3, replicas = 1)"))
+        cluster.await_shards("count(DISTINCT leader) = 3")
+        for name, (text, sqlstate) in ({name: (text, None) for name, text in STATEMENTS.items()} | REFUSED).items():
+            wanted = outcome(whole, text, sqlstate)
+            for way, settings in WAYS.items():
+                sharded.rows(settings)
+                before = count_calls(cluster)
+                expect_equal(outcome(sharded, text, sqlstate), wanted)
+                calls[f"{name}, {way}"] = count_calls(cluster) - before
+    return calls
+
+
+def test_rows_travel_in_batches(program):
+    with ShardedCluster(program, 0, STEADY) as cluster:
+        for _ in range(3):
+            cluster.add(http=True)
+        cluster.settle()
+        calls = compare_and_count(cluster)
+    expect(calls["keys, fetched"] > 0, "no call was counted")
+    expect_equal({name: count for name, count in calls.items() if count > CALLS_MAX}, {})
+
+
+if __name__ == "__main__":
+    wire.main()
