@@ -5,10 +5,10 @@
 // nested.h.
 #include "catalog/types/row_value.h"
 #include "exec/demand/stream.h"
+#include "exec/eval/assignment.h"
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
 #include "session/audit/audit.h"
-#include "session/nested/assignment.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"

@@ -2,7 +2,7 @@
 //
 // The operands become the statement's result columns, so they may hold subqueries and calls that
 // need a snapshot. See assignment.h.
-#include "session/nested/assignment.h"
+#include "exec/eval/assignment.h"
 
 /* Of a plan that computes one row from no table; else NULL. */
 static ExprList *row_exprs(Plan *plan)

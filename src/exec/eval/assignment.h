@@ -2,8 +2,8 @@
 //
 // Prepares the plan of an assignment that can change its variable in place, between binding and
 // optimisation. The session's thread.
-#ifndef DBASPOT_SESSION_NESTED_ASSIGNMENT_H
-#define DBASPOT_SESSION_NESTED_ASSIGNMENT_H
+#ifndef DBASPOT_EXEC_EVAL_ASSIGNMENT_H
+#define DBASPOT_EXEC_EVAL_ASSIGNMENT_H
 
 #include "exec/eval/cell_change.h"
 #include "sql/plan/routine_call.h"
