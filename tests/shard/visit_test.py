@@ -581,10 +581,10 @@ def test_cursors_of_a_routine_stay_if_they_end_with_it(server):
 
 
 def test_unnamed_cursors_are_numbered_as_on_one_server(server):
-    table = Table(server, "numbered")
+    table = Table(server, "opened")
     table.nodes[table.home].rows("""CREATE FUNCTION unnamed(key int, closes bool) RETURNS text LANGUAGE plpgsql AS $$
         DECLARE c refcursor; BEGIN
-            OPEN c FOR SELECT v FROM numbered WHERE k = key;
+            OPEN c FOR SELECT v FROM opened WHERE k = key;
             IF closes THEN CLOSE c; END IF;
             RETURN c; END $$""")
 
@@ -596,7 +596,7 @@ def test_unnamed_cursors_are_numbered_as_on_one_server(server):
                 names += [client.value(f"SELECT unnamed({table.key[target]}, {closes})") for closes in ends]
                 client.rows("COMMIT")
             expect_equal(names, [f"<unnamed portal {number}>" for number in range(1, 8)])
-            client.rows('BEGIN; DECLARE "<unnamed portal 8>" CURSOR FOR SELECT k FROM numbered')  # PostgreSQL skips a name in use
+            client.rows('BEGIN; DECLARE "<unnamed portal 8>" CURSOR FOR SELECT k FROM opened')  # PostgreSQL skips a name in use
             expect_equal(client.value(f"SELECT unnamed({table.key[target]}, true)"), "<unnamed portal 9>")
 
 
