@@ -14,7 +14,6 @@ import os
 import random
 import shutil
 import signal
-import subprocess
 import sys
 import time
 
@@ -95,20 +94,16 @@ class Nemesis:
     def full_disk(self, node):
         """Until the node, which writes into files that it has prepared, needs a new one and stops."""
         other = self.outgoing(node)[0][1]
-        ballast = []
 
         def has_stopped():
-            ballast.append(node.disk / f"ballast{len(ballast)}")
-            subprocess.run(["fallocate", "-l", str(shutil.disk_usage(node.disk).free), ballast[-1]],
-                           stderr=subprocess.DEVNULL, check=False)
+            node.fill_disk()
             other.local("CREATE TEMP TABLE filler AS SELECT repeat('x', 500000)")
             return not node.is_running()
 
         wait_for(has_stopped, "the end of a node whose disk is full")
         expect(node.process.returncode == 1 and "No space left" in node.text()[-2000:], "no clear end")
         yield
-        for path in ballast:
-            path.unlink(missing_ok=True)
+        (node.disk / "ballast").unlink()
         node.start()
 
     def wiped_disk(self, node):

@@ -2,6 +2,7 @@
 """A cluster of real server processes. Each node has a loopback address of its own, so it keeps its
 ports across restarts and a packet filter can tell the nodes apart."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -116,6 +117,15 @@ class Node:
         """Returns when all threads have stopped, which can be well after the signal."""
         self.process.send_signal(signal.SIGSTOP)
         os.waitpid(self.process.pid, os.WUNTRACED)
+
+    def fill_disk(self):
+        """Lets the file "ballast" take all free space. One large allocation would fail as a whole if the node wrote meanwhile."""
+        expect(os.path.ismount(self.disk), f"{self} has no disk of its own")
+        with open(self.disk / "ballast", "ab") as ballast:
+            for piece in (16 << 20, 1 << 20, 64 << 10, 4 << 10):
+                with contextlib.suppress(OSError):
+                    while True:
+                        os.posix_fallocate(ballast.fileno(), os.fstat(ballast.fileno()).st_size, piece)
 
     def exit_code(self):
         wait_for(lambda: not self.is_running(), f"the end of {self}")

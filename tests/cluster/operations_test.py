@@ -14,7 +14,6 @@ import contextlib
 import os
 import random
 import shutil
-import subprocess
 import sys
 import time
 
@@ -143,8 +142,7 @@ class Operator:
 
     def full_disk(self):
         if node := self.victim():
-            subprocess.run(["fallocate", "-l", str(shutil.disk_usage(node.disk).free), node.disk / "ballast"],
-                           stderr=subprocess.DEVNULL, check=False)
+            node.fill_disk()
             other = self.random.choice([other for other in self.running() if other is not node])
             if shutil.disk_usage(node.disk).free < 1 << 20:
                 wait_for(lambda: {"cannot_write", "node_down"} & {kind for kind, _ in other.problems()}, "the report")
