@@ -177,6 +177,7 @@ struct Source {
     const SourceOps *ops;
     bool single_batch; /* at most one batch in all, complete before it is pushed */
     bool cheap;        /* rows lie ready in memory: not worth a thread of its own */
+    bool reads_ahead;  /* for its later morsels, so one thread should take all of them */
 };
 
 struct Pipeline {

@@ -190,7 +190,8 @@ static Status pipeline_run(Query *query, void *arg)
     TRY(pipeline->source->ops->prepare(query, pipeline->source, &pipeline->morsels));
     if (pipeline->morsels == 0)
         goto done;
-    uint32_t workers = MIN(query->workers_max, pipeline->morsels);
+    uint32_t workers =
+        pipeline->source->reads_ahead ? 1 : MIN(query->workers_max, pipeline->morsels);
     Gate *gate = workers > 1 ? gate_find(pipeline->first) : NULL;
     bool only_copies = gate && pipeline->first == (Stage *)gate && pipeline->source->cheap;
     if (workers <= 1 || only_copies)

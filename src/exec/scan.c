@@ -311,9 +311,9 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
     double rows = scan->table->rows_estimate;
 
     TRY(base_ranges(query, self));
+    source->reads_ahead = relation_is_sharded(scan->table->relation_id);
     if ((query->workers_max > 1 || learns_bound(self->to)) && self->ranges_count == 1 &&
-        !relation_is_sharded(scan->table->relation_id) && !stops_early(query, self) &&
-        (rows < 0 || rows >= SPLIT_ROWS_MIN))
+        !source->reads_ahead && !stops_early(query, self) && (rows < 0 || rows >= SPLIT_ROWS_MIN))
         TRY(table_split(query->ctx, query->scope, query->env->snapshot, &scan->table->relation,
                         self->ranges[0], query->workers_max * MORSELS_PER_WORKER, &self->ranges,
                         &self->ranges_count));
@@ -321,6 +321,14 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
         TRY(align_ranges(query, self));
     *morsels = self->ranges_count;
 done:
+    return st;
+}
+
+Status scan_prepare_for(Query *query, ScanSource *self, Source *outer, uint32_t *morsels)
+{
+    Status st = self->source.ops->prepare(query, &self->source, morsels);
+
+    outer->reads_ahead = self->source.reads_ahead;
     return st;
 }
 
@@ -389,6 +397,7 @@ done:
 static void range_end(Source *source, void *state)
 {
     scan_scope_end((ScanSource *)source, &((ScanState *)state)->scope);
+    prefetch_end_morsel(&((ScanState *)state)->prefetch);
 }
 
 static const SourceOps range_ops = {.name = "scan",

@@ -34,6 +34,8 @@ static inline KeyRange scan_range(const ScanSource *self, uint32_t morsel)
 /* What a scan of the plan node reads rows through, so that EXPLAIN ANALYZE can say from where. */
 const Snapshot *scan_snapshot(const Query *query, const Plan *plan);
 Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels);
+/* For a source that has found its index useless, and passes its morsels on to the scan. */
+Status scan_prepare_for(Query *query, ScanSource *self, Source *outer, uint32_t *morsels);
 /* NULL if the scan has no filters. */
 Status scan_filter_new(Worker *worker, const Plan *plan, Filter **out);
 /* True if filters, the scan's or those of joins above, read some columns but not all: then

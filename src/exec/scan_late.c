@@ -168,6 +168,7 @@ done:
 static void late_end(Source *source, void *state)
 {
     scan_scope_end((ScanSource *)source, &((LateState *)state)->scope);
+    prefetch_end_morsel(&((LateState *)state)->prefetch);
 }
 
 const SourceOps scan_late_ops = {.name = "late scan",

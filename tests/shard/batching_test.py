@@ -8,7 +8,7 @@ A call for each row gives the same results, so no comparison notices it. docs/sh
 
 import re
 
-from sharded import STEADY, ShardedCluster, expect, expect_equal, wire
+from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wire
 
 ROWS = 3000
 CALLS_MAX = ROWS // 6  # with one for each row, two thirds of them would go to other nodes
@@ -32,7 +32,14 @@ TABLES = f"""
     INSERT INTO watched SELECT k, 0 FROM plain;
     CREATE FUNCTION ignore() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
     CREATE TRIGGER ignore AFTER UPDATE OR DELETE ON watched FOR EACH ROW EXECUTE FUNCTION ignore();
-    ANALYZE pairs, parent, child, by_u, plain"""
+    CREATE TABLE parted (a int, b int, PRIMARY KEY (a, b)) PARTITION BY RANGE (b);
+    CREATE TABLE low PARTITION OF parted FOR VALUES FROM (MINVALUE) TO ({ROWS}) {{0}};
+    CREATE TABLE high PARTITION OF parted DEFAULT {{0}};
+    INSERT INTO parted SELECT * FROM pairs WHERE b <= {2 * ROWS};
+    GRANT SELECT, UPDATE ON parent, pairs TO reader;
+    ALTER TABLE parent ENABLE ROW LEVEL SECURITY; CREATE POLICY most ON parent USING (k % 3 > 0);
+    ALTER TABLE pairs ENABLE ROW LEVEL SECURITY; CREATE POLICY most ON pairs USING (b % 3 > 0);
+    ANALYZE pairs, parent, child, by_u, plain, low, high"""
 SERIES = f"generate_series(1, {ROWS}) g"
 KEYS = "'{" + ",".join(str(k) for k in range(2, 2 * ROWS + 1, 2)) + "}'"  # adjacent ones would be one range
 UNIQUES = "'{" + ",".join(str(-k) for k in range(0, 2 * ROWS, 2)) + "}'"  # no row has 0
@@ -47,6 +54,7 @@ STATEMENTS = {
     "values of an index in order": f"SELECT n FROM parent WHERE n = ANY ({KEYS}) ORDER BY n DESC LIMIT {ROWS}",
     "prefixes of a key": f"SELECT count(*), sum(b) FROM pairs WHERE a = ANY ({KEYS})",
     "prefixes of a key in order": f"SELECT a, b FROM pairs WHERE a = ANY ({KEYS}) ORDER BY a DESC, b DESC LIMIT {3 * ROWS}",
+    "prefixes in partitions": f"SELECT count(*), sum(b) FROM parted WHERE a = ANY ({KEYS})",
     "all terms": f"SELECT count(*) FROM parent WHERE tags <@ {KEYS}",
     "terms": f"SELECT count(*), sum(n) FROM parent WHERE tags && {KEYS}",
     "index range": f"SELECT count(*), sum(n) FROM parent WHERE u > -{ROWS}",
@@ -86,6 +94,13 @@ STATEMENTS = {
     "check indexes": "REINDEX TABLE parent",
     "analyze": "ANALYZE parent",
 }
+# What is fetched ahead must be what each read would have seen.
+READS = ("unique keys", "prefixes of a key", "join by unique key")
+CHANGES = "UPDATE parent SET n = n + 1 WHERE k <= 300; DELETE FROM pairs WHERE b BETWEEN 100 AND 400"
+for read in READS:
+    STATEMENTS[f"{read} under a policy"] = f"SET LOCAL ROLE reader; {STATEMENTS[read]}"
+    STATEMENTS[f"{read} after writes"] = f"{CHANGES}; {STATEMENTS[read]}"
+    STATEMENTS[f"{read} with little memory"] = f"SET LOCAL work_mem = '64kB'; {STATEMENTS[read]}"
 REFUSED = {  # by a row in the middle of a batch
     "overlapping periods": (f"INSERT INTO periods {PERIODS}; INSERT INTO periods SELECT -g, int4range(700 - g, 701 - g) * "
                             "CASE g WHEN 40 THEN int4range(0, 700) ELSE 'empty' END FROM generate_series(1, 100) g", "23P01"),
@@ -108,7 +123,8 @@ def outcome(client, text, sqlstate):
 def compare_and_count(cluster):
     calls = {}
     with cluster.leader().connect() as sharded, cluster.leader().connect() as whole:
-        whole.rows("CREATE SCHEMA whole; SET search_path = whole;" + TABLES.format(""))
+        whole.rows("CREATE ROLE reader; CREATE SCHEMA whole; GRANT USAGE ON SCHEMA whole TO reader; SET search_path = whole")
+        whole.rows(TABLES.format(""))
         sharded.rows(TABLES.format("WITH (shards = 3, replicas = 1)"))
         cluster.await_shards("count(DISTINCT leader) = 3")
         for name, (text, sqlstate) in ({name: (text, None) for name, text in STATEMENTS.items()} | REFUSED).items():
@@ -121,12 +137,38 @@ def compare_and_count(cluster):
     return calls
 
 
+def read_on_a_follower_and_in_the_past(cluster):
+    texts = [STATEMENTS[read] for read in READS]
+    with cluster.leader().connect() as whole, cluster.roles()[1].connect() as client:
+        whole.rows("SET search_path = whole")
+        client.rows(WAYS["fetched"])
+        old = [whole.rows(text) for text in texts]
+        then = whole.value("SELECT clock_timestamp()")
+        for each in (whole, client):
+            each.rows(CHANGES)
+        new = [whole.rows(text) for text in texts]
+        expect(all(before != after for before, after in zip(old, new, strict=True)), "the changes do not show")
+        expect_equal([client.rows(text) for text in texts], new)
+        client.rows(f"SET dbaspot.read_timestamp = '{then}'")
+        expect_equal([client.rows(text) for text in texts], old)
+
+
+def cancel_a_long_join(cluster):
+    with cluster.leader().connect() as client:
+        client.rows(f"{WAYS['fetched']}; SET enable_hashjoin = off; SET statement_timeout = 300")
+        expect_error(client, "SELECT sum(n) FROM generate_series(1, 1000000000) g JOIN parent ON u = -g", "57014")
+        client.rows("RESET statement_timeout")
+        expect_equal(client.value("SELECT sum(k) FROM generate_series(1, 100) g JOIN parent ON u = -g"), "5050")
+
+
 def test_rows_travel_in_batches(program):
-    with ShardedCluster(program, 0, STEADY) as cluster:
+    with ShardedCluster(program, 0, (*STEADY, "--version-retention", "10min")) as cluster:
         for _ in range(3):
             cluster.add(http=True)
         cluster.settle()
         calls = compare_and_count(cluster)
+        read_on_a_follower_and_in_the_past(cluster)
+        cancel_a_long_join(cluster)
     expect(calls["keys, fetched"] > 0, "no call was counted")
     expect_equal({name: count for name, count in calls.items() if count > CALLS_MAX}, {})
 

@@ -103,7 +103,7 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
     if (self->cursor && key_cursor_overflowed(self->cursor))
         self->cursor = NULL;
     if (self->cursor == NULL)
-        return self->table->source.ops->prepare(query, &self->table->source, morsels);
+        return scan_prepare_for(query, self->table, source, morsels);
     *morsels = 1;
     TRY(scan_filter_new(query->caller, self->table->plan, &self->filter));
     if (self->filter == NULL && scan_uses_index(&self->table->plan->scan))

@@ -192,7 +192,7 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
         scan_count_usage(query, &plan->scan, 1, 0);
         TRY(budget_spend(query->ctx, query->budget,
                          (uint64_t)plan->scan.rows_read * BUDGET_OF_VECTOR));
-        return self->table->source.ops->prepare(query, &self->table->source, morsels);
+        return scan_prepare_for(query, self->table, source, morsels);
     }
     self->caller = query->caller;
     self->codec = row_codec_new(query->scope, &plan->scan.table->relation, plan->scan.column_at,

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The window of reads grows, so a LIMIT wastes little. The first read of a series is never fetched
-// ahead: it may take the transaction to the node that has all its rows. See prefetch.h.
+// The first read of a series is never fetched ahead: it may take the transaction to the node that
+// has all its rows. See prefetch.h.
 #include "exec/index/prefetch.h"
-
-#define WINDOW_READS_MIN 4u
-#define WINDOW_READS_MAX 256u
-#define CACHE_BYTES_MAX  ((size_t)16 << 20)
 
 void prefetch_end(Prefetch *self)
 {
@@ -20,11 +16,10 @@ static Status fetch_window(Ctx *ctx, Prefetch *self, const ReadSeries *series, u
 {
     Status st = OK;
 
-    self->window = MIN(MAX(2 * self->window, WINDOW_READS_MIN), WINDOW_READS_MAX);
+    self->window = read_ahead_next_window(self->window);
     self->end = at + MIN(self->window, series->count - at);
     self->scope = scope_open(series->scope, "prefetch");
-    ReadAhead *cache =
-        read_ahead_new(self->scope, series->snapshot, MIN(series->env->work_mem, CACHE_BYTES_MAX));
+    ReadAhead *cache = read_ahead_new(self->scope, series->snapshot, series->env->work_mem);
     for (; at < self->end; at++)
         TRY(series->want(series->arg, at, cache));
     TRY(read_ahead_fetch(ctx, cache));
@@ -76,7 +71,12 @@ Status prefetch_for_morsel(Worker *worker, Prefetch *self, ScanSource *source, u
                          .want = want_range,
                          .arg = source};
 
-    if (source->plan->scan.partition) /* each of thousands would keep its last window */
-        return OK;
+    self->is_last = morsel + 1 == ranges.count;
     return prefetch_prepare(worker->ctx, self, &ranges, morsel);
+}
+
+void prefetch_end_morsel(Prefetch *self)
+{
+    if (self->is_last)
+        prefetch_end(self);
 }

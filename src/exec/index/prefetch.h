@@ -26,6 +26,7 @@ typedef struct Prefetch {
     const Snapshot *cached; /* NULL: the current reads go straight to the shards */
     uint32_t end;           /* of those reads */
     uint32_t window;        /* how many were fetched last */
+    bool is_last;           /* the current morsel ends its scan */
 } Prefetch;
 
 /* Before read `at`. The reads come in ascending order, and 0 begins a new series. Rows and scans of
@@ -33,6 +34,8 @@ typedef struct Prefetch {
 Status prefetch_prepare(Ctx *ctx, Prefetch *self, const ReadSeries *series, uint32_t at);
 /* The same for the ranges of a scan. */
 Status prefetch_for_morsel(Worker *worker, Prefetch *self, ScanSource *source, uint32_t morsel);
+/* Frees what was fetched after the last one: a query may scan thousands of partitions. */
+void prefetch_end_morsel(Prefetch *self);
 /* Frees what was fetched. */
 void prefetch_end(Prefetch *self);
 

@@ -51,7 +51,7 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
         return st;
     if (self->candidates.overflow) {
         scan_count_usage(query, scan, 1, 0);
-        return self->table->source.ops->prepare(query, &self->table->source, morsels);
+        return scan_prepare_for(query, self->table, source, morsels);
     }
     Str *keys = self->candidates.keys.data;
     uint32_t count = self->candidates.keys.count;

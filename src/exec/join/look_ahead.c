@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The window of rows grows, so a LIMIT above the subquery wastes little. A rehearsal sees wrong
-// data, so its rows and errors are dropped, and only plans without effects are rehearsed. See
-// look_ahead.h.
+// A rehearsal sees wrong data, so its rows and errors are dropped, and only plans without effects
+// are rehearsed. See look_ahead.h.
 #include "exec/join/look_ahead.h"
 
 #include "exec/row_store.h"
 #include "storage/sharded/read_ahead.h"
 
-#define WINDOW_ROWS_MIN 4u
-#define WINDOW_ROWS_MAX 256u
-#define REHEARSALS_MAX  6u
-#define CACHE_BYTES_MAX ((size_t)16 << 20)
+#define REHEARSALS_MAX 6u
 
 typedef struct Review {
     Worker *worker;
@@ -125,10 +121,10 @@ static Status open_window(Worker *worker, LookAhead *self, const NestedRun *run)
 
     if (self->cache && read_ahead_misses(self->cache) > self->window_rows / 8)
         self->rehearsals = MIN(self->rehearsals + 1, REHEARSALS_MAX);
-    self->window_rows = MIN(MAX(2 * self->window_rows, WINDOW_ROWS_MIN), WINDOW_ROWS_MAX);
+    self->window_rows = read_ahead_next_window(self->window_rows);
     self->end_row = MIN(run->row->row + self->window_rows, run->row->batch->rows_count);
     scope_reset(self->scope);
-    self->cache = read_ahead_new(self->scope, env->snapshot, MIN(env->work_mem, CACHE_BYTES_MAX));
+    self->cache = read_ahead_new(self->scope, env->snapshot, env->work_mem);
     for (uint32_t round = 0; round < self->rehearsals; round++) {
         TRY(rehearse(worker, self, *run));
         if (read_ahead_misses(self->cache) == 0)
@@ -151,7 +147,8 @@ Status look_ahead_prepare(Worker *worker, LookAhead *self, NestedRun *run)
     if (row == 0)
         self->end_row = 0;
     if (row >= self->end_row) {
-        if (self->verdict == LOOK_NEVER || run->row->batch->rows_count - row < WINDOW_ROWS_MIN)
+        if (self->verdict == LOOK_NEVER ||
+            run->row->batch->rows_count - row < READ_AHEAD_WINDOW_MIN)
             return OK;
         if (self->verdict == LOOK_UNDECIDED)
             TRY(decide(worker, self, run->plan));

@@ -17,6 +17,7 @@
 #define ROUND_RANGES 256u
 /* What a cached key or row takes beside its bytes. */
 #define ENTRY_BYTES  64u
+#define BYTES_MAX    ((size_t)16 << 20)
 
 typedef enum ReadKind { READ_KEY, READ_SCAN, READ_REST } ReadKind;
 
@@ -47,7 +48,7 @@ struct ReadAhead {
     StrBuf name;
     uint32_t wanted_count;
     uint64_t misses;
-    size_t bytes, bytes_max;
+    size_t bytes, bytes_max, charged_bytes;
 };
 
 typedef struct CachedScan {
@@ -290,6 +291,17 @@ done:
     return st;
 }
 
+/* What the last entry has beyond the limit is not charged, as a direct read would not be. */
+static Status charge(Ctx *ctx, ReadAhead *self)
+{
+    size_t bytes = MIN(self->bytes, self->bytes_max);
+    Status st = scope_charge(ctx, self->scope, bytes - self->charged_bytes);
+
+    if (st == OK)
+        self->charged_bytes = bytes;
+    return st;
+}
+
 Status read_ahead_fetch(Ctx *ctx, ReadAhead *self)
 {
     Status st = OK;
@@ -303,15 +315,18 @@ Status read_ahead_fetch(Ctx *ctx, ReadAhead *self)
     }
     self->wanted_count = 0;
     self->misses = 0;
-    return st;
+    return st == OK ? charge(ctx, self) : st;
 }
 
 // --- the cache ----------------------------------------------------------------------------------
 
-ReadAhead *read_ahead_new(Scope *scope, const Snapshot *snapshot, size_t bytes_max)
+ReadAhead *read_ahead_new(Scope *scope, const Snapshot *snapshot, size_t work_mem)
 {
     ReadAhead *self = scope_new(scope, ReadAhead);
+    size_t bytes_max = MIN(work_mem, BYTES_MAX);
 
+    while (bytes_max && !scope_fits(scope, 2 * bytes_max))
+        bytes_max /= 2;
     *self = (ReadAhead){.reader.ops = &cached_ops,
                         .scope = scope,
                         .inner = *snapshot,

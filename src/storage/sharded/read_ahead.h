@@ -10,8 +10,18 @@
 
 typedef struct ReadAhead ReadAhead;
 
-/* It fetches no more once it has about `bytes_max`. REQUIRES: the snapshot has a `remote`. */
-ReadAhead *read_ahead_new(Scope *scope, const Snapshot *snapshot, size_t bytes_max);
+#define READ_AHEAD_WINDOW_MIN 4u
+#define READ_AHEAD_WINDOW_MAX 256u
+
+/* How many reads to fetch after a window of `previous`, at first 0. A LIMIT then wastes little. */
+static inline uint32_t read_ahead_next_window(uint32_t previous)
+{
+    return MIN(MAX(2 * previous, READ_AHEAD_WINDOW_MIN), READ_AHEAD_WINDOW_MAX);
+}
+
+/* It fetches no more once it has about `work_mem`, or half of what the scope's budgets have left.
+   What it has is charged to the scope. REQUIRES: the snapshot has a `remote`. */
+ReadAhead *read_ahead_new(Scope *scope, const Snapshot *snapshot, size_t work_mem);
 bool read_ahead_serves(const Snapshot *snapshot);
 /* A snapshot that reads through the cache. It serves look-ups and scans, but no fragments. Unless
    it is for a rehearsal, it asks the shards for what is missing. */
