@@ -29,12 +29,14 @@ class Parts(unittest.TestCase):
     def attempt(self, commit, jobs=1, pattern=""):
         """The part "bad" fails until the file "mended" exists. Returns the parts that ran, and how many are missing."""
         tests = [run_tests.Test({"name": "good", "command": ["true"]}),
-                 run_tests.Test({"name": "bad", "command": ["test", "-e", str(self.directory / "mended")]})]
+                 run_tests.Test({"name": "bad", "command": ["test", "-e", str(self.directory / "mended")],
+                                 "properties": [{"name": "LABELS", "value": ["packaged"]}]})]
         report, record = run_tests.Report(verbose=False), parts.Record(self.directory / "parts.json", commit)
         with (mock.patch.object(run_tests, "list_tests", return_value=tests), mock.patch.object(parts, "make") as make,
               contextlib.redirect_stdout(io.StringIO())):
             missing = parts.run_group(parts.Group("soak", "tsan", ()), record, pattern, report, jobs)
         self.has_built = mock.call("build-tsan") in make.mock_calls
+        self.has_packaged = mock.call("package") in make.mock_calls
         return [name.split("/")[-1] for name in report.seconds], missing
 
     def test_only_what_is_missing_runs_again(self):
@@ -58,6 +60,10 @@ class Parts(unittest.TestCase):
     def test_a_build_is_made_only_for_a_chosen_part(self):
         self.assertEqual((self.attempt("a", pattern="release/good"), self.has_built), (([], 2), False))
         self.assertEqual((self.attempt("a", pattern="tsan/good"), self.has_built), ((["good"], 1), True))
+
+    def test_packages_are_made_only_for_a_part_that_needs_them(self):
+        self.assertEqual((self.attempt("a", pattern="good"), self.has_packaged), ((["good"], 1), False))
+        self.assertEqual((self.attempt("a"), self.has_packaged), ((["bad"], 1), True))
 
     def test_a_changed_work_tree_records_nothing(self):
         for _ in range(2):

@@ -6,7 +6,7 @@ function(dbaspot_add_package_test name script)
   add_test(NAME "integration/packages/${name}"
     COMMAND "${CMAKE_SOURCE_DIR}/build/venv/bin/python" tests/packages/${script} ${ARGN}
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("integration/packages/${name}" PROPERTIES LABELS integration TIMEOUT 1200)
+  set_tests_properties("integration/packages/${name}" PROPERTIES LABELS "integration;packaged" TIMEOUT 1200)
 endfunction()
 
 foreach(name contents examples install storage)
