@@ -25,6 +25,7 @@ TENANTS = 1000
 CAPPED_CLIENTS = 256
 CAPPED_TENANTS = 32000
 WARM_UP_SECONDS = 6
+TURN_SECONDS = 1
 BUSY_SHARE_MIN = 0.9  # of its cap
 TENANT_SCHEMA = """
     CREATE TABLE tenants (tenant int PRIMARY KEY, balance bigint) {options};
@@ -103,6 +104,36 @@ def tenants(args: argparse.Namespace) -> None:
         with Cluster(args.dbaspot) as cluster:
             title = start_sharded(cluster, replicas)
             measure(args, title, cluster.nodes, cluster.processor_seconds)
+
+
+def cost_of_turn(cluster: Cluster, clients: int, flags: Sequence[str]) -> float:
+    """The busiest node's processor time for each transaction."""
+    before = cluster.processor_seconds()
+    rate = run_pgbench(cluster.nodes, clients, TURN_SECONDS, *flags)
+    return cluster.busiest_since(before) / (rate * TURN_SECONDS)
+
+
+def turns(args: argparse.Namespace) -> None:
+    """A machine's speed can change by half within seconds, so the clusters take turns.
+    The second single server shows what that noise alone does to a ratio."""
+    with contextlib.ExitStack() as stack:
+        flags = stack.enter_context(script_flags())
+        layouts = [(stack.enter_context(Cluster(args.dbaspot)), count) for count in (0, 1, 3, 0)]
+        titles = [start_sharded(cluster, replicas) for cluster, replicas in layouts]
+        for cluster, _ in layouts:
+            cost_of_turn(cluster, args.clients, flags)
+            cluster.nodes[0].rows("ANALYZE")
+        rounds = [
+            [cost_of_turn(cluster, args.clients, flags) for cluster, _ in layouts]
+            for _ in range(args.repeats)
+        ]
+    for at, title in enumerate(titles[1:], 1):
+        ratios = [costs[at] / costs[0] for costs in rounds]
+        print(f"{title}, busiest node over one server: {describe_ratios(ratios)}", flush=True)
+
+
+def describe_ratios(ratios: Sequence[float]) -> str:
+    return f"median {statistics.median(ratios):.2f}, {min(ratios):.2f} to {max(ratios):.2f}"
 
 
 def logged_commits(directory: str, seconds: range) -> int:
@@ -191,7 +222,7 @@ def capacity(args: argparse.Namespace) -> None:
             ratios = [cost / base for cost, base in zip(measured, alone, strict=True)]
             print(
                 f"{layout}, {replicas} replicas, busiest node over one server: "
-                f"median {statistics.median(ratios):.2f}, {min(ratios):.2f} to {max(ratios):.2f}",
+                f"{describe_ratios(ratios)}",
                 flush=True,
             )
 
