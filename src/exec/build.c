@@ -2,7 +2,7 @@
 //
 // From a plan to the steps of a query: each node adds its own, its children's before them, in the
 // order in which they must run. Here is the dispatch; each operator builds itself in its own file.
-#include "exec/exec_int.h"
+#include "exec/builders.h"
 
 #include "exec/demand/pace.h"
 #include "exec/eval/eval.h"

@@ -5,6 +5,7 @@
 // would have an effect, or if it may have no end.
 #include "exec/cte.h"
 
+#include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
 #include "sql/plan/traits.h"

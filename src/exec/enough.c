@@ -8,6 +8,7 @@
 // SETOP_HEAD: they are passed on at once. If the reader wants more, the second input follows. Both
 // are sorted, and the node above drops the rows that do not come after the head's last one.
 // Counting them would not do, since a changed setting can change what a cursor's conditions select.
+#include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/presorted.h"
 #include "exec/eval/eval.h"

@@ -241,39 +241,11 @@ static inline bool query_stops(const Query *query)
     return atomic_load_explicit(&query->failed, memory_order_relaxed);
 }
 
-/* Adds the steps that run `plan` into `to`: build.c, and one function an operator. */
+/* Adds the steps that run `plan` into `to`: build.c, and builders.h. */
 Status build_plan(Query *query, const Plan *plan, Stage *to);
 /* The same for the CPU, and without counting the node itself. */
 Status build_node(Query *query, const Plan *plan, Stage *to);
 
-#define BUILD_DEF(name) Status build_##name(Query *query, const Plan *plan, Stage *to);
-BUILD_DEF(scan)
-BUILD_DEF(virtual)
-BUILD_DEF(files)
-BUILD_DEF(function)
-BUILD_DEF(values)
-BUILD_DEF(rows)
-BUILD_DEF(filter)
-BUILD_DEF(project)
-BUILD_DEF(project_set)
-BUILD_DEF(join)
-BUILD_DEF(hash_join)
-BUILD_DEF(nested_join)
-BUILD_DEF(index_join)
-BUILD_DEF(dependent_join)
-BUILD_DEF(aggregate)
-BUILD_DEF(distinct)
-BUILD_DEF(sort)
-BUILD_DEF(limit)
-BUILD_DEF(setop)
-BUILD_DEF(enough)
-BUILD_DEF(window)
-BUILD_DEF(cte)
-BUILD_DEF(cte_ref)
-BUILD_DEF(recursive)
-BUILD_DEF(modify)
-BUILD_DEF(lock_rows)
-#undef BUILD_DEF
 /* Runs a plan inside a worker and keeps its rows in `out`; working memory in `scope`. `row`: the
    current row (then it runs in this thread alone), NULL: the plan needs none. `rows_max` 0: all. */
 typedef struct NestedRun {

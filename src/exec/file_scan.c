@@ -11,6 +11,7 @@
 #include "exec/file_scan.h"
 
 #include "base/array.h"
+#include "exec/builders.h"
 #include "exec/eval/eval.h"
 #include "exec/join/join_filter.h"
 #include "os/store/external.h"

@@ -7,6 +7,7 @@
 #include "exec/eval/eval.h"
 #include "exec/gate.h"
 
+#include "exec/builders.h"
 #include "exec/demand/producer.h"
 #include "types/compare.h"
 

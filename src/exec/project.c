@@ -2,6 +2,7 @@
 //
 // The streaming operators that keep nothing from batch to batch: filter and project. Their stages
 // run in any worker.
+#include "exec/builders.h"
 #include "exec/eval/eval.h"
 #include "exec/gate.h"
 #include "exec/limit.h"

@@ -3,6 +3,7 @@
 // WITH RECURSIVE. The step runs as a nested query, again and again, over the rows that the last run
 // added, until there are none; UNION drops rows seen before.
 #include "exec/agg/agg_table.h"
+#include "exec/builders.h"
 #include "exec/cte.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"

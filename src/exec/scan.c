@@ -7,6 +7,7 @@
 // them; their order is kept.
 #include "exec/scan.h"
 
+#include "exec/builders.h"
 #include "exec/demand/producer.h"
 #include "exec/fast_paths.h"
 #include "exec/index/key_cursor.h"

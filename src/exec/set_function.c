@@ -3,6 +3,7 @@
 // Set-returning functions: in FROM (PLAN_FUNCTION, one run without outer columns) and in a target
 // list (PLAN_PROJECT_SET: all calls of a row step together, the shorter ones padded with NULL).
 #include "exec/set_function.h"
+#include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "sql/plan/routine_call.h"
 

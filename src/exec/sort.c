@@ -2,6 +2,7 @@
 //
 // ORDER BY: each worker sorts its own rows, the caller merges the runs; with a limit each keeps
 // only what may be among the first. The result is read in order, in one thread.
+#include "exec/builders.h"
 #include "exec/demand/presorted.h"
 #include "exec/eval/eval.h"
 #include "exec/index/nearest.h"

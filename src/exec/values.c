@@ -3,6 +3,7 @@
 // VALUES: rows of expressions. One empty row is SELECT without FROM. Each column of a batch is one
 // constant, or values evaluated one by one into a flat vector. Rows that the plan has as vectors go
 // on as they are, cut into batches.
+#include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/eval/eval.h"
 #include "sql/plan/row_order.h"

@@ -5,6 +5,7 @@
 #include "exec/eval/eval.h"
 
 #include "catalog/system_views.h"
+#include "exec/builders.h"
 
 typedef struct VirtualSource {
     Source source;

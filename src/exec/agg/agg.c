@@ -5,6 +5,7 @@
 #include "exec/agg/agg.h"
 #include "base/scratch.h"
 #include "base/vectorize.h"
+#include "exec/builders.h"
 #include "exec/fast_paths.h"
 
 static AggStage *stage_of(Source *source)

@@ -4,6 +4,7 @@
 // which rows come.
 #include "exec/agg/distinct.h"
 #include "exec/agg/agg.h"
+#include "exec/builders.h"
 
 Status build_distinct_rows(Query *query, const Plan *like, Plan *child, Stage *to)
 {

@@ -7,6 +7,7 @@
 #include "base/scratch.h"
 #include "exec/agg/agg_files.h"
 #include "exec/agg/distinct.h"
+#include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/guard.h"
 

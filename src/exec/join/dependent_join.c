@@ -4,6 +4,7 @@
 // each left row the right side is run as a nested query, the row being the innermost frame of outer
 // columns, and the pairs are tested like those of any join.
 #include "base/scratch.h"
+#include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
 #include "exec/join/join.h"

@@ -8,6 +8,7 @@
 #include "base/scratch.h"
 #include "base/select.h"
 #include "exec/agg/agg_table.h"
+#include "exec/builders.h"
 #include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 #include "types/nulls.h"

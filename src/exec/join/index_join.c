@@ -3,6 +3,7 @@
 // Index nested loops: for a batch of left rows the keys of the right side's rows are made from left
 // columns and fetched together: by the full key, or through ranges of the table or an index. Pairs
 // are tested against the scan's filters and the join's conditions.
+#include "exec/builders.h"
 #include "exec/index/key_cursor.h"
 #include "exec/join/join.h"
 #include "exec/limit.h"

@@ -4,6 +4,8 @@
 // semijoins and their like.
 #include "exec/join/join.h"
 
+#include "exec/builders.h"
+
 Vector *join_null_columns(Scope *scope, const Plan *plan)
 {
     Vector *columns = scope_new_array(scope, Vector, plan->columns_count + 1);

@@ -4,6 +4,7 @@
 // of the two is taken row by row as constants against the other's batches, so that conditions are
 // evaluated on many pairs at once. All join types, any condition.
 #include "base/scratch.h"
+#include "exec/builders.h"
 #include "exec/join/join.h"
 #include "exec/row_store.h"
 

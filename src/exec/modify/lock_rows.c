@@ -3,6 +3,7 @@
 // SELECT … FOR UPDATE and its like: each row that passes is locked under its key, in order, in the
 // calling thread; a row that another transaction holds is skipped where SKIP LOCKED says so. A row
 // that has changed is rechecked. Without a recheck in the plan, the statement runs again instead.
+#include "exec/builders.h"
 #include "exec/limit.h"
 #include "exec/modify/recheck.h"
 #include "txn/remote.h"

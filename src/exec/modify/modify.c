@@ -6,6 +6,7 @@
 // statement may still fail or run again.
 #include "exec/modify/modify_int.h"
 
+#include "exec/builders.h"
 #include "exec/insert.h"
 #include "exec/modify/row_claim.h"
 #include "exec/modify/row_shards.h"

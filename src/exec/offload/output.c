@@ -5,6 +5,7 @@
 // add up counts and 128-bit sums. See run.h.
 #include "exec/offload/run.h"
 
+#include "exec/builders.h"
 #include "exec/cte.h"
 #include "types/numeric.h"
 

@@ -4,6 +4,7 @@
 // morsels are these parts. Parts that were spilled are read back some whole partitions at a time.
 #include "exec/window/window.h"
 #include "base/scratch.h"
+#include "exec/builders.h"
 #include "sql/plan/effects.h"
 #include "types/compare.h"
 
