@@ -243,7 +243,8 @@ done:
 
 /* A snapshot whose keys cannot be unwrapped now must not replace the database. Afterwards opening
    it needs no key service (KMS-1). They are wrapped anew, since the sender may still use a master
-   key that this node has left behind. */
+   key that this node has left behind. Otherwise they keep the sender's wrapping key, even if this
+   node's own is older: the other nodes know only that one. */
 static Status adopt_keys(Transfer *transfer)
 {
     const RaftLogOptions *disk = &transfer->cluster->disk;
@@ -251,8 +252,10 @@ static Status adopt_keys(Transfer *transfer)
     Keyring *ring = NULL;
     Status st = disk->keys.unwrap ? keyring_open(&transfer->ctx, &place, &ring) : OK;
 
-    if (st == OK && ring)
+    if (st == OK && ring) {
+        keyring_prefer_wrapping_key(ring);
         st = keyring_rewrap(&transfer->ctx, ring);
+    }
     keyring_close(ring);
     return st;
 }

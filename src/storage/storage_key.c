@@ -7,7 +7,6 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/host.h"
-#include "os/kms/kms.h"
 #include "os/sealed_files.h"
 #include "storage/export/retention.h"
 #include "storage/keys/rotation.h"
@@ -34,15 +33,6 @@ Status storage_check_converted(Ctx *ctx, Files *files, const char *dir)
     error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "data directory \"%s\" is partly encrypted", dir);
     error_hint(ctx, "Run \"dbaspot encrypt\" again to finish.");
     return E_NOT_IN_PREREQUISITE_STATE;
-}
-
-static void prefer_wrapping_key(Keyring *ring)
-{
-    StrBuf wrapped = {0};
-
-    (void)keyring_newest(ring, &wrapped);
-    kms_prefer(strbuf_str(&wrapped));
-    strbuf_free(&wrapped);
 }
 
 Status storage_open_key(Ctx *ctx, Storage *storage)
@@ -73,7 +63,7 @@ Status storage_open_key(Ctx *ctx, Storage *storage)
     }
     TRY(encrypted ? keyring_open(ctx, &place, &storage->keyring)
                   : keyring_create(ctx, &place, &storage->keyring));
-    prefer_wrapping_key(storage->keyring);
+    keyring_prefer_wrapping_key(storage->keyring);
     storage->files = sealed_files_with_keys(storage->raw_files, keyring_keys(storage->keyring));
     storage->ros.files = storage->files;
 done:

@@ -238,7 +238,13 @@ def test_a_cluster_outlives_an_outage(site):
     with contextlib.ExitStack() as stack:
         vault = Vault(site, stack)
         key, other = vault.new_key("cluster"), vault.new_key("other")
-        with Cluster(site.program, 3, ("--encryption-key", key, "--cluster-timeout", "30s")) as cluster:
+        with Cluster(site.program, 0, ("--encryption-key", key, "--cluster-timeout", "30s")) as cluster:
+            founder = cluster.new()
+            for _ in range(2):  # these make their wrapping keys before the founder does
+                early = cluster.new().start()
+                wait_for(lambda early=early: "waiting to join" in early.text(), "an attempt to join")
+            founder.start(join=False)
+            cluster.settle()
             stranger = cluster.new("--encryption-key", other, member=False).start()
             expect(stranger.exit_code() == 1 and "same encryption key" in stranger.text(), "another master key is admitted")
             for node in cluster.nodes:

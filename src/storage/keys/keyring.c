@@ -103,6 +103,15 @@ const DataKey *keyring_newest(Keyring *ring, StrBuf *wrapped)
     return key;
 }
 
+void keyring_prefer_wrapping_key(Keyring *ring)
+{
+    StrBuf wrapped = {0};
+
+    (void)keyring_newest(ring, &wrapped);
+    kms_prefer(strbuf_str(&wrapped));
+    strbuf_free(&wrapped);
+}
+
 uint32_t keyring_status(Keyring *ring, Scope *scope, KeyStatus **out)
 {
     mutex_lock(&ring->mutex);

@@ -36,6 +36,8 @@ const char *keyring_dir(const Keyring *ring);
 const KeyProvider *keyring_provider(const Keyring *ring);
 /* The newest key; appends its wrapped form. */
 const DataKey *keyring_newest(Keyring *ring, StrBuf *wrapped);
+/* As kms_prefer, for the newest key. */
+void keyring_prefer_wrapping_key(Keyring *ring);
 
 /* These three replace the file atomically, and wait while the keys are pinned. One thread at a
    time. The first two wrap all keys with the provider's present master key. */
