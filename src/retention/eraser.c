@@ -136,11 +136,28 @@ done:
     return st;
 }
 
+/* A set that was founded anew under an id that the home group's request names has never got that
+   request, but its nodes wait for it. A replica takes it over once it has all that lies before it
+   (SHARD-1). */
+static void share_request(Node *node, EraseRequest *request)
+{
+    _Atomic Timestamp *sets = node_retention(node)->sets_requests;
+    _Atomic Timestamp *home = node_retention(node)->home_request;
+    Timestamp home_ts = home ? *home : 0;
+
+    for (size_t i = 0; sets && i < request->sets.len; i++)
+        sets[(uint8_t)request->sets.ptr[i]] = request->ts;
+    if (home_ts > request->ts && storage_installed_ts(node->storage) > home_ts)
+        request->ts = home_ts;
+}
+
 Status eraser_step(Job *job)
 {
     EraseRequest request;
     Status st = erase_read_request(job->ctx, job->scope, job->node, &request);
 
+    if (st == OK)
+        share_request(job->node, &request);
     if (st == OK && request.ts > node_retention(job->node)->erased_ts)
         st = erase(job->ctx, job->node, request);
     if (st != OK)

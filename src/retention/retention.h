@@ -28,6 +28,9 @@ typedef struct NodeRetention {
     _Atomic Timestamp erased_ts, raft_wanted_ts, raft_erased_ts;
     _Atomic(EraseWait) wait;
     _Atomic uint32_t expiry_rounds_count;
+    /* In a cluster, a slot for each set id, with the last request that names it. The home replica
+       has all slots and fills them; a replica of a set has its own. NULL: neither, so far. */
+    _Atomic(_Atomic Timestamp *) sets_requests, home_request;
 } NodeRetention;
 
 extern Feature retention_feature;

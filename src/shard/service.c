@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "os/sysinfo.h"
+#include "retention/retention.h"
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 #include "shard/health/events.h"
@@ -83,6 +84,7 @@ ShardControl shard_attach(ShardService *service, Node *node)
 {
     Coordinator *coordinator = coordinator_new(service, node);
 
+    node_retention(node)->sets_requests = service->erase_requests;
     mutex_lock(&service->mutex);
     service->coordinator = coordinator;
     mutex_unlock(&service->mutex);

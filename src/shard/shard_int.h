@@ -36,6 +36,7 @@ struct ShardService {
     _Atomic NodeId set_leaders[SETS_MAX]; /* the same */
     _Atomic Timestamp set_durable_ts[SETS_MAX];
     _Atomic uint32_t incarnations[SETS_MAX];
+    _Atomic Timestamp erase_requests[UINT8_MAX + 1]; /* see NodeRetention */
     /* From the monitor: the set has had no quorum for a while. */
     _Atomic bool is_down[SETS_MAX];
     _Atomic uint32_t fragments_count; /* running here */

@@ -59,6 +59,23 @@ def archived_segments(cluster, pattern):
     return {path for path in (cluster.directory / "archive").glob(pattern) if path.is_file()}
 
 
+def test_an_erasure_ends_although_its_sets_have_been_replaced(program):
+    with ShardedCluster(program, flags=FLAGS) as cluster:
+        cluster.rows(TABLE.format("old", "replicas = 1"))
+        cluster.rows("VACUUM (ERASE)")
+        erased_sets = cluster.rows("SELECT id FROM dbaspot.sets ORDER BY id")
+        cluster.rows("DROP TABLE old")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "0")
+        cluster.rows(TABLE.format("new", "replicas = 1"))
+        expect_equal(cluster.rows("SELECT id FROM dbaspot.sets ORDER BY id"), erased_sets)
+        _, late, _ = cluster.roles()
+        late.kill()
+        (late.data / "erased").unlink()  # as if it were still working on the request
+        late.start().ready()
+        await_value(cluster, "SELECT count(*) FROM dbaspot.erasure WHERE kind = 'node' AND erased", "3")
+        expect_equal(cluster.value("SELECT count(*) FROM new"), "300")
+
+
 def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
     with ShardedCluster(program, size=0, flags=FLAGS) as cluster:
         archive = cluster.directory / "archive"

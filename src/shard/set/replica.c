@@ -5,6 +5,7 @@
 #include "shard/set/replica.h"
 
 #include "bucket/member/member.h"
+#include "retention/retention.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replicas.h"
 #include "storage/export/retention.h"
@@ -46,6 +47,7 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
     replica->participant.founded_ts =
         replica->participant.restored_ts ? storage_installed_ts(node->storage) : 0;
     txn_manager_follow_horizon(node->txns, &replica->participant.service->horizon);
+    node_retention(node)->home_request = &replica->participant.service->erase_requests[replica->id];
     retention_set_limit(node->storage,
                         (uint64_t)settings_int(replica->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE));
     log_keep_for_standbys(replica->participant.service, node->storage);
