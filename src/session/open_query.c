@@ -26,8 +26,7 @@ struct OpenQuery {
 ResultStore *session_result_store(Session *session, Scope *scope)
 {
     return result_store_new(scope, storage_files(session->node->storage), session->node->temp_dir,
-                            (size_t)settings_int(session->settings, SETTING_WORK_MEM),
-                            quota_spill_open(tenancy_quota(session)));
+                            session_work_mem(session), quota_spill_open(tenancy_quota(session)));
 }
 
 /* A system view has no snapshot, and a connection to a shard serves one statement at a time. */

@@ -21,7 +21,9 @@ typedef struct OpenQueryOptions {
     bool outlives_transaction; /* the rest is computed before the transaction ends */
 } OpenQueryOptions;
 
-/* An empty store within the session's work_mem. */
+/* The setting, but never so much that one operator could leave the others nothing. */
+size_t session_work_mem(const Session *session);
+/* An empty store within that. */
 ResultStore *session_result_store(Session *session, Scope *scope);
 /* The error that replaces STATUS_RETRY once rows were handed out, since they would come twice. */
 Status session_cannot_run_again(Session *session);

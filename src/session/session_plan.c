@@ -2,6 +2,7 @@
 //
 // Binding and planning for a session: what the binder may look at, the search path resolved to
 // schemas, the executor's surroundings. One thread at a time.
+#include "session/open_query.h"
 #include "session/session_constraints.h"
 #include "session/session_int.h"
 
@@ -238,8 +239,7 @@ void session_plan_free(PlannedStatement *plan)
     *plan = (PlannedStatement){0};
 }
 
-/* One operator may not take so much that others have nothing, whatever the setting says. */
-static size_t work_mem(const Session *session)
+size_t session_work_mem(const Session *session)
 {
     size_t wanted = (size_t)settings_int(session->settings, SETTING_WORK_MEM);
 
@@ -265,7 +265,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .session = &session->info,
         .pool = session->node->pool,
         .threads = threads ? (uint32_t)threads : session->node->threads,
-        .work_mem = work_mem(session),
+        .work_mem = session_work_mem(session),
         .memory = storage_pool(session->node->storage),
         .temp_dir = session->node->temp_dir,
         .temp_files = storage_files(session->node->storage),

@@ -164,6 +164,8 @@ def test_quotas_hold_and_survive_a_backup(program):
             equal(zebra.value(large), str(6001 * 5000))
             equal(acme.value("SELECT count(*) FROM (SELECT repeat(i::text, 100) FROM generate_series(1, 60000) i ORDER BY 1 OFFSET 1) s"),
                   "59999")  # spills instead
+            acme.rows("DECLARE held CURSOR WITH HOLD FOR SELECT i, repeat(i::text, 200) FROM generate_series(1, 30000) i")
+            equal(acme.rows("MOVE 29999 IN held; FETCH held; CLOSE held"), [["30000", "30000" * 200]])
             rows = "SELECT i, md5(i::text) || md5(i || 'x') FROM generate_series({}, {}) i"
             for sql in ("INSERT INTO t " + rows.format(1, 20000), "CREATE TABLE u AS " + rows.format(1, 20000)):
                 fails(acme, sql, "53100")
