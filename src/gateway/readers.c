@@ -186,6 +186,8 @@ static void choose_count_locked(const Look *self)
                                    : readers->gauge.load > BUSY_LOAD;
     bool is_calm = readers->wanted > 1 ? sum < CALM_LOAD * (readers->wanted - 1)
                                        : sum + readers->gauge.load < CALM_LOAD;
+    /* Otherwise the load is the writers', or comes from starting the last reader. */
+    is_busy &= readers->clients_count > 0 || readers->has_new_client;
     /* A reader that has no client yet shows that the busy ones' clients do not reconnect. */
     const Reader *next = readers_choose_locked(self->target);
     is_busy &= !next || next->clients_count > 0 || next->gauge.load > CALM_LOAD;

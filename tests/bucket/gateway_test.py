@@ -430,6 +430,17 @@ def test_readers_come_and_go_with_the_load(site):
 
 
 @case
+def test_the_load_of_writers_starts_no_reader(site):
+    gateway = Gateway(site, "g", "--max-readers", 1, "--", "--threads", 1)
+    with Client(gateway) as writer:
+        Client(gateway, options=READING).close()
+        time.sleep(2)  # the gateway looks once a second
+        before = gateway.text().count("starting reader")
+        equal(wire.error_of(writer.run("set statement_timeout = '4s'; select count(*) from generate_series(1, 10000000000000)")), "57014")
+    equal(gateway.text().count("starting reader"), before)
+
+
+@case
 def test_a_server_with_readers_survives_a_crash_and_a_reset(site):
     gateway = Gateway(site, "g", "--min-readers", 1, "--max-readers", 1, has_rivals=True)
     sql(gateway, "create table t as select 1 as v", "select dbaspot_create_branch('before')", "update t set v = 2")

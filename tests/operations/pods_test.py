@@ -124,7 +124,11 @@ def psql(gateway, *statements, options="", password=web.PASSWORD):
 
 
 def await_sleep(cluster):
-    equal([pod.exit_code() for pod in list(cluster.pods.values())], [0] * len(cluster.pods))
+    """The pod of a reader that the gateway has just asked for may start meanwhile."""
+    ended = []
+    while running := [pod for pod in list(cluster.pods.values()) if pod not in ended]:
+        ended += running
+        equal([pod.exit_code() for pod in running], [0] * len(running))
 
 
 def test_a_branch_sleeps_without_a_volume(program):
