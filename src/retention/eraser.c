@@ -30,6 +30,25 @@ static Timestamp read_erased(Ctx *ctx, Scope *scope, const char *dir)
     return 0;
 }
 
+/* A set that was founded anew under an id that the request names has never got the request, but its
+   nodes wait for it. */
+static void pass_to_sets(const Node *node, EraseRequest request)
+{
+    _Atomic Timestamp *sets = node_retention(node)->sets_requests;
+
+    for (size_t i = 0; sets && i < request.sets.len; i++)
+        sets[(uint8_t)request.sets.ptr[i]] = request.ts;
+}
+
+/* 0 until this replica has all commits before it (SHARD-1). */
+static Timestamp passed_request(const Node *node)
+{
+    _Atomic Timestamp *home = node_retention(node)->home_request;
+    Timestamp ts = home ? *home : 0;
+
+    return storage_installed_ts(node->storage) > ts ? ts : 0;
+}
+
 static Status check_sets(Ctx *ctx, const Node *node, EraseRequest request, bool *are_done)
 {
     Status st = OK;
@@ -37,6 +56,7 @@ static Status check_sets(Ctx *ctx, const Node *node, EraseRequest request, bool 
     bool is_here;
 
     *are_done = true;
+    pass_to_sets(node, request); /* the erasure can begin before the slots are attached */
     for (size_t i = 0; i < request.sets.len; i++) {
         const char *dir =
             scope_printf(scope, "%s/" NODE_SETS_DIR "/%u", node->dir, (uint8_t)request.sets.ptr[i]);
@@ -136,28 +156,16 @@ done:
     return st;
 }
 
-/* A set that was founded anew under an id that the home group's request names has never got that
-   request, but its nodes wait for it. A replica takes it over once it has all that lies before it
-   (SHARD-1). */
-static void share_request(Node *node, EraseRequest *request)
-{
-    _Atomic Timestamp *sets = node_retention(node)->sets_requests;
-    _Atomic Timestamp *home = node_retention(node)->home_request;
-    Timestamp home_ts = home ? *home : 0;
-
-    for (size_t i = 0; sets && i < request->sets.len; i++)
-        sets[(uint8_t)request->sets.ptr[i]] = request->ts;
-    if (home_ts > request->ts && storage_installed_ts(node->storage) > home_ts)
-        request->ts = home_ts;
-}
-
 Status eraser_step(Job *job)
 {
     EraseRequest request;
     Status st = erase_read_request(job->ctx, job->scope, job->node, &request);
+    Timestamp passed_ts = passed_request(job->node);
 
-    if (st == OK)
-        share_request(job->node, &request);
+    if (st == OK) {
+        pass_to_sets(job->node, request);
+        request.ts = MAX(request.ts, passed_ts);
+    }
     if (st == OK && request.ts > node_retention(job->node)->erased_ts)
         st = erase(job->ctx, job->node, request);
     if (st != OK)
