@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // See placement.h. A vote moves in two steps, promotion before demotion, so the number of copies
-// never falls on the way.
+// never falls on the way. A voter that is gone has no copy to offer, so it is demoted first.
 #include "cluster/placement.h"
 
 bool placement_is_eligible(const Member *member)
@@ -97,6 +97,23 @@ static bool release_one(MemberTable *table, const Health *health, NodeId leader)
     return false;
 }
 
+/* With it among four voters, the loss of the new one would leave no quorum, and for good. */
+static bool demote_one_gone(MemberTable *table, const Health *health, NodeId leader)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        Member *member = &table->members[i];
+        bool is_gone =
+            health[i] == HEALTH_LOST || (member->is_leaving && health[i] < HEALTH_BEHIND);
+
+        if (member->is_voter && is_gone && member->id != leader &&
+            placement_survives_without(table, health, member->id)) {
+            member->is_voter = false;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool placement_step(MemberTable *table, const Health *health, NodeId leader)
 {
     Member *spare = best_spare(table, health);
@@ -108,7 +125,7 @@ bool placement_step(MemberTable *table, const Health *health, NodeId leader)
     bool spreads = spare && worst && voters == table->replication_factor &&
                    crowding(table, health, spare) < crowding(table, health, worst);
     if (spare && (lasting < table->replication_factor || spreads)) {
-        spare->is_voter = true;
+        spare->is_voter = !demote_one_gone(table, health, leader);
         return true;
     }
     if (release_one(table, health, leader))

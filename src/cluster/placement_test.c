@@ -111,11 +111,37 @@ static void healthy_voters_cover_as_many_zones_as_possible(void **state)
     }
 }
 
+static void a_replacement_may_fail_at_any_step(void **state)
+{
+    enum { GONE = 3, SPARE = 4 };
+
+    (void)state;
+    for (Health gone = HEALTH_LOST; gone <= HEALTH_DOWN; gone++) {
+        Case test = {.table = {.count = SPARE, .replication_factor = 3},
+                     .by_id = {[LEADER] = HEALTH_GOOD, HEALTH_GOOD, gone, HEALTH_DOWN}};
+
+        for (NodeId id = 1; id <= SPARE; id++)
+            test.table.members[id - 1] = (Member){
+                .id = id, .is_voter = id != SPARE, .is_leaving = id == GONE && gone == HEALTH_DOWN};
+        for (bool has_changed = true; has_changed;) {
+            Health health[MEMBERS_MAX];
+
+            for (uint32_t i = 0; i < test.table.count; i++) /* the spare's failure is not known */
+                health[i] = test.table.members[i].id == GONE ? gone : HEALTH_GOOD;
+            has_changed = placement_step(&test.table, health, LEADER);
+            assert_true(has_quorum(&test));
+        }
+        assert_true(members_find(&test.table, SPARE)->is_voter);
+        assert_int_equal(members_count_voters(&test.table), 3);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(steps_change_one_seat_keep_the_quorum_and_end),
         cmocka_unit_test(healthy_voters_cover_as_many_zones_as_possible),
+        cmocka_unit_test(a_replacement_may_fail_at_any_step),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
