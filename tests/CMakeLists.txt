@@ -3,6 +3,20 @@
 # The suites outside src/. SQL: the runner tests/tools/slt, one embedded test an area (a folder of tests/sql), and the
 # whole suite over the wire against a server that the test starts, in the simple and the extended query protocol.
 
+# dbaspot_add_each_test(NAME LABELS LABEL... TIMEOUT SECONDS) registers each test function of NAME_test.py as a test of
+# its own, for a script that is too long for one part of make soak.
+function(dbaspot_add_each_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 test "" "TIMEOUT" "LABELS")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${name}_test.py)
+  file(STRINGS ${name}_test.py lines REGEX "^def test_")
+  foreach(line ${lines})
+    string(REGEX REPLACE "^def test_([A-Za-z0-9_]+).*" "\\1" case "${line}")
+    add_test(NAME "${name}/${case}" COMMAND tests/${name}_test.py $<TARGET_FILE:dbaspot> test_${case}
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("${name}/${case}" PROPERTIES LABELS "${test_LABELS}" TIMEOUT ${test_TIMEOUT})
+  endforeach()
+endfunction()
+
 file(GLOB SLT_SOURCES CONFIGURE_DEPENDS tools/slt*.c)
 set(SLT_EMBEDDED_SOURCE "${CMAKE_CURRENT_SOURCE_DIR}/tools/slt_embedded.c")
 list(REMOVE_ITEM SLT_SOURCES "${SLT_EMBEDDED_SOURCE}")
@@ -84,13 +98,14 @@ endif()
 # Clients that speak the protocol byte by byte, each test with a server of its own.
 if(TARGET dbaspot)
   file(GLOB server_tests CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}/server" server/*_test.py)
+  list(REMOVE_ITEM server_tests cancel_test.py)
   foreach(file ${server_tests})
     string(REPLACE "_test.py" "" name ${file})
     add_test(NAME "server/${name}" COMMAND tests/server/${file} $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("server/${name}" PROPERTIES LABELS client TIMEOUT 300)
   endforeach()
-  set_property(TEST server/cancel APPEND PROPERTY LABELS optimized search) # it measures CPU time
+  dbaspot_add_each_test(server/cancel LABELS client optimized search TIMEOUT 300) # it measures CPU time
 endif()
 
 # Interleavings of sessions, against what PostgreSQL does.

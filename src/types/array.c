@@ -200,28 +200,39 @@ static Str variable_bytes(const Datum *element)
     return strview_str(&element->string);
 }
 
-/* Writes everything behind the header. */
-static void pack_elements(uint8_t *at, const Datum *elements, uint32_t count, uint32_t width,
-                          bool nulls)
+static Status check_cancel_at(Ctx *ctx, uint64_t element)
 {
+    return element % 65536 == 65535 ? ctx_check_cancel(ctx) : OK;
+}
+
+/* Writes everything behind the header. */
+static Status pack_elements(Ctx *ctx, uint8_t *at, const Datum *elements, uint32_t count,
+                            uint32_t width, bool nulls)
+{
+    Status st = OK;
+
     if (nulls) {
         memset(at, 0, (count + 7) / 8);
-        for (uint32_t i = 0; i < count; i++)
+        for (uint32_t i = 0; i < count; i++) {
+            TRY(check_cancel_at(ctx, i));
             at[i / 8] |= (uint8_t)(!elements[i].is_null << (i % 8));
+        }
         at += (count + 7) / 8;
     }
     if (width) {
         for (uint32_t i = 0; i < count; i++, at += width) {
+            TRY(check_cancel_at(ctx, i));
             if (elements[i].is_null)
                 memset(at, 0, width);
             else
                 memcpy(at, elements[i].bytes, width);
         }
-        return;
+        goto done;
     }
     uint8_t *bytes = at + ((size_t)count + 1) * 4;
     uint32_t offset = 0;
     for (uint32_t i = 0; i < count; i++) {
+        TRY(check_cancel_at(ctx, i));
         at = put_u32(at, offset);
         Str text = variable_bytes(&elements[i]);
         if (text.len == 0)
@@ -230,6 +241,8 @@ static void pack_elements(uint8_t *at, const Datum *elements, uint32_t count, ui
         offset += (uint32_t)text.len;
     }
     put_u32(at, offset);
+done:
+    return st;
 }
 
 size_t array_header_bytes(int32_t dimensions)
@@ -270,14 +283,14 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
                  ARRAY_ELEMENTS_MAX);
     }
     for (uint64_t i = 0; element.oid == OID_NUMERIC && i < count; i++) {
+        TRY(check_cancel_at(ctx, i));
         if (datum_payload(&elements[i]))
             width = 0;
     }
     size_t bytes = array_header_bytes(shape->dimensions);
     bytes += width ? count * width : (count + 1) * 4;
     for (uint64_t i = 0; i < count; i++) {
-        if (i % 65536 == 65535)
-            TRY(ctx_check_cancel(ctx));
+        TRY(check_cancel_at(ctx, i));
         nulls |= elements[i].is_null;
         if (width == 0 && !elements[i].is_null)
             bytes += variable_bytes(&elements[i]).len;
@@ -295,7 +308,8 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
                       .width = width};
     memcpy(view.lengths, shape->lengths, sizeof view.lengths);
     memcpy(view.lower, shape->lower, sizeof view.lower);
-    pack_elements(array_put_header(start, &view, nulls), elements, view.count, width, nulls);
+    TRY(pack_elements(ctx, array_put_header(start, &view, nulls), elements, view.count, width,
+                      nulls));
     *out = strview_make(start, bytes);
 done:
     return st;

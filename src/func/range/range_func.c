@@ -296,10 +296,15 @@ static Status reduce(AggCall *call, const AggValues *values, StrView *out)
     Datum result = {.type = call->result_type, .string = values->elements[0].string};
     bool unite = call->agg->known == AGG_RANGE_UNION;
     RangeSpans spans = {0};
+    void *room;
 
+    if (unite) { /* all at once, because copying the list as it grows could not be cancelled */
+        TRY(scope_alloc_data(call->ctx, scope, values->count * sizeof(RangeSpan), &room));
+        spans = (RangeSpans){.data = room, .cap = values->count};
+    }
     for (uint32_t i = 0; i < values->count; i++) {
         TRY(ctx_check_cancel(call->ctx));
-        TRY(scope_charge(call->ctx, scope, 2 * sizeof(RangeSpan)));
+        TRY(scope_charge(call->ctx, scope, (unite ? 1 : 2) * sizeof(RangeSpan)));
         if (unite)
             range_spans(scope, datum_str(&values->elements[i]), &spans);
         else

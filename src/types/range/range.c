@@ -172,13 +172,16 @@ static int compare_spans(const void *left, const void *right)
 
 Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
 {
+    Status st = OK;
     Oid bound_type = range_bound_type(out->type.oid);
+    bool is_long = spans->count > BATCH_ROWS_MAX;
     uint32_t kept = 0;
     StrBuf bytes;
 
-    if (sort_array(ctx, spans->data, spans->count, sizeof *spans->data, compare_spans) != OK)
-        return ctx->error.status;
+    strbuf_init(&bytes);
+    TRY(sort_array(ctx, spans->data, spans->count, sizeof *spans->data, compare_spans));
     for (uint32_t i = 0; i < spans->count; i++) {
+        TRY(is_long ? ctx_check_cancel(ctx) : OK);
         RangeSpan next = spans->data[i];
         RangeBound *end = kept ? &spans->data[kept - 1].upper : NULL;
         if (end == NULL ||
@@ -188,13 +191,14 @@ Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
             *end = next.upper;
     }
     spans->count = kept;
-    strbuf_init(&bytes);
     strbuf_append(&bytes, &bound_type, sizeof bound_type);
     for (uint32_t i = 0; i < kept; i++) {
+        TRY(is_long ? ctx_check_cancel(ctx) : OK);
         write_bound(&bytes, &spans->data[i].lower);
         write_bound(&bytes, &spans->data[i].upper);
     }
-    Status st = type_keep_bytes(ctx, scope, strbuf_str(&bytes), out);
+    TRY(type_keep_bytes(ctx, scope, strbuf_str(&bytes), out));
+done:
     strbuf_free(&bytes);
     return st;
 }
