@@ -5,6 +5,7 @@
     tests/server/statistics_test.py DBASPOT [TEST...]
 """
 
+import functools
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,12 +14,22 @@ sys.dont_write_bytecode = True
 from wire import Client, Server, expect, main, wait_for  # noqa: E402
 
 
+def with_own_server(test):
+    """The server rests four times as long as it has analysed, which would hold up the next test."""
+    @functools.wraps(test)
+    def run(program):
+        with Server(program, "--autovacuum-naptime", "20ms") as server:
+            test(server)
+    return run
+
+
 def distinct(client, table):
     """How many values its column v is known to have; None: it was never analysed."""
     rows = client.rows(f"SELECT n_distinct FROM pg_stats WHERE tablename = '{table}' AND attname = 'v'")
     return rows[0][0] if rows else None
 
 
+@with_own_server
 def test_what_changes_is_analysed(server):
     client = Client(server)
     client.rows("CREATE TABLE t (id int PRIMARY KEY, v int)")
@@ -32,6 +43,7 @@ def test_what_changes_is_analysed(server):
     client.close()
 
 
+@with_own_server
 def test_what_changes_all_the_time_rests(server):
     """A hundred times as long as its analysis takes, unless all of it has changed."""
     client = Client(server)
@@ -51,6 +63,7 @@ def test_what_changes_all_the_time_rests(server):
     client.close()
 
 
+@with_own_server
 def test_what_is_locked_comes_later(server):
     client, other = Client(server), Client(server)
     client.rows("CREATE TABLE held (id int PRIMARY KEY, v int)")
@@ -66,6 +79,7 @@ def test_what_is_locked_comes_later(server):
     other.close()
 
 
+@with_own_server
 def test_analysis_does_not_hinder_vacuum(server):
     """It has a snapshot that is older than the rows which VACUUM must move."""
     with Client(server) as client:
@@ -81,6 +95,7 @@ def test_analysis_does_not_hinder_vacuum(server):
             expect(found and int(found[0][0]) == count, f"{found} of {count} rows are in files")
 
 
+@with_own_server
 def test_analysis_does_not_deadlock_with_vacuum(server):
     """VACUUM ANALYZE is queued behind it for the table, and starts again once it has that lock."""
     def await_waiters(table, count):
@@ -104,6 +119,7 @@ def test_analysis_does_not_deadlock_with_vacuum(server):
             expect(distinct(client, table) == "1", "the statistics")
 
 
+@with_own_server
 def test_new_statistics_do_not_hinder_vacuum(server):
     """A change of the table that is newer than a snapshot, or not yet durable, stops VACUUM. ANALYZE is no such change."""
     with Client(server) as client, Client(server) as reader:
@@ -117,4 +133,4 @@ def test_new_statistics_do_not_hinder_vacuum(server):
 
 
 if __name__ == "__main__":
-    main(lambda program: Server(program, "--autovacuum-naptime", "20ms"))
+    main()
