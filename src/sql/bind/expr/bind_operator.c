@@ -140,32 +140,55 @@ typedef struct Operands {
     Str name;
     Expr *left, *right; /* left NULL: prefix */
     int32_t location;
-    PolyTypes poly;
+    OperandTypes types;
 } Operands;
+
+static bool takes_composite(const OperatorInfo *op, const Oid *inputs)
+{
+    return op->left == OID_RECORD && op->right == OID_RECORD &&
+           type_is_composite(inputs[0]) != type_is_composite(inputs[1]);
+}
+
+Status bind_operand_types(Binder *b, const OperatorInfo *op, const Expr *left, const Expr *right,
+                          int32_t location, OperandTypes *out)
+{
+    Status st = OK;
+    Oid declared[2] = {op->left, op->right};
+    Oid inputs[2] = {left ? left->type.oid : OID_INVALID, right->type.oid};
+    PolyTypes poly;
+
+    /* A literal or a written row beside a composite value takes its type. */
+    if (takes_composite(op, inputs)) {
+        Oid composite = type_is_composite(inputs[0]) ? inputs[0] : inputs[1];
+
+        *out = (OperandTypes){composite, composite, op->result};
+        return OK;
+    }
+    if (!overload_polymorphic(declared, inputs, 2, &poly))
+        TRY(no_operator(b, str_from(op->name), left, right, location, false));
+    if (poly.used && poly.element == OID_INVALID)
+        BIND_FAIL(b, location, E_DATATYPE_MISMATCH,
+                  "could not determine polymorphic type because input has type unknown");
+    *out = (OperandTypes){overload_actual(op->left, &poly), overload_actual(op->right, &poly),
+                          overload_actual(op->result, &poly)};
+done:
+    return st;
+}
 
 static Status coerce_operands(Binder *b, const OperatorInfo *op, Operands *in)
 {
     Status st = OK;
-    Oid declared[2] = {op->left, op->right};
     Oid inputs[2] = {in->left ? in->left->type.oid : OID_INVALID, in->right->type.oid};
 
-    /* A literal or a written row beside a composite value takes its type. */
-    if (in->left && op->left == OID_RECORD && op->right == OID_RECORD) {
-        if (type_is_composite(inputs[0]) && !type_is_composite(inputs[1]))
-            return coerce_operand(b, &in->right, inputs[0], in->location);
-        if (type_is_composite(inputs[1]) && !type_is_composite(inputs[0]))
-            return coerce_operand(b, &in->left, inputs[1], in->location);
-    }
-    if (!overload_polymorphic(declared, inputs, 2, &in->poly))
-        TRY(no_operator(b, in->name, in->left, in->right, in->location, false));
-    if (in->poly.used && in->poly.element == OID_INVALID)
-        BIND_FAIL(b, in->location, E_DATATYPE_MISMATCH,
-                  "could not determine polymorphic type because input has type unknown");
+    TRY(bind_operand_types(b, op, in->left, in->right, in->location, &in->types));
+    if (takes_composite(op, inputs))
+        return coerce_operand(b, type_is_composite(inputs[0]) ? &in->right : &in->left,
+                              in->types.left, in->location);
     bind_trace_argument(b, in->left, op->left);
     bind_trace_argument(b, in->right, op->right);
     if (in->left)
-        TRY(coerce_operand(b, &in->left, overload_actual(op->left, &in->poly), in->location));
-    TRY(coerce_operand(b, &in->right, overload_actual(op->right, &in->poly), in->location));
+        TRY(coerce_operand(b, &in->left, in->types.left, in->location));
+    TRY(coerce_operand(b, &in->right, in->types.right, in->location));
     if (in->left)
         TRY(bind_rendered_argument(b, op->left, op->result, op->func->strict, &in->left));
     TRY(bind_rendered_argument(b, op->right, op->result, op->func->strict, &in->right));
@@ -227,8 +250,7 @@ Status bind_apply_op(Binder *b, Str name, Expr *left, Expr *right, int32_t locat
     expr->func.op = op;
     expr->location = location;
     SqlType types[2] = {expr->args[0]->type, in.right->type};
-    expr->type = op->func->derive ? op->func->derive(types, count)
-                                  : sql_type(overload_actual(op->result, &in.poly));
+    expr->type = op->func->derive ? op->func->derive(types, count) : sql_type(in.types.result);
     TRY(bind_collate_call(b, &expr));
     *out = bind_fold(b, expr);
 done:

@@ -105,20 +105,21 @@ static Status match_column(Binder *b, Str op, Expr **left, SqlType *right, int32
 {
     Status st = OK;
     Expr column = {.kind = EXPR_COLUMN, .type = *right, .location = location};
+    OperandTypes types;
 
     TRY(bind_find_operator(b, op, *left, &column, location, out));
     if ((*out)->result != OID_BOOL)
         BIND_FAIL(b, location, E_DATATYPE_MISMATCH,
                   "row comparison operator must yield type boolean, not type %s",
                   bind_type_name(b, (*out)->result));
-    bool poly = type_is_polymorphic((*out)->right);
-    if (!poly && ((*left)->type.oid != OID_VARCHAR || (*out)->left != OID_TEXT))
-        TRY(bind_coerce(b, *left, sql_type((*out)->left), CAST_IMPLICIT, location, left));
-    if (poly || (right->oid == OID_VARCHAR && (*out)->right == OID_TEXT))
+    TRY(bind_operand_types(b, *out, *left, &column, location, &types));
+    if ((*left)->type.oid != OID_VARCHAR || types.left != OID_TEXT)
+        TRY(bind_coerce(b, *left, sql_type(types.left), CAST_IMPLICIT, location, left));
+    if (right->oid == OID_VARCHAR && types.right == OID_TEXT)
         goto done;
-    if ((*out)->right != right->oid)
+    if (types.right != right->oid)
         *right =
-            (*out)->right == OID_NUMERIC ? numeric_for_source(right->oid) : sql_type((*out)->right);
+            types.right == OID_NUMERIC ? numeric_for_source(right->oid) : sql_type(types.right);
     if ((*out)->left != OID_NUMERIC || (*out)->right != OID_NUMERIC)
         goto done;
     SqlType common = numeric_common_exact((*left)->type, *right);

@@ -113,6 +113,12 @@ Status bind_apply_op(Binder *b, Str name, Expr *left, Expr *right, int32_t locat
 /* The operator for two operand types, the way PostgreSQL finds it; no coercion done. */
 Status bind_find_operator(Binder *b, Str name, const Expr *left, const Expr *right,
                           int32_t location, const OperatorInfo **out);
+typedef struct OperandTypes {
+    Oid left, right, result;
+} OperandTypes;
+/* The operator's declared types, with polymorphic ones resolved for these operands. */
+Status bind_operand_types(Binder *b, const OperatorInfo *op, const Expr *left, const Expr *right,
+                          int32_t location, OperandTypes *out);
 /* A tid variable that has no value yet may meet a ctid that is text. It becomes text then. */
 Status bind_tid_variable(Binder *b, Expr **operand, const Expr *other);
 Status bind_op_name(Binder *b, const AstName *name, int32_t location, Str *out);
