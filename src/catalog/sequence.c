@@ -322,10 +322,3 @@ done:
     mutex_unlock(&manager->sequences->mutex);
     return st;
 }
-
-void sequence_forget(CatalogManager *manager, Oid sequence)
-{
-    mutex_lock(&manager->sequences->mutex);
-    u64map_remove(manager->sequences->states, sequence);
-    mutex_unlock(&manager->sequences->mutex);
-}

@@ -21,7 +21,5 @@ Status sequence_state(Ctx *ctx, CatalogManager *manager, const Sequence *sequenc
 bool sequences_are_durable(const CatalogManager *manager);
 /* Gives back what was written ahead, so that a clean stop leaves no gap; all in one commit. */
 Status sequences_release(Ctx *ctx, CatalogManager *manager);
-/* Forgets the cached state of a dropped or restarted sequence. */
-void sequence_forget(CatalogManager *manager, Oid sequence);
 
 #endif

@@ -6,6 +6,8 @@
 
 import contextlib
 import itertools
+import signal
+import time
 
 from nodes import UNREACHABLE, Cluster, command, enter_namespaces, expect, wait_for, wire
 
@@ -102,6 +104,18 @@ def test_a_statement_that_starts_over_drops_an_unreplicated_sequence_value(progr
         expect(len(rows) == 2 and rows[0] != rows[1], rows)
 
 
+def node_of(client, values):
+    node = client.value(f"BEGIN; INSERT INTO t VALUES ({values}) RETURNING dbaspot_cluster_node()")
+    client.rows("ROLLBACK")
+    return node
+
+
+def key_on(node, client):
+    keys = itertools.count(1)
+    wait_for(lambda: node_of(client, f"{next(keys)}, 0") == node, "a visit")
+    return next(keys) - 1
+
+
 def test_a_visit_takes_no_unreplicated_sequence_value_along(program):
     """The fourth node has no vote, but can commit to a set of its own while the leader lacks a quorum."""
     with Cluster(program, flags=PATIENT) as cluster:
@@ -109,16 +123,36 @@ def test_a_visit_takes_no_unreplicated_sequence_value_along(program):
         fourth = cluster.add().id()
         leader.rows("CREATE TABLE t (k int PRIMARY KEY, n serial) WITH (shards = 4, replicas = 1)")
         with leader.connect() as client:
-            def node_of(values):
-                node = client.value(f"BEGIN; INSERT INTO t VALUES ({values}) RETURNING dbaspot_cluster_node()")
-                client.rows("ROLLBACK")
-                return node
-            keys = itertools.count()
-            wait_for(lambda: node_of(f"{next(keys)}, 0") == fourth, "a visit")
-            key = next(keys) - 1
+            key = key_on(fourth, client)
             with cut(leader, *voters):
-                expect(node_of(key) != fourth, "the visit has a value that the next leader could repeat")
-            wait_for(lambda: node_of(key) == fourth, "a visit with a replicated value")
+                expect(node_of(client, key) != fourth, "the visit has a value that the next leader could repeat")
+            wait_for(lambda: node_of(client, key) == fourth, "a visit with a replicated value")
+
+
+def test_a_deposed_leader_finds_no_duplicate_of_an_unreplicated_sequence_value(program):
+    """Its statements draw and pause, and then meet the next leader's rows in a set on the fourth node."""
+    endings = ("", "ON CONFLICT DO NOTHING")
+    with Cluster(program, flags=PATIENT) as cluster, contextlib.ExitStack() as stack:
+        leader, *voters = cluster.roles()
+        fourth = cluster.add().id()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, n int) WITH (shards = 4, replicas = 1)")
+        clients = [stack.enter_context(leader.connect()) for _ in endings]
+        key = key_on(fourth, clients[0])
+        leader.rows(f"CREATE SEQUENCE s0 START {key}; CREATE SEQUENCE s1 START {key}")
+        with cut(leader, *voters):
+            for number, (client, ending) in enumerate(zip(clients, endings, strict=True)):
+                client.send(wire.query(f"INSERT INTO t SELECT k, 0 FROM (SELECT nextval('s{number}') k, pg_sleep(2)) s {ending}"))
+            time.sleep(0.5)
+            leader.process.send_signal(signal.SIGSTOP)
+            try:
+                insert = "INSERT INTO t VALUES (nextval('s0'), nextval('s1')) RETURNING k, n"
+                expect(cluster.leader(voters).rows(insert) == [[str(key)] * 2], "the next leader has drawn other values")
+            finally:
+                leader.process.send_signal(signal.SIGCONT)
+            wait_for(lambda: "no longer the leader" in leader.text(), "the end of its term")
+        for client in clients:
+            answer = client.until_ready()
+            expect(wire.error_of(answer) == "40001" or "INSERT 0 1" in str(answer), answer)
 
 
 if __name__ == "__main__":

@@ -61,6 +61,7 @@ static Status get_round(Ctx *ctx, const RemoteRead *request, const Shard **shard
     }
     TRY(remote_exchange(ctx, self));
     TRY(read_time_accept(ctx, self));
+    TRY(remote_check_drawn(ctx, self));
     for (uint32_t i = 0; i < request->keys_count; i++) {
         ByteReader *reply = shards[i] ? remote_reply(self, shards[i]->set) : NULL;
         if (!reply || reply->rest.len == 0)
@@ -214,6 +215,7 @@ static Status refill(Ctx *ctx, MergedScan **scans, uint32_t count, uint32_t rows
     }
     TRY(remote_exchange(ctx, self));
     TRY(read_time_accept(ctx, self));
+    TRY(remote_check_drawn(ctx, self));
     for (uint32_t k = 0; k < count; k++)
         TRY(take_chunks(ctx, scans[k]));
 done:

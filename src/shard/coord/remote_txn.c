@@ -124,6 +124,24 @@ Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set)
     return txn_move(ctx, self->txn, node);
 }
 
+Status remote_check_drawn(Ctx *ctx, RemoteTxn *self)
+{
+    Node *node = self->coordinator->node;
+
+    if (LIKELY(sequences_are_durable(node->catalogs)))
+        return OK;
+    ClusterView view = shard_home_view(self->coordinator->service);
+    if (view.has_lease && cluster_role_leads(view.role))
+        return OK;
+    if (shard_on_event_loop())
+        return shard_to_pool(ctx);
+    remote_block(self);
+    if (storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage)) == OK)
+        return OK;
+    error_clear(ctx);
+    return storage_leader_changed(ctx);
+}
+
 Status remote_leave(RemoteTxn *self, Status st)
 {
     remote_unblock(self);

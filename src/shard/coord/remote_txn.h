@@ -108,6 +108,8 @@ RemoteBranch *remote_branch(RemoteTxn *self, SetId set);
 StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read_ts, bool *is_new);
 /* Sends all calls that are begun, and awaits all; returns the first error. */
 Status remote_exchange(Ctx *ctx, RemoteTxn *self);
+/* SHARD-21: before a statement acts on a set's rows, which may be those of a newer leader. */
+Status remote_check_drawn(Ctx *ctx, RemoteTxn *self);
 
 static inline ByteReader *remote_reply(RemoteTxn *self, SetId set)
 {

@@ -120,6 +120,7 @@ static Status send_queue(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *resul
         branch->ops.len = sent - MIN(result->applied_bytes, sent);
         memmove(branch->ops.ptr, branch->ops.ptr + sent - branch->ops.len, branch->ops.len);
     }
+    TRY(remote_check_drawn(ctx, self));
 done:
     if (st != OK && since_ns && branch->call->call.is_open) { /* leaves the lock's queue */
         remote_queue(self, set, &(RowOp){.kind = (RowOpKind)BRANCH_OP_UNDO},
