@@ -46,6 +46,7 @@ from wire import Client, Server, wait_for  # noqa: E402
 TPCH_GUIDES = ("README.md", "docs/tutorial.md")
 # `python` is that of build/venv. These guides need another, which only `make integration` installs.
 INTEGRATION_PYTHONS = {"docs/inference.md": "inference"}
+SANITIZER_FLAGS = {b"__asan_init": "-fsanitize=address,undefined", b"__tsan_init": "-fsanitize=thread"}
 FENCE = re.compile(r"^```(\w+)([^\n]*)\n(.*?)^```$", re.M | re.S)
 MADE = re.compile(r"^<!-- (\$ [^\n]*) -->\n(.*?)^<!-- end -->$", re.M | re.S)
 PROMPT = re.compile(r"^\w*([-=('\"*])[*!]?[#>] ?")
@@ -184,7 +185,8 @@ class Guide:
         tools = os.path.join(self.directory, "tools")
         os.mkdir(tools)
         with open(program, "rb") as file:
-            flags = "-fsanitize=address,undefined" if b"__asan_init" in file.read() else ""
+            image = file.read()
+        flags = " ".join(flag for symbol, flag in SANITIZER_FLAGS.items() if symbol in image)
         with open(os.path.join(tools, "cc"), "w", encoding="ascii") as file:
             file.write(f'#!/bin/sh\nexec /usr/bin/cc {flags} "$@"\n')
         os.chmod(file.name, 0o755)
