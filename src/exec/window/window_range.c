@@ -24,10 +24,11 @@ static Family family_of(SqlType type)
     return type.oid == OID_NUMERIC ? FAMILY_DECIMAL : FAMILY_INTEGER;
 }
 
-static int64_t date_as_timestamp(int32_t date)
+/* A date beyond the last timestamp still sorts between that and infinity. */
+static int128_t date_as_timestamp(int32_t date)
 {
     if (date_is_finite(date))
-        return (int64_t)date * US_PER_DAY;
+        return MIN((int128_t)date * US_PER_DAY, (int128_t)INT64_MAX - 1);
     return date == DATE_INFINITY ? INT64_MAX : INT64_MIN;
 }
 
@@ -91,13 +92,16 @@ done:
     return st;
 }
 
-static Status move_time(Run *run, const Vector *keys, int128_t base, Interval offset, Bound *out)
+static Status move_time(Run *run, const Vector *keys, uint32_t row, Interval offset, Bound *out)
 {
     Status st = OK;
     const TypeIoContext *io = run->worker->query->env->io;
     Ctx *ctx = run->worker->ctx;
+    int128_t base = integer_at(keys, row);
     int64_t moved = (int64_t)base;
 
+    if (keys->type.oid == OID_DATE)
+        TRY(date_to_timestamp(ctx, vector_at(keys, int32_t, row), &moved));
     if (keys->type.oid == OID_TIME)
         out->integer = base + offset.us; /* neither wraps nor looks at days, as in PostgreSQL */
     else if (keys->type.oid == OID_TIMETZ)
@@ -146,7 +150,7 @@ static Status move_key(Run *run, const RangeSearch *search, uint32_t row, Bound 
         interval = offset->interval;
         if (minus)
             TRY(interval_negate(ctx, interval, &interval));
-        TRY(move_time(run, search->keys, integer_at(search->keys, row), interval, out));
+        TRY(move_time(run, search->keys, row, interval, out));
         break;
     default:
         out->integer =
