@@ -120,6 +120,12 @@ static inline bool cluster_role_leads(ClusterRole role)
     return role == CLUSTER_LEADING || role == CLUSTER_HANDING_OVER;
 }
 
+/* The node leads, and no other can have been elected (CLUSTER-2). */
+static inline bool cluster_leads_under_lease(ClusterView view)
+{
+    return view.has_lease && cluster_role_leads(view.role);
+}
+
 ClusterControl cluster_control(Cluster *cluster);
 
 /* A read barrier. Once its ticket has passed, this node has applied every commit that was

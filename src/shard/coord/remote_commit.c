@@ -74,7 +74,7 @@ static Status open_window(Ctx *ctx, Coordinator *coordinator, CommitWindow *wind
     window->limit_ts = MIN(ceiling_ts, window->now_ts + WINDOW_TS);
     if (is_on_loop) {
         ClusterView view = shard_home_view(coordinator->service);
-        return leads && view.has_lease && cluster_role_leads(view.role) ? OK : shard_to_pool(ctx);
+        return leads && cluster_leads_under_lease(view) ? OK : shard_to_pool(ctx);
     }
     return leads && coordinator_confirm(coordinator) ? OK : storage_leader_changed(ctx);
 }

@@ -130,8 +130,7 @@ Status remote_check_drawn(Ctx *ctx, RemoteTxn *self)
 
     if (LIKELY(sequences_are_durable(node->catalogs)))
         return OK;
-    ClusterView view = shard_home_view(self->coordinator->service);
-    if (view.has_lease && cluster_role_leads(view.role))
+    if (cluster_leads_under_lease(shard_home_view(self->coordinator->service)))
         return OK;
     if (shard_on_event_loop())
         return shard_to_pool(ctx);

@@ -150,9 +150,7 @@ Status proxies_put_clock(Ctx *ctx, Served *call)
     bool waits = MAX(ts, installed_ts) > storage_durable_ts(storage) + CEILING_TS;
     if (shard_on_event_loop()) {
         ClusterView view = shard_home_view(self->service);
-        return !waits && view.has_lease && cluster_role_leads(view.role)
-                   ? OK
-                   : storage_leader_changed(ctx);
+        return !waits && cluster_leads_under_lease(view) ? OK : storage_leader_changed(ctx);
     }
     if ((!waits || storage_wait_durable(ctx, storage, installed_ts) == OK) &&
         coordinator_confirm(self))

@@ -254,13 +254,6 @@ static Timestamp recent_through_locked(const Participant *self, Timestamp ts)
     return 0;
 }
 
-static bool has_lease(const Participant *self)
-{
-    ClusterView view = cluster_view(self->group);
-
-    return view.has_lease && cluster_role_leads(view.role);
-}
-
 static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
                           uint32_t count, Timestamp *needed_ts)
 {
@@ -274,7 +267,7 @@ static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPl
     *needed_ts = recent_through_locked(self, ts);
     mutex_unlock(&self->mutex);
     if (st == OK && shard_on_event_loop())
-        return has_lease(self) ? OK : shard_to_pool(ctx);
+        return cluster_leads_under_lease(cluster_view(self->group)) ? OK : shard_to_pool(ctx);
     return st != OK || shard_confirm_leadership(self->service, self->group)
                ? st
                : storage_leader_changed(ctx);
