@@ -15,6 +15,9 @@ INTENDED = {
     "keys-before-exclusion": Intended(
         "PostgreSQL checks a row's indexes in the order of their oids, which it does not document.",
         "sql.md", "Unique keys are checked before exclusion constraints"),
+    "exclusion-at-end": Intended(
+        "The statement leaves no conflict, and the released versions accept it. PostgreSQL checks each row as it writes it.",
+        "indexes.md", "An exclusion constraint is checked at the end of the statement"),
     "keys-before-references": Intended(
         "The row violates both. PostgreSQL goes by the names of internal triggers, which it does not document.",
         "sql.md", "Deferrable keys are checked before foreign keys"),

@@ -10,6 +10,7 @@ import wire
 from catalog import Catalog
 from definitions import PRELUDE
 from differences import intended
+from expressions import quote
 from step import Effect, Event
 
 SETTINGS = {"search_path": "public, other", "TimeZone": "UTC"}
@@ -135,6 +136,12 @@ class Database:
         if is_guarded:
             self.ask("ROLLBACK TO observed; RELEASE observed")
         return [[outcome.error]] if outcome.error else outcome.rows
+
+    def accepts(self, table, rows):
+        """Whether the rows satisfy the table's keys and exclusion constraints. An empty copy of the table takes them."""
+        values = ", ".join(f"({', '.join(map(quote, row))})" for row in rows)
+        copy = f"CREATE TEMPORARY TABLE tried (LIKE {table} INCLUDING INDEXES); INSERT INTO tried VALUES {values}"
+        return bool(rows) and not self.ask(copy).error
 
     def align_sequences(self):
         """How many values a failed statement or a crash uses up is not defined."""
