@@ -143,6 +143,10 @@ class Database:
         copy = f"CREATE TEMPORARY TABLE tried (LIKE {table} INCLUDING INDEXES); INSERT INTO tried VALUES {values}"
         return bool(rows) and not self.ask(copy).error
 
+    def is_deferrable(self, table, constraint):
+        owned = f"conrelid = {quote(table)}::regclass AND conname = {quote(constraint)}"
+        return bool(self.client.rows(f"SELECT 1 FROM pg_constraint WHERE {owned} AND condeferrable"))
+
     def align_sequences(self):
         """How many values a failed statement or a crash uses up is not defined."""
         self.sequences_differ = False

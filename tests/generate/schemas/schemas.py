@@ -36,6 +36,19 @@ def with_shuffled_source(step, seed):
     return dataclasses.replace(step, head=re.sub(source, shuffled, step.head))
 
 
+def resolves_own_conflict(reference, steps, ours, theirs):
+    """Whether only PostgreSQL met a conflict under an exclusion constraint, and it accepts the rows that dbaspot has now."""
+    if theirs.outcome.error != "23P01" or ours.outcome.error or not re.search("UPDATE|DELETE", str(steps[-1])):
+        return False  # without a change to an old row, a conflict stays
+    table, constraint = theirs.outcome.names["t"], theirs.outcome.names["n"]
+    with contextlib.closing(Database(reference)) as database:
+        for step in steps[:-1]:
+            database.run(step, observes=False)
+        if database.is_deferrable(table, constraint):
+            return False  # PostgreSQL too checks it after the statement
+        return database.accepts(table, ours.contents.get(table, [])) and intended("exclusion-at-end")
+
+
 class Schemas:
     name = "schemas"
 
@@ -81,16 +94,6 @@ class Schemas:
 
         return isinstance(steps[-1], Step) and intended("row-order") and any(varies(self.expected(steps, seed)[-1]) for seed in range(SHUFFLES))
 
-    def resolves_own_conflict(self, steps, theirs):
-        """Whether only PostgreSQL met a conflict under an exclusion constraint, and it accepts the rows that dbaspot has now."""
-        if theirs.outcome.error != "23P01" or self.last.outcome.error or not re.search("UPDATE|DELETE", str(steps[-1])):
-            return False  # without a change to an old row, a conflict stays
-        table = theirs.outcome.names["t"]
-        with contextlib.closing(Database(self.reference)) as database:
-            for step in steps[:-1]:
-                database.run(step, observes=False)
-            return database.accepts(table, self.last.contents.get(table, [])) and intended("exclusion-at-end")
-
     def first_difference(self, steps, expected, is_new):
         """Returns it, and the number of steps up to it."""
         with contextlib.closing(Database(self.ours)) as database:
@@ -116,7 +119,8 @@ class Schemas:
             return harness.Difference("the server fails", f"{failure.__context__ or failure!r}\n{log}", None)
         if difference and is_new:
             del steps[count:]
-            if self.resolves_own_conflict(steps, expected[count - 1]) or self.depends_on_order(steps, expected[count - 1]):
+            theirs = expected[count - 1]
+            if resolves_own_conflict(self.reference, steps, self.last, theirs) or self.depends_on_order(steps, theirs):
                 return None
             self.trim(steps, expected, difference)
         return difference
