@@ -4,6 +4,7 @@
 
 BUILD_JOBS ?= $(shell nproc)
 TEST_JOBS  ?= 2
+TEST_SPARE ?= 3
 PREFIX     ?= /usr/local
 ARCHS      ?= x86_64 aarch64
 export TEST_JOBS
@@ -59,7 +60,7 @@ test: | build  ## the whole suite: most under ASan and UBSan, some optimized or 
 	@tools/setup test
 	@$(call build_preset,asan)
 	@tools/run_tests.py build/asan --take optimized=build/optimized --take threads=build/tsan \
-		--meanwhile 'make test-builds BUILD_JOBS=$(BUILD_JOBS)'
+		--spare $(TEST_SPARE) --meanwhile 'make test-builds BUILD_JOBS=$(BUILD_JOBS)'
 
 .PHONY: test-builds
 test-builds: | build

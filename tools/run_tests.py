@@ -3,7 +3,7 @@
 """Runs the tests that ctest knows, two at a time, and counts their cases.
 
     tools/run_tests.py BUILD_DIR [--label L]... [--name REGEX] [--take L=DIR]... [--jobs N]
-                       [--meanwhile COMMAND] [--verbose] [--no-total]
+                       [--spare N] [--meanwhile COMMAND] [--verbose] [--no-total]
 
 Each test is a process with a time limit; when it runs over, it and its children are killed. Cases
 are counted from its output: cmocka's summary, or lines `N passed, N failed`; a test that prints
@@ -22,6 +22,7 @@ import contextlib
 import itertools
 import json
 import os
+import queue
 import re
 import signal
 import subprocess
@@ -31,6 +32,10 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+
+sys.dont_write_bytecode = True
+
+from admission import Admission
 
 DEFAULT_TIMEOUT_S = 300
 BUILD_TIMEOUT_S = 3600
@@ -302,6 +307,8 @@ def main():
     parser.add_argument("--meanwhile", metavar="COMMAND",
                         help="makes the builds that --take names, while the other tests run")
     parser.add_argument("--jobs", type=int, default=int(os.environ.get("TEST_JOBS", "2")))
+    parser.add_argument("--spare", type=int, default=0, metavar="N",
+                        help="run up to N more tests while the cores are idle")
     parser.add_argument("--verbose", action="store_true", help="show the output of every test")
     parser.add_argument("--no-total", action="store_true", help="leave out the last line")
     arguments = parser.parse_args()
@@ -311,14 +318,22 @@ def main():
     times = read_times(times_path)
     report = Report(arguments.verbose)
     tests, runs = [], []
-    with ThreadPoolExecutor(max(1, arguments.jobs)) as pool:
+    waiting = queue.PriorityQueue()  # the longest first, also among the tests that come later
+    admission = Admission(max(1, arguments.jobs))
+    with ThreadPoolExecutor(admission.jobs + arguments.spare) as pool:
+
+        def run_next():
+            with admission.turn():
+                test = tests[waiting.get_nowait()[-1]]  # after an interrupt there is none
+                report.add(test, run_test(test))
 
         def start(more):
             more = select(more, arguments)
-            more.sort(key=lambda t: (-times.get(t.name, 0.0), -t.timeout_s))  # the longest first
-            tests.extend(more)
-            runs.extend(pool.submit(lambda t=t: report.add(t, run_test(t)))
-                        for t in more if not t.serial)
+            for test in more:
+                tests.append(test)
+                if not test.serial:
+                    waiting.put((-times.get(test.name, 0.0), -test.timeout_s, len(tests) - 1))
+            runs.extend(pool.submit(run_next) for test in more if not test.serial)
 
         try:
             start([t for t in list_tests(arguments.build_dir) if not set(t.labels) & set(others)])
@@ -327,7 +342,8 @@ def main():
             for run in runs:
                 run.result()
         finally:
-            pool.shutdown(cancel_futures=True)
+            pool.shutdown(wait=False, cancel_futures=True)
+            waiting.queue.clear()
     for test in tests:
         if test.serial:
             report.add(test, run_test(test))
