@@ -30,12 +30,13 @@ typedef struct Expiry {
     Thread thread;
     Event ended;
     _Atomic bool is_cancelled;
-    Mutex mutex;      /* guards changes of `session` */
-    Session *session; /* of the running batch */
-    uint64_t rows;    /* that the last batch has deleted */
-    uint64_t found;   /* that it has tried to delete, if a trigger may skip some */
-    Scope *scope;     /* holds this struct */
-    U64Map *skipped;  /* Skipped by table */
+    Mutex mutex;                 /* guards changes of `session` */
+    Session *session;            /* of the running batch */
+    uint64_t rows;               /* that the last batch has deleted */
+    uint64_t found;              /* that it has tried to delete, if a trigger may skip some */
+    Scope *scope;                /* holds this struct */
+    U64Map *skipped;             /* Skipped by table */
+    _Atomic Oid failed_database; /* until the job reports it */
 } Expiry;
 
 /* The rows that triggers have kept, for each of the two attempts. The next batch starts after them.
@@ -159,6 +160,8 @@ static bool expire_database(Expiry *self, Scope *scope, const Object *database)
             error_raise(&ctx, E_TRIGGERED_DATA_CHANGE, "a trigger has kept %llu expired rows",
                         (unsigned long long)skipped->rows[0]);
         node_note_expiry(self->node, table->oid, self->rows, ctx.error.message);
+        if (ctx.error.message && !self->is_cancelled)
+            self->failed_database = database->oid;
         if (is_full(self))
             has_more = true;
         else
@@ -221,8 +224,9 @@ static void expiry_free(Expiry *self)
     scope_close(self->scope);
 }
 
-/* Frees the threads that have ended, and enforces the timeouts of the others. */
-static void supervise(ExpiryList *running)
+/* Frees the threads that have ended, and enforces the timeouts of the others. If a batch has
+   failed since the last call, `failed_database` gets its database. */
+static void supervise(ExpiryList *running, Oid *failed_database)
 {
     for (uint32_t i = running->count; i-- > 0;) {
         Expiry *self = running->data[i];
@@ -231,18 +235,22 @@ static void supervise(ExpiryList *running)
         if (self->session)
             session_cancel_overdue(self->session, clock_mono_ns());
         mutex_unlock(&self->mutex);
-        if (event_wait_until(&self->ended, 0)) {
+        bool has_ended = event_wait_until(&self->ended, 0);
+        Oid failed = atomic_exchange(&self->failed_database, 0);
+        if (failed)
+            *failed_database = failed;
+        if (has_ended) {
             expiry_free(self);
             running->data[i] = running->data[--running->count];
         }
     }
 }
 
-static Status start_group(Job *job, Oid group)
+static Status start_group(Job *job, Oid group, Oid *failed_database)
 {
     ExpiryList *running = job->state;
 
-    supervise(running);
+    supervise(running, failed_database);
     for (uint32_t i = 0; i < running->count; i++) {
         if (running->data[i]->group == group)
             return OK;
@@ -277,8 +285,9 @@ Status expiry_step(Job *job)
     const Catalog *shared = catalog_open(job->node->catalogs, job->scope, 0, NULL);
     ObjectList databases = {.scope = job->scope};
     U64Map *started = u64map_new(job->scope);
+    Oid failed_database = 0;
 
-    supervise(job->state);
+    supervise(job->state, &failed_database);
     node_retention(job->node)->expiry_rounds_count++;
     catalog_each(shared, OBJECT_DATABASE, add_object, &databases);
     for (uint32_t i = 0; i < databases.all.count; i++) {
@@ -292,8 +301,13 @@ Status expiry_step(Job *job)
         if (!has_policy || u64map_get(started, group))
             continue;
         u64map_put(started, group, job);
-        TRY(start_group(job, group));
+        TRY(start_group(job, group, &failed_database));
     }
+    if (failed_database) /* the batch's own message may quote a row, and this one is logged */
+        FAIL(
+            job->ctx, E_NOT_IN_PREREQUISITE_STATE,
+            "expired rows remain in the database with OID %u; see dbaspot.retention_policies there",
+            failed_database);
 done:
     return st;
 }

@@ -103,6 +103,8 @@ def test_partitions_and_failures(site):
         "begin; insert into parent values (1, '2001-01-01'); insert into child values (1); commit")
     becomes(server, "select id from p order by id", [["2"], ["3"]])
     becomes(server, "select last_error ~ 'foreign key' from dbaspot.retention_policies where table_name = 'parent'", [["t"]])
+    becomes(server, "select failures > 0, last_error ~ ('OID ' || oid || ';') from dbaspot.jobs, pg_database "
+                    "where name = 'expiry' and datname = current_database()", [["t", "t"]])
     sql(server, "delete from child")
     becomes(server, "table parent", [])
 
