@@ -166,28 +166,42 @@ static Plan *function_plan(Binder *b, Expr *call, const BoundQuery *query, bool 
 
 // --- several functions ---------------------------------------------------------------------------
 
-static bool is_set_call(const AstNode *node)
+/* Whether the call can only be that of a built-in function that returns a set of one column. */
+static bool is_set_call(Binder *b, const AstNode *node)
 {
+    const AstFuncCall *call = (const AstFuncCall *)node;
+    ClassObjects routines = {0};
     uint32_t count;
 
     if (!ast_is(node, AST_FUNC_CALL))
         return false;
-    const FuncInfo *const *found = func_overloads(((const AstFuncCall *)node)->name.name, &count);
+    if (bind_find_visible(b, OBJECT_ROUTINE, &call->name, &routines) != OK)
+        error_clear(b->ctx); /* bind_routine_call reports it */
+    for (uint32_t i = 0; i < routines.count; i++) {
+        if (routines.data[i]->object.oid >= OID_USER_MIN)
+            return false;
+    }
+    const FuncInfo *const *found = func_overloads(call->name.name, &count);
     return count > 0 && found[0]->set != NULL && found[0]->columns == NULL;
 }
 
-/* unnest(a, b) is ROWS FROM (unnest(a), unnest(b)). */
-static bool is_unnest_of_several(const AstNode *node)
+/* unnest(a, b) is ROWS FROM (unnest(a), unnest(b)). A user's function of that name needs its
+   schema, or its oid in a stored definition. */
+static bool is_unnest_of_several(const Binder *b, const AstNode *node)
 {
-    return ast_is(node, AST_FUNC_CALL) &&
-           str_is(((const AstFuncCall *)node)->name.name, "unnest") &&
-           ((const AstFuncCall *)node)->args.count > 1;
+    const AstFuncCall *call = (const AstFuncCall *)node;
+
+    if (!ast_is(node, AST_FUNC_CALL) || !str_is(call->name.name, "unnest") || call->args.count < 2)
+        return false;
+    return bind_reads_stored_names(b)
+               ? !stored_routine_oid(&call->name)
+               : !call->name.schema.ptr || str_is(call->name.schema, "pg_catalog");
 }
 
-static bool is_wide_unnest(const AstRangeFunction *ast)
+static bool is_wide_unnest(const Binder *b, const AstRangeFunction *ast)
 {
     return ast->functions.count == 1 &&
-           is_unnest_of_several(((const AstRowsFromItem *)ast->functions.items[0])->function);
+           is_unnest_of_several(b, ((const AstRowsFromItem *)ast->functions.items[0])->function);
 }
 
 static AstNode *make_call(Binder *b, const char *name, AstList args, int32_t location)
@@ -202,7 +216,7 @@ static AstNode *make_call(Binder *b, const char *name, AstList args, int32_t loc
 static AstList side_by_side(Binder *b, const AstRangeFunction *ast)
 {
     const AstRowsFromItem *first = (const AstRowsFromItem *)ast->functions.items[0];
-    const AstFuncCall *wide = is_wide_unnest(ast) ? (const AstFuncCall *)first->function : NULL;
+    const AstFuncCall *wide = is_wide_unnest(b, ast) ? (const AstFuncCall *)first->function : NULL;
     uint32_t count = wide ? wide->args.count : ast->functions.count;
     AstList targets = {scope_new_array(b->scope, AstNode *, count), count};
 
@@ -319,10 +333,10 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
     AstSubselect *item = ast_new(b->scope, AST_SUBSELECT, AstSubselect, ast->node.location);
 
     select->targets = side_by_side(b, ast);
-    for (uint32_t i = 0; i < select->targets.count; i++) {
+    for (uint32_t i = 0; !is_wide_unnest(b, ast) && i < select->targets.count; i++) {
         const AstNode *call = ((const AstTarget *)select->targets.items[i])->value;
 
-        if (!is_set_call(call) || is_unnest_of_several(call))
+        if (!is_set_call(b, call) || is_unnest_of_several(b, call))
             return bind_joined_rows(b, level, ast, out);
     }
     item->query = &select->node;
@@ -426,7 +440,7 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
     BoundQuery query = {0};
     Expr *call;
 
-    if (ast->functions.count > 1 || is_wide_unnest(ast)) {
+    if (ast->functions.count > 1 || is_wide_unnest(b, ast)) {
         TRY(bind_rows_from(b, level, ast, out));
         trace_columns(b, level, ast);
         return OK;

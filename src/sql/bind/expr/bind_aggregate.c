@@ -214,7 +214,8 @@ static Status counts_rows(Binder *b, Level *level, const AstFuncCall *ast, bool 
 
     *out = false;
     if (!str_is(ast->name.name, "count") || ast->distinct || arg == NULL ||
-        (ast->filter && level->up) || (ast->over && level->has_grouping_sets))
+        (ast->filter && level->up) || (ast->over && level->has_grouping_sets) ||
+        bind_is_user_aggregate(b, ast))
         goto done;
     if (ast_is(arg, AST_ROW)) {
         const AstRow *row = (const AstRow *)arg;

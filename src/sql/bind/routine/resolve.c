@@ -51,11 +51,16 @@ static void keep_callees(const StoredReferences *callees, ClassObjects *found)
     found->count = kept;
 }
 
+bool bind_reads_stored_names(const Binder *b)
+{
+    return b->env->stored || (b->stored && !(b->env->trace && b->stored_depth == 0));
+}
+
 Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassObjects *out)
 {
     Oid oid = stored_routine_oid(name);
     const Object *object = oid ? catalog_by_oid(b->env->catalog, oid) : NULL;
-    bool is_stored = b->env->stored || (b->stored && !(b->env->trace && b->stored_depth == 0));
+    bool is_stored = bind_reads_stored_names(b);
     BindEnv env = *b->env;
 
     *out = (ClassObjects){0};

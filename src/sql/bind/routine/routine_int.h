@@ -35,6 +35,8 @@ typedef struct RoutineMatch {
 } RoutineMatch;
 
 /* resolve.c */
+/* The text is a stored definition, which names user-defined code by oid. */
+bool bind_reads_stored_names(const Binder *b);
 Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassObjects *out);
 /* NULL if the arguments do not fit the routine. */
 RoutineMatch *bind_match_routine(Binder *b, const CallSite *site, const Routine *routine);
