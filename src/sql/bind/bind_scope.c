@@ -358,9 +358,14 @@ static Status missing_column(Binder *b, Level *level, Str table, Str name, int32
 
 // --- references --------------------------------------------------------------------------------
 
+static bool has_no_columns(const Level *level)
+{
+    return level->up == NULL && level->clause == CLAUSE_DEFAULT;
+}
+
 static Status check_column_clause(Binder *b, const Level *level, int32_t location)
 {
-    if (level->up != NULL || level->clause != CLAUSE_DEFAULT)
+    if (!has_no_columns(level))
         return OK;
     return bind_at(b, location,
                    error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED,
@@ -447,7 +452,11 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
 {
     Status st = OK;
     RangeItem *item;
+    /* A keyword since PostgreSQL 16; columns of this name win. */
+    bool is_keyword = str_is(name, "system_user");
 
+    if (is_keyword && has_no_columns(level))
+        return bind_call(b, name, NULL, 0, location, out);
     TRY(check_column_clause(b, level, location));
     for (Level *l = level; l; l = l->up) {
         if (level_open(l))
@@ -462,7 +471,7 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
     TRY(bind_find_item(b, level, (Str){0}, name, location, &item));
     if (item != NULL)
         return bind_whole_row(b, item, location, out);
-    if (str_is(name, "system_user")) /* a keyword since PostgreSQL 16; columns of this name win */
+    if (is_keyword)
         return bind_call(b, name, NULL, 0, location, out);
     /* Unlike in PostgreSQL, ON has seen the tableoid of a table outside its join since 0.1.0. */
     for (Level *l = level; l && *out == NULL; l = l->up) {
