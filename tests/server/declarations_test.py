@@ -48,4 +48,13 @@ def test_jobs_show_their_runs_to_monitors(server):
             expect(c.value(f"SET ROLE {role}; SELECT EXISTS (TABLE dbaspot.jobs)") == sees, role)
 
 
+def test_a_grant_without_effect_warns(server):
+    with Client(server) as c:
+        c.rows("BEGIN; CREATE ROLE grantee")
+        for view, codes in ("dbaspot.server_log", ["01007"]), ("dbaspot.jobs", ["01007"]), ("dbaspot.problems", []):
+            answer = c.run(f"GRANT SELECT ON {view} TO grantee")
+            expect([m.fields()["C"] for m in answer if m.kind in "NE"] == codes, view)
+        c.rows("ROLLBACK")
+
+
 main(Server)

@@ -441,10 +441,15 @@ static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, ui
 
     if (ddl_is_system_view(d, name)) {
         const SystemView *view = system_view_find(STR("pg_catalog"), name->name);
-        if (ast->grant && privileges == ACL_SELECT &&
-            (view == NULL || view->privilege == FOR_PUBLIC || view->is_empty_if_denied))
-            return OK; /* everybody has that */
-        return ddl_unsupported(d, -1, "changing the privileges of system catalogs is", NULL);
+        const SystemView *other =
+            !view && name->schema.ptr ? system_view_find(name->schema, name->name) : NULL;
+        if (!ast->grant || privileges != ACL_SELECT ||
+            (view && view->privilege != FOR_PUBLIC && !view->is_empty_if_denied))
+            return ddl_unsupported(d, -1, "changing the privileges of system catalogs is", NULL);
+        /* Releases have accepted this, so it cannot become an error. */
+        if (other && other->privilege != FOR_PUBLIC)
+            ddl_notice(d, "01007", "no privileges were granted for \"%.*s\"", STR_ARGS(name->name));
+        return OK;
     }
     TRY(ddl_open(d, name, spec, &object));
     if (object->kind == OBJECT_INDEX)
