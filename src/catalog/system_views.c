@@ -595,7 +595,10 @@ static Status write_rows(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
         return OK;
     if (view->write)
         return view->write(ctx, writer, catalog);
-    return session && session->session ? view->handler(session->session, ctx, writer) : OK;
+    if (!session || !session->session)
+        return OK;
+    session->hooks->check_placement(session->session, view->placement, view->name);
+    return view->handler(session->session, ctx, writer);
 }
 
 Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,

@@ -24,6 +24,7 @@ typedef enum Protocol {
                           by */
     PROTOCOL_ANSWERS,  /* in a set, an append is answered on the link that has brought it */
     PROTOCOL_CURSORS,  /* the number of a session's last unnamed cursor moves */
+    PROTOCOL_IDENTITY, /* and so does its system_user */
     PROTOCOLS_END
 } Protocol;
 

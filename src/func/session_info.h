@@ -5,6 +5,7 @@
 #ifndef DBASPOT_FUNC_SESSION_INFO_H
 #define DBASPOT_FUNC_SESSION_INFO_H
 
+#include "func/traits.h"
 #include "types/datum.h"
 
 typedef struct TypeIoContext TypeIoContext; /* types/io.h: DateStyle, TimeZone, reg* names … */
@@ -73,6 +74,8 @@ typedef struct SessionHooks {
     Status (*check_standbys)(void *session, Ctx *ctx);
     /* 42501 unless the current role may call the function. */
     Status (*check_call)(void *session, FuncCall *call);
+    /* Before a system view is read: warns if this is not the node that the view is about. */
+    void (*check_placement)(void *session, Placement placement, const char *name);
     /* One row of cursor_key_func, as in datum_kernel.h. */
     Status (*cursor_key)(void *session, FuncCall *call, const Datum *arg, Datum *out);
     /* How names resolve in the session now, and its node's storage. */

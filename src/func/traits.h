@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The properties that every declaration of a function, system view or statement states: where it
-// runs in a cluster, who may use it, and whether worker threads may evaluate it. Plain data.
+// The properties that every declaration of a function or system view states: where it runs in a
+// cluster, who may use it, and whether worker threads may evaluate it. Plain data.
 #ifndef DBASPOT_FUNC_TRAITS_H
 #define DBASPOT_FUNC_TRAITS_H
 
@@ -9,7 +9,7 @@ typedef enum Placement {
     ON_ANY_NODE,    /* it needs only its arguments and the state that moves with a session */
     ON_REPLICA,     /* it reads the catalog or the node's state, wherever the statement reads */
     ON_LEADER,      /* it changes something, or needs state that only the leader has */
-    ON_CLIENT_NODE, /* it is about the node that the client is connected to */
+    ON_CLIENT_NODE, /* it is about the client's node; elsewhere it warns (route.c) */
 } Placement;
 
 /* Superusers have all of these. See acl_has_privilege. */

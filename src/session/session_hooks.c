@@ -316,15 +316,21 @@ static void hook_waits(void *arg, bool begins)
 
 static Status hook_check_call(void *arg, FuncCall *call)
 {
-    const Session *session = arg;
+    Session *session = arg;
     const FuncInfo *info = call->func;
 
-    if ((info->privilege == FOR_BINDER ||
-         acl_has_privilege(session->catalog, session->role, info->privilege)) &&
-        !(info->is_hidden_from_tenants && session->info.tenant))
-        return OK;
-    return error_raise(call->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
-                       info->name);
+    if ((info->privilege != FOR_BINDER &&
+         !acl_has_privilege(session->catalog, session->role, info->privilege)) ||
+        (info->is_hidden_from_tenants && session->info.tenant))
+        return error_raise(call->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
+                           info->name);
+    session_check_placement(session, info->placement, info->name);
+    return OK;
+}
+
+static void hook_check_placement(void *session, Placement placement, const char *name)
+{
+    session_check_placement(session, placement, name);
 }
 
 static void hook_bind_env(void *session, BindEnv *out)
@@ -344,6 +350,7 @@ static Txn *hook_txn(void *session)
 
 const SessionHooks session_hooks = {
     .check_call = hook_check_call,
+    .check_placement = hook_check_placement,
     .cursor_key = session_cursor_key,
     .bind_env = hook_bind_env,
     .storage = hook_storage,

@@ -340,6 +340,7 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .carries_triggers = protocol >= PROTOCOL_TRIGGERS,
                                       .carries_literals = protocol >= PROTOCOL_LITERALS,
                                       .carries_numbers = protocol >= PROTOCOL_CURSORS,
+                                      .carries_identity = protocol >= PROTOCOL_IDENTITY,
                                       .carries_portals = protocol >= PROTOCOL_PORTALS &&
                                                          !route_loses_bind(conn, message),
                                       .may_steer = !route->origin && !route->relay.stays_left});

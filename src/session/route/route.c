@@ -16,9 +16,8 @@
 #include "sql/plan/validity.h"
 #include "txn/replica.h"
 
-/* No statement that a follower would keep is longer; saves parsing twice. */
-#define LOCAL_TEXT_BYTES_MAX    1024u
-#define SHARDED_TEXT_BYTES_MAX  16384u
+/* A longer Parse goes to the leader unread, which saves parsing it twice. */
+#define LOCAL_TEXT_BYTES_MAX    16384u
 /* Of a lost request, which is parsed on an event loop. */
 #define EXAMINED_TEXT_BYTES_MAX 65536u
 
@@ -130,21 +129,29 @@ static bool plan_needs_client_node(Session *session UNUSED, const PlannedStateme
 {
     PlanTraits traits = statement_traits(plan);
 
-    return traits.has_placement[ON_CLIENT_NODE] && !traits.has_table;
+    return traits.has_placement[ON_CLIENT_NODE] && !traits.has_placement[ON_LEADER] &&
+           !traits.has_table;
 }
 
-/* Everything that is ON_CLIENT_NODE has "dbaspot" in its schema or name, so other short queries
-   need not be bound to find that out. */
-static bool may_need_client_node(Str text)
+/* A view or routine, whose definition this replica may know only from before a change. */
+static bool plan_uses_definitions(Session *session UNUSED, const PlannedStatement *plan)
 {
-    Str word = STR("dbaspot");
+    return plan->tables_count > 0 || plan->runs_routines;
+}
 
-    for (size_t at = 0; text.len <= LOCAL_TEXT_BYTES_MAX && at + word.len <= text.len; at++) {
-        if ((text.ptr[at] | ' ') == 'd' &&
-            str_equal_nocase(str_make(text.ptr + at, word.len), word))
-            return true;
-    }
-    return false;
+/* Most queries begin with a table, and need not be bound to see that they read one. */
+static bool begins_with_table(Session *session, const AstSelect *select)
+{
+    const AstNode *first = select->from.count && !select->with ? select->from.items[0] : NULL;
+
+    while (ast_is(first, AST_JOIN))
+        first = ((const AstJoin *)first)->left;
+    if (!ast_is(first, AST_TABLE_REF))
+        return false;
+    if (!session->txn)
+        catalog_refresh(session->catalog);
+    const Object *relation = session_find_relation(session, &((const AstTableRef *)first)->name);
+    return relation && relation->kind == OBJECT_TABLE;
 }
 
 /* A read barrier says nothing about commits in the sets. */
@@ -296,6 +303,15 @@ static bool must_leave(const Session *session)
     return session->routing.wants_leader || session->routing.has_arrived;
 }
 
+/* Any other query may need the leader, at once or later in its transaction. */
+static bool is_about_this_node(Session *session, const Routed *routed, Need need)
+{
+    return routed->ast->kind == AST_SELECT && need == NEED_READ && routed->is_direct &&
+           session->block == BLOCK_NONE &&
+           !begins_with_table(session, (const AstSelect *)routed->ast) &&
+           test_plan(session, routed, plan_needs_client_node, false);
+}
+
 static Route route_on_replica(Session *session, const Routed *routed, Need need)
 {
     const RouteContext *node = &session->routing.context;
@@ -324,16 +340,16 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
         return is_behind && node->has_leader && !node->confirmed ? ROUTE_CONFIRM : ROUTE_HERE;
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
-    if (routed->ast->kind == AST_SELECT && need == NEED_READ && routed->is_direct &&
-        session->block == BLOCK_NONE && may_need_client_node(routed->text) &&
-        test_plan(session, routed, plan_needs_client_node, false))
-        return ROUTE_HERE;
+    bool may_be_stale = !node->confirmed && (is_behind || !is_eventual);
+    if (is_about_this_node(session, routed, need))
+        return may_be_stale && test_plan(session, routed, plan_uses_definitions, true)
+                   ? ROUTE_CONFIRM
+                   : ROUTE_HERE;
     if (can_move && coordinates_here(session, routed))
         return ROUTE_HERE;
     if (can_move && (need == NEED_LEADER || !reads_locally(session) || session->routing.delegates))
         return ROUTE_LEADER;
-    if (!node->confirmed && (is_behind || !is_eventual) &&
-        !(session->txn && txn_has_read_snapshot(session->txn)))
+    if (may_be_stale && !(session->txn && txn_has_read_snapshot(session->txn)))
         return ROUTE_CONFIRM;
     return can_move && routed->ast->kind == AST_SELECT &&
                    test_plan(session, routed,
@@ -386,9 +402,8 @@ Route session_route_parse(Session *session, Str text)
 
     if (session->routing.context.is_leader && leader_is_fresh(session))
         return ROUTE_HERE;
-    if (text.len >
-            (delegation_suits_session(session) ? SHARDED_TEXT_BYTES_MAX : LOCAL_TEXT_BYTES_MAX) &&
-        !session->routing.context.is_leader && !reads_locally(session) && session_can_move(session))
+    if (text.len > LOCAL_TEXT_BYTES_MAX && !session->routing.context.is_leader &&
+        !reads_locally(session) && session_can_move(session))
         return ROUTE_LEADER;
     Scope *scope = scope_open(session->scope, "routing");
     if (type_check_utf8(&session->ctx, text) == OK &&
@@ -459,6 +474,17 @@ bool session_take_copied(Session *session, StrBuf *data, bool *has_ended)
     routing->copied = (StrBuf){0};
     routing->keeps_copied = false;
     return has_begun;
+}
+
+void session_check_placement(Session *session, Placement placement, const char *name)
+{
+    const RouteContext *node = &session->routing.context;
+
+    if (placement == ON_CLIENT_NODE && node->is_relayed)
+        session_notice(
+            session, NOTICE_WARNING, "01000",
+            "%s is evaluated on node %u, not on the node that this session is connected to", name,
+            node->node);
 }
 
 uint32_t session_route_node(const Session *session)

@@ -27,6 +27,7 @@ typedef struct RouteContext {
     bool carries_portals;     /* and named portals, and the input of a COPY */
     bool carries_literals;    /* and what a prepared statement's literals mean */
     bool carries_numbers;     /* and the number of the last unnamed cursor */
+    bool carries_identity;    /* and system_user */
     uint32_t node;            /* this one */
 } RouteContext;
 
@@ -47,6 +48,8 @@ Route session_route_change(Session *session);
 /* After a simple query or an Execute has ended. Other than ROUTE_HERE: it stopped before some
    statement, and continues there when it is started again, here or after a move. */
 Route session_take_route(Session *session, bool *has_advanced);
+/* Warns if a function or view that is about the client's node is evaluated on another. */
+void session_check_placement(Session *session, Placement placement, const char *name);
 uint32_t session_route_node(const Session *session);
 /* After session_take_route. True: the statement is a COPY that had begun. Its input so far is
    in *data, which the caller frees, and *has_ended tells whether the client has sent it all. */

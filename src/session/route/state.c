@@ -24,8 +24,9 @@
 enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2, TXN_HAS_TRIGGERS = 4 };
 enum {
     STATE_MOVES = 1,
-    STATE_HAS_START = 2,        /* since PROTOCOL_LITERALS */
-    STATE_HAS_CURSOR_NUMBER = 4 /* since PROTOCOL_CURSORS */
+    STATE_HAS_START = 2,         /* since PROTOCOL_LITERALS */
+    STATE_HAS_CURSOR_NUMBER = 4, /* since PROTOCOL_CURSORS */
+    STATE_HAS_IDENTITY = 8       /* since PROTOCOL_IDENTITY */
 };
 enum { STATEMENT_IS_FROM_SQL = 1, STATEMENT_HAS_CONTEXT = 2 /* since PROTOCOL_LITERALS */ };
 
@@ -83,6 +84,14 @@ static Status take_login(Ctx *ctx, ByteReader *reader, Session *session)
         return error_raise(ctx, E_ADMIN_SHUTDOWN,
                            "terminating connection because its role or database was dropped");
     return take_initial_settings(ctx, reader, session);
+}
+
+static void take_identity(ByteReader *reader, Session *session)
+{
+    Str identity = bytes_take_str(reader);
+
+    if (!str_equal(identity, session->system_user))
+        session->system_user = str_copy(session->scope, identity);
 }
 
 static void put_roles(StrBuf *out, const StrMap *names)
@@ -350,12 +359,17 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
     bool has_start = moves && session->has_start && routing->context.carries_literals;
     bool has_number = session->nested.cursors_named && routing->context.carries_numbers;
+    /* Not only when `complete`: a twin may be older than the protocol's activation. */
+    bool has_identity = session->system_user.len && routing->context.carries_identity;
     bytes_put_u8(out, (moves ? STATE_MOVES : 0) | (has_start ? STATE_HAS_START : 0) |
-                          (has_number ? STATE_HAS_CURSOR_NUMBER : 0));
+                          (has_number ? STATE_HAS_CURSOR_NUMBER : 0) |
+                          (has_identity ? STATE_HAS_IDENTITY : 0));
     if (has_start)
         bytes_put_u64(out, (uint64_t)session->io.now_us);
     if (has_number)
         bytes_put_u32(out, session->nested.cursors_named);
+    if (has_identity)
+        bytes_put_str(out, session->system_user);
     if (!moves)
         return;
     settings_put_delta(out, session->settings_before ? session->settings : NULL, initial);
@@ -490,6 +504,8 @@ Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
         session->io.now_us = (int64_t)bytes_take_u64(&reader);
     if (flags & STATE_HAS_CURSOR_NUMBER)
         session->nested.cursors_named = session->nested.cursors_settled = bytes_take_u32(&reader);
+    if (flags & STATE_HAS_IDENTITY)
+        take_identity(&reader, session);
     if (flags & STATE_MOVES) {
         TRY(take_block(ctx, &reader, session));
         session_audit_import(session, &reader);

@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Functions and views are evaluated on the node that their rows declare, whatever a query's text is.
+
+    tests/cluster/own_node_test.py PROGRAM [TEST...]"""
+
+from nodes import STEADY, Cluster, expect, wire
+
+WHERE = "SELECT dbaspot_cluster_node() FROM dbaspot.jobs LIMIT 1"
+LONG = f"{WHERE} /*{' ' * 8000}*/"
+
+
+def same(got, wanted):
+    expect(got == wanted, f"got {got!r}, wanted {wanted!r}")
+
+
+def outcome(answer):
+    """The last value, and the warnings."""
+    same(wire.error_of(answer), None)
+    return ([m.columns()[0].decode() for m in answer if m.kind == "D"][-1],
+            [m.fields()["M"] for m in answer if m.kind == "N"])
+
+
+def extended(client, text):
+    client.send(wire.parse(text), wire.bind(), wire.execute(), wire.SYNC)
+    return client.until_ready()
+
+
+def test_a_follower_answers_for_itself(program):
+    with Cluster(program, flags=STEADY) as cluster:
+        leader, follower, _ = cluster.roles()
+        leader.rows(f"CREATE TABLE t AS SELECT 1 AS a; CREATE VIEW here AS {WHERE}")
+        leader.rows("CREATE FUNCTION inside() RETURNS bigint LANGUAGE plpgsql AS "
+                    "$$ BEGIN RETURN (TABLE here); END $$")
+        warning = [f"jobs is evaluated on node {leader.id()}, not on the node that this session is connected to"]
+        for text in (WHERE, LONG, "TABLE here", "WITH t AS (TABLE here) TABLE t", "SELECT (TABLE here)",
+                     "SELECT h.* FROM pg_database JOIN here h ON true"):
+            with follower.connect() as client:
+                for answer in client.run(text), extended(client, text):
+                    same((text, outcome(answer)), (text, (follower.id(), [])))
+        for before, text in (("", "SELECT h.* FROM t, here h"), ("", "SELECT h.* FROM here h, t"),
+                             ("", "SELECT h.* FROM here h WHERE (SELECT count(*) FROM dbaspot.shards) >= 0"),
+                             ("", "SELECT inside()"), ("BEGIN", WHERE), ("CREATE TEMP TABLE own ()", WHERE)):
+            for node, warnings in (follower, warning), (leader, []):
+                with node.connect() as client:
+                    client.run(before)
+                    same((text, outcome(client.run(text))), (text, (leader.id(), warnings)))
+        with follower.connect() as client:
+            answer = client.run("BEGIN; SELECT dbaspot_drop_standby_slot('none')")
+            same([m.fields()["M"].split(",")[0] for m in answer if m.kind == "N"],
+                 [f"dbaspot_drop_standby_slot is evaluated on node {leader.id()}"])
+        with leader.connect() as writer, follower.connect() as reader:
+            for number in range(50):
+                writer.rows(f"CREATE OR REPLACE VIEW changing AS SELECT {number} AS n FROM here")
+                same(reader.value("TABLE changing"), str(number))
+
+
+def test_system_user_is_the_same_on_every_node(program):
+    with Cluster(program, flags=STEADY) as cluster:
+        nodes = cluster.roles()
+        nodes[0].rows("CREATE ROLE ann LOGIN PASSWORD 'secret'")
+        for table, options in ("plain", ""), ("spread", "WITH (shard_key = 'k')"):
+            nodes[0].rows(f"""CREATE TABLE {table} (k int PRIMARY KEY, who text DEFAULT system_user) {options};
+                              ALTER TABLE {table} ENABLE ROW LEVEL SECURITY; GRANT ALL ON {table} TO ann;
+                              CREATE POLICY own ON {table} USING (who = system_user)""")
+        with nodes[1].connect() as trusted:
+            nodes[0].rows("ALTER ROLE postgres PASSWORD 'root'")
+            for table in "plain", "spread":
+                for done, node in enumerate(nodes, 1):
+                    with node.connect(user="ann", password="secret") as client:
+                        same(client.value("SELECT system_user"), "scram-sha-256:ann")
+                        for k in range(4):
+                            client.rows(f"INSERT INTO {table} VALUES ({10 * done + k})")
+                        same(client.rows(f"SELECT who, count(*) FROM {table} WHERE who = system_user GROUP BY 1"),
+                             [["scram-sha-256:ann", str(4 * done)]])
+                same(trusted.rows(f"SELECT DISTINCT system_user IS NULL FROM {table}"), [["t"]])
+
+
+if __name__ == "__main__":
+    wire.main()
