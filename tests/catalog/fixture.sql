@@ -27,6 +27,8 @@ CREATE USER MAPPING FOR fx_user SERVER fx_server OPTIONS (user 'fx');
 CREATE FOREIGN TABLE fx.fx_remote (a int) SERVER fx_server OPTIONS (table_name 't');
 CREATE TABLE fx.counted AS SELECT 1 AS n FROM generate_series(1, 500);
 ANALYZE fx.counted;
+-- PostgreSQL would publish the inserted rows only if a second had passed since its last report.
+SELECT pg_stat_force_next_flush();
 CREATE STATISTICS fx.fx_statistics ON id, price FROM fx.fx_table;
 CREATE TEXT SEARCH DICTIONARY fx.fx_dictionary (TEMPLATE = simple);
 CREATE TEXT SEARCH CONFIGURATION fx.fx_configuration (COPY = english);
