@@ -71,8 +71,9 @@ NOISE_LINE = re.compile(
 
 SANITIZER_OPTIONS = {
     # A quarter of the default quarantine: fresh pages cost the test servers much time.
+    # So does recording a long stack for each allocation; twelve frames reach beyond the arenas.
     "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1"
-    ":quarantine_size_mb=64",
+    ":quarantine_size_mb=64:malloc_context_size=12",
     # GCC 12's leak checker misreads the thread-local storage of libraries loaded by dlopen.
     "LSAN_OPTIONS": "intercept_tls_get_addr=0:print_suppressions=0:suppressions="
     + os.path.join(os.path.dirname(os.path.abspath(__file__)), "lsan.supp"),
