@@ -32,6 +32,8 @@ def test_a_follower_answers_for_itself(program):
         leader.rows(f"CREATE TABLE t AS SELECT 1 AS a; CREATE VIEW here AS {WHERE}")
         leader.rows("CREATE FUNCTION inside() RETURNS bigint LANGUAGE plpgsql AS "
                     "$$ BEGIN RETURN (TABLE here); END $$")
+        leader.rows("CREATE SEQUENCE s; CREATE FUNCTION writes() RETURNS bool LANGUAGE plpgsql AS "
+                    "$$ BEGIN INSERT INTO t VALUES (2); DELETE FROM t WHERE a = 2; RETURN true; END $$")
         warning = [f"jobs is evaluated on node {leader.id()}, not on the node that this session is connected to"]
         for text in (WHERE, LONG, "TABLE here", "WITH t AS (TABLE here) TABLE t", "SELECT (TABLE here)",
                      "SELECT h.* FROM pg_database JOIN here h ON true"):
@@ -40,6 +42,7 @@ def test_a_follower_answers_for_itself(program):
                     same((text, outcome(answer)), (text, (follower.id(), [])))
         for before, text in (("", "SELECT h.* FROM t, here h"), ("", "SELECT h.* FROM here h, t"),
                              ("", "SELECT h.* FROM here h WHERE (SELECT count(*) FROM dbaspot.shards) >= 0"),
+                             ("", "SELECT * FROM here WHERE nextval('s') > 0"), ("", "SELECT * FROM here WHERE writes()"),
                              ("", "SELECT inside()"), ("BEGIN", WHERE), ("CREATE TEMP TABLE own ()", WHERE)):
             for node, warnings in (follower, warning), (leader, []):
                 with node.connect() as client:

@@ -125,14 +125,6 @@ static bool plan_needs_leader(Session *session UNUSED, const PlannedStatement *p
     return !plan->reads_only || statement_traits(plan).has_placement[ON_LEADER];
 }
 
-static bool plan_needs_client_node(Session *session UNUSED, const PlannedStatement *plan)
-{
-    PlanTraits traits = statement_traits(plan);
-
-    return traits.has_placement[ON_CLIENT_NODE] && !traits.has_placement[ON_LEADER] &&
-           !traits.has_table;
-}
-
 /* A view or routine, whose definition this replica may know only from before a change. */
 static bool plan_uses_definitions(Session *session UNUSED, const PlannedStatement *plan)
 {
@@ -158,6 +150,15 @@ static bool begins_with_table(Session *session, const AstSelect *select)
 static bool needs_more_than_barrier(Session *session, const PlannedStatement *plan)
 {
     return plan_needs_leader(session, plan) || delegation_reaches_shards(session, plan);
+}
+
+static bool plan_needs_client_node(Session *session, const PlannedStatement *plan)
+{
+    PlanTraits traits = statement_traits(plan);
+
+    return traits.has_placement[ON_CLIENT_NODE] && !traits.has_placement[ON_LEADER] &&
+           !traits.has_table && !traits.writes_shared &&
+           !(plan->runs_routines && needs_more_than_barrier(session, plan));
 }
 
 /* A query that does not bind here may name something newer than this replica. */

@@ -31,6 +31,7 @@ static void add_function(PlanTraits *traits, const FuncInfo *info)
     traits->has_placement[info->placement] = true;
     traits->is_unrepeatable |= info->volatility == VOLATILE && info->known != KNOWN_NEXTVAL &&
                                (info->touches == TOUCHES_ANYTHING || info->extension != NULL);
+    traits->writes_shared |= info->writes && info->placement != ON_CLIENT_NODE;
     traits->has_routine |= info->is_routine || info->in_session;
     traits->has_placed_builtin |= !info->is_routine && info->placement != ON_ANY_NODE;
     traits->needs_session_thread |= info->volatility == VOLATILE || info->parallel != PARALLEL_SAFE;

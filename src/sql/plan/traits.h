@@ -15,6 +15,7 @@ typedef struct PlanTraits {
     bool has_routine;        /* or a function that may call one */
     bool is_unrepeatable;    /* a function has effects that a rollback may not undo */
     bool has_placed_builtin; /* a function that is neither ON_ANY_NODE nor a routine */
+    bool writes_shared;      /* a function changes more than the client's node */
     bool removes_keys;       /* it deletes rows, or may change a unique key */
     bool has_recheck;        /* it goes on with the newest version of a row that has changed */
 } PlanTraits;
