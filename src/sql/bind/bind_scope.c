@@ -12,6 +12,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/deparse.h"
 #include "sql/plan/partition_survey.h"
+#include "sql/stored/trace.h"
 
 void level_init(Level *level, Level *up)
 {
@@ -448,6 +449,15 @@ done:
     return st;
 }
 
+static Status keyword_call(Binder *b, Str name, int32_t location, Expr **out)
+{
+    Status st = bind_call(b, name, NULL, 0, location, out);
+
+    if (st == OK && b->env->trace && b->stored_depth == 0 && location >= 0)
+        u64map_put(b->env->trace->keywords, trace_key(location), *out);
+    return st;
+}
+
 static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, Expr **out)
 {
     Status st = OK;
@@ -456,7 +466,7 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
     bool is_keyword = str_is(name, "system_user");
 
     if (is_keyword && has_no_columns(level))
-        return bind_call(b, name, NULL, 0, location, out);
+        return keyword_call(b, name, location, out);
     TRY(check_column_clause(b, level, location));
     for (Level *l = level; l; l = l->up) {
         if (level_open(l))
@@ -472,7 +482,7 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
     if (item != NULL)
         return bind_whole_row(b, item, location, out);
     if (is_keyword)
-        return bind_call(b, name, NULL, 0, location, out);
+        return keyword_call(b, name, location, out);
     /* Unlike in PostgreSQL, ON has seen the tableoid of a table outside its join since 0.1.0. */
     for (Level *l = level; l && *out == NULL; l = l->up) {
         if (level_open(l))

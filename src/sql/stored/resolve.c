@@ -24,6 +24,7 @@ void stored_trace_init(Scope *scope, BindTrace *trace, BindEnv *env)
                          .extensions = u64map_new(scope),
                          .stars = u64map_new(scope),
                          .routines = u64map_new(scope),
+                         .keywords = u64map_new(scope),
                          .natural_joins = u64map_new(scope)};
     env->trace = trace;
     env->text = (Str){0};
@@ -239,6 +240,17 @@ static void resolve_indirection(Resolver *r, AstNode **node)
         *node = call;
 }
 
+/* A column that gets the name of system_user later must not take its place. */
+static AstNode *keyword_as_call(Resolver *r, const AstColumnRef *ref)
+{
+    if (ref->path.count != 1 || !u64map_get(r->trace.keywords, trace_key(ref->node.location)))
+        return NULL;
+    AstFuncCall *call = ast_new(r->scope, AST_FUNC_CALL, AstFuncCall, ref->node.location);
+
+    call->name = (AstName){.schema = STR("pg_catalog"), .name = ref->path.items[0]};
+    return &call->node;
+}
+
 static void resolve_column(Resolver *r, AstNode **node)
 {
     AstColumnRef *ref = (AstColumnRef *)*node;
@@ -249,7 +261,7 @@ static void resolve_column(Resolver *r, AstNode **node)
     AstNode *call = ref->path.count > 1 && !ref->star
                         ? as_call(r, *node, (AstNames){ref->path.items, ref->path.count - 1},
                                   ref->path.items[ref->path.count - 1])
-                        : NULL;
+                        : keyword_as_call(r, ref);
 
     if (argument || call)
         *node = argument ? argument : call;

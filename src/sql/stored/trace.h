@@ -26,6 +26,7 @@ typedef struct BindTrace {
     U64Map *stars;         /* trace_key -> AstList of AstColumnRef */
     U64Map *natural_joins; /* address of the AstJoin -> AstNames: its resolved USING list */
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
+    U64Map *keywords;      /* trace_key of a name that is a call, not a column -> the Expr */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
     /* NULL unless they are wanted: for display (show.h), or for a routine's body. */
     U64Map *nodes;   /* address of an AstNode, and of its Expr -> NodeTrace */
