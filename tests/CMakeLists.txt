@@ -374,6 +374,9 @@ if(TARGET dbaspot)
   add_test(NAME "sql/operator_forms" COMMAND tests/functions/operator_forms_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("sql/operator_forms" PROPERTIES LABELS "sql;optimized" TIMEOUT 900)
+  add_test(NAME "sql/same_names" COMMAND tests/functions/same_names_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("sql/same_names" PROPERTIES LABELS sql TIMEOUT 300)
   add_test(NAME "catalog/enumerate" COMMAND tests/catalog/enumerate_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("catalog/enumerate" PROPERTIES LABELS "sql;optimized" TIMEOUT 900)

@@ -121,18 +121,23 @@ Status bind_expr(Binder *b, Level *level, const AstNode *node, Expr **out)
     return st;
 }
 
-Status bind_again(Binder *b, Level *level, const AstNode *node, Expr **out)
+Status bind_count_repeated(Binder *b, uint64_t nodes, int32_t location)
 {
     Status st = OK;
-    uint64_t before = b->nodes_bound;
 
-    TRY(bind_expr(b, level, node, out));
-    b->nodes_repeated += b->nodes_bound - before;
+    b->nodes_repeated += nodes;
     if (b->nodes_repeated > BIND_REPEATED_MAX)
-        BIND_FAIL(b, node->location, E_STATEMENT_TOO_COMPLEX,
-                  "the statement repeats too much of itself");
+        BIND_FAIL(b, location, E_STATEMENT_TOO_COMPLEX, "the statement repeats too much of itself");
 done:
     return st;
+}
+
+Status bind_again(Binder *b, Level *level, const AstNode *node, Expr **out)
+{
+    uint64_t before = b->nodes_bound;
+    Status st = bind_expr(b, level, node, out);
+
+    return st == OK ? bind_count_repeated(b, b->nodes_bound - before, node->location) : st;
 }
 
 Status bind_expr_in(Binder *b, Level *level, Clause clause, const AstNode *node, Expr **out)

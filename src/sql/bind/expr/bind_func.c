@@ -488,8 +488,7 @@ void bind_built_in_candidates(Binder *b, CallSite *site)
 
     for (uint32_t i = 0; i < count; i++) {
         const Oid *types = declared_types(b, all[i], &call);
-        if (types && !bind_yields_to_users(b, all[i]->is_newer) &&
-            (!all[i]->extension || bind_sees_extension(b, all[i]->extension, (Str){0})))
+        if (types && bind_is_rival(b, all[i]->is_newer, all[i]->extension))
             array_push(b->scope, &site->built_in, (Candidate){.args = types});
     }
 }
@@ -590,7 +589,7 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     if (aggs && built_in)
         bind_trace_extension(b, aggs[0]->extension, call.location);
     if (ast->over && aggs_count + windows_count > 0 && built_in)
-        return bind_window_call(b, level, ast, out);
+        return bind_window_call(b, level, ast, aggs_count > 0, out);
     if (aggs_count > 0 && built_in)
         return bind_aggregate(b, level, ast, out);
     if (ast->within_group)

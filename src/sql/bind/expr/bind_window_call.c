@@ -173,22 +173,22 @@ static Expr *place(Binder *b, Level *level, Expr *call, uint32_t window)
     return bind_collated_result(b, call, column);
 }
 
-Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
+Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, bool is_aggregate,
+                        Expr **out)
 {
     Status st = OK;
-    uint32_t aggs_count, window;
+    uint32_t window;
     bool no_sets = level->no_sets;
     Expr *call;
 
-    agg_overloads(ast->name.name, &aggs_count);
-    aggs_count += bind_is_user_aggregate(b, ast);
     TRY(check_allowed(b, level, ast->node.location));
     level->in_window = level->no_sets = true;
-    st = aggs_count ? bind_window_aggregate(b, level, ast, &call) : bind_pure(b, level, ast, &call);
+    st = is_aggregate ? bind_window_aggregate(b, level, ast, &call)
+                      : bind_pure(b, level, ast, &call);
     level->in_window = false;
     level->no_sets = no_sets;
     TRY(st);
-    TRY(check_syntax(b, ast, aggs_count > 0));
+    TRY(check_syntax(b, ast, is_aggregate));
     TRY(find_window(b, level, ast->over, &window));
     *out = place(b, level, call, window);
 done:

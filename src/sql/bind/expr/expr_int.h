@@ -92,6 +92,8 @@ Status bind_expr(Binder *b, Level *level, const AstNode *node, Expr **out);
 /* An operand once more, for constructs that evaluate it several times: plans of subqueries cannot
    be shared. What nests repeats itself exponentially, so the sum is limited: 54001. */
 Status bind_again(Binder *b, Level *level, const AstNode *node, Expr **out);
+/* Adds to that sum, for nodes that the caller binds twice in its own way. */
+Status bind_count_repeated(Binder *b, uint64_t nodes, int32_t location);
 /* Binds in a clause, which is restored afterwards. */
 Status bind_expr_in(Binder *b, Level *level, Clause clause, const AstNode *node, Expr **out);
 /* Binds a condition: boolean, `construct` for the error. */
@@ -177,7 +179,8 @@ Status bind_window_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Ex
 /* 42883 or 42725 for a call whose bound arguments fit no overload, or several. */
 Status bind_no_overload(Binder *b, const AstFuncCall *ast, const Expr *call, bool ambiguous);
 /* bind_window_call.c: f(…) OVER …; the level keeps the call, *out is its column. */
-Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
+Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, bool is_aggregate,
+                        Expr **out);
 /* bind_grouping_sets.c: the column of GROUPING(…), whose arguments are looked up when the groups
    are known. */
 Status bind_grouping(Binder *b, Level *level, const AstGrouping *ast, Expr **out);

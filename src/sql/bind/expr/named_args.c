@@ -13,6 +13,16 @@ bool bind_has_named_params(Str function)
     return func_param_names(function, OID_INVALID).count > 0;
 }
 
+/* params->count if there is none. */
+static uint32_t position_of(const ParamNames *params, Str name)
+{
+    uint32_t at = 0;
+
+    while (at < params->count && !str_equal(params->names[at], name))
+        at++;
+    return at;
+}
+
 /* False if the arguments do not fit the parameters. */
 static bool place_args(const ParamNames *params, const AstList *args, AstList *out)
 {
@@ -21,8 +31,7 @@ static bool place_args(const ParamNames *params, const AstList *args, AstList *o
         uint32_t at = i;
         if (ast_is(arg, AST_NAMED_ARG)) {
             const AstNamedArg *named = (const AstNamedArg *)arg;
-            for (at = 0; at < params->count && !str_equal(params->names[at], named->name);)
-                at++;
+            at = position_of(params, named->name);
             arg = named->arg;
         } else if (i > 0 && ast_is(args->items[i - 1], AST_NAMED_ARG)) {
             return false;
@@ -37,6 +46,27 @@ static bool place_args(const ParamNames *params, const AstList *args, AstList *o
             return false;
     }
     return true;
+}
+
+void bind_named_candidates(Binder *b, const AstFuncCall *ast, CallSite *site)
+{
+    ParamNames params = func_param_names(ast->name.name, OID_INVALID);
+    AstList placed = {.items = scope_new_array(b->scope, AstNode *, FUNC_ARGS_MAX)};
+    uint32_t count;
+    const FuncInfo *const *all = func_overloads(ast->name.name, &count);
+
+    if (!place_args(&params, &ast->args, &placed))
+        return;
+    for (uint32_t i = 0; i < count; i++) {
+        if (all[i]->args_count < placed.count ||
+            !bind_is_rival(b, all[i]->is_newer, all[i]->extension))
+            continue;
+        Oid *types = scope_new_array(b->scope, Oid, site->args_count);
+        for (uint32_t k = 0; k < site->args_count; k++)
+            types[k] =
+                all[i]->args[site->arg_names[k].len ? position_of(&params, site->arg_names[k]) : k];
+        array_push(b->scope, &site->built_in, (Candidate){.args = types});
+    }
 }
 
 Status bind_order_named_args(Binder *b, Level *level, const AstFuncCall *ast, AstList *out)

@@ -307,46 +307,47 @@ static bool is_cast_of_untyped(const CallSite *site, const RoutineMatch *match)
            type_by_name(site->name.name);
 }
 
+static Status bind_aggregate_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
+{
+    return ast->over ? bind_window_call(b, level, ast, true, out)
+                     : bind_aggregate(b, level, ast, out);
+}
+
 Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
     ClassObjects routines;
     RoutineMatch *match;
     CallSite site;
-    uint32_t aggregates, windows;
 
     *out = NULL;
     TRY(bind_find_visible(b, OBJECT_ROUTINE, &ast->name, &routines));
     if (routines.count == 0)
         return OK;
-    if (bind_is_user_aggregate(b, ast))
-        return (ast->over ? bind_window_call : bind_aggregate)(b, level, ast, out);
-    const AggInfo *const *built_in = agg_overloads(ast->name.name, &aggregates);
-    window_overloads(ast->name.name, &windows);
-    bool comes_first = bind_precedes_catalog(b, &routines.data[0]->object);
-    for (uint32_t i = 0; !ast->name.schema.ptr && !comes_first && i < aggregates; i++) {
-        if (ast->within_group || (built_in[i]->args_count == ast->args.count &&
-                                  !bind_yields_to_users(b, built_in[i]->is_newer)))
-            return OK;
-    }
-    if (windows && ast->over)
+    bool is_grouping = bind_names_built_in_grouping(&ast->name);
+    if (ast->within_group && is_grouping) /* no routine is an ordered-set aggregate */
         return OK;
+    if (bind_names_only_aggregates(&ast->name, routines) && bind_is_user_aggregate(b, ast))
+        return bind_aggregate_call(b, level, ast, out);
+    uint64_t before = b->nodes_bound;
     TRY(bind_call_site(b, level, ast, &site));
-    if (!site.arg_names && (!ast->name.schema.ptr || str_is(ast->name.schema, "pg_catalog")))
-        bind_built_in_candidates(b, &site);
+    bind_add_rivals(b, ast, &site);
     TRY(bind_choose_routine(b, &site, routines, &match));
-    if (match == NULL && aggregates && built_in[0]->is_newer)
-        return OK;
+    if (match ? match->routine->kind == ROUTINE_AGGREGATE && bind_is_user_aggregate(b, ast)
+              : is_grouping) {
+        /* An aggregate or window function binds its arguments itself, under other rules. */
+        TRY(bind_count_repeated(b, b->nodes_bound - before, site.location));
+        return match ? bind_aggregate_call(b, level, ast, out) : OK;
+    }
     if (is_cast_of_untyped(&site, match))
         return bind_built_in_call(b, level, ast, site.args, out);
+    if (match == NULL && site.arg_names && bind_has_named_params(ast->name.name))
+        return OK;
     /* A type's name with one argument may be a cast. */
     if (match == NULL &&
         (site.built_in.count || has_newer_function(&site) ||
          (routines.data[0]->object.oid < OID_USER_MIN && !site.arg_names && site.args_count == 1)))
         return bind_built_in_call(b, level, ast, site.args, out);
-    if (match == NULL &&
-        (site.arg_names ? bind_has_named_params(ast->name.name) : comes_first && aggregates))
-        return OK;
     TRY(check_kind(b, &site, match));
     TRY(bind_check_plain_call(b, ast));
     bind_trace_object(b, site.location, &match->routine->head.object);

@@ -51,6 +51,16 @@ Status bind_actual_type(Binder *b, const Polymorphs *polymorphs, Oid declared, D
 /* Records for stored text which object the name at `location` meant. */
 void bind_trace_object(Binder *b, int32_t location, const Object *object);
 
+/* rivals.c */
+/* Whether a built-in aggregate or window function has the name. */
+bool bind_names_built_in_grouping(const AstName *name);
+/* Whether aggregates are all that the name can mean, given its visible routines. */
+bool bind_names_only_aggregates(const AstName *name, ClassObjects routines);
+/* Whether a built-in function with these properties competes with users' routines. */
+bool bind_is_rival(Binder *b, bool is_newer, const char *extension);
+/* Fills in site->built_in. */
+void bind_add_rivals(Binder *b, const AstFuncCall *ast, CallSite *site);
+
 /* call.c */
 /* A constructor with these columns, for bind_row_shape. */
 Status bind_shape_of_columns(Binder *b, const RowShape *columns, const Expr **out);
@@ -61,6 +71,8 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
 Status bind_procedure_call(Binder *b, const AstCall *ast, BoundQuery *out);
 /* A routine or built-in function that an operator, cast or aggregate names by oid. */
 Status bind_support_call(Binder *b, Oid function, Expr **args, uint32_t count, Expr **out);
+/* named_args.c: for a call with named arguments; the types are in the order of the call. */
+void bind_named_candidates(Binder *b, const AstFuncCall *ast, CallSite *site);
 /* bind_func.c */
 void bind_built_in_candidates(Binder *b, CallSite *site);
 Status bind_built_in_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **args, Expr **out);
