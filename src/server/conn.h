@@ -73,6 +73,7 @@ struct Conn {
     bool has_spoken;                /* the client has sent a byte */
     bool is_direct_tls;             /* it began with the handshake */
     StrBuf sealed;                  /* encrypted, to be sent before anything else */
+    const char *login_method;       /* for system_user; NULL: it was trusted, or is relayed */
     Auth *auth;                     /* while start-up lasts, and */
     StrBuf startup;                 /* the StartupMessage */
     int handles_count;              /* not closed yet: the stream, the timer */

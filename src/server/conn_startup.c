@@ -224,8 +224,10 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
 
     TRY(conn_open_session(ctx, conn, startup->user, startup->database, origin_of(scope, conn),
                           false));
-    if (conn_is_authenticated(conn))
-        session_set_system_user(conn->session, conn_auth_method(conn), startup->user);
+    if (conn_is_authenticated(conn)) {
+        conn->login_method = conn_auth_method(conn);
+        session_set_system_user(conn->session, conn->login_method, startup->user);
+    }
     TRY(apply_parameters(ctx, scope, conn->session, startup));
     session_keep_parameters(conn->session);
     greet(conn);

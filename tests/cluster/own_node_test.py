@@ -77,6 +77,10 @@ def test_system_user_is_the_same_on_every_node(program):
                         same(client.rows(f"SELECT who, count(*) FROM {table} WHERE who = system_user GROUP BY 1"),
                              [["scram-sha-256:ann", str(4 * done)]])
                 same(trusted.rows(f"SELECT DISTINCT system_user IS NULL FROM {table}"), [["t"]])
+        successor = nodes[1].rows("SELECT dbaspot_cluster_node() FROM dbaspot.jobs LIMIT 1", password="root")[0][0]
+        with nodes[0].connect(user="ann", password="secret") as silent, nodes[2].connect(password="root") as admin:
+            admin.rows(f"SELECT dbaspot_cluster_transfer_leader({successor})")
+            same(silent.rows("SELECT system_user, dbaspot_cluster_node() FROM plain LIMIT 1"), [["scram-sha-256:ann", successor]])
 
 
 if __name__ == "__main__":

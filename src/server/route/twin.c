@@ -61,6 +61,8 @@ static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
     if (flags & ORIGIN_HAS_CLAIMS)
         origin.claims = bytes_take_str(reader);
     TRY(conn_open_session(ctx, conn, user, database, origin, true));
+    if (conn->login_method) /* the saved state lacks it if the session was never routed */
+        session_set_system_user(conn->session, conn->login_method, user);
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     server_add_cancellable(conn->loop->server, conn);
