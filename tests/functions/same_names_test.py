@@ -37,6 +37,14 @@ NAMED = ("make_date", ("year int, month int, day int", "year int, month int, day
          [f"SELECT {{}}({arguments})" for arguments in ("day => 3, month => 2, year => 2001", "2001, day => '3'::text, month => 2",
                                                         "a => 2001, b => 2, c => 3", "2001, 2, 3")])
 
+# An extension's functions and operators have the place of its schema in the search path.
+EXTENSIONS = "CREATE SCHEMA ext; " + "".join(
+    f"CREATE EXTENSION {name} SCHEMA ext; " for name in ("pg_trgm", "citext", "hstore", "pgcrypto", "unaccent", "fuzzystrmatch"))
+EXTENSION_PATHS = ("own, ext", "ext, own", "own, pg_catalog, ext", "ext, pg_catalog, own", "own")
+EXTENSION_CALLS = {("similarity", "text, text"): "s, s", ("levenshtein", "text, text"): "s, 'b'", ("unaccent", "text"): "s",
+                   ("akeys", "ext.hstore"): "ext.hstore(s, s)", ("digest", "text, text"): "s, 'md5'",
+                   ("strpos", "ext.citext, ext.citext"): "s::ext.citext, s::ext.citext", ("max", "ext.citext"): "s::ext.citext"}
+
 
 def function(name, parameters):
     """Not in SQL: PostgreSQL would inline it, and drop a set-returning argument that it does not use."""
@@ -48,15 +56,22 @@ def aggregate(name, parameters):
 
 
 def cases():
-    """The definitions, the name, and the queries."""
+    """The definitions, the name, the queries and the search paths."""
     for name, parameters in itertools.product(NAMES, PARAMETERS):
-        yield function(name, parameters), name, QUERIES
-        yield aggregate(name, parameters), name, QUERIES
+        yield function(name, parameters), name, QUERIES, PATHS
+        yield aggregate(name, parameters), name, QUERIES, PATHS
     for name in NAMES:
-        yield f"{function(name, 'int')}; {aggregate(name, 'text')}", name, QUERIES
-        yield f"{function(name, 'text')}; {aggregate(name, 'int')}", name, QUERIES
+        yield f"{function(name, 'int')}; {aggregate(name, 'text')}", name, QUERIES, PATHS
+        yield f"{function(name, 'text')}; {aggregate(name, 'int')}", name, QUERIES, PATHS
     for parameters in NAMED[1]:
-        yield function(NAMED[0], parameters), NAMED[0], NAMED[2]
+        yield function(NAMED[0], parameters), NAMED[0], NAMED[2], PATHS
+    operator = (f"{function('f', 'text, text')}; CREATE OPERATOR own.% (function = own.f, leftarg = text, rightarg = text)", "",
+                ["SELECT s % s FROM public.t", "SELECT s::varchar % s::varchar FROM public.t"], EXTENSION_PATHS)
+    yield operator
+    yield EXTENSIONS + operator[0], *operator[1:]
+    for (name, parameters), arguments in EXTENSION_CALLS.items():
+        yield function(name, parameters), name, [f"SELECT {{}}({arguments}) FROM public.t"], EXTENSION_PATHS
+    yield aggregate("max", "ext.citext"), "max", ["SELECT {}(s::ext.citext) FROM public.t"], EXTENSION_PATHS
 
 
 def outcome(client, query):
@@ -74,9 +89,9 @@ def main():
             theirs.rows(text)
 
         both(SETUP)
-        for definitions, name, queries in cases():
+        for definitions, name, queries, paths in cases():
             both(f"DROP SCHEMA own CASCADE; CREATE SCHEMA own; {definitions}")
-            for path, written in (*((path, name) for path in PATHS), (PATHS[0], f"own.{name}")):
+            for path, written in (*((path, name) for path in paths), (paths[0], f"own.{name}")):
                 both(f"SET search_path = {path}")
                 for query in (query.format(written) for query in queries):
                     got, wanted = outcome(ours, query), outcome(theirs, query)

@@ -489,7 +489,7 @@ void bind_built_in_candidates(Binder *b, CallSite *site)
     for (uint32_t i = 0; i < count; i++) {
         const Oid *types = declared_types(b, all[i], &call);
         if (types && bind_is_rival(b, all[i]->is_newer, all[i]->extension))
-            array_push(b->scope, &site->built_in, (Candidate){.args = types});
+            array_push(b->scope, &site->built_in, ((Rival){types, all[i]->extension}));
     }
 }
 

@@ -65,7 +65,7 @@ void bind_named_candidates(Binder *b, const AstFuncCall *ast, CallSite *site)
         for (uint32_t k = 0; k < site->args_count; k++)
             types[k] =
                 all[i]->args[site->arg_names[k].len ? position_of(&params, site->arg_names[k]) : k];
-        array_push(b->scope, &site->built_in, (Candidate){.args = types});
+        array_push(b->scope, &site->built_in, ((Rival){types, all[i]->extension}));
     }
 }
 

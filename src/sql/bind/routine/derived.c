@@ -54,19 +54,23 @@ Status bind_find_user_operator(Binder *b, const AstName *name, Expr *left, Expr 
         right_type = right->type.oid == OID_UNKNOWN ? left_type : right->type.oid;
     const OperatorInfo *const *built_in = operator_overloads(name->name, &count);
     const UserOperator *chosen = NULL;
-    bool has_built_in = false;
+    const OperatorInfo *exact = NULL;
     for (uint32_t i = 0; i < count && !name->schema.ptr; i++) {
-        has_built_in |= built_in[i]->left == left_type && built_in[i]->right == right_type;
-        if (!built_in[i]->left == !left)
-            array_push(b->scope, &site.built_in,
-                       (Candidate){.args = left ? &built_in[i]->left : &built_in[i]->right});
+        const OperatorInfo *op = built_in[i];
+        if (!op->left != !left || !bind_is_rival(b, false, op->func->extension))
+            continue;
+        if (op->left == left_type && op->right == right_type)
+            exact = op;
+        array_push(b->scope, &site.built_in,
+                   ((Rival){left ? &op->left : &op->right, op->func->extension}));
     }
     for (uint32_t i = 0; i < found.count && !chosen; i++) {
         const UserOperator *op = (const UserOperator *)found.data[i];
         chosen = op->left == left_type && op->right == right_type ? op : NULL;
         found.data[i] = signature_of(b, op);
     }
-    if (has_built_in && !(chosen && bind_precedes_catalog(b, &chosen->head.object)))
+    if (exact &&
+        !(chosen && bind_precedes_built_in(b, &chosen->head.object, exact->func->extension)))
         return OK;
     if (chosen == NULL)
         TRY(bind_choose_routine(b, &site, found, &match));
@@ -380,8 +384,8 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const A
     for (uint32_t i = 0; i < count && !ast->name.schema.ptr; i++) {
         has_newer |= built_in[i]->is_newer;
         if (built_in[i]->args_count == agg->args_count &&
-            !bind_yields_to_users(b, built_in[i]->is_newer))
-            array_push(b->scope, &site.built_in, (Candidate){.args = built_in[i]->args});
+            bind_is_rival(b, built_in[i]->is_newer, built_in[i]->extension))
+            array_push(b->scope, &site.built_in, bind_aggregate_rival(built_in[i]));
     }
     TRY(bind_choose_routine(b, &site, find_aggregates(b, ast), &match));
     if (match == NULL)

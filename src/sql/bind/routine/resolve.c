@@ -3,6 +3,7 @@
 // Chooses among user-defined routines and the built-in functions of the same name, by the rules of
 // chapter 10.3 of PostgreSQL's manual.
 #include "catalog/acl.h"
+#include "catalog/external/external.h"
 #include "catalog/routine/builtin.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/stored/trace.h"
@@ -291,28 +292,30 @@ Status bind_no_routine(Binder *b, const CallSite *site, bool ambiguous)
     return bind_at(b, site->location, st);
 }
 
-bool bind_precedes_catalog(const Binder *b, const Object *object)
+bool bind_precedes_built_in(const Binder *b, const Object *object, const char *extension)
 {
     const BindEnv *env = b->env;
+    const Object *installed = extension ? catalog_extension(env->catalog, extension) : NULL;
+    Oid home = installed ? installed->schema : OID_SCHEMA_PG_CATALOG;
 
     for (uint32_t i = b->views_depth; i < env->search_path_count; i++) {
-        if (env->search_path[i] == OID_SCHEMA_PG_CATALOG || env->search_path[i] == object->schema)
-            return env->search_path[i] != OID_SCHEMA_PG_CATALOG;
+        if (env->search_path[i] == home || env->search_path[i] == object->schema)
+            return env->search_path[i] != home;
     }
     return false;
 }
 
-/* Removes the built-in function that takes the same types as the routine. */
-static uint32_t shadow_built_in(Candidate *candidates, uint32_t count, const RoutineMatch *match)
+/* Whether a routine that takes the same types comes before it in the search path. */
+static bool is_hidden(const Binder *b, const CallSite *site, const Rival *rival,
+                      RoutineMatch *const *matches, uint32_t count)
 {
-    uint32_t kept = 0;
-
     for (uint32_t i = 0; i < count; i++) {
-        if (candidates[i].ref ||
-            memcmp(candidates[i].args, match->types, candidates[i].args_count * sizeof(Oid)) != 0)
-            candidates[kept++] = candidates[i];
+        if (matches[i] &&
+            memcmp(rival->args, matches[i]->types, site->args_count * sizeof(Oid)) == 0 &&
+            bind_precedes_built_in(b, &matches[i]->routine->head.object, rival->extension))
+            return true;
     }
-    return kept;
+    return false;
 }
 
 /* Of two routines that take the same types, the one earlier in the path wins, then the one that is
@@ -353,17 +356,21 @@ Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routine
     Candidate *candidates =
         scope_new_array(b->scope, Candidate, routines.count + site->built_in.count + 1);
     Oid *inputs = scope_new_array(b->scope, Oid, site->args_count + 1);
+    RoutineMatch **matches = scope_new_array(b->scope, RoutineMatch *, routines.count + 1);
     uint32_t count = 0;
 
     *out = NULL;
     for (uint32_t i = 0; i < site->args_count; i++)
         inputs[i] = site->args[i]->type.oid;
-    for (; count < site->built_in.count; count++)
-        candidates[count] = (Candidate){site->built_in.data[count].args, site->args_count, NULL};
+    for (uint32_t i = 0; i < routines.count; i++)
+        matches[i] = bind_match_routine(b, site, (const Routine *)routines.data[i]);
+    for (uint32_t i = 0; i < site->built_in.count; i++) {
+        const Rival *rival = &site->built_in.data[i];
+        if (!is_hidden(b, site, rival, matches, routines.count))
+            candidates[count++] = (Candidate){rival->args, site->args_count, NULL};
+    }
     for (uint32_t i = 0; i < routines.count; i++) {
-        RoutineMatch *match = bind_match_routine(b, site, (const Routine *)routines.data[i]);
-        if (match && bind_precedes_catalog(b, &routines.data[i]->object))
-            count = shadow_built_in(candidates, count, match);
+        RoutineMatch *match = matches[i];
         if (match == NULL || is_shadowed(candidates, count, match))
             continue;
         /* Polymorphism and user-defined casts have been checked; they count as inexact matches. */

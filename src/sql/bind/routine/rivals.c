@@ -40,6 +40,14 @@ bool bind_names_only_aggregates(const AstName *name, ClassObjects routines)
     return functions + windows == 0 || !sees_built_ins(name);
 }
 
+/* The aggregates of an extension's type, such as max(citext), are found off the search path too. */
+Rival bind_aggregate_rival(const AggInfo *info)
+{
+    const TypeInfo *type = info->args_count ? type_info(info->args[0]) : NULL;
+
+    return (Rival){info->args, info->extension || !type ? info->extension : type->extension};
+}
+
 static void add_grouping(Binder *b, CallSite *site)
 {
     uint32_t aggregates_count, windows_count;
@@ -51,11 +59,11 @@ static void add_grouping(Binder *b, CallSite *site)
 
         if (info->args_count == site->args_count &&
             bind_is_rival(b, info->is_newer, info->extension))
-            array_push(b->scope, &site->built_in, (Candidate){.args = info->args});
+            array_push(b->scope, &site->built_in, bind_aggregate_rival(info));
     }
     for (uint32_t i = 0; i < windows_count; i++) {
         if (windows[i]->args_count == site->args_count)
-            array_push(b->scope, &site->built_in, (Candidate){.args = windows[i]->args});
+            array_push(b->scope, &site->built_in, (Rival){.args = windows[i]->args});
     }
 }
 

@@ -10,6 +10,12 @@
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine.h"
 
+/* A built-in overload that competes with users' routines. */
+typedef struct Rival {
+    const Oid *args;
+    const char *extension; /* NULL: it is in pg_catalog */
+} Rival;
+
 typedef struct CallSite {
     AstName name;
     Expr **args;
@@ -17,7 +23,7 @@ typedef struct CallSite {
     uint32_t args_count;
     bool variadic, is_procedure;
     int32_t location;
-    ARRAY(Candidate) built_in; /* the competing overloads */
+    ARRAY(Rival) built_in;
 } CallSite;
 
 /* What the polymorphic types stand for; 0: not determined. */
@@ -42,8 +48,9 @@ Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassO
 RoutineMatch *bind_match_routine(Binder *b, const CallSite *site, const Routine *routine);
 Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routines,
                            RoutineMatch **out);
-/* True if the search path puts the object's schema before pg_catalog. */
-bool bind_precedes_catalog(const Binder *b, const Object *object);
+/* True if the search path puts the object's schema before the extension's, or with NULL before
+   pg_catalog. */
+bool bind_precedes_built_in(const Binder *b, const Object *object, const char *extension);
 Status bind_no_routine(Binder *b, const CallSite *site, bool ambiguous);
 const char *bind_site_signature(Binder *b, const CallSite *site);
 bool bind_unify(Polymorphs *polymorphs, Oid declared, Oid given);
@@ -58,6 +65,7 @@ bool bind_names_built_in_grouping(const AstName *name);
 bool bind_names_only_aggregates(const AstName *name, ClassObjects routines);
 /* Whether a built-in function with these properties competes with users' routines. */
 bool bind_is_rival(Binder *b, bool is_newer, const char *extension);
+Rival bind_aggregate_rival(const AggInfo *info);
 /* Fills in site->built_in. */
 void bind_add_rivals(Binder *b, const AstFuncCall *ast, CallSite *site);
 
