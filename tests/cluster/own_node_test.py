@@ -4,7 +4,7 @@
 
     tests/cluster/own_node_test.py PROGRAM [TEST...]"""
 
-from nodes import STEADY, Cluster, expect, wire
+from nodes import EVENTUAL, STEADY, Cluster, expect, wait_for, wire
 
 WHERE = "SELECT dbaspot_cluster_node() FROM dbaspot.jobs LIMIT 1"
 LONG = f"{WHERE} /*{' ' * 8000}*/"
@@ -56,6 +56,8 @@ def test_a_follower_answers_for_itself(program):
             for number in range(50):
                 writer.rows(f"CREATE OR REPLACE VIEW changing AS SELECT {number} AS n FROM here")
                 same(reader.value("TABLE changing"), str(number))
+                reader.rows(f"CREATE VIEW new_{number} AS TABLE here")
+                same(outcome(reader.run(f"TABLE new_{number}")), (reader.value(WHERE), []))
 
 
 def test_system_user_is_the_same_on_every_node(program):
@@ -80,6 +82,7 @@ def test_system_user_is_the_same_on_every_node(program):
         successor = nodes[1].rows("SELECT dbaspot_cluster_node() FROM dbaspot.jobs LIMIT 1", password="root")[0][0]
         with nodes[0].connect(user="ann", password="secret") as silent, nodes[2].connect(password="root") as admin:
             admin.rows(f"SELECT dbaspot_cluster_transfer_leader({successor})")
+            wait_for(lambda: nodes[1].rows("SELECT pg_is_in_recovery()", password="root", options=EVENTUAL) == [["f"]], "the transfer")
             same(silent.rows("SELECT system_user, dbaspot_cluster_node() FROM plain LIMIT 1"), [["scram-sha-256:ann", successor]])
 
 

@@ -305,12 +305,12 @@ static bool must_leave(const Session *session)
 }
 
 /* Any other query may need the leader, at once or later in its transaction. */
-static bool is_about_this_node(Session *session, const Routed *routed, Need need)
+static bool is_about_this_node(Session *session, const Routed *routed, Need need, bool if_unbound)
 {
     return routed->ast->kind == AST_SELECT && need == NEED_READ && routed->is_direct &&
            session->block == BLOCK_NONE &&
            !begins_with_table(session, (const AstSelect *)routed->ast) &&
-           test_plan(session, routed, plan_needs_client_node, false);
+           test_plan(session, routed, plan_needs_client_node, if_unbound);
 }
 
 static Route route_on_replica(Session *session, const Routed *routed, Need need)
@@ -342,7 +342,9 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
     bool may_be_stale = !node->confirmed && (is_behind || !is_eventual);
-    if (is_about_this_node(session, routed, need))
+    /* A view that the session has just created may not have arrived yet. */
+    if (is_about_this_node(session, routed, need,
+                           is_behind && node->has_leader && !node->confirmed))
         return may_be_stale && test_plan(session, routed, plan_uses_definitions, true)
                    ? ROUTE_CONFIRM
                    : ROUTE_HERE;
