@@ -19,7 +19,8 @@ static void add_size(StorageTiers *to, const StorageTiers *size)
     to->files.bytes += size->files.bytes;
 }
 
-static void take_sizes(Coordinator *self, SetId set, ByteReader *reply)
+/* Several threads measure at once, and the answer to an earlier question may come last. */
+static void take_sizes(Coordinator *self, SetId set, int64_t asked_ns, ByteReader *reply)
 {
     Scope *scope = scope_open(NULL, "shard sizes");
     U64Map *sizes = u64map_new(scope);
@@ -38,10 +39,14 @@ static void take_sizes(Coordinator *self, SetId set, ByteReader *reply)
         add_size(u64map_get(sizes, relation), size);
     }
     mutex_lock(&self->mutex);
-    scope_close(self->sizes[set].scope);
-    self->sizes[set].scope = scope;
-    self->sizes[set].encoded = encoded;
-    self->sizes[set].by_relation = sizes;
+    bool is_newest = asked_ns >= self->sizes[set].asked_ns;
+    scope_close(is_newest ? self->sizes[set].scope : scope);
+    if (is_newest) {
+        self->sizes[set].scope = scope;
+        self->sizes[set].asked_ns = asked_ns;
+        self->sizes[set].encoded = encoded;
+        self->sizes[set].by_relation = sizes;
+    }
     mutex_unlock(&self->mutex);
 }
 
@@ -50,6 +55,7 @@ void status_measure(Coordinator *self)
     Scope *scope = scope_open(NULL, "measuring");
     const SetTable *table = coordinator_table(self, scope);
     SetCall *calls[SETS_MAX] = {0};
+    int64_t asked_ns = clock_mono_ns();
     Ctx ctx;
 
     ctx_init(&ctx);
@@ -63,9 +69,9 @@ void status_measure(Coordinator *self)
     }
     for (SetId id = 1; id <= table->last; id++) {
         if (!calls[id])
-            take_sizes(self, id, &(ByteReader){0});
+            take_sizes(self, id, asked_ns, &(ByteReader){0});
         else if (call_receive(&ctx, &calls[id]->call) == CALL_OK)
-            take_sizes(self, id, &calls[id]->call.reply);
+            take_sizes(self, id, asked_ns, &calls[id]->call.reply);
         else
             atomic_compare_exchange_strong(&self->leaders[id], &calls[id]->call.node, 0);
     }
@@ -86,7 +92,7 @@ void status_decode_sizes(Coordinator *self, Str encoded)
     ByteReader reader = {.rest = encoded};
 
     for (SetId id = 1; id < SETS_MAX && reader.rest.len && !reader.bad; id++)
-        take_sizes(self, id, &(ByteReader){.rest = bytes_take_str(&reader)});
+        take_sizes(self, id, clock_mono_ns(), &(ByteReader){.rest = bytes_take_str(&reader)});
 }
 
 void status_size(void *coordinator, RelationId relation, StorageTiers *out)

@@ -91,6 +91,7 @@ struct Coordinator {
     MoveProgress move;
     struct {
         Scope *scope;
+        int64_t asked_ns;
         Str encoded;         /* the reply to CALL_MEASURE */
         U64Map *by_relation; /* StorageTiers of pieces and of sharded relations */
     } sizes[SETS_MAX];
