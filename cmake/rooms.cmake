@@ -43,7 +43,7 @@ endmacro()
 
 # src/base/scope_test.c becomes the executable tests/base_scope_test and the ctest entry "base/scope".
 function(dbaspot_add_unit_test source)
-  string(REGEX REPLACE "^src/(.*)_test\\.c$" "\\1" name "${source}")
+  string(REGEX REPLACE "^src/(features/)?(.*)_test\\.c$" "\\2" name "${source}")
   dbaspot_add_cmocka_test(${name} ${source})
 endfunction()
 

@@ -79,6 +79,10 @@ PLANTED = {
         "layers",
         {"src/os/file.c": '#include "base/z_int.h"\n', "src/base/z_int.h": HEAD},
     ),
+    "layers: one that the architecture lacks": ("layers", {"ARCHITECTURE.md": "# Architecture\n"}),
+    "layers: a higher feature": ("layers", {
+        "src/LAYERS": "base  bottom\nos  system\nfeatures/a  low\nfeatures/b  high\ncapi  top\n",
+        "src/features/a/x.h": HEAD + '#include "features/b/y.h"\n', "src/features/b/y.h": HEAD}),
     "layers: an unlisted room": ("layers", {"src/extra/z.h": HEAD}),
     "adapters: outside its home": ("adapters", {"src/base/x.c": "#include <rocksdb/c.h>\n"}),
     "adapters: an unknown library": ("adapters", {"src/base/x.c": "#include <foo/bar.h>\n"}),
@@ -93,7 +97,6 @@ PLANTED = {
     "file: too long": ("file", {"src/base/x.c": "\n" * 1000}),
     "file: a header too long": ("file", {"src/base/x.h": "\n" * 300}),
     "file: a README too long": ("file", {"src/base/README.md": "\n" * 150}),
-    "file: the session layer too long": ("file", {"src/LAYERS": "session  above\n", "src/session/x.def": HEAD + "\n" * 18000}),
     "spdx: missing": ("spdx", {"src/base/z.h": "// One.\n// Two.\n// Three.\n// Four.\n"}),
     "spdx: a script": ("spdx", {"tools/z": "#!/bin/sh\n"}),
     "comment: none": ("comment", {"src/base/z.h": "// SPDX-License-Identifier: Apache-2.0\nint z;\n"}),

@@ -3,7 +3,7 @@
 // A checkpoint of a local storage as a backup source. It keeps the last chunk that it read, since a
 // chunk is usually fetched right after it is hashed. See source.h.
 #include "backup/source.h"
-#include "retention/retention.h"
+#include "features/retention/retention.h"
 
 typedef struct LocalSource {
     BackupSource source; /* first */

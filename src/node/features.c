@@ -2,18 +2,18 @@
 //
 // The features that every node has. Their jobs stop in the reverse of this order, so the audit job
 // takes the entries that the others have left.
-#include "admin/admin.h"
-#include "dynamic/dynamic.h"
-#include "edge/edge.h"
-#include "graph/graph.h"
-#include "iceberg/iceberg.h"
-#include "large/large.h"
+#include "features/admin/admin.h"
+#include "features/dynamic/dynamic.h"
+#include "features/edge/edge.h"
+#include "features/graph/graph.h"
+#include "features/iceberg/iceberg.h"
+#include "features/large/large.h"
+#include "features/plpgsql/plpgsql.h"
+#include "features/retention/retention.h"
+#include "features/serverless/serverless.h"
+#include "features/sqlfunc/sqlfunc.h"
+#include "features/stream/stream.h"
 #include "node/node_int.h"
-#include "plpgsql/plpgsql.h"
-#include "retention/retention.h"
-#include "serverless/serverless.h"
-#include "sqlfunc/sqlfunc.h"
-#include "stream/stream.h"
 
 static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
 {

@@ -3,6 +3,7 @@
 // The first packets of a connection: SSLRequest, GSSENCRequest (refused), CancelRequest, and
 // StartupMessage, which opens the session once the client has proved who it is. PostgreSQL 15,
 // chapter 55.2.1 and 55.2.7. Loop's thread.
+#include "features/stream/stream.h"
 #include "monitor/replication.h"
 #include "os/clock.h"
 #include "server/conn.h"
@@ -14,7 +15,6 @@
 #include "server/startup_options.h"
 #include "session/audit/node_audit.h"
 #include "session/feature/feature.h"
-#include "stream/stream.h"
 
 #include <stdio.h>
 

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SERVER_PORTS_H
 #define DBASPOT_SERVER_PORTS_H
 
-#include "admin/encryption.h"
+#include "features/admin/encryption.h"
 
 /* `arg` is the Server; `out` has room for PORTS_MAX. */
 uint32_t server_describe_ports(void *arg, Scope *scope, PortSecurity *out);

@@ -4,8 +4,8 @@
 // See shard.h and shard_int.h.
 #include <stdarg.h>
 
+#include "features/retention/retention.h"
 #include "os/sysinfo.h"
-#include "retention/retention.h"
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 #include "shard/health/events.h"

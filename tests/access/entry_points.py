@@ -99,7 +99,7 @@ def socket_messages(server, login, texts, notify):
 def replication_commands(protocol):
     """PostgreSQL's commands name zebra's slot. Those of backups and standbys fetch the first chunks."""
     if protocol == "database":
-        parser = source("stream/command.c").split("Status stream_parse_command")[1]
+        parser = source("features/stream/command.c").split("Status stream_parse_command")[1]
         tails = ("", " zebra", " acme_slot TEMPORARY LOGICAL pgoutput", " SLOT zebra LOGICAL 0/0 (proto_version '1', publication_names 'zebra')")
         return [word + tail for word in found(r'accept\(&s, "(\w+_\w+)"\)', parser, 7) for tail in tails]
     words = dict(found(r'^#define (COMMAND_\w+) +"(\w+)"', source("server/replication/protocol.h"), 10))

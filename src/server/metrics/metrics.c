@@ -2,14 +2,14 @@
 //
 // Counting, sampling and Prometheus's exposition format. While a cluster node reopens its database,
 // the values that come from the database are zero. See metrics.h.
-#include "edge/edge.h"
+#include "features/edge/edge.h"
+#include "features/stream/stream.h"
 #include "monitor/replication.h"
 #include "os/clock.h"
 #include "os/resources.h"
 #include "os/sysinfo.h"
 #include "server/route/route_int.h"
 #include "session/node_state.h"
-#include "stream/stream.h"
 
 #define HISTOGRAM "dbaspot_query_duration_seconds"
 

@@ -6,7 +6,7 @@
 
 #include "catalog/property/stale.h"
 #include "catalog/table_shards.h"
-#include "retention/retention.h"
+#include "features/retention/retention.h"
 #include "shard/balance/contents.h"
 #include "shard/coord/shard_map.h"
 #include "shard/shard_int.h"

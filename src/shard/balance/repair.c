@@ -6,8 +6,8 @@
 // put right.
 #include "bucket/member/parts.h"
 #include "catalog/property/stale.h"
+#include "features/retention/retention.h"
 #include "node/piece.h"
-#include "retention/retention.h"
 #include "shard/backup/refill.h"
 #include "shard/balance/contents.h"
 #include "shard/balance/life_cycle.h"

@@ -7,8 +7,8 @@
 #include "shard/set/handover.h"
 
 #include "bucket/member/loans.h"
+#include "features/retention/retention.h"
 #include "node/piece.h"
-#include "retention/retention.h"
 #include "shard/coord/coordinator.h"
 #include "shard/set/participant.h"
 #include "storage/table/table_part.h"

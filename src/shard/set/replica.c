@@ -5,7 +5,7 @@
 #include "shard/set/replica.h"
 
 #include "bucket/member/member.h"
-#include "retention/retention.h"
+#include "features/retention/retention.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replicas.h"
 #include "storage/export/retention.h"

@@ -2,9 +2,9 @@
 //
 // Calls about a set's pieces as a whole: their sizes, VACUUM, and what they leave behind.
 // The calls are listed in rpc/calls.def.
+#include "features/retention/retention.h"
 #include "monitor/replication.h"
 #include "node/piece.h"
-#include "retention/retention.h"
 #include "shard/set/participant.h"
 #include "storage/relation_bytes.h"
 

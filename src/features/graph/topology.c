@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Loads what a traversal needs, with queries that run as the caller at the statement's snapshot.
+// The whole topology is shared with other statements if it is the same for every role that may read
+// the tables. Where none is at hand, a stored graph is first explored through its indexes, until
+// that has cost a fraction of loading it whole.
+#include "features/graph/graph_int.h"
+
+#include "catalog/property/property.h"
+#include "catalog/security/policy.h"
+#include "exec/graph/cache.h"
+#include "session/audit/audit.h"
+#include "storage/write/load.h"
+
+/* Exploring is counted in edges read. It may take this share of the table, but less if the whole
+ * topology would serve later statements too. */
+#define EXPLORED_SHARE       32
+#define EXPLORED_SHARED_MAX  4096
+#define EXPLORED_QUERY_EDGES 4
+
+/* What a query's result depends on. */
+typedef struct Sources {
+    const Snapshot *snapshot;
+    Storage *storage;
+    bool is_private; /* to this statement */
+    Timestamp changed_ts;
+    StrBuf name;
+} Sources;
+
+static void check_expr(void *arg, Expr **expr)
+{
+    ((Sources *)arg)->is_private |= !expr_is_immutable(*expr) || expr_has_subquery(*expr);
+}
+
+static void check_plan(Sources *sources, Plan *plan)
+{
+    if (plan == NULL)
+        return;
+    plan_each_expr(plan, check_expr, sources);
+    check_plan(sources, plan->children[0]);
+    check_plan(sources, plan->children[1]);
+    if (plan->kind != PLAN_SCAN) {
+        sources->is_private |= plan->children[0] == NULL && plan->kind != PLAN_VALUES;
+        return;
+    }
+    const WriteSet *own = sources->snapshot->own;
+    RelationId relation = plan->scan.table->relation_id;
+
+    sources->is_private |=
+        relation_is_sharded(relation) || plan->scan.table->definition ||
+        (own && (writeset_has_relation(own, relation) || writeset_has_load(own, relation)));
+    sources->changed_ts =
+        MAX(sources->changed_ts, storage_relation_changed(sources->storage, relation));
+    strbuf_append(&sources->name, &relation, sizeof relation);
+}
+
+/* Also checks the caller's privileges and audits the read, which a cached result must not bypass.
+ */
+static Status check_query(Session *session, Scope *scope, const AstNode *query, Sources *sources)
+{
+    Status st = OK;
+    PlannedStatement statement;
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    TRY(sql_bind(session_ctx(session), scope, &env, query, &statement));
+    for (uint32_t i = 0; i < statement.plan->columns_count; i++) {
+        if (statement.plan->columns[i].type.oid != OID_INT8)
+            FAIL(session_ctx(session), E_DATATYPE_MISMATCH,
+                 "the ids of a graph must be of type bigint");
+    }
+    session_audit_plan(session, &statement);
+    check_plan(sources, statement.plan);
+    for (uint32_t i = 0; i < statement.tables_count; i++) {
+        const Object *object = catalog_by_oid(session_catalog(session), statement.tables[i]);
+        sources->is_private |= object->version == UINT64_MAX ||
+                               catalog_is_temp(session_catalog(session), object) ||
+                               property_is_true(object, PROPERTY_ROW_SECURITY);
+        strbuf_append(&sources->name, &object->oid, sizeof object->oid);
+        strbuf_append(&sources->name, &object->version, sizeof object->version);
+    }
+done:
+    return st;
+}
+
+/* False if one of the row's ids is NULL. */
+static bool read_ids(const Batch *batch, uint32_t row, int64_t *ids)
+{
+    for (uint32_t k = 0; k < batch->columns_count; k++) {
+        if (vector_is_null(&batch->columns[k], row))
+            return false;
+        ids[k] = vector_at(&batch->columns[k], int64_t, row);
+    }
+    return true;
+}
+
+static Status load_batch(void *adjacency, Ctx *ctx, const Batch *batch)
+{
+    Status st = OK;
+    int64_t ids[3] = {0};
+
+    for (uint32_t i = 0; i < batch->rows_count && st == OK; i++) {
+        if (read_ids(batch, i, ids))
+            st = batch->columns_count == 1
+                     ? adjacency_add_vertex(ctx, adjacency, ids[0])
+                     : adjacency_add_edge(ctx, adjacency, ids[0], ids[1], ids[2]);
+    }
+    return st;
+}
+
+struct Topology {
+    Session *session;
+    Scope *scope;
+    const Graph *graph;
+    Names types;
+    Str properties;
+    AstNode *queries[2]; /* of all vertices, of all edges */
+    bool is_private;
+    AdjacencyKey key;
+    Adjacency *whole;
+    int64_t budget; /* left for exploring */
+    NestedQuery *lookup, *steps[2];
+};
+
+static int64_t exploring_budget(const Topology *t)
+{
+    const Object *edges = t->graph->is_stored ? array_last(&t->graph->tables).relation : NULL;
+    uint64_t rows, bytes;
+
+    if (edges == NULL || edges->kind != OBJECT_TABLE)
+        return 0;
+    storage_relation_size(session_node(t->session)->storage, ((const Table *)edges)->relation_id,
+                          &rows, &bytes);
+    return (int64_t)MIN(rows / EXPLORED_SHARE, t->is_private ? UINT32_MAX : EXPLORED_SHARED_MAX);
+}
+
+Status topology_open(Session *session, Scope *scope, const Graph *graph, Str types, Str properties,
+                     Topology **out)
+{
+    Status st = OK;
+    const NestedFrame *frame = nested_frame(session);
+    Topology *t = *out = scope_new(scope, Topology);
+    Sources sources = {.snapshot = &frame->inherited, .storage = session_node(session)->storage};
+
+    *t = (Topology){session, scope, graph, .properties = properties};
+    /* A serializable transaction must record its reads. */
+    sources.is_private =
+        !frame->inherits || frame->inherited.observer || txn_past(session_txn(session));
+    strbuf_append_str(&sources.name, types);
+    strbuf_append_str(&sources.name, properties);
+    for (Str items = ag_items(types), type; ag_next(&items, &type);) {
+        if (ag_kind(type) != AG_STRING)
+            FAIL(session_ctx(session), E_INVALID_PARAMETER_VALUE,
+                 "the types of a traversal must be strings");
+        array_push(scope, &t->types, ag_string(type));
+    }
+    t->queries[0] = cypher_vertex_ids(scope, graph);
+    t->queries[1] = cypher_edge_ids(scope, graph, t->types, properties);
+    for (uint32_t i = 0; i < 2; i++)
+        TRY(check_query(session, scope, t->queries[i], &sources));
+    t->is_private = sources.is_private;
+    t->key = (AdjacencyKey){str_copy(scope, strbuf_str(&sources.name)), sources.changed_ts,
+                            frame->inherited.read_ts};
+    if (!t->is_private)
+        t->whole = adjacency_cache_get(node_feature(session_node(session), &graph_feature), scope,
+                                       &t->key);
+    t->budget = t->whole ? 0 : exploring_budget(t);
+done:
+    strbuf_free(&sources.name);
+    return st;
+}
+
+static Status load_whole(Topology *t)
+{
+    Status st = OK;
+    Session *session = t->session;
+    MemoryPool *pool = storage_pool(session_node(session)->storage);
+    Scope *scope = scope_open(t->scope, "load");
+    Adjacency *whole = adjacency_new(t->scope, pool, graph_memory(session));
+
+    for (uint32_t i = 0; i < 2; i++) {
+        NestedResult result = {.scope = scope, .sink = &(ExecSink){load_batch, whole}};
+        TRY(graph_run(session, graph_query(scope, t->queries[i]), NULL, 0, &result));
+    }
+    TRY(adjacency_finish(session_ctx(session), whole));
+    if (!t->is_private)
+        adjacency_cache_put(node_feature(session_node(session), &graph_feature), &t->key, whole,
+                            memory_pool_share(pool));
+    t->whole = whole;
+done:
+    scope_close(scope);
+    return st;
+}
+
+typedef struct Exploration {
+    Topology *topology;
+    Adjacency *part;
+    KeySet edges; /* an edge is read twice if both directions are followed */
+} Exploration;
+
+static Status explore_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    Status st = OK;
+    Exploration *e = arg;
+
+    e->topology->budget -= batch->rows_count;
+    for (uint32_t i = 0; i < batch->rows_count; i++) {
+        int64_t ids[3] = {0};
+        if (!read_ids(batch, i, ids) || key_set_find(&e->edges, ids[0]) != NO_VERTEX)
+            continue;
+        TRY(key_set_add(ctx, e->part->scope, &e->edges, ids[0]));
+        TRY(adjacency_add_vertex(ctx, e->part, ids[1]));
+        TRY(adjacency_add_vertex(ctx, e->part, ids[2]));
+        TRY(adjacency_add_edge(ctx, e->part, ids[0], ids[1], ids[2]));
+    }
+    return e->topology->budget > 0 ? OK : STATUS_ENOUGH;
+done:
+    return st;
+}
+
+/* Breadth first, with the part's vertices as the queue. It is complete if some budget is left. */
+static Status explore(Topology *t, const Region *region, Adjacency *part)
+{
+    Status st = OK;
+    Session *session = t->session;
+    Exploration e = {t, part, .edges = {.count = 0}};
+    NestedResult result = {.scope = scope_open(t->scope, "explore")};
+
+    if (t->lookup == NULL) {
+        t->lookup = graph_query(t->scope, cypher_lookup(t->scope, t->graph, false));
+        for (uint32_t side = 0; side < 2; side++)
+            t->steps[side] =
+                graph_query(t->scope, cypher_edges_at(t->scope, t->graph, t->types, t->properties,
+                                                      side == INCOMING));
+    }
+    TRY(graph_run(session, t->lookup, (Datum[]){graph_id(region->start)}, 1, &result));
+    if (result.count)
+        TRY(adjacency_add_vertex(session_ctx(session), part, region->start));
+    result.sink = &(ExecSink){explore_batch, &e};
+    for (uint32_t at = 0, level_end = 1, depth = 0;
+         at < part->vertices.count && depth < region->hops && t->budget > 0;) {
+        for (uint32_t side = 0; side < 2; side++) {
+            t->budget -= EXPLORED_QUERY_EDGES;
+            if (region->follows[side])
+                TRY(graph_run(session, t->steps[side],
+                              (Datum[]){graph_id(key_set_at(&part->vertices, at))}, 1, &result));
+        }
+        scope_reset(result.scope);
+        if (++at == level_end) {
+            level_end = part->vertices.count;
+            depth++;
+        }
+    }
+    TRY(adjacency_finish(session_ctx(session), part));
+done:
+    scope_close(result.scope);
+    return st;
+}
+
+Status topology_load(Topology *t, Scope *scope, const Region *region, Adjacency **out)
+{
+    Status st = OK;
+
+    if (t->budget > 0) {
+        *out = adjacency_new(scope, storage_pool(session_node(t->session)->storage),
+                             graph_memory(t->session));
+        TRY(explore(t, region, *out));
+        if (t->budget > 0)
+            return OK;
+    }
+    if (t->whole == NULL)
+        TRY(load_whole(t));
+    *out = adjacency_ref(t->whole, scope);
+done:
+    return st;
+}

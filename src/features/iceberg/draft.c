@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Data files are written losslessly, like column files, so that a field has one form in all of a
+// table's files. See draft.h.
+#include "features/iceberg/draft.h"
+
+#include "features/iceberg/format/bounds.h"
+#include "features/iceberg/format/manifest.h"
+#include "os/random.h"
+#include "storage/parquet/portable.h"
+
+#define UPLOAD_BYTES ((size_t)4 << 20)
+
+typedef struct Draft {
+    const DraftTarget *target;
+    Scope *scope;
+    File *file;
+    ParquetWriter *writer;
+} Draft;
+
+static void close_file(void *file)
+{
+    file_close(file);
+}
+
+/* Close out->scope after an error too. The file has no name, so a crash leaves nothing. */
+static Status open_draft(Ctx *ctx, const DraftTarget *target, ParquetWriterOptions options,
+                         Draft *out)
+{
+    Status st = OK;
+    unsigned long long unique;
+
+    *out = (Draft){.target = target, .scope = scope_open(NULL, "Iceberg file")};
+    scope_set_pool(out->scope, target->pool);
+    TRY(random_entropy(ctx, &unique, sizeof unique));
+    const char *path = scope_printf(out->scope, "%s/iceberg-%llx", target->temp_dir, unique);
+    TRY(files_make_dir(ctx, files_os(), target->temp_dir));
+    TRY(file_open(ctx, files_os(), path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &out->file));
+    scope_defer(out->scope, close_file, out->file);
+    TRY(files_unlink(ctx, files_os(), path));
+    options.compression = COMPRESSION_ZSTD;
+    options.lossless = true;
+    TRY(parquet_writer_open(ctx, out->scope, out->file, &options, &out->writer));
+done:
+    return st;
+}
+
+static Status upload(Ctx *ctx, Draft *self, PublishedFile *out)
+{
+    Status st = OK;
+    Store *store = self->target->store;
+    const char *key = place_file_key(self->scope, self->target->place, &out->name);
+    void *buffer;
+
+    TRY(parquet_writer_finish(ctx, self->writer, &out->bytes));
+    TRY(scope_alloc_data(ctx, self->scope, MIN(out->bytes, UPLOAD_BYTES), &buffer));
+    for (uint64_t at = 0; at < out->bytes; at += UPLOAD_BYTES) {
+        size_t bytes = MIN(out->bytes - at, UPLOAD_BYTES);
+        TRY(ctx_check_cancel(ctx));
+        TRY(file_read(ctx, self->file, buffer, bytes, at));
+        TRY(store->ops->put(ctx, store, key, str_make(buffer, bytes), at + bytes == out->bytes));
+    }
+done:
+    if (st != OK)
+        store->ops->discard(store);
+    return st;
+}
+
+Status draft_put(Ctx *ctx, Store *store, const char *key, Str bytes)
+{
+    Status st = store->ops->put(ctx, store, key, bytes, true);
+
+    if (st != OK)
+        store->ops->discard(store);
+    return st;
+}
+
+// --- data files ---------------------------------------------------------------------------------
+
+Str draft_bounds(const DraftTarget *target, const ParquetFile *file)
+{
+    StrBuf bounds = {0};
+
+    for (uint32_t i = 0; i < target->schema->fields.count; i++)
+        bounds_put_from_file(&bounds, file, target->schema->fields.data[i].id);
+    Str copy = bounds.len ? str_copy(target->scope, strbuf_str(&bounds)) : STR("");
+    strbuf_free(&bounds);
+    return copy;
+}
+
+static Status open_data(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, Draft *out)
+{
+    Scope *scope = scope_open(NULL, "Iceberg columns");
+    uint32_t count = target->schema->fields.count;
+    ParquetColumn *columns = scope_new_array(scope, ParquetColumn, count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        const PublishedField *field = &target->schema->fields.data[i];
+        columns[i] = (ParquetColumn){.name = field->name,
+                                     .type = source_column(leaf, i)->type,
+                                     .field_id = (int32_t)field->id};
+    }
+    Status st = open_draft(ctx, target,
+                           (ParquetWriterOptions){.columns = columns, .columns_count = count}, out);
+    scope_close(scope);
+    return st;
+}
+
+static Status finish_data(Ctx *ctx, Draft *self, PublishedFile *out)
+{
+    Status st = OK;
+    ParquetFile *written;
+
+    TRY(upload(ctx, self, out));
+    TRY(parquet_open(ctx, self->scope, self->file, PARQUET_TRUST_TEXTS, &written));
+    out->rows = parquet_info(written)->rows_count;
+    out->bounds = draft_bounds(self->target, written);
+done:
+    return st;
+}
+
+static Status copy_group(Ctx *ctx, Draft *self, const SourceLeaf *leaf, RosFile *file,
+                         uint32_t group)
+{
+    Status st = OK;
+    Scope *scope = scope_open(self->scope, "row group");
+    uint32_t count = self->target->schema->fields.count;
+    ParquetCursor **cursors = scope_new_array(scope, ParquetCursor *, count);
+    Batch batch = {.columns_count = count, .columns = scope_new_array(scope, Vector, count)};
+    ParquetFile *parquet;
+
+    TRY(ros_file_parquet(ctx, file, &parquet));
+    for (uint32_t i = 0; i < count; i++) {
+        const RowColumn *column = source_column(leaf, i);
+        uint32_t at = ros_file_column(file, column->column_id);
+        Datum missing = column->missing;
+        missing.type = column->type;
+        if (at == UINT32_MAX)
+            datum_to_vector(&missing, scope, &batch.columns[i]);
+        else
+            TRY(parquet_cursor_open(ctx, scope, parquet, group, at, &cursors[i]));
+    }
+    for (uint32_t left = file->groups[group].rows_count; left; left -= batch.rows_count) {
+        TRY(ctx_check_cancel(ctx));
+        batch.rows_count = MIN(left, BATCH_ROWS_MAX);
+        for (uint32_t i = 0; i < count; i++) {
+            if (cursors[i])
+                TRY(parquet_cursor_read(ctx, cursors[i], batch.rows_count, &batch.columns[i]));
+            batch.columns[i].type = source_column(leaf, i)->type;
+            ASSERT(batch.columns[i].phys == type_phys(batch.columns[i].type)); /* ROW-1 */
+        }
+        TRY(parquet_writer_write(ctx, self->writer, &batch));
+    }
+    TRY(parquet_writer_end_group(ctx, self->writer));
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status draft_rewrite(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, RosFile *file,
+                     PublishedFile *out)
+{
+    Status st = OK;
+    Draft self;
+
+    TRY(open_data(ctx, target, leaf, &self));
+    for (uint32_t group = 0; group < file->groups_count; group++)
+        TRY(copy_group(ctx, &self, leaf, file, group));
+    TRY(finish_data(ctx, &self, out));
+    ASSERT(out->rows == file->rows_count);
+done:
+    scope_close(self.scope);
+    return st;
+}
+
+Status draft_rows(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, Str rows,
+                  PublishedFile *out)
+{
+    Status st = OK;
+    ByteReader reader = {.rest = rows};
+    Draft self;
+    Batch batch;
+
+    TRY(open_data(ctx, target, leaf, &self));
+    RowCodec *codec = row_codec_new(self.scope, &leaf->table->relation, leaf->positions,
+                                    target->schema->fields.count);
+    RowBuffer *buffer = row_buffer_new(self.scope, codec, BATCH_ROWS_MAX, 0);
+    Str *step = scope_new_array(self.scope, Str, BATCH_ROWS_MAX);
+    while (reader.rest.len) {
+        uint32_t count = 0;
+        for (; count < BATCH_ROWS_MAX && reader.rest.len; count++) {
+            bytes_take_str(&reader);
+            step[count] = bytes_take_str(&reader);
+        }
+        ASSERT(!reader.bad);
+        TRY(ctx_check_cancel(ctx));
+        TRY(row_decode_into(ctx, codec, step, count, buffer, &batch));
+        TRY(parquet_writer_write(ctx, self.writer, &batch));
+    }
+    TRY(finish_data(ctx, &self, out));
+done:
+    scope_close(self.scope);
+    return st;
+}
+
+// --- position deletes ---------------------------------------------------------------------------
+
+Status draft_deletes(Ctx *ctx, const DraftTarget *target, Str uri, const LiveFile *file,
+                     PublishedFile *out)
+{
+    Status st = OK;
+    const ParquetColumn columns[] = {
+        {STR("file_path"), sql_type(OID_TEXT), FIELD_ID_FILE_PATH, .not_null = true},
+        {STR("pos"), sql_type(OID_INT8), FIELD_ID_POSITION, .not_null = true}};
+    Datum path = datum_string(OID_TEXT, uri);
+    Vector vectors[ARRAY_COUNT(columns)];
+    Batch batch = {.columns_count = ARRAY_COUNT(columns), .columns = vectors};
+    StrBuf bounds = {0};
+    Draft self;
+
+    TRY(open_draft(ctx, target,
+                   (ParquetWriterOptions){.columns = columns, .columns_count = batch.columns_count},
+                   &self));
+    parquet_writer_avoid_prefixes(self.writer); /* PyIceberg reads the paths into a dictionary */
+    datum_to_vector(&path, self.scope, &vectors[0]);
+    vector_init_flat(&vectors[1], self.scope, columns[1].type, BATCH_ROWS_MAX);
+    for (uint32_t row = 0, left = file->dead_count; left; row++) {
+        if (!bitmap_get(file->dead, row))
+            continue;
+        vector_flat(&vectors[1], int64_t)[batch.rows_count++] = row;
+        if (--left && batch.rows_count < BATCH_ROWS_MAX)
+            continue;
+        TRY(ctx_check_cancel(ctx));
+        TRY(parquet_writer_write(ctx, self.writer, &batch));
+        batch.rows_count = 0;
+    }
+    TRY(upload(ctx, &self, out));
+    /* Equal bounds tell readers which data file it belongs to. */
+    bounds_put(&bounds, &(FieldBounds){FIELD_ID_FILE_PATH, 0, true, uri, uri});
+    out->bounds = str_copy(target->scope, strbuf_str(&bounds));
+    out->rows = file->dead_count;
+done:
+    strbuf_free(&bounds);
+    scope_close(self.scope);
+    return st;
+}

@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tables and columns are matched by name. As in PostgreSQL, an update or delete that finds no row
+// does nothing. See apply.h.
+#include "features/stream/apply.h"
+#include "catalog/partition/partition.h"
+
+#include "base/network_bytes.h"
+#include "catalog/stream/publication.h"
+#include "features/stream/stream_int.h"
+#include "foreign/connection.h"
+
+/* Statements are prepared again when a table has had this many forms. */
+#define FORMS_MAX 256u
+
+typedef struct MappedColumn {
+    Str name;
+    bool is_key;   /* rows are found by it */
+    bool is_fixed; /* GENERATED ALWAYS AS IDENTITY */
+} MappedColumn;
+
+typedef struct Statement {
+    Prepared *prepared;
+    Datum *params;
+    PointPath *path;
+} Statement;
+
+typedef struct MappedTable {
+    Scope *scope, *forms_scope;
+    const char *sql_name;
+    uint64_t copied_lsn; /* UINT64_MAX: it is not subscribed */
+    const char *only;    /* "ONLY " unless the table is partitioned */
+    bool is_unique;
+    uint32_t count;
+    MappedColumn *columns;
+    StrMap *forms;
+} MappedTable;
+
+/* A form is a message type, and then these bits for each column. */
+enum { FORM_SET = 1, FORM_EQUALS = 2, FORM_IS_NULL = 4 };
+
+typedef struct Value {
+    char kind; /* 'n' NULL, 'u' unchanged, 't' text */
+    Str text;
+} Value;
+
+struct Applier {
+    Scope *scope, *scratch;
+    OwnSession *own;
+    Ctx *ctx;
+    Oid subscription;
+    U64Map *tables; /* by the publisher's oid */
+    StrBuf sql;
+};
+
+Applier *applier_new(Scope *scope, OwnSession *own, Oid subscription)
+{
+    Applier *self = scope_new(scope, Applier);
+
+    *self = (Applier){.scope = scope,
+                      .scratch = scope_open(scope, "change"),
+                      .own = own,
+                      .ctx = session_ctx(own->session),
+                      .subscription = subscription,
+                      .tables = u64map_new(scope)};
+    strbuf_init_in(&self->sql, scope);
+    return self;
+}
+
+static Status malformed(Ctx *ctx)
+{
+    error_raise(ctx, E_PROTOCOL_VIOLATION, "the publisher sent a malformed message");
+    return E_PROTOCOL_VIOLATION;
+}
+
+// --- Relation messages --------------------------------------------------------------------------
+
+/* The table's own identity finds the rows if the publisher sends all its columns. */
+static Status map_columns(Applier *self, const Table *table, MappedTable *mapped)
+{
+    const Index *index = table_identity_index(table);
+    bool *is_own_key = scope_new_array(self->scratch, bool, mapped->count + 1);
+    uint32_t covered = 0;
+
+    for (uint32_t i = 0; i < mapped->count; i++) {
+        MappedColumn *column = &mapped->columns[i];
+        uint32_t at = 0;
+        while (at < table->columns_count && !str_equal(table->columns[at].name, column->name))
+            at++;
+        if (at == table->columns_count)
+            return error_raise(
+                self->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "logical replication target relation %s is missing replicated column \"%.*s\"",
+                mapped->sql_name, (int)column->name.len, column->name.ptr);
+        column->is_fixed = table->columns[at].generated == GENERATED_ALWAYS_IDENTITY;
+        is_own_key[i] = column->is_key && table_identity_has(table, &table->columns[at]);
+        covered += is_own_key[i];
+    }
+    mapped->is_unique = index && covered == index->columns_count;
+    for (uint32_t i = 0; mapped->is_unique && i < mapped->count; i++)
+        mapped->columns[i].is_key = is_own_key[i];
+    return OK;
+}
+
+static Status map_table(Applier *self, ByteReader *message)
+{
+    Status st = OK;
+    Catalog *catalog = session_catalog(self->own->session);
+    uint64_t oid = network_take_uint(message, 4);
+    Str schema_name = network_take_text(message), name = network_take_text(message);
+    const MappedTable *old = u64map_get(self->tables, oid);
+    Scope *scope = scope_open(self->scope, "subscribed table");
+    MappedTable *mapped = scope_new(scope, MappedTable);
+
+    scope_close(old ? old->scope : NULL);
+    u64map_put(self->tables, oid, mapped);
+    connection_append_quoted(&self->sql, "", schema_name, '"');
+    connection_append_quoted(&self->sql, ".", name, '"');
+    bytes_take_u8(message);
+    *mapped = (MappedTable){.scope = scope,
+                            .forms_scope = scope_open(scope, "statements"),
+                            .sql_name = scope_strdup(scope, strbuf_c(&self->sql)),
+                            .only = "",
+                            .copied_lsn = UINT64_MAX,
+                            .count = (uint32_t)network_take_uint(message, 2)};
+    mapped->columns = scope_new_array(scope, MappedColumn, mapped->count + 1);
+    for (uint32_t i = 0; i < mapped->count && !message->bad; i++) {
+        mapped->columns[i].is_key = bytes_take_u8(message) & 1;
+        mapped->columns[i].name = str_copy(scope, network_take_text(message));
+        bytes_take_u64(message); /* its type */
+    }
+    if (message->bad)
+        return malformed(self->ctx);
+    catalog_refresh(catalog);
+    const Schema *schema = catalog_schema(catalog, schema_name);
+    const Object *table = schema ? catalog_relation(catalog, schema->object.oid, name) : NULL;
+    const SubscribedTable *part =
+        table ? subscribed_table(catalog, self->scratch, self->subscription, table->oid) : NULL;
+    if (!table)
+        mapped->copied_lsn = 0; /* its first change fails */
+    if (!part)
+        return OK;
+    if (!catalog_partition_key(catalog, self->scratch, table->oid))
+        mapped->only = "ONLY ";
+    TRY(progress_get(self->ctx, catalog, part->head.object.oid, &mapped->copied_lsn));
+    TRY(map_columns(self, (const Table *)table, mapped));
+done:
+    return st;
+}
+
+// --- statements ---------------------------------------------------------------------------------
+
+/* The parameters of the conditions come first; returns their number. */
+static uint32_t put_conditions(StrBuf *sql, const MappedTable *table, const char *bits)
+{
+    const char *separator = " WHERE ";
+    uint32_t params = 0;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        if (!(bits[i] & (FORM_EQUALS | FORM_IS_NULL)))
+            continue;
+        connection_append_quoted(sql, separator, table->columns[i].name, '"');
+        if (bits[i] & FORM_EQUALS)
+            strbuf_printf(sql, " = $%u", ++params);
+        else
+            strbuf_append_c(sql, " IS NULL");
+        separator = " AND ";
+    }
+    return params;
+}
+
+static void put_statement(StrBuf *sql, const MappedTable *table, const char *form)
+{
+    const char *bits = form + 1, *separator = *form == 'I' ? " (" : " SET ";
+    uint32_t params = put_conditions(sql, table, bits);
+
+    strbuf_clear(sql);
+    strbuf_printf(sql, "%s %s%s",
+                  *form == 'I'   ? "INSERT INTO"
+                  : *form == 'U' ? "UPDATE"
+                                 : "DELETE FROM",
+                  *form == 'I' ? "" : table->only, table->sql_name);
+    for (uint32_t i = 0; i < table->count; i++) {
+        if (!(bits[i] & FORM_SET))
+            continue;
+        connection_append_quoted(sql, separator, table->columns[i].name, '"');
+        params++;
+        if (*form == 'U')
+            strbuf_printf(sql, " = $%u", params);
+        separator = ", ";
+    }
+    for (uint32_t i = 0; *form == 'I' && i < params; i++)
+        strbuf_printf(sql, "%s$%u", i ? ", " : ") OVERRIDING SYSTEM VALUE VALUES (", i + 1);
+    if (*form == 'I') {
+        strbuf_append_c(sql, params ? ")" : " DEFAULT VALUES");
+        return;
+    }
+    put_conditions(sql, table, bits);
+    if (table->is_unique)
+        return;
+    strbuf_printf(sql, " AND ctid = (SELECT ctid FROM %s", table->sql_name); /* one of equal rows */
+    put_conditions(sql, table, bits);
+    strbuf_append_c(sql, " LIMIT 1)");
+}
+
+static void release_prepared(void *prepared)
+{
+    session_prepared_unref(prepared);
+}
+
+static Status find_statement(Applier *self, MappedTable *table, Str form, Statement **out)
+{
+    Status st = OK;
+    Scope *scope = table->forms_scope;
+
+    if (!table->forms || strmap_count(table->forms) == FORMS_MAX) {
+        scope_reset(scope);
+        table->forms = strmap_new(scope);
+    }
+    *out = strmap_get(table->forms, form);
+    if (*out)
+        return OK;
+    Statement *statement = *out = scope_new(scope, Statement);
+    put_statement(&self->sql, table, form.ptr);
+    TRY(session_prepare_handle(self->own->session, strbuf_str(&self->sql), &statement->prepared));
+    scope_defer(scope, release_prepared, statement->prepared);
+    statement->params = scope_new_array(scope, Datum, 2 * table->count + 1);
+    statement->path =
+        point_path_new(scope, self->own->session, statement->prepared, statement->params);
+    strmap_put(table->forms, str_copy(scope, form), statement);
+done:
+    return st;
+}
+
+// --- changes ------------------------------------------------------------------------------------
+
+static const Value *take_tuple(Applier *self, const MappedTable *table, ByteReader *message)
+{
+    Value *values = scope_new_array(self->scratch, Value, table->count + 1);
+    bool is_valid = network_take_uint(message, 2) == table->count;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        values[i].kind = (char)bytes_take_u8(message);
+        if (values[i].kind == 't')
+            values[i].text = bytes_take(message, network_take_uint(message, 4));
+        else
+            is_valid &= values[i].kind == 'n' || values[i].kind == 'u';
+    }
+    message->bad |= !is_valid;
+    return values;
+}
+
+/* Returns all bits. An unchanged key is not set, which spares its index and foreign keys. */
+static int choose_form(const MappedTable *table, const Value *old, const Value *new, char *form)
+{
+    int all = 0;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        const MappedColumn *column = &table->columns[i];
+        bool is_same = old[i].kind == new[i].kind &&str_equal(old[i].text, new[i].text);
+        int bits = *form == 'I' || !column->is_key || old[i].kind == 'u' ? 0
+                   : old[i].kind == 'n'                                  ? FORM_IS_NULL
+                                                                         : FORM_EQUALS;
+        if (*form != 'D' && new[i].kind != 'u' &&
+            (*form == 'I' || (column->is_key ? !is_same : !column->is_fixed)))
+            bits |= FORM_SET;
+        form[1 + i] = (char)bits;
+        all |= bits;
+    }
+    return all;
+}
+
+static Status run_form(Applier *self, MappedTable *table, const char *form, const Value *old,
+                       const Value *new)
+{
+    Status st = OK;
+    Session *session = self->own->session;
+    Statement *statement;
+    uint32_t at = 0, count;
+
+    TRY(find_statement(self, table, str_make(form, table->count + 1), &statement));
+    const SqlType *types = prepared_params(statement->prepared, &count);
+    for (int bit = FORM_EQUALS; bit >= FORM_SET; bit--) {
+        for (uint32_t i = 0; i < table->count; i++) {
+            const Value *value = bit == FORM_SET ? &new[i] : &old[i];
+            if (!(form[1 + i] & bit))
+                continue;
+            ASSERT(at < count);
+            statement->params[at] = datum_null(types[at]);
+            TRY(type_check_utf8(self->ctx, value->text));
+            if (value->kind == 't')
+                TRY(type_input(self->ctx, self->scratch, types[at], value->text,
+                               session_io(session), &statement->params[at]));
+            at++;
+        }
+    }
+    if (*form == 'I' && point_path_check(statement->path) == POINT_INSERT &&
+        point_path_insert(statement->path))
+        return OK;
+    session_start_prepared(session, statement->prepared, statement->params);
+    TRY(own_session_finish(self->own));
+done:
+    return st;
+}
+
+static Status apply_row(Applier *self, char type, ByteReader *message, uint64_t final_lsn)
+{
+    MappedTable *table = u64map_get(self->tables, network_take_uint(message, 4));
+    bool has_two = bytes_take_u8(message) != 'N' && type == 'U';
+
+    if (!table)
+        return malformed(self->ctx);
+    if (final_lsn < table->copied_lsn)
+        return OK;
+    const Value *old = take_tuple(self, table, message);
+    const Value *new = has_two &&bytes_take_u8(message) ? take_tuple(self, table, message) : old;
+    char *form = scope_alloc(self->scratch, table->count + 1);
+    *form = type;
+    int bits = choose_form(table, old, new, form);
+    if (message->bad || (type != 'I' && !(bits & (FORM_EQUALS | FORM_IS_NULL))))
+        return malformed(self->ctx);
+    return type == 'U' && !(bits & FORM_SET) ? OK : run_form(self, table, form, old, new);
+}
+
+static Status apply_truncate(Applier *self, ByteReader *message, uint64_t final_lsn)
+{
+    uint64_t count = network_take_uint(message, 4);
+    uint8_t options = bytes_take_u8(message);
+
+    for (uint64_t i = 0; i < count; i++) {
+        const MappedTable *table = u64map_get(self->tables, network_take_uint(message, 4));
+        if (!table || message->bad)
+            return malformed(self->ctx);
+        if (final_lsn >= table->copied_lsn)
+            strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only,
+                          table->sql_name);
+    }
+    if (self->sql.len && (options & TRUNCATE_RESTARTS_IDENTITY))
+        strbuf_append_c(&self->sql, " RESTART IDENTITY");
+    return own_session_query(self->own, strbuf_c(&self->sql));
+}
+
+Status applier_apply(Applier *self, Str message, uint64_t final_lsn)
+{
+    ByteReader reader = {.rest = message};
+    char type = (char)bytes_take_u8(&reader);
+
+    scope_reset(self->scratch);
+    strbuf_clear(&self->sql);
+    switch (type) {
+    case 'R': return map_table(self, &reader);
+    case 'I':
+    case 'U':
+    case 'D': return apply_row(self, type, &reader, final_lsn);
+    case 'T': return apply_truncate(self, &reader, final_lsn);
+    case 'O': /* an origin, or a type's name */
+    case 'Y': return OK;
+    default: return malformed(self->ctx);
+    }
+}
