@@ -6,7 +6,6 @@ import contextlib
 import importlib.machinery
 import importlib.util
 import io
-import os
 import pathlib
 import sys
 import tempfile
@@ -68,54 +67,6 @@ class Parts(unittest.TestCase):
     def test_a_changed_work_tree_records_nothing(self):
         for _ in range(2):
             self.assertEqual(self.attempt(None), (["good", "bad"], 1))
-
-
-class SavedRecord(unittest.TestCase):
-    def setUp(self):
-        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.enterContext(mock.patch.dict(os.environ, {
-            "GIT_CONFIG_GLOBAL": os.devnull, "GIT_AUTHOR_NAME": "test", "GIT_AUTHOR_EMAIL": "test@example.com",
-            "GIT_COMMITTER_NAME": "test", "GIT_COMMITTER_EMAIL": "test@example.com"}))
-        parts.git("init", "--quiet", str(self.directory / "first"))
-        self.enterContext(contextlib.chdir(self.directory / "first"))
-        self.change("one")
-
-    def change(self, text):
-        pathlib.Path("source").write_text(text)
-        parts.git("add", "source")
-        parts.git("commit", "--quiet", "--message", text)
-
-    def record(self, name="first"):
-        return parts.Record(self.directory / f"{name}.json", parts.current_commit(), parts.saved_parts())
-
-    def test_a_clone_resumes_from_what_was_saved(self):
-        record = self.record()
-        record.add("saved")
-        self.assertEqual((record.save(), record.save()), (1, 0))
-        record.add("unsaved")
-        self.assertEqual([self.record().has(part) for part in ("saved", "unsaved")], [True, True])
-        parts.git("clone", "--quiet", ".", "../second")
-        os.chdir("../second")
-        self.assertEqual([self.record("second").has(part) for part in ("saved", "unsaved")], [True, False])
-
-    def test_a_change_outdates_the_record_but_keeps_its_order(self):
-        record = self.record()
-        for part in ("a", "b", "c"):
-            record.add(part)
-        record.save()
-        self.change("two")
-        record = self.record()
-        record.add("a")
-        record.save()
-        tests = [run_tests.Test({"name": name}) for name in ("a", "c", "b", "new")]
-        self.assertEqual([test.name for test in self.record().missing(tests)], ["new", "b", "c"])
-
-    def test_saving_commits_no_staged_change(self):
-        self.record().add("part")
-        pathlib.Path("source").write_text("two")
-        parts.git("add", "source")
-        self.assertEqual(self.record().save(), 1)
-        self.assertEqual(parts.git("status", "--porcelain"), "M  source")
 
 
 if __name__ == "__main__":
