@@ -4,7 +4,8 @@ add_test(NAME "generate/differences" COMMAND tests/generate/differences_test.py
   WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 set_tests_properties("generate/differences" PROPERTIES LABELS tidy TIMEOUT 60)
 
-# dbaspot_add_generator(NAME SCRIPT SECONDS [OPTION...]) registers the test generate/NAME.
+# dbaspot_add_generator(NAME SCRIPT SECONDS [OPTION...]) registers the test generate/NAME. Without --seed,
+# each commit draws fresh seeds.
 function(dbaspot_add_generator name script seconds)
   add_test(NAME "generate/${name}"
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:dbaspot> --seconds ${seconds} ${ARGN}

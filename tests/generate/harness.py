@@ -117,15 +117,11 @@ def main(generator_class, description):
     parser.add_argument("--seed", type=int, default=seed_of_commit(), help="the first seed; by default from the commit")
     parser.add_argument("--seconds", type=float, default=30, help="start no case after this time")
     parser.add_argument("--cases", type=int, default=sys.maxsize)
-    parser.add_argument("--pool", type=int, nargs=2, metavar=("FIRST", "COUNT"),
-                        help="with --cases: the seed only chooses where to begin among these seeds")
     parser.add_argument("--kinds", type=int, default=3, help="stop after this many kinds of difference")
     parser.add_argument("--shrink-seconds", type=float, default=SHRINK_SECONDS)
     getattr(generator_class, "add_arguments", lambda parser: None)(parser)
     options = parser.parse_args()
-    if options.pool:
-        first, count = options.pool
-        options.seed = first + options.seed // SEEDS_PER_COMMIT % (count - options.cases + 1)
+    print(f"first seed: {options.seed}", flush=True)  # also if the test is killed
     generator = generator_class(options)
     try:
         passed, failed = run(generator, options)

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-dbaspot_add_generator(bulk run.py 20 --cases 30 --pool 1 450)
+dbaspot_add_generator(bulk run.py 20 --cases 30)

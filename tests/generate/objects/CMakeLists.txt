@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# The commit chooses among seeds that have passed; see ../schemas/README.md.
-dbaspot_add_generator(objects run.py 15 --cases 100 --pool 52100127 300)
-dbaspot_add_generator(forms run.py 10 --forms --cases 30 --pool 1 120)
-dbaspot_add_generator(forms_sharded run.py 10 --forms --version-18 --sharded --cases 6 --pool 1 20)
-dbaspot_add_generator(features run.py 4 --features --cases 8 --pool 1 200)
-dbaspot_add_generator(features_sharded run.py 3 --features --version-18 --sharded --cases 4 --pool 1 40)
-dbaspot_add_generator(objects_restored run.py 3 --restore --cases 2 --pool 1 40)
+dbaspot_add_generator(objects run.py 15 --cases 100)
+dbaspot_add_generator(forms run.py 10 --forms --cases 30)
+dbaspot_add_generator(forms_sharded run.py 10 --forms --version-18 --sharded --cases 6)
+dbaspot_add_generator(features run.py 4 --features --cases 8)
+dbaspot_add_generator(features_sharded run.py 3 --features --version-18 --sharded --cases 4)
+dbaspot_add_generator(objects_restored run.py 3 --restore --cases 2)
 set_property(TEST generate/forms_sharded generate/features generate/features_sharded generate/objects_restored
   APPEND PROPERTY LABELS optimized)
 
