@@ -197,9 +197,9 @@ static Status read_flags(Ctx *ctx, Settings *settings, const char *const *aliase
         SettingId id = setting_find(name);
         if (id == SETTINGS_COUNT && !is_config)
             FAIL(ctx, E_CONFIG_FILE, "there is no flag --%.*s", (int)flag.len, flag.ptr);
+        if (id == SETTING_ROLE)
+            FAIL(ctx, E_CONFIG_FILE, "there is no flag --role; a node's role is --node-role");
         TRY(take_value(ctx, *argc, argv, &i, id, &value));
-        if (id == SETTING_ROLE && str_is(value, "coordinator"))
-            name = STR("node_role");
         if (!is_config)
             TRY(set(ctx, settings, name, value));
     }

@@ -133,7 +133,9 @@ void members_decode(ByteReader *reader, MemberTable *out)
     out->version = bytes_take_u64(reader);
     out->last_id = bytes_take_u32(reader);
     out->replication_factor = bytes_take_u32(reader);
-    out->protocol = format == 1 ? PROTOCOL_RANGES : bytes_take_u8(reader);
+    /* Protocols before 18 stored nothing that 18 cannot read. The first format names none. */
+    uint8_t protocol = format == 1 ? 0 : bytes_take_u8(reader);
+    out->protocol = MAX(protocol, PROTOCOL_RELEASE_0_2);
     uint32_t count = bytes_take_u32(reader);
     reader->bad = reader->bad || format == 0 || format > TABLE_FORMAT || count > MEMBERS_MAX;
     for (out->count = 0; out->count < count && !reader->bad; out->count++) {

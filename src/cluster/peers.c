@@ -254,8 +254,7 @@ StrBuf *peers_answer_output(Cluster *cluster, NodeId id)
     StrBuf *control = peers_output(cluster, id, LINK_CONTROL);
     Link *back = control ? peers_find(cluster, id)->appends_from : NULL;
 
-    if (!back || !cluster->home || cluster_protocol(cluster) < PROTOCOL_ANSWERS ||
-        link_unsent_bytes(back) >= UNSENT_BYTES_MAX)
+    if (!back || !cluster->home || link_unsent_bytes(back) >= UNSENT_BYTES_MAX)
         return control;
     return &back->output;
 }

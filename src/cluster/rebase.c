@@ -36,8 +36,7 @@ static void allow_store(const Rebase *self, Node *node)
 {
     const ClusterHost *host = &self->cluster->host;
 
-    if (cluster_protocol(self->cluster) >= PROTOCOL_STORE &&
-        (!host->may_use_store || host->may_use_store(host->arg)))
+    if (!host->may_use_store || host->may_use_store(host->arg))
         member_allow(node->bucket);
 }
 

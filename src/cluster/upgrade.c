@@ -4,9 +4,6 @@
 // can be activated. See protocol.h.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
-#include "commands/upgrade/upgrade_guard.h"
-
-static_assert(PROTOCOL_OBJECTS == UPGRADE_GUARD_PROTOCOL, "the guard waits for this protocol");
 
 uint32_t cluster_protocol(const Cluster *cluster)
 {
@@ -49,7 +46,11 @@ Status upgrade_check_table(Ctx *ctx, const Cluster *cluster, const MemberTable *
 char *upgrade_find_conflict(const Cluster *cluster, const Hello *hello)
 {
     ProtocolRange own = cluster->self.profile.protocols;
-    uint32_t active = MAX(cluster_protocol(cluster), hello->protocol);
+    /* A caller uses its active protocol, even if it offers ours. One that is older than all of ours
+       must be refused here, since members_decode has raised the protocol that this node stored. */
+    bool is_outdated = hello->protocol && hello->protocol < own.oldest;
+    uint32_t active =
+        is_outdated ? hello->protocol : MAX(cluster_protocol(cluster), hello->protocol);
 
     if (!active ||
         (protocol_range_has(own, active) && protocol_range_has(hello->protocols, active)))

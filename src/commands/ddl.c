@@ -31,7 +31,6 @@
 #include "commands/types/composite.h"
 #include "commands/types/family_ddl.h"
 #include "commands/types/text_search_ddl.h"
-#include "commands/upgrade/upgrade_guard.h"
 #include "sql/statement.h"
 
 bool ddl_needs_no_block(const AstNode *statement)
@@ -225,10 +224,8 @@ static Status execute(Ddl *d, const AstNode *statement)
 
 static Status before_change(void *d, const Object *before, const Object *after)
 {
-    Status st = after ? ddl_guard_upgrade(d, before, after) : OK;
+    Status st = after ? ddl_hold_used(d, before, after) : OK;
 
-    if (st == OK && after)
-        st = ddl_hold_used(d, before, after);
     if (st != OK || ((Ddl *)d)->unguarded)
         return st;
     ddl_log_change(d, before, after);

@@ -434,8 +434,6 @@ static Status revive(Session *session, Prepared *prepared)
     session->request.on_loop = false; /* a look-up cannot move to the pool */
     TRY(parse_dormant(session, prepared));
     prepared->twin.is_dormant = false; /* it may EXECUTE itself */
-    if (prepared->twin.lacks_context)
-        prepared->io = session->io;
     if (prepared->statement)
         TRY(plan_prepared(session, prepared));
     if (prepared->twin.shape && prepared->twin.shape != result_columns_hash(&prepared->plan)) {

@@ -38,7 +38,7 @@ def test_pages_follow_any_order(server):
     api.rows("CREATE TABLE elder (id int PRIMARY KEY)")
     api.rows("CREATE TABLE heir () INHERITS (elder)")
     equal("next" in api.ok(route("GET", "elder")), False)
-    for bad in ({"order": "a.up"}, {"order": "a,"}, {"offset": "-1"}, {"shape": "x"}, {"order": "a", "after": "00"},
+    for bad in ({"order": "a.up"}, {"order": "a,"}, {"offset": "-1"}, {"offset": "eq.3"}, {"shape": "x"}, {"order": "a", "after": "00"},
                 {"duplicates": "update"}):
         api.fails(400, "22023", route("GET", "paged", **bad))
 
@@ -88,7 +88,7 @@ def test_filters(server):
             ("or", r'(t.eq."a,b)",and(t.eq."c\"",not.or(id.eq.1,id.not.lt.3)))', [1, 2]),
             ("j->n", "gt.9", [1]), ("j->>n", "gt.5", [2]), ("j->o->l->>-1", "eq.y", [1]), ('j->>"0"', "eq.true", [2]),
             ("j", "has.o", [1]), ("and", '(j.contains.{"n": 9, "0": true})', [2]), ("l", "overlaps.{2,3}", [1, 2]),
-            ("l", "contained.{3,4}", [2]), ("or", "eq.2", [2]), ("offset", "eq.3", [3]), ("j->>') OR true --", "eq.", [])):
+            ("l", "contained.{3,4}", [2]), ("or", "eq.2", [2]), ('"offset"', "eq.3", [3]), ("j->>') OR true --", "eq.", [])):
         equal([row[0] for row in api.ok(route("GET", "f", (name, value)))["rows"]], wanted)
     for name, value in (("or", "()"), ("or", "(id.eq.1"), ("or", "(id.eq.1,)"), ("or", "(id)"), ("j->", "eq.1")):
         api.fails(400, "22023", route("DELETE", "f", (name, value)))

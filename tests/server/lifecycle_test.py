@@ -78,6 +78,7 @@ def test_wrong_flags(program):
                             (("--listen", "127.0.0.1:99999"), "invalid listen address"),
                             (("--listen", ""), "nothing to listen on"),
                             (("--wings", "2"), "no flag --wings"),
+                            (("--role", "coordinator"), "--node-role"),
                             (("--max-connections", "0"), "outside the valid range"),
                             (("--work-mem", "5 parsecs"), "invalid value"),
                             (("--socket", directory + "/" + "x" * 200), "too long")):

@@ -64,7 +64,7 @@ def test_shards_follow_the_nodes(program):
 
 def test_single_copies_leave_a_draining_node(program):
     with ShardedCluster(program, size=0, flags=STEADY) as cluster:
-        nodes = [cluster.add(*flags) for flags in (("--role", "coordinator"), ("--region", "eu"), ("--region", "us"))]
+        nodes = [cluster.add(*flags) for flags in (("--node-role", "coordinator"), ("--region", "eu"), ("--region", "us"))]
         cluster.settle()
         cluster.rows(f"CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (replicas = 1); {FILL};"
                      "CREATE TABLE pinned (name text UNIQUE) WITH (regions = 'eu', compression = 'none');"

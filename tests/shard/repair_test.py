@@ -302,7 +302,7 @@ def test_a_commit_in_doubt_leaves_a_partial_backup(program):
     """The anchor loses its quorum while the other sets are prepared."""
     flags = ("--cluster-election-timeout", "2s", "--cluster-timeout", "4s", "--autovacuum=off", "--replication-factor", "1")
     with ShardedCluster(program, size=0, flags=flags) as cluster:
-        home, backups = cluster.add("--role", "coordinator"), cluster.directory / "backups"
+        home, backups = cluster.add("--node-role", "coordinator"), cluster.directory / "backups"
         for _ in range(4):
             cluster.add()
         cluster.settle(voters=1)

@@ -5,7 +5,7 @@
     tests/upgrade/rolling_test.py PROGRAM [OLD_PROGRAM | --build]
 
 --build compiles the old program from the commit in the file `rolling`. Without either, the program plays the old one too,
-by offering only its oldest protocol."""
+by offering only its oldest protocol. The steps around finalizing run if the program has a newer protocol than that."""
 
 import itertools
 import os
@@ -21,24 +21,13 @@ sys.path.append(str(HERE.parent / "shard"))
 
 from sharded import STEADY, Failed, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire  # noqa: E402
 
-OLDEST = "5"
+OLDEST = "18"
 TABLES = """CREATE TABLE plain (k int PRIMARY KEY);
             CREATE TABLE one (k int PRIMARY KEY) WITH (shard_key = 'k', shards = 3);
             CREATE TABLE many (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', shards = 3);
-            CREATE TYPE pair AS (a int, b int);
-            CREATE FUNCTION watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
-            CREATE VIEW spelled AS SELECT ROW(1, 2)::pair::text;
-            CREATE FUNCTION spell(pair) RETURNS text LANGUAGE sql AS 'SELECT ''two'' ';
             CREATE ROLE app LOGIN"""
 INSERTS = {"plain": "({0})", "one": "({0})", "many": "({0}, -{0})"}
 PROTOCOLS = "SELECT min(protocol), min(newest_protocol), max(newest_protocol) FROM dbaspot.nodes"
-# What the old program cannot read.
-NEW_OBJECTS = ("CREATE TABLE typed OF pair", "CREATE TABLE child () INHERITS (plain)", "CREATE FOREIGN DATA WRAPPER bare",
-               "CREATE OPERATOR FAMILY own USING hash", "CREATE STATISTICS sums ON (k + 1), k FROM plain", "CREATE TYPE span AS RANGE (subtype = float8)",
-               "CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)",
-               "CREATE TABLE ticks (s pg_snapshot)", "ALTER TABLE plain ADD CHECK (k > 0) NO INHERIT",
-               "CREATE TABLE hashed (n numeric) PARTITION BY HASH (n)", "CREATE TABLE ranged (s text) PARTITION BY RANGE (s text_pattern_ops)",
-               "CREATE EVENT TRIGGER rewrites ON table_rewrite EXECUTE FUNCTION watch()", "CREATE CAST (pair AS text) WITH FUNCTION spell(pair)")
 
 
 def build_old():
@@ -130,35 +119,9 @@ def expect_status(cluster, text):
     wait_for(lambda: text in cluster.run("cluster", "status", cluster.nodes[0].url).stdout, text)
 
 
-def run(cluster, old, new):
-    load = Load()
-    nodes = [start_as(cluster.new(), old).ready() for _ in range(3)]
-    cluster.settle()
-    cluster.leader().rows(TABLES)
-    cluster.await_health()
-    await_protocols(cluster, OLDEST, OLDEST, OLDEST)
-
-    replace(cluster, load, nodes[0], new)
-    wait_for(lambda: cluster.rows(PROTOCOLS)[0][2] != OLDEST, "the new node's protocol")
-    newest = cluster.rows(PROTOCOLS)[0][2]
-    expect_status(cluster, "An upgrade is under way")
-    refusal = cluster.run("cluster", "finalize", nodes[0].url)
-    expect(refusal.returncode == 1 and f"does not offer protocol {newest}" in refusal.stderr, refusal.stderr)
-    for node in nodes[1:]:
-        replace(cluster, load, node, new)
-    await_protocols(cluster, OLDEST, newest, newest)
-
-    replace(cluster, load, nodes[1], old)
-    await_protocols(cluster, OLDEST, OLDEST, newest)
-    replace(cluster, load, nodes[1], new)
-    expect_status(cluster, "All nodes are upgraded")
-    with nodes[2].connect(user="app") as client:
-        expect_error(client, "SELECT dbaspot_cluster_finalize()", "42501")
-    with nodes[2].connect() as client:
-        for statement in NEW_OBJECTS:
-            expect_error(client, statement, "55000")
-
-    # A node that is down has offered the new protocol, and is refused when it returns with the old program.
+def finalize(cluster, load, old, new, newest):
+    """A node that is down has offered the new protocol, and is refused when it returns with the old program."""
+    nodes = cluster.nodes
     cluster.await_health()
     nodes[1].stop()
     load.beside([nodes[0], nodes[2]], lambda: nodes[0].admin("finalize"))
@@ -168,10 +131,6 @@ def run(cluster, old, new):
     nodes[1].kill()
     start_as(nodes[1], new).ready()
     cluster.await_health()
-    for node in nodes:
-        load.check(node)
-    for statement in NEW_OBJECTS:
-        nodes[2].rows(statement)
 
     late = start_as(cluster.new(member=False), old)
     expect(late.exit_code() == 1 and "incompatible versions" in late.text(), late.text())
@@ -180,18 +139,76 @@ def run(cluster, old, new):
     start_as(nodes[2], new).ready()
 
 
+def upgrade_under_load(cluster, old, new):
+    load = Load()
+    nodes = [start_as(cluster.new(), old).ready() for _ in range(3)]
+    cluster.settle()
+    cluster.leader().rows(TABLES)
+    cluster.await_health()
+    await_protocols(cluster, OLDEST, OLDEST, OLDEST)
+
+    replace(cluster, load, nodes[0], new)
+    cluster.await_health()
+    newest = cluster.rows(PROTOCOLS)[0][2]
+    if newest != OLDEST:
+        expect_status(cluster, "An upgrade is under way")
+        refusal = cluster.run("cluster", "finalize", nodes[0].url)
+        expect(refusal.returncode == 1 and f"does not offer protocol {newest}" in refusal.stderr, refusal.stderr)
+    for node in nodes[1:]:
+        replace(cluster, load, node, new)
+    await_protocols(cluster, OLDEST, newest, newest)
+
+    replace(cluster, load, nodes[1], old)
+    await_protocols(cluster, OLDEST, OLDEST, newest)
+    replace(cluster, load, nodes[1], new)
+    with nodes[2].connect(user="app") as client:
+        expect_error(client, "SELECT dbaspot_cluster_finalize()", "42501")
+    if newest != OLDEST:
+        expect_status(cluster, "All nodes are upgraded")
+        finalize(cluster, load, old, new, newest)
+    else:
+        nodes[0].admin("finalize")
+    await_protocols(cluster, newest, newest, newest)
+    for node in nodes:
+        load.check(node)
+
+
+def upgrade_unfinalized(cluster, old, new):
+    """The old program offers the new one's protocol, but uses an older one. So the two refuse each other."""
+    before = str(int(OLDEST) - 1)
+    nodes = [start_as(cluster.new(), (old[0], ("--cluster-protocol-max", before))).ready() for _ in range(3)]
+    cluster.settle()
+    cluster.leader().rows("CREATE TABLE t AS SELECT 1 AS n")
+    cluster.stop()
+    for node in nodes:
+        start_as(node, old)
+    await_protocols(cluster, before, OLDEST, OLDEST)
+    nodes[2].stop()
+    start_as(nodes[2], new)
+    wait_for(lambda: f"incompatible versions: the cluster uses protocol {before}" in nodes[0].text(), "the refusal")
+    cluster.leader(nodes[:2]).rows("INSERT INTO t VALUES (2)")
+    for node in nodes:
+        node.stop()
+    for node in nodes:
+        start_as(node, new)
+    cluster.settle()
+    expect_equal(cluster.rows("SELECT sum(n) FROM t"), [["3"]])
+
+
 def main():
     program = os.path.abspath(sys.argv[1])
     other = build_old() if sys.argv[2:] == ["--build"] else sys.argv[2] if sys.argv[2:] else None
     old = (os.path.abspath(other), ()) if other else (program, ("--cluster-protocol-max", OLDEST))
-    try:
-        with ShardedCluster(program, size=0, flags=STEADY) as cluster:
-            run(cluster, old, (program, ()))
-    except Failed as failure:
-        print(f"FAIL {failure}\n0 passed, 1 failed")
-        return 1
-    print("1 passed, 0 failed")
-    return 0
+    tests, failed = [upgrade_under_load, *([upgrade_unfinalized] if other else [])], 0
+    for test in tests:
+        try:
+            with ShardedCluster(program, size=0, flags=STEADY) as cluster:
+                test(cluster, old, (program, ()))
+        except Failed as failure:
+            print(f"FAIL {test.__name__}: {failure}")
+            failed += 1
+    print(f"{len(tests) - failed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

@@ -167,12 +167,10 @@ static void flush_locked(Line *line, const Patience *patience)
     condition_broadcast(&line->is_free);
 }
 
-/* `announced`: the length in its header; SIZE_MAX: it has none. */
-static void seal_locked(Line *line, PieceHead head, size_t announced, Str bytes)
+static void seal_locked(Line *line, PieceHead head, Str bytes)
 {
     strbuf_clear(&line->piece);
-    if (announced != SIZE_MAX)
-        piece_put_head(&line->piece, head, announced);
+    piece_put_head(&line->piece, head, bytes.len);
     strbuf_append_str(&line->piece, bytes);
     tls_send(line->socket.tls, strbuf_str(&line->piece), &line->sealed);
 }
@@ -197,17 +195,12 @@ bool line_send(Line *line, PieceHead head, Str message, Patience patience)
     ASSERT(message.len > 0);
     mutex_lock(&line->mutex);
     while (unsent.rest.len && !line->has_ended) {
-        size_t announced = unsent.rest.len == message.len ? message.len : SIZE_MAX;
         Str bytes = bytes_take(&unsent, MIN(unsent.rest.len, PIECE_BYTES));
 
         if (message.len > PIECE_BYTES)
             await_turn_locked(line, patience);
-        if (head.stream)
-            seal_locked(line,
-                        (PieceHead){head.stream, head.flags | (unsent.rest.len ? PIECE_MORE : 0)},
-                        bytes.len, bytes);
-        else
-            seal_locked(line, head, announced, bytes);
+        seal_locked(line, (PieceHead){head.stream, head.flags | (unsent.rest.len ? PIECE_MORE : 0)},
+                    bytes);
         flush_locked(line, &patience);
     }
     bool is_open = !line->has_ended;
@@ -218,7 +211,7 @@ bool line_send(Line *line, PieceHead head, Str message, Patience patience)
 void line_send_close(Line *line, uint32_t stream)
 {
     mutex_lock(&line->mutex);
-    seal_locked(line, (PieceHead){stream, PIECE_CLOSES}, 0, STR(""));
+    seal_locked(line, (PieceHead){stream, PIECE_CLOSES}, STR(""));
     flush_locked(line, NULL);
     mutex_unlock(&line->mutex);
 }

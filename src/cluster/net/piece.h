@@ -2,8 +2,7 @@
 //
 // The format of a line. A message travels in pieces, between which those of other streams may come.
 // Each has a header of 8 bytes: its length in the low 32 bits, then its stream, and its flags in
-// the top 4. Stream 0 has its line to itself, and sends each message as one piece without flags;
-// before PROTOCOL_CHECKS there is no other. Plain data.
+// the top 4. Streams are numbered from 1. Plain data.
 #ifndef DBASPOT_CLUSTER_NET_PIECE_H
 #define DBASPOT_CLUSTER_NET_PIECE_H
 

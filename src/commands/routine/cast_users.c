@@ -7,7 +7,6 @@
 #include "catalog/types/row_type.h"
 #include "commands/class/class_ddl.h"
 #include "commands/stored/used.h"
-#include "commands/upgrade/upgrade_guard.h"
 #include "sql/stored/casts.h"
 
 typedef struct Search {
@@ -38,10 +37,9 @@ static Status pin(DefinitionVisitor *visitor, const DefinitionOwner *owner, cons
         array_push(d->scope, &search->broken, definition->sql);
         return ctx_check_cancel(d->ctx);
     }
-    if (!pinned.is_edited || places_rows(owner, definition))
-        return OK;
-    *definition = pinned;
-    return ddl_require_upgrade(d, "a cast that stored definitions must not follow");
+    if (pinned.is_edited && !places_rows(owner, definition))
+        *definition = pinned;
+    return OK;
 }
 
 static bool was_broken(const Search *search, Str sql)

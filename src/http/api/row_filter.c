@@ -47,7 +47,8 @@ static const FilterOperator *take_operator(Str *condition, bool *negates)
     return NULL;
 }
 
-bool row_is_condition(Str text)
+/* Whether it starts with an operator, as eq.5 does. */
+static bool is_condition(Str text)
 {
     bool negates;
 
@@ -202,7 +203,7 @@ Status row_request_filter(Ctx *ctx, RowRequest *request, Str name, Str value)
     const char *connective = take_connective(&rest, &negates);
 
     row_request_and(request);
-    if (connective && rest.len == 0 && !row_is_condition(value))
+    if (connective && rest.len == 0 && !is_condition(value))
         return put_group(ctx, request, connective, negates, value, 0);
     return put_condition(ctx, request, name, value, false);
 }

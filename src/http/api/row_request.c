@@ -72,30 +72,28 @@ const char *row_request_order_by(const RowRequest *request)
     return strbuf_c(sql);
 }
 
-static Str *find_option(RowRequest *request, Str name, Str value)
+static Str *find_option(RowRequest *request, Str name)
 {
-    /* Released programs filter on columns that are named like the later options. */
     const struct {
         const char *name;
         Str *value;
-        bool yields_to_filter;
     } options[] = {
-        {"select", &request->select, false},
-        {"order", &request->order, false},
-        {"limit", &request->limit, false},
-        {"after", &request->after, false},
-        {"schema", &request->schema, false},
-        {"database", &request->database, false},
-        {"consistency", &request->consistency, false},
-        {"offset", &request->offset, true},
-        {"shape", &request->shape, true},
-        {"on_conflict", &request->on_conflict, true},
-        {"duplicates", &request->duplicates, true},
+        {"select", &request->select},
+        {"order", &request->order},
+        {"limit", &request->limit},
+        {"after", &request->after},
+        {"schema", &request->schema},
+        {"database", &request->database},
+        {"consistency", &request->consistency},
+        {"offset", &request->offset},
+        {"shape", &request->shape},
+        {"on_conflict", &request->on_conflict},
+        {"duplicates", &request->duplicates},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
         if (str_is(name, options[i].name))
-            return options[i].yields_to_filter && row_is_condition(value) ? NULL : options[i].value;
+            return options[i].value;
     }
     return NULL;
 }
@@ -117,7 +115,7 @@ Status row_request_parse(Ctx *ctx, Scope *scope, Str table, Str query, RowReques
             continue;
         TRY(http_unescape(ctx, scope, http_split(&pair, '='), true, &name));
         TRY(http_unescape(ctx, scope, pair, true, &value));
-        Str *option = find_option(out, name, value);
+        Str *option = find_option(out, name);
         if (option && (option->ptr || value.len == 0))
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" needs exactly one value", name.ptr);
         if (option)

@@ -40,8 +40,6 @@ StrBuf *row_request_and(RowRequest *request);
 const char *row_request_order_by(const RowRequest *request);
 
 /* row_filter.c */
-/* It starts with an operator, as eq.5 does. */
-bool row_is_condition(Str text);
 /* Adds a query parameter to `where`. */
 Status row_request_filter(Ctx *ctx, RowRequest *request, Str name, Str value);
 /* Reads `order`. */

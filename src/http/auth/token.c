@@ -179,9 +179,6 @@ static Status verify_jwt(Ctx *ctx, HttpLoop *loop, Str text, TokenLease *lease)
     TokenRole role = node_token_role(http_node(loop), scope, token.user, STR(""));
     if (!str_is(token.user, lease->role) || !role.may_log_in || role.valid_until < now_s())
         FAIL(ctx, E_INVALID_AUTHORIZATION, "the token's role has changed, or may not log in");
-    if (!inner_carries_claims(loop->base))
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
-             "a provider's tokens are accepted once the cluster's upgrade has been finalized");
     lease->catalog_version = version;
     lease->until_s = MIN(token.expires_s, role.valid_until);
     lease->recheck_s = now_s() + 1;

@@ -35,8 +35,6 @@ struct ServerFrontEnd {
     void (*release)(Server *server);
 };
 
-/* Whether every node that a session may be relayed to would get RequestOrigin.claims. */
-bool inner_carries_claims(const Loop *loop);
 void inner_connect(Loop *loop, InnerClient *client);
 /* Handles the messages that the client has appended to conn->in. */
 void inner_send(InnerClient *client);

@@ -43,8 +43,7 @@ bool route_runs_errand(Conn *conn, SessionStep step)
     Errand *errand = &conn->route->errand;
 
     errand_end(conn);
-    if (request.len && step == STEP_POOL &&
-        cluster_protocol(route_host(conn)->cluster) >= PROTOCOL_ERRANDS)
+    if (request.len && step == STEP_POOL)
         errand->stream = stream_ask(conn->loop, node, request, &events, conn);
     errand->until_ns = errand->stream ? clock_mono_ns() + ERRAND_NS : 0;
     return errand->stream != NULL;

@@ -323,7 +323,6 @@ static bool turns_twin_away(const Conn *conn, const ClusterView *view, char type
 static void describe_node(Conn *conn, const ClusterView *view, Str message)
 {
     const ConnRoute *route = conn->route;
-    uint32_t protocol = cluster_protocol(route_host(conn)->cluster);
 
     session_set_route(conn->session,
                       &(RouteContext){.enabled = true,
@@ -336,13 +335,9 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .is_relayed = route->origin != 0,
                                       .is_client_on_leader = route->twin.is_from_leader,
                                       .can_rewind = message.ptr[0] != 'E' || route->bind.len,
-                                      .carries_checks = protocol >= PROTOCOL_CHECKS,
-                                      .carries_triggers = protocol >= PROTOCOL_TRIGGERS,
-                                      .carries_literals = protocol >= PROTOCOL_LITERALS,
-                                      .carries_numbers = protocol >= PROTOCOL_CURSORS,
-                                      .carries_identity = protocol >= PROTOCOL_IDENTITY,
-                                      .carries_portals = protocol >= PROTOCOL_PORTALS &&
-                                                         !route_loses_bind(conn, message),
+                                      .carries_checks = true,
+                                      .carries_triggers = true,
+                                      .carries_portals = !route_loses_bind(conn, message),
                                       .may_steer = !route->origin && !route->relay.stays_left});
 }
 

@@ -10,14 +10,7 @@
 /* The twin of a visit ends after it has been idle for this long. */
 #define VISIT_IDLE_NS (60000 * ROUTE_MS_NS)
 
-enum { ORIGIN_IS_SHARED = 1, ORIGIN_HAS_CLAIMS = 2 /* since PROTOCOL_CLAIMS */ };
-
-bool inner_carries_claims(const Loop *loop)
-{
-    const ServerCluster *host = loop->server->cluster;
-
-    return host == NULL || cluster_protocol(host->cluster) >= PROTOCOL_CLAIMS;
-}
+enum { ORIGIN_IS_SHARED = 1, ORIGIN_HAS_CLAIMS = 2 };
 
 void twin_put_client(Conn *conn, StrBuf *out)
 {
@@ -251,8 +244,7 @@ void twin_send_state(Conn *conn)
     size_t start = wire_begin(&conn->out, RELAY_STATE);
     bool is_bound = session_is_bound(conn->session);
     Str savepoint;
-    bool allows = session_allows_shortcuts(conn->session, &savepoint) &&
-                  cluster_protocol(route_host(conn)->cluster) >= PROTOCOL_CHECKS;
+    bool allows = session_allows_shortcuts(conn->session, &savepoint);
 
     bytes_put_u8(&conn->out, (is_bound ? TWIN_IS_BOUND : 0) | (allows ? TWIN_ALLOWS_SHORTCUTS : 0));
     if (allows)

@@ -15,7 +15,7 @@
 /* Of all cursors of a session. An event loop copies them when the transaction moves. */
 #define PACKED_BYTES_MAX (4u << 20)
 
-enum { EXPORTS_CURSOR = 1, EXPORTS_PORTAL = 2 /* since PROTOCOL_PORTALS */ };
+enum { EXPORTS_CURSOR = 1, EXPORTS_PORTAL = 2 };
 
 bool cursors_suit_plan(const PlannedStatement *plan)
 {

@@ -24,10 +24,7 @@ typedef struct RouteContext {
     bool may_steer;           /* a transaction may begin on the node that leads its rows */
     bool carries_checks;      /* deferred checks can go along to every other node */
     bool carries_triggers;    /* and so can deferred triggers and SET CONSTRAINTS */
-    bool carries_portals;     /* and named portals, and the input of a COPY */
-    bool carries_literals;    /* and what a prepared statement's literals mean */
-    bool carries_numbers;     /* and the number of the last unnamed cursor */
-    bool carries_identity;    /* and system_user */
+    bool carries_portals;     /* named portals and the input of a COPY can move */
     uint32_t node;            /* this one */
 } RouteContext;
 

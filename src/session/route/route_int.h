@@ -41,11 +41,10 @@ typedef struct Routing {
 
 /* Of a prepared statement. */
 typedef struct PreparedTwin {
-    uint32_t shared;    /* a bit for each twin session that has it */
-    bool is_dormant;    /* imported, and not planned yet */
-    bool lacks_context; /* an older protocol did not bring its `io` */
-    uint32_t position;  /* of its PREPARE among the statements of its text */
-    uint64_t shape;     /* a hash of the result types that the client knows; 0: none */
+    uint32_t shared;   /* a bit for each twin session that has it */
+    bool is_dormant;   /* imported, and not planned yet */
+    uint32_t position; /* of its PREPARE among the statements of its text */
+    uint64_t shape;    /* a hash of the result types that the client knows; 0: none */
 } PreparedTwin;
 
 /* session_prepared.c. The first parses a dormant statement but does not plan it; NULL, without an

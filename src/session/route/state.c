@@ -20,15 +20,9 @@
 
 #define STATE_FORMAT 6u
 
-/* The last two are set only if the route carries such things. */
 enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2, TXN_HAS_TRIGGERS = 4 };
-enum {
-    STATE_MOVES = 1,
-    STATE_HAS_START = 2,         /* since PROTOCOL_LITERALS */
-    STATE_HAS_CURSOR_NUMBER = 4, /* since PROTOCOL_CURSORS */
-    STATE_HAS_IDENTITY = 8       /* since PROTOCOL_IDENTITY */
-};
-enum { STATEMENT_IS_FROM_SQL = 1, STATEMENT_HAS_CONTEXT = 2 /* since PROTOCOL_LITERALS */ };
+enum { STATE_MOVES = 1, STATE_HAS_START = 2, STATE_HAS_CURSOR_NUMBER = 4, STATE_HAS_IDENTITY = 8 };
+enum { STATEMENT_IS_FROM_SQL = 1, STATEMENT_HAS_CONTEXT = 2 };
 
 static Status malformed(Ctx *ctx)
 {
@@ -127,11 +121,9 @@ static bool is_shared(const Prepared *prepared, uint32_t twin)
     return prepared->twin.shared & 1u << twin;
 }
 
-static void put_statement(StrBuf *out, const Session *session, Prepared *prepared, uint32_t twin,
-                          bool complete)
+static void put_statement(StrBuf *out, Prepared *prepared, uint32_t twin, bool complete)
 {
     bool is_new = complete || !is_shared(prepared, twin);
-    bool has_context = session->routing.context.carries_literals && !prepared->twin.lacks_context;
 
     bytes_put_str(out, prepared->name);
     bytes_put_u8(out, is_new);
@@ -139,10 +131,8 @@ static void put_statement(StrBuf *out, const Session *session, Prepared *prepare
     if (!is_new)
         return;
     bytes_put_str(out, prepared->text);
-    bytes_put_u8(out, (prepared->from_sql ? STATEMENT_IS_FROM_SQL : 0) |
-                          (has_context ? STATEMENT_HAS_CONTEXT : 0));
-    if (has_context)
-        literal_context_encode(out, &prepared->io);
+    bytes_put_u8(out, (prepared->from_sql ? STATEMENT_IS_FROM_SQL : 0) | STATEMENT_HAS_CONTEXT);
+    literal_context_encode(out, &prepared->io);
     bytes_put_u32(out, prepared->twin.position);
     bytes_put_u64(out, (uint64_t)prepared->made_us);
     bytes_put_u64(out, prepared->plan.plan ? result_columns_hash(&prepared->plan)
@@ -164,9 +154,10 @@ static void take_statement(ByteReader *reader, Session *session, uint32_t twin)
         prepared = session_prepared_new(session, name, bytes_take_str(reader));
         uint8_t flags = bytes_take_u8(reader);
         prepared->from_sql = flags & STATEMENT_IS_FROM_SQL;
-        prepared->twin.lacks_context = !(flags & STATEMENT_HAS_CONTEXT);
         if (flags & STATEMENT_HAS_CONTEXT)
             literal_context_decode(reader, &prepared->io);
+        else /* release 0.2.0 sends none for a statement that is older than its protocol */
+            prepared->io = session->io;
         prepared->twin.position = bytes_take_u32(reader);
         prepared->made_us = (int64_t)bytes_take_u64(reader);
         prepared->twin.shape = bytes_take_u64(reader);
@@ -198,7 +189,7 @@ static void put_statements(StrBuf *out, Session *session, uint32_t twin, bool co
 
     bytes_put_u8(out, unnamed != NULL);
     if (unnamed)
-        put_statement(out, session, unnamed, twin, complete);
+        put_statement(out, unnamed, twin, complete);
     bytes_put_u8(out, changed);
     if (!changed)
         return;
@@ -206,7 +197,7 @@ static void put_statements(StrBuf *out, Session *session, uint32_t twin, bool co
     bytes_put_u32(out, count_named(session));
     for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
         if (name.len)
-            put_statement(out, session, prepared, twin, complete);
+            put_statement(out, prepared, twin, complete);
     }
 }
 
@@ -323,7 +314,6 @@ static RemoteTxn *put_transaction(StrBuf *out, Session *session)
     bool has_checks = is_distributed && deferred_keys_pending(session->deferred);
     bool has_triggers = deferred_keys_has_modes(session->deferred) ||
                         deferred_keys_triggers(session->deferred)->first;
-    has_triggers &= session->routing.context.carries_triggers;
     bytes_put_u8(out, (is_distributed ? TXN_IS_DISTRIBUTED : 0) |
                           (has_checks ? TXN_HAS_CHECKS : 0) |
                           (has_triggers ? TXN_HAS_TRIGGERS : 0));
@@ -357,10 +347,9 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     bytes_put_u64(out, atomic_load(&session->random_state));
     bytes_put_u32(out, routing->resume_at);
     bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
-    bool has_start = moves && session->has_start && routing->context.carries_literals;
-    bool has_number = session->nested.cursors_named && routing->context.carries_numbers;
-    /* Not only when `complete`: a twin may be older than the protocol's activation. */
-    bool has_identity = session->system_user.len && routing->context.carries_identity;
+    bool has_start = moves && session->has_start;
+    bool has_number = session->nested.cursors_named != 0;
+    bool has_identity = session->system_user.len > 0;
     bytes_put_u8(out, (moves ? STATE_MOVES : 0) | (has_start ? STATE_HAS_START : 0) |
                           (has_number ? STATE_HAS_CURSOR_NUMBER : 0) |
                           (has_identity ? STATE_HAS_IDENTITY : 0));

@@ -31,8 +31,7 @@ Status routine_fire(void *session, Scope *scope, TriggerFiring *firing)
     DeferredTriggers *queue = deferred_keys_triggers(self->deferred);
     TRY(deferred_triggers_add(&self->ctx, queue, self->txn, firing));
     /* Only COMMIT can run again elsewhere; the commit of a lone statement cannot. */
-    if (self->block != BLOCK_EXPLICIT || !self->routing.context.carries_triggers ||
-        queue->bytes > PORTABLE_BYTES_MAX)
+    if (self->block != BLOCK_EXPLICIT || queue->bytes > PORTABLE_BYTES_MAX)
         TRY(move_to_leader(self, &self->ctx));
 done:
     return st;

@@ -306,8 +306,6 @@ Status remote_check_writes(Ctx *ctx, RemoteTxn *self, Timestamp ts)
 {
     Status st = OK;
 
-    if (cluster_protocol(*self->coordinator->service->home) < PROTOCOL_LOSSES)
-        return OK;
     TRY(remote_enter(ctx, self));
     TRY(remote_settle_batch(ctx, self));
     if (self->batch_failed) /* it is repeated row by row, and asks then */

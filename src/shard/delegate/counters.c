@@ -121,11 +121,6 @@ static Supply *supply_locked(RemoteTxn *self, uint64_t key)
     return u64map_get(lease->blocks, key);
 }
 
-static bool knows_loans(const RemoteTxn *self)
-{
-    return cluster_protocol(*self->coordinator->service->home) >= PROTOCOL_CHECKS;
-}
-
 static uint64_t size_loan_locked(RemoteTxn *self, const Supply *supply)
 {
     const HeldLease *lease = held_leases_find(self->coordinator->holder, self->delegated.database);
@@ -135,8 +130,7 @@ static uint64_t size_loan_locked(RemoteTxn *self, const Supply *supply)
                          ? LOAN_COUNT_MAX
                          : supply->draws;
 
-    return leads_rows && draws >= LOAN_DRAWS && knows_loans(self) &&
-                   clock_mono_ns() >= supply->asks_from_ns
+    return leads_rows && draws >= LOAN_DRAWS && clock_mono_ns() >= supply->asks_from_ns
                ? MIN(draws, LOAN_COUNT_MAX)
                : 1;
 }
@@ -205,7 +199,7 @@ static Status ask_leader(Ctx *ctx, RemoteTxn *self, const Draw *draw, uint64_t *
 
     bytes_put_u64(call_begin(call, CALL_DRAW), draw->key);
     bytes_put_u32(&call->request, (uint32_t)MAX(draw->count, MIN(draw->wanted, BLOCK_COUNT_MAX)));
-    if (draw->is_ordered && knows_loans(self)) {
+    if (draw->is_ordered) {
         bytes_put_u32(&call->request, self->delegated.claim.node);
         bytes_put_u64(&call->request, draw->lease_id);
     }

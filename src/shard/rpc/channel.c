@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // No thread stands between a caller and its line. One of the waiting callers receives for all, and
-// passes that on when it has its own reply. Before PROTOCOL_CHECKS a line has one channel at a
-// time. See channel.h.
+// passes that on when it has its own reply. See channel.h.
 #include "shard/rpc/channel.h"
 
 #define BUCKETS_COUNT 64u
-/* Of the lines that have one channel at a time. */
-#define IDLE_MAX      256u
 #define DIAL_POLL_NS  (20 * SHARD_MS_NS)
 #define POLL_NS       (LINE_POLL_MS * SHARD_MS_NS)
 
@@ -19,7 +16,6 @@ typedef struct Outlet {
     Lines *lines;
     NodeId node;
     Lane lane;
-    bool is_shared;
     /* Under the mutex of `lines`. */
     Line *line; /* NULL: it is being connected */
     uint32_t users_count;
@@ -48,7 +44,6 @@ struct Lines {
     Mutex mutex;
     Condition changed;
     Outlet *first;
-    uint32_t count;
 };
 
 // --- receiving ----------------------------------------------------------------------------------
@@ -160,7 +155,7 @@ bool channel_receive(Channel *self, StrBuf *reply, Patience patience)
 
 bool channel_send(Channel *self, Str request, Patience patience)
 {
-    PieceHead head = {self->stream, self->stream && !self->has_sent ? PIECE_OPENS : 0};
+    PieceHead head = {self->stream, self->has_sent ? 0 : PIECE_OPENS};
 
     self->has_sent = true;
     if (line_send(self->outlet->line, head, request, patience))
@@ -187,7 +182,6 @@ static void free_outlet_locked(Outlet **at)
 
     ASSERT(outlet->users_count == 0);
     *at = outlet->next;
-    outlet->lines->count--;
     if (outlet->line)
         line_free(outlet->line);
     mutex_free(&outlet->mutex);
@@ -210,10 +204,7 @@ static void leave(Outlet *outlet)
 
     mutex_lock(&lines->mutex);
     outlet->used_ns = clock_mono_ns();
-    if (!outlet->is_shared)
-        condition_signal(&lines->changed);
-    if (--outlet->users_count == 0 &&
-        (outlet->is_retired || (!outlet->is_shared && lines->count > IDLE_MAX))) {
+    if (--outlet->users_count == 0 && outlet->is_retired) {
         while (*at != outlet)
             at = &(*at)->next;
         free_outlet_locked(at);
@@ -238,16 +229,13 @@ static Outlet *find_outlet_locked(Lines *lines, const Outlet *wanted)
         bool fits =
             outlet->node == wanted->node && outlet->lane == wanted->lane && !outlet->is_retired;
 
-        if (fits && outlet->line &&
-            ((outlet->is_shared != wanted->is_shared && outlet->users_count == 0) ||
-             has_gone_locked(outlet))) {
+        if (fits && outlet->line && has_gone_locked(outlet)) {
             free_outlet_locked(at);
             continue;
         }
-        fits &= outlet->is_shared == wanted->is_shared;
-        if (fits && outlet->line && (outlet->is_shared || outlet->users_count == 0))
+        if (fits && outlet->line)
             return outlet;
-        if (fits && !outlet->line)
+        if (fits)
             connecting = outlet;
         at = &outlet->next;
     }
@@ -258,14 +246,10 @@ static Outlet *connect_locked(Lines *lines, const Outlet *wanted, Patience patie
 {
     Outlet *outlet = mem_alloc(sizeof *outlet);
 
-    *outlet = (Outlet){.next = lines->first,
-                       .lines = lines,
-                       .node = wanted->node,
-                       .lane = wanted->lane,
-                       .is_shared = wanted->is_shared};
+    *outlet =
+        (Outlet){.next = lines->first, .lines = lines, .node = wanted->node, .lane = wanted->lane};
     mutex_init(&outlet->mutex);
     lines->first = outlet;
-    lines->count++;
     mutex_unlock(&lines->mutex);
     Line *line = line_connect(*lines->service->home, wanted->node, patience);
     mutex_lock(&lines->mutex);
@@ -305,9 +289,7 @@ static Outlet *enter(Lines *lines, const Outlet *wanted, Patience patience)
 
 Channel *channel_open(Lines *lines, NodeId node, Lane lane, Patience patience)
 {
-    Outlet wanted = {.node = node,
-                     .lane = lane,
-                     .is_shared = cluster_protocol(*lines->service->home) >= PROTOCOL_CHECKS};
+    Outlet wanted = {.node = node, .lane = lane};
     Outlet *outlet = enter(lines, &wanted, patience);
 
     if (!outlet)
@@ -316,7 +298,7 @@ Channel *channel_open(Lines *lines, NodeId node, Lane lane, Patience patience)
     self->outlet = outlet;
     condition_init(&self->changed);
     mutex_lock(&outlet->mutex);
-    while (outlet->is_shared && (!self->stream || *find_locked(outlet, self->stream)))
+    while (!self->stream || *find_locked(outlet, self->stream))
         self->stream = outlet->last_stream = outlet->last_stream % PIECE_STREAM_MAX + 1;
     *find_locked(outlet, self->stream) = self;
     mutex_unlock(&outlet->mutex);
@@ -340,9 +322,6 @@ void channel_close(Channel *self)
 {
     if (!self)
         return;
-    if (self->stream)
-        line_send_close(self->outlet->line, self->stream);
-    else
-        self->outlet->is_retired = true;
+    line_send_close(self->outlet->line, self->stream);
     channel_release(self);
 }

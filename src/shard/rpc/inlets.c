@@ -118,7 +118,7 @@ static bool take_piece_locked(Inlet *inlet, const Piece *piece)
             close_locked(at);
         return true;
     }
-    if (!*at && piece->head.stream && !(piece->head.flags & PIECE_OPENS)) { /* its state is gone */
+    if (!*at && !(piece->head.flags & PIECE_OPENS)) { /* its state is gone */
         if (!(piece->head.flags & PIECE_MORE))
             line_send_close(inlet->line, piece->head.stream);
         return true;
@@ -154,16 +154,13 @@ static bool is_wanted(void *arg)
     return !service->stopping && cluster_is_reachable(*service->home, inlet->from);
 }
 
-/* Stream 0 cannot be ended without its line. */
-static void sweep_bucket_locked(Inlet *inlet, Endpoint **at, uint64_t term)
+static void sweep_bucket_locked(Endpoint **at, uint64_t term)
 {
     while (*at) {
         const Branch *branch = (*at)->branch;
         bool is_stale = !(*at)->is_busy && branch->participant && branch->home_term < term;
 
-        if (is_stale && (*at)->stream == 0)
-            line_cut(inlet->line);
-        if (is_stale && (*at)->stream)
+        if (is_stale)
             close_locked(at);
         else
             at = &(*at)->next;
@@ -180,7 +177,7 @@ static void sweep_locked(Inlets *self)
             line_cut(inlet->line);
         line_flush(inlet->line);
         for (uint32_t i = 0; i < BUCKETS_COUNT; i++)
-            sweep_bucket_locked(inlet, &inlet->buckets[i], term);
+            sweep_bucket_locked(&inlet->buckets[i], term);
     }
 }
 

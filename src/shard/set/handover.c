@@ -249,8 +249,7 @@ static Status borrow(Ctx *ctx, Served *call, SetCall *source, const PartRequest 
     Bucket *bucket = call->participant->node->bucket;
 
     *out = STR("");
-    if (!request->bulk_bytes || request->map.len || !loans_are_possible(bucket) ||
-        cluster_protocol(*call->service->home) < PROTOCOL_LOANS)
+    if (!request->bulk_bytes || request->map.len || !loans_are_possible(bucket))
         return OK;
     TRY(ask(ctx, call, source, CALL_OFFER, request, STR("")));
     Str offer = source->call.reply.rest;
