@@ -8,7 +8,7 @@ FROM debian:12-slim
 COPY --from=build /packages /packages
 RUN useradd --uid 10001 --user-group --home-dir /var/lib/dbaspot dbaspot \
     && apt-get update && apt-get install --yes --no-install-recommends \
-        /packages/*.deb ca-certificates curl libavro23 libcurl4 libxml2 postgresql-client \
+        /packages/*.deb ca-certificates curl libavro23 libcurl4 libjansson4 libxml2 postgresql-client \
     && rm -rf /packages /var/lib/apt/lists/*
 COPY packaging/container/ /usr/local/bin/
 USER 10001

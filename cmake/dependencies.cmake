@@ -32,6 +32,7 @@ dbaspot_find(LIBPQ libpq)
 dbaspot_find(LIBEDIT libedit)
 dbaspot_find(CURL libcurl>=7.88) # headers only: the library is loaded on first use
 dbaspot_find(LIBXML libxml-2.0>=2.9.11) # the same
+dbaspot_find(JANSSON jansson>=2.14) # the same
 dbaspot_find(AVRO avro-c>=1.11) # the same
 if(NOT DBASPOT_PORTABLE)
   dbaspot_find(CMOCKA cmocka)
@@ -77,7 +78,8 @@ endif()
 # The library needs only libpq's headers: it loads libpq when a remote table is first read.
 set_property(SOURCE src/foreign/connection.c APPEND PROPERTY INCLUDE_DIRECTORIES ${LIBPQ_INCLUDE_DIRS})
 list(TRANSFORM LIBXML_INCLUDE_DIRS PREPEND -isystem OUTPUT_VARIABLE libxml_options)
-set_property(SOURCE src/types/xml/libxml.c APPEND PROPERTY COMPILE_OPTIONS ${libxml_options})
+set_property(SOURCE src/os/libxml.c src/os/web/xml.c src/types/xml/libxml.c
+  APPEND PROPERTY COMPILE_OPTIONS ${libxml_options})
 
 # Later versions of RocksDB drop an argument of rocksdb_slicetransform_create.
 find_file(ROCKSDB_C_HEADER rocksdb/c.h HINTS ${ROCKSDB_INCLUDE_DIRS} REQUIRED)

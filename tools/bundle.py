@@ -23,6 +23,7 @@ LOADED_ON_FIRST_USE = [
     "libavro.so.23",
     "libcrypt.so.2",
     "libcurl.so.4",
+    "libjansson.so.4",
     "libpq.so.5",
     "libxml2.so.16",
 ]

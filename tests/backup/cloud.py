@@ -174,8 +174,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         keys = [key for key in sorted(self.server.objects) if key.startswith(prefix) and key > after
                 and not ("delimiter" in self.query and "/" in key[len(prefix):])]
         page = {key: self.server.objects.get(key, b"") for key in keys[:self.server.page_keys]}
-        return (xml(IsTruncated="true", NextContinuationToken="+ &/=" + max(page)) if len(page) < len(keys) else xml(IsTruncated="false")) + \
-            "".join(f"<Contents>{xml(ETag=etag(data), Key=key, Size=len(data))}</Contents>" for key, data in page.items())
+        rest = xml(IsTruncated="true", NextContinuationToken="+ &/=" + max(page)) if len(page) < len(keys) else xml(IsTruncated="false")
+        contents = "".join(f"<Contents>{xml(ETag=etag(data), Key=key, Size=len(data))}</Contents>" for key, data in page.items())
+        return f'<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">{rest}{contents}</ListBucketResult>'
 
     def upload(self, key):
         if "uploads" in self.query:

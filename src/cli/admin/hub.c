@@ -6,6 +6,7 @@
 
 #include "catalog/model/model.h"
 #include "os/file.h"
+#include "os/web/url.h"
 
 #include <stdlib.h>
 
@@ -46,15 +47,6 @@ done:
     return st;
 }
 
-/* The scheme, host and port. */
-static Str origin_of(const char *url)
-{
-    const char *host = strstr(url, "://");
-
-    host = host ? host + 3 : url;
-    return str_make(url, (size_t)(host - url) + strcspn(host, "/?#"));
-}
-
 static Status get(Ctx *ctx, Scope *scope, HttpClient *http, const char *url, HttpReply *out)
 {
     Status st = OK;
@@ -63,8 +55,9 @@ static Status get(Ctx *ctx, Scope *scope, HttpClient *http, const char *url, Htt
                      .url = url,
                      .ca_file = variable("SSL_CERT_FILE", NULL),
                      .reply_bytes_max = MODEL_BYTES_MAX};
+    WebUrl hub = web_url_split(scope, variable("HF_ENDPOINT", ENDPOINT_DEFAULT));
 
-    if (token && str_equal(origin_of(url), origin_of(variable("HF_ENDPOINT", ENDPOINT_DEFAULT)))) {
+    if (token && strcmp(web_url_split(scope, url).origin, hub.origin) == 0) {
         http_call_add_header(&call, scope_printf(scope, "Authorization: Bearer %s", token));
         call.is_secret = true;
     }
@@ -101,9 +94,8 @@ static Status download(Ctx *ctx, Scope *scope, const ModelSource *source, const 
         const char *location = http_reply_header(source->http, "Location");
         if (reply.status / 100 != 3 || !*location || redirects == REDIRECTS_MAX)
             break;
-        Str origin = *location == '/' ? origin_of(url) : STR("");
         bool was_secure = strncmp(url, "https:", 6) == 0;
-        url = scope_printf(scope, "%.*s%s", (int)origin.len, origin.ptr, location);
+        url = web_url_resolve(scope, url, location);
         if (was_secure && strncmp(url, "https:", 6) != 0)
             FAIL(ctx, E_IO, "the download of %s was redirected away from HTTPS", file);
     }

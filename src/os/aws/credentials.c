@@ -8,7 +8,8 @@
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/thread.h"
-#include "os/web/text.h"
+#include "os/web/json.h"
+#include "os/web/xml.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -49,7 +50,7 @@ static const char *field(Scope *scope, Str reply, const char *name)
     StrBuf value = {0};
     const char *text = web_json_string(reply, name, &value)
                            ? scope_strdup(scope, strbuf_c(&value))
-                           : web_xml_unescape(scope, str_trim(web_xml_element(reply, name)));
+                           : str_to_c(scope, str_trim(web_xml_element(scope, reply, name)));
 
     strbuf_free(&value);
     return *text ? text : NULL;
@@ -115,6 +116,10 @@ Status aws_credentials(Ctx *ctx, Scope *scope, const AwsCredentials *refused, Aw
     Status st = OK;
     const char *identity = aws_source_identity(scope);
 
+    /* Every exchange with AWS starts here. */
+    TRY(http_require_library(ctx));
+    TRY(web_xml_require_library(ctx));
+    TRY(web_json_require_library(ctx));
     for (bool renews = false; !renews;) {
         int64_t now_s = clock_wall_us() / 1000000;
 

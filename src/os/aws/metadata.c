@@ -5,7 +5,7 @@
 #include "os/aws/aws_int.h"
 
 #include "os/host.h"
-#include "os/web/text.h"
+#include "os/web/url.h"
 
 #define ECS_HOST       "169.254.170.2"
 #define INSTANCE_URL   "http://169.254.169.254"
@@ -36,12 +36,15 @@ static Status add_token(Ctx *ctx, Scope *scope, HttpCall *call, const char *name
 
 bool aws_is_container_url(const char *url)
 {
-    WebUrl parts = web_url_split(url);
-    Str host = web_url_host(parts);
+    Scope *scope = scope_open(NULL, "URL");
+    WebUrl parts = web_url_split(scope, url);
+    Str host = str_from(parts.host);
+    bool is_agent = strcmp(parts.scheme, "http") == 0 && !parts.has_user &&
+                    (str_is(host, ECS_HOST) || str_is(host, "169.254.170.23") ||
+                     str_is(host, "[fd00:ec2::23]"));
 
-    return web_url_is_private(url) || (str_is(parts.scheme, "http") &&
-                                       (str_is(host, ECS_HOST) || str_is(host, "169.254.170.23") ||
-                                        str_is(host, "[fd00:ec2::23]")));
+    scope_close(scope);
+    return is_agent || web_url_is_private(url);
 }
 
 Status aws_container_fetch(Ctx *ctx, Scope *scope, AwsCredentials *out)

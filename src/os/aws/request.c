@@ -6,7 +6,8 @@
 
 #include "os/clock.h"
 #include "os/host.h"
-#include "os/web/text.h"
+#include "os/web/json.h"
+#include "os/web/xml.h"
 
 /* Those that come with a status which http_is_transient does not cover. */
 static const char *const transient_codes[] = {
@@ -53,7 +54,8 @@ static const char *const credential_codes[] = {
 /* A JSON code may have a namespace and '#' before it. */
 static bool has_code(const HttpReply *reply, const char *const *codes)
 {
-    Str code = web_xml_element(reply->body, "Code");
+    Scope *scope = scope_open(NULL, "AWS error");
+    Str code = web_xml_element(scope, reply->body, "Code");
     StrBuf type = {0};
 
     if (code.len == 0 && web_json_string(reply->body, "__type", &type)) {
@@ -63,6 +65,7 @@ static bool has_code(const HttpReply *reply, const char *const *codes)
     while (*codes && !str_is(code, *codes))
         codes++;
     strbuf_free(&type);
+    scope_close(scope);
     return *codes != NULL;
 }
 

@@ -5,7 +5,7 @@
 #include "os/aws/aws_int.h"
 
 #include "os/crypto.h"
-#include "os/web/text.h"
+#include "os/web/url.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -44,17 +44,14 @@ static int compare_headers(const void *a, const void *b)
 }
 
 /* Appends the canonical request up to its last line, and the names of the signed headers. */
-static void canonicalize(HttpCall *call, StrBuf *text, StrBuf *names)
+static void canonicalize(HttpCall *call, const WebUrl *url, StrBuf *text, StrBuf *names)
 {
-    WebUrl url = web_url_split(call->url);
     size_t count = 0;
 
     while (count < HTTP_CALL_HEADERS_MAX && call->headers[count])
         count++;
     qsort(call->headers, count, sizeof call->headers[0], compare_headers);
-    strbuf_printf(text, "%s\n", call->method);
-    strbuf_append_str(text, url.path.len ? url.path : STR("/"));
-    strbuf_printf(text, "\n%.*s\n", (int)url.query.len, url.query.ptr);
+    strbuf_printf(text, "%s\n%s\n%s\n", call->method, url->path, url->query);
     for (size_t i = 0; i < count; i++) {
         Str name = header_name(call->headers[i]);
         Str value = str_trim(str_from(call->headers[i] + name.len + 1));
@@ -67,21 +64,11 @@ static void canonicalize(HttpCall *call, StrBuf *text, StrBuf *names)
     strbuf_printf(text, "\n%s\n", strbuf_c(names));
 }
 
-/* The authority without the scheme's default port, as other clients send it. */
-static Str host_header(const char *address)
-{
-    WebUrl url = web_url_split(address);
-    Str host = web_url_host(url);
-    Str port = str_make(host.ptr + host.len, url.authority.len - host.len);
-
-    return str_is(port, str_is(url.scheme, "https") ? ":443" : ":80") ? host : url.authority;
-}
-
 Status aws_sign(Ctx *ctx, Scope *scope, const AwsRequest *request, int64_t time_s, HttpCall *out)
 {
     Status st = OK;
     const AwsCredentials *credentials = request->credentials;
-    Str host = host_header(out->url);
+    WebUrl url = web_url_split(scope, out->url);
     const char *body_hash, *request_hash;
     StrBuf text = {0}, names = {0};
     uint8_t key[SHA256_BYTES];
@@ -90,13 +77,13 @@ Status aws_sign(Ctx *ctx, Scope *scope, const AwsRequest *request, int64_t time_
 
     (void)strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&(time_t){time_s}, &fields));
     TRY(hash(ctx, scope, out->body, &body_hash));
-    http_call_add_header(out, scope_printf(scope, "host: %.*s", (int)host.len, host.ptr));
+    http_call_add_header(out, scope_printf(scope, "host: %s", url.authority));
     http_call_add_header(out, scope_printf(scope, "x-amz-content-sha256: %s", body_hash));
     http_call_add_header(out, scope_printf(scope, "x-amz-date: %s", stamp));
     if (credentials->token)
         http_call_add_header(out,
                              scope_printf(scope, "x-amz-security-token: %s", credentials->token));
-    canonicalize(out, &text, &names);
+    canonicalize(out, &url, &text, &names);
     strbuf_append_c(&text, body_hash);
     TRY(hash(ctx, scope, strbuf_str(&text), &request_hash));
 

@@ -8,7 +8,8 @@
 #include "os/file.h"
 #include "os/host.h"
 #include "os/subprocess.h"
-#include "os/web/text.h"
+#include "os/web/url.h"
+#include "os/web/xml.h"
 
 #define STS_SECONDS        10
 #define STS_ATTEMPTS_MAX   4
@@ -81,8 +82,8 @@ Status aws_source_ask(Ctx *ctx, Scope *scope, const AwsRequest *request, Str *ou
     *out = reply.body;
     if (reply.status == 200)
         goto done;
-    Str code = web_xml_element(reply.body, "Code");
-    Str message = web_xml_element(reply.body, "Message");
+    Str code = web_xml_element(scope, reply.body, "Code");
+    Str message = web_xml_element(scope, reply.body, "Message");
     st = error_raise(ctx, aws_is_transient(&reply) ? E_IO : E_CONFIG_FILE,
                      "could not get AWS credentials from %s: HTTP %ld %.*s", request->call.url,
                      reply.status, (int)code.len, code.ptr);

@@ -6,7 +6,8 @@
 
 #include "os/crypto.h"
 #include "os/file.h"
-#include "os/web/text.h"
+#include "os/web/json.h"
+#include "os/web/url.h"
 
 #define SECRET_BYTES_MAX  ((size_t)16 << 10)
 #define MESSAGE_BYTES_MAX 300
@@ -74,6 +75,10 @@ Status key_service_decode_base64(Ctx *ctx, const KeyUri *uri, Str text, Str *out
 
 Status key_service_prepare(Ctx *ctx, const KeyUri *uri, HttpCall *call)
 {
+    Status st = http_require_library(ctx);
+
+    if (st != OK)
+        return st;
     if (strchr(call->url, '@'))
         return key_uri_invalid(ctx, uri, "it must not hold credentials");
     if (!web_url_is_private(call->url))

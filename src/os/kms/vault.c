@@ -5,18 +5,20 @@
 // ciphertext. See service.h.
 #include "os/host.h"
 #include "os/kms/service.h"
-#include "os/web/text.h"
+#include "os/web/json.h"
+#include "os/web/url.h"
 
 static Status make_url(Ctx *ctx, const KeyUri *uri, const char *action, const char **out)
 {
-    const char *url = str_to_c(uri->scope, uri->path);
-    const char *host = strstr(url, "://");
-    const char *mount = host ? strchr(host + 3, '/') : NULL, *key = strrchr(url, '/');
+    WebUrl url = web_url_split(uri->scope, str_to_c(uri->scope, uri->path));
+    const char *mount = url.path, *key = strrchr(mount, '/');
 
-    if (!mount || key <= mount + 1 || !key[1] || !key_uri_is_word(mount, "/-_."))
+    if (url.has_user)
+        return key_uri_invalid(ctx, uri, "it must not hold credentials");
+    if (!key || key <= mount + 1 || !key[1] || !key_uri_is_word(mount, "/-_."))
         return key_uri_invalid(ctx, uri, "expected vault:https://HOST:PORT/MOUNT/KEY");
-    *out = scope_printf(uri->scope, "%.*s/v1%.*s/%s%s", (int)(mount - url), url, (int)(key - mount),
-                        mount, action, key);
+    *out = scope_printf(uri->scope, "%s/v1%.*s/%s%s", url.origin, (int)(key - mount), mount, action,
+                        key);
     return OK;
 }
 
@@ -28,11 +30,10 @@ static bool is_transient(const HttpReply *reply)
 
 /* A standby that cannot forward a request redirects it to the active node. The token goes along, so
    the new address must be as well protected as the first. */
-static bool may_follow(const char *from, const char *to)
+static bool may_follow(Scope *scope, const char *from, const char *to)
 {
-    return web_url_is_private(to) && !strchr(to, '@') &&
-           (str_is(web_url_split(to).scheme, "https") ||
-            str_is(web_url_split(from).scheme, "http"));
+    return web_url_is_private(to) && (strcmp(web_url_split(scope, to).scheme, "https") == 0 ||
+                                      strcmp(web_url_split(scope, from).scheme, "http") == 0);
 }
 
 static Status send_call(Ctx *ctx, const KeyUri *uri, const HttpCall *call, HttpReply *out)
@@ -46,7 +47,8 @@ static Status send_call(Ctx *ctx, const KeyUri *uri, const HttpCall *call, HttpR
 
         TRY(http_send(ctx, client, call, out));
         redirected.url = scope_strdup(uri->scope, http_reply_header(client, "Location"));
-        if ((out->status == 307 || out->status == 308) && may_follow(call->url, redirected.url))
+        if ((out->status == 307 || out->status == 308) &&
+            may_follow(uri->scope, call->url, redirected.url))
             TRY(http_send(ctx, client, &redirected, out));
         if (!is_transient(out) || out->has_timed_out || attempt == KEY_SERVICE_ATTEMPTS_MAX)
             break;
@@ -67,6 +69,8 @@ static Status post(Ctx *ctx, const KeyUri *uri, const char *action, Str body, co
     HttpCall call = {.body = body, .ca_file = host_variable("VAULT_CACERT")};
     HttpReply reply;
 
+    TRY(http_require_library(ctx));
+    TRY(web_json_require_library(ctx));
     TRY(make_url(ctx, uri, action, &call.url));
     if (token_file)
         TRY(key_service_read_secret(ctx, uri, token_file, &token));
@@ -92,7 +96,7 @@ static Status encrypt_key(Ctx *ctx, const KeyUri *uri, Str plaintext, Str *out)
     strbuf_append_c(body, "{\"plaintext\":");
     key_service_append_base64(body, plaintext);
     strbuf_append_char(body, '}');
-    return post(ctx, uri, "encrypt", strbuf_str(body), "ciphertext", out);
+    return post(ctx, uri, "encrypt", strbuf_str(body), "data.ciphertext", out);
 }
 
 static Status decrypt_key(Ctx *ctx, const KeyUri *uri, Str ciphertext, Str *out)
@@ -104,7 +108,7 @@ static Status decrypt_key(Ctx *ctx, const KeyUri *uri, Str ciphertext, Str *out)
     if (!key_uri_is_word(text, ":+/="))
         FAIL(ctx, E_CONFIG_FILE, "the wrapped key is not a ciphertext of Vault");
     TRY(post(ctx, uri, "decrypt",
-             str_from(scope_printf(uri->scope, "{\"ciphertext\":\"%s\"}", text)), "plaintext",
+             str_from(scope_printf(uri->scope, "{\"ciphertext\":\"%s\"}", text)), "data.plaintext",
              &encoded));
     TRY(key_service_decode_base64(ctx, uri, encoded, out));
 done:

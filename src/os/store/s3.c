@@ -9,7 +9,8 @@
 #include "os/host.h"
 #include "os/random.h"
 #include "os/store/store.h"
-#include "os/web/text.h"
+#include "os/web/url.h"
+#include "os/web/xml.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +62,7 @@ static Str other_region(const S3Store *s3, const HttpReply *response)
         return STR("");
     Str region = str_from(http_reply_header(s3->http, "x-amz-bucket-region"));
     if (region.len == 0)
-        region = web_xml_element(response->body, "Region");
+        region = web_xml_element(s3->scratch, response->body, "Region");
     return aws_is_region(region) && region.len < REGION_SIZE && !str_is(region, s3->region)
                ? region
                : STR("");
@@ -70,8 +71,8 @@ static Str other_region(const S3Store *s3, const HttpReply *response)
 static Status fail_response(Ctx *ctx, const S3Store *s3, const HttpCall *request,
                             const HttpReply *response)
 {
-    Str code = web_xml_element(response->body, "Code");
-    Str message = web_xml_element(response->body, "Message");
+    Str code = web_xml_element(s3->scratch, response->body, "Code");
+    Str message = web_xml_element(s3->scratch, response->body, "Message");
     const char *region = http_reply_header(s3->http, "x-amz-bucket-region");
     bool names_region = response->status / 100 == 3 && *region;
     Status st =
@@ -141,8 +142,8 @@ static Status perform(Ctx *ctx, S3Store *s3, HttpCall request, const char *expec
 {
     Status st = exchange(ctx, s3, &request, out);
 
-    if (st == OK &&
-        (out->status / 100 != 2 || (expected && !web_xml_element(out->body, expected).len)))
+    if (st == OK && (out->status / 100 != 2 ||
+                     (expected && !web_xml_element(s3->scratch, out->body, expected).len)))
         return fail_response(ctx, s3, &request, out);
     return st;
 }
@@ -159,10 +160,10 @@ static void delete_quietly(S3Store *s3)
     ctx_free(&ctx);
 }
 
-static bool is_missing(const HttpReply *response)
+static bool is_missing(const S3Store *s3, const HttpReply *response)
 {
     return response->status == 404 &&
-           !str_is(web_xml_element(response->body, "Code"), "NoSuchBucket");
+           !str_is(web_xml_element(s3->scratch, response->body, "Code"), "NoSuchBucket");
 }
 
 Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t offset,
@@ -185,7 +186,7 @@ Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t 
     TRY(exchange(ctx, s3, &request, &response));
     if (response.status == 206 || (response.status == 200 && offset == 0)) {
         strbuf_append(out, response.body.ptr, MIN(response.body.len, bytes));
-    } else if (is_missing(&response)) {
+    } else if (is_missing(s3, &response)) {
         st = store_fail_missing(ctx, store, object->key);
     } else if (response.status == 412 || (response.status == 416 && offset < object->bytes)) {
         st = error_raise(ctx, E_IO, "the object \"%s/%s\" has changed while it was being read",
@@ -215,9 +216,8 @@ static Status begin_upload(Ctx *ctx, S3Store *s3, const char *name)
     address(s3, name);
     strbuf_append_c(&s3->url, "?uploads=");
     TRY(perform(ctx, s3, (HttpCall){.method = "POST"}, "UploadId", &response));
-    web_append_encoded(
-        &s3->upload_id,
-        str_from(web_xml_unescape(s3->scratch, web_xml_element(response.body, "UploadId"))), false);
+    web_append_encoded(&s3->upload_id, web_xml_element(s3->scratch, response.body, "UploadId"),
+                       false);
     strbuf_append_c(&s3->upload_name, name);
     strbuf_append_c(&s3->parts, "<CompleteMultipartUpload>");
 done:
@@ -341,7 +341,7 @@ static Status get_tagged(Ctx *ctx, Store *store, const char *name, StrBuf *out, 
     *tag = (StoreTag){0};
     address(s3, name);
     TRY(exchange(ctx, s3, &request, &response));
-    if (is_missing(&response))
+    if (is_missing(s3, &response))
         return OK;
     if (response.status != 200)
         return fail_response(ctx, s3, &request, &response);
@@ -368,7 +368,8 @@ static Status put_if(Ctx *ctx, Store *store, const char *name, Str bytes, StoreT
         snprintf(condition, sizeof condition, "if-match: %s", tag->text);
     address(s3, name);
     TRY(exchange(ctx, s3, &request, &response));
-    if (response.status == 412 || response.status == 409 || (*tag->text && is_missing(&response)))
+    if (response.status == 412 || response.status == 409 ||
+        (*tag->text && is_missing(s3, &response)))
         return OK;
     if (response.status == 501)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "\"%s\" does not support conditional writes",
@@ -383,25 +384,17 @@ done:
 
 /* --- listing and locking -------------------------------------------------------------------- */
 
-/* The elements of an entry come in any order, so it is cut from the listing first. */
-static bool next_object(Scope *scope, Str *rest, StoreObject *out)
+static StoreObject read_object(Scope *scope, const WebXml *entry)
 {
-    Str closing = STR("</Contents>");
-    const char *end = memmem(rest->ptr, rest->len, closing.ptr, closing.len);
+    char *etag = web_xml_text(scope, entry, "ETag");
 
-    if (!end)
-        return false;
-    Str entry = str_make(rest->ptr, (size_t)(end - rest->ptr));
-    *rest = str_make(end + closing.len, rest->len - entry.len - closing.len);
-    char *etag = web_xml_unescape(scope, web_xml_element(entry, "ETag"));
     etag += *etag == '"';
     size_t length = strcspn(etag, "\"\r\n");
     bool is_strong = length > 0 && strncmp(etag, "W/", 2) != 0;
     etag[length] = '\0';
-    *out = (StoreObject){web_xml_unescape(scope, web_xml_element(entry, "Key")),
-                         strtoull(web_xml_element(entry, "Size").ptr, NULL, 10),
+    return (StoreObject){web_xml_text(scope, entry, "Key"),
+                         strtoull(web_xml_text(scope, entry, "Size"), NULL, 10),
                          is_strong ? etag : NULL};
-    return true;
 }
 
 Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recursive,
@@ -422,18 +415,22 @@ Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recu
         }
         strbuf_printf(&s3->url, "%slist-type=2&prefix=", recursive ? "" : "delimiter=%2F&");
         web_append_encoded(&s3->url, prefix, false);
-        TRY(perform(ctx, s3, (HttpCall){.method = "GET"}, "IsTruncated", &response));
-        StoreObject object;
-        for (Str rest = response.body; next_object(scope, &rest, &object);) {
+        TRY(perform(ctx, s3, (HttpCall){.method = "GET"}, NULL, &response));
+        const WebXml *page = web_xml_parse(s3->scratch, response.body);
+        Str is_truncated = str_from(web_xml_text(s3->scratch, page, "IsTruncated"));
+        if (is_truncated.len == 0)
+            FAIL(ctx, E_IO, "the listing of \"%s\" is malformed", store->location);
+        for (const WebXml *at = web_xml_find(page, "Contents"); at; at = web_xml_next(at)) {
+            StoreObject object = read_object(scope, at);
+
             TRY(scope_charge(ctx, scope,
                              strlen(object.key) + str_from(object.etag).len + 2 * sizeof object));
             if (strncmp(object.key, prefix.ptr, prefix.len) == 0)
                 array_push(scope, out, object);
         }
-        if (!str_is(web_xml_element(response.body, "IsTruncated"), "true"))
+        if (!str_is(is_truncated, "true"))
             break;
-        Str next = str_from(
-            web_xml_unescape(scope, web_xml_element(response.body, "NextContinuationToken")));
+        Str next = str_from(web_xml_text(scope, page, "NextContinuationToken"));
         if (next.len == 0 || str_equal(next, token))
             FAIL(ctx, E_IO, "the listing of \"%s\" is incomplete", store->location);
         token = next;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The adapter to libcurl. The library is loaded when the first client is opened, so programs that
-// use none neither link it nor pay for its dependencies at start-up. See http.h.
+// Loads libcurl, and sends requests with it. See http.h.
 #include "os/web/http.h"
 
 #include "os/bundle.h"
@@ -10,9 +9,7 @@
 #include "os/host.h"
 #include "os/random.h"
 #include "os/thread.h"
-
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
+#include "os/web/libcurl.h"
 
 #define LIBRARY            "libcurl.so.4"
 #define FIRST_BACKOFF_NS   INT64_C(100000000)
@@ -22,21 +19,9 @@
 /* A reply of this size does not move, and so leaves no copy behind. */
 #define SECRET_BYTES       ((size_t)16 << 10)
 
-#define CURL_FUNCTIONS(X) \
-    X(global_init)        \
-    X(easy_init)          \
-    X(easy_cleanup)       \
-    X(easy_reset)         \
-    X(easy_setopt)        \
-    X(easy_perform)       \
-    X(easy_getinfo) X(easy_header) X(easy_strerror) X(slist_append) X(slist_free_all)
-
-static struct {
-#define DECLARE(name) __typeof__(curl_##name) *(name);
-    CURL_FUNCTIONS(DECLARE)
-#undef DECLARE
-    bool loaded;
-} curl;
+static Libcurl curl;
+static bool is_loaded;
+static Once load_once = ONCE_INIT;
 
 struct HttpClient {
     CURL *handle;
@@ -52,7 +37,24 @@ static void load_library(void)
 #define LOAD(name) found = found && host_load_function(LIBRARY, "curl_" #name, &curl.name);
     CURL_FUNCTIONS(LOAD)
 #undef LOAD
-    curl.loaded = found && curl.global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+    is_loaded = found && curl.global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+}
+
+const Libcurl *libcurl_get(void)
+{
+    once_run(&load_once, load_library);
+    ASSERT(is_loaded);
+    return &curl;
+}
+
+Status http_require_library(Ctx *ctx)
+{
+    once_run(&load_once, load_library);
+    if (!is_loaded)
+        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                           "S3 and key services need " LIBRARY
+                           " 7.88 or later, which could not be loaded");
+    return OK;
 }
 
 static void release(void *arg)
@@ -67,18 +69,17 @@ static void release(void *arg)
 
 Status http_open(Ctx *ctx, Scope *scope, HttpClient **out)
 {
-    static Once once = ONCE_INIT;
+    Status st = OK;
     HttpClient *client = *out = scope_new(scope, HttpClient);
 
-    once_run(&once, load_library);
-    client->handle = curl.loaded ? curl.easy_init() : NULL;
+    TRY(http_require_library(ctx));
+    client->handle = curl.easy_init();
     if (!client->handle)
-        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                           "S3 and key services need " LIBRARY
-                           " 7.88 or later, which could not be loaded");
+        FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
     (void)strbuf_reserve(&client->body, SECRET_BYTES);
     scope_defer(scope, release, client);
-    return OK;
+done:
+    return st;
 }
 
 static size_t on_body(const char *bytes, size_t size UNUSED, size_t count, void *arg)

@@ -31,7 +31,9 @@ typedef struct HttpReply {
     Str body;    /* terminated */
 } HttpReply;
 
-/* Loads libcurl. The client lives as long as `scope`, and then erases a secret reply. */
+/* Loads libcurl. */
+Status http_require_library(Ctx *ctx);
+/* Loads it too. The client lives as long as `scope`, and then erases a secret reply. */
 Status http_open(Ctx *ctx, Scope *scope, HttpClient **out);
 /* Fails only if it is cancelled. */
 Status http_send(Ctx *ctx, HttpClient *client, const HttpCall *call, HttpReply *out);

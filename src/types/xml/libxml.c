@@ -4,7 +4,7 @@
 // live outside our scopes, so their estimated size is charged while they exist. See xml.h.
 #include "types/xml/xml.h"
 
-#include "os/host.h"
+#include "os/libxml.h"
 #include "os/thread.h"
 #include "types/xml/xml_table.h"
 
@@ -12,11 +12,6 @@
 #include <libxml/xpath.h>
 #include <libxml/xpathInternals.h>
 
-#if LIBXML_VERSION >= 21400
-#define LIBRARY "libxml2.so.16"
-#else
-#define LIBRARY "libxml2.so.2"
-#endif
 /* libxml2 cannot be interrupted, so its work is limited to about a second. */
 #define TEXT_BYTES_MAX     ((size_t)64 << 20)
 #define XPATH_STEPS_MAX    20000000
@@ -24,7 +19,7 @@
 
 // clang-format off
 #define XML_FUNCTIONS(X)                                                                    \
-    X(InitParser) X(ReadMemory) X(FreeDoc) X(XPathNewContext) X(XPathFreeContext)           \
+    X(ReadMemory) X(FreeDoc) X(XPathNewContext) X(XPathFreeContext)                         \
     X(XPathRegisterNs) X(XPathEval) X(XPathFreeObject) X(XPathCastNodeToString)             \
     X(DocCopyNode) X(FreeNode) X(BufferCreate) X(BufferFree) X(NodeDump) X(MemGet)   \
     X(XPathCastToString) X(BufferContent) X(BufferLength)
@@ -42,11 +37,9 @@ static void load_library(void)
 {
     bool found = true;
 
-#define LOAD(name) found = found && host_load_function(LIBRARY, "xml" #name, &xml.name);
+#define LOAD(name) found = found && libxml_load_function("xml" #name, &xml.name);
     XML_FUNCTIONS(LOAD)
 #undef LOAD
-    if (found)
-        xml.InitParser();
     xml.loaded = found && xml.MemGet(&xml.free, NULL, NULL, NULL) == 0;
 }
 
@@ -64,7 +57,7 @@ static Status parse(Ctx *ctx, Scope *scope, Str text, xmlDoc **out)
 
     once_run(&once, load_library);
     if (!xml.loaded)
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "type xml needs " LIBRARY ", which could not be loaded");
+        return libxml_fail_missing(ctx, "type xml");
     if (text.len > TEXT_BYTES_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "an xml value may have at most %zu bytes",
              TEXT_BYTES_MAX);
