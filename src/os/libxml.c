@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The library's name follows from the version of its headers. See libxml.h.
+// The library's name follows from the version of its headers, since the structures of its trees
+// must match them. Each adapter keeps its own table of functions. See libxml.h.
 #include "os/libxml.h"
 
 #include "os/host.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Loads libxml2 on first use, for the type xml and for the replies of web services. Any thread.
+// Loads libxml2 on first use, for the type xml and for the replies of web services, so that
+// programs which use neither do not need it. Any thread.
 #ifndef DBASPOT_OS_LIBXML_H
 #define DBASPOT_OS_LIBXML_H
 

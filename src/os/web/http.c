@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Loads libcurl, and sends requests with it. See http.h.
+// Loads libcurl, and sends requests with its blocking interface. A client reuses one handle, which
+// keeps the connection open. See http.h.
 #include "os/web/http.h"
 
 #include "os/bundle.h"

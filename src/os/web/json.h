@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values in the JSON replies of web services. No I/O. Any thread.
+// Values in the JSON replies of web services. Each call parses the whole reply, which is small.
+// No I/O. Any thread.
 #ifndef DBASPOT_OS_WEB_JSON_H
 #define DBASPOT_OS_WEB_JSON_H
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls libcurl's URL API, so a URL is checked and signed as the request will read it. See url.h.
+// Calls libcurl's URL API, so a URL is checked and signed as the request will read it. The parts
+// are copied into the caller's scope. See url.h.
 #include "os/web/url.h"
 
 #include "os/web/libcurl.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An adapter to libxml2's trees: a WebXml is an xmlNode. See xml.h.
+// An adapter to libxml2's trees: a WebXml is an xmlNode. The parser loads nothing from the
+// network, and a document that could define entities is refused. See xml.h.
 #include "os/web/xml.h"
 
 #include "os/libxml.h"
