@@ -6,6 +6,8 @@ BUILD_JOBS ?= $(shell nproc)
 TEST_JOBS  ?= 2
 TEST_SPARE ?= 3
 PREFIX     ?= /usr/local
+PRESET     ?= dev
+BASE       ?= main
 ARCHS      ?= x86_64 aarch64
 export TEST_JOBS
 # Otherwise ccache runs the preprocessor once more for each file that it does not have.
@@ -66,6 +68,12 @@ test: | build  ## the whole suite: most under ASan and UBSan, some optimized or 
 test-builds: | build
 	@$(call build_preset,optimized,--target dbaspot slt cuda_stub)
 	@$(call build_preset,tsan,--target dbaspot)
+
+.PHONY: quick
+quick: | build  ## an incremental build, tidy, and the tests of the layers changed since BASE (main), on PRESET (dev)
+	@[ -f build/$(PRESET)/build.ninja ] || { tools/setup test && { $(call configure_preset,$(PRESET)); }; }
+	@flock -o build/$(PRESET).lock cmake --build build/$(PRESET) --target build.ninja >/dev/null
+	@tools/quick build/$(PRESET) --base $(BASE) --jobs $(BUILD_JOBS)
 
 .PHONY: check
 check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev build: about two minutes
