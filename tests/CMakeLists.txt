@@ -400,10 +400,15 @@ endif()
 
 # Data directories and programs of earlier releases.
 if(TARGET dbaspot)
-  add_test(NAME "upgrade"
-    COMMAND tests/upgrade/upgrade_test.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("upgrade" PROPERTIES LABELS client TIMEOUT 300)
+  file(GLOB releases CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}/upgrade" upgrade/*/load.sql)
+  list(TRANSFORM releases REPLACE "/load.sql" "")
+  foreach(release ${releases})
+    add_test(NAME "upgrade/${release}"
+      COMMAND env build/venv/bin/python tests/upgrade/upgrade_test.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
+        --only ^${release}/
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("upgrade/${release}" PROPERTIES LABELS client TIMEOUT 600)
+  endforeach()
   add_test(NAME "upgrade/rolling" COMMAND tests/upgrade/rolling_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("upgrade/rolling" PROPERTIES LABELS "client;optimized" TIMEOUT 600)

@@ -144,4 +144,114 @@ class Edge:
                      f"{node} to converge")
 
 
-DEPLOYMENTS = {"cluster": Shards, "archive": Archived, "edge": Edge}
+class Unfinalized:
+    """A cluster without shards, which has stopped with an older protocol active."""
+
+    nodes = 3
+
+    @staticmethod
+    def write(cluster):
+        for node in cluster.nodes:
+            node.flags += ("--cluster-protocol-max", "12")
+            node.start(join=node is not cluster.nodes[0]).ready()
+        cluster.settle()
+        cluster.leader().rows("CREATE TABLE t AS SELECT 1 AS n")
+
+    @staticmethod
+    def go_on(cluster):
+        for node in cluster.nodes:
+            node.start()
+        cluster.settle()
+        cluster.leader().rows("INSERT INTO t VALUES (2)")
+        cluster.leader().kill()
+        expect_equal(cluster.rows("SELECT sum(n), (SELECT min(protocol) >= 18 FROM dbaspot.nodes) FROM t"), [["3", "t"]])
+        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.events WHERE kind = 'ddl' AND message LIKE 'CREATE TABLE t%'"), "1")
+
+
+class PreparedShards:
+    """Prepared transactions with branches in sets, of which one has column files, and a standby that merges the sets."""
+
+    nodes = 4
+    TOTALS = "SELECT count(*), sum(v), (SELECT count(*) FROM loaded) FROM spread"
+
+    @staticmethod
+    def start(cluster, is_new):
+        """Returns the standby."""
+        standby = cluster.nodes.pop()
+        for node in cluster.nodes:
+            node.start(join=not is_new or node is not cluster.nodes[0])
+            if is_new:
+                node.ready()
+        cluster.settle()
+        return standby.launch("--log-segment-size", "1MB", "--standby-of", cluster.nodes[0].url).ready()
+
+    @classmethod
+    def write(cls, cluster):
+        standby = cls.start(cluster, is_new=True)
+        cluster.leader().rows("CREATE TABLE spread (k int PRIMARY KEY, v int) WITH (shards = 3);"
+                              "CREATE TABLE loaded (k int PRIMARY KEY) WITH (shards = 2)")
+        cluster.await_shards()
+        cluster.leader().rows("INSERT INTO spread SELECT i, 1 FROM generate_series(1, 30) i")
+        cluster.leader().rows("BEGIN; UPDATE spread SET v = 2; PREPARE TRANSACTION 'rows'")
+        cluster.leader().rows("BEGIN; INSERT INTO loaded SELECT generate_series(1, 20000); PREPARE TRANSACTION 'files'")
+        wait_for(lambda: standby.local(cls.TOTALS) == [["30", "30", "0"]], "the standby's rows")
+
+    @classmethod
+    def go_on(cls, cluster):
+        standby = cls.start(cluster, is_new=False)
+        expect_equal(cluster.rows(cls.TOTALS), [["30", "30", "0"]])
+        for name in "rows", "files":
+            cluster.leader().rows(f"COMMIT PREPARED '{name}'")
+        expect_equal(cluster.rows(cls.TOTALS), [["30", "60", "20000"]])
+        wait_for(lambda: standby.local(cls.TOTALS) == [["30", "60", "20000"]], "the standby's rows")
+
+
+class Subscribed:
+    """A subscriber that has applied one transaction, and not yet the next."""
+
+    nodes = 2
+    ROWS = "SELECT string_agg(n::text, ',' ORDER BY n) FROM t"
+
+    @classmethod
+    def write(cls, cluster):
+        publisher, subscriber = (node.launch("--log-segment-size", "1MB").ready() for node in cluster.nodes)
+        for node in cluster.nodes:
+            node.rows("CREATE TABLE t (n int)")  # without a key, a change that is applied twice shows
+        publisher.rows("INSERT INTO t VALUES (1); CREATE PUBLICATION p FOR TABLE t WHERE (n < 10) WITH (publish = 'insert')")
+        subscriber.rows(f"CREATE SUBSCRIPTION s CONNECTION '{publisher.url}' PUBLICATION p")
+        publisher.rows("INSERT INTO t VALUES (2)")
+        wait_for(lambda: subscriber.rows(cls.ROWS) == [["1,2"]], "the subscriber's rows")
+        subscriber.kill()
+        publisher.rows("INSERT INTO t VALUES (3), (30)")
+
+    @classmethod
+    def go_on(cls, cluster):
+        publisher, subscriber = (node.launch().ready() for node in cluster.nodes)
+        publisher.rows("INSERT INTO t VALUES (4), (40)")
+        wait_for(lambda: subscriber.rows("SELECT FROM t WHERE n = 4"), "the subscriber's rows")
+        expect_equal(subscriber.rows(cls.ROWS), [["1,2,3,4"]])
+
+
+class Counted:
+    """A counter column, which a centre and an edge have each changed."""
+
+    nodes = 2
+
+    @staticmethod
+    def write(cluster):
+        centre = cluster.nodes[0].launch("--log-segment-size", "1MB").ready()
+        centre.rows("CREATE TABLE t (k int PRIMARY KEY, stock int NOT NULL) WITH (multi_writer = columns, counter_columns = 'stock');"
+                    "INSERT INTO t VALUES (1, 10)")
+        edge = Edge.start_edge(cluster)
+        wait_for(lambda: edge.local("SELECT stock FROM t") == [["10"]], "the edge's row")
+        centre.kill()
+        edge.rows("UPDATE t SET stock = stock - 3")
+        edge.kill()
+        centre.launch("--log-segment-size", "1MB").ready().rows("UPDATE t SET stock = stock - 2")
+
+    @staticmethod
+    def go_on(cluster):
+        cluster.nodes[0].launch().ready()
+        Edge.start_edge(cluster)
+        for node in cluster.nodes:
+            wait_for(lambda node=node: node.rows("SELECT stock FROM t") == [["5"]], f"{node} to converge")

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the fixtures of a release: tests/upgrade/fixtures.py VERSION COMMIT RELEASED_PROGRAM
+"""Makes the fixtures of a release: tests/upgrade/fixtures.py VERSION COMMIT RELEASED_PROGRAM [NAME...]
 
 The released program runs VERSION/load.sql and is killed, once on a plain data directory and once on
-an encrypted one. It also writes each of deployments.py. sdk.tar.xz holds the commit's public headers and C examples."""
+an encrypted one. It also writes each of DEPLOYMENTS. sdk.tar.xz holds the commit's public headers and C examples.
+NAMEs select archives. Run it with build/venv/bin/python, which has ONNX Runtime."""
 
 import lzma
 import os
@@ -12,14 +13,31 @@ import sys
 import tarfile
 import tempfile
 from pathlib import Path
+from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path[1:1] = [str(HERE.parent / name) for name in ("server", "tools")]
 
-from deployments import DEPLOYMENTS, site  # noqa: E402
+import deployments  # noqa: E402
+import features  # noqa: E402
+import stores  # noqa: E402
 from wire import Client, Server, expect  # noqa: E402
 
+DEPLOYMENTS: dict[str, Any] = {
+    "cluster": deployments.Shards,
+    "unfinalized": deployments.Unfinalized,
+    "prepared": deployments.PreparedShards,
+    "archive": deployments.Archived,
+    "subscription": deployments.Subscribed,
+    "edge": deployments.Edge,
+    "counter": deployments.Counted,
+    "store": stores.Branched,
+    "store_format_1": stores.FirstFormat,
+    "store_cluster": stores.StoredCluster,
+    "features": features.Features,
+    "definitions": features.Definitions,
+}
 VARIANTS = ("plain", "encrypted")
 TEST_KEY = "0123456789abcdef" * 4
 
@@ -69,11 +87,11 @@ def make_directory(program: str, release: Path, variant: str) -> None:
 
 def make_deployment(program: str, release: Path, name: str) -> None:
     deployment = DEPLOYMENTS[name]
-    with site(program) as cluster:
+    with deployments.site(program) as cluster:
         for _ in range(deployment.nodes):
             cluster.new()
         deployment.write(cluster)
-        for node in cluster.nodes:
+        for node in cluster.made:
             if node.is_running():
                 node.kill()
         with tarfile.open(release / f"{name}.tar.xz", "w:xz") as archive:
@@ -83,13 +101,15 @@ def make_deployment(program: str, release: Path, name: str) -> None:
 
 
 def main() -> None:
-    version, commit, program = sys.argv[1:]
-    for variant in VARIANTS:
-        make_directory(os.path.abspath(program), HERE / version, variant)
-    for name in DEPLOYMENTS:
-        make_deployment(os.path.abspath(program), HERE / version, name)
-    sdk = subprocess.check_output(["git", "archive", commit, "include", "examples/*.c"], cwd=HERE.parents[1])
-    (HERE / version / "sdk.tar.xz").write_bytes(lzma.compress(sdk))
+    version, commit, program, *names = sys.argv[1:]
+    for name in names or (*VARIANTS, *DEPLOYMENTS, "sdk"):
+        if name in VARIANTS:
+            make_directory(os.path.abspath(program), HERE / version, name)
+        elif name == "sdk":
+            sdk = subprocess.check_output(["git", "archive", commit, "include", "examples/*.c"], cwd=HERE.parents[1])
+            (HERE / version / "sdk.tar.xz").write_bytes(lzma.compress(sdk))
+        else:
+            make_deployment(os.path.abspath(program), HERE / version, name)
 
 
 if __name__ == "__main__":

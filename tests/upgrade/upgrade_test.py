@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Release promises: tests/upgrade/upgrade_test.py BUILD_DIR [--sanitize=LIST]
+"""Release promises: tests/upgrade/upgrade_test.py BUILD_DIR [--sanitize=LIST] [--only REGEX]
 
 The data directories of each release open whole and answer as PostgreSQL does after the same
 statements. Its clusters, backups, audit logs, slots and edges go on working. Programs compiled against a release's headers run with today's shared library."""
@@ -21,11 +21,12 @@ HERE = Path(__file__).resolve().parent
 sys.path[1:1] = [str(HERE.parent / name) for name in ("server", "tools", "embedded")]
 
 from check import promised, run  # noqa: E402
-from deployments import DEPLOYMENTS, site  # noqa: E402
-from fixtures import VARIANTS, key_flags, psql  # noqa: E402
+from deployments import site  # noqa: E402
+from fixtures import DEPLOYMENTS, VARIANTS, key_flags, psql  # noqa: E402
 from postgres import Postgres  # noqa: E402
 from wire import Client, Failed, Server, expect  # noqa: E402
 
+WITHOUT_XMIN = ("0.1.0", "d8af045")
 SCRIPTS = ["read.sql", "change.sql", "read.sql"]
 
 
@@ -34,12 +35,20 @@ def expect_same(found, wanted):
     expect(found == wanted, "\n".join(list(difference)[:20]))
 
 
-def expect_stamps(server):
-    """A release's rows have the frozen xmin until they are written, also after compaction and a restart."""
+def expect_stamps(server, release):
+    """Rows from before format 5 have the frozen xmin until they are written, also after compaction and a restart."""
     with Client(server) as client:
         client.rows("VACUUM keyless")
         found = client.rows("SELECT count(*) FILTER (WHERE xmin = '2') > 0, count(*) FILTER (WHERE xmin <> '2') FROM keyless")
-    expect(found == [["t", "1"]], f"old rows, and the one that change.sql adds: {found}")
+    expect(found == [["t", "1"] if release.name in WITHOUT_XMIN else ["f", "51"]], f"old rows, and the one that change.sql adds: {found}")
+
+
+def reference_answers(release):
+    with Postgres() as peer:
+        expect_same(psql(peer.where, release / "load.sql"), "")
+        answers = [psql(peer.where, release / script) for script in SCRIPTS]
+    expect("ERROR" not in answers[0] + answers[-1], "read.sql fails on PostgreSQL")
+    return answers
 
 
 def directory_opens(build, release, variant, answers, directory):
@@ -49,7 +58,7 @@ def directory_opens(build, release, variant, answers, directory):
         with Server(program, *flags, directory=directory) as server:
             for script, wanted in part:
                 expect_same(psql(("127.0.0.1", server.port), release / script), wanted)
-            expect_stamps(server)
+            expect_stamps(server, release)
     # The first start has fixed the literals of indexes, so another default zone finds them intact.
     run([program, "check", *flags, "--timezone=Pacific/Honolulu", f"{directory}/data"])
 
@@ -98,20 +107,21 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
     parser.add_argument("--sanitize", default="")
+    parser.add_argument("--only", default="", help="the archives whose RELEASE/NAME matches")
     options = parser.parse_args()
     build, results = options.build.resolve(), []
     for release in sorted(path.parent for path in HERE.glob("*/load.sql")):
-        with Postgres() as peer:
-            expect_same(psql(peer.where, release / "load.sql"), "")
-            answers = [psql(peer.where, release / script) for script in SCRIPTS]
-        expect("ERROR" not in answers[0] + answers[-1], "read.sql fails on PostgreSQL")
-        for variant in VARIANTS:
-            archive = release / f"{variant}.tar.xz"
-            results.append(passes(archive, directory_opens, build, release, variant, answers))
-        for name, deployment in DEPLOYMENTS.items():
-            if (archive := release / f"{name}.tar.xz").exists():  # 0.1.0 had none
-                results.append(passes(archive, deployment_goes_on, build, deployment))
-        results.append(passes(release / "sdk.tar.xz", programs_run, build, options.sanitize))
+        names = [path.name.removesuffix(".tar.xz") for path in sorted(release.glob("*.tar.xz"))]
+        names = [name for name in names if re.search(options.only, f"{release.name}/{name}")]
+        answers = reference_answers(release) if set(names) & set(VARIANTS) else None
+        for name in names:
+            archive = release / f"{name}.tar.xz"
+            if name in VARIANTS:
+                results.append(passes(archive, directory_opens, build, release, name, answers))
+            elif name == "sdk":
+                results.append(passes(archive, programs_run, build, options.sanitize))
+            else:
+                results.append(passes(archive, deployment_goes_on, build, DEPLOYMENTS[name]))
     print(f"{results.count(True)} passed, {results.count(False)} failed")
     return 0 if results and all(results) else 1
 
