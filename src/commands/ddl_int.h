@@ -103,6 +103,9 @@ typedef struct NameParts {
     const char *label;
 } NameParts;
 Str ddl_choose_name(Ddl *d, NameParts parts, Oid schema, const StrList *taken);
+/* The same for a check or foreign key of a table or domain, whose own names are `taken`. It also
+   avoids the other constraints of the schema. */
+Str ddl_choose_constraint_name(Ddl *d, NameParts parts, const Object *owner, const StrList *taken);
 /* name1_name2_label cut to 63 bytes. */
 Str ddl_make_name(Ddl *d, NameParts parts);
 

@@ -122,6 +122,10 @@ bool ddl_is_visible(const BindEnv *env, const Object *object)
 {
     if (object_class(object->kind))
         return !object_class(object->kind)->in_schema || is_class_object_visible(env, object);
+    const TypeInfo *built_in = object->kind == OBJECT_TYPE ? type_by_name(object->name) : NULL;
+
+    if (built_in && built_in->extension == NULL)
+        return false;
     for (uint32_t i = 0; i < env->search_path_count; i++) {
         Oid schema = env->search_path[i];
         const Object *found = object->kind == OBJECT_TYPE
@@ -473,6 +477,70 @@ Str ddl_choose_name(Ddl *d, NameParts parts, Oid schema, const StrList *taken)
 
     for (uint32_t i = 1;
          is_taken(taken, name) || (schema && catalog_relation(d->catalog, schema, name)); i++) {
+        parts.label = scope_printf(d->scope, "%s%u", label, i);
+        name = ddl_make_name(d, parts);
+    }
+    return name;
+}
+
+typedef struct ConstraintSearch {
+    const Object *owner; /* its own constraints are passed over */
+    Str name;
+    bool found;
+} ConstraintSearch;
+
+static bool has_check_named(const CheckConstraint *checks, uint32_t count, Str name)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (str_equal(checks[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+static bool has_constraint_named(const Table *table, Str name)
+{
+    bool found = has_check_named(table->checks, table->checks_count, name);
+
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
+        found |= str_equal(table->foreign_keys[i].name, name);
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        found |= table->indexes[i]->constraint && str_equal(table->indexes[i]->object.name, name);
+    return found;
+}
+
+static bool find_constraint(void *arg, const Object *object)
+{
+    ConstraintSearch *search = arg;
+
+    if (object->schema != search->owner->schema || object->oid == search->owner->oid)
+        return true;
+    if (object->kind == OBJECT_TABLE) {
+        search->found = has_constraint_named((const Table *)object, search->name);
+    } else {
+        const UserType *type = (const UserType *)object;
+
+        search->found = has_check_named(type->checks, type->checks_count, search->name);
+    }
+    return !search->found;
+}
+
+static bool is_taken_by_other(Ddl *d, const Object *owner, Str name)
+{
+    ConstraintSearch search = {.owner = owner, .name = name};
+
+    catalog_each(d->catalog, OBJECT_TABLE, find_constraint, &search);
+    if (!search.found)
+        catalog_each(d->catalog, OBJECT_TYPE, find_constraint, &search);
+    return search.found;
+}
+
+Str ddl_choose_constraint_name(Ddl *d, NameParts parts, const Object *owner, const StrList *taken)
+{
+    const char *label = parts.label;
+    Str name = ddl_make_name(d, parts);
+
+    for (uint32_t i = 1; is_taken(taken, name) || is_taken_by_other(d, owner, name); i++) {
         parts.label = scope_printf(d->scope, "%s%u", label, i);
         name = ddl_make_name(d, parts);
     }

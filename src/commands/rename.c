@@ -410,6 +410,20 @@ done:
     return st;
 }
 
+static Status check_not_copy(Ddl *d, const Trigger *trigger)
+{
+    const Table *parent = catalog_partition_parent(d->catalog, d->scope, trigger->head.parent);
+
+    if (trigger->inherited_from == OID_INVALID || parent == NULL)
+        return OK;
+    error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot rename trigger \"%s\" on table \"%s\"",
+                trigger->head.object.name.ptr,
+                catalog_by_oid(d->catalog, trigger->head.parent)->name.ptr);
+    error_hint(d->ctx, "Rename the trigger on the partitioned table \"%s\" instead.",
+               parent->object.name.ptr);
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
 static Status rename_class_object(Ddl *d, const AstRename *ast)
 {
     Status st = OK;
@@ -419,6 +433,7 @@ static Status rename_class_object(Ddl *d, const AstRename *ast)
     if (object_class(object->kind)->in_schema)
         TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, object->schema), ACL_CREATE));
     if (object->kind == OBJECT_TRIGGER) {
+        TRY(check_not_copy(d, (const Trigger *)object));
         catalog_pin(d->catalog, d->scope);
         TRY(rename_trigger_copies(d, object->oid, ast->new_name));
     }

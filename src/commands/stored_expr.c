@@ -58,6 +58,17 @@ done:
     return st;
 }
 
+/* As in PostgreSQL, NULL is stored only if a cast applies the type's modifier to it. */
+static Status store_null_default(Ddl *d, SqlType type, Str *out)
+{
+    if (type.typmod < 0 || type.oid == OID_INTERVAL)
+        return OK;
+    *out = str_from(scope_printf(d->scope, "NULL::%s", name_without_length(d, type.oid)));
+    if (type_info(type.oid)->extension) /* qualifies the type */
+        return stored_resolve_expr(d->ctx, d->scope, d->bind, NULL, type, out);
+    return OK;
+}
+
 Status ddl_store_default(Ddl *d, const Column *column, const AstNode *expr, Str *out)
 {
     Status st = OK;
@@ -70,7 +81,7 @@ Status ddl_store_default(Ddl *d, const Column *column, const AstNode *expr, Str 
     TRY(st);
     if (ast_is(expr, AST_CONST) && ((const AstConst *)expr)->kind == AST_CONST_NULL &&
         (column->domain == 0 || domain_is_array(column->domain)))
-        return OK;
+        return store_null_default(d, column->type, out);
     if (ast_is_string(expr) && !stored_type_needs_resolving(column->type.oid))
         *out = literal_text(d, (const AstConst *)expr, column->type);
     else
@@ -133,12 +144,44 @@ static bool strip_domain_checks(void *arg UNUSED, Expr *expr)
     return true;
 }
 
+enum { TEXTANYCAT_FUNC_OID = 2003, ANYTEXTCAT_FUNC_OID = 2004 };
+
+static bool is_array_or_range(Oid type)
+{
+    return type_info(type)->category == 'A' || type_info(type)->category == 'R';
+}
+
+/* The input and output functions of arrays and ranges are STABLE, whatever their elements are. */
+static bool is_stable_text_cast(Oid from, Oid to)
+{
+    const TypeInfo *source = type_info(from), *target = type_info(to);
+
+    if (source->element && target->element)
+        return is_stable_text_cast(source->element, target->element);
+    return (is_array_or_range(from) && target->category == 'S') ||
+           (is_array_or_range(to) && source->category == 'S');
+}
+
+static bool find_stable_text_cast(void *found, Expr *expr)
+{
+    Oid function = expr->kind == EXPR_FUNC ? expr->func.info->oid : OID_INVALID;
+
+    if (expr->kind == EXPR_CAST)
+        *(bool *)found |= is_stable_text_cast(expr->args[0]->type.oid, expr->type.oid);
+    else if (function == TEXTANYCAT_FUNC_OID || function == ANYTEXTCAT_FUNC_OID)
+        *(bool *)found |= is_stable_text_cast(expr->args[0]->type.oid, expr->args[1]->type.oid);
+    return true;
+}
+
 bool ddl_is_immutable(Ddl *d, const Expr *expr)
 {
     Expr *copy = expr_copy(d->scope, expr);
+    bool is_stable = false;
 
     expr_walk(copy, strip_domain_checks, NULL);
-    return expr_is_immutable(copy);
+    if (stored_is_client_text(d->bind))
+        expr_walk(copy, find_stable_text_cast, &is_stable);
+    return !is_stable && expr_is_immutable(copy);
 }
 
 Status ddl_store_check(Ddl *d, const Table *table, const AstNode *expr, Str *out,

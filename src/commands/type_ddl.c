@@ -276,11 +276,13 @@ static Status add_domain_check(Ddl *d, const AstConstraint *ast, UserType *type)
 
     if (check.name.ptr && (has_check(type, check.name) || names_not_null(d, type, check.name)))
         return name_taken(d, type, check.name);
-    for (uint32_t i = 0; check.name.ptr == NULL; i++) {
-        const char *label = i ? scope_printf(d->scope, "check%u", i) : "check";
-        Str name = ddl_make_name(d, (NameParts){type->object.name, (Str){0}, label});
-        if (!has_check(type, name))
-            check.name = name;
+    if (check.name.ptr == NULL) {
+        NameParts parts = {.name1 = type->object.name, .label = "check"};
+        StrList taken = {0};
+
+        for (uint32_t i = 0; i < type->checks_count; i++)
+            array_push(d->scope, &taken, type->checks[i].name);
+        check.name = ddl_choose_constraint_name(d, parts, &type->object, &taken);
     }
     TRY(ddl_store_check(d, ddl_value_table(d->scope, type), ast->expr, &check.expr_sql, NULL));
     if (type->checks_count)

@@ -16,7 +16,7 @@ INTENDED = {
         "PostgreSQL checks a row's indexes in the order of their oids, which it does not document.",
         "sql.md", "Unique keys are checked before exclusion constraints"),
     "exclusion-at-end": Intended(
-        "The statement leaves no conflict, and the released versions accept it. PostgreSQL checks each row as it writes it.",
+        "Rows are visited in key order, so a check of each row would refuse updates that PostgreSQL accepts in its order.",
         "indexes.md", "An exclusion constraint is checked at the end of the statement"),
     "keys-before-references": Intended(
         "The row violates both. PostgreSQL goes by the names of internal triggers, which it does not document.",
@@ -31,26 +31,17 @@ INTENDED = {
         "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
         "sql.md", "A statement visits rows in another order than PostgreSQL"),
     "wider-foreign-key": Intended(
-        "The released versions accept and enforce such a key, so their dumps must restore.",
+        "Stored tables have such keys, and their dumps must restore.",
         "sql.md", "can reference a narrower type of number"),
     "shard-move": Intended(
         "The shards of a table that leaves its placed database move in the background.",
         "sharding.md", "a shard or definition changed after the transaction's snapshot"),
-    "null-default": Intended(
-        "It has no effect on rows. Storing it would make a change of the column's type fail, which the released versions accept.",
-        "compatibility.md", "`DEFAULT NULL` leaves a column without a default"),
-    "same-type-under-view": Intended(
-        "It changes nothing, and the released versions accept it.",
-        "sql.md", "can be altered to the type that it has"),
     "same-type-keeps-keys": Intended(
         "No value changes, and a deferred check that is pending still runs at the commit.",
-        "sql.md", "Such a change does not validate its foreign keys again"),
+        "sql.md", "to the type that it has does not validate its foreign keys again"),
     "written-casts": Intended(
         "The definition keeps the meaning that it was written with. PostgreSQL drops the cast when it stores it.",
         "sql.md", "keeps a cast of a column to its own type"),
-    "exclusion-predicate": Intended(
-        "The constraint goes with its column, as a partial index does. The released versions accept it.",
-        "sql.md", "needs no `CASCADE` for an exclusion constraint that has the column only in its `WHERE`"),
     "pending-events": Intended(
         "A key that has its match is checked at once, so nothing is left to do for it. A new index changes no pending check.",
         "sql.md", "only while a deferred check could still fail"),
@@ -69,12 +60,6 @@ INTENDED = {
     "referenced-partition-index": Intended(
         "PostgreSQL drops the partition's index to make it anew, and overlooks the foreign key that needs it.",
         "partitioning.md", "A column's type can change while a foreign key references it in one partition"),
-    "trigger-copies": Intended(
-        "Programs for the released versions rename each copy themselves.",
-        "partitioning.md", "copy of a trigger can be renamed by itself"),
-    "names-per-table": Intended(
-        "Migrations that were written for the released versions drop constraints by these names.",
-        "sql.md", "The generated name of a check or foreign key gets a number only if its own table has that name"),
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),
@@ -84,9 +69,6 @@ INTENDED = {
     "policy-recursion": Intended(
         "Only the conditions that a statement uses are bound.",
         "sql.md", "only if the statement evaluates a condition that recurs"),
-    "merge-skips-policies": Intended(
-        "PostgreSQL demands the privileges of policies that it never evaluates, and the released versions do not.",
-        "sql.md", "`MERGE` binds only the policies of its own actions"),
     "copy-without-buffer": Intended(
         "In PostgreSQL the order of the calls depends on when its buffer is full.",
         "values.md", "`COPY` stores each row before the next one's volatile calls"),
@@ -105,9 +87,6 @@ INTENDED = {
     "privilege-before-result": Intended(
         "Both errors apply. Privileges are checked while the statement is planned, and in PostgreSQL when it starts.",
         "compatibility.md", "fails with 42501, even if its result type has changed too"),
-    "copy-where-privilege": Intended(
-        "The condition reads only the client's own input, and the released versions accept it.",
-        "compatibility.md", "`COPY … WHERE` needs no `SELECT` privilege"),
     "view-default": Intended(
         "Views have no defaults of their own, and NULL is never what was meant.",
         "sql.md", "`SET column = DEFAULT` through a view takes the table's default"),
@@ -203,11 +182,8 @@ INTENDED = {
     "unlogged-is-logged": Intended(
         "No rows can get lost, so any foreign key is safe.",
         "compatibility.md", "the table is logged, replicated and recovered like any other"),
-    "idle-statements": Intended(
-        "The released versions accept these statements, and they change nothing.",
-        "compatibility.md", "A statement that has no effect is not always refused"),
     "shared-type-names": Intended(
-        "The released versions accept it, so their dumps must restore.",
+        "Stored schemas have such names, and their dumps must restore.",
         "sql.md", "A table or view can have the name of an enum or domain"),
     "late-body-check": Intended(
         "The settings may change what its names mean.",
@@ -216,10 +192,8 @@ INTENDED = {
         "They only save time, so the results are the same.",
         "routines.md", "options of moving aggregates are accepted without a check"),
     "user-casts-last": Intended(
-        "A new cast must not make a statement ambiguous that the released versions run.",
+        "Stored definitions and the checks of foreign keys choose their operators anew, so a cast must not make them ambiguous.",
         "routines.md", "only if none fits without it"),
-    "mixed-publications": Intended(
-        "The released versions accept them.", "sql.md", "A publication can have both schemas and column lists"),
     "check-option-last": Intended(
         "It is a part of the view's definition, and the order of options means nothing.",
         "compatibility.md", "A view's `check_option` is the last of its `reloptions`"),
@@ -257,9 +231,6 @@ INTENDED = {
     "bytea-extremes": Intended(
         "PostgreSQL 18 has them.",
         "postgresql-18.md", "`min` and `max` of `bytea`"),
-    "outer-grouping": Intended(
-        "Its meaning is the same as outside the subquery, and the released versions accept it.",
-        "sql.md", "`GROUPING` in a subquery accepts any grouped expression of the outer query"),
     "enum-hashes": Intended(
         "No value could agree: two databases give the same label different oids.",
         "sql.md", "`hash_array` and `hash_record` refuse enums"),
@@ -280,22 +251,11 @@ INTENDED = {
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
     "text-search-grouping": Intended(
-        "The released format is the text, which has no such grouping in PostgreSQL either. The same documents match.",
+        "The stored form is the text, which has no such grouping in PostgreSQL either. The same documents match.",
         "types.md", "A chain of `&` or of `|` is grouped from the left"),
-    "keys-without-privileges": Intended(
-        "The released versions accept such statements.", "sql.md",
-        "The checks of a foreign key, unlike its actions, need no privileges of the tables' owners"),
     "early-collation-conflict": Intended(
         "PostgreSQL accepts the expression, and raises the same error for the first values that it compares.", "sql.md",
         "Ordering columns of two collations against each other fails with 42P22 at once"),
-    "unused-collations": Intended(
-        "The released versions accept such queries, and no collation could change their results.", "sql.md",
-        "Two different `COLLATE` clauses conflict only where the result depends on the collation"),
-    "sets-in-conditions": Intended(
-        "The released versions accept such queries, which mean the same as with any other operator.", "sql.md",
-        "an operand of `AND`, `OR`, `NOT`, `IN` or `IS TRUE` can call a set-returning function"),
-    "unordered-types": Intended(
-        "The released versions accept such queries.", "types.md", "`GROUP BY`, `DISTINCT` and `ORDER BY` accept `json`, `jsonpath`, `xml` and the geometric types"),
     "comparison-sign": Intended(
         "Only the sign has a meaning. PostgreSQL's magnitude comes from a subtraction or from the C library.", "types.md",
         "Comparison functions such as `bttextcmp` return -1, 0 or 1"),
@@ -305,18 +265,9 @@ INTENDED = {
     "float-rounding": Intended(
         "PostgreSQL rounds intermediate results more often.", "values.md",
         "can differ from PostgreSQL's in the last digits"),
-    "first-arbiter": Intended(
-        "The other key finds the same conflicts, and the released versions accept it.",
-        "sql.md", "`ON CONFLICT` passes over a deferrable key"),
     "new-enum-label": Intended(
         "A rollback removes the label together with the rows and index entries that have it.",
         "sql.md", "A new enum label can be used before its transaction commits"),
-    "domain-after-trigger": Intended(
-        "Programs rely on triggers that fill in such a column.",
-        "sql.md", "The domain of a column is checked after the `BEFORE` triggers"),
-    "immutable-text-casts": Intended(
-        "The result depends on no setting, and the released versions accept it.",
-        "sql.md", "can cast between text and an array or range whose elements' text depends on no setting"),
     "keys-after-dropped-attribute": Intended(
         "PostgreSQL leaves the index with duplicates, and its dump cannot be restored.",
         "types.md", "`DROP ATTRIBUTE` fails if two rows would then have the same key"),
@@ -344,9 +295,6 @@ INTENDED = {
     "spelled-out-definitions": Intended(
         "A dump then keeps the definition's meaning, which PostgreSQL's loses.",
         "routines.md", "After `DROP CAST` they are shown as calls of the cast's function"),
-    "assignment-through-text": Intended(
-        "The released versions accept such statements.",
-        "routines.md", "A cast to a string type that is only explicit leaves assignments to the type's own text"),
     # Faults of PostgreSQL 15
     "default-partition-rows": Intended(
         "With a NULL in the list, it looks only for NULLs there.",

@@ -322,7 +322,7 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         array_push(d->scope, &edit.items, items[i]);
     TRY(choose_grantor(&edit, &privileges));
     ddl_permit(d, object->oid);
-    for (uint32_t i = 0; i < ast->grantees.count && privileges; i++) {
+    for (uint32_t i = 0; i < ast->grantees.count; i++) {
         const AstRole *grantee = (const AstRole *)ast->grantees.items[i];
         Oid oid = 0;
         if (grantee->kind != AST_ROLE_PUBLIC) {
@@ -331,6 +331,8 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         } else if (ast->grant && ast->grant_option) {
             FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "grant options can only be granted to roles");
         }
+        if (privileges == 0)
+            continue;
         if (ast->grant && ast->grant_option)
             TRY(check_no_circle(&edit, oid, privileges));
         if (ast->grant)
@@ -371,6 +373,33 @@ static const char *describe_column(Ddl *d, const Object *list)
 
 const ClassCommands column_acl_commands = {.describe = describe_column};
 
+/* As check_has_any, also for a column without a list. */
+static Status check_may_revoke(Ddl *d, const Object *table, int attnum, Str name)
+{
+    Oid role = d->bind->role;
+
+    if (acl_has_role(d->catalog, role, table->owner) ||
+        (acl_privileges(d->catalog, role, table) & acl_valid(OBJECT_COLUMN_ACL)) ||
+        column_acl_held(d->catalog, role, table->oid, attnum, false))
+        return OK;
+    return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+                       "permission denied for column \"%.*s\" of relation \"%s\"", STR_ARGS(name),
+                       table->name.ptr);
+}
+
+static Status check_may_revoke_all_columns(Ddl *d, const Object *table)
+{
+    Status st = OK;
+    RowShape shape = row_shape_of_relation(table);
+
+    if (table->kind == OBJECT_TABLE)
+        TRY(check_may_revoke(d, table, TABLEOID_ATTNUM, STR("tableoid")));
+    for (uint32_t i = 0; i < shape.count; i++)
+        TRY(check_may_revoke(d, table, (int)shape.columns[i].id + 1, shape.columns[i].name));
+done:
+    return st;
+}
+
 static Status edit_column(Ddl *d, const AstGrant *ast, const Object *table, Str name,
                           uint32_t privileges)
 {
@@ -385,8 +414,10 @@ static Status edit_column(Ddl *d, const AstGrant *ast, const Object *table, Str 
                            table->name.ptr);
     uint32_t attnum = is_tableoid ? (uint32_t)TABLEOID_ATTNUM : shape.columns[at].id + 1;
     const Object *list = column_acl_find(d->catalog, d->scope, table->oid, (int)attnum);
-    if (list || !ast->grant)
-        return list ? edit_object(d, ast, list, privileges) : OK;
+    if (list)
+        return edit_object(d, ast, list, privileges);
+    if (!ast->grant)
+        return check_may_revoke(d, table, (int)attnum, name);
     ClassObject part = ddl_class_new_part(d, OBJECT_COLUMN_ACL, table,
                                           str_from(scope_printf(d->scope, "%u", attnum)));
     part.object.owner = table->owner;
@@ -411,6 +442,8 @@ static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *objec
     }
     if (whole)
         TRY(edit_object(d, ast, object, whole));
+    if (!ast->grant && object->kind != OBJECT_SEQUENCE && (whole & acl_valid(OBJECT_COLUMN_ACL)))
+        TRY(check_may_revoke_all_columns(d, object));
     for (uint32_t i = 0; i < lists.count && !ast->grant; i++) {
         const Object *list = &lists.data[i]->object;
         uint32_t revoked = whole & acl_valid(list->kind) &

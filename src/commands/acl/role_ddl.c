@@ -495,7 +495,10 @@ done:
 Status ddl_drop_role(Ddl *d, const AstDropRole *ast)
 {
     Status st = OK;
+    const Role *self = ddl_current_role(d);
 
+    if (!self->superuser && !self->create_role)
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to drop role");
     for (uint32_t i = 0; i < ast->roles.count; i++) {
         const AstRole *named = (const AstRole *)ast->roles.items[i];
         const Role *role;

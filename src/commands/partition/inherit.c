@@ -133,7 +133,11 @@ static Status copy_constraint(Ddl *d, Oid constraint, Str name, bool not_valid, 
     AstConstraint *copy =
         ((AstAlterCommand *)((AstAlterTable *)ast)->commands.items[0])->constraint;
     copy->name = name;
-    TRY(alter_add_constraint(d, partition, copy, (Str){0}));
+    Str text = d->bind->text;
+
+    d->bind->text = (Str){0}; /* the client has not written the copy */
+    st = alter_add_constraint(d, partition, copy, (Str){0});
+    d->bind->text = text;
 done:
     return st;
 }

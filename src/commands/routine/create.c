@@ -214,6 +214,7 @@ Status ddl_store_routine(Ddl *d, Routine *routine, bool replace)
     } else if (uses_temporary_object(d, &routine->head)) {
         property_set(d->scope, &routine->head.object, "", (Property){PROPERTY_TEMPORARY, "true"});
     }
+    property_set(d->scope, &routine->head.object, "", (Property){PROPERTY_STRICT_BODY, "true"});
     TRY(ddl_class_put(d, &routine->head));
 done:
     return st;

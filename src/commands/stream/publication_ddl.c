@@ -268,6 +268,28 @@ done:
     return st;
 }
 
+/* Only what the statement adds counts, as a stored publication may have both already. */
+static Status check_not_mixed(Ddl *d, const Object *publication, const AstReplication *ast)
+{
+    ClassObjects all =
+        class_dependents(d->catalog, d->scope, OBJECT_PUBLICATION_MEMBER, publication->oid);
+    bool has_schema = false, has_columns = false, adds_either = false;
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        const PublicationMember *member = (const PublicationMember *)all.data[i];
+
+        has_schema |= member->schema != OID_INVALID;
+        has_columns |= member->columns_count > 0;
+    }
+    for (uint32_t i = 0; i < ast->objects_count; i++)
+        adds_either |= ast->objects[i].table == NULL || ast->objects[i].columns.count > 0;
+    if (!has_schema || !has_columns || !adds_either)
+        return OK;
+    return error_raise(d->ctx, E_INVALID_PARAMETER_VALUE,
+                       "publication \"%s\" cannot have both a schema and a column list",
+                       publication->name.ptr);
+}
+
 static Status change_members(Ddl *d, const Publication *publication, const AstReplication *ast)
 {
     Status st = OK;
@@ -287,6 +309,8 @@ static Status change_members(Ddl *d, const Publication *publication, const AstRe
         if (item->table && !item->table->only)
             TRY(change_descendants(d, &change, item, published->oid));
     }
+    if (!change.drops)
+        TRY(check_not_mixed(d, head, ast));
 done:
     return st;
 }

@@ -173,8 +173,38 @@ done:
     return st;
 }
 
-/* Indexes and CHECKs that read the column go with it. */
-static Status drop_readers(Ddl *d, Oid table, uint32_t column_id)
+/* Fails without CASCADE. `dependent` describes something of the table that goes with the column. */
+static Status cascade_to(Ddl *d, const Table *table, const AstAlterCommand *command,
+                         const char *dependent)
+{
+    if (command->cascade) {
+        ddl_notice(d, "00000", "drop cascades to %s", dependent);
+        return OK;
+    }
+    error_raise(d->ctx, E_DEPENDENT_OBJECTS,
+                "cannot drop column %.*s of table %.*s because other objects depend on it",
+                STR_ARGS(command->name), STR_ARGS(table->object.name));
+    error_detail(d->ctx, "%s depends on column %.*s of table %.*s", dependent,
+                 STR_ARGS(command->name), STR_ARGS(table->object.name));
+    error_hint(d->ctx, "Use DROP ... CASCADE to drop the dependent objects too.");
+    return E_DEPENDENT_OBJECTS;
+}
+
+/* Whether it is a key or an included column, and not only a part of an expression. */
+static bool index_has_column(const Index *index, uint32_t column_id)
+{
+    bool found = false;
+
+    for (uint32_t i = 0; i < index->columns_count; i++)
+        found |= index->columns[i].column == column_id;
+    for (uint32_t i = 0; i < index->included_count; i++)
+        found |= index->included[i] == column_id;
+    return found;
+}
+
+/* Indexes and CHECKs that read the column go with it. A constraint that has the column only in an
+   expression or in its predicate needs CASCADE. */
+static Status drop_readers(Ddl *d, Oid table, uint32_t column_id, const AstAlterCommand *command)
 {
     Status st = OK;
     const Table *from = alter_table_now(d, table);
@@ -183,6 +213,10 @@ static Status drop_readers(Ddl *d, Oid table, uint32_t column_id)
 
     for (uint32_t i = 0; i < from->indexes_count; i++) {
         TRY(alter_index_reads(d, from, from->indexes[i], column_id, &reads));
+        if (reads && from->indexes[i]->constraint && !index_has_column(from->indexes[i], column_id))
+            TRY(cascade_to(d, from, command,
+                           scope_printf(d->scope, "constraint %s on table %s",
+                                        from->indexes[i]->object.name.ptr, from->object.name.ptr)));
         if (reads && from->indexes[i]->clustered)
             TRY(alter_drop_clustering(d, table, from->indexes[i]));
         else if (reads)
@@ -215,20 +249,9 @@ static Status drop_computed(Ddl *d, Oid table, const AstAlterCommand *command)
     TRY(ddl_generated_from(d, from, at, &user));
     while (user != UINT32_MAX) {
         also.name = from->columns[user].name;
-        if (!command->cascade) {
-            st =
-                error_raise(d->ctx, E_DEPENDENT_OBJECTS,
-                            "cannot drop column %.*s of table %.*s because other objects depend on "
-                            "it",
-                            STR_ARGS(name), STR_ARGS(from->object.name));
-            error_detail(d->ctx, "column %.*s of table %.*s depends on column %.*s of table %.*s",
-                         STR_ARGS(also.name), STR_ARGS(from->object.name), STR_ARGS(name),
-                         STR_ARGS(from->object.name));
-            error_hint(d->ctx, "Use DROP ... CASCADE to drop the dependent objects too.");
-            goto done;
-        }
-        ddl_notice(d, "00000", "drop cascades to column %.*s of table %.*s", STR_ARGS(also.name),
-                   STR_ARGS(from->object.name));
+        TRY(cascade_to(d, from, command,
+                       scope_printf(d->scope, "column %.*s of table %.*s", STR_ARGS(also.name),
+                                    STR_ARGS(from->object.name))));
         TRY(alter_drop_column(d, table, &also));
         from = alter_table_now(d, table);
         at = ddl_column_at(from->columns, from->columns_count, name);
@@ -260,7 +283,7 @@ Status alter_drop_column(Ddl *d, Oid table, const AstAlterCommand *command)
     at = ddl_column_by_id(from, column_id);
     TRY(ddl_drop_column_users(d, from, column_id, command->cascade));
     TRY(drop_foreign_keys(d, table, column_id));
-    TRY(drop_readers(d, table, column_id));
+    TRY(drop_readers(d, table, column_id, command));
     at = ddl_column_by_id(alter_table_now(d, table), column_id);
     AttributeChange change = attribute_change(ATTRIBUTE_DROP, &from->object, at);
 

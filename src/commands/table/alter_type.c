@@ -162,7 +162,7 @@ static bool find_class_user(void *arg, const Object *object)
     return search->use == NULL;
 }
 
-static Status check_users(Ddl *d, const Table *table, uint32_t at, bool changes)
+static Status check_users(Ddl *d, const Table *table, uint32_t at)
 {
     Status st = OK;
     const Column *column = &table->columns[at];
@@ -171,8 +171,7 @@ static Status check_users(Ddl *d, const Table *table, uint32_t at, bool changes)
     catalog_each(d->catalog, OBJECT_ANY_CLASS, find_class_user, &search);
     if (search.use)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
-    if (changes)
-        TRY(alter_check_column_views(d, table, column));
+    TRY(alter_check_column_views(d, table, column));
 done:
     return st;
 }
@@ -332,10 +331,7 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     if (column_is_identity(column))
         TRY(ddl_retype_sequence(d, column->sequence, column->type.oid));
     TRY(check_default(d, change->before, column));
-    const Column *was = &now->columns[at];
-    TRY(check_users(d, now, at,
-                    !conversion->keeps_bytes || !type_equal(was->type, column->type) ||
-                        was->domain != column->domain || was->collation != column->collation));
+    TRY(check_users(d, now, at));
     TRY(attribute_check_retype(d, &now->object, at, &checks));
     TRY(check_generated_users(d, change, now, column));
     alter_forget_statistics(d, &draft, column->id);

@@ -175,10 +175,6 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     if (object->kind != OBJECT_TABLE)
         return wrong_relation(d, object);
     const Table *table = (const Table *)object;
-    if (ast->if_not_exists && catalog_relation(d->catalog, object->schema, ast->name)) {
-        ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(ast->name));
-        return OK;
-    }
     spec.columns = scope_new_array(d->scope, IndexColumn, ast->keys.count);
     spec.name_parts = scope_new_array(d->scope, Str, ast->keys.count);
     for (uint32_t i = 0; i < ast->keys.count; i++)
@@ -187,6 +183,10 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     TRY(ddl_check_index_spec(d, &spec));
     if (ast->where)
         TRY(add_predicate(d, table, ast->where, &spec));
+    if (ast->if_not_exists && catalog_relation(d->catalog, object->schema, ast->name)) {
+        ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(ast->name));
+        return OK;
+    }
     OidList older = ddl_index_oids(d, table->object.oid);
     const Index *index = ddl_new_index(d, table, &spec, false);
     TRY(catalog_put(d->ctx, d->catalog, &index->object));

@@ -75,6 +75,7 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     TRY(ddl_creation_schema(d, &ast->table->name, ast->persistence, &schema));
     TRY(ddl_check_on_commit(d, schema, ast->on_commit));
     if (ast->if_not_exists && catalog_relation(d->catalog, schema, name)) {
+        TRY(bind_for_columns(d, ast->query, &query)); /* the query must be valid all the same */
         ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(name));
         d->env->is_skipped = true;
         return OK;

@@ -363,7 +363,7 @@ static Status choose_name(KeyDraft *k)
         strbuf_append_str(&joined, foreign_key_column(k->table, k->columns[i])->name);
     }
     NameParts parts = {k->table->object.name, strbuf_str(&joined), "fkey"};
-    k->key.name = ddl_choose_name(d, parts, 0, &taken);
+    k->key.name = ddl_choose_constraint_name(d, parts, &k->table->object, &taken);
     strbuf_free(&joined);
     return OK;
 }

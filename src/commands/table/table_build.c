@@ -411,7 +411,7 @@ Status ddl_add_check(Ddl *d, TableDraft *draft, const AstConstraint *ast)
         if (columns.count == 1)
             parts.name2 = draft->columns.data[columns.data[0]].name;
         ddl_constraint_names(d, &draft->table, &taken);
-        check.name = ddl_choose_name(d, parts, 0, &taken);
+        check.name = ddl_choose_constraint_name(d, parts, &draft->table.object, &taken);
     }
     check.oid = catalog_new_oid(d->catalog);
     array_push(d->scope, &draft->checks, check);

@@ -90,17 +90,17 @@ Status ddl_create_collation(Ddl *d, const AstCreateCollation *ast)
     Oid schema, from;
 
     TRY(ddl_creation_schema(d, &ast->name, AST_PERMANENT, &schema));
+    TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &ast->from, OID_TEXT, &from));
+    if (from)
+        collation.locale = catalog_collation(d->catalog, from)->locale;
+    else
+        TRY(choose_locale(d, &ast->options, &collation.locale));
     if (ast->if_not_exists &&
         catalog_find_collation(d->catalog, d->scope, schema, ast->name.name)) {
         ddl_notice(d, "42710", "collation \"%.*s\" already exists, skipping",
                    STR_ARGS(ast->name.name));
         return OK;
     }
-    TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &ast->from, OID_TEXT, &from));
-    if (from)
-        collation.locale = catalog_collation(d->catalog, from)->locale;
-    else
-        TRY(choose_locale(d, &ast->options, &collation.locale));
     collation.head.object = ddl_new_object(d, OBJECT_COLLATION, schema, ast->name.name);
     TRY(ddl_class_put(d, &collation.head));
 done:

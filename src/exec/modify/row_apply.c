@@ -81,6 +81,11 @@ Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row)
 
     if (!row_writer_has_before(writer, kind))
         return OK;
+    const RowWriter *top = writer->routed_by ? writer->routed_by : writer;
+    bool is_new = kind == MODIFY_INSERT && top->plan->kind == MODIFY_INSERT;
+
+    if (kind != MODIFY_DELETE)
+        TRY(row_writer_check_given(writer, row, is_new ? POLICY_INSERTED_ROW : POLICY_UPDATED_ROW));
     Snapshot seen = *query_written(writer->worker->query);
     if (seen.own)
         seen.own_mark = writeset_mark(seen.own);

@@ -202,7 +202,54 @@ static bool keeps_value(const RowWriter *writer, const Batch *rows, uint32_t row
     return datum_is_identical(&after, &before);
 }
 
-typedef enum CheckKinds { DOMAIN_CHECKS = 1, TABLE_CHECKS = 2, BOUND_CHECKS = 4 } CheckKinds;
+typedef enum CheckKinds {
+    GIVEN_DOMAIN_CHECKS = 1,
+    GENERATED_DOMAIN_CHECKS = 2,
+    DOMAIN_CHECKS = GIVEN_DOMAIN_CHECKS | GENERATED_DOMAIN_CHECKS,
+    TABLE_CHECKS = 4,
+    BOUND_CHECKS = 8
+} CheckKinds;
+
+typedef struct GeneratedSearch {
+    const ModifyPlan *plan;
+    bool found;
+} GeneratedSearch;
+
+static bool find_generated(void *arg, Expr *expr)
+{
+    GeneratedSearch *search = arg;
+    const Table *table = search->plan->table;
+
+    for (uint32_t i = 0; expr->kind == EXPR_COLUMN && i < table->columns_count; i++)
+        search->found |= search->plan->new_columns[i] == expr->column.id &&
+                         table->columns[i].generated == GENERATED_STORED;
+    return true;
+}
+
+void row_writer_find_generated_checks(RowWriter *writer)
+{
+    const ModifyPlan *plan = writer->plan;
+
+    writer->reads_generated = scope_new_array(writer->worker->scope, bool, plan->checks_count + 1);
+    for (uint32_t i = 0; i < plan->checks_count; i++) {
+        GeneratedSearch search = {.plan = plan};
+
+        if (plan->checks[i].domain)
+            expr_walk(plan->checks[i].expr, find_generated, &search);
+        writer->reads_generated[i] = search.found;
+    }
+}
+
+static CheckKinds kind_of(const RowWriter *writer, uint32_t at)
+{
+    const CheckExpr *check = &writer->plan->checks[at];
+
+    if (check->domain && writer->reads_generated && writer->reads_generated[at])
+        return GENERATED_DOMAIN_CHECKS;
+    if (check->domain)
+        return GIVEN_DOMAIN_CHECKS;
+    return check->of_partition ? BOUND_CHECKS : TABLE_CHECKS;
+}
 
 static Status run_checks(RowWriter *writer, const Batch *rows, PolicyStage stage, unsigned kinds)
 {
@@ -212,10 +259,7 @@ static Status run_checks(RowWriter *writer, const Batch *rows, PolicyStage stage
 
     for (uint32_t i = 0; i < writer->plan->checks_count; i++) {
         const CheckExpr *check = &writer->plan->checks[i];
-        CheckKinds kind = check->domain         ? DOMAIN_CHECKS
-                          : check->of_partition ? BOUND_CHECKS
-                                                : TABLE_CHECKS;
-        if (!(kind & kinds) || check->policy || check->of_view)
+        if (!(kind_of(writer, i) & kinds) || check->policy || check->of_view)
             continue;
         TRY(eval_run(writer->worker, writer->checks[i], rows, &v));
         for (uint32_t row = 0; row < rows->rows_count; row++) {
@@ -306,6 +350,11 @@ Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
     TRY(run_checks(writer, rows, stage, TABLE_CHECKS | BOUND_CHECKS));
 done:
     return st;
+}
+
+Status row_writer_check_given(RowWriter *writer, const Batch *rows, PolicyStage stage)
+{
+    return run_checks(writer, rows, stage, GIVEN_DOMAIN_CHECKS);
 }
 
 Status row_writer_check_bound(RowWriter *writer, const Batch *rows)

@@ -199,6 +199,8 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
                             .first_count = table->columns_count};
     for (uint32_t i = 0; i < plan->checks_count; i++)
         TRY(eval_compile(worker, plan->checks[i].expr, &visible, &writer->checks[i]));
+    if (plan->triggers && plan->triggers->before_row)
+        row_writer_find_generated_checks(writer);
     TRY(referential_new(worker, table, updated_columns(writer), &writer->referential));
     if (plan->triggers)
         TRY(triggers_open(worker->ctx, worker->query->env, plan->triggers, plan->is_leaf,
@@ -516,10 +518,26 @@ done:
     return st;
 }
 
+/* How many indexes are tried before the clustered one. A deferrable arbiter is an error, unless an
+   older arbiter has found a conflict. */
+static uint32_t count_leading_arbiters(const RowWriter *writer)
+{
+    const Index *clustered = writer->clustered;
+
+    for (uint32_t i = 0; i < writer->arbiters_count; i++) {
+        const Index *index = writer->indexes[i].index;
+
+        if (index->deferrable && clustered && is_checked_before(writer, clustered, index))
+            return i;
+    }
+    return writer->arbiters_count;
+}
+
 Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index **hit)
 {
     Status st = OK;
     TxnSavepoint savepoint = txn_savepoint(writer->txn);
+    uint32_t leading = count_leading_arbiters(writer);
 
     ASSERT(rows->rows_count == 1);
     *hit = NULL;
@@ -527,11 +545,11 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
     TRY(row_writer_encode(writer, rows));
     if (writer->plan->conflict->arbiters.count == 0)
         TRY(probe_keys(writer, rows, hit));
-    for (uint32_t i = 0; i < writer->arbiters_count && *hit == NULL; i++)
+    for (uint32_t i = 0; i < leading && *hit == NULL; i++)
         TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
     if (*hit == NULL)
         TRY(try_insert_row(writer, rows, hit));
-    for (uint32_t i = writer->arbiters_count; i < writer->indexes_count && *hit == NULL; i++)
+    for (uint32_t i = leading; i < writer->indexes_count && *hit == NULL; i++)
         TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
     count_rows(writer, USAGE_INSERTED, *hit == NULL);
     if (*hit == NULL)

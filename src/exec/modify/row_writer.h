@@ -46,6 +46,7 @@ typedef struct RowWriter {
     uint32_t indexes_count;
     IndexWriter *indexes;
     Eval **checks;
+    bool *reads_generated;        /* by check of a domain; NULL without BEFORE triggers for rows */
     bool key_touched;             /* UPDATE: a key column may change */
     ARRAY(uint32_t) keys_at;      /* UPDATE: the columns of unique keys that may change */
     bool has_locks;               /* the rows at hand are locked for their writes, and current */
@@ -74,6 +75,10 @@ Status row_writer_check_claims(RowWriter *writer, bool deferrable);
 
 /* The first columns of each batch are the table's. */
 Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage);
+/* Sets `reads_generated`. */
+void row_writer_find_generated_checks(RowWriter *writer);
+/* Only the domains of the columns that are not generated, before the BEFORE triggers. */
+Status row_writer_check_given(RowWriter *writer, const Batch *rows, PolicyStage stage);
 /* Only the domains and the bound, for a partition that has partitions. Their triggers come next. */
 Status row_writer_check_bound(RowWriter *writer, const Batch *rows);
 /* The policies of the table that the statement names; row_writer_check includes them. */

@@ -434,6 +434,13 @@ static Status enter_table(Worker *worker, Reference *reference, const Vector *va
         return STATUS_LOCK_WAIT;
     TRY(txn_confirm_definitions(worker->ctx, txn));
     find_parents_again(worker, reference);
+    const Catalog *catalog = worker->query->env->catalog;
+    const ForeignKey *key = reference->key;
+    const Table *referenced = (const Table *)catalog_by_oid(catalog, key->references);
+
+    if (referenced)
+        TRY(referential_check_owner(worker->ctx, catalog, referenced, key->referenced_columns,
+                                    key->columns_count));
     if (reference->parents.count)
         TRY(make_entry(worker->ctx, reference, values));
     reference->is_entered = true;

@@ -111,6 +111,10 @@ bool noted_rows_has(const NotedRows *noted, Str row_key);
    and says whether any had some NULLs under MATCH FULL. */
 Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
                                 const ReferentialEvent *event, ReferentialEvent *out);
+/* A check locks rows of `table` with the rights of its owner: 42501 unless the owner may use its
+   schema, select these columns and update any one. */
+Status referential_check_owner(Ctx *ctx, const Catalog *catalog, const Table *table,
+                               const uint32_t *columns, uint32_t count);
 /* Raises the error of such a key. */
 Status referential_mixed_nulls(Ctx *ctx, const Catalog *catalog, const Table *table,
                                const ForeignKey *key);

@@ -5,6 +5,7 @@
 // rows that it sees may be gone; a second look at the newest state finds out, and the transaction
 // fails as in PostgreSQL.
 #include "catalog/acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/constraint/violation.h"
 #include "catalog/partition/inheritance.h"
 #include "exec/internal.h"
@@ -142,6 +143,49 @@ static Status raise_for_new_row(void *arg, Ctx *ctx, const Batch *batch)
     return raise_violation(arg, ctx, &row);
 }
 
+// --- privileges ---------------------------------------------------------------------------------
+
+Status referential_check_owner(Ctx *ctx, const Catalog *catalog, const Table *table,
+                               const uint32_t *columns, uint32_t count)
+{
+    const Object *object = &table->object, *schema = catalog_by_oid(catalog, object->schema);
+    Oid owner = object->owner;
+    uint32_t held = acl_privileges(catalog, owner, object);
+
+    if (schema && !(acl_privileges(catalog, owner, schema) & ACL_USAGE))
+        return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %s",
+                           schema->name.ptr);
+    bool is_allowed = (held & ACL_UPDATE) ||
+                      (column_acl_held(catalog, owner, object->oid, 0, false) & ACL_UPDATE);
+
+    for (uint32_t i = 0; i < count && is_allowed && !(held & ACL_SELECT); i++)
+        is_allowed =
+            column_acl_held(catalog, owner, object->oid, (int)columns[i] + 1, false) & ACL_SELECT;
+    if (is_allowed)
+        return OK;
+    return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for table %s",
+                       object->name.ptr);
+}
+
+/* An action is a statement of the table's owner, and so checks its own privileges. */
+static Status check_owners(const Run *run, ForeignKeyStatement kind)
+{
+    Status st = OK;
+    const ForeignKey *key = run->event->key;
+    const Catalog *catalog = run->env->catalog;
+    bool seeks_keys =
+        kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_UNCOVERED || kind == FOREIGN_KEY_DEFAULT;
+
+    if (seeks_keys)
+        TRY(referential_check_owner(run->ctx, catalog, run->referenced, key->referenced_columns,
+                                    key->columns_count));
+    if (!run->event->added && (seeks_keys || kind == FOREIGN_KEY_USERS))
+        TRY(referential_check_owner(run->ctx, catalog, run->event->table, key->columns,
+                                    key->columns_count));
+done:
+    return st;
+}
+
 // --- statements ---------------------------------------------------------------------------------
 
 static bool is_check(ForeignKeyStatement kind)
@@ -204,6 +248,7 @@ static Status run_statements(Run *run)
     ForeignKeyStatement kind = statement_of(run->event);
     bool has_one_snapshot = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
 
+    TRY(check_owners(run, kind));
     run->is_crosscheck = false;
     run->newest = has_one_snapshot && is_check(kind) && !run->event->added;
     TRY(run_statement(run, kind));

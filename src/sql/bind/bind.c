@@ -7,6 +7,7 @@
 #include "catalog/types/collation.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
+#include "sql/bind/access.h"
 #include "sql/bind/partition/surveyed.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -69,6 +70,10 @@ Status bind_unsupported(Binder *b, int32_t location, const char *feature)
 /* True if the name alone finds the type. */
 static bool type_is_visible(const BindEnv *env, const Object *type)
 {
+    const TypeInfo *built_in = type_by_name(type->name);
+
+    if (type->oid >= OID_USER_MIN && built_in && built_in->extension == NULL)
+        return false;
     for (uint32_t i = 0; i < env->search_path_count; i++) {
         const Object *found = catalog_find_type(env->catalog, env->search_path[i], type->name);
         if (found)
@@ -338,6 +343,8 @@ Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, 
     else if (target.oid != OID_INVALID)
         TRY(coerce_stored(&b, target, out));
     TRY(bind_resolve_unknown(&b, out));
+    if (env->filters_input)
+        TRY(bind_check_access(&b));
     if (b.collated) {
         Oid collation = bind_collation_of(&b, *out);
         *out = bind_strip_collate(&b, *out);

@@ -8,6 +8,7 @@
 #include "catalog/types/index_method.h"
 #include "sql/bind/access.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/view_target.h"
 #include "sql/optimise/implication.h"
@@ -167,7 +168,7 @@ static Status infer_index(Binder *b, const AstOnConflict *ast, Inference *in, Ar
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
         bool keys, predicate;
-        if (!index_is_unique(index) || (index->deferrable && out->count))
+        if (!index_is_unique(index) || (index->deferrable && out->count && !bind_is_strict(b)))
             continue;
         TRY(keys_match(b, in, index, &keys));
         TRY(predicate_matches(b, in, index, &predicate));

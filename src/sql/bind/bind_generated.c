@@ -2,6 +2,7 @@
 //
 // Generated columns: a projection over the new rows computes them from the other columns, after
 // defaults and SET lists have had their say. One thread.
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/plan/recheck.h"
 
@@ -37,7 +38,7 @@ Status bind_generated_value(Binder *b, const Table *table, uint32_t at, Expr *co
     for (uint32_t i = 0; i < table->columns_count; i++)
         item->columns[i] = (RangeColumn){.name = table->columns[i].name, .expr = row[i]};
     TRY(bind_stored_expr(b, level, CLAUSE_CHECK, column->default_sql, out));
-    TRY(bind_assign(b, column, *out, out));
+    TRY(bind_assign_stored(b, column, out));
 done:
     return st;
 }

@@ -2,6 +2,7 @@
 //
 // GROUP BY: plain expressions, and GROUPING SETS, ROLLUP and CUBE multiplied out to a list of sets,
 // each a word of bits by group. GROUPING(…) is a column that the number of a row's set decides.
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 
 #define SETS_MAX          4096
@@ -176,6 +177,14 @@ static bool same_args(const ExprList *a, const ExprList *b)
     return a->count == b->count;
 }
 
+static Status not_grouped(Binder *b, const Expr *arg)
+{
+    return bind_at(b, arg->location,
+                   error_raise(b->ctx, E_GROUPING,
+                               "arguments to GROUPING must be grouping expressions of the "
+                               "associated query level"));
+}
+
 Status bind_grouping(Binder *b, Level *level, const AstGrouping *ast, Expr **out)
 {
     Status st = OK;
@@ -189,7 +198,14 @@ Status bind_grouping(Binder *b, Level *level, const AstGrouping *ast, Expr **out
         TRY(bind_expr(b, level, ast->args.items[i], &arg));
         array_push(b->scope, &entry.args, arg);
     }
-    level = bind_owner_level(b, level, &entry.args);
+    Level *owner = bind_owner_level(b, level, &entry.args);
+
+    /* A subquery can name only the columns that an outer query groups by. */
+    for (uint32_t i = 0; owner != level && bind_is_strict(b) && i < entry.args.count; i++) {
+        if (entry.args.data[i]->kind != EXPR_COLUMN)
+            return not_grouped(b, entry.args.data[i]);
+    }
+    level = owner;
     switch (level->clause) {
     case CLAUSE_TARGETS:
     case CLAUSE_HAVING:
@@ -227,9 +243,7 @@ static Status grouping_value(Binder *b, const Grouping *grouping, const Grouping
                !expr_equal(grouping->groups.data[at], entry->args.data[i]))
             at++;
         if (at == grouping->groups.count)
-            BIND_FAIL(b, entry->args.data[i]->location, E_GROUPING,
-                      "arguments to GROUPING must be grouping expressions of the associated query "
-                      "level");
+            TRY(not_grouped(b, entry->args.data[i]));
         bool held = grouping->sets.count == 0 || (set >> at & 1);
         *out = *out << 1 | !held;
     }

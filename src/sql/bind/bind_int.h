@@ -207,6 +207,7 @@ typedef struct Binder {
     const AstFuncCall *last_call;
     const char *last_output;
     bool collated; /* the default is an ICU collation, or another collation has been seen */
+    uint32_t collates_bound; /* COLLATE clauses */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     ARRAY(uint32_t) table_depths; /* the fewest views through which each is reached */
@@ -222,8 +223,9 @@ typedef struct BoundColumn {
     Str name;
     ColumnId id;
     SqlType type;
-    bool declared;    /* the typmod is reported to the client */
-    int32_t location; /* of what it was made from, for errors */
+    bool declared;          /* the typmod is reported to the client */
+    int32_t location;       /* of what it was made from, for errors */
+    Oid explicit_collation; /* of the target's COLLATE clause; else 0 */
 } BoundColumn;
 
 /* A bound query: exactly these columns, in this order. */

@@ -8,6 +8,7 @@
 #include "catalog/sync/versions.h"
 #include "func/quote.h"
 #include "sql/bind/access.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/stream/published.h"
@@ -189,7 +190,7 @@ Status bind_default(Binder *b, const Column *column, Expr **out)
         *out = expr_null(b->scope, column->type);
         goto done;
     }
-    TRY(bind_assign(b, column, *out, out));
+    TRY(bind_assign_stored(b, column, out));
 done:
     return st;
 }

@@ -3,6 +3,7 @@
 // ORDER BY, one item of GROUP BY, DISTINCT ON: items that may be output names, positions or
 // expressions (PostgreSQL's findTargetlistEntrySQL92); LIMIT and OFFSET.
 #include "sql/bind/expr/same_key.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
 
@@ -146,6 +147,8 @@ Status bind_sort_options(Binder *b, const AstSortKey *ast, const Expr *key, Orde
 
     out->descending = ast->order == AST_SORT_DESC;
     out->by_code_point = false;
+    if (key)
+        TRY(bind_check_ordering(b, key->type.oid, ast_start(ast->expr)));
     if (ast->order == AST_SORT_USING) {
         Str op;
         TRY(bind_op_name(b, &ast->using_op, ast->node.location, &op));
@@ -244,6 +247,7 @@ Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList 
     *out = targets->data[at].expr;
     targets->count = before;
     TRY(check_group(b, level, *out));
+    TRY(bind_check_equality(b, (*out)->type.oid, ast_start(node)));
 done:
     return st;
 }
@@ -277,6 +281,7 @@ Status bind_distinct_on(Binder *b, Level *level, const AstList *ast, TargetList 
     for (uint32_t i = 0; i < ast->count; i++) {
         uint32_t at;
         TRY(find_target(b, &in, ast->items[i], &at));
+        TRY(bind_check_equality(b, targets->data[at].expr->type.oid, ast_start(ast->items[i])));
         if (!list_has(out, at))
             array_push(b->scope, out, at);
     }

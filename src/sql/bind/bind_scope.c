@@ -8,6 +8,7 @@
 #include "catalog/types/system_column.h"
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/deparse.h"
@@ -391,8 +392,8 @@ static Status future_leaf(Binder *b, const RangeItem *item, Expr **out)
 static Status system_column(Binder *b, const RangeItem *item, Str name, int32_t location,
                             Expr **out)
 {
-    bool needs_grant =
-        item->table && location >= 0 && !b->stored && b->stored_depth == 0 && !b->is_expression;
+    bool needs_grant = item->table && location >= 0 && !b->stored && b->stored_depth == 0 &&
+                       (!b->is_expression || b->env->filters_input);
 
     if ((item->table == NULL && item->tableoid == NULL) || !str_is(name, "tableoid")) {
         *out = bind_row_identity(b, item, name);
@@ -483,8 +484,8 @@ static Status ref_by_name(Binder *b, Level *level, Str name, int32_t location, E
         return bind_whole_row(b, item, location, out);
     if (is_keyword)
         return keyword_call(b, name, location, out);
-    /* Unlike in PostgreSQL, ON has seen the tableoid of a table outside its join since 0.1.0. */
-    for (Level *l = level; l && *out == NULL; l = l->up) {
+    /* In stored text, ON may name the tableoid of a table outside its join. */
+    for (Level *l = level; l && *out == NULL && !bind_is_strict(b); l = l->up) {
         if (level_open(l))
             TRY(system_column_here(b, l, 0, name, location, out));
     }

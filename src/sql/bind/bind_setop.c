@@ -3,6 +3,7 @@
 // UNION, INTERSECT, EXCEPT and VALUES: rows of several origins brought to common column types; and
 // the coercion of a finished query's columns.
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -171,8 +172,14 @@ static Status combine(Binder *b, Level *level, const AstSelect *ast, BoundQuery 
     if (count != right->columns_count)
         BIND_FAIL(b, right->columns_count ? right->columns[0].location : -1, E_SYNTAX,
                   "each %s query must have the same number of columns", words);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         TRY(common_column(b, &left->columns[i], &right->columns[i], words, &types[i]));
+        if (bind_merge_collations(left->columns[i].explicit_collation,
+                                  right->columns[i].explicit_collation) == COLLATION_CONFLICT)
+            TRY(bind_refuse_collations(b, right->columns[i].location));
+        if (setop_kind(ast->setop, ast->setop_all) != SETOP_UNION_ALL)
+            TRY(bind_check_equality(b, types[i].oid, left->columns[i].location));
+    }
     TRY(bind_retype_query(b, level, left, types, CAST_IMPLICIT));
     TRY(bind_retype_query(b, level, right, types, CAST_IMPLICIT));
     Plan *plan = plan_new(b->scope, PLAN_SETOP, count);
@@ -194,6 +201,7 @@ static Status combine(Binder *b, Level *level, const AstSelect *ast, BoundQuery 
         bind_set_collation(b, column->id, collation);
         column->declared = column->declared && right->columns[i].declared;
         column->type = types[i];
+        column->explicit_collation = OID_INVALID;
         plan->columns[i] = (PlanColumn){column->id, types[i], bind_c(b, column->name)};
     }
     TRY(bind_setop_by_keys(b, &left->plan));
@@ -267,6 +275,10 @@ static Status unify_column(Binder *b, ExprList *rows, uint32_t rows_count, uint3
         exprs[i] = rows[i].data[at];
     TRY(bind_common_type(b, exprs, rows_count, "VALUES", &type));
     TRY(bind_to_common(b, exprs, rows_count, type, "VALUES", out));
+    DerivedCollation derived = bind_input_collation(b, exprs, rows_count);
+
+    if (derived.is_explicit && derived.collation == COLLATION_CONFLICT)
+        TRY(bind_refuse_collations(b, exprs[0]->location));
     for (uint32_t i = 0; i < rows_count; i++)
         rows[i].data[at] = exprs[i];
 done:

@@ -4,6 +4,7 @@
 // then DISTINCT, ORDER BY, row locks, LIMIT, and the removal of what only these needed.
 #include "sql/bind/query_int.h"
 
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
 
@@ -34,10 +35,13 @@ Status bind_tail_clauses(Binder *b, Level *level, Tail *tail)
     if (ast->distinct_on.count > 0)
         TRY(bind_distinct_on(b, level, &ast->distinct_on, &tail->targets, &tail->order,
                              &tail->distinct_on));
-    for (uint32_t i = 0; i < tail->targets.count && ast->distinct; i++) {
-        if (tail->targets.data[i].junk && ast->distinct_on.count == 0)
-            BIND_FAIL(b, bind_start(tail->targets.data[i].expr), E_INVALID_COLUMN_REFERENCE,
+    for (uint32_t i = 0; i < tail->targets.count && ast->distinct && !ast->distinct_on.count; i++) {
+        Expr *expr = tail->targets.data[i].expr;
+
+        if (tail->targets.data[i].junk)
+            BIND_FAIL(b, bind_start(expr), E_INVALID_COLUMN_REFERENCE,
                       "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
+        TRY(bind_check_equality(b, expr->type.oid, bind_start(expr)));
     }
     TRY(bind_limit(b, level, ast, &tail->limit, &tail->offset));
     TRY(bind_locking(b, level, ast, &tail->targets));
@@ -133,12 +137,15 @@ static void describe(Binder *b, const Tail *tail, const ColumnId *ids, uint32_t 
     out->columns = scope_new_array(b->scope, BoundColumn, count + 1);
     for (uint32_t i = 0; i < count; i++) {
         const Target *target = &tail->targets.data[i];
-        out->columns[i] = (BoundColumn){.name = target->name,
-                                        .id = ids[i],
-                                        .type = target->expr->type,
-                                        .location = bind_start(target->expr),
-                                        .declared = bind_reported_typmod(target->expr) ==
-                                                    target->expr->type.typmod};
+        DerivedCollation derived = bind_derive_collation(b, target->expr);
+
+        out->columns[i] = (BoundColumn){
+            .name = target->name,
+            .explicit_collation = derived.is_explicit ? derived.collation : 0,
+            .id = ids[i],
+            .type = target->expr->type,
+            .location = bind_start(target->expr),
+            .declared = bind_reported_typmod(target->expr) == target->expr->type.typmod};
     }
 }
 

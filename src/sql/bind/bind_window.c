@@ -2,6 +2,7 @@
 //
 // Windows: definitions with what they copy from others, their frames, and the plan. Windows over
 // the same partitions whose orders are prefixes of each other share a node, and so a sort.
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -51,8 +52,12 @@ static Status bind_own_keys(Binder *b, Level *level, Window *window)
     for (uint32_t i = 0; i < ast->partition.count; i++)
         TRY(add_key(b, level, ast->partition.items[i], window->partition,
                     &window->partition_count));
-    for (uint32_t i = 0; i < window->partition_count; i++)
-        window->partition[i].expr = bind_equality_key(b, window->partition[i].expr);
+    for (uint32_t i = 0; i < window->partition_count; i++) {
+        Expr *key = window->partition[i].expr;
+
+        TRY(bind_check_equality(b, key->type.oid, bind_start(key)));
+        window->partition[i].expr = bind_equality_key(b, key);
+    }
     if (ast->order.count > 0)
         window->order = scope_new_array(b->scope, SortKey, ast->order.count);
     for (uint32_t i = 0; i < ast->order.count; i++) {

@@ -4,6 +4,7 @@
 // is bound and one was referenced once only, its plan moves to the place of the reference; else
 // PLAN_CTE keeps its rows for all of them. WITH RECURSIVE makes a PLAN_RECURSIVE of it.
 #include "sql/bind/derived/derived.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
 
@@ -231,6 +232,8 @@ static Status recursive_plan(Binder *b, Recursion *r, BoundQuery *out)
         TRY(bind_traversal_step(b, &r->traversal, &r->step));
         TRY(bind_retype_query(b, r->level, &r->step, types, CAST_IMPLICIT));
     }
+    for (uint32_t i = 0; i < count && !r->query->setop_all; i++)
+        TRY(bind_check_equality(b, types[i].oid, r->base.columns[i].location));
     if (!r->query->setop_all && bind_has_equality_keys(b, r->base.plan))
         return bind_unsupported(b, -1, "a recursive UNION under a nondeterministic collation is");
     Plan *plan = plan_new(b->scope, PLAN_RECURSIVE, count);

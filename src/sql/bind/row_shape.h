@@ -37,8 +37,8 @@ typedef struct RowEntry {
 } RowEntry;
 typedef ARRAY(RowEntry) RowEntries;
 
-/* bind_row.c: ROW(t.*) */
-bool bind_is_lone_star(const AstRow *row);
+/* bind_row.c. Stored text compares ROW(a.*) and ROW(b.*) as records if a column has no operator. */
+bool bind_compares_as_records(const Binder *b, const AstRow *left, const AstRow *right);
 Status bind_row_entries(Binder *b, Level *level, const AstRow *row, RowEntries *out);
 /* Each call makes a new tree. */
 Status bind_row_entry(Binder *b, Level *level, RowEntry entry, Expr **out);

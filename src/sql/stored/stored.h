@@ -34,7 +34,16 @@ Status stored_resolve_view(Ctx *ctx, Scope *scope, const BindEnv *env, const Vie
 /* Resolves a statement of a RETURN or BEGIN ATOMIC body in place. */
 Status stored_resolve_statement(Ctx *ctx, Scope *scope, const BindEnv *env, AstNode **statement);
 /* Set on a routine whose body is resolved. Earlier releases stored bodies as written. */
-#define PROPERTY_RESOLVED "resolved"
+#define PROPERTY_RESOLVED    "resolved"
+/* Set on a routine whose body must obey sql/bind/expr/strict.h. Releases up to 0.2.0 lack it. */
+#define PROPERTY_STRICT_BODY "strict_body"
+
+/* Whether the tree to be bound is as a client wrote it, and not stored text or made from it. Only
+   such a tree must obey sql/bind/expr/strict.h. */
+static inline bool stored_is_client_text(const BindEnv *env)
+{
+    return env->text.ptr && !env->stored && !env->trace && !env->callees;
+}
 
 /* Adds the types and relations that a stored expression or query names by oid, each once. */
 void stored_references(Scope *scope, Str sql, StoredReferences *out);

@@ -125,13 +125,9 @@ class Cached:
                 for at in range(30)]
 
     def check(self, steps):
-        is_wide = False
         for step, ours, theirs in zip(steps, *(list(outcomes(server, steps)) for server in self.servers), strict=True):
-            if step.text == WIDEN and is_wide and intended("same-type-under-view"):
-                return None
             if theirs == STALE_PLAN and intended("stale-trigger-plan"):
                 return None
-            is_wide |= step.text == WIDEN and isinstance(theirs, list)
             if ours != theirs and not ((ours, theirs) == ("42501", "0A000") and intended("privilege-before-result")):
                 return harness.Difference(step.text, ours, theirs)
         return None

@@ -33,8 +33,8 @@ OWN = "('public', 'other')"
 TEXT = r"""
 cast_change:
     CREATE CAST (text AS mood) WITH FUNCTION parse{| AS ASSIGNMENT}
-    CREATE CAST (mood AS text) WITH FUNCTION label TO_TEXT
-    CREATE CAST (mood AS text) WITH FUNCTION label TO_TEXT
+    CREATE CAST (mood AS text) WITH FUNCTION label{| AS ASSIGNMENT}
+    CREATE CAST (mood AS text) WITH FUNCTION label{| AS ASSIGNMENT}
     CREATE CAST (mood AS json) WITH FUNCTION wrap
     CREATE CAST {(mood AS int) WITH FUNCTION place|(mood AS float8) WITH FUNCTION half}{| AS IMPLICIT| AS IMPLICIT}
     DROP CAST ({mood AS text|mood AS text|text AS mood|mood AS int|mood AS float8|mood AS json})
@@ -69,7 +69,7 @@ rendering:
 rendered:
     {m|n|ms|p|t|ROW(m, 1)|ARRAY[p]|ARRAY[ROW(n)]|(SELECT m)}
 rendering_cast:
-    CREATE CAST {(mood AS json) WITH FUNCTION wrap|(mood AS text) WITH FUNCTION label TO_TEXT|(text AS mood) WITH FUNCTION parse}
+    CREATE CAST {(mood AS json) WITH FUNCTION wrap|(mood AS text) WITH FUNCTION label{| AS ASSIGNMENT}|(text AS mood) WITH FUNCTION parse}
 
 operator_change:
     CREATE OPERATOR {= (FUNCTION = alike|= (FUNCTION = alike|<> (FUNCTION = unlike|>= (FUNCTION = alike|< (FUNCTION = unlike}, LEFTARG = mood, RIGHTARG = mood)
@@ -157,7 +157,7 @@ graph:
     TABLE {v|w}
 graph_value:
     {a.n ^ 2|a.n % 2|a.l[0..1]|a \x7b.n, .s\x7d|COUNT \x7b (a)-[]->() \x7d|a.n::float|toStringList(a.l)|reverse(a.s)|split(a.s, 'b')|2 IN a.l|keys(a)}
-""".replace(" OWN", f" {OWN}").replace("TO_TEXT", intended("assignment-through-text") and "AS ASSIGNMENT")
+""".replace(" OWN", f" {OWN}")
 
 RULES = read_rules(TEXT)
 TOPICS = {"casts": ("cast_change", "stored_cast", "stored_use"), "rendering": ("rendering", "rendering", "rendering_cast"),

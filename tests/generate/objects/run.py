@@ -26,13 +26,10 @@ from sharded import ShardedServer
 
 PROGRAMS_18 = pathlib.Path(__file__).resolve().parents[3] / "build/postgresql18/bin"
 STEPS = 60
-SKIPPED = "skipped"
 PARTED = False
 RESTORE = "-- go on in a restored dump"
 ONLY_THEY_REFUSE = {
     "could not change table .* to (un)?logged": intended("unlogged-is-logged"),
-    "permission denied to drop role|grant options can only|permission denied for column": intended("idle-statements"),
-    "cannot use column list for relation|cannot add schema to publication": intended("mixed-publications"),
     'type "renamed" already exists': intended("shared-type-names"),
     "has pending trigger events": intended("pending-events"),
     "cannot alter (type|table) .* because function .* uses": intended("stored-types-change"),
@@ -74,8 +71,7 @@ def run_step(client, statement):
             return Outcome(message.fields()["C"], message.fields()["M"], None, None)
     tag = [message.body[:-1] for message in answer if message.kind == "C"][-1]
     rows = [[plain(value) for value in message.columns()] for message in answer if message.kind == "D"]
-    skips = any(message.kind == "N" and b"already exists, skipping" in message.body for message in answer)
-    return Outcome(None, SKIPPED if skips else None, tag, sorted(rows, key=repr))
+    return Outcome(None, None, tag, sorted(rows, key=repr))
 
 
 def only_in(outcome, other):
@@ -133,8 +129,6 @@ def is_excused(steps, ours, theirs):
     denied = re.fullmatch(r"permission denied for function (\w+)", theirs.message or "")
     if denied and not ours.error and "CREATE EXTENSION" in statement and is_of_extension(denied[1]):
         return intended("extension-privileges")
-    if theirs.error and ours.message == SKIPPED:
-        return intended("idle-statements")
     if theirs.error == "XX000":
         return intended("internal-errors")
     if "attinhcount" in statement and any(re.search(r"DROP (COLUMN )?\w+ CASCADE", s) for s in steps) and ours.rows and theirs.rows:

@@ -25,9 +25,7 @@ RESOURCES = ("57014", "53", "54")
 EVALUATION = ("22", "21000", "23514", "42P22")
 NUMERIC = 1700
 NO_DATA = ("NoData", 0, -1)  # in place of a description, which may have no columns
-SET_IN_CONDITION = re.compile(r"argument of (AND|OR|NOT|IN|IS [A-Z ]+) must not return a set")
 FOLDED = re.compile(r"\b(case|coalesce|union all)\b")
-UNORDERED = r"(json|jsonpath|xml|point|line|lseg|box|path|polygon|circle)(\[\])?"
 DOMAIN = re.compile(r"\b(small|price|label)\b")
 
 
@@ -178,18 +176,12 @@ def compare_errors(ours, theirs):
         return None
     if errors[0] is theirs and theirs.code == "0A000" and intended("fewer-restrictions"):
         return None
-    if errors[0] is theirs and "between explicit collations" in theirs.message and intended("unused-collations"):
-        return None
     if errors[0] is theirs and theirs.code == "XX000" and intended("internal-errors"):
         return None
     # Its EXECUTE fails if folding the parameters changes a type modifier of the result.
     if errors[0] is theirs and theirs.message == "query result type does not match portal result type" and intended("folded-modifiers"):
         return None
     if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
-        return None
-    if errors[0] is theirs and re.match(rf"could not identify an \w+ operator for type {UNORDERED}$", theirs.message) and intended("unordered-types"):
-        return None
-    if errors[0] is theirs and SET_IN_CONDITION.match(theirs.message) and intended("sets-in-conditions"):
         return None
     return f"{'refused' if errors[0] is ours else 'accepted'}: {errors[0].code} {without_names(errors[0].message)}"
 
@@ -217,13 +209,6 @@ def overwrites_array(ours, theirs, step):
 
 def compare(ours, theirs, step):
     """The kind of difference and what differs on each side, or None."""
-    if (isinstance(theirs, Error) and not isinstance(ours, Error) and re.search("using [<>]", str(step)) and
-            re.match(f"operator does not exist: {UNORDERED} [<>] |operator [<>] is not a valid ordering", theirs.message) and
-            intended("unordered-types")):
-        return None
-    if (isinstance(theirs, Error) and not isinstance(ours, Error) and theirs.message.startswith("arguments to GROUPING") and
-            step.protocol == "describe" and re.search(r"\(select .*grouping\(", str(step)) and intended("outer-grouping")):
-        return None
     # There, a column that is merged from a domain and its base type is a cast, which a subquery cannot match with a group key.
     if (isinstance(theirs, Error) and not isinstance(ours, Error) and theirs.message.startswith("subquery uses ungrouped column") and
             re.search(r" natural | using \(", str(step)) and intended("domains-as-base-types")):

@@ -4,10 +4,6 @@
 import dataclasses
 import re
 
-from differences import intended
-
-HAS_DEFAULT = intended("null-default") and """atthasdef AND (atttypmod < 0 OR (attrelid, attnum) NOT IN (
-    SELECT adrelid, adnum FROM pg_attrdef WHERE pg_get_expr(adbin, adrelid) LIKE 'NULL::%'))"""
 OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other'))"
 QUERIES = {
     "relations": f"""SELECT relname, relkind, relispopulated, relrowsecurity, pg_get_userbyid(relowner),
@@ -15,7 +11,7 @@ QUERIES = {
                             CASE relkind WHEN 'p' THEN pg_get_partkeydef(oid) END
                      FROM pg_class c WHERE relnamespace {OWN} AND relkind IN ('r', 'p', 'v', 'm', 'c', 'S')""",
     "columns": f"""SELECT relname, row_number() OVER (PARTITION BY relname ORDER BY attnum), attname,
-                          format_type(atttypid, atttypmod), attnotnull, attidentity, attgenerated, {HAS_DEFAULT}
+                          format_type(atttypid, atttypmod), attnotnull, attidentity, attgenerated, atthasdef
                    FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
                    WHERE relnamespace {OWN} AND relkind IN ('r', 'p', 'v', 'm', 'c') AND attnum > 0
                      AND NOT attisdropped""",

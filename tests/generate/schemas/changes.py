@@ -183,9 +183,6 @@ class Changes(Definitions):
             constraint = self.one_of(self.catalog.constraints(relation.name, "cpu" if is_inherited else "cfpux")).name
             return [Step(f"ALTER TABLE {relation.name} RENAME CONSTRAINT {constraint} TO {self.name('k')}")]
         kind, name = self.any_name()
-        table = self.catalog.relations.get(name.rpartition(" ON ")[2])
-        if kind == "TRIGGER" and (table.parent or table.kind == "p") and intended("trigger-copies"):
-            raise NothingToPick
         prefix = name[:len(name) - len(name.lstrip("abcdefghijklmnopqrstuvwxyz"))]
         return [Step(f"ALTER {kind} {name} RENAME TO {self.name(prefix)}")]
 

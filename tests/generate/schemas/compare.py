@@ -13,8 +13,6 @@ from step import Event
 
 # The errors that a row can cause: data exceptions, constraints, check options and RAISE.
 ROW_ERRORS = ("21", "22", "23", "27", "44", "P0")
-# An index that cast an array now casts text.
-RETYPE_TO_TEXT = r"ALTER \w+ TYPE (text|varchar\(\d\)|char\(\d\)|dom\d+)(?![\w\[])"
 ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
     "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
@@ -25,7 +23,6 @@ ONLY_THEY_REFUSE = {
     "foreign key constraint .* cannot be implemented": intended("wider-foreign-key"),
     "input of anonymous composite types is not implemented": intended("typed-row-literal"),
     "unsafe use of new value": intended("new-enum-label"),
-    "does not support deferrable unique": intended("first-arbiter"),
 }
 ONLY_WE_REFUSE = {
     "ON CONFLICT for a view with triggers": intended("upsert-through-view"),
@@ -78,14 +75,6 @@ def compare(step, ours, theirs):
     return None
 
 
-def keeps_type(ours, theirs):
-    """Whether the column that PostgreSQL's error names has its old type, in all tables that have it."""
-    name = re.search(r'column "(\w+)"|$', theirs.outcome.detail)[1]
-    own, other = ({row[0]: row[3] for row in plain("columns", side.catalog.get("columns", []))
-                   if len(row) > 3 and row[2] == name} for side in (ours, theirs))
-    return all(own[table] == other[table] for table in own.keys() & other.keys())
-
-
 def retypes_in_vain(step, ours, theirs):
     """Whether a column is altered to the type that it has, without USING. PostgreSQL has refused the step."""
     table = re.match(r"ALTER TABLE (?:ONLY )?(\w+)|", str(step))[1]
@@ -101,16 +90,6 @@ def differ_in_index_names(ours, theirs):
         return [sorted(([row[0], *row[2:]] if row[0] in partitions else row for row in side.catalog.get(what, [])), key=repr)
                 for what in ("indexes", "constraints")]
     return ours.catalog.get("indexes") != theirs.catalog.get("indexes") and unnamed(ours) == unnamed(theirs)
-
-
-def avoids_name_of_other_table(ours, theirs):
-    """Whether the constraints differ only in the numbers of generated names that another table has too."""
-    own, other = (side.catalog.get("constraints", []) for side in (ours, theirs))
-
-    def unnumbered(rows):
-        return sorted(([row[0], re.sub(r"(_check|_fkey)\d+$", r"\1", row[1]), *row[2:]] for row in rows), key=repr)
-    return own != other and unnumbered(own) == unnumbered(other) and all(
-        any(row[1] == mine[1] and row[0] != mine[0] for row in other) for mine in only_in(own, other))
 
 
 def names_two_collations(steps):
@@ -243,24 +222,6 @@ def adopts_reversed_index(steps, ours, theirs):
     return others < mine and all(reversed_on & {table, *named} and any(row[0] == table for row in others) for table, *_ in mine - others)
 
 
-def merge_skips_policy(steps, theirs):
-    """Whether PostgreSQL denies a MERGE a table that a policy for one of its missing actions reads."""
-    denied = re.fullmatch(r"permission denied for table (\w+)", theirs.outcome.message)
-    if not denied or "MERGE INTO" not in str(steps[-1]):
-        return False
-    missing = [action for action in ("INSERT", "UPDATE", "DELETE") if f"THEN {action}" not in str(steps[-1])]
-    unused = [f"FOR {action} " for action in missing] + ["FOR ALL .*WITH CHECK"] * ({"INSERT", "UPDATE"} <= set(missing))
-    return any(re.match(rf"CREATE POLICY .*{pattern}.*FROM {denied[1]} ", str(step)) for pattern in unused for step in steps)
-
-
-def denies_owner_a_key_check(steps, theirs):
-    """Whether PostgreSQL denies a table of a foreign key, whose owner has lost a privilege on it."""
-    name = re.fullmatch(r"permission denied for table (\w+)|.*", theirs.outcome.message, re.S)[1]
-    script = "\n".join(map(str, steps))
-    return name and any(re.search(rf"REVOKE .* ON {name} FROM {owner}", script) for owner in re.findall(rf"{name} OWNER TO (\w+)", script)
-                        ) and any(row[2] == "f" and (row[0] == name or f" {name}(" in row[5]) for row in theirs.catalog.get("constraints", []))
-
-
 def key_lost_attribute(steps, message):
     """Whether the key that the message names has a column of a row type that has lost an attribute."""
     script = "\n".join(map(str, steps))
@@ -289,8 +250,6 @@ def is_excused(steps, ours, theirs):
         return intended("shard-move")
     if adopts_reversed_index(steps, ours, theirs):
         return intended("partition-index-direction")
-    if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
-        return intended("domain-after-trigger")
     if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
         return intended("evaluation-order")  # a constant that no row needs
     is_in_literal = theirs.outcome.is_located or re.match(r"(CREATE|ALTER) .* (DEFAULT |(GENERATED|CHECK|USING) .*)'[{(]", str(step))
@@ -298,25 +257,10 @@ def is_excused(steps, ours, theirs):
         return intended("literal-domains")  # or an earlier column fails first
     if re.search(r"domain dom\d", message) and re.match(r"(SET ROLE \w+; )?COPY .* WHERE ", str(step)):
         return intended("copy-filters-first")
-    if message.startswith("permission denied for table") and re.match(r"SET ROLE \w+; COPY .* WHERE ", str(step)):
-        return intended("copy-where-privilege")
     if ours.outcome.error == "42P22" and names_two_collations(steps):
         return intended("early-collation-conflict")
-    if avoids_name_of_other_table(ours, theirs):
-        return intended("names-per-table")
     if skips_broken_view(steps, ours, theirs):
         return intended("evaluation-order")
-    if denies_owner_a_key_check(steps, theirs):
-        return intended("keys-without-privileges")
-    if merge_skips_policy(steps, theirs):
-        return intended("merge-skips-policies")
-    if "must be marked IMMUTABLE" in message and not ours.outcome.error and re.search(RETYPE_TO_TEXT, str(step)):
-        return intended("immutable-text-casts")
-    if theirs.outcome.error == "2BP01" and re.fullmatch(r"(constraint \w+ on table (\w+) depends on column \w+ of table \2\n?)+",
-                                                        theirs.outcome.detail):
-        kinds = {row[1]: row[2] for row in theirs.catalog.get("constraints", [])}
-        return all(kinds.get(name) == "x" for name in re.findall(r"constraint (\w+)", theirs.outcome.detail)
-                   ) and intended("exclusion-predicate")
     if theirs.outcome.error == "2BP01" and not ours.outcome.error and retypes_referenced_partition(step, theirs):
         return intended("referenced-partition-index")
     if re.search("DROP ATTRIBUTE|^DROP (TYPE|DOMAIN|COLLATION) .*CASCADE", str(step)) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
@@ -331,8 +275,6 @@ def is_excused(steps, ours, theirs):
         return intended("unchanged-foreign-key")
     if re.fullmatch(r"function (\w+\.)?pure\d+\(.*\) does not exist", message) and re.search(r"ALTER \w+ TYPE", str(step)):
         return not ours.outcome.error and intended("written-casts")  # their argument always has a cast
-    if "used by a view" in message and keeps_type(ours, theirs):
-        return intended("same-type-under-view")
     if omits_through_views(steps) and not (ours.outcome.error or "").startswith("XX"):
         return intended("view-default")
     if merge_moves_rows(step, ours, theirs):

@@ -6,6 +6,7 @@
 #include "func/adapt/adapt.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/same_key.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
@@ -499,6 +500,8 @@ Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     level->no_sets = no_sets;
     TRY(st);
     TRY(check_distinct_order(b, level, agg));
+    for (uint32_t i = 0; ast->distinct && i < agg->args_count; i++)
+        TRY(bind_check_equality(b, agg->args[i]->type.oid, bind_start(agg->args[i])));
     TRY(bind_collate_aggregate(b, agg));
     if (ast->distinct)
         TRY(bind_rendered_distinct(b, agg));

@@ -52,6 +52,9 @@ static Status bind_when(Binder *b, Level *level, Expr *arg, const AstCaseWhen *w
     Status st = OK;
 
     TRY(bind_expr(b, level, when->condition, out));
+    /* A COLLATE clause of v overrides that of x. */
+    if (arg && bind_derive_collation(b, *out).is_explicit)
+        bind_force_collation(b, &arg, (DerivedCollation){0});
     if (arg)
         TRY(bind_implied(
             b, &(ImpliedOperator){STR("="), arg, *out, when->condition, when->node.location, true},

@@ -3,6 +3,7 @@
 // Tests with a syntax of their own: ANY and ALL over arrays, IN lists, BETWEEN, LIKE and its kin,
 // IS NULL, IS TRUE, IS DISTINCT FROM.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -246,6 +247,7 @@ static Status in_of_equalities(Binder *b, Level *level, const InOperands *in, ui
             b, &(ImpliedOperator){op, left, in->items[i], in->written[i], location, count > 1},
             test));
         TRY(bind_coerce_bool(b, *test, "IN", test));
+        TRY(bind_check_no_set(b, level, *test, "IN"));
     }
     expr->location = location;
     *out = count == 1 ? expr->args[0] : expr;
@@ -438,6 +440,7 @@ static Status bind_range(Binder *b, Level *level, const AstBetween *ast, const A
     TRY(bind_bound(b, level, ast, ast->negated ? STR("<") : STR(">="), low, &from));
     TRY(bind_bound(b, level, ast, ast->negated ? STR(">") : STR("<="), high, &to));
     *out = bind_bool_expr(b, ast->negated ? EXPR_OR : EXPR_AND, from, to, location);
+    TRY(bind_check_no_set(b, level, *out, ast->negated ? "OR" : "AND"));
 done:
     return st;
 }
@@ -603,6 +606,7 @@ Status bind_boolean_test(Binder *b, Level *level, const AstBooleanTest *ast, Exp
 
     TRY(bind_expr(b, level, ast->arg, &expr->args[0]));
     TRY(bind_coerce_bool(b, expr->args[0], tests[ast->truth].words[ast->negated], &expr->args[0]));
+    TRY(bind_check_no_set(b, level, expr->args[0], tests[ast->truth].words[ast->negated]));
     expr->test.test = tests[ast->truth].test;
     expr->test.negated = ast->negated;
     expr->location = ast->node.location;
@@ -694,8 +698,8 @@ Status bind_distinct_from(Binder *b, Level *level, const AstDistinctFrom *ast, E
 
     if (ast_is(ast->left, AST_ROW) && ast_is(ast->right, AST_ROW)) {
         st = distinct_rows(b, level, ast, out);
-        if (st != E_UNDEFINED_FUNCTION || !bind_is_lone_star((const AstRow *)ast->left) ||
-            !bind_is_lone_star((const AstRow *)ast->right))
+        if (st != E_UNDEFINED_FUNCTION ||
+            !bind_compares_as_records(b, (const AstRow *)ast->left, (const AstRow *)ast->right))
             return st;
         error_clear(b->ctx); /* They are compared as records, as in bind_row_op. */
         st = OK;

@@ -6,6 +6,7 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/json/bind_json.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -23,6 +24,7 @@ static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr
     for (uint32_t i = 0; i < ast->args.count; i++) {
         TRY(bind_expr(b, level, ast->args.items[i], &expr->args[i]));
         TRY(bind_coerce_bool(b, expr->args[i], words[ast->op], &expr->args[i]));
+        TRY(bind_check_no_set(b, level, expr->args[i], words[ast->op]));
     }
     expr->location = ast->node.location;
     *out = expr;
@@ -109,11 +111,14 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
 Status bind_expr(Binder *b, Level *level, const AstNode *node, Expr **out)
 {
     Status st = bind_enter(b, node->location);
+    uint32_t collates_before = b->collates_bound;
 
     if (st != OK)
         return st;
     st = bind_node(b, level, node, out);
     bind_leave(b);
+    if (st == OK && b->collates_bound - collates_before > 1)
+        st = bind_check_explicit_collations(b, *out);
     if (st == OK && b->env->trace)
         bind_trace_node(b, node, *out);
     if (st == OK && (*out)->location < 0)

@@ -4,6 +4,7 @@
 // (a, b) < (c, d) is a < c OR (a = c AND b < d), (a, b) = (c, d) is a = c AND b = d. Each column's
 // operator is found on its own. One thread.
 #include "catalog/types/row_type.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
@@ -345,6 +346,7 @@ static Status bind_pair(Binder *b, const RowComparison *c, Str op, uint32_t at, 
 
     TRY(find_users(b, c, &in, &is_users));
     TRY(compare_sides(b, &in, is_users, out));
+    TRY(bind_check_no_set(b, c->rows->level, *out, "a row comparison"));
 done:
     return st;
 }
@@ -436,6 +438,7 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
 
         in = implied_at(c, strict, at, sides);
         TRY(compare_sides(b, &in, is_users, &less));
+        TRY(bind_check_no_set(b, c->rows->level, less, "a row comparison"));
         TRY(bind_sides(b, c, at, sides));
         if (shared)
             share_volatile(b, sides);
@@ -481,10 +484,15 @@ done:
     return st;
 }
 
-bool bind_is_lone_star(const AstRow *row)
+static bool is_lone_star(const AstRow *row)
 {
     return row && row->args.count == 1 && ast_is(row->args.items[0], AST_COLUMN_REF) &&
            is_star(row->args.items[0]);
+}
+
+bool bind_compares_as_records(const Binder *b, const AstRow *left, const AstRow *right)
+{
+    return !bind_is_strict(b) && is_lone_star(left) && is_lone_star(right);
 }
 
 Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out)
@@ -504,9 +512,7 @@ Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out)
         expr_walk(*out, find_volatile_query, &is_volatile);
     if (is_volatile)
         return bind_row_with_query(b, rows, op, out);
-    /* The released versions accept ROW(a.*) = ROW(b.*) also if a column has no operator. */
-    if (st == E_UNDEFINED_FUNCTION && bind_is_lone_star(rows->left) &&
-        bind_is_lone_star(rows->right)) {
+    if (st == E_UNDEFINED_FUNCTION && bind_compares_as_records(b, rows->left, rows->right)) {
         error_clear(b->ctx);
         c.left.data[0] = (RowEntry){.ast = rows->left->args.items[0]};
         c.right.data[0] = (RowEntry){.ast = rows->right->args.items[0]};

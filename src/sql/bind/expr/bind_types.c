@@ -5,6 +5,7 @@
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/stored/stored.h"
@@ -85,8 +86,8 @@ static const TypeInfo *find_enum_array(Binder *b, AstName name)
     return type_is_user(element) ? type_info(type_info(element)->array) : NULL;
 }
 
-/* Release 0.1.0 lacked these types, so its users' domains and enums of the same names keep their
-   precedence. In resolved text those have become oids, and the name means the built-in type. */
+/* Release 0.1.0 lacked these types. In the views and routine bodies that earlier releases stored as
+   written, their names mean the users' types. In resolved text those have become oids. */
 static bool yields_to_user_type(Binder *b, const AstName *name)
 {
     static const char *const added[] = {
@@ -105,8 +106,9 @@ static bool yields_to_user_type(Binder *b, const AstName *name)
     const ViewSource *source = bind_view_source(b, name);
     if (source)
         user = catalog_by_oid(b->env->catalog, source->oid);
-    if (name->schema.ptr ||
-        !(user || b->env->trace || (b->env->text.ptr && !b->stored && !b->view)))
+    if (user && user->kind != OBJECT_TYPE) /* the view reads a relation of that name */
+        return false;
+    if (name->schema.ptr || !(user || bind_is_in_lenient_body(b)))
         return false;
     for (size_t i = 0; i < ARRAY_COUNT(added); i++)
         is_added |= str_is(name->name, added[i]);

@@ -7,6 +7,7 @@
 #include "catalog/types/row_type.h"
 #include "catalog/types/typed_table.h"
 #include "func/quote.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
@@ -228,6 +229,12 @@ const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext con
 
 bool bind_has_cast(Binder *b, Oid from, Oid to, CastContext context)
 {
+    CastMethod method = context == CAST_ASSIGNMENT ? cast_find(from, to, context) : CAST_NONE;
+
+    /* A user's cast replaces the conversion through text, even if it is only explicit. */
+    if ((method == CAST_IO || method == CAST_ARRAY) && bind_is_strict(b) &&
+        bind_find_user_cast(b, from, to, CAST_EXPLICIT))
+        return bind_find_user_cast(b, from, to, context) != NULL;
     return bind_can_coerce(from, to, context) || bind_find_user_cast(b, from, to, context);
 }
 

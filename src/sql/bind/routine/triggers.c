@@ -102,11 +102,15 @@ Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundT
     if (is_hold) /* the names in a body are resolved under the hold's own search path */
         own.inline_depth = INLINE_DEPTH_MAX;
     own.stored = resolved == NULL;
-    own.text = (Str){0};
+    own.text = resolved && !bound->trigger->inherited_from ? bound->trigger->when_sql : (Str){0};
     own.trace = NULL; /* the condition is no part of a definition that writes to its table */
     routine_use_variables(&own, &rows.variables, &bound->refs);
     TRY(trigger_named_condition(ctx, scope, env->catalog, bound->trigger, &ast));
-    TRY(sql_bind_expr(ctx, scope, &own, ast, &no_columns, sql_type(OID_BOOL), &bound->when));
+    st = sql_bind_expr(ctx, scope, &own, ast, &no_columns, sql_type(OID_BOOL), &bound->when);
+    if (st != OK) {
+        ctx->error.position = 0; /* it would count in the condition alone */
+        return st;
+    }
     bound->reads_settings = is_hold && !expr_is_immutable(bound->when);
     if (is_hold)
         expr_walk(bound->when, find_reader_of_settings, &bound->reads_settings);

@@ -395,6 +395,28 @@ done:
     return st;
 }
 
+/* As in PostgreSQL, MERGE needs the privileges of the policies of every action, also of those that
+   it lacks. Their conditions are bound for that alone. */
+static Status bind_all_action_policies(Subject s)
+{
+    Status st = OK;
+    Binder *b = s.b;
+    Level *level = scope_new(b->scope, Level);
+    ColumnId *ids = scope_new_array(b->scope, ColumnId, s.table->columns_count + 1);
+    Requirements unused = {0};
+
+    level_init(level, NULL);
+    for (uint32_t i = 0; i < s.table->columns_count; i++)
+        ids[i] = bind_new_column(b, level);
+    s.ids = ids;
+    TRY(collect(&s, POLICY_UPDATE, false, &unused));
+    TRY(collect(&s, POLICY_UPDATE, true, &unused));
+    TRY(collect(&s, POLICY_DELETE, false, &unused));
+    TRY(collect(&s, POLICY_INSERT, true, &unused));
+done:
+    return st;
+}
+
 Status bind_merge_policies(Binder *b, const RangeItem *scanned, ModifyPlan *merge)
 {
     Status st = OK;
@@ -407,6 +429,7 @@ Status bind_merge_policies(Binder *b, const RangeItem *scanned, ModifyPlan *merg
                  bind_column_info(b, scanned->key)->is_named || returns_row(b, merge);
     if (reads)
         TRY(filter_rows(s, scanned, "r"));
+    TRY(bind_all_action_policies(s));
     for (uint32_t i = 0; i < merge->actions_count; i++) {
         ModifyPlan *action = merge->actions[i].modify;
         if (action == NULL)

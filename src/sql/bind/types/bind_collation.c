@@ -86,6 +86,7 @@ Status bind_collate(Binder *b, Level *level, const AstCollate *ast, Expr **out)
                 sql_bind_collation(b->ctx, b->scope, b->env, &ast->collation, (*out)->type.oid,
                                    &collation)));
     bind_force_collation(b, out, (DerivedCollation){collation, true});
+    b->collates_bound++;
 done:
     return st;
 }
