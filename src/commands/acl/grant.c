@@ -390,10 +390,13 @@ static Status check_may_revoke(Ddl *d, const Object *table, int attnum, Str name
 static Status check_may_revoke_all_columns(Ddl *d, const Object *table)
 {
     Status st = OK;
+
+    if (table->kind != OBJECT_VIEW)
+        TRY(check_may_revoke(d, table, TABLEOID_ATTNUM, STR("tableoid")));
+    if (table->kind == OBJECT_SEQUENCE)
+        return OK;
     RowShape shape = row_shape_of_relation(table);
 
-    if (table->kind == OBJECT_TABLE)
-        TRY(check_may_revoke(d, table, TABLEOID_ATTNUM, STR("tableoid")));
     for (uint32_t i = 0; i < shape.count; i++)
         TRY(check_may_revoke(d, table, (int)shape.columns[i].id + 1, shape.columns[i].name));
 done:
@@ -442,7 +445,7 @@ static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *objec
     }
     if (whole)
         TRY(edit_object(d, ast, object, whole));
-    if (!ast->grant && object->kind != OBJECT_SEQUENCE && (whole & acl_valid(OBJECT_COLUMN_ACL)))
+    if (!ast->grant && (whole & acl_valid(OBJECT_COLUMN_ACL)))
         TRY(check_may_revoke_all_columns(d, object));
     for (uint32_t i = 0; i < lists.count && !ast->grant; i++) {
         const Object *list = &lists.data[i]->object;

@@ -152,6 +152,7 @@ typedef struct PlProgram {
     bool print_strict_params;
     PlStatement *block;
     bool is_built_in;
+    bool is_lenient;      /* see routine_is_lenient */
     ARRAY(Str) shadowing; /* the declared names that hide others */
 } PlProgram;
 

@@ -207,7 +207,7 @@ typedef struct Binder {
     const AstFuncCall *last_call;
     const char *last_output;
     bool collated; /* the default is an ICU collation, or another collation has been seen */
-    uint32_t collates_bound; /* COLLATE clauses */
+    uint32_t collates_bound; /* COLLATE clauses to which expr/strict.h applies */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     ARRAY(uint32_t) table_depths; /* the fewest views through which each is reached */

@@ -272,6 +272,7 @@ Status pl_compile(Ctx *ctx, Scope *scope, const Routine *routine, PlProgram **ou
 
     program->scope = scope;
     program->is_built_in = routine->head.object.oid && routine->head.object.oid < OID_USER_MIN;
+    program->is_lenient = routine_is_lenient(routine);
     pl_advance(&p);
     declare_implicit(&p);
     parse_directives(&p);

@@ -66,8 +66,11 @@ static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const
 
 Variables pl_variables(const PlProgram *program)
 {
-    return (Variables){
-        .find = find, .fetch = fetch, .conflict = program->conflict, .stride = sizeof(PlSlot)};
+    return (Variables){.find = find,
+                       .fetch = fetch,
+                       .conflict = program->conflict,
+                       .stride = sizeof(PlSlot),
+                       .is_lenient = program->is_lenient};
 }
 
 Status pl_read_fields(PlRun *r, Scope *scope, const PlSlot *slot, Datum **out)

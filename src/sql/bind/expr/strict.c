@@ -5,7 +5,6 @@
 #include "sql/bind/expr/strict.h"
 
 #include "base/map.h"
-#include "catalog/property/property.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine.h"
@@ -22,12 +21,9 @@ bool bind_is_strict(const Binder *b)
 
 bool bind_is_in_lenient_body(const Binder *b)
 {
-    const Routine *routine = b->env->variables ? b->env->variables->routine : NULL;
+    const BindEnv *env = b->env;
 
-    if (routine == NULL || b->stored || b->view || b->env->stored)
-        return false;
-    return routine->head.object.oid >= OID_USER_MIN &&
-           !property_is_true(&routine->head.object, PROPERTY_STRICT_BODY);
+    return env->variables && env->variables->is_lenient && !b->stored && !b->view && !env->stored;
 }
 
 // --- types without comparison -------------------------------------------------------------------

@@ -39,6 +39,7 @@ struct Variables {
     size_t stride; /* if not 0, the scalar variables are Datums this many bytes apart */
 
     const Routine *routine; /* whose body_path applies; may be NULL */
+    bool is_lenient;        /* routine_is_lenient, of the routine that they belong to */
     /* Set once a variable has been changed in place: the cell of a scalar variable, else NULL. */
     struct ScalarCell *(*cell)(Variables *self, const VariableRef *ref);
     Expr *const *inlined; /* by slot, the expression that stands for it; NULL: parameters do */
@@ -55,6 +56,8 @@ typedef struct Arguments {
 Arguments routine_arguments(const Routine *routine, const Datum *values, uint32_t count);
 /* Makes the environment resolve names against the variables. */
 void routine_use_variables(BindEnv *env, Variables *variables, VariableRefs *refs);
+/* Whether it is stored without PROPERTY_STRICT_BODY. */
+bool routine_is_lenient(const Routine *routine);
 
 /* The visible routines or operators of that name, in search path order. */
 Status routine_find_visible(Ctx *ctx, Scope *scope, const BindEnv *env, ObjectKind kind,

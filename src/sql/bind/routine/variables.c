@@ -52,7 +52,8 @@ Arguments routine_arguments(const Routine *routine, const Datum *values, uint32_
     Variables variables = {.find = find_argument,
                            .fetch = fetch_argument,
                            .conflict = CONFLICT_USE_COLUMN,
-                           .routine = routine};
+                           .routine = routine,
+                           .is_lenient = routine && routine_is_lenient(routine)};
 
     return (Arguments){.variables = variables, .values = values, .count = count};
 }
@@ -70,6 +71,13 @@ Arguments routine_null_arguments(Scope *scope, const RoutineCall *call)
     Arguments args = routine_arguments(routine, values, count);
     args.variables.collation = call->collation;
     return args;
+}
+
+bool routine_is_lenient(const Routine *routine)
+{
+    const Object *object = &routine->head.object;
+
+    return object->oid >= OID_USER_MIN && !property_is_true(object, PROPERTY_STRICT_BODY);
 }
 
 void routine_use_variables(BindEnv *env, Variables *variables, VariableRefs *refs)

@@ -5,6 +5,7 @@
 #include "sql/bind/types/bind_collation.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/stored/trace.h"
 #include "types/ops.h"
@@ -86,7 +87,7 @@ Status bind_collate(Binder *b, Level *level, const AstCollate *ast, Expr **out)
                 sql_bind_collation(b->ctx, b->scope, b->env, &ast->collation, (*out)->type.oid,
                                    &collation)));
     bind_force_collation(b, out, (DerivedCollation){collation, true});
-    b->collates_bound++;
+    b->collates_bound += bind_is_strict(b);
 done:
     return st;
 }
