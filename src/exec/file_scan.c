@@ -17,6 +17,7 @@
 #include "os/store/external.h"
 #include "storage/outside.h"
 #include "types/cast.h"
+#include "types/compare.h"
 
 #include <math.h>
 
@@ -84,12 +85,13 @@ static Status look_into(Query *query, FilesSource *self, GlobMatch match, const 
     Status st = OK;
     KnownFile *known = scope_new(query->scope, KnownFile);
     File *from = NULL;
-    bool admitted;
+    bool admitted, truncates = self->plan->virtual_table.files->options.truncate_nanoseconds;
 
     known->match = match;
     TRY(external_open(query->ctx, &match, &from));
-    TRY(parquet_open(query->ctx, query->scope, from, 0, &known->file));
-    if (query->env->outside)
+    TRY(parquet_open(query->ctx, query->scope, from, truncates ? PARQUET_TRUNCATE_NANOS : 0,
+                     &known->file));
+    if (query->env->outside && !truncates) /* other queries must not find truncated values */
         known->kept = outside_files_get(query->env->outside, from, parquet_info(known->file));
     scope_defer(query->scope, release_file, known->kept);
     const Plan *plan = self->plan;
@@ -310,6 +312,32 @@ static void keep_rows(Worker *worker, Vector *v, const Kept *kept)
     vector_slice(v, worker->batch, &all, kept->rows, kept->count);
 }
 
+/* Integers and decimals are widened to the double precision of other files, which has fewer digits.
+ */
+static Status check_digits(Worker *worker, const Vector *stored, const Vector *widened,
+                           uint32_t rows)
+{
+    Status st = OK;
+    Vector back;
+
+    if (stored->type.oid != OID_INT8 && stored->type.oid != OID_NUMERIC)
+        return OK;
+    TRY(cast_vector(worker->ctx, worker->batch, widened, rows, stored->type, true,
+                    worker->query->env->io, &back));
+    for (uint32_t row = 0; row < rows; row++) {
+        Datum before = datum_from_vector(stored, row), after = datum_from_vector(&back, row);
+        if (before.is_null || datum_compare(&before, &after) == 0)
+            continue;
+        error_raise(worker->ctx, E_NUMERIC_OUT_OF_RANGE,
+                    "a value of type %s would lose digits as the double precision of other files",
+                    type_format(worker->batch, stored->type));
+        error_hint(worker->ctx, "Read the files one by one, and cast the column.");
+        return E_NUMERIC_OUT_OF_RANGE;
+    }
+done:
+    return st;
+}
+
 /* The column's next rows, or of these the kept ones. */
 static Status read_column(Worker *worker, FilesState *state, uint32_t at, uint32_t rows,
                           const Kept *kept)
@@ -329,6 +357,8 @@ static Status read_column(Worker *worker, FilesState *state, uint32_t at, uint32
             Vector stored = *out;
             TRY(cast_vector(worker->ctx, worker->batch, &stored, rows, from->type, false,
                             worker->query->env->io, out));
+            if (out->type.oid == OID_FLOAT8)
+                TRY(check_digits(worker, &stored, out, rows));
         }
         if (kept->rows)
             keep_rows(worker, out, kept);

@@ -232,6 +232,21 @@ static bool read_durations(const Leaf *leaf, const int64_t *from, uint32_t count
     return true;
 }
 
+/* Whether converting would drop a fraction of a microsecond that nobody agreed to lose. */
+static bool loses_nanoseconds(const Leaf *leaf, const void *from, uint32_t count)
+{
+    bool is_int96 = leaf->form == FORM_INT96, loses = false;
+    bool has_unit =
+        leaf->form == FORM_TIMESTAMP || leaf->form == FORM_TIME || leaf->form == FORM_DURATION;
+
+    if (leaf->truncates ||
+        !(is_int96 || (has_unit && leaf->unit == UNIT_NANOS && leaf->physical == PHYSICAL_INT64)))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        loses |= (int64_t)load_u64((const uint8_t *)from + i * (is_int96 ? 12 : 8)) % 1000 != 0;
+    return loses;
+}
+
 static bool read_simple(const Leaf *leaf, const void *from, uint32_t count, void *out)
 {
     switch (leaf->form) {
@@ -294,6 +309,12 @@ Status values_convert(Ctx *ctx, Scope *scope, const Leaf *leaf, const void *from
     }
     if (leaf->form == FORM_DECIMAL && !type_is_scaled(leaf->type))
         return read_long_decimals(ctx, scope, leaf, from, count, out);
+    if (loses_nanoseconds(leaf, from, count)) {
+        error_raise(ctx, E_DATETIME_OVERFLOW, "a value has nanoseconds, which type %s cannot hold",
+                    type_format(scope, leaf->type));
+        error_hint(ctx, "Use read_parquet with truncate_nanoseconds => true.");
+        return E_DATETIME_OVERFLOW;
+    }
     if (read_simple(leaf, from, count, out))
         return OK;
     char *name = type_format(scope, leaf->type);
@@ -333,7 +354,7 @@ bool value_from_bound(const Leaf *leaf, Str bytes, Datum *out)
     } else {
         return false;
     }
-    out->is_null = !read_simple(leaf, value, 1, out->bytes);
+    out->is_null = loses_nanoseconds(leaf, value, 1) || !read_simple(leaf, value, 1, out->bytes);
     if (out->is_null)
         return false;
     return !(leaf->physical == PHYSICAL_FLOAT && isnan(out->float32)) &&

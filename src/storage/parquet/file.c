@@ -68,6 +68,7 @@ Status parquet_open(Ctx *ctx, Scope *scope, File *from, uint32_t load, ParquetFi
 
     file->file = from;
     file->trusted = load & PARQUET_TRUST_TEXTS;
+    file->truncates = load & PARQUET_TRUNCATE_NANOS;
     TRY(read_tail(ctx, scope, file, &metadata));
     TRY(footer_read(ctx, scope, file, metadata));
     if (load & PARQUET_LOAD_PAGES)

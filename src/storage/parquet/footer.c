@@ -477,6 +477,8 @@ Status footer_read(Ctx *ctx, Scope *scope, ParquetFile *file, Str metadata)
     TRY(read_file_fields(ctx, &footer));
     if (footer.in.bad || footer.groups == NULL)
         return parquet_corrupted(ctx, file->file, file->bytes, "the metadata makes no sense");
+    for (uint32_t i = 0; i < footer.nodes_count; i++)
+        footer.nodes[i].leaf.truncates = file->truncates;
     TRY(schema_read_columns(ctx, scope, file, footer.nodes, footer.nodes_count));
     schema_apply_types(file);
     arrow_schema_apply(scope, file);

@@ -128,7 +128,9 @@ enum ParquetLoad {
     PARQUET_LOAD_BLOOM = 2, /* the Bloom filters */
     /* A file of our own tables, whose texts were checked when they came in: that they are UTF-8 is
        not checked again. */
-    PARQUET_TRUST_TEXTS = 4
+    PARQUET_TRUST_TEXTS = 4,
+    /* Fractions of a microsecond are dropped. Otherwise reading one is an error. */
+    PARQUET_TRUNCATE_NANOS = 8
 };
 
 /* Everything lives in `scope`, charged to its budget. */

@@ -100,6 +100,7 @@ typedef struct Leaf {
     uint8_t form;     /* ValueForm */
     uint8_t unit;     /* of times and timestamps */
     bool utc;         /* timestamps: adjusted to UTC */
+    bool truncates;   /* PARQUET_TRUNCATE_NANOS */
     bool is_signed;   /* integers */
     uint8_t bits;     /* integers: 8 .. 64 */
     int32_t precision;
@@ -162,7 +163,8 @@ typedef struct Chunk {
 struct ParquetFile {
     File *file;
     uint64_t bytes;
-    bool trusted; /* texts are UTF-8 for sure */
+    bool trusted;   /* texts are UTF-8 for sure */
+    bool truncates; /* PARQUET_TRUNCATE_NANOS */
     Str creator;
     ParquetInfo info;
     Leaf *leaves;          /* by column */

@@ -4,6 +4,7 @@
 // both parts. See partition.h.
 #include "storage/parquet/partition.h"
 
+#include "base/map.h"
 #include "types/io.h"
 
 #include <ctype.h>
@@ -74,16 +75,13 @@ static bool round_trips(Scope *scope, Oid type, Str text)
     return same;
 }
 
-/* OID_INVALID if a file lacks the key. */
 static Oid infer_type(Scope *scope, const GlobMatches *files, Str key)
 {
     bool integers = true, dates = true;
     Str value;
 
     for (uint32_t i = 0; i < files->count; i++) {
-        if (!find_value(scope, &files->data[i], key, &value))
-            return OID_INVALID;
-        if (str_is(value, NULL_VALUE))
+        if (!find_value(scope, &files->data[i], key, &value) || str_is(value, NULL_VALUE))
             continue;
         integers = integers && round_trips(scope, OID_INT8, value);
         dates = dates && round_trips(scope, OID_DATE, value);
@@ -101,14 +99,19 @@ static int compare_names(const void *a, const void *b)
 ParquetColumns partition_columns(Scope *scope, const GlobMatches *files)
 {
     ParquetColumns columns = {0};
-    const char *path = files->data[0].path + files->data[0].literal_bytes;
+    StrMap *seen = strmap_new(scope);
     ParquetPair pair;
 
-    while (next_pair(scope, &path, &pair)) {
-        ParquetColumn column = {.name = pair.key,
-                                .type = sql_type(infer_type(scope, files, pair.key))};
-        if (column.type.oid != OID_INVALID)
+    for (uint32_t i = 0; i < files->count; i++) {
+        const char *path = files->data[i].path + files->data[i].literal_bytes;
+        while (next_pair(scope, &path, &pair)) {
+            if (strmap_get(seen, pair.key))
+                continue;
+            strmap_put(seen, pair.key, seen);
+            ParquetColumn column = {.name = pair.key,
+                                    .type = sql_type(infer_type(scope, files, pair.key))};
             array_push(scope, &columns, column);
+        }
     }
     if (columns.count)
         qsort(columns.data, columns.count, sizeof *columns.data, compare_names);
@@ -116,13 +119,18 @@ ParquetColumns partition_columns(Scope *scope, const GlobMatches *files)
 }
 
 Status partition_value(Ctx *ctx, Scope *scope, const GlobMatch *file, const ParquetColumn *column,
-                       Datum *out)
+                       bool missing_ok, Datum *out)
 {
     Str value;
 
-    if (!find_value(scope, file, column->name, &value))
-        return error_raise(ctx, E_UNDEFINED_COLUMN, "path \"%s\" has no partition key \"%.*s\"",
-                           file->path, (int)column->name.len, column->name.ptr);
     *out = datum_null(column->type);
-    return str_is(value, NULL_VALUE) ? OK : type_input(ctx, scope, column->type, value, NULL, out);
+    if (find_value(scope, file, column->name, &value))
+        return str_is(value, NULL_VALUE) ? OK
+                                         : type_input(ctx, scope, column->type, value, NULL, out);
+    if (missing_ok)
+        return OK;
+    error_raise(ctx, E_UNDEFINED_COLUMN, "path \"%s\" has no partition key \"%.*s\"", file->path,
+                (int)column->name.len, column->name.ptr);
+    error_hint(ctx, "Use union_by_name => true to read it as NULL, or hive_partitioning => false.");
+    return E_UNDEFINED_COLUMN;
 }

@@ -9,10 +9,11 @@
 
 typedef ARRAY(ParquetColumn) ParquetColumns;
 
-/* The keys that all files have, sorted by name. A key is bigint or date if all its values are
+/* The keys that any file has, sorted by name. A key is bigint or date if all its values are
    written as those types print them, and text otherwise. REQUIRES: at least one file. */
 ParquetColumns partition_columns(Scope *scope, const GlobMatches *files);
+/* E_UNDEFINED_COLUMN if the path lacks the key, unless that is `missing_ok` and gives NULL. */
 Status partition_value(Ctx *ctx, Scope *scope, const GlobMatch *file, const ParquetColumn *column,
-                       Datum *out);
+                       bool missing_ok, Datum *out);
 
 #endif

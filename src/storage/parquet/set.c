@@ -121,7 +121,7 @@ static Status merge_file(Ctx *ctx, Merge *merge, uint32_t number)
         uint32_t at = find_column(merge->columns.data, known, info->columns[i].name, i);
         if (at < known) {
             widen(&merge->columns.data[at], &info->columns[i]);
-        } else if (number == 0 || merge->set->options.union_by_name) {
+        } else {
             add_column(merge->scope, &merge->columns, info->columns[i]);
             summarise(merge, file, i);
         }
@@ -191,12 +191,13 @@ Status parquet_set_source(Ctx *ctx, Scope *scope, const ParquetSet *set,
 
     *out = (ParquetSource){PARQUET_CONSTANT, at, datum_null(wanted->type)};
     if (column >= set->stored_count)
-        return partition_value(ctx, scope, &member->match, wanted, &out->constant);
+        return partition_value(ctx, scope, &member->match, wanted, set->options.union_by_name,
+                               &out->constant);
     if (stored ? stored->untyped : set->options.union_by_name)
         return OK;
     if (!stored) {
         st = error_raise(ctx, E_UNDEFINED_COLUMN,
-                         "file \"%s\" has no column \"%.*s\", as the files before it have",
+                         "file \"%s\" has no column \"%.*s\", which other files have",
                          member->match.path, (int)wanted->name.len, wanted->name.ptr);
         error_hint(ctx, "Use union_by_name => true to read missing columns as NULL.");
     } else if (type_equal(stored->type, wanted->type)) {

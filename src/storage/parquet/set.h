@@ -19,8 +19,9 @@ typedef struct ParquetSummary {
 typedef struct ParquetSetOptions {
     const Str *patterns;
     uint32_t patterns_count;
-    bool union_by_name;     /* the columns of all files, instead of the first file's */
+    bool union_by_name;     /* a column that a file lacks is NULL, instead of an error */
     bool hive_partitioning; /* see partition.h */
+    bool truncate_nanoseconds;
 } ParquetSetOptions;
 
 typedef struct ParquetSet {
@@ -29,7 +30,7 @@ typedef struct ParquetSet {
     uint32_t stored_count; /* the remaining columns are partition keys */
     const ParquetColumn *columns;
     double rows_estimate;
-    const ParquetSummary *summaries; /* by column: what the first file lets one expect of all */
+    const ParquetSummary *summaries; /* by column: what its first file lets one expect of all */
 } ParquetSet;
 
 typedef enum ParquetSourceKind {

@@ -270,6 +270,9 @@ static Status take_array(Ctx *ctx, ParquetWriter *writer, uint32_t column, Str b
     if (array.dimensions > 1)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
              "arrays of more than one dimension cannot be written to Parquet files");
+    if (array.dimensions == 1 && array.lower[0] != 1)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "arrays whose lower bound is not 1 cannot be written to Parquet files");
     if (array.count == 0) {
         ListEntry empty = {.definition = leaf->list_level};
         array_push(writer->group, &page->entries, empty);
