@@ -5,6 +5,7 @@
 // Called by session_copy.c.
 #include "copy/copy_parquet.h"
 
+#include "foreign/foreign.h"
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "storage/parquet/set.h"
@@ -64,13 +65,30 @@ done:
     return st;
 }
 
+/* The file's columns under the names that read_parquet gives them. */
+static void label_columns(Scope *scope, ParquetSet *file)
+{
+    uint32_t count = file->columns_count;
+    ForeignColumn *named = scope_new_array(scope, ForeignColumn, count + 1);
+    ParquetColumn *columns = scope_new_array(scope, ParquetColumn, count + 1);
+
+    for (uint32_t i = 0; i < count; i++)
+        named[i].name = file->columns[i].name;
+    const Str *labels = foreign_labels(scope, named, count);
+    for (uint32_t i = 0; i < count; i++) {
+        columns[i] = file->columns[i];
+        columns[i].name = labels[i];
+    }
+    file->columns = columns;
+}
+
 /* An exact match is preferred to one that ignores case. */
 static uint32_t find_column(const ParquetSet *file, Str name)
 {
     uint32_t found = file->columns_count;
 
     for (uint32_t i = 0; i < file->columns_count; i++) {
-        Str label = ident_truncate(file->columns[i].name);
+        Str label = file->columns[i].name;
         if (str_equal(label, name))
             return i;
         if (found == file->columns_count && str_equal_nocase(label, name))
@@ -104,6 +122,30 @@ static Status match_columns(Ctx *ctx, const ParquetSet *file, Str path, const St
                             (int)path.len, path.ptr, (int)names[missing].len, names[missing].ptr);
     error_hint(ctx, "Name the columns to copy, or use INSERT … SELECT … FROM read_parquet().");
     return st;
+}
+
+/* A stored column may be left out if the table has it too: then it is generated, or the column list
+   omits it. */
+static Status check_unused_columns(Ctx *ctx, Scope *scope, const ParquetSet *file, Str path,
+                                   const CopyTarget *target, const uint32_t *at)
+{
+    bool *is_known = scope_new_array(scope, bool, file->columns_count + 1);
+
+    for (uint32_t i = 0; i < target->count; i++)
+        is_known[at[i]] = true;
+    for (uint32_t i = 0; i < target->table->columns_count; i++)
+        is_known[find_column(file, target->table->columns[i].name)] = true;
+    for (uint32_t i = 0; i < file->stored_count; i++) {
+        Str name = file->columns[i].name;
+        if (is_known[i])
+            continue;
+        error_raise(ctx, E_BAD_COPY_FORMAT,
+                    "file \"%.*s\" has column \"%.*s\", which the table lacks", (int)path.len,
+                    path.ptr, (int)name.len, name.ptr);
+        error_hint(ctx, "To leave it out, use INSERT … SELECT … FROM read_parquet().");
+        return E_BAD_COPY_FORMAT;
+    }
+    return OK;
 }
 
 static void append_list(StrBuf *out, const Str *names, uint32_t count)
@@ -142,7 +184,7 @@ static void append_value(StrBuf *out, const Catalog *catalog, const ParquetColum
         strbuf_append_c(out, "NULL");
         return;
     }
-    sql_quote_identifier(out, ident_truncate(column->name));
+    sql_quote_identifier(out, column->name);
     if (is_string && cast_find(source, target, CAST_ASSIGNMENT) == CAST_NONE) {
         strbuf_append_c(out, "::");
         append_type(out, catalog, target);
@@ -162,7 +204,9 @@ Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const CopyTarget *t
     for (uint32_t i = 0; i < count; i++)
         names[i] = columns[target->column_at[i]].name;
     TRY(parquet_set_describe(ctx, scope, &options, &file));
+    label_columns(scope, file);
     TRY(match_columns(ctx, file, path, names, count, at));
+    TRY(check_unused_columns(ctx, scope, file, path, target, at));
     strbuf_append_c(out, " (");
     append_list(out, names, count);
     strbuf_append_c(out, ") SELECT ");

@@ -24,7 +24,7 @@
     X(getResult) X(resultStatus) X(resultErrorField) X(nfields) X(fname) X(ftype) X(fmod)         \
     X(getCopyData) X(freemem) X(setnonblocking) X(flush) X(ntuples) X(getvalue) X(putCopyData)    \
     X(serverVersion) X(sendQueryParams) X(getlength) X(conninfo) X(conninfoFree) X(host) \
-    X(port) X(hostaddr) X(conninfoParse)
+    X(port) X(hostaddr) X(conninfoParse) X(getisnull) X(transactionStatus)
 // clang-format on
 
 static struct {
@@ -455,6 +455,18 @@ const char *connection_value(const Connection *self, uint32_t row, uint32_t colu
     const char *value = pq.getvalue(self->result, (int)row, (int)column);
 
     return value ? value : "";
+}
+
+bool connection_is_null(const Connection *self, uint32_t row, uint32_t column)
+{
+    return pq.getisnull(self->result, (int)row, (int)column);
+}
+
+bool connection_is_ready(const Connection *self)
+{
+    PGTransactionStatusType status = pq.transactionStatus(self->conn);
+
+    return status != PQTRANS_ACTIVE && status != PQTRANS_UNKNOWN;
 }
 
 Status connection_receive(Ctx *ctx, Connection *self, int64_t deadline_ns, Str *out)

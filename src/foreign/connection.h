@@ -40,6 +40,9 @@ uint32_t connection_columns(const Connection *self);
 Str connection_column(const Connection *self, uint32_t column, SqlType *type);
 /* Empty for NULL, and outside the result. */
 const char *connection_value(const Connection *self, uint32_t row, uint32_t column);
+bool connection_is_null(const Connection *self, uint32_t row, uint32_t column);
+/* False if the connection is lost, or a cancelled command is still running. */
+bool connection_is_ready(const Connection *self);
 /* The next CopyData, valid until the next call; empty if none comes by the deadline. STATUS_ENOUGH
    at the end. */
 Status connection_receive(Ctx *ctx, Connection *self, int64_t deadline_ns, Str *out);

@@ -4,9 +4,48 @@
 // foreign.h.
 #include "foreign/foreign.h"
 
+#include "base/map.h"
 #include "os/store/external.h"
 
-#define BATCH_BYTES_MAX ((size_t)4 << 20)
+#define BATCH_BYTES_MAX      ((size_t)4 << 20)
+#define IDENTIFIER_BYTES_MAX ((size_t)63)
+
+static Str whole_characters(Str text, size_t bytes_max)
+{
+    size_t length = MIN(text.len, bytes_max);
+
+    while (length && length < text.len && ((uint8_t)text.ptr[length] & 0xc0) == 0x80)
+        length--;
+    return str_make(text.ptr, length);
+}
+
+Str foreign_identifier(Str name)
+{
+    return whole_characters(name, IDENTIFIER_BYTES_MAX);
+}
+
+bool foreign_name_matches(Str declared, Str found)
+{
+    return str_equal_nocase(declared, found) ||
+           str_equal_nocase(declared, foreign_identifier(found));
+}
+
+Str *foreign_labels(Scope *scope, const ForeignColumn *columns, uint32_t count)
+{
+    Str *labels = scope_new_array(scope, Str, count + 1);
+    StrMap *taken = strmap_new(scope);
+
+    for (uint32_t i = 0; i < count; i++) {
+        labels[i] = foreign_identifier(columns[i].name);
+        for (uint32_t number = i + 1; strmap_get(taken, labels[i]); number++) {
+            const char *suffix = scope_printf(scope, "_%u", number);
+            Str stem = whole_characters(columns[i].name, IDENTIFIER_BYTES_MAX - strlen(suffix));
+            labels[i] = str_from(scope_printf(scope, "%.*s%s", (int)stem.len, stem.ptr, suffix));
+        }
+        strmap_put(taken, labels[i], labels);
+    }
+    return labels;
+}
 
 bool foreign_lists_option(const char *list, const char *name)
 {

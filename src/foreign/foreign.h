@@ -15,6 +15,7 @@
 typedef struct ForeignColumn {
     Str name;
     SqlType type;
+    Str collation_schema, collation; /* on the remote server, if wanted; empty for its default */
 } ForeignColumn;
 
 typedef struct ForeignOption {
@@ -28,6 +29,7 @@ typedef struct ForeignSource {
     ARRAY(ForeignOption) options; /* the last one of a name counts */
     ARRAY(ForeignColumn) columns; /* detected if none are declared */
     bool needs_password;          /* the remote server must not rely on this process's identity */
+    bool wants_collations;        /* of the columns that are detected */
     const SessionInfo *session;
     /* Set by foreign_describe. */
     bool is_declared;
@@ -79,6 +81,15 @@ Status foreign_describe(Ctx *ctx, Scope *scope, ForeignSource *source);
 Status foreign_files(Ctx *ctx, Scope *scope, const ForeignSource *source, GlobMatches *out);
 /* The next rows of a started scan, in `scope`; none at the end. */
 Status foreign_read(Ctx *ctx, Scope *scope, ForeignScan *scan, Batch *out);
+
+/* Identifiers for the columns of a file: each name cut to 63 bytes, and with its position appended
+   if an earlier column has that identifier. */
+Str *foreign_labels(Scope *scope, const ForeignColumn *columns, uint32_t count);
+/* The longest prefix of whole characters that an identifier can hold. */
+Str foreign_identifier(Str name);
+/* Whether a name in a file is the declared one, apart from case and what an identifier cannot hold.
+ */
+bool foreign_name_matches(Str declared, Str found);
 
 /* True if "a, b" lists the name. */
 bool foreign_lists_option(const char *list, const char *name);

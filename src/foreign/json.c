@@ -7,7 +7,32 @@
 #include "base/map.h"
 #include "foreign/text_input.h"
 
+#include <ctype.h>
+
+/* Both map a name to the position of its column. */
+typedef struct JsonFormat {
+    StrMap *exact;
+    StrMap *folded; /* declared names in lower case */
+} JsonFormat;
+
+/* How the objects of a file spell the key of a column that is read. */
+typedef struct Spelling {
+    uint64_t exact_row; /* the last row that had the column's own name; 0: none */
+    Str other;          /* the key that stands for it in the rows without that name */
+} Spelling;
+
+/* A key that matches a declared column only apart from case or length. */
+typedef struct NearMatch {
+    uint32_t slot;
+    Str key;
+    JsonValue value;
+} NearMatch;
+
 typedef struct JsonFile {
+    Scope *scope;
+    uint64_t row;
+    Spelling *spellings;   /* by place in the scan */
+    ARRAY(NearMatch) near; /* of the current object */
     TextInput *input;
     uint64_t line, lines_read;
     bool in_array;
@@ -49,11 +74,11 @@ static void skip_separators(JsonFile *f)
     f->line = f->lines_read + 1;
 }
 
-/* Python writes these words, which JSON lacks. NaN stands for a missing value, as in CSV files. */
+/* Python writes these words, which JSON lacks. */
 static const struct {
     const char *word, *spelling;
 } special_numbers[] = {
-    {"NaN", "null"}, {"Infinity", "\"Infinity\""}, {"-Infinity", "\"-Infinity\""}};
+    {"NaN", "\"NaN\""}, {"Infinity", "\"Infinity\""}, {"-Infinity", "\"-Infinity\""}};
 
 static Str respell_special_numbers(StrBuf *out, Str text)
 {
@@ -78,7 +103,7 @@ static Str respell_special_numbers(StrBuf *out, Str text)
     return str_make(strbuf_c(out), out->len);
 }
 
-static bool is_infinity(const JsonFile *f, JsonValue value)
+static bool is_special_number(const JsonFile *f, JsonValue value)
 {
     for (size_t k = 0; f->is_respelled && k < ARRAY_COUNT(special_numbers); k++) {
         if (json_kind(value) == JSON_STRING && str_is(value.bytes, special_numbers[k].spelling))
@@ -130,7 +155,7 @@ static Oid widened(const JsonFile *f, Oid type, JsonValue value)
                                 [JSON_BOOL] = OID_BOOL,
                                 [JSON_ARRAY] = OID_JSONB,
                                 [JSON_OBJECT] = OID_JSONB};
-    Oid own = is_infinity(f, value) ? OID_NUMERIC : types[json_kind(value)];
+    Oid own = is_special_number(f, value) ? OID_NUMERIC : types[json_kind(value)];
 
     if (own == OID_INT8 &&
         (value.bytes.len > 18 || strspn(value.bytes.ptr, "-0123456789") < value.bytes.len))
@@ -140,13 +165,31 @@ static Oid widened(const JsonFile *f, Oid type, JsonValue value)
     return MIN(own, type) == OID_INT8 && MAX(own, type) == OID_NUMERIC ? OID_NUMERIC : OID_JSONB;
 }
 
-/* source->format maps each name to its column's position. */
+/* The name as foreign_name_matches compares it, in `out`. */
+static Str fold_name(StrBuf *out, Str name)
+{
+    name = foreign_identifier(name);
+    strbuf_clear(out);
+    for (size_t i = 0; i < name.len; i++) {
+        uint8_t c = (uint8_t)name.ptr[i];
+        strbuf_append_char(out, (char)(c < 0x80 ? tolower(c) : c));
+    }
+    return strbuf_str(out);
+}
+
 static uint32_t *index_column(Scope *scope, ForeignSource *source, uint32_t at)
 {
     uint32_t *position = scope_new(scope, uint32_t);
+    const JsonFormat *format = source->format;
+    Str name = source->columns.data[at].name;
 
     *position = at;
-    strmap_put(source->format, source->columns.data[at].name, position);
+    strmap_put(format->exact, name, position);
+    if (source->is_declared) {
+        StrBuf folded = {0};
+        strmap_put(format->folded, str_copy(scope, fold_name(&folded, name)), position);
+        strbuf_free(&folded);
+    }
     return position;
 }
 
@@ -154,6 +197,7 @@ static Status sample_object(Ctx *ctx, Scope *scope, ForeignSource *source, JsonF
                             JsonWalk *walk)
 {
     Status st = OK;
+    const JsonFormat *format = source->format;
     StrBuf *key = &f->key;
     JsonValue value;
 
@@ -162,7 +206,7 @@ static Status sample_object(Ctx *ctx, Scope *scope, ForeignSource *source, JsonF
         TRY(json_next(ctx, walk, key, &value, &more));
         if (!more)
             break;
-        uint32_t *at = strmap_get(source->format, strbuf_str(key));
+        uint32_t *at = strmap_get(format->exact, strbuf_str(key));
         if (at == NULL) {
             if (source->columns.count == FOREIGN_COLUMNS_MAX)
                 FAIL(ctx, E_TOO_MANY_COLUMNS, "the objects have more than %d different keys",
@@ -188,7 +232,12 @@ static Status start(Ctx *ctx, Scope *scope, ForeignScan *scan)
     f->slot_of = scope_new_array(scope, uint32_t, scan->source->columns.count + 1);
     for (uint32_t i = 0; i < scan->columns_count; i++)
         f->slot_of[scan->column_at[i]] = i + 1;
-    return text_input_open(ctx, scope, scan->source, scan->file, &f->input);
+    f->scope = scope;
+    f->spellings = scope_new_array(scope, Spelling, scan->columns_count + 1);
+    Status st = text_input_open(ctx, scope, scan->source, scan->file, &f->input);
+    if (st != OK)
+        text_input_locate(ctx, f->input, scan->file, 1);
+    return st;
 }
 
 static Status sample_file(Ctx *ctx, Scope *scope, ForeignSource *source, const GlobMatch *match,
@@ -211,8 +260,7 @@ static Status sample_file(Ctx *ctx, Scope *scope, ForeignSource *source, const G
     source->rows_estimate += text_input_extrapolate(f->input, rows);
 done:
     if (st != OK)
-        error_where(ctx, "file \"%s\", line %llu", match->path,
-                    (unsigned long long)MAX(f->line, 1));
+        text_input_locate(ctx, f->input, match, f->line);
     scope_close(scratch);
     return st;
 }
@@ -222,9 +270,10 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
     Status st = OK;
     int64_t sample_size = SAMPLE_ROWS;
     uint32_t sampled = 0;
+    JsonFormat *format = source->format = scope_new(scope, JsonFormat);
     GlobMatches files;
 
-    source->format = strmap_new(scope);
+    *format = (JsonFormat){strmap_new(scope), strmap_new(scope)};
     for (uint32_t i = 0; i < source->columns.count; i++)
         index_column(scope, source, i);
     TRY(foreign_option_number(ctx, scope, source, "sample_size", OID_INT8, &sample_size));
@@ -247,43 +296,119 @@ static bool is_json(Oid type)
     return type == OID_JSON || type == OID_JSONB;
 }
 
+/* Input functions would read the string "00501" as a number, and the number 1 as a boolean. */
+static bool fits_detected(const JsonFile *f, Oid type, JsonValue value)
+{
+    if (type == OID_BOOL)
+        return json_kind(value) == JSON_BOOL;
+    if (type == OID_INT8 || type == OID_NUMERIC)
+        return json_kind(value) == JSON_NUMBER || is_special_number(f, value);
+    return true;
+}
+
+static Status value_text(Ctx *ctx, Scope *scope, const ForeignScan *scan, uint32_t slot,
+                         JsonValue value, Str *out)
+{
+    Status st = OK;
+    JsonFile *f = scan->state;
+    const ForeignColumn *column = &scan->source->columns.data[scan->column_at[slot]];
+    Str text = value.bytes;
+
+    *out = (Str){0};
+    if (json_kind(value) == JSON_NULL)
+        return OK;
+    if (!scan->source->is_declared && !fits_detected(f, column->type.oid, value)) {
+        error_raise(ctx, E_INVALID_TEXT, "value %.*s does not fit the type %s of column \"%s\"",
+                    (int)text.len, text.ptr, type_format(scope, column->type),
+                    str_to_c(scope, column->name));
+        error_hint(ctx, SAMPLE_HINT);
+        return E_INVALID_TEXT;
+    }
+    if (!is_json(column->type.oid)) {
+        const TypeInfo *info = type_info(column->type.oid);
+        strbuf_clear(&f->text);
+        TRY(info->category == 'A' && json_kind(value) == JSON_ARRAY
+                ? json_print_sql_array(ctx, &f->text, value, is_json(info->element))
+                : json_print_plain(ctx, &f->text, value));
+        text = str_from(strbuf_c(&f->text));
+    }
+    *out = str_copy(scope, text);
+done:
+    return st;
+}
+
+static Status ambiguous_key(Ctx *ctx, Scope *scope, const ForeignScan *scan, uint32_t slot, Str key)
+{
+    const JsonFile *f = scan->state;
+    Str name = scan->source->columns.data[scan->column_at[slot]].name;
+    Str other = f->spellings[slot].other;
+
+    error_raise(ctx, E_AMBIGUOUS_COLUMN, "both key \"%s\" and key \"%s\" match column \"%s\"",
+                str_to_c(scope, other.ptr ? other : name), str_to_c(scope, key),
+                str_to_c(scope, name));
+    error_hint(ctx, "Declare a column for each key, with its name in double quotes.");
+    return E_AMBIGUOUS_COLUMN;
+}
+
+/* FOREIGN-2: a near match counts only where the object lacks the column's own name, and only if no
+   other key supplies the column elsewhere in the file. */
+static Status take_near_match(Ctx *ctx, Scope *scope, const ForeignScan *scan,
+                              const NearMatch *near, Str *values)
+{
+    JsonFile *f = scan->state;
+    Spelling *spelling = &f->spellings[near->slot];
+
+    if (spelling->exact_row == f->row)
+        return OK;
+    if (spelling->exact_row || (spelling->other.ptr && !str_equal(spelling->other, near->key)))
+        return ambiguous_key(ctx, scope, scan, near->slot, near->key);
+    if (spelling->other.ptr == NULL)
+        spelling->other = str_copy(f->scope, near->key);
+    return value_text(ctx, scope, scan, near->slot, near->value, &values[near->slot]);
+}
+
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
     Status st = OK;
-    const ForeignSource *source = scan->source;
+    const JsonFormat *format = scan->source->format;
     JsonFile *f = scan->state;
     JsonValue value;
     JsonWalk walk;
 
     memset(values, 0, scan->columns_count * sizeof *values);
     TRY(next_object(ctx, f, &walk, found));
+    f->row++;
+    f->near.count = 0;
     for (bool more = *found; more;) {
         strbuf_clear(&f->key);
         TRY(json_next(ctx, &walk, &f->key, &value, &more));
-        const uint32_t *at = more ? strmap_get(source->format, strbuf_str(&f->key)) : NULL;
-        if (more && at == NULL && !source->is_declared) {
+        if (!more)
+            break;
+        Str key = strbuf_str(&f->key);
+        const uint32_t *exact = strmap_get(format->exact, key);
+        if (exact == NULL && !scan->source->is_declared) {
             st = error_raise(ctx, E_UNDEFINED_COLUMN, "key \"%s\" was not in the sample",
                              strbuf_c(&f->key));
             error_hint(ctx, SAMPLE_HINT);
-            break;
+            goto done;
         }
+        const uint32_t *at = exact ? exact : strmap_get(format->folded, fold_name(&f->text, key));
         if (at == NULL || f->slot_of[*at] == 0)
             continue;
-        Oid type = source->columns.data[*at].type.oid;
-        Str text = value.bytes;
-        if (!is_json(type)) {
-            const TypeInfo *info = type_info(type);
-            strbuf_clear(&f->text);
-            TRY(info->category == 'A' && json_kind(value) == JSON_ARRAY
-                    ? json_print_sql_array(ctx, &f->text, value, is_json(info->element))
-                    : json_print_plain(ctx, &f->text, value));
-            text = str_from(strbuf_c(&f->text));
+        uint32_t slot = f->slot_of[*at] - 1;
+        if (exact == NULL) {
+            array_push(f->scope, &f->near, (NearMatch){slot, str_copy(scope, key), value});
+            continue;
         }
-        values[f->slot_of[*at] - 1] =
-            json_kind(value) == JSON_NULL ? (Str){0} : str_copy(scope, text);
+        if (f->spellings[slot].other.ptr)
+            TRY(ambiguous_key(ctx, scope, scan, slot, key));
+        f->spellings[slot].exact_row = f->row;
+        TRY(value_text(ctx, scope, scan, slot, value, &values[slot]));
     }
+    for (uint32_t i = 0; i < f->near.count; i++)
+        TRY(take_near_match(ctx, scope, scan, &f->near.data[i], values));
 done:
-    scan->line = f->line;
+    scan->line = f->line + f->input->lines_to_error;
     return st;
 }
 

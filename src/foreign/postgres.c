@@ -1,42 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// read_postgres: a table of another PostgreSQL or dbaspot server. Each scan has its own connection,
-// and streams COPY of a query with the wanted columns and the bounds.
-#include "foreign/connection.h"
-#include "foreign/csv/csv.h"
+// read_postgres: a table of another PostgreSQL or dbaspot server. A scan is a cursor (remote.h)
+// over a query with the wanted columns and the bounds.
+#include "foreign/foreign.h"
+#include "foreign/remote.h"
 
 #define ROWS_ESTIMATE 100000
 
 typedef struct Remote {
     const ForeignSource *source;
-    Connection *connection;
-    bool at_end;
+    ConnectionOptions options;
     StrBuf sql, value;
-    CsvRecord record;
 } Remote;
 
-static Status remote_open(Ctx *ctx, Scope *scope, const ForeignSource *source, Remote *r)
+static Status remote_init(Ctx *ctx, Scope *scope, const ForeignSource *source, Remote *r)
 {
-    ConnectionOptions options = {.info = source->locations.data[0],
-                                 .application = "dbaspot",
-                                 .timeout_seconds = CONNECT_SECONDS,
-                                 .needs_password = source->needs_password,
-                                 .session = source->session};
-    Status st = foreign_option_number(ctx, scope, source, "connect_timeout", OID_INT8,
-                                      &options.timeout_seconds);
-
     r->source = source;
+    r->options = (ConnectionOptions){.info = source->locations.data[0],
+                                     .application = "dbaspot",
+                                     .timeout_seconds = CONNECT_SECONDS,
+                                     .needs_password = source->needs_password,
+                                     .session = source->session};
     strbuf_init_in(&r->sql, scope);
     strbuf_init_in(&r->value, scope);
-    return st == OK ? connection_open(ctx, scope, &options, &r->connection) : st;
+    return foreign_option_number(ctx, scope, source, "connect_timeout", OID_INT8,
+                                 &r->options.timeout_seconds);
 }
 
-static void append_from(Remote *r)
+static void append_table(const Remote *r, const char *before, StrBuf *out)
 {
     const char *schema = foreign_option(r->source, "schema_name");
 
-    connection_append_quoted(&r->sql, " FROM ", str_from(schema ? schema : "public"), '"');
-    connection_append_quoted(&r->sql, ".", str_from(foreign_option(r->source, "table_name")), '"');
+    connection_append_quoted(out, before, str_from(schema ? schema : "public"), '"');
+    connection_append_quoted(out, ".", str_from(foreign_option(r->source, "table_name")), '"');
 }
 
 /* Whether values of the type mean the same, and compare alike, on both servers. */
@@ -54,11 +50,42 @@ static bool is_portable(Oid oid)
     return false;
 }
 
+static Status describe_collations(Ctx *ctx, Scope *scope, Remote *r, Connection *connection,
+                                  ForeignSource *source)
+{
+    Status st = OK;
+
+    append_table(r, "", &r->value);
+    strbuf_clear(&r->sql);
+    connection_append_quoted(
+        &r->sql,
+        "SELECT a.attname, n.nspname, c.collname FROM pg_catalog.pg_attribute a"
+        " JOIN pg_catalog.pg_collation c ON c.oid = a.attcollation"
+        " JOIN pg_catalog.pg_namespace n ON n.oid = c.collnamespace"
+        " WHERE c.collprovider <> 'd' AND a.attrelid = ",
+        strbuf_str(&r->value), '\'');
+    strbuf_append_c(&r->sql, "::pg_catalog.regclass");
+    TRY(connection_execute(ctx, connection, strbuf_c(&r->sql)));
+    for (uint32_t row = 0; row < connection_rows(connection); row++) {
+        for (uint32_t i = 0; i < source->columns.count; i++) {
+            ForeignColumn *column = &source->columns.data[i];
+            if (!str_is(column->name, connection_value(connection, row, 0)))
+                continue;
+            column->collation_schema =
+                str_copy(scope, str_from(connection_value(connection, row, 1)));
+            column->collation = str_copy(scope, str_from(connection_value(connection, row, 2)));
+        }
+    }
+done:
+    return st;
+}
+
 static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
 {
     Status st = OK;
     Scope *scratch = scope_open(scope, "remote table");
     Remote *r = scope_new(scratch, Remote);
+    Connection *connection;
     bool *is_converted = source->format = scope_new_array(scope, bool, FOREIGN_COLUMNS_MAX);
 
     source->rows_estimate = ROWS_ESTIMATE;
@@ -66,18 +93,21 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
         FAIL(ctx, E_UNDEFINED_FUNCTION, "read_postgres needs one connection string and table_name");
     if (source->is_declared)
         goto done;
-    TRY(remote_open(ctx, scratch, source, r));
-    strbuf_append_c(&r->sql, "SELECT *");
-    append_from(r);
+    TRY(remote_init(ctx, scratch, source, r));
+    TRY(connection_open(ctx, scratch, &r->options, &connection));
+    append_table(r, "SELECT * FROM ", &r->sql);
     strbuf_append_c(&r->sql, " LIMIT 0");
-    TRY(connection_execute(ctx, r->connection, strbuf_c(&r->sql)));
-    for (uint32_t i = 0; i < MIN(connection_columns(r->connection), FOREIGN_COLUMNS_MAX); i++) {
+    TRY(connection_execute(ctx, connection, strbuf_c(&r->sql)));
+    for (uint32_t i = 0; i < MIN(connection_columns(connection), FOREIGN_COLUMNS_MAX); i++) {
         SqlType type;
-        Str name = connection_column(r->connection, i, &type);
+        Str name = connection_column(connection, i, &type);
         is_converted[i] = !is_portable(type.oid);
-        ForeignColumn column = {str_copy(scope, name), is_converted[i] ? sql_type(OID_TEXT) : type};
+        ForeignColumn column = {.name = str_copy(scope, name),
+                                .type = is_converted[i] ? sql_type(OID_TEXT) : type};
         array_push(scope, &source->columns, column);
     }
+    if (source->wants_collations)
+        TRY(describe_collations(ctx, scope, r, connection, source));
 done:
     scope_close(scratch);
     return st;
@@ -106,46 +136,37 @@ static void append_bound(Remote *r, uint32_t at, const FileBound *bound)
 static Status start(Ctx *ctx, Scope *scope, ForeignScan *scan)
 {
     Status st = OK;
-    Remote *r = scan->state = scope_new(scope, Remote);
+    Remote *r = scope_new(scope, Remote);
+    RemoteCursor *cursor;
 
-    TRY(remote_open(ctx, scope, scan->source, r));
+    TRY(remote_init(ctx, scope, scan->source, r));
     scan->io.interval_style = INTERVAL_STYLE_POSTGRES;
-    strbuf_append_c(&r->sql, scan->columns_count ? "COPY (SELECT " : "COPY (SELECT 1");
+    strbuf_append_c(&r->sql, scan->columns_count ? "SELECT " : "SELECT 1");
     for (uint32_t i = 0; i < scan->columns_count; i++)
         connection_append_quoted(&r->sql, i ? ", " : "",
                                  scan->source->columns.data[scan->column_at[i]].name, '"');
-    append_from(r);
+    append_table(r, " FROM ", &r->sql);
     strbuf_append_c(&r->sql, " WHERE true");
     for (uint32_t i = 0; i < scan->bounds.count; i++)
         append_bound(r, scan->column_at[scan->bounds.data[i].column], &scan->bounds.data[i]);
-    strbuf_append_c(&r->sql, ") TO STDOUT (FORMAT csv)");
-    TRY(connection_execute(ctx, r->connection, strbuf_c(&r->sql)));
+    TRY(remote_cursor_open(ctx, scope, &r->options, strbuf_c(&r->sql), &cursor));
+    scan->state = cursor;
 done:
     return st;
 }
 
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
-    static const CsvDialect dialect = {.delimiter = ',', .quote = '"', .escape = '"'};
     Status st = OK;
-    Remote *r = scan->state;
-    Str text = {0};
+    const Str *row;
 
     *found = false;
-    if (r->at_end)
+    TRY(remote_cursor_next(ctx, scan->state, scan->columns_count, &row));
+    if (row == NULL)
         return OK;
-    st = connection_receive(ctx, r->connection, INT64_MAX, &text);
-    r->at_end = st != OK;
-    if (r->at_end)
-        return st == STATUS_ENOUGH ? OK : st;
-    TRY(type_check_utf8(ctx, text));
-    if (csv_split(dialect, &text, true, &r->record) != CSV_RECORD || text.len ||
-        r->record.count < scan->columns_count)
-        FAIL(ctx, E_PROTOCOL_VIOLATION, "the remote server sent a malformed row");
     for (uint32_t i = 0; i < scan->columns_count; i++) {
-        const CsvField *field = &r->record.fields[i];
-        values[i] =
-            field->quoted || field->text.len ? csv_field_text(scope, dialect, field) : (Str){0};
+        TRY(type_check_utf8(ctx, row[i]));
+        values[i] = row[i].ptr ? str_copy(scope, row[i]) : (Str){0};
     }
     scan->line++;
     *found = true;

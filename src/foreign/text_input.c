@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads blocks, decompresses gzip, and converts them. Without a byte order mark or an option, the
-// first block that is not ASCII decides between UTF-8 and Windows-1252.
+// text must be UTF-8.
 #include "foreign/text_input.h"
 
-#include "foreign/western.h"
 #include "os/store/external.h"
 
 #define BLOCK_BYTES      (1U << 20)
@@ -55,22 +54,18 @@ done:
     return st;
 }
 
-static Status choose_encoding(Ctx *ctx, TextInput *self, Str raw)
+/* The text is valid up to the bad character, or ends there. */
+static Status explain_bad_text(Ctx *ctx, TextInput *self, Status st)
 {
-    size_t first = 0, bad = 0;
+    const char *text = strbuf_c(&self->text);
+    size_t bad;
 
-    while (self->encoding == NULL && first < raw.len && (uint8_t)raw.ptr[first] < 0x80)
-        first++;
-    if (self->encoding == NULL && first < raw.len) {
-        self->is_guessed = !str_utf8_valid(raw, &bad) && bad <= first;
-        self->encoding = encoding_find(self->is_guessed ? STR("WIN1252") : STR("UTF8"));
-    }
-    if (!self->is_guessed || text_is_western(raw))
-        return OK;
-    error_raise(ctx, E_CHARACTER_NOT_IN_REPERTOIRE,
-                "the file is neither UTF-8 nor clearly Western European text");
-    error_hint(ctx, "Name its encoding, as in encoding => 'WIN1250', 'WIN1251' or 'WIN1252'.");
-    return E_CHARACTER_NOT_IN_REPERTOIRE;
+    if (str_utf8_valid(strbuf_str(&self->text), &bad))
+        bad = self->text.len;
+    for (size_t i = 0; i < bad; i++)
+        self->lines_to_error += text[i] == '\n' || (text[i] == '\r' && text[i + 1] != '\n');
+    error_hint(ctx, "Name the file's encoding, as in encoding => 'WIN1252'.");
+    return st;
 }
 
 /* The converter copies leading ASCII bytes unchanged, so each piece of UTF-16 starts with a byte
@@ -101,21 +96,20 @@ static Status decode(Ctx *ctx, TextInput *self)
     for (size_t i = 1; i <= MIN(3, raw.len) && !self->at_end && held == 0; i++)
         held = (uint8_t)raw.ptr[raw.len - i] >= 0xc0 ? i : 0; /* a UTF-8 character may be cut */
     raw.len -= held;
-    TRY(choose_encoding(ctx, self, raw));
-    Conversion how = {.encoding = self->encoding ? self->encoding : encoding_find(STR("UTF8")),
-                      .to_utf8 = true};
-    TRY(encoding_convert_piece(ctx, how, &raw, &self->text));
-    if (self->at_end && raw.len)
-        FAIL(ctx, E_CHARACTER_NOT_IN_REPERTOIRE, "the file ends inside a character");
+    Conversion how = {.encoding = self->encoding, .to_utf8 = true};
+    st = encoding_convert_piece(ctx, how, &raw, &self->text);
+    if (st == OK && self->at_end && raw.len)
+        st = error_raise(ctx, E_CHARACTER_NOT_IN_REPERTOIRE, "the file ends inside a character");
+    if (st != OK)
+        return explain_bad_text(ctx, self, st);
     keep_unconverted(self, str_make(raw.ptr, raw.len + held));
     if (has_mark) {
         self->text.len -= 3;
         memmove(self->text.ptr + before, self->text.ptr + before + 3, self->text.len - before);
     }
     self->decoded_bytes += self->text.len - before;
-    TRY(type_check_utf8(ctx, str_make(strbuf_c(&self->text) + before, self->text.len - before)));
-done:
-    return st;
+    st = type_check_utf8(ctx, str_make(strbuf_c(&self->text) + before, self->text.len - before));
+    return st == OK ? OK : explain_bad_text(ctx, self, st);
 }
 
 Status text_input_more(Ctx *ctx, TextInput *self)
@@ -154,8 +148,8 @@ Status text_input_open(Ctx *ctx, Scope *scope, const ForeignSource *source, cons
     const char *encoding = foreign_option(source, "encoding");
 
     self->scope = scope;
-    self->encoding = encoding ? encoding_find(str_from(encoding)) : NULL;
-    if (encoding && self->encoding == NULL)
+    self->encoding = encoding_find(str_from(encoding ? encoding : "UTF8"));
+    if (self->encoding == NULL)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" is not a valid encoding name", encoding);
     scope_defer(scope, release, self);
     TRY(external_open(ctx, file, &self->file));
@@ -163,6 +157,12 @@ Status text_input_open(Ctx *ctx, Scope *scope, const ForeignSource *source, cons
     TRY(text_input_more(ctx, self));
 done:
     return st;
+}
+
+void text_input_locate(Ctx *ctx, const TextInput *self, const GlobMatch *file, uint64_t line)
+{
+    error_where(ctx, "file \"%s\", line %llu", file->path,
+                (unsigned long long)(MAX(line, 1) + self->lines_to_error));
 }
 
 double text_input_extrapolate(const TextInput *self, uint64_t rows)

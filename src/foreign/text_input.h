@@ -21,9 +21,9 @@ typedef struct TextInput {
     File *file;
     uint64_t file_bytes, offset, decoded_bytes;
     GzipStream *gzip;
-    Str packed;               /* the unread part of `block` */
-    const Encoding *encoding; /* NULL while all has been ASCII */
-    bool is_guessed;          /* it is Windows-1252 only because it is not UTF-8 */
+    Str packed; /* the unread part of `block` */
+    const Encoding *encoding;
+    uint64_t lines_to_error; /* from the start of `rest` to a character that was refused */
     StrBuf block, raw, text;
     size_t charged;
 } TextInput;
@@ -33,6 +33,8 @@ Status text_input_open(Ctx *ctx, Scope *scope, const ForeignSource *source, cons
                        TextInput **out);
 /* Extends `rest`, which may move, or sets `at_end`. */
 Status text_input_more(Ctx *ctx, TextInput *self);
+/* Gives an error its file and line. `line` is where `rest` starts. */
+void text_input_locate(Ctx *ctx, const TextInput *self, const GlobMatch *file, uint64_t line);
 /* The rows of the whole file, if `rows` have been consumed. */
 double text_input_extrapolate(const TextInput *self, uint64_t rows);
 

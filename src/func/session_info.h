@@ -51,6 +51,8 @@ struct SessionInfo {
     const struct SessionHooks *hooks;
     const struct RoutineHooks *routines; /* sql/plan/routine_call.h */
     void *session;
+    /* The transaction's connections to foreign servers (foreign/remote.h); NULL outside one. */
+    struct RemoteTransactions *remotes;
 };
 
 /* What functions reach above their room: sequences, settings, the transaction. Results in `scope`.

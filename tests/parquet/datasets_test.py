@@ -110,10 +110,43 @@ class Datasets(unittest.TestCase):
         self.write("b", clash=["x"], new=["y"], id=[2])
         self.check("SELECT id FROM read_parquet('*') ORDER BY 1", "1", "2")
         self.refused("SELECT old FROM read_parquet('*')", 'has no column "old"')
+        self.refused("SELECT new FROM read_parquet('*')", 'has no column "new"')
         self.refused("SELECT clash FROM read_parquet('*')", "has type text, but bigint")
         self.check("CREATE VIEW v AS SELECT * FROM read_parquet('*', union_by_name => true);"
                    "SELECT id, old, new FROM v ORDER BY 1", "1|1|", "2||y")
         self.refused("SELECT * FROM read_parquet('*', other => true)", 'no parameter "other"')
+
+    def test_no_column_is_left_out(self):
+        self.write("d/a", id=[1])
+        self.write("d/b", id=[2], vat=[20])
+        self.refused("SELECT * FROM read_parquet('d')", "union_by_name")
+        self.refused("CREATE TABLE t (id int); COPY t FROM 'd' (FORMAT parquet)", '"vat", which the table lacks')
+        self.check("CREATE TABLE t (id int, vat int); COPY t (id) FROM 'd' (FORMAT parquet); TABLE t", "1|", "2|")
+        self.write("p/a", id=[1])
+        self.write("p/year=2025/b", id=[2])
+        self.refused("SELECT * FROM read_parquet('p')", 'no partition key "year"')
+        self.check("SELECT * FROM read_parquet('p', union_by_name => true) ORDER BY 1", "1|", "2|2025")
+
+    def test_no_digit_is_lost(self):
+        self.write("float", v=[0.5])
+        for exact in 2**53 + 1, Decimal("0.12345678901234567891"):
+            self.write("exact", v=[exact])
+            self.refused("SELECT v FROM read_parquet('float', 'exact')", "would lose digits")
+        for kind, truncated in ((pa.timestamp("ns"), "1970-01-01 00:00:00.000001"),
+                                (pa.time64("ns"), "00:00:00.000001"), (pa.duration("ns"), "00:00:00.000001")):
+            self.write("a", v=pa.array([1500], kind))
+            for value in "v", "max(v)":
+                self.refused(f"SELECT {value} FROM read_parquet('a')", "truncate_nanoseconds")
+                self.check(f"SELECT {value} FROM read_parquet('a', truncate_nanoseconds => true)", truncated)
+        pq.write_table(pa.table({"v": pa.array([1500], pa.timestamp("ns"))}), self.folder / "a",
+                       use_deprecated_int96_timestamps=True)
+        self.refused("SELECT v FROM read_parquet('a')", "truncate_nanoseconds")
+        self.write("a", v=pa.array([{"at": 1500}], pa.struct([("at", pa.timestamp("ns"))])))
+        self.refused("SELECT v FROM read_parquet('a')", "truncate_nanoseconds")
+        self.check("SELECT v->>'at' FROM read_parquet('a', truncate_nanoseconds => true)", "1970-01-01T00:00:00.000001")
+
+    def test_array_bounds_are_not_shifted(self):
+        self.refused(f"COPY (SELECT '[0:1]={{10,20}}'::int[]) TO '{self.folder}/a' (FORMAT parquet)", "lower bound")
 
     def test_copy_converts_strings_and_nulls(self):
         uuid = "00000000-0000-0000-0000-000000000001"
@@ -131,6 +164,9 @@ class Datasets(unittest.TestCase):
         name = "é" * 40
         self.write("a", **{name: [4]})
         self.check(f"CREATE TABLE t AS SELECT * FROM read_parquet('a'); SELECT {name} FROM t", "4")
+        self.write("b", **{name + "x": [1], name + "y": [2]})
+        self.check("CREATE TABLE t AS SELECT * FROM read_parquet('b'); COPY t FROM 'b' (FORMAT parquet); TABLE t",
+                   "1|2", "1|2")
 
     def test_durations(self):
         self.write("a", **{unit: pa.array([dt.timedelta(minutes=-90)], pa.duration(unit))

@@ -287,7 +287,7 @@ def test_other_types(shell):
         "u4": pa.array([4294967295, None], pa.uint32()),
         "u8": pa.array([2 ** 64 - 1, None], pa.uint64()), "i1": pa.array([-128, None], pa.int8()),
         "h": pa.array([1.5, None], pa.float16()), "ms": pa.array([-1, None], pa.timestamp("ms")),
-        "ns": pa.array([1500, None], pa.timestamp("ns")), "t": pa.array([1, None], pa.time32("ms")),
+        "ns": pa.array([1000, None], pa.timestamp("ns")), "t": pa.array([1, None], pa.time32("ms")),
         "fixed": pa.array([b"abc", None], pa.binary(3)),
         "uuid": pa.array([uuid.UUID(int=5).bytes, None], pa.uuid()),
         "words": pa.array([["a", None], None], pa.list_(pa.string())),

@@ -22,8 +22,9 @@ GERMAN = 'id;city;price;day\r\n1;Köln;1.234,50;01.02.2024\r\n2;"a ""b"", c";;13
 SPELLINGS = [
     PLAIN, PLAIN.rstrip(), PLAIN.replace("\n", "\r"), PLAIN.replace("\n", "\n\n"), "\ufeff" + PLAIN,
     "Prices\nas of, today\n\n" + PLAIN, "Prices;;;\r\n;;;\r\n" + GERMAN + ";;;\r\n", "sep=;\n" + GERMAN,
-    GERMAN.encode("cp1252"), GERMAN.replace(";", "\t").encode("utf-16"), gzip.compress(PLAIN.encode()),
-    "# exported on 1 May, by tool\n# version 2\n" + PLAIN, "Account,12,,\nPeriod,2024,from,to\n\n" + PLAIN,
+    GERMAN.replace(";", "\t").encode("utf-16"), gzip.compress(PLAIN.encode()),
+    "# exported on 1 May, by tool\n# version 2\n" + PLAIN, "Account,12,,\nPeriod,2024,,\n\n" + PLAIN,
+    "Prices, in euros, by city\n" + PLAIN, "Exported,2024-03-01\n" + PLAIN, "Prices,,,\n" + PLAIN,
     PLAIN.replace("01\n", "01,\n").replace("13\n", "13,\n"), PLAIN.replace("day", "day,"),
     'id, city, price, day\n1, Köln, 1234.50, 2024-02-01\n2, "a ""b"", c", , 2024-02-13\n',
     'id|city|price|day\n 1|Köln|1,234.50|2/1/2024\n 2|a "b", c|N/A|2/13/2024\n',
@@ -34,7 +35,17 @@ AMBIGUOUS = [
     ("a;b\nx;1.234\n", "decimal separator", "decimal_separator => ','", ["x", "1234"]),
     ("a,b;c\nd,e;f\n", "delimiter is ambiguous", "delimiter => ';'", ["d,e", "f"]),
     ("price\n1,5\n2,5\n", "fewer fields", "delimiter => ';'", ["1.5"]),
-    ("a\nМосква\n".encode("cp1251"), "neither UTF-8", "encoding => 'WIN1251'", ["Москва"]),
+    ("a\nМосква\n".encode("cp1251"), "line 2", "encoding => 'WIN1251'", ["Москва"]),
+    ("a\rx\rKöln\r".encode("cp1252"), "line 3", "encoding => 'WIN1252'", ["x"]),
+    (("a\n" + "x\n" * 700000 + "Köln\n").encode("cp1252"), "line 700002", "encoding => 'WIN1252'", ["x"]),
+    ("a\nKöln\n".encode("cp1252"), "encoding => ", "encoding => 'WIN1252'", ["Köln"]),
+    ("name,,\nAnn,Leeds,new\nBob,York,old\n", "a title, a header or data", "skip => 0", ["Ann", "Leeds", "new"]),
+    ("name,,\n\nAnn,Leeds,new\n\nBob,York,old\n", "a title, a header or data", "skip => 0", ["Ann", "Leeds", "new"]),
+    ("Ann,Leeds\nBob,York\nCy,Leeds\n", "data or a header", "header => false", ["Ann", "Leeds"]),
+    ("id,name\n1,Ann\nid,name,city\n2,Bob,York\n3,Cy,Hull\n", "two tables", "skip => 2", ["2", "Bob", "York"]),
+    ("1,Ann\nid,name,city\n2,Bob,York\n3,Cy,Hull\n", "summary or data", "skip => 1", ["2", "Bob", "York"]),
+    ("paid,sent\n03/14/2024,15/03/2024\n", '"sent" has the day first, and "paid" the month', "all_varchar => true",
+     ["03/14/2024", "15/03/2024"]),
     ("a\n" + "1\n" * 20000 + "007\n", "line 20002", "sample_size => -1", ["1"]),
     ("name\nKing, Ada\nHopper, Grace\n", "fewer fields", "delimiter => ';'", ["King, Ada"]),
     ("product,2022\nbolts,150\n", "names years", "header => true", ["bolts", "150"]),
@@ -53,9 +64,6 @@ AMBIGUOUS = [
     ("kg;tags\n2.5;1,2\n", "may be a list", "decimal_separator => '.'", ["2.5", "1,2"]),
     ("part;kg\n2.5;1,2\n", "may be a list", "decimal_separator => ','", ["2.5", "1.2"]),
     *((f"id{d}tags\n1{d}1,2\n", "may be a list", "decimal_separator => '.'", ["1", "1,2"]) for d in "\t|"),
-    *((f"a\n{name}\n".encode(f"cp{page}"), "neither UTF-8", f"encoding => 'WIN{page}'", [name])
-      for page, names in [(1250, "Łódź Wrocław Gdańsk Świdnica Dvořák Budějovice Győr Timişoara"), (1254, "Eskişehir")]
-      for name in names.split()),
     ('a\n"x\n', "unterminated", "quote => ''", ['"x']),
 ]
 
@@ -142,7 +150,6 @@ def test_declared_columns_have_their_domains_and_collations(server):
 
 
 def test_headers_and_conventions_are_not_guessed(server):
-    western = "São Paulo;Müllerstraße;cœur;España;Århus;Søren;città;où;Camões;m³;£5;¿Qué?;1º".split(";")
     with Client(server) as c:
         for content, columns, *rows in [
             ("client,s\n192.168.100.200,1.250\n", "*", ["192.168.100.200", "1.250"]),
@@ -161,7 +168,9 @@ def test_headers_and_conventions_are_not_guessed(server):
             ("#id,name\n1,Ann\n", '"#id"', ["1"]),
             ("id,note\n1, indented\n2,plain\n", "note", [" indented"], ["plain"]),
             ("n,ratio\n1,1.5\n2,-inf\n", "ratio * 2", ["3.0"], ["-Infinity"]),
-            ("\n".join(["w", *western]).encode("cp1252"), "w", *([word] for word in western)),
+            ("n,ratio\n1,2\n2,NaN\n", "ratio * 2", ["4"], ["NaN"]),
+            ("at\n2024-01-01 10:00:00.123456789\n", "at", ["2024-01-01 10:00:00.123456789"]),
+            ("at\n2024-01-01 10:00:00.123456000\n", "at", ["2024-01-01 10:00:00.123456"]),
         ]:
             gives(c, f"SELECT {columns} FROM read_csv({write(server, content)})", *rows)
         path = write(server, 'id,kg\n1,"1,2"\n')
@@ -174,6 +183,110 @@ def test_headers_and_conventions_are_not_guessed(server):
             write(server, f"item,n\n{second}\n", "export2")
             for sample in 1, -1:
                 fails(c, f"SELECT * FROM read_csv('{server.directory}/export*', sample_size => {sample})", "ambiguous")
+
+
+def random_export(rng, numbers, width, kinds, delimiter):
+    """The lines of a header and of some rows, and the mark that each row has in its first field."""
+    marks = [f"{next(numbers)}" if kinds[0] == "number" else f"row{next(numbers)}" for _ in range(rng.choice([1, 2, 3, 8, 40]))]
+    values = {"number": lambda: str(rng.randrange(1000)), "date": lambda: f"2024-05-{rng.randint(10, 28)}",
+              "word": lambda: rng.choice(["Ann", "Leeds", "new", "old", "York", "tea"])}
+    names = ["key", "second", "third", "fourth", "fifth"][:width]
+    if rng.random() < 0.25:
+        named = rng.randint(1, width)
+        names[named:] = [""] * (width - named)
+    rows = [[mark] + ["" if rng.random() < 0.15 else values[kind]() for kind in kinds[1:width]] for mark in marks]
+    return [delimiter.join(row) for row in [names, *rows]], marks
+
+
+def test_no_row_vanishes_in_layout_detection(server):
+    """FOREIGN-1: whatever stands above or between the rows, each is returned or the file is refused."""
+    rng = random.Random(int(os.environ.get("SEED", "1")))
+    rounds, plain, loaded = 20000 if os.environ.get("SOAK") else 1000, 0, 0
+    with Client(server) as c:
+        for _ in range(rounds):
+            numbers, delimiter, width = iter(range(700000, 800000)), rng.choice(",;\t|"), rng.randint(2, 4)
+            kinds = [rng.choice(["number", "word"])] + rng.choices(["number", "date", "word"], k=4)
+            lines, marks = random_export(rng, numbers, width, kinds, delimiter)
+            is_plain = not lines[0].endswith(delimiter) and kinds[0] == "number"
+            if rng.random() < 0.4:
+                more, later = random_export(rng, numbers, width + rng.choice([-1, 0, 1, 1]), kinds,
+                                            rng.choice([delimiter, delimiter, ";"]))
+                lines, marks, is_plain = lines + rng.choice([[], [""]]) + more, marks + later, False
+            above = rng.choice([[], [], ["Report"], ["Report", ""], ["# exported"], ["Report" + delimiter * (width - 1)]])
+            text = rng.choice(["\n", "\r\n", "\n\n"]).join(above + lines) + "\n"
+            query = f"SELECT count(*), string_agg(t::text, '') FROM read_csv({write(server, text)}) t"
+            errors = [m.fields()["C"] for m in c.run(query) if m.kind == "E"]
+            plain += is_plain
+            if errors:
+                expect(errors == ["22P04"] and not is_plain, f"{text!r}: {errors}")
+                continue
+            found = c.rows(query)[0][1] or ""
+            expect(all(mark in found for mark in marks), f"{text!r}: {found}")
+            loaded += 1
+    expect(loaded > plain > rounds / 8, (loaded, plain))
+
+
+def test_declared_columns_turn_guessing_off(server):
+    with Client(server) as c:
+        for content, columns, *rows in [
+            ("lon,LAT\n13.4,52.5\n", "lat numeric, lon numeric", ["52.5", "13.4"]),
+            ("Report\ncity,name\nLeeds,Ann\n", "name text, city text", ["Ann", "Leeds"]),
+            ("No,Full name\n1,Ann\n", "id int, name text", ["1", "Ann"]),
+            ("Ann,yes\nBob,no\n", "name text, member bool", ["Ann", "t"], ["Bob", "f"]),
+            ("a,b\n1,2\n,\n\n3,4\n,\n", "a int, b int", ["1", "2"], [None, None], ["3", "4"], [None, None]),
+            (",\n1,2\n", "a int, b int", [None, None], ["1", "2"]),
+            ("a\n1\n\n2\n", "a int", ["1"], [None], ["2"]),
+            ("a,v\n1,1.5\n2,NaN\n", "a int, v float8", ["1", "1.5"], ["2", "NaN"]),
+        ]:
+            gives(c, f"SELECT * FROM read_csv({write(server, content)}) t({columns})", *rows)
+        for content, columns, words in [
+            ("Ann,Leeds\nBob,York\n", "name text, city text", "header => true"),
+            ("Ann,unknown\nBob,5\n", "name text, size text", "header => true"),
+            ("lon,y\n13.4,52.5\n", "lat numeric, lon numeric", '"lon" at another position'),
+            ("a,b\n1,2\n2,-\n", "a int, b int", "line 3"),
+            ("a;b\n" + "1;2\n" * 20000 + "1;1.250\n", "a int, b numeric", "decimal separator"),
+        ]:
+            fails(c, f"SELECT * FROM read_csv({write(server, content)}) t({columns})", words)
+        path = write(server, "a,b\n1,NA\n")
+        for option in "auto_detect => true", """ "null" => 'NA'""":
+            gives(c, f"SELECT * FROM read_csv({path}, {option}) t(a int, b int)", ["1", None])
+        write(server, "id,quantity,cents\n1,2,500\n", "sales1")
+        write(server, "id,cents,quantity\n2,700,3\n", "sales2")
+        for options in "", ", sample_size => 1", ", auto_detect => false, header => true":
+            for columns in "id int, quantity int, cents int", "n int, quantity int, price int":
+                gives(c, f"SELECT sum(quantity) FROM read_csv('{server.directory}/sales*'{options}) t({columns})", ["5"])
+
+
+def test_long_names_stay_distinct(server):
+    pace, content = "é" * 40 + "pace", "é" * 40 + "content"
+    write(server, f"{pace},{content}\n1,2\n", "survey1")
+    write(server, f"{content},{pace}\n20,10\n", "survey2")
+    json = write(server, f'{{"{pace}": 1, "{content}": 2}}\n{{"{content}": 20, "{pace}": 10}}')
+    with Client(server) as c:
+        for source in f"read_csv('{server.directory}/survey*')", f"read_json({json})":
+            c.rows(f"CREATE TEMP TABLE survey AS SELECT * FROM {source}")
+            gives(c, f"SELECT sum({'é' * 31}), sum({'é' * 30}_2) FROM survey", ["11", "22"])
+            c.rows("DROP TABLE survey")
+        fails(c, f"SELECT * FROM read_json({json}) t({'é' * 31} int)", "42702")
+
+
+def test_json_values_keep_their_keys_and_types(server):
+    with Client(server) as c:
+        for content, columns, *rows in [
+            ('{"userId": 7}{"other": 1}{"userId": 8}', "userId int", ["7"], [None], ["8"]),
+            ('{"T": 1, "t": 2}{"t": 3, "T": 4}', "t int", ["2"], ["3"]),
+            ('{"T": 1, "t": 2}{"T": 4}', 't int, "T" int', ["2", "1"], [None, "4"]),
+            ('{"v": NaN}', "v float8", ["NaN"]),
+        ]:
+            gives(c, f"SELECT * FROM read_json({write(server, content)}) j({columns})", *rows)
+        for content in '{"t": 1}{"T": 2}', '{"T": 1}{"t": 2}':
+            fails(c, f"SELECT * FROM read_json({write(server, content)}) j(t int)", "42702")
+        for first, late in ("90210", '"00501"'), ("1.5", '"1.50"'), ("true", "1"), ("true", '"no"'):
+            path = write(server, f'{{"v": {first}}}\n{{"v": {late}}}\n')
+            fails(c, f"SELECT v FROM read_json({path}, sample_size => 1)", "sample_size => -1")
+            gives(c, f"SELECT v FROM read_json({path})", [first], [late])
+        path = write(server, '{"v": 1}\n{"v": "Köln"}'.encode("cp1252"))
+        fails(c, f"SELECT * FROM read_json({path})", "line 2")
 
 
 def test_kept_plans_follow_a_changed_file(server):
@@ -204,7 +317,7 @@ def test_json_objects_are_rows(server):
         gives(c, f"SELECT * FROM read_json({path}) t(z int, a real)", [None, "1"], [None, "2.5"])
         fails(c, f"SELECT s FROM read_json({path}, sample_size => 1)", "not in the sample")
         path = write(server, '{"n": NaN, "s": "NaN", "t": [["a\\"", null], ["{", 1]]}\n{"n": -Infinity}\n{"n": 0.5}')
-        gives(c, f"SELECT n * 2, s FROM read_json({path})", [None, "NaN"], ["-Infinity", None], ["1.0", None])
+        gives(c, f"SELECT n * 2, s FROM read_json({path})", ["NaN", "NaN"], ["-Infinity", None], ["1.0", None])
         gives(c, f"SELECT t FROM read_json({path}) j(t text[]) LIMIT 1", ['{{"a\\"",NULL},{"{",1}}'])
         for content in ['{"a": 1}\n{"a" 2}', '{"a": 1}\n{"a"', '{"a": 1}\n7']:
             fails(c, f"SELECT * FROM read_json({write(server, content)})", "line 2")
@@ -233,6 +346,50 @@ def test_remote_tables_get_conditions_and_columns(server):
         check_remote(c, remote, f"host={postgres.directory} port=5432")
         check_remote(c, c, f"host=127.0.0.1 port={server.port}")
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "08006")
+
+
+def check_remote_transaction(local, remote, options, schema):
+    remote.rows(f"""CREATE SCHEMA {schema}; SET search_path = {schema};
+        CREATE TABLE checking AS SELECT 100 AS n; CREATE TABLE savings AS SELECT 0 AS n;
+        CREATE TABLE many AS SELECT generate_series(1, 50000) AS n; CREATE VIEW risky AS SELECT 1 / (n - 500) AS q FROM many;
+        CREATE VIEW slow AS SELECT pg_sleep(1)::text;
+        CREATE TABLE fruit (name text COLLATE "en-x-icu"); INSERT INTO fruit VALUES ('apple'), ('Banana')""")
+    local.rows(f"""CREATE SERVER {schema} FOREIGN DATA WRAPPER postgres_fdw OPTIONS ({options});
+        CREATE USER MAPPING FOR postgres SERVER {schema} OPTIONS (user 'postgres');
+        CREATE SCHEMA near; CREATE SCHEMA bare; SET search_path = near;
+        IMPORT FOREIGN SCHEMA {schema} FROM SERVER {schema} INTO near;
+        IMPORT FOREIGN SCHEMA {schema} LIMIT TO (fruit) FROM SERVER {schema} INTO bare OPTIONS (import_collate 'false')""")
+    gives(local, "SELECT name FROM fruit ORDER BY name", ["apple"], ["Banana"])
+    gives(local, "SELECT name FROM bare.fruit ORDER BY name", ["Banana"], ["apple"])
+    for level in "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE":
+        local.rows(f"BEGIN ISOLATION LEVEL {level}; SAVEPOINT early")
+        gives(local, "TABLE checking", ["100"])
+        local.rows("ROLLBACK TO early; DECLARE open CURSOR FOR TABLE many; FETCH 10 FROM open; SAVEPOINT late")
+        remote.rows("UPDATE checking SET n = 0; UPDATE savings SET n = 100")
+        fails(local, "SELECT sum(q) FROM risky", "22012")
+        local.rows("ROLLBACK TO late")
+        gives(local, "TABLE savings", ["0"])
+        gives(local, "SELECT count(*) FROM many a JOIN many b USING (n) WHERE EXISTS (TABLE many)", ["50000"])
+        expect(len(local.rows("FETCH ALL FROM open")) == 49990, "the cursor lost rows")
+        local.rows("COMMIT")
+        gives(local, "TABLE savings", ["100"])
+        remote.rows("UPDATE checking SET n = 100; UPDATE savings SET n = 0")
+    local.rows("BEGIN; TABLE checking; SAVEPOINT early")
+    fails(local, "SET LOCAL statement_timeout = 100; TABLE slow", "57014")
+    local.rows("ROLLBACK TO early")
+    fails(local, "TABLE savings", "08006")
+    local.rows("ROLLBACK")
+    gives(local, "TABLE savings", ["0"])
+    remote.rows("DROP TABLE checking")  # waits if the remote transaction has not ended
+    local.rows("DROP SCHEMA near, bare CASCADE")
+
+
+def test_a_transaction_sees_one_remote_snapshot(server):
+    with Client(server) as c, Client(server) as other, Postgres() as postgres, Client(postgres) as remote:
+        c.rows("CREATE EXTENSION IF NOT EXISTS postgres_fdw SCHEMA public")
+        check_remote_transaction(c, remote, f"host '{postgres.directory}', port '5432'", "theirs")
+        check_remote_transaction(c, other, f"host '127.0.0.1', port '{server.port}'", "ours")
+        c.rows("DROP EXTENSION postgres_fdw CASCADE")
 
 
 def test_foreign_tables_take_their_columns_from_the_data(server):

@@ -65,6 +65,8 @@ typedef struct CsvLayout {
     int64_t header;     /* 0 or 1; -1: to be detected */
     int64_t titles;     /* records before the table, blank ones not counted; -1: to be detected */
     bool is_strict;     /* as COPY is: padding is data, and a last delimiter starts a field */
+    /* The columns that a header is recognized by; NULL: it is guessed from the values alone. */
+    const ForeignSource *declared;
     /* A record of so many fields may end with a delimiter; 0: none may. */
     uint32_t width_before_delimiter;
 } CsvLayout;

@@ -121,23 +121,26 @@ static bool has_padding(const CsvHead *head, const CsvLayout *layout)
 
 Status csv_detect(Ctx *ctx, Scope *scope, Str text, bool at_end, CsvLayout *layout)
 {
-    static const char delimiters[] = {',', ';', '|', '\t'};
     Status st = OK;
-    size_t count = layout->dialect.delimiter ? 1 : ARRAY_COUNT(delimiters);
+    size_t count = layout->dialect.delimiter ? 1 : strlen(CSV_DELIMITERS);
     Trial *trials = scope_new_array(scope, Trial, count), *best;
     CsvRecord *record = scope_new(scope, CsvRecord);
 
     for (size_t i = 0; i < count; i++) {
         trials[i].head.dialect = layout->dialect;
         if (count > 1)
-            trials[i].head.dialect.delimiter = delimiters[i];
+            trials[i].head.dialect.delimiter = CSV_DELIMITERS[i];
         run_trial(&trials[i], text, at_end, record);
     }
     TRY(choose_delimiter(ctx, trials, count, &best));
     layout->dialect = best->head.dialect;
+    best->head.declared = layout->declared;
+    best->head.scope = scope;
+    best->head.readings = scope_new_array(scope, uint32_t, FOREIGN_COLUMNS_MAX);
+    best->head.has_years = scope_new_array(scope, bool, FOREIGN_COLUMNS_MAX);
     if (!layout->is_strict)
         find_trailing_delimiter(&best->head, layout);
-    TRY(csv_find_header(ctx, scope, &best->head, layout));
+    TRY(csv_find_header(ctx, &best->head, layout));
     layout->dialect.skips_spaces =
         !layout->is_strict && layout->dialect.delimiter != ' ' && has_padding(&best->head, layout);
 done:

@@ -10,6 +10,8 @@
 #define STR_ARGS(text) (int)(text).len, (text).ptr
 #define DECIMALS       (READS_POINT | READS_COMMA)
 #define ORDERS         (READS_DMY | READS_MDY)
+#define NOT_SHOWN      '\n' /* for shown_by: no file has this delimiter */
+#define NOT_FOUND      UINT32_MAX
 
 typedef struct CsvFormat {
     CsvLayout layout; /* as the options give it */
@@ -20,6 +22,8 @@ typedef struct CsvFormat {
     /* By column: the delimiter of the file that showed its convention; 0 if an option gave that. A
        file with another delimiter comes from another program, and may follow another convention. */
     char shown_by[FOREIGN_COLUMNS_MAX];
+    /* By column: its name in the first file that has a header; NULL if no sampled file has. */
+    ForeignColumn *first_header;
 } CsvFormat;
 
 typedef struct CsvFile {
@@ -29,10 +33,23 @@ typedef struct CsvFile {
     uint64_t line, lines_read;
     bool has_record; /* `record` is the first data row, and has not been returned */
     uint32_t width;  /* 0: the file is empty */
+    /* A blank record of so many fields is a row of NULLs; 0: all blank records are skipped. */
+    uint32_t null_row_width;
     Str *names;
     uint32_t *field_at; /* by column of the source */
     CsvRecord record;
 } CsvFile;
+
+static bool is_row(const CsvFile *f)
+{
+    const CsvRecord *record = &f->record;
+
+    if (!f->format->detect || str_trim(record->fields[0].text).len || csv_filled(record))
+        return true;
+    bool has_spare_delimiter =
+        f->layout.width_before_delimiter && record->count == f->layout.width_before_delimiter + 1;
+    return record->count - has_spare_delimiter == f->null_row_width;
+}
 
 static Status next_record(Ctx *ctx, CsvFile *f, bool *found)
 {
@@ -44,10 +61,7 @@ static Status next_record(Ctx *ctx, CsvFile *f, bool *found)
         case CSV_END: return OK;
         case CSV_MALFORMED: FAIL(ctx, E_BAD_COPY_FORMAT, "%s", f->record.problem);
         case CSV_INCOMPLETE: TRY(text_input_more(ctx, f->input)); break;
-        case CSV_RECORD:
-            f->lines_read += f->record.lines;
-            *found = !f->format->detect || str_trim(f->record.fields[0].text).len ||
-                     csv_filled(&f->record);
+        case CSV_RECORD: f->lines_read += f->record.lines; *found = is_row(f);
         }
     }
     if (f->layout.width_before_delimiter + 1 == f->record.count &&
@@ -97,11 +111,15 @@ static Status open_file(Ctx *ctx, Scope *scope, const ForeignSource *source, con
             f->lines_read++;
         else
             TRY(text_input_more(ctx, in));
+        f->line = f->lines_read + 1;
     }
     if (f->lines_read && !in->at_end)
         TRY(text_input_more(ctx, in));
     TRY(csv_detect(ctx, scope, in->rest, in->at_end, &f->layout));
-    for (int64_t i = 0; i <= f->layout.titles && found; i++)
+    for (int64_t i = 0; i < f->layout.titles + f->layout.header && found; i++)
+        TRY(next_record(ctx, f, &found));
+    f->null_row_width = f->layout.declared ? source->columns.count : 0;
+    if (!f->layout.header && found)
         TRY(next_record(ctx, f, &found));
     f->width = found ? f->record.count : 0;
     f->has_record = found && !f->layout.header;
@@ -110,25 +128,77 @@ done:
     return st;
 }
 
-/* Declared columns are matched by position, detected ones by name. */
+/* The unused field with this name. An exact match is preferred, and then the one at `expected`. */
+static uint32_t find_field(const CsvFile *f, const bool *is_used, Str name, uint32_t expected)
+{
+    uint32_t found = NOT_FOUND;
+
+    for (uint32_t i = 0; i < f->width; i++) {
+        uint32_t at = (expected + i) % f->width;
+        if (is_used[at] || !foreign_name_matches(name, f->names[at]))
+            continue;
+        if (str_equal(name, f->names[at]))
+            return at;
+        if (found == NOT_FOUND)
+            found = at;
+    }
+    return found;
+}
+
+/* Fills `field_at` by name. Returns the first column that the header lacks, or NOT_FOUND. *moved
+   gets a column that stands at another position, if there is one. */
+static uint32_t match_names(Scope *scope, CsvFile *f, const ForeignColumn *columns, Str *moved)
+{
+    bool *is_used = scope_new_array(scope, bool, f->width + 1);
+    uint32_t missing = NOT_FOUND;
+
+    for (uint32_t i = 0; i < f->width; i++) {
+        uint32_t at = f->field_at[i] = find_field(f, is_used, columns[i].name, i);
+        if (at == NOT_FOUND) {
+            missing = MIN(missing, i);
+            continue;
+        }
+        is_used[at] = true;
+        if (at != i)
+            *moved = columns[i].name;
+    }
+    return missing;
+}
+
+/* FOREIGN-2: columns are matched by name. Declared ones may rename the file's, and are then matched
+   by position, unless a name contradicts that. Under COPY's rules only the files' headers are
+   compared, with each other. */
 static Status match_fields(Ctx *ctx, Scope *scope, const ForeignSource *source, CsvFile *f)
 {
     Status st = OK;
+    const ForeignColumn *columns = source->columns.data, *first = f->format->first_header;
+    Str moved = {0};
 
     if (f->width && f->width != source->columns.count)
         FAIL(ctx, E_BAD_COPY_FORMAT, "the file has %u columns, but the table has %u", f->width,
              source->columns.count);
     f->field_at = scope_new_array(scope, uint32_t, f->width + 1);
-    for (uint32_t i = 0; i < f->width; i++) {
-        Str name = source->columns.data[i].name;
-        uint32_t at = source->is_declared ? i : 0;
-        while (!source->is_declared && at < f->width && !str_equal(f->names[at], name))
-            at++;
-        if (at == f->width)
+    if (!source->is_declared) {
+        uint32_t missing = match_names(scope, f, columns, &moved);
+        if (missing != NOT_FOUND)
             FAIL(ctx, E_UNDEFINED_COLUMN, "the file has no column \"%.*s\", as the first file has",
-                 STR_ARGS(name));
-        f->field_at[i] = at;
+                 STR_ARGS(columns[missing].name));
+        return OK;
     }
+    if (f->layout.header &&
+        ((f->format->detect && match_names(scope, f, columns, &moved) == NOT_FOUND) ||
+         (first && match_names(scope, f, first, &moved) == NOT_FOUND)))
+        return OK;
+    if (moved.ptr) {
+        error_raise(ctx, E_BAD_COPY_FORMAT,
+                    "the header has column \"%.*s\" at another position, and lacks other columns",
+                    STR_ARGS(moved));
+        error_hint(ctx, "Declare the header's names, or match by position with header => false and "
+                        "skip => 1.");
+        return E_BAD_COPY_FORMAT;
+    }
+    for (uint32_t i = 0; i < f->width; i++)
+        f->field_at[i] = i;
 done:
     return st;
 }
@@ -141,8 +211,7 @@ static bool is_null(const CsvFormat *format, const CsvField *field)
 static Status located(Ctx *ctx, Status st, const GlobMatch *match, const CsvFile *f)
 {
     if (st != OK)
-        error_where(ctx, "file \"%s\", line %llu", match->path,
-                    (unsigned long long)MAX(f->line, 1));
+        text_input_locate(ctx, f->input, match, f->line);
     return st;
 }
 
@@ -193,6 +262,9 @@ static Status read_options(Ctx *ctx, Scope *scope, const ForeignSource *source, 
                                  .is_strict = !format->detect,
                                  .header = -format->detect,
                                  .titles = format->detect && format->skip < 0 ? -1 : 0};
+    /* A foreign table whose columns were detected has auto_detect, and is read as it was then. */
+    if (source->is_declared && foreign_option(source, "auto_detect") == NULL)
+        format->layout.declared = source;
     TRY(foreign_option_number(ctx, scope, source, "header", OID_BOOL, &format->layout.header));
     TRY(character_option(ctx, source, "delimiter", &dialect->delimiter));
     TRY(character_option(ctx, source, "quote", &dialect->quote));
@@ -243,6 +315,11 @@ static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatc
     for (uint32_t i = 0; is_first && i < f->width; i++)
         array_push(scope, &source->columns, (ForeignColumn){.name = str_copy(scope, f->names[i])});
     TRY(match_fields(ctx, scratch, source, f));
+    if (format->first_header == NULL && f->layout.header && f->width) {
+        format->first_header = scope_new_array(scope, ForeignColumn, f->width);
+        for (uint32_t i = 0; i < f->width; i++)
+            format->first_header[i].name = str_copy(scope, f->names[f->field_at[i]]);
+    }
     if (is_first || sample->delimiter == 0)
         sample->delimiter = f->layout.dialect.delimiter;
     sample->has_semicolons |= f->layout.dialect.delimiter == ';';
@@ -304,6 +381,31 @@ static Status ambiguous(Ctx *ctx, uint32_t choices, Str value, Str column)
     return E_BAD_COPY_FORMAT;
 }
 
+/* Fails if one column has only days first, and another only months first. */
+static Status check_date_orders(Ctx *ctx, const Sample *sample)
+{
+    const ForeignSource *source = sample->source;
+    const CsvFormat *format = source->format;
+    Str day_first = {0}, month_first = {0};
+
+    for (uint32_t i = 0; sample->order == 0 && i < source->columns.count; i++) {
+        const ForeignColumn *column = &source->columns.data[i];
+        if (source->is_declared && type_info(column->type.oid)->category != 'D')
+            continue;
+        if ((format->readings[i] & ORDERS) == READS_DMY)
+            day_first = column->name;
+        if ((format->readings[i] & ORDERS) == READS_MDY)
+            month_first = column->name;
+    }
+    if (day_first.ptr == NULL || month_first.ptr == NULL)
+        return OK;
+    error_raise(ctx, E_BAD_COPY_FORMAT,
+                "the dates disagree: column \"%.*s\" has the day first, and \"%.*s\" the month",
+                STR_ARGS(day_first), STR_ARGS(month_first));
+    error_hint(ctx, "Use all_varchar => true, and convert each column with to_date().");
+    return E_BAD_COPY_FORMAT;
+}
+
 static Status ambiguous_list(Ctx *ctx, Str value, Str column)
 {
     error_raise(ctx, E_BAD_COPY_FORMAT,
@@ -362,7 +464,14 @@ static Status settle_column(Ctx *ctx, const Sample *sample, uint32_t at)
     if (!source->is_declared)
         column->type = sql_type(detected);
     char category = type_info(column->type.oid)->category;
-    if (category != type_info(detected)->category) {
+    if (category == 'N' && source->is_declared && detected != OID_NUMERIC && format->detect) {
+        /* The sample shows no separator in this column, but a later value may have one. */
+        *needed = format->decimal;
+        if (format->decimal == 0) {
+            *needed = usual_decimal(sample->delimiter);
+            format->shown_by[at] = NOT_SHOWN;
+        }
+    } else if (category != type_info(detected)->category) {
         *needed = category == 'N' ? format->decimal : 0;
     } else if (detected == OID_NUMERIC && (seen & DECIMALS) == DECIMALS) {
         *needed = choose_decimal(sample, seen);
@@ -397,6 +506,7 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
     if (source->columns.count == 0)
         FAIL(ctx, E_BAD_COPY_FORMAT, "file \"%s\" is empty", files.data[0].path);
     source->rows_estimate *= (double)files.count / sampled;
+    TRY(check_date_orders(ctx, sample));
     format->decimal = format->decimal ? format->decimal : convention(sample, DECIMALS);
     format->order = format->order ? format->order : convention(sample, ORDERS);
     for (uint32_t i = 0; i < source->columns.count; i++)
@@ -435,18 +545,27 @@ static bool is_unproven(const CsvFile *f, uint32_t column, uint32_t readings)
            (needed != usual_decimal(delimiter) && sees_groups(readings, DECIMALS & ~needed));
 }
 
+/* READS_ANYHOW for NULL. In a declared column, a marker such as N/A is NULL only by option. */
+static uint32_t field_readings(const CsvFile *f, const CsvField *field, uint32_t needed)
+{
+    if (is_null(f->format, field))
+        return READS_ANYHOW;
+    uint32_t readings = needed ? csv_readings(field->text) : 0;
+    if (readings == READS_ANYHOW && f->layout.declared && str_trim(field->text).len)
+        return 0;
+    return readings;
+}
+
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
     CsvFile *f = scan->state;
     Status st = next_record(ctx, f, found);
 
-    scan->line = f->line;
+    scan->line = f->line + f->input->lines_to_error;
     for (uint32_t i = 0; st == OK && *found && i < scan->columns_count; i++) {
         uint32_t at = scan->column_at[i], needed = f->format->readings[at];
         const CsvField *field = &f->record.fields[f->field_at[at]];
-        uint32_t readings = is_null(f->format, field) ? READS_ANYHOW
-                            : needed                  ? csv_readings(field->text)
-                                                      : 0;
+        uint32_t readings = field_readings(f, field, needed);
         values[i] = (Str){0};
         if (readings == READS_ANYHOW)
             continue;

@@ -7,7 +7,8 @@
 
 #include <ctype.h>
 
-#define INTEGER_DIGITS_MAX 18
+#define INTEGER_DIGITS_MAX  18
+#define FRACTION_DIGITS_MAX 6
 
 static bool take(Str *text, const char *word)
 {
@@ -52,8 +53,11 @@ static bool is_number(Str text, const char *point, const char *group)
            text.len == 0;
 }
 
-static bool is_infinity(Str text)
+/* NaN or an infinity. "Nan" is a name. */
+static bool is_special_number(Str text)
 {
+    if (str_is(text, "NaN") || str_is(text, "nan"))
+        return true;
     if (!take(&text, "-"))
         take(&text, "+");
     return str_equal_nocase(text, STR("inf")) || str_equal_nocase(text, STR("infinity"));
@@ -90,7 +94,7 @@ static uint32_t number_readings(Str text)
     uint32_t readings = (is_number(text, ".", ",") ? READS_POINT : 0) |
                         (is_number(text, ",", ".") ? READS_COMMA : 0);
 
-    if (readings == 0 && is_infinity(text))
+    if (readings == 0 && is_special_number(text))
         return READS_POINT | READS_COMMA | READS_WITHOUT_COMMA | READS_WITHOUT_POINT;
     if (readings == 0 || (readings == READS_COMMA && is_ip_address(text)))
         return 0;
@@ -104,6 +108,18 @@ static uint32_t number_readings(Str text)
            (memchr(text.ptr, '.', text.len) ? 0 : READS_WITHOUT_POINT);
 }
 
+/* False unless microseconds hold the fraction of a second exactly. */
+static bool take_fraction(Str *text)
+{
+    const char *digits = text->ptr;
+    int value;
+    size_t count = take_digits(text, &value);
+
+    while (count > FRACTION_DIGITS_MAX && digits[count - 1] == '0')
+        count--;
+    return count > 0 && count <= FRACTION_DIGITS_MAX;
+}
+
 static bool take_time(Str *text)
 {
     int hour, part;
@@ -111,8 +127,8 @@ static bool take_time(Str *text)
     if (!take_digits(text, &hour) || hour > 23 || !take(text, ":") ||
         take_digits(text, &part) != 2 || part > 59)
         return false;
-    if (take(text, ":") && (take_digits(text, &part) != 2 || part > 59 ||
-                            (take(text, ".") && !take_digits(text, &part))))
+    if (take(text, ":") &&
+        (take_digits(text, &part) != 2 || part > 59 || (take(text, ".") && !take_fraction(text))))
         return false;
     return !(take(text, " AM") || take(text, " PM")) || hour <= 12;
 }
@@ -172,7 +188,7 @@ static bool is_uuid(Str text)
 
 uint32_t csv_readings(Str text)
 {
-    static const char *const missing[] = {"", "NULL", "NA", "N/A", "#N/A", "NaN", "\\N", "-"};
+    static const char *const missing[] = {"", "NULL", "NA", "N/A", "#N/A", "\\N", "-"};
 
     text = str_trim(text);
     uint32_t readings = number_readings(text);
@@ -207,7 +223,7 @@ Str csv_plain_number(Str text, bool decimal_comma)
     char *out = (char *)text.ptr;
     size_t length = 0;
 
-    if (is_infinity(str_trim(text)))
+    if (is_special_number(str_trim(text)))
         return str_trim(text);
     for (size_t i = 0; i < text.len; i++) {
         char c = text.ptr[i];

@@ -8,7 +8,6 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/routine/routine_int.h"
-#include "sql/ident.h"
 #include "types/array.h"
 
 static const ForeignReader *find_reader(const AstNode *node)
@@ -128,11 +127,12 @@ Status bind_foreign_source(Binder *b, Level *level, ForeignSource *source, Bound
     TRY(foreign_describe(b->ctx, b->scope, source));
     uint32_t count = source->columns.count;
     uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
+    const Str *labels = foreign_labels(b->scope, source->columns.data, count);
     *out = (BoundQuery){.plan = plan_new(b->scope, PLAN_VIRTUAL, count),
                         .columns_count = count,
                         .columns = scope_new_array(b->scope, BoundColumn, count + 1)};
     for (uint32_t i = 0; i < count; i++) {
-        BoundColumn column = {.name = ident_truncate(source->columns.data[i].name),
+        BoundColumn column = {.name = labels[i],
                               .id = bind_new_column(b, level),
                               .type = source->columns.data[i].type,
                               .declared = true,

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Cursors take turns on a shared connection: each fetches a block of rows and copies it. Every
+// command runs behind a savepoint, so the snapshot and the other cursors survive a remote error
+// that the local transaction recovers from. See remote.h.
+#include "foreign/remote.h"
+
+#include "os/thread.h"
+
+#include <stdatomic.h>
+
+#define FETCH_ROWS_FIRST 100
+#define FETCH_ROWS_MAX   20000
+#define FETCH_BYTES      ((size_t)2 << 20)
+#define BEGIN_SQL        "START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; "
+
+typedef struct RemoteTransaction {
+    struct RemoteTransaction *next;
+    Scope *scope; /* a root, because any worker may open and end the transaction */
+    Str info;
+    bool needs_password;
+    _Atomic uint32_t references;
+    Mutex mutex;            /* guards the scope and the fields below */
+    Connection *connection; /* NULL: not connected yet */
+    bool has_begun, has_failed;
+    uint64_t cursors_count;
+    StrBuf closes; /* CLOSE commands, which go out with the next command */
+    StrBuf sql;
+} RemoteTransaction;
+
+struct RemoteTransactions {
+    Mutex mutex;
+    RemoteTransaction *first;
+};
+
+struct RemoteCursor {
+    RemoteTransaction *transaction;
+    uint64_t number;
+    bool is_open; /* the server has the cursor */
+    bool at_end;  /* no rows follow the block */
+    uint32_t fetch_rows;
+    Scope *block; /* holds `values` */
+    Str *values;  /* by row, then column */
+    uint32_t rows_count, columns_count, next_row;
+};
+
+/* Closing the connection ends the remote transaction, which has written nothing. */
+static void transaction_unref(RemoteTransaction *self)
+{
+    if (atomic_fetch_sub(&self->references, 1) > 1)
+        return;
+    mutex_free(&self->mutex);
+    strbuf_free(&self->closes);
+    strbuf_free(&self->sql);
+    scope_close(self->scope);
+}
+
+static void end_transactions(void *arg)
+{
+    RemoteTransactions *all = arg;
+
+    while (all->first) {
+        RemoteTransaction *transaction = all->first;
+        all->first = transaction->next;
+        transaction_unref(transaction);
+    }
+    mutex_free(&all->mutex);
+}
+
+RemoteTransactions *remote_transactions_new(Scope *scope)
+{
+    RemoteTransactions *all = scope_new(scope, RemoteTransactions);
+
+    mutex_init(&all->mutex);
+    scope_defer(scope, end_transactions, all);
+    return all;
+}
+
+/* A role that must use a password never gets the connection of one that need not. */
+static RemoteTransaction *transaction_ref(RemoteTransactions *all, const ConnectionOptions *options)
+{
+    mutex_lock(&all->mutex);
+    RemoteTransaction *self = all->first;
+    while (self && (!str_equal(self->info, options->info) ||
+                    self->needs_password != options->needs_password))
+        self = self->next;
+    if (self == NULL) {
+        Scope *scope = scope_open(NULL, "remote transaction");
+        self = scope_new(scope, RemoteTransaction);
+        self->next = all->first;
+        self->scope = scope;
+        self->info = str_copy(scope, options->info);
+        self->needs_password = options->needs_password;
+        atomic_init(&self->references, 1);
+        mutex_init(&self->mutex);
+        all->first = self;
+    }
+    atomic_fetch_add(&self->references, 1);
+    mutex_unlock(&all->mutex);
+    return self;
+}
+
+/* REQUIRES(self->mutex) */
+static Status connect_locked(Ctx *ctx, RemoteTransaction *self, const ConnectionOptions *options)
+{
+    if (self->connection)
+        return OK;
+    Scope *scope = scope_open(self->scope, "connection");
+    Status st = connection_open(ctx, scope, options, &self->connection);
+    if (st != OK) {
+        self->connection = NULL;
+        scope_close(scope);
+    }
+    return st;
+}
+
+/* REQUIRES(self->mutex). `declare` precedes the FETCH, and may be empty. */
+static Status execute_fetch_locked(Ctx *ctx, RemoteTransaction *self, const RemoteCursor *cursor,
+                                   const char *declare)
+{
+    StrBuf *sql = &self->sql;
+
+    if (!connection_is_ready(self->connection)) {
+        error_raise(ctx, E_CONNECTION_FAILURE, "the transaction on the remote server was lost");
+        error_hint(ctx, "Start a new transaction.");
+        return E_CONNECTION_FAILURE;
+    }
+    strbuf_clear(sql);
+    if (self->has_failed)
+        strbuf_append_c(sql, "ROLLBACK TO s; ");
+    strbuf_append_c(sql, self->has_begun ? "RELEASE s; " : BEGIN_SQL);
+    strbuf_printf(sql, "SAVEPOINT s; %s%sFETCH %u FROM c%llu", strbuf_c(&self->closes), declare,
+                  cursor->fetch_rows, (unsigned long long)cursor->number);
+    strbuf_clear(&self->closes);
+    Status st = connection_execute(ctx, self->connection, strbuf_c(sql));
+    self->has_begun = true;
+    self->has_failed = st != OK;
+    return st;
+}
+
+/* Takes the fetched rows, and sizes the next block by their width. */
+static Status copy_block(Ctx *ctx, RemoteCursor *self, const Connection *connection)
+{
+    Status st = OK;
+    uint32_t rows = connection_rows(connection), columns = connection_columns(connection);
+    size_t bytes = ((size_t)rows * columns + 1) * sizeof(Str);
+
+    scope_reset(self->block);
+    self->rows_count = self->next_row = 0;
+    TRY(scope_alloc_data(ctx, self->block, bytes, (void **)&self->values));
+    Str *value = self->values;
+    size_t text_bytes = 0;
+    for (uint32_t row = 0; row < rows; row++) {
+        for (uint32_t i = 0; i < columns; i++, value++) {
+            *value = connection_is_null(connection, row, i)
+                         ? (Str){0}
+                         : str_from(connection_value(connection, row, i));
+            text_bytes += value->len;
+        }
+    }
+    char *text;
+    TRY(scope_alloc_data(ctx, self->block, text_bytes + 1, (void **)&text));
+    for (Str *at = self->values; at < value; at++) {
+        if (at->ptr == NULL)
+            continue;
+        at->ptr = memcpy(text, at->ptr, at->len);
+        text += at->len;
+    }
+    self->rows_count = rows;
+    self->columns_count = columns;
+    self->at_end = rows < self->fetch_rows;
+    self->fetch_rows = (uint32_t)MIN(FETCH_BYTES * rows / (bytes + text_bytes) + 1, FETCH_ROWS_MAX);
+done:
+    return st;
+}
+
+/* REQUIRES(self->transaction->mutex) */
+static Status fetch_locked(Ctx *ctx, RemoteCursor *self, const char *declare)
+{
+    Status st = execute_fetch_locked(ctx, self->transaction, self, declare);
+
+    self->is_open = st == OK;
+    return st == OK ? copy_block(ctx, self, self->transaction->connection) : st;
+}
+
+static void close_cursor(void *arg)
+{
+    RemoteCursor *self = arg;
+    RemoteTransaction *transaction = self->transaction;
+
+    mutex_lock(&transaction->mutex);
+    if (self->is_open)
+        strbuf_printf(&transaction->closes, "CLOSE c%llu; ", (unsigned long long)self->number);
+    mutex_unlock(&transaction->mutex);
+    transaction_unref(transaction);
+}
+
+Status remote_cursor_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options,
+                          const char *query, RemoteCursor **out)
+{
+    RemoteTransactions *all = options->session ? options->session->remotes : NULL;
+    RemoteTransaction *transaction =
+        transaction_ref(all ? all : remote_transactions_new(scope), options);
+    RemoteCursor *self = *out = scope_new(scope, RemoteCursor);
+
+    self->transaction = transaction;
+    self->fetch_rows = FETCH_ROWS_FIRST;
+    self->block = scope_open(scope, "remote rows");
+    scope_defer(scope, close_cursor, self);
+    mutex_lock(&transaction->mutex);
+    self->number = ++transaction->cursors_count;
+    const char *declare = scope_printf(scope, "DECLARE c%llu NO SCROLL CURSOR FOR %s; ",
+                                       (unsigned long long)self->number, query);
+    Status st = connect_locked(ctx, transaction, options);
+    if (st == OK)
+        st = fetch_locked(ctx, self, declare);
+    mutex_unlock(&transaction->mutex);
+    return st;
+}
+
+Status remote_cursor_next(Ctx *ctx, RemoteCursor *self, uint32_t columns_count, const Str **out)
+{
+    Status st = OK;
+
+    *out = NULL;
+    if (self->next_row == self->rows_count && !self->at_end) {
+        mutex_lock(&self->transaction->mutex);
+        st = fetch_locked(ctx, self, "");
+        mutex_unlock(&self->transaction->mutex);
+    }
+    if (st != OK || self->next_row == self->rows_count)
+        return st;
+    if (self->columns_count < columns_count)
+        return error_raise(ctx, E_PROTOCOL_VIOLATION, "the remote server sent a malformed row");
+    *out = self->values + (size_t)self->next_row++ * self->columns_count;
+    return OK;
+}
