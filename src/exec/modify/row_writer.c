@@ -518,33 +518,38 @@ done:
     return st;
 }
 
-/* How many indexes are tried before the clustered one. A deferrable arbiter is an error, unless an
-   older arbiter has found a conflict. */
-static uint32_t count_leading_arbiters(const RowWriter *writer)
+/* The position of the first deferrable index that may conflict; else indexes_count. Trying it is an
+   error, which only a conflict in an older index prevents. */
+static uint32_t find_deferrable_arbiter(const RowWriter *writer)
 {
-    const Index *clustered = writer->clustered;
+    uint32_t at = 0;
 
-    for (uint32_t i = 0; i < writer->arbiters_count; i++) {
-        const Index *index = writer->indexes[i].index;
-
-        if (index->deferrable && clustered && is_checked_before(writer, clustered, index))
-            return i;
-    }
-    return writer->arbiters_count;
+    while (at < writer->indexes_count && !(writer->indexes[at].index->deferrable &&
+                                           may_conflict(writer, writer->indexes[at].index)))
+        at++;
+    return at;
 }
 
 Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index **hit)
 {
     Status st = OK;
     TxnSavepoint savepoint = txn_savepoint(writer->txn);
-    uint32_t leading = count_leading_arbiters(writer);
+    uint32_t leading = writer->arbiters_count; /* indexes that precede the clustered one */
+    uint32_t deferrable = find_deferrable_arbiter(writer);
 
     ASSERT(rows->rows_count == 1);
     *hit = NULL;
     TRY(charge_quota(writer, rows));
     TRY(row_writer_encode(writer, rows));
-    if (writer->plan->conflict->arbiters.count == 0)
+    if (deferrable < writer->indexes_count) {
+        const Index *index = writer->indexes[deferrable].index;
+
+        leading = deferrable;
+        if (writer->clustered == NULL || is_checked_before(writer, index, writer->clustered))
+            leading++;
+    } else if (writer->plan->conflict->arbiters.count == 0) {
         TRY(probe_keys(writer, rows, hit));
+    }
     for (uint32_t i = 0; i < leading && *hit == NULL; i++)
         TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
     if (*hit == NULL)
