@@ -19,8 +19,6 @@ typedef struct DdlHooks {
     Status (*vacate_database)(void *session, const Object *database, bool force);
     /* Whether a deferred trigger of the table has still to fire. */
     bool (*has_pending_triggers)(void *session, Oid table);
-    /* The protocol that is active in the node's cluster; 0: it is in none. */
-    uint32_t (*cluster_protocol)(void *session);
 } DdlHooks;
 
 typedef struct DdlEnv {

@@ -229,8 +229,7 @@ Status session_check_deferred(Session *session)
  * any node. */
 static bool modes_are_portable(const Session *session)
 {
-    return session->routing.context.carries_triggers && !session->savepoints &&
-           !session->nested.frame;
+    return session->routing.context.enabled && !session->savepoints && !session->nested.frame;
 }
 
 static void set_mode(Session *session, Oid constraint, bool is_deferred)

@@ -59,23 +59,10 @@ Status session_check_no_block(Session *session, const AstNode *ast)
                        "%s cannot run inside a transaction block", ast_command_tag(ast));
 }
 
-static uint32_t active_protocol(void *arg)
-{
-    const ClusterControl *cluster = &((Session *)arg)->node->control.cluster;
-    Scope *scope = scope_open(NULL, "cluster members");
-    ClusterNodeRow *nodes;
-    uint32_t protocol =
-        cluster->arg && cluster->list(cluster->arg, scope, &nodes) ? nodes->protocol : 0;
-
-    scope_close(scope);
-    return protocol;
-}
-
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
-    static const DdlHooks hooks = {session_run_as, session_vacate_database, routine_has_deferred,
-                                   active_protocol};
+    static const DdlHooks hooks = {session_run_as, session_vacate_database, routine_has_deferred};
 
     const Settings *server = session->node->settings;
 

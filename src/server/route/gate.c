@@ -335,8 +335,6 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .is_relayed = route->origin != 0,
                                       .is_client_on_leader = route->twin.is_from_leader,
                                       .can_rewind = message.ptr[0] != 'E' || route->bind.len,
-                                      .carries_checks = true,
-                                      .carries_triggers = true,
                                       .carries_portals = !route_loses_bind(conn, message),
                                       .may_steer = !route->origin && !route->relay.stays_left});
 }

@@ -36,23 +36,11 @@ static const Table *find_table(const Catalog *catalog, Oid oid)
 
 // --- which statements ---------------------------------------------------------------------------
 
-static bool may_defer(const Table *table, const PlanTraits *traits)
-{
-    bool may = traits->removes_keys && table->referrers_count > 0;
-
-    for (uint32_t i = 0; i < table->indexes_count; i++)
-        may |= table->indexes[i]->deferrable;
-    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
-        may |= table->foreign_keys[i].deferrable;
-    return may;
-}
-
 /* Change logs are in the home group. Notes on single rows do not go along to the leader. What a
    removed key leads to is found out when it happens. */
-static bool suits_writing(const Session *session, const Table *table, const PlanTraits *traits)
+static bool suits_writing(const Session *session, const Table *table)
 {
-    bool suits = !table_is_versioned(&table->object) && !incremental_is_source(table) &&
-                 (session->routing.context.carries_checks || !may_defer(table, traits));
+    bool suits = !table_is_versioned(&table->object) && !incremental_is_source(table);
 
     for (uint32_t i = 0; suits && i < table->foreign_keys_count; i++)
         suits = !deferred_keys_notes_rows(&table->foreign_keys[i]) &&
@@ -80,7 +68,7 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
         TableLock mode = plan->table_modes[i];
         if (!table)
             continue;
-        suits = (mode < TABLE_ROW_EXCLUSIVE || suits_writing(session, table, &traits)) &&
+        suits = (mode < TABLE_ROW_EXCLUSIVE || suits_writing(session, table)) &&
                 (relation_is_sharded(table->relation_id) ||
                  (mode == TABLE_ACCESS_SHARE && table_layout(table->options).is_reference) ||
                  is_partitioned(session->catalog, table));

@@ -22,8 +22,6 @@ typedef struct RouteContext {
     bool is_client_on_leader; /* that node leads */
     bool can_rewind;          /* the server can start the request again, on any node */
     bool may_steer;           /* a transaction may begin on the node that leads its rows */
-    bool carries_checks;      /* deferred checks can go along to every other node */
-    bool carries_triggers;    /* and so can deferred triggers and SET CONSTRAINTS */
     bool carries_portals;     /* named portals and the input of a COPY can move */
     uint32_t node;            /* this one */
 } RouteContext;
