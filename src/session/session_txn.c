@@ -16,6 +16,7 @@
 #include "catalog/temporary.h"
 #include "exec/incremental/incremental.h"
 #include "exec/referential/referential.h"
+#include "foreign/remote.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
@@ -95,6 +96,7 @@ Status session_txn_ensure(Session *session)
     catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
     session->overlays = kept_overlays_new(session->txn_scope);
+    session->info.remotes = remote_transactions_new(session->txn_scope);
     if (session->tenancy.use)
         tenancy_begin(session);
     if (session->suits_one_snapshot) {
@@ -112,6 +114,7 @@ done:
 static void open_plain_catalog(Session *session)
 {
     scope_reset(session->txn_scope);
+    session->info.remotes = NULL;
     session->catalog =
         catalog_open(session->node->catalogs, session->txn_scope, session->database, NULL);
     catalog_set_session(session->catalog, &session->info);
