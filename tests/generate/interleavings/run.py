@@ -23,7 +23,7 @@ SETUP = "setup"
 # PostgreSQL has races of its own, so a difference must repeat.
 REPEATS = 3
 
-OUR_SETTINGS = "SET dbaspot.concurrency = pessimistic; SET synchronous_commit = off"
+OUR_SETTINGS = "SET synchronous_commit = off"
 THEIR_SETTINGS = "SET enable_seqscan = off; SET enable_bitmapscan = off; SET deadlock_timeout = '1ms'; SET jit = off"
 
 
