@@ -322,6 +322,11 @@ const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
     return fixed ? fixed : builtin_routine_by_oid(oid);
 }
 
+const Entry *catalog_committed_entry(const Catalog *catalog, Oid oid)
+{
+    return version_find(catalog->base, oid);
+}
+
 static bool has_key(const Object *object, ObjectKind kind, Oid database, Oid schema, Str name)
 {
     bool in_schema = kind == OBJECT_TABLE || kind == OBJECT_TYPE;
@@ -630,6 +635,8 @@ static CatalogVersion *next_version(Catalog *catalog, CatalogVersion *old, bool 
             continue;
         if (version == NULL)
             version = version_copy(old, id);
+        entry_inherit_history(catalog->manager->storage, version_find(old, change->oid),
+                              change->entry, commit_ts);
         version_remove(version, change->oid, change->entry);
     }
     for (uint32_t i = 0; version && i < catalog->changes.count; i++) {

@@ -13,7 +13,7 @@ typedef struct PendingVersion {
     CatalogVersion *version; /* NULL: published */
 } PendingVersion;
 
-static Status apply_rows(Ctx *ctx, CatalogVersion *version, const WriteSet *set,
+static Status apply_rows(Ctx *ctx, Storage *storage, CatalogVersion *version, const WriteSet *set,
                          Timestamp commit_ts)
 {
     Status st = OK;
@@ -24,11 +24,13 @@ static Status apply_rows(Ctx *ctx, CatalogVersion *version, const WriteSet *set,
     static_assert(RELATION_CATALOG == 1, "its rows come first");
     while (writeset_iter_next(iter, &item) && item.relation == RELATION_CATALOG) {
         ByteReader key = {.rest = item.key};
+        Oid oid = __builtin_bswap32(bytes_take_u32(&key));
         Entry *entry = NULL;
 
         if (!item.tombstone)
             TRY(entry_decode(ctx, item.row, commit_ts, &entry));
-        version_remove(version, __builtin_bswap32(bytes_take_u32(&key)), entry);
+        entry_inherit_history(storage, version_find(version, oid), entry, commit_ts);
+        version_remove(version, oid, entry);
         if (entry)
             version_add(version, entry);
     }
@@ -54,7 +56,7 @@ Status catalog_apply(Ctx *ctx, CatalogManager *manager, WriteSet *set, Timestamp
     if (!writeset_has_relation(set, RELATION_CATALOG))
         return storage_apply(ctx, manager->storage, set, commit_ts, NULL, NULL);
     pending.version = version_copy(manager->current, manager->current->id + 1);
-    TRY(apply_rows(ctx, pending.version, set, commit_ts));
+    TRY(apply_rows(ctx, manager->storage, pending.version, set, commit_ts));
     TRY(storage_apply(ctx, manager->storage, set, commit_ts, publish, &pending));
 done:
     if (pending.version)
@@ -82,8 +84,13 @@ static void publish_prepared(void *arg, Timestamp commit_ts)
     if (commit_ts) {
         CatalogVersion *version = version_copy(manager->current, manager->current->id + 1);
 
-        for (uint32_t i = 0; i < self->changes.count; i++)
-            version_remove(version, self->changes.data[i].oid, self->changes.data[i].entry);
+        for (uint32_t i = 0; i < self->changes.count; i++) {
+            const PreparedChange *change = &self->changes.data[i];
+
+            entry_inherit_history(manager->storage, version_find(version, change->oid),
+                                  change->entry, commit_ts);
+            version_remove(version, change->oid, change->entry);
+        }
         for (uint32_t i = 0; i < self->changes.count; i++) {
             Entry *entry = self->changes.data[i].entry;
 

@@ -6,6 +6,7 @@
 
 #include "base/settings.h"
 #include "catalog/codec.h"
+#include "catalog/fill_time.h"
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
@@ -284,10 +285,13 @@ const char *table_full_name(const Catalog *catalog, Scope *scope, const Table *t
 Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
                            const RelationId *relations)
 {
+    Scope *scope = scope_open(NULL, "relocated table");
     Table moved = *table;
 
     moved.relation_id = moved.relation.id = relations[0];
+    table_note_rewrite(catalog, scope, table, &moved, true);
     Status st = catalog_put(ctx, catalog, &moved.object);
+    scope_close(scope);
     for (uint32_t i = 0, at = 1; st == OK && i < table->indexes_count; i++) {
         Index index = *table->indexes[i];
         index.relation_id = relations[index.clustered ? 0 : at++];

@@ -19,6 +19,9 @@ typedef struct Entry {
     _Atomic uint32_t refs;
     Scope *scope;
     const Object *object;
+    /* Of a table: see former_table.c. */
+    ARRAY(struct Entry *) former;
+    Timestamp relation_ts; /* when it got its relation; 0: before the node was opened */
 } Entry;
 
 /* Databases that share a slot only have their plans made more often. A prime, since the oids of
@@ -125,6 +128,11 @@ void version_add(CatalogVersion *version, Entry *entry);
 /* Removes the object, and notes the change for its database. The caller then adds `next`, unless it
    is NULL. */
 void version_remove(CatalogVersion *version, Oid oid, const Entry *next);
+
+/* Before `next` replaces `old` in a version. Either may be NULL. */
+void entry_inherit_history(Storage *storage, const Entry *old, Entry *next, Timestamp commit_ts);
+/* In the handle's version, without the transaction's changes; NULL if there is none. */
+const Entry *catalog_committed_entry(const Catalog *catalog, Oid oid);
 
 /* NULL: there is none. */
 static inline Entry *version_find(const CatalogVersion *version, Oid oid)

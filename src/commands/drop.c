@@ -3,6 +3,7 @@
 // DROP of relations and schemas, with PostgreSQL's words for what is missing or of another kind,
 // and TRUNCATE. Dependencies are depend.c's. One thread.
 #include "catalog/external/external.h"
+#include "catalog/fill_time.h"
 #include "catalog/routine/language.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
@@ -272,6 +273,7 @@ Status ddl_empty_table(Ddl *d, const Table *table)
 
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);
+    table_clear_fill_time(d->scope, &draft.table.object);
     for (uint32_t i = 0; i < draft.columns.count; i++)
         draft.columns.data[i].missing = datum_null(draft.columns.data[i].type);
     TRY(ddl_draft_seal(d, &draft, true));

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // REFRESH MATERIALIZED VIEW: the query, bound as it was meant when the view was made, fills new
-// relations, which take the place of the old ones when the transaction commits. One thread asks;
-// the query may use workers.
+// relations, which take the place of the old ones when the transaction commits. Older snapshots go
+// on reading the old ones, so CONCURRENTLY differs only in its lock. One thread asks; the query may
+// use workers.
 #include "commands/materialized.h"
+#include "catalog/fill_time.h"
 #include "catalog/property/stale.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "sql/parse/parse.h"
@@ -11,14 +13,14 @@
 static Status open_view(Ddl *d, const AstRefresh *ast, const Table **out)
 {
     Status st = OK;
+    TableLock lock = ast->concurrently ? TABLE_EXCLUSIVE : TABLE_ACCESS_EXCLUSIVE;
     const Object *object = NULL;
 
     if (ast->concurrently)
         TRY(ddl_open(d, &ast->view->name,
                      (OpenSpec){.lock = TABLE_SHARE_UPDATE_EXCLUSIVE, .maintains = true}, &object));
     if (!incremental_state_relation(object))
-        TRY(ddl_open(d, &ast->view->name,
-                     (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE, .maintains = true}, &object));
+        TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = lock, .maintains = true}, &object));
     *out = (const Table *)object;
     if (object->kind != OBJECT_TABLE || (*out)->definition == NULL)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "\"%.*s\" is not a materialized view",
@@ -103,7 +105,9 @@ static Status populate(void *arg)
     TRY(bind_definition(d, table->definition, &query));
     TRY(check_columns(d, table, &query));
     TRY(ddl_copy_sink(d, table, &sink));
-    TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
+    /* At READ COMMITTED, a refresh that has waited for another must not store older rows. */
+    bool sees_newest = txn_isolation(d->txn) == ISOLATION_READ_COMMITTED;
+    TRY(ddl_run_insert(d, &query, sees_newest ? ddl_fresh_snapshot(d) : NULL, &sink));
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (!table->indexes[i]->clustered)
             TRY(ddl_build_index(d, table, table->indexes[i]));
@@ -118,6 +122,15 @@ static Status check_readable(void *arg)
     PlannedStatement unused;
 
     return bind_definition(refresh->d, refresh->table->definition, &unused);
+}
+
+/* `old` is the view before it got its new relation. */
+static Status note_refresh(Ddl *d, const Table *old)
+{
+    Table table = *(const Table *)catalog_by_oid(d->catalog, old->object.oid);
+
+    table_note_rewrite(d->catalog, d->scope, old, &table, old->definition->populated);
+    return catalog_put(d->ctx, d->catalog, &table.object);
 }
 
 Status ddl_refresh(Ddl *d, const AstRefresh *ast)
@@ -145,6 +158,7 @@ Status ddl_refresh(Ddl *d, const AstRefresh *ast)
         return incremental_ddl_populate(d, table->object.oid);
     if (ast->with_no_data)
         return OK;
+    TRY(note_refresh(d, table));
     Refresh refresh = {d, (const Table *)catalog_by_oid(d->catalog, table->object.oid)};
     TRY(d->env->hooks->run_as(d->bind->session->session, table->object.owner, populate, &refresh));
 done:

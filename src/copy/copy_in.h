@@ -37,9 +37,8 @@ typedef struct CopyIn {
     Batch pending;        /* complete, not yet inserted: a lock was met */
     bool has_pending;
     bool client_done;
-    bool has_statement; /* txn_statement_begin was called */
-    Str fail_reason;    /* CopyFail; ptr NULL: none */
-    Ctx late;           /* an error behind rows that are not written yet */
+    Str fail_reason; /* CopyFail; ptr NULL: none */
+    Ctx late;        /* an error behind rows that are not written yet */
 } CopyIn;
 
 /* For the columns that are not in the input. */

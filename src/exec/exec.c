@@ -3,6 +3,7 @@
 // The doors of the executor: a statement, an expression, a constant to be folded. Each makes a
 // query in a scope of its own, runs it and closes the scope; the caller's thread is the first
 // worker.
+#include "catalog/fill_time.h"
 #include "exec/eval/eval.h"
 #include "exec/incremental/incremental.h"
 #include "exec/node_time.h"
@@ -160,6 +161,8 @@ Status query_of_statement(Ctx *ctx, Scope *scope, const PlannedStatement *statem
 
     if (!statement->authorized)
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the statement was not authorized");
+    if (statement->last_filled)
+        TRY(table_open_at(ctx, statement->last_filled, env->snapshot));
     TRY(incremental_overlays(ctx, scope, statement, env, &overlays));
     bool hides = parts || pauses || overlays || statement->runs_routines ||
                  statement->row_order == ROW_ORDER_WRITES;

@@ -6,7 +6,6 @@
 
 #include "sql/plan/routine_call.h"
 #include "txn/delegated.h"
-#include "txn/undo.h"
 
 typedef struct InternalRun {
     Ctx *ctx;
@@ -41,20 +40,6 @@ static Status execute_after_writes(InternalRun *run, bool sees_newest)
     return st;
 }
 
-static Status execute_as_statement(InternalRun *run, bool retries)
-{
-    Status st = OK;
-
-    do {
-        error_clear(run->ctx);
-        TRY(txn_statement_begin(run->ctx, run->env.txn, false, &run->env.snapshot));
-        st = execute(run);
-        txn_statement_finish(run->env.txn, st);
-    } while (st == STATUS_RETRY && retries);
-done:
-    return st;
-}
-
 static Status run_in_role(void *arg)
 {
     Status st = OK;
@@ -71,8 +56,6 @@ static Status run_in_role(void *arg)
     case INTERNAL_SEES_GIVEN: return execute(run);
     case INTERNAL_SEES_WRITES: return execute_after_writes(run, false);
     case INTERNAL_SEES_NEWEST: return execute_after_writes(run, true);
-    case INTERNAL_OWN_STATEMENT: return execute_as_statement(run, false);
-    case INTERNAL_OWN_STATEMENT_RETRIED: return execute_as_statement(run, true);
     }
     ASSERT(false);
 done:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs a statement on behalf of another: the queries of DDL, COPY, EXPLAIN ANALYZE, routines,
-// foreign keys and incremental views. The role, snapshot and audit mode have no default. The
+// Runs a statement on behalf of another: the queries of DDL, routines, foreign keys and
+// incremental views. The role, snapshot and audit mode have no default. The
 // transaction's thread.
 #ifndef DBASPOT_EXEC_INTERNAL_H
 #define DBASPOT_EXEC_INTERNAL_H
@@ -14,9 +14,6 @@ typedef enum InternalSnapshot {
     INTERNAL_SEES_GIVEN = 1, /* the environment's */
     INTERNAL_SEES_WRITES,    /* all that the running statement wrote; see txn_consequence_begin */
     INTERNAL_SEES_NEWEST,    /* also all commits so far, at any isolation level; it only reads */
-    INTERNAL_OWN_STATEMENT,  /* it is a statement of the transaction, and is undone if it fails */
-    INTERNAL_OWN_STATEMENT_RETRIED, /* and runs again after STATUS_RETRY, which the sink must allow
-                                     */
 } InternalSnapshot;
 
 typedef enum InternalAudit {

@@ -4,6 +4,7 @@
 // snapshot of its caller. See point.h.
 #include "exec/point.h"
 
+#include "catalog/fill_time.h"
 #include "exec/key_int.h"
 #include "exec/scan.h"
 #include "exec/share/session_value.h"
@@ -27,7 +28,8 @@ typedef struct PointFilter {
 /* All that a run needs, close together: a client with many statements finds each of them cold. */
 struct PointQuery {
     const Relation *relation;
-    RelationId index; /* by which the row's key is found */
+    const Table *rewritten; /* the table, if some snapshots are too old for it */
+    RelationId index;       /* by which the row's key is found */
     Oid index_oid;
     bool uses_index;
     uint32_t parts_count;
@@ -170,6 +172,7 @@ PointQuery *point_query_new(Scope *scope, const PlannedStatement *statement,
         positions[i] = plan->scan.column_at[positions[i]];
     }
     PointQuery *query = query_new_for(scope, &plan->scan, &spec);
+    query->rewritten = statement->last_filled;
     query->session = session;
     query->columns_count = count;
     if (plan->scan.filters.count && !add_filter(scope, query, plan, positions, &count))
@@ -243,6 +246,8 @@ Status point_query_look(Ctx *ctx, Scope *scope, PointQuery *query, const Snapsho
     Str key;
 
     out->rows_count = 0;
+    if (query->rewritten)
+        TRY(table_open_at(ctx, query->rewritten, snapshot));
     if (query->uses_index)
         TRY(hidden_check(ctx, snapshot,
                          relation_bit(query->relation->id) | relation_bit(query->index)));

@@ -6,6 +6,7 @@
 
 #include "catalog/table_shards.h"
 #include "exec/demand/stream.h"
+#include "session/run/lifecycle.h"
 #include "session/session_concurrency.h"
 #include "session/session_int.h"
 #include "sql/plan/traits.h"
@@ -19,6 +20,7 @@ struct OpenQuery {
     Scope *stream_scope; /* NULL: it has ended or failed */
     ExecStream *stream;
     Snapshot snapshot;
+    RelationId *relations; /* by table of a plan that runs routines, when it was opened */
     bool must_read_ahead;
     bool is_running, has_failed;
 };
@@ -118,6 +120,20 @@ done:
     return st;
 }
 
+static RelationId *list_relations(const Session *session, Scope *scope,
+                                  const PlannedStatement *plan)
+{
+    RelationId *relations = scope_new_array(scope, RelationId, plan->tables_count + 1);
+
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
+
+        if (table && table->kind == OBJECT_TABLE)
+            relations[i] = ((const Table *)table)->relation_id;
+    }
+    return relations;
+}
+
 Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *options,
                       const Snapshot *snapshot, OpenQuery **out)
 {
@@ -127,34 +143,34 @@ Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *op
     *query = (OpenQuery){.session = session,
                          .options = *options,
                          .must_read_ahead = must_read_at_once(session, options->statement)};
+    if (options->statement->runs_routines)
+        query->relations = list_relations(session, scope, options->statement);
     scope_defer(scope, end_stream, query);
     *out = query;
     return start_stream(query, snapshot);
 }
 
-Status session_cannot_run_again(Session *session)
+static Status start_again(Lifecycle *self)
 {
-    error_clear(&session->ctx);
-    return error_raise(&session->ctx, E_SERIALIZATION_FAILURE,
-                       "could not serialize access due to concurrent update");
+    return start_stream(self->arg, self->snapshot);
+}
+
+/* The plan's materialized views may have other relations at a new snapshot. */
+static bool can_start_again(Lifecycle *self)
+{
+    const OpenQueryOptions *options = &((const OpenQuery *)self->arg)->options;
+
+    return result_store_rows(options->rows) == 0 && !options->statement->reads_materialized;
 }
 
 /* A plan that locks one row has no recheck: it starts again if that row has changed. */
 static Status restart(OpenQuery *query)
 {
-    Status st = OK;
-    Session *session = query->session;
-    const Snapshot *snapshot;
+    static const LifecycleOps ops = {.execute = start_again, .rewind = can_start_again};
+    Lifecycle steps = {.session = query->session, .path = PATH_CURSOR, .ops = &ops, .arg = query};
 
-    error_clear(&session->ctx);
-    if (result_store_rows(query->options.rows))
-        return session_cannot_run_again(session);
-    TRY(ctx_check_cancel(&session->ctx));
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    st = start_stream(query, snapshot);
-    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
-done:
-    return st;
+    error_clear(&query->session->ctx);
+    return can_start_again(&steps) ? lifecycle_run(&steps) : lifecycle_refuse_retry(query->session);
 }
 
 static Status resume(OpenQuery *query, uint64_t rows)
@@ -171,7 +187,7 @@ static Status resume(OpenQuery *query, uint64_t rows)
 done:
     if (st != OK || exec_stream_has_ended(query->stream))
         end_stream(query);
-    while (st == STATUS_RETRY)
+    if (st == STATUS_RETRY)
         st = restart(query);
     query->has_failed = st != OK;
     return st;
@@ -216,6 +232,27 @@ Status open_queries_read_ahead(Session *session)
     }
 done:
     return st;
+}
+
+/* Routines are planned when a fetch calls them, but read at the query's snapshot. That does not see
+   the rows that the transaction has copied since. */
+Status open_queries_check_ddl(Session *session, const AstNode *ddl)
+{
+    for (const OpenQuery *query = session->nested.open_queries; query; query = query->next) {
+        const PlannedStatement *plan = query->options.statement;
+
+        for (uint32_t i = 0; plan->runs_routines && i < plan->tables_count; i++) {
+            const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
+
+            if (table && table->kind == OBJECT_TABLE && table->version == UINT64_MAX &&
+                ((const Table *)table)->relation_id != query->relations[i])
+                return error_raise(
+                    &session->ctx, E_OBJECT_IN_USE,
+                    "cannot %s \"%.*s\" because it is being used by active queries in this session",
+                    ast_command_tag(ddl), STR_ARGS(table->name));
+        }
+    }
+    return OK;
 }
 
 static bool outlives_transaction(const OpenQuery *query)

@@ -25,8 +25,6 @@ typedef struct OpenQueryOptions {
 size_t session_work_mem(const Session *session);
 /* An empty store within that. */
 ResultStore *session_result_store(Session *session, Scope *scope);
-/* The error that replaces STATUS_RETRY once rows were handed out, since they would come twice. */
-Status session_cannot_run_again(Session *session);
 
 /* False if the SELECT had better run to its end at once. */
 bool open_query_suits(const Session *session, const PlannedStatement *statement);
@@ -41,6 +39,9 @@ Status open_query_fill(OpenQuery *query, uint64_t rows);
 
 /* Before DDL: the session's queries read what they still need from tables. */
 Status open_queries_read_ahead(Session *session);
+/* After DDL: 55006 if it has given a new relation to a table of a query that still runs routines.
+ */
+Status open_queries_check_ddl(Session *session, const AstNode *ddl);
 /* Before a commit, or a routine's rollback: those that outlive the transaction compute all their
  * rows. */
 Status open_queries_complete(Session *session);

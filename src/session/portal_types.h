@@ -16,6 +16,11 @@
 /* The epoch of a plan that must be made again before its next use. */
 #define PLAN_EPOCH_NONE UINT64_MAX
 
+/* The transaction that has a cached plan's table locks, and since which txn_releases. */
+typedef struct LockStamp {
+    uint64_t txn, releases;
+} LockStamp;
+
 /* A statement known by a name (the unnamed one: empty). */
 typedef struct Prepared {
     uint32_t refs; /* its name, portals, what runs */
@@ -30,8 +35,8 @@ typedef struct Prepared {
     PlannedStatement plan;    /* plan.scope NULL: not planned (yet), or a utility */
     struct PointQuery *point; /* the plan made ready, if it looks a row up by its key */
     bool point_known;         /* it has been looked whether it does */
-    /* The transaction that has the plan's table locks, and since which txn_releases. */
-    uint64_t locked_txn, locked_at;
+    LockStamp locks;
+    uint32_t replans_count;
     uint64_t plan_epoch; /* the session's when the plan was made */
     bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;

@@ -10,6 +10,7 @@
 #include "exec/referential/referential.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
+#include "session/run/lifecycle.h"
 
 typedef struct InternalPlan {
     Scope *scope; /* the text's tree */
@@ -23,7 +24,8 @@ struct InternalPlans {
     Session *session;
     Scope *scope;
     uint64_t catalog_version;
-    StrMap *by_text; /* InternalPlan, the last one made for each text */
+    Timestamp snapshot_ts; /* some plan suits only this snapshot; 0: none does */
+    StrMap *by_text;       /* InternalPlan, the last one made for each text */
     StatementPlanner planner;
 };
 
@@ -47,13 +49,15 @@ static void forget_stale(InternalPlans *plans)
 {
     uint64_t version = catalog_database_version(plans->session->catalog).statistics;
 
-    if (plans->by_text && plans->catalog_version == version)
+    if (plans->by_text && plans->catalog_version == version &&
+        (!plans->snapshot_ts || plans->snapshot_ts == session_snapshot_time(plans->session)))
         return;
     /* After a routine has run, a calling statement may still use them. */
     if (plans->session->nested.last_txn != txn_id(plans->session->txn))
         session_forget_internal_plans(plans->session);
     plans->by_text = strmap_new(plans->scope);
     plans->catalog_version = version;
+    plans->snapshot_ts = 0;
 }
 
 static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, uint32_t count,
@@ -77,6 +81,7 @@ static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, u
     session->plans_referential = true;
     TRY(session_plan(session, body, text, &types, &count, &made->plan));
     scope_defer(plans->scope, free_plan, &made->plan);
+    plans->snapshot_ts = MAX(plans->snapshot_ts, made->plan.snapshot_ts);
     made->params = scope_new_array(plans->scope, SqlType, count + 1);
     memcpy(made->params, params, count * sizeof *params);
     made->params_count = count;
@@ -166,62 +171,39 @@ bool session_has_deferred(const Session *session)
     return session->txn && session->deferred && deferred_keys_pending(session->deferred);
 }
 
-static Status check_once(Session *session, Oid key)
+static Status check_keys(Lifecycle *self)
 {
-    Status st = OK;
+    Session *session = self->session;
     Scope *scope = scope_open(session->scope, "deferred constraints");
-    const Snapshot *snapshot;
     ExecEnv env;
 
-    TRY(delegation_enter_checks(session));
     catalog_pin(session->catalog, scope);
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    if (session_coordinates(session))
-        st = delegation_begin_checks(session);
-    session_exec_env(session, snapshot, NULL, 0, &env);
-    if (st == OK)
-        st = deferred_keys_check(&session->ctx, scope, &env, key);
-    if (session_coordinates(session))
-        st = delegation_end(session, st);
-    if (st == OK)
-        txn_statement_end(session->txn);
-    else
-        txn_statement_abort(session->txn);
-done:
+    session_exec_env(session, self->snapshot, NULL, 0, &env);
+    Status st = deferred_keys_check(&session->ctx, scope, &env, *(const Oid *)self->arg);
     scope_close(scope);
     return st;
 }
 
+/* `key` 0: all. A commit cannot be undone and run again, so this path waits for locks in place. */
 static Status check(Session *session, Oid key)
 {
-    Status st = OK;
+    static const LifecycleOps ops = {.execute = check_keys, .rewind = lifecycle_rewind_nothing};
 
-    while (session_has_deferred(session) && (st = check_once(session, key)) == STATUS_RETRY)
-        error_clear(&session->ctx);
-    return st;
+    if (!session_has_deferred(session))
+        return OK;
+    return lifecycle_run(
+        &(Lifecycle){.session = session, .path = PATH_CHECKS, .ops = &ops, .arg = &key});
 }
 
-/* The commit cannot be undone and run again: a lock is waited for in place. */
 Status session_check_deferred(Session *session)
 {
-    Status st = OK;
-    WorkerPool *pool = session->node->pool;
+    if (!session_has_deferred(session) &&
+        !(session->txn && session->deferred && deferred_keys_has_modes(session->deferred)))
+        return OK;
+    Status st = check(session, 0);
 
-    while (session_has_deferred(session) ||
-           (session->txn && session->deferred && deferred_keys_has_modes(session->deferred))) {
-        st = check(session, 0);
-        if (st == OK)
-            deferred_keys_finish(session->deferred, session->txn);
-        if (st != STATUS_LOCK_WAIT)
-            break;
-        error_clear(&session->ctx);
-        exec_pool_wait_begin(pool);
-        st = txn_wait_here(&session->ctx, session->txn,
-                           session_deadline_of(session, SETTING_LOCK_TIMEOUT));
-        exec_pool_wait_end(pool);
-        if (st != OK)
-            break;
-    }
+    if (st == OK)
+        deferred_keys_finish(session->deferred, session->txn);
     return st;
 }
 

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_API_SESSION_INT_H
 #define DBASPOT_API_SESSION_INT_H
 
+#include "catalog/fill_time.h"
 #include "commands/ddl.h"
 #include "exec/internal.h"
 #include "session/feature/registry.h"
@@ -63,9 +64,10 @@ typedef struct Run {
     bool has_committed; /* see DdlEnv */
     bool want_columns;  /* the simple protocol describes rows by itself */
     struct CopyIn *copy_in;
-    bool suspended;  /* the row limit was reached */
-    bool only_opens; /* see session_start_open */
-    char tag[96];    /* empty: the command's own */
+    struct Lifecycle *copy_steps; /* of copy_in, which spans several steps of the request */
+    bool suspended;               /* the row limit was reached */
+    bool only_opens;              /* see session_start_open */
+    char tag[96];                 /* empty: the command's own */
 } Run;
 
 typedef enum RequestKind {
@@ -121,11 +123,11 @@ struct Session {
     uint64_t search_path_version;
     char schema_name[NAME_BYTES_MAX]; /* info.schema */
     bool search_path_stale;           /* or the role: names may mean other things */
-    bool suits_one_snapshot; /* see BindEnv: plans are made again in the next transaction */
     uint32_t plan_generation;
     uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
     bool plans_past;          /* PlannerSettings.reads_past, as of plan_epoch */
     bool lacks_past;          /* the transaction could not begin at its read_timestamp */
+    bool imports_snapshot;    /* its txn_past comes from SET TRANSACTION SNAPSHOT */
     uint64_t plan_epoch;      /* identifies the role, search path and planner settings */
     Str system_user;          /* empty: the client was trusted */
     Activity *activity;
@@ -190,6 +192,16 @@ static inline void session_set_deadline(_Atomic int64_t *deadline, int64_t ns)
     atomic_store_explicit(deadline, ns, memory_order_release);
 }
 
+/* The snapshot that the next statement will read at; 0 if it takes a new one. */
+static inline Timestamp session_snapshot_time(const Session *session)
+{
+    const NestedFrame *frame = session->nested.frame;
+
+    if (frame && frame->inherits)
+        return snapshot_time(&frame->inherited);
+    return session->txn ? txn_fixed_ts(session->txn) : 0;
+}
+
 /* session.c: statement_timeout for preparing a statement outside a request. The second also puts
    the reason into the error of a cancelled statement. */
 void session_begin_preparing(Session *session);
@@ -215,23 +227,9 @@ void session_plan_free(PlannedStatement *plan);
 void session_check_names(Session *session);
 
 /* session_run.c */
-Status session_lock_tables(Session *session, const PlannedStatement *plan); /* STATUS_LOCK_WAIT */
-/* exec_run_internal with the session's resources, for a statement that takes its own snapshot. */
-Status session_run_internal(Session *session, Scope *scope, const InternalStatement *statement,
-                            uint64_t *rows_affected);
-/* Whether the transaction has the locks that its last run of the statement took. */
-static inline bool session_has_locks(const Prepared *prepared, const Txn *txn)
-{
-    return prepared->locked_txn == txn_id(txn) && prepared->locked_at == txn_releases(txn);
-}
-
-static inline void session_note_locks(Prepared *prepared, const Txn *txn)
-{
-    prepared->locked_txn = txn_id(txn);
-    prepared->locked_at = txn_releases(txn);
-}
-
 RunAnswer session_run(Session *session, Run *run, bool on_pool);
+/* The same on a thread that may block, where it waits for locks. */
+Status session_run_to_end(Session *session, Run *run);
 void session_run_free(Run *run);
 RunAnswer session_answer(Session *session, Status status);
 /* 25P02 if the statement may not run in a failed transaction. */

@@ -5,9 +5,6 @@
 // One thread a session.
 #include "session/session_past.h"
 
-#include "catalog/fill_time.h"
-#include "catalog/property/property.h"
-#include "catalog/statistics.h"
 #include "os/clock.h"
 #include <stdlib.h>
 
@@ -63,40 +60,4 @@ Status session_past_begin(Session *session)
     session->search_path_stale |= !session->plans_past;
 done:
     return st;
-}
-
-/* An older snapshot would see none of the copied rows, or after an online rewrite some. */
-static Status check_filled(Session *session, const PlannedStatement *plan)
-{
-    Timestamp snapshot_ts = txn_snapshot_ts(session->txn);
-
-    for (uint32_t i = 0; snapshot_ts && i < plan->tables_count; i++) {
-        const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
-
-        if (table && table_fill_time(table) > snapshot_ts)
-            return error_raise(
-                &session->ctx, E_SERIALIZATION_FAILURE,
-                "could not serialize access due to concurrent rewrite of table \"%.*s\"",
-                (int)table->name.len, table->name.ptr);
-    }
-    return OK;
-}
-
-Status session_past_check(Session *session, const PlannedStatement *plan)
-{
-    Timestamp past = txn_past(session->txn);
-
-    for (uint32_t i = 0; past && i < plan->tables_count; i++) {
-        const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
-
-        if (!table || object_changed_at(table) <= past)
-            continue;
-        error_raise(&session->ctx, E_NOT_IN_PREREQUISITE_STATE,
-                    "table \"%.*s\" cannot be read as it was then", (int)table->name.len,
-                    table->name.ptr);
-        error_detail(&session->ctx, "It was made, altered or truncated since.");
-        return E_NOT_IN_PREREQUISITE_STATE;
-    }
-    return txn_isolation(session->txn) == ISOLATION_READ_COMMITTED ? OK
-                                                                   : check_filled(session, plan);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// dbaspot.read_timestamp, for the files of a session: its value, transactions that read at it, and
-// what they can read. One thread a session.
+// dbaspot.read_timestamp, for the files of a session: its value, and transactions that read at
+// it. One thread a session.
 #ifndef DBASPOT_API_SESSION_PAST_H
 #define DBASPOT_API_SESSION_PAST_H
 
@@ -11,7 +11,5 @@
 Status session_past_value(Session *session, Str value, Str *out);
 /* Makes a new transaction read at it, if it is set. */
 Status session_past_begin(Session *session);
-/* 55000 if the plan's tables have changed since. */
-Status session_past_check(Session *session, const PlannedStatement *plan);
 
 #endif

@@ -153,10 +153,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .params_count = params_count,
         .params_cap = params_count,
         .planner = planner_settings(session),
-        .snapshot_ts = session->txn && txn_isolation(session->txn) != ISOLATION_READ_COMMITTED
-                           ? txn_snapshot_ts(session->txn)
-                           : 0,
-        .suits_one_snapshot = &session->suits_one_snapshot,
+        .snapshot_ts = session_snapshot_time(session),
         .parsed = &session->parsed,
         .is_referential = session->plans_referential || (session->options.expires_rows && !frame),
         .is_edge_user = is_edge && !session->options.background,
@@ -279,16 +276,6 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .gpu_hash = (uint8_t)settings_int(session->settings, SETTING_GPU_HASH),
         .skips_foreign_keys = session_is_replica_role(session),
     };
-}
-
-Status session_run_internal(Session *session, Scope *scope, const InternalStatement *statement,
-                            uint64_t *rows_affected)
-{
-    ExecEnv env;
-
-    session_use_spot(session, session->txn);
-    session_exec_env(session, NULL, NULL, 0, &env);
-    return exec_run_internal(&session->ctx, scope, &env, statement, rows_affected);
 }
 
 const Object *session_find_relation(Session *session, const AstName *name)

@@ -9,6 +9,7 @@
 #include "exec/insert.h"
 #include "exec/point.h"
 #include "os/clock.h"
+#include "session/run/lifecycle.h"
 #include "session/session_concurrency.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
@@ -19,7 +20,7 @@ struct PointPath {
     Session *session;
     Prepared *prepared;
     const Datum *params;
-    uint64_t point_version, point_epoch; /* of the plan that the rest was made for */
+    uint64_t replans_count; /* identifies the plan that the rest was made for */
     Scope *point_scope;
     PointQuery *point; /* NULL: another kind of statement */
     bool inserts;      /* one row of values */
@@ -34,7 +35,7 @@ PointPath *point_path_new(Scope *scope, Session *session, Prepared *prepared, co
     *path = (PointPath){.session = session,
                         .prepared = prepared,
                         .params = params,
-                        .point_version = UINT64_MAX,
+                        .replans_count = UINT64_MAX,
                         .point_scope = scope_open(scope, "point query")};
     return path;
 }
@@ -51,11 +52,9 @@ static void look_at_plan(PointPath *path)
 {
     const PlannedStatement *plan = &path->prepared->plan;
 
-    if (path->point_version == plan->catalog_version &&
-        path->point_epoch == path->prepared->plan_epoch)
+    if (path->replans_count == path->prepared->replans_count)
         return;
-    path->point_version = plan->catalog_version;
-    path->point_epoch = path->prepared->plan_epoch;
+    path->replans_count = path->prepared->replans_count;
     scope_reset(path->point_scope);
     path->insert = NULL;
     path->point = point_query_new(path->point_scope, plan, &path->session->info);
@@ -72,24 +71,33 @@ static Txn *find_reader(Session *session, Ctx *ctx)
     return session->reader;
 }
 
-/* The block's transaction, with the statement's table locks; NULL if one is taken. */
-static Txn *lock_tables(PointPath *path, Ctx *ctx)
+/* A stale plan is left to the client path. */
+static Status offer_plan(Lifecycle *self, bool is_stale)
 {
-    Txn *txn = path->session->txn;
-    const PlannedStatement *plan = &path->prepared->plan;
-    TxnVerdict verdict = TXN_GRANTED;
+    Prepared *prepared = self->arg;
 
-    if (session_has_locks(path->prepared, txn))
-        return txn;
-    for (uint32_t i = 0; i < plan->tables_count && verdict == TXN_GRANTED; i++) {
-        if (txn_lock_table(ctx, txn, plan->tables[i], plan->table_modes[i], false, &verdict) != OK)
-            return NULL;
-    }
-    if (verdict == TXN_GRANTED) {
-        session_note_locks(path->prepared, txn);
-        return txn;
-    }
-    txn_cancel_wait(txn);
+    self->plan = &prepared->plan;
+    self->locks = &prepared->locks;
+    return is_stale ? STATUS_RETRY : OK;
+}
+
+/* The block's transaction, once the statement is admitted to it; NULL if that fails. */
+static Txn *admit(const PointPath *path)
+{
+    static const LifecycleOps ops = {.plan = offer_plan};
+    Session *session = path->session;
+    Prepared *prepared = path->prepared;
+
+    if (lock_stamp_holds(&prepared->locks, session->txn) ||
+        lifecycle_admit(&(Lifecycle){.session = session,
+                                     .path = PATH_POINT,
+                                     .ast = prepared->statement->body,
+                                     .ops = &ops,
+                                     .arg = prepared}) == OK)
+        return session->txn;
+    prepared->locks = (LockStamp){0};
+    txn_cancel_wait(session->txn);
+    error_clear(&session->ctx);
     return NULL;
 }
 
@@ -101,7 +109,7 @@ bool point_path_read(PointPath *path, Scope *scope, Batch *out)
     Ctx ctx;
 
     ctx_init(&ctx);
-    Txn *txn = session->txn ? lock_tables(path, &ctx) : find_reader(session, &ctx);
+    Txn *txn = session->txn ? admit(path) : find_reader(session, &ctx);
     if (txn == NULL)
         goto done;
     TRY(txn_statement_begin(&ctx, txn, txn == session->reader, &snapshot));
@@ -168,7 +176,7 @@ bool point_path_insert(PointPath *path)
     Ctx ctx;
 
     ctx_init(&ctx);
-    Txn *txn = lock_tables(path, &ctx);
+    Txn *txn = admit(path);
     bool on_loop = path->session->request.on_loop;
 
     path->session->request.on_loop = true; /* a wait for a lock is left to the ordinary path */
@@ -185,7 +193,7 @@ PointKind point_path_check(PointPath *path)
 
     if ((!in_block && (session->txn || session->block != BLOCK_NONE)) || !is_current(session, path))
         return POINT_NONE;
-    if (session_is_ahead_of_log(session))
+    if (session_is_ahead_of_log(session) || path->prepared->plan.snapshot_ts)
         return POINT_NONE;
     if (session->audit || (in_block && replay_is_wanted(session)))
         return POINT_NONE; /* the session keeps what it has run */

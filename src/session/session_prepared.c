@@ -9,6 +9,7 @@
 #include "exec/demand/stream.h"
 #include "session/audit/audit.h"
 #include "session/route/cursors.h"
+#include "session/run/lifecycle.h"
 #include "sql/plan/result_columns.h"
 #include "types/cast.h"
 
@@ -479,23 +480,14 @@ done:
     return st;
 }
 
-/* PREPARE name AS …. */
 /* As in PostgreSQL, PREPARE in a transaction block locks the tables and fixes the snapshot. */
 static Status hold_tables(Session *session, const PlannedStatement *plan)
 {
-    Status st = OK;
-    const Snapshot *snapshot;
-
     if (session->block != BLOCK_EXPLICIT || node_is_replica(session->node))
         return OK;
-    TRY(session_txn_ensure(session));
-    TRY(session_lock_tables(session, plan));
-    if (txn_isolation(session->txn) == ISOLATION_READ_COMMITTED || session->nested.frame)
-        return OK;
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    txn_statement_end(session->txn);
-done:
-    return st;
+    Status st = session_txn_ensure(session);
+
+    return st == OK ? lifecycle_hold_tables(session, plan) : st;
 }
 
 Status session_prepare_statement(Session *session, Run *run)

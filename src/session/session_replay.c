@@ -227,25 +227,6 @@ bool replay_is_possible(Session *session, bool at_commit)
     return true;
 }
 
-/* A lock is waited for right here. */
-static Status run_to_end(Session *session, Run *run)
-{
-    WorkerPool *pool = session->node->pool;
-    RunAnswer answer = session_run(session, run, true);
-
-    while (answer == RUN_WAIT) {
-        exec_pool_wait_begin(pool);
-        Status st = txn_wait_here(&session->ctx, session->txn,
-                                  session_deadline_of(session, SETTING_LOCK_TIMEOUT));
-        exec_pool_wait_end(pool);
-        if (st != OK)
-            return st;
-        answer = session_run(session, run, true);
-    }
-    ASSERT(answer == RUN_OK || answer == RUN_FAILED);
-    return answer == RUN_OK ? OK : session->ctx.error.status;
-}
-
 static Status repeat(Session *session, const Told *told)
 {
     Status st = OK;
@@ -263,7 +244,7 @@ static Status repeat(Session *session, const Told *told)
         TRY(sql_parse_lazily(&session->ctx, scope, run.text, &statements));
         run.ast = ((const AstStatement *)statements.items[0])->body;
     }
-    TRY(run_to_end(session, &run));
+    TRY(session_run_to_end(session, &run));
     session->replay->differs = outcome(session, &run) != told->seen;
     if (session->replay->differs)
         FAIL(&session->ctx, E_SERIALIZATION_FAILURE, "%.*s", (int)session->replay->message.len,

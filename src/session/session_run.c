@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Running one statement: plan it (or take the prepared plan), lock its tables, run it at a
-// snapshot; undo and run again after a lock wait or when a newer row was met. Nothing is sent
-// before it is sure to stand: the executor holds back what a re-run would repeat. One thread at a
-// time.
+// Dispatches a client's statement, and supplies the plan and the sink of one that has a plan.
+// run/lifecycle.h takes the steps. Rows that another attempt could repeat are held back until the
+// statement has ended. One thread at a time.
 #include "exec/point.h"
 #include "session/custom_plan.h"
-#include "session/session_concurrency.h"
 #include "session/session_cursor.h"
-#include "session/session_past.h"
 #include "session/session_replay.h"
 #include "session/session_text.h"
 #include "types/numeric.h"
@@ -22,15 +19,14 @@
 #include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
+#include "session/run/lifecycle.h"
 #include "session/session_constraints.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/literal_context.h"
 #include "sql/plan/result_columns.h"
 #include "sql/plan/validity.h"
-#include "txn/read_only.h"
 #include "txn/remote.h"
-#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -103,7 +99,8 @@ static Status plan_again(Session *session, Prepared *prepared)
     prepared->plan = plan;
     prepared->plan_epoch = session->plan_epoch;
     prepared->point_known = false;
-    prepared->locked_txn = 0;
+    prepared->locks = (LockStamp){0};
+    prepared->replans_count++;
 done:
     return st;
 }
@@ -158,84 +155,32 @@ void session_run_free(Run *run)
     *run = (Run){0};
 }
 
-static bool locks_rows(const PlannedStatement *plan)
+static bool suits_loop(const Session *session, const PlannedStatement *plan)
 {
-    for (uint32_t i = 0; i < plan->tables_count; i++) {
-        if (plan->table_modes[i] == TABLE_ROW_SHARE)
-            return true;
-    }
-    return false;
+    return plan->is_short || plan->is_cheap || delegation_suits_loop(session, plan);
 }
 
-Status session_check_writes(Session *session, const PlannedStatement *plan, const AstNode *ast)
+static Status renew_plan(Session *session, Run *run, bool is_stale)
 {
-    bool writes = false;
-
-    if (plan->reads_only || !txn_read_only(session->txn))
-        return OK;
-    for (uint32_t i = 0; i < plan->tables_count; i++) {
-        if (plan->table_modes[i] < TABLE_ROW_SHARE)
-            continue;
-        const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
-        if (!table || !catalog_is_temp(session->catalog, table) ||
-            !txn_can_write_temporary(session->txn))
-            return error_raise(&session->ctx, E_READ_ONLY_TRANSACTION,
-                               "cannot execute %s in a read-only transaction",
-                               ast->kind == AST_SELECT && locks_rows(plan) ? "SELECT with row locks"
-                                                                           : ast_command_tag(ast));
-        writes = true;
-    }
-    txn_allow_temporary_writes(session->txn, writes);
-    return OK;
-}
-
-Status session_lock_tables(Session *session, const PlannedStatement *plan)
-{
-    Status st = OK;
-    TxnVerdict verdict = TXN_GRANTED;
-
-    for (uint32_t i = 0; i < plan->tables_count; i++) {
-        TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
-                           false, &verdict));
-        if (verdict != TXN_GRANTED)
-            return STATUS_LOCK_WAIT;
-    }
-done:
-    return st;
-}
-
-static Status lock_tables(Session *session, const Run *run)
-{
-    Status st = OK;
-    Prepared *prepared = run->has_plan ? NULL : run->prepared; /* a custom plan may lock less */
-
-    session_audit_plan(session, run_plan(run));
-    if (prepared && session_has_locks(prepared, session->txn))
-        return OK;
-    TRY(session_lock_tables(session, run_plan(run)));
-    if (prepared)
-        session_note_locks(prepared, session->txn);
-done:
-    return st;
-}
-
-/* Plans, locks, and plans again if the objects changed while the locks were waited for. */
-static Status plan_and_lock(Session *session, Run *run)
-{
-    Status st = OK;
-
-    for (;;) {
-        TRY(take_plan(session, run));
-        TRY(lock_tables(session, run));
-        if (session_coordinates(session) && !(run->portal && run->portal->complete))
-            TRY(delegation_validate(session, run_plan(run)));
-        catalog_refresh(session->catalog);
-        if (plan_is_current(run_plan(run), session->catalog))
-            break;
+    if (is_stale && !run->has_plan)
+        run->prepared->plan_epoch = PLAN_EPOCH_NONE;
+    if (is_stale)
         drop_plan(run);
-    }
-done:
-    return st;
+    return take_plan(session, run);
+}
+
+static Status plan_client(Lifecycle *self, bool is_stale)
+{
+    Session *session = self->session;
+    Run *run = self->run;
+    Status st = renew_plan(session, run, is_stale);
+
+    if (st != OK)
+        return st;
+    self->plan = run_plan(run);
+    self->locks = run->has_plan ? NULL : &run->prepared->locks; /* a custom plan may lock less */
+    /* It may have been planned again, and the new plan may have no budget. */
+    return session->request.on_loop && !suits_loop(session, self->plan) ? STATUS_TO_POOL : OK;
 }
 
 typedef struct RunSink {
@@ -244,6 +189,8 @@ typedef struct RunSink {
     const PlannedStatement *plan;
     ResultStore *held; /* rows that wait for the end of the statement; may be NULL */
     bool may_move;     /* they wait because the statement may yet move to the leader */
+    bool keeps;        /* the rows go into the portal's store instead */
+    bool is_portable;  /* and can go along to the leader */
 } RunSink;
 
 static Status send_columns(RunSink *sink, Ctx *ctx)
@@ -398,70 +345,93 @@ static bool may_cause_actions(const PlannedStatement *statement)
             (plan->modify.conflict && plan->modify.conflict->do_update));
 }
 
-static Status execute_once(Session *session, Run *run)
+/* A changed row can make it run again. On an event loop the executor holds such rows back. What a
+   write leads to can move it after its last row, to the pool or to another node. */
+static bool holds_rows(const Session *session, const RunSink *sink)
 {
-    Status st = OK;
-    const PlannedStatement *plan = run_plan(run);
-    const Snapshot *snapshot = NULL;
-    RunSink sink = {.session = session,
-                    .run = run,
-                    .plan = plan,
-                    .may_move = delegation_holds_rows(session, plan)};
-    bool keeps = run->portal && run->portal->rows;
-    /* A changed row can make it run again. On an event loop the executor holds such rows back.
-       What a write leads to can move it after its last row, to the pool or to another node. */
-    bool holds = sink.may_move ||
-                 (session->request.on_loop ? may_cause_actions(plan) : plan->waits_in_place) ||
-                 (!plan->reads_only && session_coordinates(session));
-    ExecSink exec_sink = {.batch = keeps   ? keep_batch
-                                   : holds ? hold_batch
-                                           : send_batch,
-                          .arg = &sink};
-    bool durable_read =
-        plan->reads_only && session->block != BLOCK_EXPLICIT && !txn_has_written(session->txn);
-    PointQuery *point;
+    const PlannedStatement *plan = sink->plan;
 
-    TRY(session_check_writes(session, plan, run->ast));
-    TRY(session_past_check(session, plan));
-    concurrency_choose(session);
-    TRY(txn_statement_begin(&session->ctx, session->txn, durable_read, &snapshot));
-    session_settle_attempt(session, OK); /* of utilities and cursors */
-    scope_reset(run->scope);
-    replay_forget_rows(session);
-    run->rows_sent = false;
-    advisory_mark(session->advisory);
-    point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(session, run);
-    if (session->routing.context.enabled)
-        st = delegation_begin(session, run, plan);
+    return sink->may_move ||
+           (session->request.on_loop ? may_cause_actions(plan) : plan->waits_in_place) ||
+           (!plan->reads_only && session_coordinates(session));
+}
+
+static Status execute_client(Lifecycle *self)
+{
+    Session *session = self->session;
+    Run *run = self->run;
+    RunSink *sink = self->arg;
+    ExecSink exec_sink = {.batch = send_batch, .arg = sink};
+    PointQuery *point = NULL;
+
+    sink->plan = self->plan;
+    sink->may_move = delegation_holds_rows(session, self->plan);
+    if (sink->keeps) {
+        exec_sink.batch = keep_batch;
+        run->portal->rows = session_result_store(session, run->portal->scope);
+    } else if (holds_rows(session, sink)) {
+        exec_sink.batch = hold_batch;
+    }
+    if (sink->is_portable)
+        cursors_make_portable(run->portal);
+    if (!sink->keeps && session->slow_ns == INT64_MAX)
+        point = find_point(session, run);
     const bool *outer_wait = file_wait.is_committed;
     file_wait.is_committed = session->request.on_loop ? &run->rows_sent : NULL;
-    if (st == OK)
-        st = point ? run_point(session, run, point, snapshot, &sink)
-                   : run_pipelines(session, run, snapshot, &exec_sink);
+    Status st = point ? run_point(session, run, point, self->snapshot, sink)
+                      : run_pipelines(session, run, self->snapshot, &exec_sink);
     file_wait.is_committed = outer_wait;
-    if (session->routing.context.enabled)
-        st = delegation_end(session, txn_take_retry(&session->ctx, session->txn, st));
-    if (st == STATUS_RETRY && run->rows_sent)
-        st = session_cannot_run_again(session);
-    if ((st == STATUS_TO_POOL || st == STATUS_LOCK_WAIT) && run->rows_sent) {
-        error_clear(&session->ctx);
-        st = error_raise(&session->ctx, E_INTERNAL, "a statement that has sent rows cannot wait");
-    }
-    if (st == OK)
-        st = txn_check_reads(&session->ctx, session->txn);
-    if (st == OK && sink.held)
-        st = send_held(&sink, &session->ctx);
-    if (st == OK && returns_rows(run) && !keeps)
-        st = send_columns(&sink, &session->ctx);
-    /* The whole transaction will be undone, which is much faster than undoing a part of it. */
-    if (st == E_QUERY_CANCELED && !session->savepoints && !txn_is_distributed(session->txn))
-        txn_undo_writes(session->txn, TXN_BEGINNING);
-    txn_statement_finish(session->txn, st);
-    if (st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL)
-        advisory_undo(session->advisory);
-    session_settle_attempt(session, st);
+    return st;
+}
+
+static Status deliver_client(Lifecycle *self)
+{
+    Status st = OK;
+    RunSink *sink = self->arg;
+
+    if (sink->held)
+        TRY(send_held(sink, &self->session->ctx));
+    if (returns_rows(self->run) && !sink->keeps)
+        TRY(send_columns(sink, &self->session->ctx));
 done:
     return st;
+}
+
+static void discard_output(RunSink *sink)
+{
+    scope_reset(sink->run->scope);
+    replay_forget_rows(sink->session);
+    sink->run->rows_sent = false;
+    sink->held = NULL;
+}
+
+static bool rewind_client(Lifecycle *self)
+{
+    if (self->run->rows_sent)
+        return false;
+    discard_output(self->arg);
+    return true;
+}
+
+/* Runs the statement to its end. With `keeps`, its rows go into the portal's store. */
+static Status run_at_once(Session *session, Run *run, bool keeps)
+{
+    static const LifecycleOps ops = {plan_client, execute_client, deliver_client, rewind_client};
+    RunSink sink = {.session = session,
+                    .run = run,
+                    .keeps = keeps,
+                    .is_portable = keeps && (run->declared || run->portal->packed) &&
+                                   session_coordinates(session)};
+    Lifecycle steps = {.session = session,
+                       .path = PATH_CLIENT,
+                       .ast = run->ast,
+                       .run = run,
+                       .ops = &ops,
+                       .arg = &sink};
+
+    discard_output(&sink);
+    Status st = lifecycle_run(&steps);
+    return sink.is_portable ? cursors_defer_error(session, st) : st;
 }
 
 static bool has_limit_within(const Plan *plan, uint64_t rows)
@@ -522,41 +492,55 @@ static void lend_to_portal(Run *run)
 }
 
 /* The query has a plan of its own, since the prepared statement's may be replaced meanwhile. */
-static Status open_portal(Session *session, Run *run)
+static Status plan_cursor(Lifecycle *self, bool is_stale)
 {
     Status st = OK;
-    Portal *portal = run->portal;
-    PlannedStatement *plan = scope_new(portal->scope, PlannedStatement);
-    OpenQueryOptions options = {.statement = plan,
-                                .rows = portal->rows,
+    PlannedStatement *plan = self->arg;
+
+    TRY(renew_plan(self->session, self->run, is_stale));
+    session_plan_free(plan);
+    TRY(custom_plan_for_portal(self->session, self->run, plan));
+    self->plan = plan;
+done:
+    return st;
+}
+
+static Status open_cursor(Lifecycle *self)
+{
+    Session *session = self->session;
+    Portal *portal = self->run->portal;
+    OpenQueryOptions options = {.statement = self->plan,
+                                .params = self->run->params,
+                                .rows = session_result_store(session, portal->scope),
                                 .outlives_transaction = portal->cursor && portal->cursor->hold};
-    const Snapshot *snapshot;
+
+    portal->rows = options.rows;
+    portal->savepoint = session->savepoints;
+    return open_query_new(session, portal->scope, &options, self->snapshot, &portal->query);
+}
+
+static Status open_portal(Session *session, Run *run)
+{
+    static const LifecycleOps ops = {
+        .plan = plan_cursor, .execute = open_cursor, .rewind = lifecycle_rewind_nothing};
+    Status st = OK;
+    Portal *portal = run->portal;
 
     TRY(move_to_leader(session, &session->ctx));
     if (session->request.on_loop)
         return STATUS_TO_POOL;
     if (run->prepared != portal->prepared)
         lend_to_portal(run);
-    options.params = run->params;
+    PlannedStatement *plan = scope_new(portal->scope, PlannedStatement);
     scope_defer(portal->scope, free_plan, plan);
-    TRY(custom_plan_for_portal(session, run, plan));
-    TRY(session_check_writes(session, plan, run->ast));
-    TRY(session_past_check(session, plan));
-    concurrency_choose(session);
-    portal->savepoint = session->savepoints;
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    st = open_query_new(session, portal->scope, &options, snapshot, &portal->query);
-    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
+    TRY(lifecycle_run(&(Lifecycle){.session = session,
+                                   .path = PATH_CURSOR,
+                                   .ast = run->ast,
+                                   .run = run,
+                                   .ops = &ops,
+                                   .arg = plan}));
 done:
     return st;
-}
-
-static Status fill_portal(Session *session, Run *run)
-{
-    if (!(run->declared || run->portal->packed) || !session_coordinates(session))
-        return execute_once(session, run);
-    cursors_make_portable(run->portal);
-    return cursors_defer_error(session, execute_once(session, run));
 }
 
 static Status execute(Session *session, Run *run)
@@ -574,11 +558,11 @@ static Status execute(Session *session, Run *run)
         run->rows = 0; /* all have been fetched */
     } else if (portal && (run->rows_max || portal->rows)) {
         if (!portal->complete) {
-            /* Anew: a run that was given up may have left rows. */
-            portal->rows = session_result_store(session, portal->scope);
             TRY(runs_on_demand(session, run) ? open_portal(session, run)
-                                             : fill_portal(session, run));
+                                             : run_at_once(session, run, true));
             portal->complete = true;
+        } else {
+            session_audit_plan(session, run_plan(run));
         }
         if (run->declared) {
             TRY(session_cursor_ready(session, run));
@@ -589,7 +573,7 @@ static Status execute(Session *session, Run *run)
             TRY(send_kept(session, run, &suspended));
         }
     } else {
-        TRY(execute_once(session, run));
+        TRY(run_at_once(session, run, false));
         if (portal)
             portal->done = true;
     }
@@ -622,11 +606,6 @@ static void make_tag(Run *run)
     at[int64_format(at, (int64_t)run->rows)] = '\0';
 }
 
-static bool suits_loop(const Session *session, const PlannedStatement *plan)
-{
-    return plan->is_short || plan->is_cheap || delegation_suits_loop(session, plan);
-}
-
 static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
 {
     Status st = OK;
@@ -649,14 +628,8 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
         if (datum_stalls_loop(&run->params[i]))
             return RUN_POOL;
     }
-    do {
-        error_clear(&session->ctx);
-        TRY(plan_and_lock(session, run));
-        /* It may have been planned again, and the new plan may have no budget. */
-        if (!on_pool && !suits_loop(session, run_plan(run)))
-            return RUN_POOL;
-        st = execute(session, run);
-    } while (st == STATUS_RETRY);
+    error_clear(&session->ctx);
+    st = execute(session, run);
     if (UNLIKELY(run_plan(run)->reads_outside) && run->prepared && !run->suspended &&
         !(run->portal && run->portal->rows))
         run->prepared->plan_epoch = PLAN_EPOCH_NONE;
@@ -709,4 +682,17 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     if (answer == RUN_OK)
         make_tag(run);
     return answer;
+}
+
+Status session_run_to_end(Session *session, Run *run)
+{
+    Status st = OK;
+    RunAnswer answer;
+
+    while ((answer = session_run(session, run, true)) == RUN_WAIT)
+        TRY(session_wait_for_lock(session, &session->ctx));
+    ASSERT(answer == RUN_OK || answer == RUN_FAILED);
+    st = answer == RUN_OK ? OK : session->ctx.error.status;
+done:
+    return st;
 }

@@ -57,7 +57,7 @@ Status session_import_snapshot(Session *session, Str identifier)
         FAIL(&session->ctx, E_INVALID_PARAMETER_VALUE, "invalid snapshot identifier: \"%s\"", text);
     TRY(session_txn_ensure(session));
     TRY(txn_read_past(&session->ctx, session->txn, read_ts));
-    session->read_only = true;
+    session->read_only = session->imports_snapshot = true;
 done:
     return st;
 }

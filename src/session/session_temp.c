@@ -4,27 +4,30 @@
 // transaction. What is left when the session ends badly goes when the database is opened next. See
 // session_temp.h.
 #include "session/session_temp.h"
+#include "session/run/lifecycle.h"
 
 typedef Status (*TempWork)(Ctx *ctx, Scope *scope, DdlEnv *env);
 
-static Status run(Session *session, TempWork work)
+static Status execute(Lifecycle *self)
 {
-    Status st = OK;
+    Session *session = self->session;
     Scope *scope = scope_open(session->scope, "temporary tables");
-    const Snapshot *snapshot;
+    const TempWork *work = self->arg;
     BindEnv bind;
     DdlEnv env;
 
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    session_ddl_env(session, (Str){0}, snapshot, &bind, &env);
-    st = work(&session->ctx, scope, &env);
-    if (st == OK)
-        txn_statement_end(session->txn);
-    else
-        txn_statement_abort(session->txn);
-done:
+    session_ddl_env(session, (Str){0}, self->snapshot, &bind, &env);
+    Status st = (*work)(&session->ctx, scope, &env);
     scope_close(scope);
     return st;
+}
+
+static Status run(Session *session, TempWork work)
+{
+    static const LifecycleOps ops = {.execute = execute, .rewind = lifecycle_rewind_nothing};
+
+    return lifecycle_run(
+        &(Lifecycle){.session = session, .path = PATH_UTILITY, .ops = &ops, .arg = &work});
 }
 
 Status session_temp_before_commit(Session *session)

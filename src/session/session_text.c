@@ -8,6 +8,7 @@
 
 #include "os/clock.h"
 #include "session/route/delegation.h"
+#include "session/run/lifecycle.h"
 #include <stdlib.h>
 
 #include <stdio.h>
@@ -253,27 +254,6 @@ void session_keep_plan(Session *session, const PlannedStatement *statement,
     scope_close(scope);
 }
 
-/* `what` has the parameters' values. */
-static Status run_counted(Session *session, Run *run, const Run *what, const PlannedStatement *plan,
-                          ExecCounters *counters)
-{
-    Status st = OK;
-    InternalStatement statement = {.plan = plan,
-                                   .role = INTERNAL_CURRENT_ROLE,
-                                   .snapshot = INTERNAL_OWN_STATEMENT_RETRIED,
-                                   .audit = INTERNAL_AUDITED,
-                                   .params = what->params,
-                                   .params_count = what->params_count,
-                                   .sink = &(ExecSink){.batch = discard_batch},
-                                   .counters = counters};
-
-    TRY(session_check_writes(session, plan, what->ast));
-    TRY(session_lock_tables(session, plan));
-    TRY(session_run_internal(session, run->scope, &statement, &run->rows));
-done:
-    return st;
-}
-
 static Status send_lines(Session *session, Str text)
 {
     Scope *scope = session->request.scope;
@@ -322,19 +302,87 @@ done:
     return st;
 }
 
-static Status forecast_devices(Session *session, const Run *what, const PlannedStatement *plan,
-                               ExecCounters *marks)
+typedef struct Explained {
+    Run what; /* the statement, and its parameters' values */
+    PlannedStatement plan;
+    ExecCounters counters;
+    int64_t planning_ns, running_ns;
+} Explained;
+
+static Status make_plan(Session *session, Explained *e)
 {
-    Status st = OK;
-    const Snapshot *snapshot;
+    const Run *what = &e->what;
+    uint32_t params_count = what->held ? what->held->params_count : what->params_count;
+    SqlType *params = scope_new_array(what->scope, SqlType, params_count + 1);
+    int64_t start_ns = clock_mono_ns();
+
+    for (uint32_t i = 0; i < params_count; i++)
+        params[i] = what->held ? what->held->params[i] : what->params[i].type;
+    session_plan_free(&e->plan);
+    Status st = session_plan(session, what->ast, what->text, &params, &params_count, &e->plan);
+    e->planning_ns = clock_mono_ns() - start_ns;
+    return st;
+}
+
+static void reset_counters(Session *session, Explained *e)
+{
+    e->counters.count = e->plan.nodes_count;
+    e->counters.nodes = scope_new_array(session->request.scope, ExecCounter, e->plan.nodes_count);
+}
+
+static Status plan_analyzed(Lifecycle *self, bool is_stale)
+{
+    Explained *e = self->arg;
+
+    self->plan = &e->plan;
+    return is_stale ? make_plan(self->session, e) : OK;
+}
+
+static Status execute_analyzed(Lifecycle *self)
+{
+    Session *session = self->session;
+    Explained *e = self->arg;
+    int64_t start_ns = clock_mono_ns();
     ExecEnv env;
 
-    if (settings_int(session->settings, SETTING_GPU) == GPU_OFF)
-        return OK;
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    session_exec_env(session, snapshot, what->params, what->params_count, &env);
-    offload_mark_plan(session->request.scope, plan, &env, marks);
-    txn_statement_end(session->txn);
+    reset_counters(session, e);
+    session_exec_env(session, self->snapshot, e->what.params, e->what.params_count, &env);
+    env.counters = &e->counters;
+    Status st = exec_run(&session->ctx, self->run->scope, &e->plan, &env,
+                         &(ExecSink){.batch = discard_batch}, &self->run->rows);
+    e->running_ns = clock_mono_ns() - start_ns;
+    return st;
+}
+
+static Status forecast_devices(Lifecycle *self)
+{
+    Explained *e = self->arg;
+    ExecEnv env;
+
+    session_exec_env(self->session, self->snapshot, e->what.params, e->what.params_count, &env);
+    offload_mark_plan(self->session->request.scope, &e->plan, &env, &e->counters);
+    return OK;
+}
+
+static Status fill_counters(Session *session, Run *run, Explained *e, bool analyzes)
+{
+    static const LifecycleOps analysis = {
+        .plan = plan_analyzed, .execute = execute_analyzed, .rewind = lifecycle_rewind_nothing};
+    static const LifecycleOps forecast = {.execute = forecast_devices};
+    Status st = OK;
+    Lifecycle steps = {.session = session,
+                       .path = analyzes ? PATH_EXPLAIN : PATH_UTILITY,
+                       .ast = e->what.ast,
+                       .run = run,
+                       .ops = analyzes ? &analysis : &forecast,
+                       .arg = e};
+
+    e->counters = (ExecCounters){0, NULL, !analyzes};
+    reset_counters(session, e);
+    if (analyzes && session->routing.context.enabled && !session->nested.frame)
+        TRY(delegation_enter(session, &e->plan, true));
+    if (analyzes || settings_int(session->settings, SETTING_GPU) != GPU_OFF)
+        TRY(lifecycle_run(&steps));
 done:
     return st;
 }
@@ -342,39 +390,23 @@ done:
 static Status explain_query(Session *session, Run *run, ExplainOptions options)
 {
     Status st = OK;
-    PlannedStatement plan = {0};
-    ExecCounters counters = {0};
-    Run what = {0};
+    Explained e = {0};
 
     TRY(session_txn_ensure(session));
-    TRY(explained(session, run, &what));
-    uint32_t params_count = what.held ? what.held->params_count : what.params_count;
-    SqlType *params = scope_new_array(run->scope, SqlType, params_count + 1);
-    for (uint32_t i = 0; i < params_count; i++)
-        params[i] = what.held ? what.held->params[i] : what.params[i].type;
-    int64_t planning_ns = clock_mono_ns();
-    TRY(session_plan(session, what.ast, what.text, &params, &params_count, &plan));
-    planning_ns = clock_mono_ns() - planning_ns;
-    if (options.analyze && session->routing.context.enabled && !session->nested.frame)
-        TRY(delegation_enter(session, &plan, true));
-    int64_t running_ns = clock_mono_ns();
-    counters = (ExecCounters){
-        plan.nodes_count, scope_new_array(session->request.scope, ExecCounter, plan.nodes_count),
-        !options.analyze};
-    TRY(options.analyze ? run_counted(session, run, &what, &plan, &counters)
-                        : forecast_devices(session, &what, &plan, &counters));
-    running_ns = clock_mono_ns() - running_ns;
-    ExplainTree tree = {.root = plan_explain(run->scope, plan.plan, options.costs, &counters)};
+    TRY(explained(session, run, &e.what));
+    TRY(make_plan(session, &e));
+    TRY(fill_counters(session, run, &e, options.analyze));
+    ExplainTree tree = {.root = plan_explain(run->scope, e.plan.plan, options.costs, &e.counters)};
     if (options.summary)
         array_push(run->scope, &tree.times,
-                   (ExplainTime){"Planning Time", (double)planning_ns / 1e6});
+                   (ExplainTime){"Planning Time", (double)e.planning_ns / 1e6});
     if (options.summary && options.analyze)
         array_push(run->scope, &tree.times,
-                   (ExplainTime){"Execution Time", (double)running_ns / 1e6});
+                   (ExplainTime){"Execution Time", (double)e.running_ns / 1e6});
     TRY(send_tree(session, options.format, &tree));
 done:
-    session_plan_free(&plan);
-    session_prepared_unref(what.held);
+    session_plan_free(&e.plan);
+    session_prepared_unref(e.what.held);
     return st;
 }
 

@@ -99,11 +99,6 @@ Status session_txn_ensure(Session *session)
     session->info.remotes = remote_transactions_new(session->txn_scope);
     if (session->tenancy.use)
         tenancy_begin(session);
-    if (session->suits_one_snapshot) {
-        session->suits_one_snapshot = false;
-        session->plan_generation++;
-        session->search_path_stale = true;
-    }
     st = session_past_begin(session);
     session->lacks_past = st != OK;
 done:
@@ -156,6 +151,7 @@ static void back_to_defaults(Session *session)
     session->routing.delegates = session->routing.has_arrived = false;
     session_release_departed(session);
     session->txn = NULL;
+    session->imports_snapshot = false;
     replay_end(session);
     session->deferred = NULL;
     session->overlays = NULL;

@@ -24,7 +24,4 @@ struct Savepoint {
 /* As in PostgreSQL, a setting of the user's own that goes is empty from then on, not unknown. */
 void session_keep_custom_names(const Settings *from, Settings *to);
 
-/* 25006 if the transaction is read-only and the plan writes or locks rows of a permanent table. */
-Status session_check_writes(Session *session, const PlannedStatement *plan, const AstNode *ast);
-
 #endif

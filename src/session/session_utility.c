@@ -21,11 +21,11 @@
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/routine/event.h"
+#include "session/run/lifecycle.h"
 #include "session/session_snapshot.h"
 #include "session/table_locks.h"
 #include "sql/set_form.h"
 #include "txn/remote.h"
-#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -161,15 +161,48 @@ static void pass_arguments(Scope *scope, const Run *query, DdlEnv *env)
     env->exec.params_count = query->params_count;
 }
 
+typedef struct DdlRun {
+    const AstNode *statement;
+    Run query; /* of CREATE TABLE AS EXECUTE */
+    bool counts_plan;
+    BindEnv bind;
+    DdlEnv env;
+} DdlRun;
+
+static Status execute_ddl(Lifecycle *self)
+{
+    Status st = OK;
+    Session *session = self->session;
+    const Run *run = self->run;
+    DdlRun *ddl = self->arg;
+    DdlEnv *env = &ddl->env;
+
+    catalog_refresh(session->catalog);
+    session_ddl_env(session, run->text, self->snapshot, &ddl->bind, env);
+    scope_reset(run->scope);
+    if (ddl->query.held)
+        pass_arguments(run->scope, &ddl->query, env);
+    if (session->block == BLOCK_NONE && !txn_has_written(session->txn))
+        env->txns = atomic_load(&session->node->txns);
+    env->may_commit = env->txns && session->nested.frame == NULL;
+    env->has_committed = run->has_committed;
+    env->counts_plan = ddl->counts_plan;
+    env->lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
+    TRY(event_execute_ddl(session, run->scope, env, ddl->statement));
+    TRY(open_queries_check_ddl(session, run->ast));
+    TRY(log_ddl_event(session, run));
+done:
+    return st;
+}
+
 Status session_run_counted_ddl(Session *session, Run *run, const Plan **plan,
                                ExecCounters *counters)
 {
+    static const LifecycleOps ops = {.execute = execute_ddl, .rewind = lifecycle_rewind_nothing};
     Status st = OK;
-    const Snapshot *snapshot = NULL;
-    BindEnv bind;
-    DdlEnv env;
-    const AstNode *statement;
-    Run query = {0};
+    DdlRun ddl = {.counts_plan = plan != NULL};
+    Lifecycle steps = {
+        .session = session, .path = PATH_UTILITY, .run = run, .ops = &ops, .arg = &ddl};
 
     if (ddl_needs_no_block(run->ast))
         TRY(session_check_no_block(session, run->ast));
@@ -178,39 +211,21 @@ Status session_run_counted_ddl(Session *session, Run *run, const Plan **plan,
         FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
              ast_command_tag(run->ast));
     TRY(open_queries_read_ahead(session));
-    TRY(resolve_execute(session, run, &query, &statement));
-    do {
-        error_clear(&session->ctx);
-        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-        catalog_refresh(session->catalog);
-        session_ddl_env(session, run->text, snapshot, &bind, &env);
-        scope_reset(run->scope);
-        if (query.held)
-            pass_arguments(run->scope, &query, &env);
-        if (session->block == BLOCK_NONE && !txn_has_written(session->txn))
-            env.txns = atomic_load(&session->node->txns);
-        env.may_commit = env.txns && session->nested.frame == NULL;
-        env.has_committed = run->has_committed;
-        env.counts_plan = plan != NULL;
-        env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
-        st = event_execute_ddl(session, run->scope, &env, statement);
-        if (st == OK)
-            st = log_ddl_event(session, run);
-        txn_statement_finish(session->txn, st);
-        if (st == OK && env.goes_on)
-            TRY(commit_first_part(session, run));
-    } while (st == STATUS_RETRY || (st == OK && env.goes_on));
+    TRY(resolve_execute(session, run, &ddl.query, &ddl.statement));
+    error_clear(&session->ctx);
+    while ((st = lifecycle_run(&steps)) == OK && ddl.env.goes_on)
+        TRY(commit_first_part(session, run));
     if (plan) {
-        *plan = env.plan;
-        *counters = env.counters;
+        *plan = ddl.env.plan;
+        *counters = ddl.env.counters;
     }
     usage_prune(&session->usage.counters, session->catalog);
-    if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS && !env.is_skipped &&
-        (query.held || !((const AstCreateTableAs *)run->ast)->with_no_data))
-        snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)env.rows);
+    if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS && !ddl.env.is_skipped &&
+        (ddl.query.held || !((const AstCreateTableAs *)run->ast)->with_no_data))
+        snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)ddl.env.rows);
 done:
-    if (query.held)
-        session_prepared_unref(query.held);
+    if (ddl.query.held)
+        session_prepared_unref(ddl.query.held);
     return st;
 }
 
@@ -348,29 +363,36 @@ static Status collect_tables(Session *session, const AstVacuum *ast, TableList *
     return OK;
 }
 
-/* Again if somebody else has just changed one of the tables. */
-static Status analyze(Session *session, Run *run, const TableList *list)
+static Status execute_analyze(Lifecycle *self)
 {
     Status st = OK;
-    const Snapshot *snapshot = NULL;
+    Session *session = self->session;
+    const TableList *list = self->arg;
     BindEnv bind;
     DdlEnv env;
+
+    catalog_refresh(session->catalog);
+    session_ddl_env(session, self->run->text, self->snapshot, &bind, &env);
+    for (uint32_t i = 0; i < list->oids.count; i++) {
+        const Object *table = catalog_by_oid(session->catalog, list->oids.data[i]);
+        if (table)
+            TRY(ddl_analyze(&session->ctx, self->run->scope, &env, (const Table *)table));
+    }
+done:
+    return st;
+}
+
+static Status analyze(Session *session, Run *run, TableList *list)
+{
+    static const LifecycleOps ops = {.execute = execute_analyze,
+                                     .rewind = lifecycle_rewind_nothing};
+    Status st = OK;
 
     TRY(session_txn_ensure(session));
     if (session->options.background)
         TRY(table_locks_announce_analysis(session));
-    do {
-        error_clear(&session->ctx);
-        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-        catalog_refresh(session->catalog);
-        session_ddl_env(session, run->text, snapshot, &bind, &env);
-        for (uint32_t i = 0; i < list->oids.count && st == OK; i++) {
-            const Object *table = catalog_by_oid(session->catalog, list->oids.data[i]);
-            if (table)
-                st = ddl_analyze(&session->ctx, run->scope, &env, (const Table *)table);
-        }
-        txn_statement_finish(session->txn, st);
-    } while (st == STATUS_RETRY);
+    TRY(lifecycle_run(&(Lifecycle){
+        .session = session, .path = PATH_UTILITY, .run = run, .ops = &ops, .arg = list}));
 done:
     return st;
 }

@@ -61,9 +61,8 @@ typedef struct BindEnv {
     bool filters_input;  /* the WHERE of COPY, whose rows have the tableoid of the named table */
     bool is_edge_user;   /* a client's session at an edge node */
     Oid edge_table;      /* at an edge: gets a row from the centre, which has checked it */
-    /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */
+    /* The snapshot that the plan will read at; 0 if that is taken after planning. */
     Timestamp snapshot_ts;
-    bool *suits_one_snapshot;  /* set when the plan would differ for a newer snapshot */
     struct ParseCache *parsed; /* stored/parse_cache.h; may be NULL */
     const Datum *param_values; /* for a plan that runs once, with these; else NULL */
 } BindEnv;

@@ -193,6 +193,11 @@ Timestamp txn_snapshot_ts(const Txn *txn)
     return txn->has_snapshot ? txn->snapshot.cluster_ts : 0;
 }
 
+Timestamp txn_fixed_ts(const Txn *txn)
+{
+    return txn_has_one_snapshot(txn) ? txn_snapshot_ts(txn) : 0;
+}
+
 Timestamp txn_past(const Txn *txn)
 {
     return txn->past_ts;

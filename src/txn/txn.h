@@ -84,6 +84,8 @@ Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts);
 Timestamp txn_past(const Txn *txn);
 /* The read timestamp of the snapshot that it holds; 0: none. */
 Timestamp txn_snapshot_ts(const Txn *txn);
+/* The same, but 0 if each statement takes its own snapshot. */
+Timestamp txn_fixed_ts(const Txn *txn);
 bool txn_has_written(const Txn *txn);
 
 /* Optimism, from the next write on: so many rows are written without a lock, and locked when the

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A foreign key check that has waited for a table lock reads the table as it is afterwards.
+# Above READ COMMITTED, PostgreSQL finds a rewritten parent empty, and dbaspot raises 40001.
 setup
     CREATE TABLE parent (id int PRIMARY KEY, n int);
     CREATE TABLE child (p int REFERENCES parent);
@@ -55,12 +56,12 @@ serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 0
-dbaspot serializable
+dbaspot repeatable read
     a3 ALTER TABLE
     a4 DELETE 1
     b3 waits
     ac COMMIT
-    b3 ERROR 23503
+    b3 ERROR 40001
     bc ROLLBACK
     check 0
 
@@ -81,12 +82,12 @@ serializable
     b4 ERROR 40001
     bc ROLLBACK
     check 0
-dbaspot serializable
+dbaspot repeatable read
     a3 ALTER TABLE
     a4 DELETE 1
     b4 waits
     ac COMMIT
-    b4 ERROR 23503
+    b4 ERROR 40001
     bc ROLLBACK
     check 0
 
@@ -107,11 +108,11 @@ serializable
     b5 ERROR 40001
     bc ROLLBACK
     check 0
-dbaspot serializable
+dbaspot repeatable read
     a3 ALTER TABLE
     a4 DELETE 1
     b5 waits
     ac COMMIT
-    b5 ERROR 23503
+    b5 ERROR 40001
     bc ROLLBACK
     check 0

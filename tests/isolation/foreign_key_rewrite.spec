@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A deferred check finds the parent as it is after a rewrite, with or without waiting for that.
+# Above READ COMMITTED, PostgreSQL finds a rewritten parent empty, and dbaspot raises 40001.
 setup
     CREATE TABLE parent (id int PRIMARY KEY, value int);
     CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent DEFERRABLE INITIALLY DEFERRED);
@@ -31,6 +32,12 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 23503
     check 1 null
+dbaspot repeatable read, serializable
+    a1 INSERT 0 1
+    b1 ALTER TABLE
+    bc COMMIT
+    ac ERROR 40001
+    check 1 null
 
 run a1 b1 ac bc
 read committed
@@ -46,6 +53,13 @@ repeatable read, serializable
     ac waits
     bc COMMIT
     ac ERROR 23503
+    check 1 null
+dbaspot repeatable read, serializable
+    a1 INSERT 0 1
+    b1 ALTER TABLE
+    ac waits
+    bc COMMIT
+    ac ERROR 40001
     check 1 null
 
 run a1 b1 b2 bc ac
@@ -63,12 +77,12 @@ serializable
     bc COMMIT
     ac ERROR 40001
     check null null
-dbaspot serializable
+dbaspot repeatable read
     a1 INSERT 0 1
     b1 ALTER TABLE
     b2 DELETE 1
     bc COMMIT
-    ac ERROR 23503
+    ac ERROR 40001
     check null null
 
 run a1 b1 b2 ac bc
@@ -88,13 +102,13 @@ serializable
     bc COMMIT
     ac ERROR 40001
     check null null
-dbaspot serializable
+dbaspot repeatable read
     a1 INSERT 0 1
     b1 ALTER TABLE
     b2 DELETE 1
     ac waits
     bc COMMIT
-    ac ERROR 23503
+    ac ERROR 40001
     check null null
 
 run a2 b1 b3 ac bc
@@ -114,6 +128,14 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 23503
     check 1,2 null
+dbaspot repeatable read, serializable
+    a2 INSERT 0 1
+    b1 ALTER TABLE
+    b3 INSERT 0 1
+    ac waits
+    bc COMMIT
+    ac ERROR 40001
+    check 1,2 null
 
 run a1 b4 b2 ac bc
 read committed, repeatable read
@@ -132,13 +154,13 @@ serializable
     bc COMMIT
     ac ERROR 40001
     check null null
-dbaspot serializable
+dbaspot repeatable read
     a1 INSERT 0 1
     b4 ALTER TABLE
     b2 DELETE 1
     ac waits
     bc COMMIT
-    ac ERROR 23503
+    ac ERROR 40001
     check null null
 
 run b4 a1 bc ac
@@ -153,6 +175,12 @@ repeatable read, serializable
     a1 INSERT 0 1
     bc COMMIT
     ac ERROR 23503
+    check 1 null
+dbaspot repeatable read, serializable
+    b4 ALTER TABLE
+    a1 INSERT 0 1
+    bc COMMIT
+    ac ERROR 40001
     check 1 null
 
 run b5 a1 bc ac

@@ -168,10 +168,11 @@ def test_loads_and_ddl(site):
     sql(server, *schema())
     work(server, 1, 20)
     with Client(server) as client, Client(server) as old:
+        client.rows("alter table b add converted int")
         old.rows("begin isolation level repeatable read; select 1")
         for statement in (
                 "alter table a drop pad", "alter table b add extra int default 1",
-                "alter table b alter extra type text", "truncate c; insert into c values (1, 'x')",
+                "alter table b add twice int generated always as (p * 2) virtual", "truncate c; insert into c values (1, 'x')",
                 "alter table a rename n to k; update a set k = 50 where g = 1; alter table a rename k to n",
                 "refresh materialized view total with no data; delete from a where g = 2;"
                 " refresh materialized view total",
@@ -180,7 +181,12 @@ def test_loads_and_ddl(site):
             check(client)
             client.rows("commit")
         check(old)
-        old.rows("commit")
+        old.rows("commit; begin isolation level repeatable read; select 1")
+        client.rows("begin; alter table b alter converted type text; update b set p = p + 1")
+        check(client)
+        client.rows("commit")
+        expect(wire.error_of(old.run("table joined")) == "40001", "an older snapshot has read a converted table")
+        old.rows("rollback")
         data = "".join(f"{key}\t{key % 2000 + 10}\t{key % 22}\n" for key in range(1000, 37000))
         client.send(wire.query("copy a (id, g, n) from stdin"), wire.message("d", data.encode()),
                     wire.message("c"))

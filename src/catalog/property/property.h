@@ -13,7 +13,9 @@
 #define PROPERTY_LC_COLLATE     "lc_collate" /* these three are a database's locale */
 #define PROPERTY_LC_CTYPE       "lc_ctype"
 #define PROPERTY_ICU_LOCALE     "icu_locale"
-#define PROPERTY_FILLED_AT      "filled_at"      /* when an online rewrite was complete */
+#define PROPERTY_FILLED_AT      "filled_at" /* these three: catalog/fill_time.h */
+#define PROPERTY_ROWS_FROM      "rows_from"
+#define PROPERTY_COPIED_UP_TO   "copied_up_to"
 #define PROPERTY_DETACH_PENDING "detach_pending" /* of a Partition */
 #define PROPERTY_OPTION         "option." /* of a view, foreign server, foreign table or mapping */
 #define PROPERTY_REVOKED        "revoke." /* of a role: the id of an HTTP token follows */

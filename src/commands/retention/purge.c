@@ -61,7 +61,7 @@ static Status purge(Ddl *d, Oid oid)
         return OK;
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);
-    TRY(ddl_rewrite_unchanged(d, table, &draft));
+    TRY(ddl_rewrite(d, table, &draft, NULL));
 done:
     return st;
 }

@@ -124,6 +124,29 @@ static Status put_unguarded(Ddl *d, const Table *table)
     return st;
 }
 
+/* Whether only keys, orders and virtual columns change, for which PostgreSQL rewrites nothing. */
+static bool keeps_values(const Rewrite *rewrite)
+{
+    const TableChange *change = rewrite->change;
+    const Table *table = rewrite->changed;
+
+    for (uint32_t i = 0; i < change->conversions.count; i++) {
+        const Conversion *conversion = &change->conversions.data[i];
+        uint32_t at = ddl_column_by_id(table, conversion->column_id);
+
+        if (at != UINT32_MAX && !conversion->keeps_bytes && !table->columns[at].is_virtual)
+            return false;
+    }
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+
+        if (column->generated == GENERATED_STORED && !column->is_virtual &&
+            column->id >= change->before->next_column_id)
+            return false;
+    }
+    return true;
+}
+
 static Status copy_rows(Ddl *d, Rewrite *rewrite)
 {
     const TableChange *change = rewrite->change;
@@ -138,7 +161,7 @@ static Status copy_rows(Ddl *d, Rewrite *rewrite)
     ddl_permit(d, change->before->object.oid);
     ddl_draft_from(d, rewrite->changed, &rewrite->draft);
     ddl_draft_new_relation(d, &rewrite->draft);
-    return rewrite_copy_rows(d, change->before, &rewrite->draft, values);
+    return rewrite_copy_rows(d, change->before, &rewrite->draft, values, keeps_values(rewrite));
 }
 
 /* Tells event triggers of a rewrite that computes new values. */

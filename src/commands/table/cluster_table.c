@@ -52,7 +52,7 @@ static Status rewrite_sorted(void *arg)
     draft.order = (AstList){scope_new_array(d->scope, AstNode *, count), count};
     for (uint32_t i = 0; i < count; i++)
         TRY(sort_key(job, &job->index->columns[i], &draft.order.items[i]));
-    TRY(ddl_rewrite_unchanged(d, job->table, &draft));
+    TRY(ddl_rewrite(d, job->table, &draft, NULL));
 done:
     return st;
 }

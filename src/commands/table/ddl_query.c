@@ -8,6 +8,8 @@
 
 #include "base/memory.h"
 #include "catalog/constraint/violation.h"
+#include "catalog/fill_time.h"
+#include "catalog/former_table.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/row_stamp.h"
 #include "catalog/types/domain.h"
@@ -83,6 +85,7 @@ static Status plan_with_text(Ddl *d, const AstNode *query, Str text, PlannedStat
     bind.reads_rows = true;
     bind.text = text;
     bind.params_count = 0;
+    bind.snapshot_ts = 0; /* it reads a fresh snapshot */
     Status st = sql_bind(d->ctx, d->scope, &bind, query, out);
     for (uint32_t i = 0; st == OK && i < out->tables_count; i++)
         st = ddl_check_permitted(d, catalog_by_oid(d->catalog, out->tables[i]));
@@ -185,14 +188,33 @@ done:
     return st;
 }
 
+/* DDL takes its snapshot before its locks. At READ COMMITTED a newer one is as good. */
+static bool needs_newer_snapshot(const Ddl *d, const PlannedStatement *query)
+{
+    if (txn_isolation(d->txn) != ISOLATION_READ_COMMITTED)
+        return false;
+    for (uint32_t i = 0; i < query->tables_count; i++) {
+        const Table *table = catalog_committed_table(d->catalog, query->tables[i]);
+
+        if (table && object_changed_at(&table->object) > snapshot_time(d->env->exec.snapshot))
+            return true;
+    }
+    return false;
+}
+
 Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
                       const ExecSink *sink)
 {
     ExecCounters *counters = d->env->counts_plan ? &d->env->counters : NULL;
     Copying *copying = sink->arg;
+    BindEnv bind = *d->bind;
 
+    if (snapshot)
+        bind.snapshot_ts = 0;
+    else if (needs_newer_snapshot(d, query))
+        return STATUS_RETRY;
     copying->has_dropped_columns = query->result_columns_count > copying->table->columns_count;
-    if (sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query) != OK)
+    if (sql_optimise(d->ctx, d->scope, &bind, d->env->storage, query) != OK)
         return d->ctx->error.status;
     return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED, counters}, sink, copying);
 }

@@ -480,10 +480,8 @@ Status ddl_check_detached_references(Ddl *d, const Table *table, const ForeignKe
                                      const Table *detached)
 {
     Status st = OK;
-    Timestamp snapshot_ts = d->bind->snapshot_ts;
     AstList parsed;
 
-    d->bind->snapshot_ts = 0; /* the query reads a new snapshot */
     TRY(ddl_lock(d, key->references, TABLE_ROW_SHARE));
     TRY(open_referenced_partitions(d, key->references));
     if (detached)
@@ -498,7 +496,6 @@ Status ddl_check_detached_references(Ddl *d, const Table *table, const ForeignKe
     TRY(ddl_run_query(d, ((const AstStatement *)parsed.items[0])->body, ddl_fresh_snapshot(d),
                       &(ExecSink){raise_orphan, &k}));
 done:
-    d->bind->snapshot_ts = snapshot_ts;
     return st;
 }
 

@@ -6,6 +6,7 @@
 
 #include "catalog/constraint/violation.h"
 #include "catalog/fill_time.h"
+#include "catalog/former_table.h"
 #include "catalog/row_stamp.h"
 #include "commands/materialized.h"
 #include "commands/table/sharding.h"
@@ -182,8 +183,35 @@ static const Table *with_stamp_column(Ddl *d, const Table *table)
     return copy;
 }
 
-static Status copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *values,
-                        bool keeps_stamps)
+/* The new relation stores every value. An older snapshot reads the old relation, and still needs
+   the value of a column that this transaction has added. */
+static void clear_missing_values(Ddl *d, TableDraft *to, bool keeps_values)
+{
+    const Table *committed = catalog_committed_table(d->catalog, to->table.object.oid);
+
+    for (uint32_t i = 0; i < to->columns.count; i++) {
+        Column *column = &to->columns.data[i];
+
+        if (!keeps_values || !committed || ddl_column_by_id(committed, column->id) != UINT32_MAX)
+            column->missing = datum_null(column->type);
+    }
+}
+
+static void note_rewrite(Ddl *d, const Table *from, Table *to, bool keeps_values)
+{
+    Timestamp copied_ts = table_fill_time(&from->object);
+
+    table_note_rewrite(d->catalog, d->scope, from, to, keeps_values);
+    if (!keeps_values || txn_isolation(d->txn) == ISOLATION_READ_COMMITTED || d->defers_copy)
+        return;
+    if (!relation_is_sharded(from->relation_id))
+        copied_ts = MAX(copied_ts, storage_relation_changed(d->env->storage, from->relation_id));
+    if (copied_ts > txn_snapshot_ts(d->txn))
+        table_note_copied_commits(d->scope, &to->object, copied_ts);
+}
+
+Status rewrite_copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *values,
+                         bool keeps_values)
 {
     Status st = OK;
     RowConverter converter = {.d = d, .to = &to->table, .exec = d->env->exec};
@@ -191,15 +219,15 @@ static Status copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *
     ASSERT(to->table.relation_id != from->relation_id);
     TRY(choose_values(&converter, from, to, values));
     to->table.relation.schemas_count = 0;
-    for (uint32_t i = 0; i < to->columns.count; i++)
-        to->columns.data[i].missing = datum_null(to->columns.data[i].type);
+    clear_missing_values(d, to, keeps_values);
+    note_rewrite(d, from, &to->table, keeps_values);
     TRY(ddl_draft_seal(d, to, true));
     renew_indexes(d, &to->table);
     if (d->defers_copy)
         return OK;
     AstList order = to->order.count ? to->order : choose_order(&converter, from);
 
-    if (keeps_stamps && table_has_stamps(from)) {
+    if (keeps_values && table_has_stamps(from)) {
         converter.sources[to->columns.count] = from->columns_count;
         converter.to = with_stamp_column(d, converter.to);
         from = with_stamp_column(d, from);
@@ -211,11 +239,6 @@ static Status copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *
         st = rewrite_error(d, from, st);
 done:
     return st;
-}
-
-Status rewrite_copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *values)
-{
-    return copy_rows(d, from, to, values, false);
 }
 
 Status rewrite_publish(Ddl *d, const Table *to)
@@ -249,15 +272,7 @@ done:
 
 Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, Expr *const *values)
 {
-    Status st = copy_rows(d, from, to, values, false);
+    Status st = rewrite_copy_rows(d, from, to, values, values == NULL);
 
-    return st == OK ? replace_relations(d, from, to) : st;
-}
-
-Status ddl_rewrite_unchanged(Ddl *d, const Table *from, TableDraft *to)
-{
-    Status st = copy_rows(d, from, to, NULL, true);
-
-    table_fill_at_commit(d->scope, &to->table.object);
     return st == OK ? replace_relations(d, from, to) : st;
 }

@@ -3,6 +3,7 @@
 // Runs variants of a view's query in which scans or the aggregate are replaced with given rows.
 // Each variant is bound and optimised anew, so its joins are planned for the actual number of
 // changes.
+#include "catalog/fill_time.h"
 #include "catalog/security/policy.h"
 #include "exec/incremental/incremental_int.h"
 #include "exec/internal.h"
@@ -122,6 +123,7 @@ static Status run(Maintenance *m, ViewQuery *query, Plan *plan, ExprList outputs
     statement->plan = top;
     statement->result_columns = top->columns;
     statement->result_columns_count = outputs.count;
+    query->bind.snapshot_ts = snapshot_time(m->env.snapshot);
     TRY(sql_optimise(m->ctx, query->scope, &query->bind, catalog_storage(m->env.catalog),
                      statement));
     /* The statement that reads or refreshes the view is the one that is audited. */

@@ -4,6 +4,7 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
+#include "catalog/fill_time.h"
 #include "catalog/property/stale.h"
 #include "catalog/row_stamp.h"
 #include "exec/incremental/incremental.h"
@@ -182,6 +183,7 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     writer->txn = worker->query->env->txn;
     if (writer->txn == NULL)
         FAIL(worker->ctx, E_INTERNAL, "a modification needs a transaction");
+    TRY(table_open_at(worker->ctx, table, worker->query->env->snapshot));
     for (uint32_t i = 0; i < table->key_columns_count; i++)
         writer->key_touched |= touches(plan, table->key_column_at[i]);
     writer->key_touched |= row_shards_key_is_touched(writer);

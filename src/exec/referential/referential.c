@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "catalog/class/class.h"
 #include "catalog/constraint/violation.h"
+#include "catalog/fill_time.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/stale.h"
 #include "catalog/table_reach.h"
@@ -338,7 +339,10 @@ static Status reference_parent(Worker *worker, const Parent *parent, Str entry, 
     Snapshot newest;
     Str row_key;
 
-    if (index != parent->table->relation_id && !relation_is_sharded(index) &&
+    /* At READ COMMITTED the reference is looked up in the newest rows. */
+    if (txn_isolation(txn) != ISOLATION_READ_COMMITTED)
+        st = table_open_at(worker->ctx, parent->table, worker->query->env->snapshot);
+    if (st == OK && index != parent->table->relation_id && !relation_is_sharded(index) &&
         !txn_is_delegated(txn)) {
         txn_newest_open(txn, &newest);
         st = table_get(worker->ctx, worker->batch, &newest, index, entry, &row_key, found);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // COPY: into a table from the client or a file, out of a table or a query to the client or a file.
-// This is the statement, with its locks and waits; the layer copy/ moves the rows. One thread.
+// This is the statement, with its plans and waits; the layer copy/ moves the rows. One thread.
 #include "catalog/acl.h"
 #include "copy/copy_in.h"
 #include "copy/copy_out.h"
@@ -9,10 +9,9 @@
 #include "session/audit/audit.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
+#include "session/run/lifecycle.h"
 #include "session/session_int.h"
 #include "sql/ident.h"
-#include "txn/read_only.h"
-#include "txn/undo.h"
 
 #include <stdio.h>
 
@@ -44,16 +43,20 @@ static void send_notice(void *session, const char *message)
     session_notice(session, NOTICE_NOTICE, "00000", "%s", message);
 }
 
-static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
+static Status plan_copy_in(Lifecycle *self, bool is_stale UNUSED)
 {
     Status st = OK;
+    Session *session = self->session;
+    Run *run = self->run;
+    const AstCopy *ast = (const AstCopy *)run->ast;
     Scope *scope = session->request.scope;
     CopyIn *copy = scope_new(scope, CopyIn);
-    const Snapshot *snapshot;
     uint32_t *column_at;
     BindEnv env;
 
+    session_copy_free(run);
     run->copy_in = copy;
+    self->plan = &copy->target;
     ctx_init(&copy->late);
     copy->ctx = &session->ctx;
     copy->txn = session->txn;
@@ -72,15 +75,6 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
                                   copy->columns_count, copy->options.default_marker.ptr != NULL);
     TRY(copy_plan_text(session, scope, insert, &copy->target));
     TRY(copy_check_no_policies(&session->ctx, &copy->target));
-    session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
-    TxnVerdict verdict = TXN_GRANTED;
-    if (!session_coordinates(session))
-        TRY(txn_lock_table(&session->ctx, session->txn, copy->table->object.oid,
-                           TABLE_ROW_EXCLUSIVE, false, &verdict));
-    if (verdict != TXN_GRANTED) {
-        st = STATUS_LOCK_WAIT;
-        goto done;
-    }
     session_bind_env(session, &env, NULL, 0);
     TRY(copy_in_bind_defaults(copy, &env));
     if (ast->where) {
@@ -92,12 +86,31 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
         TRY(copy_check_filter(&session->ctx, copy->table, copy->where));
     }
     TRY(delegation_admit_copy(session, &copy->target, copy));
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    copy->has_statement = true;
-    TRY(delegation_begin_copy(session, &copy->target, copy));
-    session_exec_env(session, snapshot, NULL, 0, &copy->env);
+done:
+    return st;
+}
+
+/* Until the client has been asked for its rows. */
+static bool rewind_copy_in(Lifecycle *self)
+{
+    return self->run->copy_in->inserter == NULL;
+}
+
+static Status open_copy_in(Session *session, Run *run)
+{
+    static const LifecycleOps ops = {.plan = plan_copy_in, .rewind = rewind_copy_in};
+    Status st = OK;
+    Lifecycle *steps = scope_new(session->request.scope, Lifecycle);
+    BindEnv env;
+
+    *steps = (Lifecycle){
+        .session = session, .path = PATH_COPY_FROM, .ast = run->ast, .run = run, .ops = &ops};
+    run->copy_steps = steps;
+    TRY(lifecycle_admit(steps));
+    TRY(lifecycle_begin(steps));
+    session_exec_env(session, steps->snapshot, NULL, 0, &run->copy_in->env);
     session_bind_env(session, &env, NULL, 0);
-    TRY(copy_in_start(copy, &env));
+    TRY(copy_in_start(run->copy_in, &env));
 done:
     return st;
 }
@@ -115,20 +128,19 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
 {
     CopyIn *copy = run->copy_in;
 
-    if (status == STATUS_LOCK_WAIT) {
-        run->phase = copy->inserter ? RUN_COPY : RUN_PREPARE;
-        if (copy->inserter == NULL)
-            session_copy_free(run);
+    if (status == STATUS_LOCK_WAIT && copy->inserter) {
+        run->phase = RUN_COPY;
         return session_answer(session, status);
     }
-    status = delegation_end_copy(session, run, status);
+    if (run->copy_steps->phase == PHASE_BEGUN)
+        status = lifecycle_end(run->copy_steps, status);
+    if (status == STATUS_RETRY) /* before it has read any input */
+        status = lifecycle_refuse_retry(session);
+    delegation_end_copy(session, run, status);
     if (status != OK) {
-        if (copy->has_statement)
-            txn_statement_finish(session->txn, status);
         session_copy_free(run);
         return session_answer(session, status);
     }
-    txn_statement_end(session->txn);
     if (copy->screen)
         copy_screen_report(copy->screen);
     snprintf(run->tag, sizeof run->tag, "COPY %llu",
@@ -162,15 +174,13 @@ static Status read_file(Session *session, CopyIn *copy, Str filename)
         /* A file is read on a pool thread: a lock is waited for right here. */
         for (st = copy_in_drain(copy); st == STATUS_LOCK_WAIT; st = copy_in_drain(copy)) {
             error_clear(&session->ctx);
-            TRY(txn_wait_here(&session->ctx, session->txn,
-                              session_deadline_of(session, SETTING_LOCK_TIMEOUT)));
+            TRY(session_wait_for_lock(session, &session->ctx));
         }
         TRY(st);
     }
     for (st = finish_rows(session, copy); st == STATUS_LOCK_WAIT; st = finish_rows(session, copy)) {
         error_clear(&session->ctx);
-        TRY(txn_wait_here(&session->ctx, session->txn,
-                          session_deadline_of(session, SETTING_LOCK_TIMEOUT)));
+        TRY(session_wait_for_lock(session, &session->ctx));
     }
 done:
     if (file)
@@ -178,36 +188,22 @@ done:
     return st;
 }
 
-/* STATUS_LOCK_WAIT when a table or row must be waited for: then all is done again. */
-static Status run_locked(Session *session, Run *run, const PlannedStatement *plan,
-                         const ExecSink *sink)
-{
-    Status st = OK;
-    InternalStatement statement = {.plan = plan,
-                                   .role = INTERNAL_CURRENT_ROLE,
-                                   .snapshot = INTERNAL_OWN_STATEMENT_RETRIED,
-                                   .audit = INTERNAL_AUDITED,
-                                   .sink = sink};
-
-    TRY(session_lock_tables(session, plan));
-    TRY(session_run_internal(session, run->scope, &statement, &run->rows));
-done:
-    return st;
-}
-
 /* As INSERT … SELECT … FROM read_parquet(). */
-static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
+static Status plan_parquet(Lifecycle *self, bool is_stale UNUSED)
 {
     Status st = OK;
+    Session *session = self->session;
+    const AstCopy *ast = (const AstCopy *)self->ast;
     Scope *scope = session->request.scope;
-    PlannedStatement plan = {0};
-    ExecSink sink = {0};
+    PlannedStatement *plan = self->arg;
     const Table *table;
     uint32_t *column_at;
     uint32_t count;
     StrBuf text;
 
     strbuf_init(&text);
+    session_plan_free(plan);
+    self->plan = plan;
     if (ast->filename.ptr == NULL || ast->where)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM %s is not supported for Parquet",
              ast->where ? "with WHERE" : "STDIN");
@@ -217,13 +213,43 @@ static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
     copy_append_table(session->catalog, &text, table);
     CopyTarget target = {session->catalog, table, column_at, count};
     TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
-    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
-    TRY(copy_check_no_policies(&session->ctx, &plan));
-    TRY(run_locked(session, run, &plan, &sink));
-    snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)run->rows);
+    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
+    TRY(copy_check_no_policies(&session->ctx, plan));
+    TRY(delegation_admit_copy(session, plan, NULL));
 done:
-    session_plan_free(&plan);
     strbuf_free(&text);
+    return st;
+}
+
+static Status run_plan(const Lifecycle *self, ExecSink sink, uint64_t *rows_affected)
+{
+    Session *session = self->session;
+    ExecEnv env;
+
+    session_exec_env(session, self->snapshot, NULL, 0, &env);
+    return exec_run(&session->ctx, self->run->scope, self->plan, &env, &sink, rows_affected);
+}
+
+static Status load_parquet(Lifecycle *self)
+{
+    return run_plan(self, (ExecSink){0}, &self->run->rows);
+}
+
+static Status copy_from_parquet(Session *session, Run *run)
+{
+    static const LifecycleOps ops = {
+        .plan = plan_parquet, .execute = load_parquet, .rewind = lifecycle_rewind_nothing};
+    PlannedStatement plan = {0};
+    Status st = lifecycle_run(&(Lifecycle){.session = session,
+                                           .path = PATH_COPY_FROM,
+                                           .ast = run->ast,
+                                           .run = run,
+                                           .ops = &ops,
+                                           .arg = &plan});
+
+    if (st == OK)
+        snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)run->rows);
+    session_plan_free(&plan);
     return st;
 }
 
@@ -236,19 +262,10 @@ static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
     TRY(session_txn_ensure(session));
     if (session->routing.context.enabled && !session->nested.frame)
         TRY(delegation_enter_unplanned(session));
-    if (txn_read_only(session->txn)) {
-        const Table *table;
-        TRY(find_table(session, ast, &table));
-        if (!catalog_is_temp(session->catalog, &table->object) ||
-            !txn_can_write_temporary(session->txn))
-            FAIL(&session->ctx, E_READ_ONLY_TRANSACTION,
-                 "cannot execute COPY FROM in a read-only transaction");
-        txn_allow_temporary_writes(session->txn, true);
-    }
     TRY(copy_options(&session->ctx, session->request.scope, &ast->options, true, &options));
     if (options.format == COPY_PARQUET)
-        return session_answer(session, copy_from_parquet(session, run, ast));
-    TRY(open_copy_in(session, run, ast));
+        return session_answer(session, copy_from_parquet(session, run));
+    TRY(open_copy_in(session, run));
     if (ast->filename.ptr) {
         st = read_file(session, run->copy_in, ast->filename);
         return end_copy_in(session, run, st);
@@ -385,44 +402,18 @@ done:
     return st;
 }
 
-static Status run_query(Session *session, Run *run, const PlannedStatement *plan, ExecSink sink)
-{
-    InternalStatement statement = {.plan = plan,
-                                   .role = INTERNAL_CURRENT_ROLE,
-                                   .snapshot = INTERNAL_OWN_STATEMENT,
-                                   .audit = INTERNAL_AUDITED,
-                                   .sink = &sink};
-
-    return session_run_internal(session, run->scope, &statement, NULL);
-}
-
-typedef struct HeldRows {
-    ResultStore *store;
-    uint32_t columns_count;
-} HeldRows;
+typedef struct CopyTo {
+    CopyOut out;
+    PlannedStatement plan;
+    ResultStore *held; /* may be NULL */
+    bool has_begun;    /* the client or the file has the header */
+} CopyTo;
 
 static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
-    const HeldRows *held = arg;
+    const CopyTo *copy = arg;
 
-    return result_store_add(ctx, held->store, batch, held->columns_count);
-}
-
-/* A query that locks or changes rows may wait and run again, so it ends before the copy begins. */
-static Status run_ahead(Session *session, Run *run, const PlannedStatement *plan, ResultStore **out)
-{
-    Status st = STATUS_RETRY;
-
-    while (st == STATUS_RETRY) {
-        HeldRows held = {session_result_store(session, run->scope), plan->result_columns_count};
-
-        *out = held.store;
-        error_clear(&session->ctx);
-        TRY(ctx_check_cancel(&session->ctx));
-        st = run_query(session, run, plan, (ExecSink){hold_batch, &held});
-    }
-done:
-    return st;
+    return result_store_add(ctx, copy->held, batch, copy->plan.result_columns_count);
 }
 
 static Status copy_held(Ctx *ctx, Scope *scope, ResultStore *held, CopyOut *out)
@@ -441,97 +432,101 @@ done:
     return st;
 }
 
-static Status begin_output(Session *session, Run *run, CopyOut *out)
+static Status begin_output(const Lifecycle *self)
 {
-    Status st = open_target(session, (const AstCopy *)run->ast, out);
+    Session *session = self->session;
+    CopyTo *copy = self->arg;
+    Status st = open_target(session, (const AstCopy *)self->run->ast, &copy->out);
 
-    run->rows_sent = st == OK && out->file == NULL;
-    return st == OK ? copy_out_begin(&session->ctx, session->request.scope, out) : st;
+    copy->has_begun = true;
+    self->run->rows_sent = st == OK && copy->out.file == NULL;
+    return st == OK ? copy_out_begin(&session->ctx, session->request.scope, &copy->out) : st;
 }
 
-/* Its snapshot is settled before the client hears of the copy. */
-static Status copy_as_coordinator(Session *session, Run *run, CopyOut *out,
-                                  const PlannedStatement *plan)
-{
-    InternalStatement statement = {.plan = plan,
-                                   .role = INTERNAL_CURRENT_ROLE,
-                                   .snapshot = INTERNAL_SEES_GIVEN,
-                                   .audit = INTERNAL_AUDITED,
-                                   .sink = &(ExecSink){copy_out_batch, out}};
-    const Snapshot *snapshot;
-    ExecEnv env;
-    Status st = txn_statement_begin(&session->ctx, session->txn, false, &snapshot);
-
-    if (st != OK)
-        return st;
-    TRY(delegation_begin_copy(session, plan, NULL));
-    TRY(begin_output(session, run, out));
-    session_exec_env(session, snapshot, NULL, 0, &env);
-    TRY(exec_run_internal(&session->ctx, run->scope, &env, &statement, NULL));
-done:
-    st = delegation_end(session, st);
-    txn_statement_finish(session->txn, st);
-    return st;
-}
-
-static Status copy_rows(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
+static Status plan_output(Lifecycle *self, bool is_stale UNUSED)
 {
     Status st = OK;
-    ResultStore *held = NULL;
+    CopyTo *copy = self->arg;
 
-    TRY(session_lock_tables(session, plan));
-    if (plan->waits_in_place || (!plan->reads_only && !plan->runs_routines))
-        TRY(run_ahead(session, run, plan, &held));
-    TRY(begin_output(session, run, out));
-    TRY(held ? copy_held(&session->ctx, run->scope, held, out)
-             : run_query(session, run, plan, (ExecSink){copy_out_batch, out}));
+    session_plan_free(&copy->plan);
+    TRY(plan_copy_to(self->session, self->run, (const AstCopy *)self->run->ast, &copy->plan));
+    self->plan = copy->out.plan = &copy->plan;
+    copy->out.columns_count = copy->plan.result_columns_count;
+    TRY(delegation_admit_copy(self->session, &copy->plan, NULL));
 done:
     return st;
 }
 
-static Status run_copy_to(Session *session, Run *run, CopyOut *out, const PlannedStatement *plan)
+static Status execute_output(Lifecycle *self)
+{
+    CopyTo *copy = self->arg;
+    const PlannedStatement *plan = self->plan;
+
+    /* A query that locks or changes rows may wait and run again, so it ends before the copy begins.
+     */
+    if (plan->waits_in_place || (!plan->reads_only && !plan->runs_routines)) {
+        copy->held = session_result_store(self->session, self->run->scope);
+        return run_plan(self, (ExecSink){hold_batch, copy}, NULL);
+    }
+    Status st = begin_output(self);
+
+    return st == OK ? run_plan(self, (ExecSink){copy_out_batch, &copy->out}, NULL) : st;
+}
+
+static Status deliver_output(Lifecycle *self)
 {
     Status st = OK;
-    const SessionSink *sink = &session->options.sink;
+    Ctx *ctx = &self->session->ctx;
+    const SessionSink *sink = &self->session->options.sink;
+    CopyTo *copy = self->arg;
 
-    TRY(delegation_admit_copy(session, plan, NULL));
-    st = (session_coordinates(session) ? copy_as_coordinator : copy_rows)(session, run, out, plan);
-    if (st == STATUS_RETRY)
-        st = session_cannot_run_again(session);
-    TRY(st);
-    TRY(copy_out_end(&session->ctx, out));
-    if (out->file == NULL && sink->copy_done)
-        TRY(sink->copy_done(sink->arg, &session->ctx));
+    if (copy->held) {
+        TRY(begin_output(self));
+        TRY(copy_held(ctx, self->run->scope, copy->held, &copy->out));
+    }
+    TRY(copy_out_end(ctx, &copy->out));
+    if (copy->out.file == NULL && sink->copy_done)
+        TRY(sink->copy_done(sink->arg, ctx));
 done:
     return st;
+}
+
+static bool rewind_output(Lifecycle *self)
+{
+    CopyTo *copy = self->arg;
+
+    copy->held = NULL;
+    return !copy->has_begun;
 }
 
 static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
 {
+    static const LifecycleOps ops = {plan_output, execute_output, deliver_output, rewind_output};
     Status st = OK;
-    Scope *scope = session->request.scope;
-    CopyOut out = {.io = &session->io,
-                   .send = session->options.sink.copy_row,
-                   .send_arg = session->options.sink.arg};
-    PlannedStatement plan = {0};
+    CopyTo copy = {.out = {.io = &session->io,
+                           .send = session->options.sink.copy_row,
+                           .send_arg = session->options.sink.arg}};
+    CopyOut *out = &copy.out;
 
-    strbuf_init(&out.buffer);
+    strbuf_init(&out->buffer);
     TRY(session_txn_ensure(session));
     if (session->routing.context.enabled && !session->nested.frame)
         TRY(delegation_enter_unplanned(session));
-    TRY(copy_options(&session->ctx, scope, &ast->options, false, &out.options));
-    if (out.options.encoding == NULL)
-        out.options.encoding = session->encoding;
-    TRY(plan_copy_to(session, run, ast, &plan));
-    out.plan = &plan;
-    out.columns_count = plan.result_columns_count;
-    TRY(run_copy_to(session, run, &out, &plan));
-    snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)out.rows);
+    TRY(copy_options(&session->ctx, session->request.scope, &ast->options, false, &out->options));
+    if (out->options.encoding == NULL)
+        out->options.encoding = session->encoding;
+    TRY(lifecycle_run(&(Lifecycle){.session = session,
+                                   .path = PATH_COPY_TO,
+                                   .ast = ast->query ? ast->query : run->ast,
+                                   .run = run,
+                                   .ops = &ops,
+                                   .arg = &copy}));
+    snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)out->rows);
 done:
-    if (out.file)
-        file_close(out.file);
-    strbuf_free(&out.buffer);
-    session_plan_free(&plan);
+    if (out->file)
+        file_close(out->file);
+    strbuf_free(&out->buffer);
+    session_plan_free(&copy.plan);
     return session_answer(session, st);
 }
 

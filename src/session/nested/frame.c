@@ -6,30 +6,19 @@
 #include "session/open_query.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
+#include "session/run/lifecycle.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
 #include "sql/parse/parse.h"
-#include "txn/rows/row_lock.h"
 #include "types/cast.h"
 
 /* PostgreSQL's default max_stack_depth. */
 #define STACK_BYTES_MAX ((uintptr_t)2 << 20)
 
-static Status wait_in_place(void *arg, Ctx *ctx)
+static Status wait_in_place(void *session, Ctx *ctx)
 {
-    Session *session = arg;
-
-    if (session->request.on_loop) { /* the statement starts over on a thread that may block */
-        txn_cancel_wait(session->txn);
-        txn_release_statement_keys(session->txn);
-        return STATUS_TO_POOL;
-    }
-    exec_pool_wait_begin(session->node->pool);
-    Status st =
-        txn_wait_here(ctx, session->txn, session_deadline_of(session, SETTING_LOCK_TIMEOUT));
-    exec_pool_wait_end(session->node->pool);
-    return st;
+    return session_wait_for_lock(session, ctx);
 }
 
 void nested_init(Session *session)

@@ -8,12 +8,11 @@
 #include "exec/eval/assignment.h"
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
-#include "session/audit/audit.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
+#include "session/run/lifecycle.h"
 #include "session/session_int.h"
-#include "session/session_past.h"
 #include "session/session_spot.h"
 #include "sql/optimise/estimate/common_value.h"
 #include "sql/optimise/first_rows.h"
@@ -21,8 +20,6 @@
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/validity.h"
-#include "txn/drawn.h"
-#include "txn/undo.h"
 
 #define STACK_PARAMS_MAX 8
 
@@ -40,7 +37,7 @@ typedef struct NestedPlan {
     Scalar **scalars; /* by column; NULL: the executor runs it */
     const IntegerExpr *integer;
     PointQuery *point;
-    uint64_t locked_txn, locked_at;
+    LockStamp locks;
     bool needs_leader; /* in a cluster with shards */
     SplitAssignment assignment;
     CustomPlanning planning;
@@ -54,7 +51,9 @@ typedef struct Execution {
     Variables *variables;
     NestedAssignment assignment; /* without a target: it is none */
     bool stops_early;            /* at its first or second row */
-    const NestedPlan *attempted;
+    NestedPlan *attempted;       /* the generic plan of the last attempt */
+    const NestedPlan *chosen;    /* what that attempt runs; NULL before it is admitted */
+    NestedResult *result;
     const Datum **params;
     struct ArrayEditor **editors; /* see ScalarEnv */
     const Datum *room[STACK_PARAMS_MAX];
@@ -461,33 +460,19 @@ done:
     return st;
 }
 
-/* STATUS_RETRY if the plan became stale while a lock was awaited. */
-static Status lock_tables(const Execution *e, NestedPlan *plan)
+static Status check_volatility(const Execution *e, const PlannedStatement *statement)
 {
-    Status st = OK;
     Session *session = e->session;
-    const PlannedStatement *statement = &plan->statement;
 
     for (uint32_t i = 0; session->nested.frame->read_only && i < statement->tables_count; i++) {
         if (statement->table_modes[i] > TABLE_ACCESS_SHARE)
-            FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                 "%s is not allowed in a non-volatile function",
-                 statement->table_modes[i] == TABLE_ROW_SHARE ? "SELECT FOR UPDATE"
-                                                              : ast_command_tag(e->query->ast));
+            return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                               "%s is not allowed in a non-volatile function",
+                               statement->table_modes[i] == TABLE_ROW_SHARE
+                                   ? "SELECT FOR UPDATE"
+                                   : ast_command_tag(e->query->ast));
     }
-    TRY(session_check_writes(session, statement, e->query->ast));
-    TRY(session_past_check(session, statement));
-    session_audit_plan(session, statement);
-    if (plan->locked_txn == txn_id(session->txn) && plan->locked_at == txn_releases(session->txn))
-        return OK;
-    TRY(session_lock_tables(session, statement));
-    plan->locked_txn = txn_id(session->txn);
-    plan->locked_at = txn_releases(session->txn);
-    catalog_refresh(session->catalog);
-    if (!plan_is_current(statement, session->catalog))
-        return STATUS_RETRY;
-done:
-    return st;
+    return OK;
 }
 
 /* The variables may change while the query is open, so it gets copies. */
@@ -536,7 +521,7 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, NULL, 0, &env);
     env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) && stops_early(result);
-    /* lock_tables has audited it, since the paths above read the tables too. */
+    /* Its admission has audited it, since the paths above read the tables too. */
     InternalStatement statement = {.plan = &plan->statement,
                                    .role = INTERNAL_CURRENT_ROLE,
                                    .snapshot = INTERNAL_SEES_GIVEN,
@@ -549,67 +534,80 @@ done:
     return st;
 }
 
-static Status attempt(Execution *e, NestedResult *result)
+/* Takes a reference to the current plan, and starts the result afresh. */
+static inline Status take_plan(Execution *e)
 {
-    Status st = OK;
-    Session *session = e->session;
-    const NestedFrame *frame = session->nested.frame;
-    const Snapshot *snapshot;
+    NestedResult *result = e->result;
+    Status st = prepare(e);
 
-    TRY(prepare(e));
+    if (st != OK)
+        return st;
     NestedPlan *plan = e->query->plan;
     e->attempted = plan;
     plan->refs++;
     scope_defer(e->scope, release_plan, plan);
-    nested_reset_result(session, result);
+    nested_reset_result(e->session, result);
     result->procedure = plan->statement.procedure;
     result->cursor_keys = plan->statement.cursor_keys;
     result->shape = plan->shape.count || result->procedure || ast_is(e->query->ast, AST_SELECT)
                         ? &plan->shape
                         : NULL;
-    if (plan->scalars)
-        return run_simple(e, plan, result);
-    TRY(lock_tables(e, plan));
-    for (uint32_t i = 0; !plan->statement.reads_only && i < plan->variables.count; i++) {
+    return OK;
+}
+
+static Status plan_nested(Lifecycle *self, bool is_stale)
+{
+    Status st = OK;
+    Execution *e = self->arg;
+
+    if (is_stale)
+        e->query->plan->epoch = PLAN_EPOCH_NONE;
+    if (e->chosen)
+        TRY(take_plan(e));
+    NestedPlan *generic = e->attempted;
+    TRY(check_volatility(e, &generic->statement));
+    e->chosen = generic->scalars ? generic : choose_plan(e, generic);
+    self->plan = &e->chosen->statement;
+    self->locks = e->chosen == generic ? &generic->locks : NULL;
+done:
+    return st;
+}
+
+static Status execute_nested(Lifecycle *self)
+{
+    Status st = OK;
+    const Execution *e = self->arg;
+    Session *session = e->session;
+    const NestedFrame *frame = session->nested.frame;
+    const PlannedStatement *generic = &e->attempted->statement;
+
+    if (UNLIKELY(e->attempted->scalars)) /* since it was planned again */
+        return run_simple(e, e->attempted, e->result);
+    for (uint32_t i = 0; !generic->reads_only && i < e->attempted->variables.count; i++) {
         if (e->params[i]->type.oid >= OID_ROW_TYPE_MIN)
             TRY(row_value_check(&session->ctx, e->scope, session->catalog, e->params[i],
-                                plan->statement.tables, plan->statement.tables_count));
+                                generic->tables, generic->tables_count));
     }
-    plan = choose_plan(e, plan);
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    bool has_shards = txn_manager_has_shards(session->node->txns);
-    if (has_shards)
-        st = delegation_begin_nested(session, &plan->statement);
-    if (st == OK)
-        st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
-    if (has_shards && !frame->inherits)
-        st = txn_take_retry(&session->ctx, session->txn, st);
-    if (has_shards)
-        st = delegation_end(session, st);
-    txn_statement_finish(session->txn, st);
+    TRY(execute(e, e->chosen, frame->inherits ? &frame->inherited : self->snapshot, e->result));
 done:
     return st;
 }
 
 static Status run_planned(Execution *e, NestedResult *result)
 {
-    Session *session = e->session;
-    size_t noticed = session->routing.notices.len;
-    uint32_t drawn = txn_drawn_count(session->txn), retries = 0;
-    Status st;
+    static const LifecycleOps ops = {
+        .plan = plan_nested, .execute = execute_nested, .rewind = lifecycle_rewind_nothing};
 
-    while ((st = attempt(e, result)) == STATUS_RETRY || st == STATUS_LOCK_WAIT) {
-        retries++;
-        txn_rewind_drawn(session->txn, drawn);
-        session->routing.notices.len = noticed;
-        error_clear(&session->ctx);
-        TRY(st == STATUS_RETRY ? ctx_check_cancel(&session->ctx)
-                               : session->nested.waiter.wait(session, &session->ctx));
-    }
-done:
-    if (retries)
-        txn_drop_undrawn(session->txn);
-    return st;
+    e->result = result;
+    e->chosen = NULL;
+    Status st = take_plan(e);
+
+    if (st != OK)
+        return st;
+    if (e->attempted->scalars)
+        return run_simple(e, e->attempted, result);
+    return lifecycle_run(&(Lifecycle){
+        .session = e->session, .path = PATH_ROUTINE, .ast = e->query->ast, .ops = &ops, .arg = e});
 }
 
 static Status dispatch(Execution *e, NestedResult *result)

@@ -92,22 +92,6 @@ static bool sees_variables(const AstNode *ast)
             !((const AstCreateTableAs *)ast)->materialized_view);
 }
 
-static Status run_to_end(Session *session, Run *run)
-{
-    Status st = OK;
-    RunAnswer answer;
-
-    while ((answer = session_run(session, run, true)) != RUN_OK) {
-        if (answer == RUN_FAILED)
-            return session->ctx.error.status;
-        if (answer == RUN_WAIT)
-            TRY(session->nested.waiter.wait(session, &session->ctx));
-    }
-    session_audit_nested(session, run->ast, run->text);
-done:
-    return st;
-}
-
 Status nested_run_utility(Session *session, const NestedQuery *query, Variables *variables,
                           NestedResult *result)
 {
@@ -138,7 +122,9 @@ Status nested_run_utility(Session *session, const NestedQuery *query, Variables 
     request->run.want_columns = true;
     session->block = block == BLOCK_NONE ? BLOCK_IMPLICIT : block;
     session->nested.frame->utility_variables = sees_variables(query->ast) ? variables : NULL;
-    st = run_to_end(session, &run);
+    st = session_run_to_end(session, &run);
+    if (st == OK)
+        session_audit_nested(session, run.ast, run.text);
     session->nested.frame->utility_variables = NULL;
     session->block = block;
     request->kind = kind;

@@ -18,7 +18,6 @@
 #include "session/route/move.h"
 #include "session/session_concurrency.h"
 #include "sql/plan/traits.h"
-#include "sql/plan/validity.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
 #include "txn/undo.h"
@@ -277,7 +276,8 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
     describe(session, plan);
     if (session->nested.frame)
         return OK;
-    move_offer(session, run, plan);
+    if (run)
+        move_offer(session, run, plan);
     if (!session_coordinates(session))
         return OK;
     if (!delegation_suits_cursors(session, plan) ||
@@ -286,7 +286,7 @@ Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan
         return move_to_leader(session, &session->ctx);
     bool rechecks = plan->waits_in_place && session->isolation == ISOLATION_READ_COMMITTED &&
                     !expected_row(plan).kind && statement_traits(plan).has_recheck;
-    return begin_statement(session, run->scope, plan,
+    return begin_statement(session, run ? run->scope : session->request.scope, plan,
                            (DelegatedStatement){.can_retry = delegation_holds_rows(session, plan),
                                                 .nests_snapshots = rechecks});
 }
@@ -363,20 +363,11 @@ static bool suits_copy(const Session *session, const PlannedStatement *plan, con
 
 Status delegation_admit_copy(Session *session, const PlannedStatement *plan, const CopyIn *in)
 {
-    Status st = OK;
-
     if (!session_coordinates(session))
         return OK;
     if (!suits_copy(session, plan, in) || !delegation_suits_plan(session, plan))
         return move_to_leader(session, &session->ctx);
-    TRY(session_lock_tables(session, plan));
-    TRY(lock_referenced(session, plan));
-    TRY(delegation_validate(session, NULL));
-    catalog_refresh(session->catalog);
-    if (!plan_is_current(plan, session->catalog))
-        TRY(move_to_leader(session, &session->ctx));
-done:
-    return st;
+    return lock_referenced(session, plan);
 }
 
 Status delegation_begin_copy(Session *session, const PlannedStatement *plan, const CopyIn *in)
@@ -385,7 +376,6 @@ Status delegation_begin_copy(Session *session, const PlannedStatement *plan, con
 
     if (!session_coordinates(session))
         return OK;
-    session_settle_attempt(session, OK);
     Status st =
         begin_statement(session, session->request.scope, plan,
                         (DelegatedStatement){.nests_snapshots = may_move, .is_final = !may_move});
@@ -399,21 +389,18 @@ Status delegation_check_copied(Session *session)
                                                           : OK;
 }
 
-Status delegation_end_copy(Session *session, Run *run, Status st)
+void delegation_end_copy(Session *session, Run *run, Status st)
 {
     Routing *routing = &session->routing;
 
-    if (!session_coordinates(session) || !txn_runs_delegated_routines(session->txn))
-        return st;
-    st = delegation_end(session, st);
-    session_settle_attempt(session, st);
+    if (!session_coordinates(session) || !routing->keeps_copied)
+        return;
     routing->copy_has_ended = run->copy_in->client_done;
-    routing->keeps_copied &= st == STATUS_MOVE && run->rows_sent && cursors_are_portable(session);
+    routing->keeps_copied = st == STATUS_MOVE && run->rows_sent && cursors_are_portable(session);
     if (routing->keeps_copied)
         run->rows_sent = false;
     else
         strbuf_free(&routing->copied);
-    return st;
 }
 
 void delegation_fail_copy(Session *session)
@@ -443,6 +430,8 @@ Status delegation_enter_checks(Session *session)
 
 Status delegation_begin_checks(Session *session)
 {
+    if (!session_coordinates(session))
+        return OK;
     return txn_begin_delegated_statement(&session->ctx, session->txn,
                                          &(DelegatedStatement){.can_retry = true});
 }

@@ -31,7 +31,8 @@ Status delegation_validate(Session *session, const PlannedStatement *plan);
 bool delegation_suits_loop(const Session *session, const PlannedStatement *plan);
 /* Whether nothing is to be sent before the statement has ended. */
 bool delegation_holds_rows(const Session *session, const PlannedStatement *plan);
-/* After txn_statement_begin, and after the statement's work, whatever `st` it ended with. */
+/* After txn_statement_begin, and after the statement's work, whatever `st` it ended with. Without a
+   `run`, the statement is not offered to the node that leads its shard. */
 Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan);
 Status delegation_end(Session *session, Status st);
 /* Around routines that no statement encloses: those of CALL, and deferred triggers. */
@@ -41,8 +42,7 @@ Status delegation_end_call(Session *session, TxnSavepoint start, Status st);
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan);
 /* Before a statement that a foreign key runs. */
 Status delegation_admit_consequence(Session *session, const PlannedStatement *plan);
-/* Before and after txn_statement_begin for the deferred checks of a commit. The second, and
-   delegation_end, are only for a session that coordinates. */
+/* Before and after txn_statement_begin for the deferred checks of a commit. */
 Status delegation_enter_checks(Session *session);
 Status delegation_begin_checks(Session *session);
 
@@ -60,7 +60,8 @@ Status delegation_enter_unplanned(Session *session);
 Status delegation_admit_copy(Session *session, const PlannedStatement *plan, const CopyIn *in);
 Status delegation_begin_copy(Session *session, const PlannedStatement *plan, const CopyIn *in);
 Status delegation_check_copied(Session *session);
-Status delegation_end_copy(Session *session, Run *run, Status st);
+/* After the statement has ended with `st`. */
+void delegation_end_copy(Session *session, Run *run, Status st);
 /* Its request has failed between two pieces of input, which it still keeps. */
 void delegation_fail_copy(Session *session);
 

@@ -233,7 +233,7 @@ static uint32_t span_indexes(Optimiser *o, const Table *table)
         const Index *index = table->indexes[i];
         if (!index_is_inverted(index) && index->predicate_sql.len == 0 &&
             (index->clustered ? table_size(o, table)->columnar < 0.5
-                              : key_sorted_count(table, index) > 0 && index_is_readable(o, index)))
+                              : key_sorted_count(table, index) > 0 && index_is_readable(index)))
             bits |= 1u << i;
     }
     return bits;

@@ -163,16 +163,8 @@ static bool implies(const Expr *known, const Expr *wanted)
     return implies_by_values(known, wanted);
 }
 
-bool index_is_readable(Optimiser *o, const Index *index)
+bool index_is_readable(const Index *index)
 {
-    /* The table's copy of an index has no version. */
-    const Object *own =
-        o->env->snapshot_ts ? catalog_by_oid(o->env->catalog, index->object.oid) : NULL;
-
-    if (own && own->version > o->env->snapshot_ts && own->version != UINT64_MAX) {
-        *o->env->suits_one_snapshot = true;
-        return false;
-    }
     return index_order_is_current(index) && !index_is_stale(index);
 }
 
@@ -202,7 +194,7 @@ static bool index_covers(Optimiser *o, const Plan *scan, const Index *index,
 {
     ExprList wanted = index->predicate_sql.len ? index_predicate(o, scan, index) : (ExprList){0};
 
-    return index_is_readable(o, index) && conjuncts_imply(conjuncts, &wanted);
+    return index_is_readable(index) && conjuncts_imply(conjuncts, &wanted);
 }
 
 // --- inverted indexes ---

@@ -13,8 +13,8 @@
 Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint32_t column);
 /* Equal but for casts from varchar to text, which dumps and ORMs write out and people do not. */
 bool index_exprs_match(const Expr *a, const Expr *b);
-/* False if the index is newer than the transaction's snapshot, or was built by another ICU. */
-bool index_is_readable(Optimiser *o, const Index *index);
+/* False if the index was built by another ICU, or a repair has left it untrusted. */
+bool index_is_readable(const Index *index);
 /* The conjuncts of a partial index's predicate; one false one if the scan lacks its columns. */
 ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index);
 /* NULL if no inverted index answers a conjunct. *share: the estimated share of rows found. */

@@ -9,6 +9,7 @@
 #include "sql/optimise/duplicates.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/locking/locking.h"
+#include "sql/optimise/old_snapshot.h"
 #include "sql/optimise/paced.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/nearest.h"
@@ -33,7 +34,7 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
 // --- limits ------------------------------------------------------------------------------------
 
 typedef struct Survey {
-    Ctx *ctx;
+    Optimiser *optimiser;
     uint32_t depth;
     uint32_t cte_max;
     bool has_limit, has_subquery;
@@ -41,7 +42,7 @@ typedef struct Survey {
     Status status;
 } Survey;
 
-static void survey_plan(Survey *s, const Plan *plan);
+static void survey_plan(Survey *s, Plan *plan);
 
 static bool survey_node(void *arg, Expr *expr)
 {
@@ -58,13 +59,17 @@ static void survey_expr(void *arg, Expr **expr)
 }
 
 /* The passes recurse: plans that are too deep are refused once and for all. */
-static void survey_plan(Survey *s, const Plan *plan)
+static void survey_plan(Survey *s, Plan *plan)
 {
+    Ctx *ctx = s->optimiser->ctx;
+
+    if (s->status == OK && plan->kind == PLAN_SCAN)
+        s->status = old_snapshot_adapt_scan(s->optimiser, plan);
     if (s->status != OK)
         return;
     if (++s->depth > OPTIMISE_DEPTH_MAX) {
-        s->status = error_raise(s->ctx, E_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
-        error_hint(s->ctx, "The statement's plan is more than %d nodes deep.", OPTIMISE_DEPTH_MAX);
+        s->status = error_raise(ctx, E_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
+        error_hint(ctx, "The statement's plan is more than %d nodes deep.", OPTIMISE_DEPTH_MAX);
         return;
     }
     s->needs_guards |= s->depth > 1 && guarded_columns_may_come_from(plan);
@@ -72,7 +77,7 @@ static void survey_plan(Survey *s, const Plan *plan)
     s->has_subquery |= plan->kind == PLAN_JOIN && plan->join.dependent;
     if (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE)
         s->cte_max = MAX(s->cte_max, plan->cte.id);
-    plan_each_expr((Plan *)plan, survey_expr, s);
+    plan_each_expr(plan, survey_expr, s);
     for (int i = 0; i < 2; i++) {
         if (plan->children[i])
             survey_plan(s, plan->children[i]);
@@ -445,7 +450,7 @@ static Optimiser optimiser_new(Ctx *ctx, Scope *scope, const BindEnv *env, Stora
 static Status plan_statement(Optimiser *o, uint32_t first_rows)
 {
     Status st = OK;
-    Survey survey = {.ctx = o->ctx};
+    Survey survey = {.optimiser = o};
     IdSet none = {0};
 
     survey_plan(&survey, o->statement->plan);
@@ -515,6 +520,7 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
                           !paths_are_off(&o) && !env->planner.as_written &&
                           statement->plan->cost < CHEAP_COST_MAX && is_metered(statement->plan);
     statement->columns_next = o.column_next;
+    plan_note_snapshot(statement, env->catalog, env->snapshot_ts);
     if (o.distributed || statement->runs_routines) /* the router asks at every run */
         statement_keep_traits(scope, statement);
 done:

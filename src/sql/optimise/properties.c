@@ -20,7 +20,7 @@ static bool position_in(const Plan *scan, uint32_t position, const IdSet *column
     return false;
 }
 
-static bool index_in(Optimiser *o, const Plan *scan, const Index *index, const IdSet *columns)
+static bool index_in(const Plan *scan, const Index *index, const IdSet *columns)
 {
     const Table *table = scan->scan.table;
 
@@ -34,8 +34,7 @@ static bool index_in(Optimiser *o, const Plan *scan, const Index *index, const I
             (!table->columns[at].not_null && !index->nulls_not_distinct && !index->primary))
             return false;
     }
-    /* A snapshot from before the index may hold duplicates. */
-    return index->columns_count > 0 && index_is_readable(o, index);
+    return index->columns_count > 0 && index_is_readable(index);
 }
 
 /* One row by its key; below an index join it is one for each row of the other side. */
@@ -60,7 +59,7 @@ static bool scan_is_unique(Optimiser *o, const Plan *scan, const IdSet *columns)
     for (uint32_t i = 0; i < table->key_columns_count && all; i++)
         all = position_in(scan, table->key_column_at[i], columns);
     for (uint32_t i = 0; i < table->indexes_count && !all; i++)
-        all = index_in(o, scan, table->indexes[i], columns);
+        all = index_in(scan, table->indexes[i], columns);
     return all;
 }
 

@@ -241,26 +241,29 @@ typedef struct PlannedStatement {
     Oid *result_collations; /* 0: the default; NULL if no column has another */
     uint32_t params_count;
     SqlType *params;
-    CursorKeys cursor_keys; /* the tables whose row keys follow the client's columns */
-    bool reads_only;        /* no MODIFY, no locking, no volatile function that writes */
-    bool is_short;          /* point or small range access: may run on the loop thread */
-    bool is_small;          /* the same, except that it may wait for shards */
-    bool is_cheap;          /* by estimate only: may start there, with a budget */
-    bool no_fast_paths;     /* dbaspot.fast_paths is off */
-    bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */
-    bool runs_routines;     /* calls user-defined code or fires triggers */
-    bool waits_in_place;    /* for row locks, instead of running again */
-    bool reads_outside;     /* files or servers, as they were described for this one execution */
-    bool reads_incremental; /* an incremental view is among its tables */
-    bool uses_statistics;   /* others might give another plan */
+    CursorKeys cursor_keys;  /* the tables whose row keys follow the client's columns */
+    bool reads_only;         /* no MODIFY, no locking, no volatile function that writes */
+    bool is_short;           /* point or small range access: may run on the loop thread */
+    bool is_small;           /* the same, except that it may wait for shards */
+    bool is_cheap;           /* by estimate only: may start there, with a budget */
+    bool no_fast_paths;      /* dbaspot.fast_paths is off */
+    bool authorized;         /* privileges were checked; the executor refuses the plan otherwise */
+    bool runs_routines;      /* calls user-defined code or fires triggers */
+    bool waits_in_place;     /* for row locks, instead of running again */
+    bool reads_outside;      /* files or servers, as they were described for this one execution */
+    bool reads_incremental;  /* an incremental view is among its tables */
+    bool reads_materialized; /* a materialized view is; REFRESH can replace it despite the lock */
+    bool uses_statistics;    /* others might give another plan */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
     const struct PlanTraits *traits;     /* see statement_traits; may be NULL */
     uint64_t catalog_version;            /* in which it was made */
     DatabaseVersion database_version;    /* see validity.h */
-    uint64_t joins_tried;                /* while it was planned */
-    ColumnId columns_next;               /* the first ColumnId that no node uses yet */
-    uint32_t nodes_count;                /* with those of subqueries: each node_id is below it */
-    Oid *tables;                         /* tables touched: to lock */
+    Timestamp catalog_ts, snapshot_ts;   /* see plan_suits_snapshot */
+    const Table *last_filled; /* the scanned table that was rewritten last; may be NULL */
+    uint64_t joins_tried;     /* while it was planned */
+    ColumnId columns_next;    /* the first ColumnId that no node uses yet */
+    uint32_t nodes_count;     /* with those of subqueries: each node_id is below it */
+    Oid *tables;              /* tables touched: to lock */
     TableLock *table_modes;
     RowOrder row_order;
     uint32_t tables_count;

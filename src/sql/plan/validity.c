@@ -4,10 +4,18 @@
 // See validity.h.
 #include "sql/plan/validity.h"
 
+#include "catalog/replica.h"
+
 void plan_note_catalog(PlannedStatement *statement, const Catalog *catalog)
 {
     statement->catalog_version = catalog_version(catalog);
     statement->database_version = catalog_database_version(catalog);
+}
+
+void plan_note_snapshot(PlannedStatement *statement, const Catalog *catalog, Timestamp snapshot_ts)
+{
+    statement->catalog_ts = catalog ? catalog_commit_ts(catalog) : 0;
+    statement->snapshot_ts = snapshot_ts < statement->catalog_ts ? snapshot_ts : 0;
 }
 
 static void find_subquery(void *found, Expr **expr)

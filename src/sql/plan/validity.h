@@ -10,6 +10,8 @@
 
 /* Records the catalog that the statement was made with. */
 void plan_note_catalog(PlannedStatement *statement, const Catalog *catalog);
+/* Records the snapshot that it was made for, as in BindEnv.snapshot_ts. */
+void plan_note_snapshot(PlannedStatement *statement, const Catalog *catalog, Timestamp snapshot_ts);
 /* Of an optimised plan. */
 bool plan_uses_statistics(const Plan *plan);
 
@@ -21,6 +23,15 @@ static inline bool plan_is_current(const PlannedStatement *statement, const Cata
     if (statement->uses_statistics)
         return statement->database_version.statistics == now.statistics;
     return statement->database_version.definitions == now.definitions;
+}
+
+/* A plan for a snapshot that is older than the catalog serves only that snapshot. Any other serves
+   all that are at least as new as its catalog. `snapshot_ts` is as in BindEnv. */
+static inline bool plan_suits_snapshot(const PlannedStatement *statement, Timestamp snapshot_ts)
+{
+    if (statement->snapshot_ts)
+        return statement->snapshot_ts == snapshot_ts;
+    return snapshot_ts == 0 || snapshot_ts >= statement->catalog_ts;
 }
 
 #endif

@@ -18,11 +18,8 @@ static bool is_visible(const Binder *b, const Partition *partition)
 
     if (!partition_is_pending(partition))
         return true;
-    if (env->is_referential || env->snapshot_ts == 0 || env->snapshot_ts >= since ||
-        since == UINT64_MAX)
-        return false;
-    *env->suits_one_snapshot = true;
-    return true;
+    return !env->is_referential && env->snapshot_ts && env->snapshot_ts < since &&
+           since != UINT64_MAX;
 }
 
 static Status bind_keys(Binder *b, const PartitionKey *key, const Table *layout, Expr ***out)

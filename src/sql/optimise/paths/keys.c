@@ -18,7 +18,7 @@ static KeyInfo describe(Optimiser *o, const Plan *scan, const Index *index)
     if (index == NULL && key.count == 0 && scan->scan.with_key) /* ctid can bound the hidden id */
         key.count = 1;
     if (key.count > PARTS_MAX || paths_are_off(o) ||
-        (index && (index->clustered || index_is_inverted(index) || !index_is_readable(o, index))))
+        (index && (index->clustered || index_is_inverted(index) || !index_is_readable(index))))
         return (KeyInfo){0};
     key.ids = scope_new_array(o->scope, ColumnId, key.count + 1);
     for (uint32_t part = 0; part < key.count; part++) {
