@@ -70,6 +70,12 @@ def function(name="z_get", parameters="void", count=1):
     return BODY.format(name=name, parameters=parameters, lines="    x();\n" * count)
 
 
+def session_file(name, text):
+    """A tree that also has a layer `session` with this one file."""
+    readme = CLEAN["src/os/README.md"].replace("file.c", name)
+    return {"src/LAYERS": "session  above\n", "src/session/README.md": readme, f"src/session/{name}": HEAD + text}
+
+
 # rule -> [(file, text appended to it or its whole new text if it is new)]
 PLANTED = {
     "layers: a higher room": ("layers", {"src/base/x.c": '#include "os/file.h"\n', "src/os/file.h": HEAD}),
@@ -83,6 +89,12 @@ PLANTED = {
     "layers: a higher feature": ("layers", {
         "src/LAYERS": "base  bottom\nos  system\nfeatures/a  low\nfeatures/b  high\ncapi  top\n",
         "src/features/a/x.h": HEAD + '#include "features/b/y.h"\n', "src/features/b/y.h": HEAD}),
+    "lifecycle: a snapshot outside run/": ("lifecycle", session_file("x.c", "void f(void) { txn_statement_begin(); }\n")),
+    "lifecycle: locks outside run/": ("lifecycle", session_file("x.c", "void f(void) { session_lock_tables(); }\n")),
+    "lifecycle: a read-only check outside run/": (
+        "lifecycle", session_file("x.c", "void f(void) { txn_allow_temporary_writes(session->txn, true); }\n")),
+    "lifecycle: run/ knows a kind of statement": ("lifecycle", {
+        **session_file("run/x.h", '#include "session/nested/y.h"\n'), "src/session/nested/y.h": HEAD}),
     "layers: an unlisted room": ("layers", {"src/extra/z.h": HEAD}),
     "adapters: outside its home": ("adapters", {"src/base/x.c": "#include <rocksdb/c.h>\n"}),
     "adapters: an unknown library": ("adapters", {"src/base/x.c": "#include <foo/bar.h>\n"}),
