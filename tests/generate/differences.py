@@ -133,6 +133,15 @@ INTENDED = {
     "copy-after-locks": Intended(
         "It sees what its query alone would see. With the older snapshot, PostgreSQL finds a rewritten table empty.",
         "transactions.md", "So does `COPY (query)` at `READ COMMITTED`"),
+    "refresh-keeps-snapshot": Intended(
+        "A transaction reads one snapshot. PostgreSQL shows it the refreshed rows, unless the refresh is concurrent.",
+        "schema-changes.md", "also without `CONCURRENTLY`"),
+    "rewrite-refuses-writes": Intended(
+        "The snapshot reads the former copy of the table, which cannot be changed.",
+        "schema-changes.md", "Writing or locking rows of a rewritten table, or referencing them by a foreign key, fails with 40001"),
+    "rewrite-refuses-reads": Intended(
+        "PostgreSQL shows the table as empty, so a dump or a clean-up silently goes wrong.",
+        "schema-changes.md", "40001, where PostgreSQL shows an empty table"),
     "moved-row-unlocked": Intended(
         "Neither server returns or changes the row. PostgreSQL locks it before it finds that the key no longer matches.",
         "transactions.md", "If the row has got another key, it stays unlocked"),
