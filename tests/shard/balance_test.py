@@ -95,7 +95,8 @@ def test_a_growing_table_is_sharded(program):
             old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
         with old, writing(cluster):
             cluster.await_shards("count(*) = 12 AND bool_and(table_name = 't')")
-            expect_error(old, "SELECT sum(v) FROM t", "40001")
+            expect_equal(old.value("SELECT sum(v) FROM t"), "1000")
+            expect_error(old, "UPDATE t SET v = 2 WHERE k = 1001", "40001")
             expect_error(old, "ROLLBACK; DELETE FROM t WHERE k = 5", "23503")
         expect_equal(cluster.value("SELECT sum(v) FROM t WHERE k > 1000"), "1000")
 
