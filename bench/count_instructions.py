@@ -4,8 +4,8 @@
 
     bench/count_instructions.py OLD_PROGRAM [NEW_PROGRAM]
 
-Small forms of pgbench, the queries derived from TPC-H and bench/everyday, from one client. Unlike
-times, the counts hardly depend on what else the machine does.
+Small forms of pgbench, inserts, bench/routines, the queries derived from TPC-H and bench/everyday,
+from one client. Unlike times, the counts hardly depend on what else the machine does.
 """
 
 import argparse
@@ -46,6 +46,33 @@ def pgbench(server: peers.Dbaspot) -> Iterator[Case]:
             short.pgbench(server, *flags, "50")
             yield (f"pgbench {script}, {protocol}",
                    functools.partial(short.pgbench, server, *flags, str(TRANSACTIONS)))
+
+
+def load_routines(server: peers.Dbaspot, program: str) -> None:
+    load_pgbench(server, program)
+    server.execute((BENCH / "routines" / "schema.sql").read_text())
+    server.execute("CREATE TABLE event (id bigserial PRIMARY KEY, account int, amount int)")
+    server.settle()
+
+
+def run_script(server: peers.Dbaspot, statement: str, protocol: str, transactions: int) -> None:
+    with tempfile.NamedTemporaryFile("w") as script:
+        script.write(f"\\set aid random(1, 100000)\n{statement}\n")
+        script.flush()
+        short.pgbench(server, "-n", "--random-seed=1", "-f", script.name, "-M", protocol,
+                      "-t", str(transactions))
+
+
+def routines(server: peers.Dbaspot) -> Iterator[Case]:
+    insert = "INSERT INTO event (account, amount) VALUES (:aid, 1)"
+    for name, statement, protocol, transactions in (
+            ("inserts, simple", insert, "simple", TRANSACTIONS),
+            ("inserts, prepared", insert, "prepared", TRANSACTIONS),
+            ("routine with 1,000 look-ups", "SELECT look_up(1000)", "prepared", 10),
+            ("TPC-B procedure", "CALL transfer(:aid, 1, 1, 5)", "prepared", TRANSACTIONS),
+            ("trigger on 1,000 rows", "UPDATE item SET n = n + 1 WHERE id <= 1000", "prepared", 5)):
+        run_script(server, statement, protocol, 2)
+        yield name, functools.partial(run_script, server, statement, protocol, transactions)
 
 
 def load_tpch(server: peers.Dbaspot, program: str) -> None:
@@ -89,8 +116,8 @@ def everyday(server: peers.Dbaspot) -> Iterator[Case]:
     yield "everyday scans, literal", functools.partial(run, "literal", True)
 
 
-WORKLOADS = {"pgbench": (load_pgbench, pgbench), "tpch": (load_tpch, tpch),
-             "everyday": (load_everyday, everyday)}
+WORKLOADS = {"pgbench": (load_pgbench, pgbench), "routines": (load_routines, routines),
+             "tpch": (load_tpch, tpch), "everyday": (load_everyday, everyday)}
 
 
 def count(program: str, workload: str, profiles: pathlib.Path | None) -> dict[str, int]:
