@@ -34,6 +34,7 @@ typedef struct Tokenizer {
     size_t at;
     size_t parts_end; /* of the last compound */
     bool in_url;
+    size_t blank_end; /* of the last blank */
 } Tokenizer;
 bool ts_next_token(Tokenizer *t, Token *out);
 TokenType ts_token_type(const Token *token);

@@ -73,7 +73,7 @@ TokenType ts_token_type(const Token *token)
         return points > 1 ? TYPE_VERSION : TYPE_FLOAT;
     if (token->numeric)
         return count_of(text, "+-") ? TYPE_INT : TYPE_UINT;
-    if (count_of(text, "/"))
+    if (count_of(text, "/") || text.ptr[0] == '~')
         return token->is_part ? TYPE_URL_PATH : token->compound ? TYPE_URL : TYPE_FILE;
     if (points)
         return count_of(text, "@") ? TYPE_EMAIL : ts_is_host(text) ? TYPE_HOST : TYPE_FILE;

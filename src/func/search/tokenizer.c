@@ -43,6 +43,15 @@ static size_t scan_word(Str text, size_t at)
     return at;
 }
 
+static size_t scan_exponent(Str text, size_t start)
+{
+    size_t digits = start + 1 + is_one_of(text, start + 1, "+-");
+
+    return is_one_of(text, start, "eE") && isdigit(byte_at(text, digits))
+               ? scan_digits(text, digits)
+               : start;
+}
+
 /* An integer, a decimal, scientific notation or a version such as 1.2.3. */
 static size_t scan_number(Str text, size_t start)
 {
@@ -54,10 +63,7 @@ static size_t scan_number(Str text, size_t start)
         at = scan_digits(text, at + 1);
     if (points > 1)
         return first == start ? at : start;
-    size_t exponent = at + 1 + is_one_of(text, at + 1, "+-");
-    return is_one_of(text, at, "eE") && isdigit(byte_at(text, exponent))
-               ? scan_digits(text, exponent)
-               : at;
+    return scan_exponent(text, at);
 }
 
 /* Labels that end in a domain of at least two letters, and a port. */
@@ -93,17 +99,63 @@ static size_t scan_email(Str text, size_t start)
     return end > at + 1 ? end : start;
 }
 
-static size_t scan_file(Str text, size_t start)
+static bool has_text(Str text, size_t at, const char *wanted)
 {
-    size_t at = scan_ascii(text, start, ""), end = start;
+    return text.len - at >= strlen(wanted) && memcmp(text.ptr + at, wanted, strlen(wanted)) == 0;
+}
 
-    if (scan_digits(text, start) == at && byte_at(text, at) != '/')
+/* Skips the steps ./, ../ and ~/ and the . or ~ that may begin the next name. A path can end in ..
+   if a slash, a space or nothing follows, which moves *end. */
+static size_t scan_steps(Str text, size_t at, size_t *end)
+{
+    for (;;) {
+        bool is_parent = has_text(text, at, "..");
+
+        if (is_parent && (at + 2 == text.len || is_one_of(text, at + 2, "/ \t\n\v\f\r")))
+            *end = at + 2;
+        if (has_text(text, at, "../"))
+            at += 3;
+        else if (has_text(text, at, "./") || has_text(text, at, "~/"))
+            at += 2;
+        else
+            return at + is_one_of(text, at, ".~");
+    }
+}
+
+/* The first name of a path: ASCII, or any word with a digit. Before a dot it must not be a number.
+ */
+static size_t scan_first_name(Str text, size_t start)
+{
+    size_t word = scan_word(text, start), ascii = scan_ascii(text, start, "");
+
+    if (scan_digits(text, start) == word)
+        return byte_at(text, word) == '/' ? word : start;
+    for (size_t at = start; at < word; at++) {
+        if (isdigit(byte_at(text, at)))
+            return word;
+    }
+    return ascii;
+}
+
+/* A path can begin with a dot or a tilde only if no blank precedes it. */
+static size_t scan_file(Str text, size_t start, bool follows_blank)
+{
+    size_t at = scan_first_name(text, start), end = start, name;
+
+    if (at == start && !follows_blank &&
+        (byte_at(text, at) == '~' || has_text(text, at, "..") || has_text(text, at, "./")))
+        name = scan_steps(text, at, &end);
+    else if (byte_at(text, at) == '/')
+        name = scan_steps(text, at + 1, &end);
+    else if (at > start && byte_at(text, at) == '.')
+        name = at + 1;
+    else
         return start;
-    while (is_one_of(text, at, "/.")) {
-        size_t name = at + 1 + (text.ptr[at] == '/' && is_one_of(text, at + 1, ".~"));
-        if (scan_ascii(text, name, "_") == name)
+    while (scan_ascii(text, name, "_") > name) {
+        end = scan_ascii(text, name, "_-");
+        if (!is_one_of(text, end, "/."))
             break;
-        at = end = scan_ascii(text, name, "_-");
+        name = text.ptr[end] == '/' ? scan_steps(text, end + 1, &end) : end + 1;
     }
     return end;
 }
@@ -132,14 +184,29 @@ static size_t scan_tag(Str text, size_t start)
     }
 }
 
-/* An entity such as &amp; or a protocol such as http://. */
+/* &amp; or &#38; or &#x26; */
+static size_t scan_entity(Str text, size_t start)
+{
+    size_t name = start + 1, at = name;
+
+    if (has_text(text, name, "#x") || has_text(text, name, "#X")) {
+        for (at = name += 2; isxdigit(byte_at(text, at));)
+            at++;
+    } else if (byte_at(text, name) == '#') {
+        at = scan_digits(text, ++name);
+    } else if (!isdigit(byte_at(text, name)) && !is_one_of(text, name, ".-")) {
+        at = scan_ascii(text, name, ":_.-");
+    }
+    return at > name && byte_at(text, at) == ';' ? at + 1 : start;
+}
+
+/* An entity, or a protocol such as http://. */
 static size_t scan_markup(Str text, size_t start)
 {
-    bool entity = byte_at(text, start) == '&';
-    size_t at = scan_ascii(text, start + entity, entity ? "#" : "");
+    size_t at = scan_ascii(text, start, "");
 
-    if (entity)
-        return at > start + 1 && byte_at(text, at) == ';' ? at + 1 : start;
+    if (byte_at(text, start) == '&')
+        return scan_entity(text, start);
     return at > start && text.len - at >= 3 && memcmp(text.ptr + at, "://", 3) == 0 ? at + 3
                                                                                     : start;
 }
@@ -155,6 +222,8 @@ static bool emit(Tokenizer *t, TokenKind kind, size_t end, bool compound, Token 
     for (size_t i = t->at; kind == TOKEN_WORD && i < end; i++)
         out->kind = isdigit(byte_at(t->text, i)) ? TOKEN_SYMBOL : out->kind;
     out->numeric = out->kind == TOKEN_SYMBOL && scan_number(out->text, 0) == out->text.len;
+    if (kind == TOKEN_BLANK)
+        t->blank_end = end;
     *(compound ? &t->parts_end : &t->at) = end;
     return true;
 }
@@ -178,7 +247,8 @@ static bool next_address(Tokenizer *t, Str near, Token *out)
     t->in_url = url > host + 1;
     return emit(t, TOKEN_SYMBOL, scan_email(near, t->at), false, out) ||
            emit(t, TOKEN_SYMBOL, t->in_url ? url : host, t->in_url, out) ||
-           emit(t, TOKEN_SYMBOL, scan_file(near, t->at), false, out);
+           emit(t, TOKEN_SYMBOL, scan_file(near, t->at, t->at > 0 && t->at == t->blank_end), false,
+                out);
 }
 
 bool ts_next_token(Tokenizer *t, Token *out)
@@ -187,6 +257,10 @@ bool ts_next_token(Tokenizer *t, Token *out)
 
     if (t->at < t->parts_end)
         return next_part(t, out);
+    size_t digits = scan_digits(text, t->at);
+    /* Digits with an exponent are a number, whatever follows. */
+    if (digits > t->at && scan_exponent(text, digits) > digits)
+        return emit(t, TOKEN_SYMBOL, scan_exponent(text, digits), false, out);
     size_t word = scan_word(text, t->at), end = word;
     if (byte_at(text, word) == ' ') /* the common cases */
         return emit(t, TOKEN_WORD, word, false, out) || emit(t, TOKEN_BLANK, word + 1, false, out);
