@@ -159,18 +159,21 @@ static bool is_plain_values(const AstNode *source)
            select->locking.count == 0;
 }
 
-static Status bind_row(Binder *b, Insert *insert, const AstValuesRow *ast, ExprList *out)
+static Status bind_row(Binder *b, Insert *insert, const AstValuesRow *ast, RowEntries entries,
+                       ExprList *out)
 {
     Status st = OK;
-    uint32_t count = ast->values.count;
+    uint32_t count = entries.count;
     Expr **values = scope_new_array(b->scope, Expr *, count + 1);
     Expr **row = scope_new_array(b->scope, Expr *, insert->table->columns_count + 1);
 
     for (uint32_t i = 0; i < count; i++) {
-        const AstNode *value = ast->values.items[i];
+        const AstNode *value = entries.data[i].ast;
         if (i == insert->targets_count)
-            TRY(check_count(b, insert, count, value->location));
-        if (!ast_is(value, AST_DEFAULT))
+            TRY(check_count(b, insert, count, value ? value->location : ast->node.location));
+        if (value == NULL)
+            TRY(bind_row_entry(b, insert->level, entries.data[i], &values[i]));
+        else if (!ast_is(value, AST_DEFAULT))
             TRY(bind_expr_in(b, insert->level, CLAUSE_VALUES, value, &values[i]));
     }
     TRY(check_count(b, insert, count, ast->node.location));
@@ -298,24 +301,26 @@ static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *sourc
 {
     Status st = OK;
     uint32_t count = source->values.count;
-    uint32_t width = ((const AstValuesRow *)source->values.items[0])->values.count;
     ExprList *rows = scope_new_array(b->scope, ExprList, count);
+    RowEntries *entries = scope_new_array(b->scope, RowEntries, count);
 
-    for (uint32_t i = 1; i < count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const AstValuesRow *row = (const AstValuesRow *)source->values.items[i];
-        if (row->values.count != width)
+        TRY(bind_row_entries(b, insert->level, &(AstRow){.args = row->values}, &entries[i]));
+        if (entries[i].count != entries[0].count)
             BIND_FAIL(b, row->node.location, E_SYNTAX, "VALUES lists must all be the same length");
     }
     insert->level->is_single_row = count == 1;
     for (uint32_t i = 0; i < count; i++)
-        TRY(bind_row(b, insert, (const AstValuesRow *)source->values.items[i], &rows[i]));
+        TRY(bind_row(b, insert, (const AstValuesRow *)source->values.items[i], entries[i],
+                     &rows[i]));
     *out = rows_plan(b, insert, rows, count);
     if (insert->level->sets.count)
         project_over_sets(b, insert->level, *out);
     else if (count == 1)
         *out = fail_before_defaults(b, insert, *out);
     if (count > 1) {
-        const uint32_t *order = order_of_values(b, insert, width);
+        const uint32_t *order = order_of_values(b, insert, entries[0].count);
         if (order_matters(*out, order))
             *out = reorder_values(b, insert, *out, order);
     }
@@ -447,28 +452,6 @@ done:
 
 // --- the statement -----------------------------------------------------------------------------
 
-/* VALUES (NEW.*) as a SELECT, which expands the star; NULL for other lists. */
-static AstNode *star_row_as_query(Binder *b, const AstSelect *values)
-{
-    const AstList *row = &((const AstValuesRow *)values->values.items[0])->values;
-    bool has_star = false;
-
-    for (uint32_t i = 0; values->values.count == 1 && i < row->count; i++)
-        has_star |=
-            bind_is_field_star(row->items[i]) ||
-            (ast_is(row->items[i], AST_COLUMN_REF) && ((const AstColumnRef *)row->items[i])->star);
-    if (!has_star)
-        return NULL;
-    AstSelect *select = ast_new(b->scope, AST_SELECT, AstSelect, values->node.location);
-    select->targets = ast_list(b->scope, row->items, row->count);
-    for (uint32_t i = 0; i < row->count; i++) {
-        AstTarget *target = ast_new(b->scope, AST_TARGET, AstTarget, row->items[i]->location);
-        target->value = row->items[i];
-        select->targets.items[i] = &target->node;
-    }
-    return &select->node;
-}
-
 static Status bind_source(Binder *b, Insert *insert, Plan **out)
 {
     const AstNode *source = insert->ast->source;
@@ -477,15 +460,6 @@ static Status bind_source(Binder *b, Insert *insert, Plan **out)
         return bind_default_row(b, insert, out);
     if (ast_is(source, AST_LITERAL_ROWS))
         return bind_literal_source(b, insert, (const AstLiteralRows *)source, out);
-    AstNode *query =
-        is_plain_values(source) ? star_row_as_query(b, (const AstSelect *)source) : NULL;
-    if (query) {
-        AstInsert *copy = scope_new(b->scope, AstInsert);
-        *copy = *insert->ast;
-        copy->source = query;
-        insert->ast = copy;
-        return bind_source_query(b, insert, out);
-    }
     if (is_plain_values(source))
         return bind_values_rows(b, insert, (const AstSelect *)source, out);
     return bind_source_query(b, insert, out);
@@ -631,13 +605,15 @@ Status bind_insert_row(Binder *b, Level *level, const Table *table, ViewTarget *
 {
     Status st = OK;
     Insert insert = {.ast = ast, .table = table, .view = view, .level = level};
+    RowEntries entries;
     ExprList list;
 
     insert.defaults = scope_new_array(b->scope, Expr *, table->columns_count + 1);
     TRY(bind_columns(b, &insert));
     if (values == NULL)
         return complete_row(b, &insert, NULL, 0, row);
-    TRY(bind_row(b, &insert, values, &list));
+    TRY(bind_row_entries(b, level, &(AstRow){.args = values->values}, &entries));
+    TRY(bind_row(b, &insert, values, entries, &list));
     memcpy(row, list.data, list.count * sizeof *row);
     need_columns(b, &insert);
 done:

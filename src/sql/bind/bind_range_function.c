@@ -325,10 +325,76 @@ static Status bind_unlocked(Binder *b, Level *level, const AstSubselect *item, P
     return st;
 }
 
+/* The item as ROWS FROM with one function for each target. */
+static AstRangeFunction *as_rows_from(Binder *b, const AstRangeFunction *ast)
+{
+    AstRangeFunction *copy = scope_new(b->scope, AstRangeFunction);
+
+    *copy = *ast;
+    if (!is_wide_unnest(b, ast))
+        return copy;
+    copy->functions = side_by_side(b, ast);
+    copy->rows_from = true;
+    for (uint32_t i = 0; i < copy->functions.count; i++) {
+        AstRowsFromItem *item = ast_new(b->scope, AST_ROWS_FROM_ITEM, AstRowsFromItem, -1);
+
+        item->function = ((AstTarget *)copy->functions.items[i])->value;
+        ((AstFuncCall *)item->function)->name.schema = (Str){0};
+        copy->functions.items[i] = &item->node;
+    }
+    return copy;
+}
+
+static AstAlias *full_alias(Binder *b, const RangeItem *item)
+{
+    AstAlias *alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+
+    alias->name = item->name;
+    alias->columns.items = scope_new_array(b->scope, Str, item->columns_count + 1);
+    for (uint32_t i = 0; i < item->columns_count; i++)
+        alias->columns.items[alias->columns.count++] = item->columns[i].name;
+    return alias;
+}
+
+/* Whether some of the sets have composite values, which must become their columns. Earlier releases
+   left such a value whole, and their stored text still means that. It is told apart by its alias,
+   which cannot name more columns than there are sets. */
+static bool needs_expansion(const Binder *b, const AstRangeFunction *ast, const RangeItem *sets)
+{
+    if (bind_reads_stored_names(b))
+        return ast->alias && ast->alias->columns.count > sets->columns_count;
+    for (uint32_t i = 0; i < sets->columns_count; i++) {
+        if (type_is_composite(sets->columns[i].expr->type.oid))
+            return true;
+    }
+    return false;
+}
+
+/* Binds the level's last item anew, with the columns of its composite values. */
+static Status bind_expanded_sets(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
+{
+    Status st = OK;
+    AstRangeFunction *expanded = as_rows_from(b, ast);
+    uint32_t sets_count = level->items.data[--level->items.count]->columns_count;
+
+    TRY(bind_joined_rows(b, level, expanded, out));
+    if (b->env->trace == NULL || bind_reads_stored_names(b))
+        return OK;
+    expanded->alias = full_alias(b, array_last(&level->items));
+    if (expanded->alias->columns.count <= sets_count)
+        return bind_unsupported(b, ast->node.location,
+                                "storing an unnest of several arrays whose row types have fewer "
+                                "than two columns is");
+    u64map_put(b->env->trace->expanded_sets, (uintptr_t)ast, expanded);
+done:
+    return st;
+}
+
 /* Sets that run side by side, the shorter ones filled up with NULLs: what a target list of them
    gives. */
 static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
 {
+    Status st = OK;
     AstSelect *select = ast_new(b->scope, AST_SELECT, AstSelect, ast->node.location);
     AstSubselect *item = ast_new(b->scope, AST_SUBSELECT, AstSubselect, ast->node.location);
 
@@ -340,14 +406,18 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
             return bind_joined_rows(b, level, ast, out);
     }
     item->query = &select->node;
-    item->alias = ast->alias;
-    if (item->alias == NULL) {
-        item->alias = ast_new(b->scope, AST_ALIAS, AstAlias, ast->node.location);
-        item->alias->name = ast_target_name((const AstTarget *)select->targets.items[0]);
-    }
+    item->alias = ast_new(b->scope, AST_ALIAS, AstAlias, ast->node.location);
+    item->alias->name = ast->alias ? ast->alias->name
+                                   : ast_target_name((const AstTarget *)select->targets.items[0]);
     item->lateral = true;
-    Status st = ast->ordinality ? number_rows(b, item) : OK;
-    return st == OK ? bind_unlocked(b, level, item, out) : st;
+    if (ast->ordinality)
+        TRY(number_rows(b, item));
+    TRY(bind_unlocked(b, level, item, out));
+    if (needs_expansion(b, ast, array_last(&level->items)))
+        return bind_expanded_sets(b, level, ast, out);
+    TRY(bind_apply_alias(b, array_last(&level->items), ast->alias, ast->node.location));
+done:
+    return st;
 }
 
 /* Replaces a column's definition with that field of the row. */
@@ -422,13 +492,8 @@ static void trace_columns(Binder *b, const Level *level, const AstRangeFunction 
 
     if (trace == NULL || trace->functions == NULL || ast->column_defs.count)
         return;
-    const RangeItem *item = level->items.data[level->items.count - 1];
-    AstAlias *alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+    AstAlias *alias = full_alias(b, level->items.data[level->items.count - 1]);
 
-    alias->name = item->name;
-    alias->columns.items = scope_new_array(b->scope, Str, item->columns_count + 1);
-    for (uint32_t i = 0; i < item->columns_count; i++)
-        alias->columns.items[alias->columns.count++] = item->columns[i].name;
     u64map_put(trace->functions, (uintptr_t)ast, alias);
     if (ast->functions.count == 1)
         u64map_put(trace->functions, (uintptr_t)ast->functions.items[0], alias);

@@ -247,15 +247,22 @@ done:
 static Status bind_rows(Binder *b, Level *level, const AstSelect *ast, ExprList *rows)
 {
     Status st = OK;
-    uint32_t width = ((const AstValuesRow *)ast->values.items[0])->values.count;
+    RowEntries entries;
 
     for (uint32_t i = 0; i < ast->values.count; i++) {
         const AstValuesRow *row = (const AstValuesRow *)ast->values.items[i];
-        if (row->values.count != width)
+        TRY(bind_values_entries(b, level, row, &entries));
+        if (i == 0 && entries.count > TARGETS_MAX)
+            BIND_FAIL(b, ast->node.location, E_TOO_MANY_COLUMNS,
+                      "target lists can have at most %d entries", TARGETS_MAX);
+        if (i > 0 && entries.count != rows[0].count)
             BIND_FAIL(b, row->node.location, E_SYNTAX, "VALUES lists must all be the same length");
-        for (uint32_t j = 0; j < width; j++) {
+        for (uint32_t j = 0; j < entries.count; j++) {
             Expr *expr;
-            TRY(bind_expr_in(b, level, CLAUSE_VALUES, row->values.items[j], &expr));
+            if (entries.data[j].ast)
+                TRY(bind_expr_in(b, level, CLAUSE_VALUES, entries.data[j].ast, &expr));
+            else
+                TRY(bind_row_entry(b, level, entries.data[j], &expr));
             array_push(b->scope, &rows[i], expr);
         }
     }
@@ -308,14 +315,12 @@ static Status values_query(Binder *b, Level *level, const AstSelect *ast, BoundQ
 {
     Status st = OK;
     uint32_t rows_count = ast->values.count;
-    uint32_t width = ((const AstValuesRow *)ast->values.items[0])->values.count;
     ExprList *rows = scope_new_array(b->scope, ExprList, rows_count);
+
+    TRY(bind_rows(b, level, ast, rows));
+    uint32_t width = rows[0].count;
     Plan *plan = plan_new(b->scope, PLAN_VALUES, width);
 
-    if (width > TARGETS_MAX)
-        BIND_FAIL(b, ast->node.location, E_TOO_MANY_COLUMNS,
-                  "target lists can have at most %d entries", TARGETS_MAX);
-    TRY(bind_rows(b, level, ast, rows));
     *out = (BoundQuery){.plan = plan, .columns_count = width};
     out->columns = scope_new_array(b->scope, BoundColumn, width + 1);
     for (uint32_t i = 0; i < width; i++) {

@@ -42,6 +42,9 @@ bool bind_compares_as_records(const Binder *b, const AstRow *left, const AstRow 
 Status bind_row_entries(Binder *b, Level *level, const AstRow *row, RowEntries *out);
 /* Each call makes a new tree. */
 Status bind_row_entry(Binder *b, Level *level, RowEntry entry, Expr **out);
+/* The entries of a row of VALUES. Stored text has its stars expanded, so one that an earlier
+   release has left there stands for the whole row. */
+Status bind_values_entries(Binder *b, Level *level, const AstValuesRow *row, RowEntries *out);
 /* Stands for `value`, with its collation, in the body of an expr_with_operand. */
 Expr *bind_operand_for(Binder *b, const Expr *value);
 

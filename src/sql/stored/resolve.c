@@ -24,6 +24,7 @@ void stored_trace_init(Scope *scope, BindTrace *trace, BindEnv *env)
                          .extensions = u64map_new(scope),
                          .stars = u64map_new(scope),
                          .routines = u64map_new(scope),
+                         .expanded_sets = u64map_new(scope),
                          .keywords = u64map_new(scope),
                          .natural_joins = u64map_new(scope)};
     env->trace = trace;
@@ -163,6 +164,14 @@ static void resolve_join(Resolver *r, AstJoin *join)
         always->boolean = true;
         join->on = &always->node;
     }
+}
+
+static void resolve_sets(Resolver *r, AstNode **node)
+{
+    AstNode *expanded = u64map_get(r->trace.expanded_sets, (uintptr_t)*node);
+
+    if (expanded)
+        *node = expanded;
 }
 
 static void resolve_collation(Resolver *r, AstName *name)
@@ -331,6 +340,7 @@ static bool visit(void *arg, AstNode **node)
     case AST_INDIRECTION: resolve_indirection(r, node); break;
     case AST_TABLE_REF: resolve_relation(r, &((AstTableRef *)*node)->name); break;
     case AST_ROW: expand_stars(r, &((AstRow *)*node)->args); break;
+    case AST_RANGE_FUNCTION: resolve_sets(r, node); break;
     case AST_JOIN: resolve_join(r, (AstJoin *)*node); break;
     default: break;
     }

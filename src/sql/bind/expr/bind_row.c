@@ -7,6 +7,7 @@
 #include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/implied.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
@@ -52,6 +53,23 @@ Status bind_row_entries(Binder *b, Level *level, const AstRow *row, RowEntries *
             array_push(b->scope, out, (RowEntry){.column = columns.data[k].expr});
     }
 done:
+    return st;
+}
+
+Status bind_values_entries(Binder *b, Level *level, const AstValuesRow *row, RowEntries *out)
+{
+    Status st = OK;
+    Clause before = level->clause;
+
+    *out = (RowEntries){0};
+    if (bind_reads_stored_names(b)) {
+        for (uint32_t i = 0; i < row->values.count; i++)
+            array_push(b->scope, out, (RowEntry){.ast = row->values.items[i]});
+        return OK;
+    }
+    level->clause = CLAUSE_VALUES;
+    st = bind_row_entries(b, level, &(AstRow){.args = row->values}, out);
+    level->clause = before;
     return st;
 }
 
