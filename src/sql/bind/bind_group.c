@@ -334,7 +334,7 @@ done:
 void bind_groups(Binder *b, Grouping *grouping, const ExprList *exprs)
 {
     for (uint32_t i = 0; i < exprs->count; i++) {
-        if (as_group(b, grouping, exprs->data[i]) == NULL)
+        if (grouping->sets.count || as_group(b, grouping, exprs->data[i]) == NULL)
             add_group(b, grouping, exprs->data[i]);
     }
 }

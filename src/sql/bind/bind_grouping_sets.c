@@ -15,7 +15,8 @@ typedef struct Expansion {
     Binder *b;
     Level *level;
     TargetList *targets;
-    ExprList exprs; /* each once: bits are by position here */
+    ExprList exprs;   /* each once for every target that it is: bits are by position here */
+    IndexList places; /* of the expressions among the targets; their count for one that is none */
     int32_t location;
     bool sets; /* some item is more than an expression */
 } Expansion;
@@ -26,7 +27,7 @@ static Status add_expr(Expansion *x, const AstNode *node, uint64_t *mask)
 {
     Status st = OK;
     Binder *b = x->b;
-    uint32_t at = 0;
+    uint32_t at = 0, place;
     Expr *expr;
 
     if (ast_is(node, AST_ROW)) {
@@ -35,11 +36,14 @@ static Status add_expr(Expansion *x, const AstNode *node, uint64_t *mask)
             TRY(add_expr(x, row->args.items[i], mask));
         goto done;
     }
-    TRY(bind_group_expr(b, x->level, node, x->targets, &expr));
-    while (at < x->exprs.count && !expr_equal(x->exprs.data[at], expr))
+    TRY(bind_group_expr(b, x->level, node, x->targets, &place, &expr));
+    while (at < x->exprs.count &&
+           (x->places.data[at] != place || !expr_equal(x->exprs.data[at], expr)))
         at++;
-    if (at == x->exprs.count)
+    if (at == x->exprs.count) {
         array_push(b->scope, &x->exprs, expr);
+        array_push(b->scope, &x->places, place);
+    }
     if (x->sets && at >= GROUPS_OF_SETS_MAX)
         BIND_FAIL(b, node->location, E_TOO_MANY_COLUMNS,
                   "grouping sets are limited to %d expressions", GROUPS_OF_SETS_MAX);
@@ -142,6 +146,26 @@ static void drop_repeated(SetMasks *sets)
     sets->count = kept;
 }
 
+/* Two targets with the same expression can be in different sets. Regrouping finds the first group
+   by the expression, so each further target is given its own group here. */
+static void separate_equal_targets(const Expansion *x, const Grouping *grouping)
+{
+    for (uint32_t i = 0; i < x->exprs.count; i++) {
+        const Expr *expr = x->exprs.data[i];
+        uint32_t first = 0;
+
+        while (!expr_equal(x->exprs.data[first], expr))
+            first++;
+        if (first == i || x->places.data[i] == x->targets->count)
+            continue;
+        Target *target = &x->targets->data[x->places.data[i]];
+
+        target->expr =
+            expr_column(x->b->scope, grouping->ids.data[i], expr->type, bind_c(x->b, target->name));
+        target->expr->column.declared = bind_reported_typmod(expr) == expr->type.typmod;
+    }
+}
+
 Status bind_group(Binder *b, const AstSelect *ast, TargetList *targets, Grouping *out)
 {
     Status st = OK;
@@ -162,6 +186,8 @@ Status bind_group(Binder *b, const AstSelect *ast, TargetList *targets, Grouping
     for (uint32_t i = 0; x.sets && all.count > 1 && i < all.count; i++)
         array_push(b->scope, &out->sets, all.data[i]);
     bind_groups(b, out, &x.exprs);
+    if (out->sets.count)
+        separate_equal_targets(&x, out);
 done:
     return st;
 }

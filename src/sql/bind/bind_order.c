@@ -238,13 +238,13 @@ done:
 }
 
 Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList *targets,
-                       Expr **out)
+                       uint32_t *target, Expr **out)
 {
     Status st = OK;
-    uint32_t at, before = targets->count;
+    uint32_t before = targets->count;
 
-    TRY(find_target(b, &(Lookup){level, CLAUSE_GROUP, false, targets}, node, &at));
-    *out = targets->data[at].expr;
+    TRY(find_target(b, &(Lookup){level, CLAUSE_GROUP, false, targets}, node, target));
+    *out = targets->data[*target].expr;
     targets->count = before;
     TRY(check_group(b, level, *out));
     TRY(bind_check_equality(b, (*out)->type.oid, ast_start(node)));

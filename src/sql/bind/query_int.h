@@ -109,9 +109,10 @@ Status bind_order(Binder *b, Level *level, const AstList *ast, bool names_only, 
                   OrderList *out);
 /* `key` is what is sorted; NULL: the caller checks that its type has the operator. */
 Status bind_sort_options(Binder *b, const AstSortKey *ast, const Expr *key, OrderKey *out);
-/* What one item of GROUP BY, no grouping set, stands for. */
+/* What one item of GROUP BY, no grouping set, stands for. *target is its place among the targets,
+   or their count. */
 Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList *targets,
-                       Expr **out);
+                       uint32_t *target, Expr **out);
 Status bind_distinct_on(Binder *b, Level *level, const AstList *ast, TargetList *targets,
                         const OrderList *order, IndexList *out);
 Status bind_limit(Binder *b, Level *level, const AstSelect *ast, Expr **limit, Expr **offset);
@@ -133,7 +134,7 @@ typedef struct Grouping {
     ARRAY(uint64_t) sets;
     ColumnId set_column; /* the set's number; 0: nobody asks */
 } Grouping;
-/* Adds GROUP BY's expressions, each once. */
+/* Adds GROUP BY's expressions: each once, or with sets all of them. */
 void bind_groups(Binder *b, Grouping *grouping, const ExprList *exprs);
 /* bind_grouping_sets.c */
 /* GROUP BY as a whole. */
