@@ -4,7 +4,8 @@
 // In the templates, $1 is FILTER, and each sort key follows its hypothetical value.
 //
 // Grouping sets make a grouped column NULL in some groups, which the input rows do not show. If a
-// hypothetical value reads a column there, the rows are collected and counted after grouping.
+// hypothetical value reads a column there, the rows are collected and counted after grouping. So
+// are they if a value or a key is volatile, since that form evaluates each only where it must.
 #include "sql/ast_walk.h"
 #include "sql/bind/derived/derived.h"
 
@@ -90,9 +91,12 @@ static Status count_late(Binder *b, const AstFuncCall *ast, const Ranking *ranki
     }
     const char *rows = scope_printf(b->scope, "pg_catalog.array_agg(%sROW(%s)) FILTER (WHERE $1)",
                                     ranking->is_distinct ? "DISTINCT " : "", keys);
+    const char *no_rows =
+        scope_printf(b->scope, "pg_catalog.array_agg(ROW(%s)) FILTER (WHERE false AND $1)", keys);
+
     for (uint32_t i = 0; i < ast->order.count; i++) {
         values = scope_printf(b->scope, "%s%scoalesce((%s)[0].f%u, $%u)", values, i ? ", " : "",
-                              rows, i + 1, 2 * i + 2);
+                              no_rows, i + 1, 2 * i + 2);
     }
     *out =
         scope_printf(b->scope, "coalesce(pg_catalog.dbaspot_rows_before(%s, ROW(%s), '%s', %s), 0)",
@@ -118,6 +122,21 @@ static bool may_become_null(const Level *level, const AstFuncCall *ast)
     return has_column;
 }
 
+static Status find_volatile(Binder *b, Level *level, AstNode *const *args, uint32_t count,
+                            bool *out)
+{
+    Status st = OK;
+    Expr *value;
+
+    *out = false;
+    for (uint32_t i = 0; i < count && !*out; i++) {
+        TRY(bind_again(b, level, args[i], &value));
+        *out = expr_is_volatile(value);
+    }
+done:
+    return st;
+}
+
 static bool is_function(Binder *b, Str name)
 {
     uint32_t functions, aggregates;
@@ -134,6 +153,7 @@ Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     AstNode *args[2 * KEYS_MAX + 1];
     AstConst *always = ast_new(b->scope, AST_CONST, AstConst, -1);
     const char *sql;
+    bool is_volatile;
 
     if (ast->args.count != ast->order.count || ast->args.count > KEYS_MAX)
         BIND_FAIL(b, ast->node.location, E_UNDEFINED_FUNCTION,
@@ -156,7 +176,9 @@ Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr *
         args[2 * i + 1] = ast->args.items[i];
         args[2 * i + 2] = ((const AstSortKey *)ast->order.items[i])->expr;
     }
-    TRY((may_become_null(level, ast) ? count_late : count_early)(b, ast, ranking, &sql));
+    TRY(find_volatile(b, level, args + 1, 2 * ast->args.count, &is_volatile));
+    TRY((is_volatile || may_become_null(level, ast) ? count_late : count_early)(b, ast, ranking,
+                                                                                &sql));
     sql = scope_printf(b->scope, "%s%s%s", ranking->prefix, sql, ranking->suffix);
     TRY(bind_template(b, level, sql, args, out));
 done:
