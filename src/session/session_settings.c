@@ -24,6 +24,7 @@ void session_apply_settings(Session *session)
     date_style_parse(settings_string(settings, SETTING_DATESTYLE), io);
     io->interval_style = (uint8_t)settings_int(settings, SETTING_INTERVALSTYLE);
     io->bytea_escape = settings_int(settings, SETTING_BYTEA_OUTPUT) == 1;
+    io->xml_document = settings_int(settings, SETTING_XMLOPTION) == 1;
     io->float_shorter = digits > 0 ? 0 : (uint8_t)(1 - digits);
     io->zone = timezone_find(settings_string(settings, SETTING_TIMEZONE));
     const Encoding *encoding = encoding_find(settings_string(settings, SETTING_CLIENT_ENCODING));

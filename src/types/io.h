@@ -39,6 +39,7 @@ typedef struct TypeIoContext {
     uint8_t date_order;     /* DateOrder */
     uint8_t interval_style; /* IntervalStyle */
     bool bytea_escape;      /* bytea_output = escape */
+    bool xml_document;      /* xmloption = document */
     uint8_t float_shorter;  /* 0: shortest exact floats; n: extra_float_digits = 1 - n */
     const TimeZone *zone;   /* NULL: UTC */
     int64_t now_us;         /* what 'now' and 'today' mean: the transaction's start */
@@ -51,6 +52,8 @@ typedef struct TypeIoContext {
     bool (*row_field)(void *arg, Oid type, uint32_t at, RowField *out);
     /* A user's text search configuration or dictionary (search/config.h); NULL if there is none. */
     const struct TsDefinition *(*search_definition)(void *arg, Oid oid);
+    /* What to print in place of a value of the type oid. May be NULL. */
+    Oid (*oid_output)(void *arg, Oid value);
     void *reg_arg;
 } TypeIoContext;
 

@@ -151,7 +151,11 @@ static Status xid_input(IO_ARGS)
 
 static void oid_output(OUTPUT_ARGS)
 {
-    int64_print(out, vector_at(v, int64_t, row));
+    int64_t value = vector_at(v, int64_t, row);
+
+    if (type.oid == OID_OID && io && io->oid_output)
+        value = io->oid_output(io->reg_arg, (Oid)value);
+    int64_print(out, value);
 }
 
 static Status oid_receive(IO_ARGS)

@@ -4,6 +4,7 @@
 // whose expressions may need both.
 #include "catalog/codec.h"
 #include "catalog/iceberg/option.h"
+#include "catalog/large/large_object.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
 #include "catalog/security/tenant.h"
@@ -357,6 +358,17 @@ done:
     return st;
 }
 
+static Status note_large_object(const LargeStore *store UNUSED, const LargeObject *object,
+                                void *numbers)
+{
+    Renumbering *r = numbers;
+    Oid oid = object->head.object.oid;
+
+    if (renumbering_number_of(oid) && u64map_get(r->oids, renumbering_number_of(oid)))
+        u64map_put(r->large_objects, oid, r);
+    return OK;
+}
+
 static Status copy_all(DatabaseCopy *c)
 {
     Status st = OK;
@@ -364,6 +376,8 @@ static Status copy_all(DatabaseCopy *c)
     Copied *end = c->objects.data + c->objects.count;
 
     TRY(choose_numbers(c));
+    TRY(large_each(&(LargeStore){d->ctx, d->scope, d->txn, d->env->exec.snapshot, c->source->oid},
+                   note_large_object, &c->numbers));
     for (Copied *o = c->objects.data; o < end; o++) {
         if (o->from->kind != OBJECT_TABLE)
             continue;
@@ -408,10 +422,11 @@ done:
 Status ddl_copy_database(Ddl *d, const Object *source, const Object *target, bool *copied)
 {
     Status st = OK;
-    DatabaseCopy c = {.d = d,
-                      .source = source,
-                      .target = target,
-                      .numbers = {d->scope, d->catalog, u64map_new(d->scope), target->oid}};
+    DatabaseCopy c = {
+        .d = d,
+        .source = source,
+        .target = target,
+        .numbers = {d->scope, d->catalog, u64map_new(d->scope), target->oid, u64map_new(d->scope)}};
     bool is_builtin =
         source->oid == OID_DATABASE_TEMPLATE0 || source->oid == OID_DATABASE_TEMPLATE1;
     Oid own = catalog_look_at(d->catalog, 0);

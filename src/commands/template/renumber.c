@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Replaces oids in catalog objects and in their resolved text. Constraints and enum labels keep
-// their oids, which only need to be unique in a database. A value contains oids if it has a reg* or
-// user-defined type; it is converted through its resolved text.
+// their oids, which only need to be unique in a database. A value contains oids if it has the type
+// oid, a reg* type or a user-defined one; it is converted through its resolved text.
 #include "catalog/extended/statistics_object.h"
 #include "catalog/partition/inheritance.h"
 
@@ -72,7 +72,7 @@ bool renumbering_names_objects(const Catalog *catalog, Oid type)
         if (renumbering_names_objects(catalog, row.columns[i].type.oid))
             return true;
     }
-    return info->is_oid_alias;
+    return info->is_oid_alias || type == OID_OID;
 }
 
 bool renumbering_affects(const Catalog *catalog, Oid type)
@@ -95,6 +95,15 @@ static bool output_renumbered(void *arg, Oid type, int64_t value, StrBuf *out)
     return true;
 }
 
+static Oid renumbered_oid(void *arg, Oid oid)
+{
+    const Renumbering *r = arg;
+
+    if (u64map_get(r->large_objects, oid) == NULL)
+        renumber(r, &oid);
+    return oid;
+}
+
 static bool row_field(void *arg, Oid type, uint32_t at, RowField *out)
 {
     return catalog_row_field((void *)((const Renumbering *)arg)->catalog, type, at, out);
@@ -102,8 +111,10 @@ static bool row_field(void *arg, Oid type, uint32_t at, RowField *out)
 
 static Str renumbered_text(Scope *scope, const Renumbering *r, const Datum *value)
 {
-    TypeIoContext io = {
-        .reg_output = output_renumbered, .row_field = row_field, .reg_arg = (void *)r};
+    TypeIoContext io = {.reg_output = output_renumbered,
+                        .oid_output = renumbered_oid,
+                        .row_field = row_field,
+                        .reg_arg = (void *)r};
     StrBuf text = {0};
 
     type_output_datum(&text, value, &io);

@@ -13,12 +13,13 @@ typedef struct Renumbering {
     const Catalog *catalog; /* sees all databases */
     U64Map *oids;           /* by the number from which an oid is derived */
     Oid database;
+    U64Map *large_objects; /* those whose number is also an object's; they keep it */
 } Renumbering;
 
 /* The number from which the oid of an object, or of one of its types, is derived. */
 Oid renumbering_number_of(Oid oid);
 void renumbering_add(Renumbering *r, Oid old, Oid number);
-/* Whether its values are or contain those of a reg* type. */
+/* Whether its values are or contain those of the type oid or of a reg* type. */
 bool renumbering_names_objects(const Catalog *catalog, Oid type);
 /* Whether renumber_value can change its values. */
 bool renumbering_affects(const Catalog *catalog, Oid type);

@@ -42,9 +42,12 @@ Status bind_read_literal(Binder *b, const Expr *literal, SqlType type, Datum *ou
     Status st = OK;
     Str text = strview_str(&literal->constant.string);
     BindTrace *trace = trace_of(b);
+    TypeIoContext io = b->env->io ? *b->env->io : (TypeIoContext){0};
 
+    if (b->stored_depth > 0 || b->env->stored) /* it met the xmloption of its author */
+        io.xml_document = false;
     if (!read_as_server(b, text, type, out))
-        TRY(type_input(b->ctx, b->scope, type, text, b->env->io, out));
+        TRY(type_input(b->ctx, b->scope, type, text, &io, out));
     /* Upgrading a stored text must not freeze its 'now'. */
     if (trace == NULL || literal->location < 0 || (b->env->stored && !type_is_user(type.oid)))
         goto done;

@@ -27,3 +27,21 @@ CallSyntax call_syntax(const AstFuncCall *call)
     }
     return CALL_SYNTAX_NONE;
 }
+
+bool call_syntax_is_xml_table_text(const AstNode *value)
+{
+    if (ast_is(value, AST_FUNC_CALL) &&
+        call_syntax((const AstFuncCall *)value) == CALL_SYNTAX_XML_TABLE_NOT_NULL)
+        value = ((const AstFuncCall *)value)->args.items[0];
+    if (ast_is(value, AST_COALESCE))
+        value = ((const AstCoalesce *)value)->args.items[0];
+    if (!ast_is(value, AST_INDIRECTION))
+        return false;
+    const AstNode *array = ((const AstIndirection *)value)->arg;
+
+    if (!ast_is(array, AST_COLUMN_REF))
+        return false;
+    const AstNames *path = &((const AstColumnRef *)array)->path;
+
+    return path->count && str_is(path->items[path->count - 1], XML_TABLE_TEXTS);
+}

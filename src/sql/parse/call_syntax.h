@@ -18,4 +18,9 @@ typedef enum CallSyntax {
    another schema than pg_catalog has none. */
 CallSyntax call_syntax(const AstFuncCall *call);
 
+/* The column of the function xmltable in the subquery that XMLTABLE becomes. */
+#define XML_TABLE_TEXTS "xmltable texts"
+/* Whether the value is the text that such a subquery casts to a column's type. */
+bool call_syntax_is_xml_table_text(const AstNode *value);
+
 #endif

@@ -2,6 +2,7 @@
 //
 // Converts XMLELEMENT and the other SQL/XML expressions into calls of the functions in
 // func/xml/xml_build.c. Part of one sql_parse call; see parse_int.h for the conventions.
+#include "sql/parse/call_syntax.h"
 #include "sql/parse/parse_int.h"
 
 static AstFuncCall *new_call(Parse *p, const char *name, int location, int args_max)
@@ -99,7 +100,6 @@ AstNode *parse_xml_serialize(Parse *p, const XmlSerialize *raw)
 #define TABLE_COLUMNS_MAX 1664
 /* Names inside the subquery, which a user's expression is unlikely to have. */
 #define TABLE_ROWS        "xmltable rows"
-#define TABLE_TEXTS       "xmltable texts"
 #define TABLE_ORDINAL     "xmltable ordinal"
 
 /* These build nodes of PostgreSQL's raw tree. */
@@ -181,7 +181,7 @@ static Node *column_value(const RangeTableFuncCol *column, int number)
     subscript->val.ival = (Integer){.type = T_Integer, .ival = number};
     subscript->location = -1;
     index->uidx = (Node *)subscript;
-    element->arg = raw_column(TABLE_TEXTS);
+    element->arg = raw_column(XML_TABLE_TEXTS);
     element->indirection = list_make1(index);
     Node *value = (Node *)element;
 
@@ -270,7 +270,7 @@ AstNode *parse_xml_table(Parse *p, const RangeTableFunc *raw)
     rows->functions =
         list_make1(list_make2(raw_call("xmltable", lappend(args, raw_array(types))), NIL));
     rows->ordinality = true;
-    rows->alias = raw_alias(TABLE_ROWS, list_make2(makeString(pstrdup(TABLE_TEXTS)),
+    rows->alias = raw_alias(TABLE_ROWS, list_make2(makeString(pstrdup(XML_TABLE_TEXTS)),
                                                    makeString(pstrdup(TABLE_ORDINAL))));
     select->fromClause = list_make1(rows);
     table->lateral = true;

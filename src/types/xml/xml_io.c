@@ -82,11 +82,13 @@ void xml_append_declaration(StrBuf *out, XmlDeclaration declaration)
 
 static Status input(TYPE_READ_PARAMS)
 {
-    bool is_good;
-    Status st = xml_is_well_formed(ctx, scope, text, false, &is_good);
+    bool is_document = io && io->xml_document, is_good;
+    Status st = xml_is_well_formed(ctx, scope, text, is_document, &is_good);
 
     if (st != OK)
         return st;
+    if (!is_good && is_document)
+        return error_raise(ctx, E_INVALID_XML_DOCUMENT, "invalid XML document");
     if (!is_good)
         return error_raise(ctx, E_INVALID_XML_CONTENT, "invalid XML content");
     return type_keep_bytes(ctx, scope, text, out);

@@ -11,6 +11,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
+#include "sql/parse/call_syntax.h"
 #include "sql/stored/stored.h"
 
 static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr **out)
@@ -49,6 +50,8 @@ static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
     bool is_parsed = target.oid >= OID_ROW_TYPE_MIN &&
                      (arg->type.oid == OID_UNKNOWN || type_info(arg->type.oid)->category == 'S');
     TRY(bind_coerce(b, arg, target, CAST_EXPLICIT, ast->node.location, out));
+    if (*out != arg && (*out)->kind == EXPR_CAST && call_syntax_is_xml_table_text(ast->arg))
+        (*out)->cast.explicit_cast = false; /* a text that is too long is refused, not cut */
     if (*out == arg && arg->kind == EXPR_COLUMN && (target.typmod < 0 || domain))
         *out = expr_copy(b->scope, arg);
     if (domain || is_parsed)
