@@ -17,7 +17,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / name) for name in ("server", "tools")]
 
-from exceptions import is_known_difference, is_not_compared  # noqa: E402
+from exceptions import IMMUTABLE_SINCE_16, is_known_difference, is_not_compared  # noqa: E402
 from postgres import Postgres  # noqa: E402
 from samples import EDGES, RARE, literal  # noqa: E402
 from wire import Client, Server, error_of, query  # noqa: E402
@@ -165,7 +165,7 @@ def main():
         # An index over a function that wrongly claims to be immutable can become corrupt.
         mutable = theirs.rows("SELECT oid, proname FROM pg_proc WHERE provolatile <> 'i'")
         for row in ours.rows("SELECT oid, proname FROM pg_proc WHERE provolatile = 'i' AND prokind = 'f'"):
-            if row in mutable:
+            if row in mutable and row[0] not in IMMUTABLE_SINCE_16:
                 print(f"FAIL {row[1]}: not immutable in PostgreSQL")
                 failed += 1
         for routine in routines(ours):

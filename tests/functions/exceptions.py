@@ -29,6 +29,9 @@ NOT_COMPARED = {
     "type I/O, which SQL cannot call (src/types/io_test.c)": r".*[(,](cstring|internal)|\w+(out|send)\(",
 }
 
+# The oid of date_trunc(text, timestamptz, text).
+IMMUTABLE_SINCE_16 = {"1284"}
+
 # (reason, pattern in the statement, pattern of "our outcome, PostgreSQL's outcome")
 KNOWN_DIFFERENCES = [
     ("PostgreSQL hashes an enum by the oid of its label", r'"hash_array.*"_mood"', "42883 value"),
