@@ -20,6 +20,7 @@ AGG_BYTES(percentile_cont, OrderedState)
 AGG_BYTES(percentile_cont_interval, OrderedState)
 AGG_BYTES(percentile_disc, OrderedState)
 AGG_BYTES(mode, OrderedState)
+AGG_BYTES(mode_of_keys, OrderedState)
 
 static Status add_row(AggCall *call, OrderedState *s, const Vector *const *in, uint32_t row)
 {
@@ -126,19 +127,51 @@ static Status first_reaching(UNUSED Ctx *ctx, const OrderedState *s, Datum *out)
     return OK;
 }
 
-static Status most_frequent(UNUSED Ctx *ctx, const OrderedState *s, Datum *out)
+/* The sort key of a collation key, without the spelling behind it (scalar/collation.c). */
+static Str sort_key_of(const Datum *key)
+{
+    Str text = datum_str(key);
+    const char *blank = memchr(text.ptr, ' ', text.len);
+
+    return blank ? str_make(text.ptr, (size_t)(blank - text.ptr)) : text;
+}
+
+static bool have_same_sort_key(const Datum *a, const Datum *b)
+{
+    return str_equal(sort_key_of(a), sort_key_of(b));
+}
+
+static bool are_peers(const Datum *a, const Datum *b)
+{
+    return datum_compare(a, b) == 0;
+}
+
+static void find_longest_run(const OrderedState *s, bool (*is_same)(const Datum *, const Datum *),
+                             Datum *out)
 {
     uint32_t best = 0;
 
     for (uint32_t start = 0, end; start < s->values.count; start = end) {
         for (end = start + 1; end < s->values.count; end++) {
-            if (datum_compare(&s->values.elements[start], &s->values.elements[end]) != 0)
+            if (!is_same(&s->values.elements[start], &s->values.elements[end]))
                 break;
         }
         if (end - start > best)
             *out = s->values.elements[start];
         best = MAX(best, end - start);
     }
+}
+
+static Status most_frequent(UNUSED Ctx *ctx, const OrderedState *s, Datum *out)
+{
+    find_longest_run(s, are_peers, out);
+    return OK;
+}
+
+/* Under a nondeterministic collation, the spellings of a value count together. */
+static Status most_frequent_key(UNUSED Ctx *ctx, const OrderedState *s, Datum *out)
+{
+    find_longest_run(s, have_same_sort_key, out);
     return OK;
 }
 
@@ -212,3 +245,4 @@ ORDERED_AGG(percentile_cont, between_floats)
 ORDERED_AGG(percentile_cont_interval, between_intervals)
 ORDERED_AGG(percentile_disc, first_reaching)
 ORDERED_AGG(mode, most_frequent)
+ORDERED_AGG(mode_of_keys, most_frequent_key)

@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/map.h"
+#include "func/ascii_twin.h"
 #include "func/derive.h"
 #include "func/extension/extension.h"
 #include "func/func_int.h"
@@ -165,6 +166,30 @@ static void add_func(const FuncInfo *info)
     array_push(tables.scope, &tables.all_funcs, info);
 }
 
+static void add_ascii_twins(void)
+{
+    static const struct {
+        Oid first, last;
+    } ranges[] = {
+        {870, 872},   {6412, 6412},               /* lower, upper, initcap, casefold */
+        {1633, 1636}, {1660, 1661},               /* ILIKE */
+        {79, 79},     {1238, 1241}, {1252, 1252}, /* the operators of regular expressions */
+        {1254, 1254}, {1256, 1256}, {1656, 1659},
+        {2073, 2074}, {2284, 2285}, {2763, 2768}, /* their functions */
+        {3396, 3397}, {6251, 6269},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(ranges); i++) {
+        for (Oid oid = ranges[i].first; oid <= ranges[i].last; oid++) {
+            FuncInfo *twin = scope_new(tables.scope, FuncInfo);
+
+            *twin = *(const FuncInfo *)u64map_get(tables.funcs_by_oid, oid);
+            twin->oid |= FUNC_ASCII_BIT;
+            u64map_put(tables.funcs_by_oid, twin->oid, twin);
+        }
+    }
+}
+
 static void build(void)
 {
     tables.scope = scope_open(NULL, "functions");
@@ -176,6 +201,7 @@ static void build(void)
     tables.operators_by_oid = u64map_new(tables.scope);
     for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++)
         add_func(&funcs[i]);
+    add_ascii_twins();
     for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++)
         add(tables.aggs, aggs[i].name, &aggs[i]);
     for (uint32_t i = 0; i < ARRAY_COUNT(windows); i++)

@@ -3,6 +3,7 @@
 // LIKE and ILIKE. A constant pattern is looked at once: most are a literal with % at one or both
 // ends, or literals with % between (a chain of searches); the rest goes through a matcher
 // that backtracks to the last % only, O(text x pattern) at worst. ILIKE compares lower case.
+#include "func/ascii_twin.h"
 #include "func/func_int.h"
 
 #include "base/find.h"
@@ -31,7 +32,11 @@ static Status lower(FuncCall *call, Str *text)
 {
     char *bytes = scope_alloc(call->scope, UNICODE_CASE_BYTES(text->len));
 
-    return unicode_change_case(call->ctx, bytes, *text, UNICODE_LOWER, text);
+    if (!func_is_ascii_twin(call->func))
+        return unicode_change_case(call->ctx, bytes, *text, UNICODE_LOWER, text);
+    unicode_ascii_to_case(bytes, *text, UNICODE_LOWER);
+    text->ptr = bytes;
+    return OK;
 }
 
 static LikePattern *compile(Scope *scope, Str pattern)

@@ -18,6 +18,7 @@ typedef struct RegexFlags {
     bool literal;        /* q */
     bool newline_dot;    /* n, p: . and [^…] do not match a newline */
     bool newline_anchor; /* n, w: ^ and $ match at lines */
+    bool ascii;          /* only ASCII characters have cases and classes; it has no letter */
 } RegexFlags;
 
 /* The letters of a flags argument; E_INVALID_PARAMETER_VALUE for others. */

@@ -3,6 +3,7 @@
 // The SQL face of regular expressions: operators, SIMILAR TO, substring, regexp_*. Patterns are
 // kept as regex_walk.h says.
 #include "base/array.h"
+#include "func/ascii_twin.h"
 #include "func/elements.h"
 #include "func/padded.h"
 #include "func/regex_walk.h"
@@ -271,6 +272,7 @@ static Status start_set(FuncCall *call, const Datum *args, uint32_t args_count, 
         TRY(regex_parse_flags(call->ctx, strview_str(&args[2].string), &flags));
     if (splits && flags.global)
         TRY(regex_refuse_global(call));
+    flags.ascii = func_is_ascii_twin(call->func);
     TRY(regex_compile(call->ctx, call->state_scope, strview_str(&args[1].string), flags,
                       &set->walk.regex));
     set->walk.text = str_copy(call->state_scope, strview_str(&args[0].string));

@@ -21,30 +21,35 @@
 #define SPACE \
     "\\t-\\r \\x{1680}\\x{2000}-\\x{2006}\\x{2008}-\\x{200a}\\x{2028}\\x{2029}\\x{205f}\\x{3000}"
 #define UNPRINTABLE "\\p{Cc}\\p{Cn}\\x{2028}\\x{2029}"
-#define WORD_START  "(?<![" WORD "])(?=[" WORD "])"
-#define WORD_END    "(?<=[" WORD "])(?![" WORD "])"
+#define ASCII_WORD  "_0-9A-Za-z"
+#define ASCII_SPACE "\\t-\\r "
+
+/* Classes keep their case, or the Kelvin sign would count as the ASCII letter k. */
+#define START_OF(word) "(?-i:(?<![" word "])(?=[" word "]))"
+#define END_OF(word)   "(?-i:(?<=[" word "])(?![" word "]))"
 
 typedef struct CharClass {
     const char *name;
     const char *items; /* in a bracket */
     const char *atom;  /* instead, where a bracket cannot express it */
+    const char *ascii; /* the items under RegexFlags.ascii */
 } CharClass;
 
 static const CharClass classes[] = {
-    {"alnum", ALNUM, NULL},
-    {"alpha", NULL, "(?![0-9])[" ALNUM "]"},
-    {"ascii", "\\x{0}-\\x{7f}", NULL},
-    {"blank", "\\t ", NULL},
-    {"cntrl", "\\p{Cc}", NULL},
-    {"digit", "0-9", NULL},
-    {"graph", NULL, "[^" SPACE UNPRINTABLE "]"},
-    {"lower", "\\p{Lowercase}\\x{1c5}\\x{1c8}\\x{1cb}\\x{1f2}", NULL},
-    {"print", NULL, "[^" UNPRINTABLE "]"},
-    {"punct", NULL, "[^" ALNUM SPACE UNPRINTABLE "]"},
-    {"space", SPACE, NULL},
-    {"upper", "\\p{Uppercase}\\p{Lt}", NULL},
-    {"xdigit", "0-9A-Fa-f", NULL},
-    {"word", WORD, NULL},
+    {"alnum", ALNUM, NULL, "0-9A-Za-z"},
+    {"alpha", NULL, "(?![0-9])[" ALNUM "]", "A-Za-z"},
+    {"ascii", "\\x{0}-\\x{7f}", NULL, "\\x{0}-\\x{7f}"},
+    {"blank", "\\t ", NULL, "\\t "},
+    {"cntrl", "\\p{Cc}", NULL, "\\p{Cc}"},
+    {"digit", "0-9", NULL, "0-9"},
+    {"graph", NULL, "[^" SPACE UNPRINTABLE "]", "!-~"},
+    {"lower", "\\p{Lowercase}\\x{1c5}\\x{1c8}\\x{1cb}\\x{1f2}", NULL, "a-z"},
+    {"print", NULL, "[^" UNPRINTABLE "]", " -~"},
+    {"punct", NULL, "[^" ALNUM SPACE UNPRINTABLE "]", "!-/:-@\\[-`{-~"},
+    {"space", SPACE, NULL, ASCII_SPACE},
+    {"upper", "\\p{Uppercase}\\p{Lt}", NULL, "A-Z"},
+    {"xdigit", "0-9A-Fa-f", NULL, "0-9A-Fa-f"},
+    {"word", WORD, NULL, ASCII_WORD},
 };
 
 typedef enum Preference { PREFERS_NOTHING, PREFERS_LONG, PREFERS_SHORT } Preference;
@@ -171,7 +176,9 @@ static void emit_literal(Translator *t, uint32_t code)
     bool plain = is_alpha(code) || (code >= '0' && code <= '9');
     bool folds_beyond = code >= 0x80 || (code != 0 && strchr("kKsS", (int)code));
 
-    if (folds_beyond && t->result->flags.ignore_case)
+    if (code >= 0x80 && t->result->flags.ignore_case && t->result->flags.ascii)
+        strbuf_printf(t->out, "(?-i:\\x{%x})", code);
+    else if (folds_beyond && t->result->flags.ignore_case)
         strbuf_printf(t->out, "(?-i:[\\x{%x}\\x{%x}\\x{%x}])", code, unicode_lower(code),
                       unicode_upper(code));
     else if (plain)
@@ -293,9 +300,29 @@ static Status take_number_escape(Translator *t)
 }
 
 /* The bracket items of \d, \s or \w, in either case. */
-static const char *class_of(char letter)
+static const char *class_of(const Translator *t, char letter)
 {
-    return (letter | 32) == 'd' ? "0-9" : (letter | 32) == 's' ? SPACE : WORD;
+    if ((letter | 32) == 'd')
+        return "0-9";
+    if ((letter | 32) == 's')
+        return t->result->flags.ascii ? ASCII_SPACE : SPACE;
+    return t->result->flags.ascii ? ASCII_WORD : WORD;
+}
+
+/* The pattern of \m, \M, \y or \Y; NULL for another letter. */
+static const char *word_boundary(const Translator *t, char letter)
+{
+    bool ascii = t->result->flags.ascii;
+    const char *start = ascii ? START_OF(ASCII_WORD) : START_OF(WORD);
+    const char *end = ascii ? END_OF(ASCII_WORD) : END_OF(WORD);
+
+    switch (letter) {
+    case 'm': return start;
+    case 'M': return end;
+    case 'y': return scope_printf(t->scope, "(?:%s|%s)", start, end);
+    case 'Y': return scope_printf(t->scope, "(?!%s|%s)", start, end);
+    default: return NULL;
+    }
 }
 
 /* Behind a backslash, outside brackets. */
@@ -316,20 +343,14 @@ static Status take_escape(Translator *t, Piece *piece)
     char letter = t->in.ptr[t->at++];
     const char *constraint = letter == 'A'   ? "\\A"
                              : letter == 'Z' ? "\\z"
-                             : letter == 'm' ? WORD_START
-                             : letter == 'M' ? WORD_END
-                             : letter == 'y' ? "(?:" WORD_START "|" WORD_END ")"
-                             : letter == 'Y' ? "(?!" WORD_START "|" WORD_END ")"
-                                             : NULL;
+                                             : word_boundary(t, letter);
     if (constraint) {
         piece->constraint = true;
         emit(t, constraint);
         goto done;
     }
     if (strchr("dswDSW", letter)) {
-        emit(t, letter < 'a' ? "[^" : "[");
-        emit(t, class_of(letter));
-        emit(t, "]");
+        strbuf_printf(t->out, "(?-i:[%s%s])", letter < 'a' ? "^" : "", class_of(t, letter));
         goto done;
     }
     TRY(take_char_escape(t, letter, &code, &is_char));
@@ -354,15 +375,15 @@ static void bracket_other(StrBuf *items, uint32_t low, uint32_t high, uint32_t o
         bracket_char(items, other);
 }
 
-/* low-high, and with both cases what else that means. */
-static void bracket_range(StrBuf *items, uint32_t low, uint32_t high, bool both_cases)
+/* low-high, and the other cases of its characters below `cased_end`. */
+static void bracket_range(StrBuf *items, uint32_t low, uint32_t high, uint32_t cased_end)
 {
     bracket_char(items, low);
     if (high != low) {
         strbuf_append_char(items, '-');
         bracket_char(items, high);
     }
-    for (uint32_t code = low; both_cases && code <= high; code++) {
+    for (uint32_t code = low; code < cased_end && code <= high; code++) {
         bracket_other(items, low, high, unicode_lower(code));
         bracket_other(items, low, high, unicode_upper(code));
     }
@@ -379,7 +400,9 @@ static Status take_class(Translator *t, StrBuf *items)
             continue;
         if (t->result->flags.ignore_case && (follows(t, "lower") || follows(t, "upper")))
             found = &classes[1]; /* alpha */
-        if (found->items)
+        if (t->result->flags.ascii)
+            strbuf_append_c(items, found->ascii);
+        else if (found->items)
             strbuf_append_c(items, found->items);
         else
             strbuf_printf(&t->atoms, "%s|", found->atom);
@@ -438,9 +461,9 @@ static Status take_bracket_item(Translator *t, StrBuf *items, uint32_t *out, boo
         *is_class = strchr("dswDSW", letter) != NULL;
         if (*is_class) {
             if (letter < 'a')
-                strbuf_printf(&t->atoms, "[^%s]|", class_of(letter));
+                strbuf_printf(&t->atoms, "[^%s]|", class_of(t, letter));
             else
-                strbuf_append_c(items, class_of(letter));
+                strbuf_append_c(items, class_of(t, letter));
             goto done;
         }
         TRY(take_char_escape(t, letter, out, &is_char));
@@ -456,6 +479,7 @@ static Status take_items(Translator *t, StrBuf *items)
     Status st = OK;
     bool first = true;
     bool both_cases = t->result->flags.ignore_case;
+    uint32_t cased_end = t->result->flags.ascii ? 0x80 : UINT32_MAX;
     uint32_t low = 0, high = 0;
     bool is_class;
 
@@ -478,7 +502,7 @@ static Status take_items(Translator *t, StrBuf *items)
                 TRY(invalid(t, "invalid character range"));
         }
         TRY(ctx_charge(t->ctx, both_cases ? high - low : 0));
-        bracket_range(items, low, high, both_cases);
+        bracket_range(items, low, high, both_cases ? cased_end : 0);
     }
     t->at++;
 done:
@@ -494,7 +518,7 @@ static Status take_bracket(Translator *t, Piece *piece)
     strbuf_init(&items);
     strbuf_init(&t->atoms);
     if (boundary) {
-        emit(t, t->in.ptr[t->at + 2] == '<' ? WORD_START : WORD_END);
+        emit(t, word_boundary(t, t->in.ptr[t->at + 2] == '<' ? 'm' : 'M'));
         t->at += 6;
         piece->constraint = true;
         goto done;

@@ -4,6 +4,7 @@
 // one character, so that it ends; functions that split ignore matches that would split nothing off.
 // See regex_walk.h.
 #include "func/regex_walk.h"
+#include "func/ascii_twin.h"
 
 #define CACHE_ENTRIES 8
 
@@ -31,6 +32,7 @@ Status regex_find(FuncCall *call, Str pattern, RegexFlags flags, Regex **out)
     Scope *home = call->state_scope ? call->state_scope : call->scope;
     RegexCache *cache = call->state_scope ? call->state : NULL;
 
+    flags.ascii = func_is_ascii_twin(call->func);
     if (cache == NULL)
         cache = scope_new(home, RegexCache);
     call->state = call->state_scope ? cache : NULL;

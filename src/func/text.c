@@ -3,6 +3,7 @@
 // Functions on text and bytea. Text is UTF-8: positions and lengths count characters; case mapping
 // follows the C collation (ASCII only). Results share the argument's bytes where they are a part of
 // it. See kernel.h.
+#include "func/ascii_twin.h"
 #include "func/func_int.h"
 #include "types/unicode.h"
 
@@ -81,8 +82,12 @@ KERNEL_ROWS(func_bpchar_octet_length, {
     KERNEL_ROWS(name, {                                                                \
         Str text = KERNEL_STR(0);                                                      \
         RESULT_BYTES(bytes, is_ascii(text) ? text.len : UNICODE_CASE_BYTES(text.len)); \
-        if (unicode_change_case(call->ctx, bytes, text, to, &text) != OK)              \
+        if (func_is_ascii_twin(call->func)) {                                          \
+            unicode_ascii_to_case(bytes, text, to);                                    \
+            text.ptr = bytes;                                                          \
+        } else if (unicode_change_case(call->ctx, bytes, text, to, &text) != OK) {     \
             return E_QUERY_CANCELED;                                                   \
+        }                                                                              \
         set_string(out, i, text.ptr, text.len);                                        \
     })
 

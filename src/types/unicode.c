@@ -138,6 +138,20 @@ static void ascii_to_case(char *out, Str text, char first)
         out[i] = (char)(text.ptr[i] ^ ((unsigned char)(text.ptr[i] - first) < 26 ? 32 : 0));
 }
 
+void unicode_ascii_to_case(char *out, Str text, UnicodeCase to)
+{
+    bool in_word = false;
+
+    ascii_to_case(out, text, to == UNICODE_UPPER ? 'a' : 'A');
+    for (size_t i = 0; to == UNICODE_INITCAP && i < text.len; i++) {
+        bool is_letter = out[i] >= 'a' && out[i] <= 'z';
+
+        if (is_letter && !in_word)
+            out[i] = (char)(out[i] - 'a' + 'A');
+        in_word = is_letter || (out[i] >= '0' && out[i] <= '9');
+    }
+}
+
 /* `in_word` says whether a letter or digit precedes the text, and then whether one ends it. */
 static size_t piece_to_case(char *out, Str text, UnicodeCase to, bool *in_word)
 {

@@ -27,6 +27,9 @@ typedef enum UnicodeCase { UNICODE_LOWER, UNICODE_UPPER, UNICODE_INITCAP } Unico
 size_t unicode_to_case(char *out, Str text, UnicodeCase to);
 /* The same for a text of any length, as it can be cancelled. */
 Status unicode_change_case(Ctx *ctx, char *room, Str text, UnicodeCase to, Str *out);
+/* Changes only ASCII letters, and takes no other character for a part of a word. The length stays.
+ */
+void unicode_ascii_to_case(char *out, Str text, UnicodeCase to);
 /* One character's other cases; itself if it has none. */
 uint32_t unicode_lower(uint32_t code);
 uint32_t unicode_upper(uint32_t code);

@@ -194,6 +194,60 @@ def test_a_database_has_a_default_collation(server):
         expect(error_of(copied.run("INSERT INTO word VALUES ('ä')")) == "23505", "the copied index is searched")
 
 
+def test_jsonb_and_case_follow_the_database(server):
+    """PostgreSQL gives the expected rows."""
+    documents = ('"apple"', '"Banana"', '"cherry"', '["a", "B"]', '["B", "a"]', '{"a": "x"}', '{"B": "x"}', '{"a": "Y"}',
+                 '{"a": 1, "Zz": {"b": "c"}}', '{"a": 1, "Zz": {"b": "D"}}', '{"a": 1, "yy": 0}', "1.0", "null", "[]", "true")
+    queries = (
+        "SELECT d FROM doc ORDER BY d",
+        "SELECT d FROM doc ORDER BY d DESC LIMIT 4",
+        """SELECT d FROM doc WHERE d > '"b"' AND d <= '{"a": "Y"}' ORDER BY ARRAY[d]""",
+        "SELECT a.d, count(*) FROM doc a JOIN doc b ON b.d < a.d GROUP BY 1 ORDER BY 1",
+        """SELECT greatest(d, '{"a": "x"}'), rank() OVER (ORDER BY d) FROM doc ORDER BY ROW(d)""",
+        "SELECT jsonb_agg(DISTINCT d), percentile_disc(0.9) WITHIN GROUP (ORDER BY d) FROM doc",
+        "SELECT upper('éa'), 'é' ILIKE 'É', 'é' ~ '\\w', upper('é' COLLATE \"C.utf8\")",
+    )
+    with Postgres() as peer:
+        for name, options in (("english", "LOCALE_PROVIDER icu ICU_LOCALE 'en-US' LOCALE 'C'"), ("ascii", "LOCALE 'C'")):
+            answers = []
+            for host in (server, peer):
+                with Client(host) as client:
+                    client.rows(f"CREATE DATABASE {name} TEMPLATE template0 {options}")
+                with Client(host, database=name) as client:
+                    client.rows("CREATE TABLE doc (d jsonb PRIMARY KEY)")
+                    client.rows("INSERT INTO doc VALUES " + ", ".join(f"('{text}')" for text in documents))
+                    answers.append([client.rows(query) for query in queries])
+            for query, ours, theirs in zip(queries, *answers, strict=True):
+                expect(ours == theirs, f"{name}: {query}: {ours} instead of {theirs}")
+
+
+def test_jsonb_partitions_accept_the_rows_that_are_routed_to_them(server):
+    with Client(server) as client:
+        client.rows("CREATE DATABASE ranges TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
+    with Client(server, database="ranges") as client:
+        client.rows("""CREATE TABLE p (j jsonb, n int) PARTITION BY RANGE (j, n); CREATE TABLE p2 PARTITION OF p DEFAULT;
+                       CREATE TABLE p1 PARTITION OF p FOR VALUES FROM ('"a"', 0) TO ('"m"', 0); INSERT INTO p VALUES ('"b"', 1), ('"C"', 1)""")
+        client.rows("INSERT INTO p1 TABLE p1; INSERT INTO p2 TABLE p2")
+        expect(error_of(client.run("INSERT INTO p1 TABLE p2")) == "23514", "a row of the other partition")
+        found = client.rows("""SELECT count(*), (SELECT count(*) FROM p WHERE j = '"C"') FROM p WHERE j > '"a"' AND j < '"m"' """)
+        expect(found == [["4", "2"]], f"{found}")
+
+
+def test_oids_in_a_template_follow_their_objects(server):
+    with Client(server) as client:
+        client.rows("CREATE DATABASE audit")
+        with Client(server, database="audit") as source:
+            source.rows("""CREATE TABLE orders (); CREATE TABLE twin (); CREATE TYPE target AS (relid oid);
+                           CREATE TABLE audited (relid oid PRIMARY KEY, several oid[], nested target, other oid, blob oid);
+                           INSERT INTO audited SELECT o, ARRAY[o], ROW(o)::target, 4000000000, lo_from_bytea('twin'::regclass, 'kept')
+                           FROM CAST('orders'::regclass AS oid) o""")
+        wait_for(lambda: error_of(client.run("CREATE DATABASE audit_copy TEMPLATE audit")) is None, "the copy")
+    with Client(server, database="audit_copy") as copy:
+        found = copy.rows("""SELECT several[1]::regclass, (nested).relid::regclass, other, convert_from(lo_get(blob), 'UTF8')
+                             FROM audited WHERE relid = 'orders'::regclass""")
+        expect(found == [["orders", "orders", "4000000000", "kept"]], f"{found}")
+
+
 def test_a_template_uses_an_extension(server):
     with Client(server) as client:
         client.rows("CREATE DATABASE extended")
@@ -319,7 +373,7 @@ def test_a_copy_is_refused_if_new_oids_would_misplace_rows(server):
         for name, schema in schemas.items():
             client.rows(f"CREATE DATABASE {name}")
             with Client(server, database=name) as source:
-                source.rows("CREATE FUNCTION number(regclass) RETURNS oid IMMUTABLE LANGUAGE sql RETURN $1::oid")
+                source.rows("CREATE FUNCTION number(regclass) RETURNS bigint IMMUTABLE LANGUAGE sql RETURN $1::oid::bigint")
                 source.rows(schema)
             expect(error_of(client.run(f"CREATE DATABASE misplaced TEMPLATE {name}")) == "0A000", name)
         expect(client.value("SELECT count(*) FROM pg_database WHERE datname = 'misplaced'") == "0", "no copy is left")

@@ -5,6 +5,7 @@
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
 #include "catalog/property/stale.h"
+#include "catalog/types/collation.h"
 #include "types/collation/key_collation.h"
 #include "types/numeric.h"
 
@@ -189,8 +190,23 @@ ClassObjects catalog_partitions(const Catalog *catalog, Scope *scope, Oid table)
 }
 
 /* The key's columns from `at` on, compared with one bound of a range. */
-static void append_comparison(StrBuf *out, const PartitionKey *key, const BoundValue *bound,
-                              uint32_t at, bool is_lower)
+/* Rows are routed by the code points of the strings in jsonb, but its operators follow the
+   database's collation. */
+static void append_inequality(StrBuf *out, const Catalog *catalog, const PartitionColumn *column,
+                              const char *op, const char *value)
+{
+    bool is_json =
+        column->type.oid == OID_JSONB || type_info(column->type.oid)->element == OID_JSONB;
+
+    if (is_json && catalog_collation_locale(catalog, OID_COLLATION_DEFAULT).len)
+        strbuf_printf(out, "(pg_catalog.dbaspot_uncollated_compare(%s, %s) %s 0)", column->sql.ptr,
+                      value, op);
+    else
+        strbuf_printf(out, "(%s %s %s)", column->sql.ptr, op, value);
+}
+
+static void append_comparison(StrBuf *out, const Catalog *catalog, const PartitionKey *key,
+                              const BoundValue *bound, uint32_t at, bool is_lower)
 {
     const char *column = key->columns[at].sql.ptr, *value = bound[at].sql.ptr;
     bool is_last = at + 1 == key->columns_count;
@@ -198,16 +214,18 @@ static void append_comparison(StrBuf *out, const PartitionKey *key, const BoundV
     if (bound[at].kind != BOUND_VALUE) {
         strbuf_append_c(out, (bound[at].kind == BOUND_MINVALUE) == is_lower ? "true" : "false");
     } else if (is_last) {
-        strbuf_printf(out, "(%s %s %s)", column, is_lower ? ">=" : "<", value);
+        append_inequality(out, catalog, &key->columns[at], is_lower ? ">=" : "<", value);
     } else {
-        strbuf_printf(out, "((%s %s %s) OR ((%s = %s) AND ", column, is_lower ? ">" : "<", value,
-                      column, value);
-        append_comparison(out, key, bound, at + 1, is_lower);
+        strbuf_append_char(out, '(');
+        append_inequality(out, catalog, &key->columns[at], is_lower ? ">" : "<", value);
+        strbuf_printf(out, " OR ((%s = %s) AND ", column, value);
+        append_comparison(out, catalog, key, bound, at + 1, is_lower);
         strbuf_append_c(out, "))");
     }
 }
 
-static void append_range(StrBuf *out, const PartitionKey *key, const Partition *partition)
+static void append_range(StrBuf *out, const Catalog *catalog, const PartitionKey *key,
+                         const Partition *partition)
 {
     for (uint32_t i = 0; i < key->columns_count; i++)
         strbuf_printf(out, "%s(%s IS NOT NULL)", i ? " AND " : "(", key->columns[i].sql.ptr);
@@ -215,7 +233,7 @@ static void append_range(StrBuf *out, const PartitionKey *key, const Partition *
         if (partition->values[first].kind != BOUND_VALUE)
             continue;
         strbuf_append_c(out, " AND ");
-        append_comparison(out, key, partition->values + first, 0, first == 0);
+        append_comparison(out, catalog, key, partition->values + first, 0, first == 0);
     }
     strbuf_append_char(out, ')');
 }
@@ -242,10 +260,11 @@ static void append_list(StrBuf *out, const PartitionColumn *key, const Partition
     strbuf_append_c(out, values > 1 ? (is_array ? ")))" : "])))") : values ? "))" : ")");
 }
 
-static void append_condition(StrBuf *out, const PartitionKey *key, const Partition *partition)
+static void append_condition(StrBuf *out, const Catalog *catalog, const PartitionKey *key,
+                             const Partition *partition)
 {
     if (key->strategy == PARTITION_RANGE) {
-        append_range(out, key, partition);
+        append_range(out, catalog, key, partition);
     } else if (key->strategy == PARTITION_LIST) {
         append_list(out, key->columns, partition);
     } else {
@@ -264,13 +283,13 @@ Str partition_condition(const Catalog *catalog, Scope *scope, const Partition *p
 
     strbuf_init_in(out, scope);
     if (!partition->is_default) {
-        append_condition(out, key, partition);
+        append_condition(out, catalog, key, partition);
         return strbuf_str(out);
     }
     ClassObjects all = catalog_partitions(catalog, scope, key->head.parent);
     for (uint32_t i = 0; i < all.count && !((const Partition *)all.data[i])->is_default; i++) {
         strbuf_append_c(out, i ? " OR " : "(NOT (");
-        append_condition(out, key, (const Partition *)all.data[i]);
+        append_condition(out, catalog, key, (const Partition *)all.data[i]);
     }
     strbuf_append_c(out, out->len ? "))" : "true");
     return strbuf_str(out);

@@ -57,8 +57,8 @@ static void list_built_in(void)
     built_in.by_name = strmap_new(built_in.scope);
     add(OID_COLLATION_DEFAULT, "default", NULL);
     add(OID_COLLATION_C, "C", NULL);
-    add(951, "POSIX", NULL);
-    add(962, "ucs_basic", NULL);
+    add(OID_COLLATION_POSIX, "POSIX", NULL);
+    add(OID_COLLATION_UCS_BASIC, "ucs_basic", NULL);
     add(9251, "C.utf8", NULL);
     add(9252, "C.UTF-8", NULL);
     for (uint32_t i = 0; (locale = icu_locale_at(built_in.scope, i)); i++)
@@ -127,6 +127,23 @@ bool catalog_is_nondeterministic(const Catalog *catalog, Oid collation)
            locale_is_nondeterministic(catalog_collation_locale(catalog, collation));
 }
 
+static bool is_ascii_collation(const Object *object)
+{
+    return object->oid == OID_COLLATION_C || object->oid == OID_COLLATION_POSIX ||
+           object->oid == OID_COLLATION_UCS_BASIC || property_is_true(object, PROPERTY_ASCII_CTYPE);
+}
+
+bool catalog_collation_is_ascii(const Catalog *catalog, Oid collation)
+{
+    if (collation != OID_INVALID && collation != OID_COLLATION_DEFAULT) {
+        const Collation *found = catalog_collation(catalog, collation);
+        return found && is_ascii_collation(&found->head.object);
+    }
+    DatabaseLocale locale = database_locale(catalog_by_oid(catalog, catalog_database_oid(catalog)));
+
+    return locale.icu.len == 0 && (str_is(locale.ctype, "C") || str_is(locale.ctype, "POSIX"));
+}
+
 DatabaseLocale database_locale(const Object *database)
 {
     const char *collate = database ? property_get(database, PROPERTY_LC_COLLATE) : NULL;
@@ -193,6 +210,8 @@ static bool write_collation(void *writer, const Object *object)
     for (int i = 0; i < 2; i++) {
         if (is_default || locale.len)
             writer_null(writer);
+        else if (i == 1 && !is_ascii_collation(object))
+            writer_c(writer, "C.utf8");
         else
             writer_c(writer, str_is(object->name, "POSIX") ? "POSIX" : "C");
     }

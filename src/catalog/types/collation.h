@@ -9,6 +9,8 @@
 
 #define OID_COLLATION_DEFAULT      100
 #define OID_COLLATION_C            950
+#define OID_COLLATION_POSIX        951
+#define OID_COLLATION_UCS_BASIC    962
 /* The function that marks an explicit COLLATE in bound expressions. */
 #define COLLATE_FUNC_OID           9250
 /* The other functions of func/scalar/collation.def. */
@@ -17,6 +19,7 @@
 #define COLLATION_LOWER_FUNC_OID   14102
 #define COLLATION_UPPER_FUNC_OID   14103
 #define COLLATION_INITCAP_FUNC_OID 14450
+#define COLLATION_FOLD_FUNC_OID    15741
 
 typedef struct Collation {
     ClassObject head;
@@ -32,9 +35,13 @@ const Collation *collation_of_libc_name(Scope *scope, Str name);
 Str catalog_collation_locale(const Catalog *catalog, Oid collation);
 
 bool catalog_is_nondeterministic(const Catalog *catalog, Oid collation);
+/* Set on a user's collation whose LC_CTYPE is "C" or "POSIX". */
+#define PROPERTY_ASCII_CTYPE "ascii_ctype"
+/* Whether only ASCII characters have cases and classes under it. 0 and "default" as above. */
+bool catalog_collation_is_ascii(const Catalog *catalog, Oid collation);
 
 typedef struct DatabaseLocale {
-    Str collate, ctype; /* libc's names, which are only reported */
+    Str collate, ctype; /* libc's names */
     Str icu;            /* of the default collation; empty: byte order */
 } DatabaseLocale;
 

@@ -2,6 +2,7 @@
 //
 // CREATE COLLATION. The other statements on collations are those of every object class.
 // One thread.
+#include "catalog/property/property.h"
 #include "catalog/types/collation.h"
 #include "commands/class/class_ddl.h"
 #include "commands/type_ddl.h"
@@ -42,7 +43,7 @@ done:
     return st;
 }
 
-static Status choose_locale(Ddl *d, const AstList *list, Str *out)
+static Status choose_locale(Ddl *d, const AstList *list, Str *out, bool *is_ascii)
 {
     Status st = OK;
     Str options[OPTIONS_COUNT] = {0};
@@ -66,6 +67,9 @@ static Status choose_locale(Ddl *d, const AstList *list, Str *out)
              "nondeterministic collations not supported with this provider");
     if (locale_is_nondeterministic(locale))
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid locale \"%.*s\"", STR_ARGS(locale));
+    Str ctype = options[OPTION_LC_CTYPE].ptr ? options[OPTION_LC_CTYPE] : locale;
+
+    *is_ascii = !icu && (str_is(ctype, "C") || str_is(ctype, "POSIX"));
     const Collation *plain =
         catalog_find_collation(d->catalog, d->scope, OID_SCHEMA_PG_CATALOG, locale);
     if (!icu && plain && plain->locale.len == 0)
@@ -88,13 +92,16 @@ Status ddl_create_collation(Ddl *d, const AstCreateCollation *ast)
     Status st = OK;
     Collation collation = {0};
     Oid schema, from;
+    bool is_ascii;
 
     TRY(ddl_creation_schema(d, &ast->name, AST_PERMANENT, &schema));
     TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &ast->from, OID_TEXT, &from));
-    if (from)
+    if (from) {
         collation.locale = catalog_collation(d->catalog, from)->locale;
-    else
-        TRY(choose_locale(d, &ast->options, &collation.locale));
+        is_ascii = catalog_collation_is_ascii(d->catalog, from);
+    } else {
+        TRY(choose_locale(d, &ast->options, &collation.locale, &is_ascii));
+    }
     if (ast->if_not_exists &&
         catalog_find_collation(d->catalog, d->scope, schema, ast->name.name)) {
         ddl_notice(d, "42710", "collation \"%.*s\" already exists, skipping",
@@ -102,6 +109,9 @@ Status ddl_create_collation(Ddl *d, const AstCreateCollation *ast)
         return OK;
     }
     collation.head.object = ddl_new_object(d, OBJECT_COLLATION, schema, ast->name.name);
+    if (is_ascii && collation.locale.len == 0)
+        property_set(d->scope, &collation.head.object, "",
+                     (Property){PROPERTY_ASCII_CTYPE, "true"});
     TRY(ddl_class_put(d, &collation.head));
 done:
     return st;

@@ -2,12 +2,16 @@
 //
 // The functions that the binder puts around collated values (sql/plan/collation_key.h). The key of
 // a text is text too: ICU's sort key in hexadecimal, a blank, and the original, which breaks ties
-// and can be taken back out. The key of an array or row has such keys in place of its texts.
-// Under a nondeterministic collation the original is left out, so that equal texts have equal keys.
+// and can be taken back out. The key of an array, a row or jsonb has such keys in place of its
+// texts. Under a nondeterministic collation the original is left out, so that equal texts have
+// equal keys.
 #include "func/datum_kernel.h"
 #include "types/collation/icu.h"
 #include "types/compare.h"
+#include "types/jsonb.h"
 #include "types/record.h"
+
+#include <stdio.h>
 
 #define ORDER_DEPTH_MAX 100
 
@@ -124,6 +128,74 @@ done:
     return st;
 }
 
+typedef struct JsonMapping {
+    FuncCall *call;
+    TextMapping mapping;
+    const Order *order;
+    JsonbBuilder *out;
+} JsonMapping;
+
+static Status put_mapped_string(const JsonMapping *m, Str text)
+{
+    Datum value = datum_string(OID_TEXT, text);
+    Status st = m->mapping(m->call, m->order, &value);
+
+    if (st == OK)
+        jsonb_put_string(m->out, datum_str(&value));
+    return st;
+}
+
+static void put_position(JsonbBuilder *out, uint32_t position)
+{
+    char digits[16];
+
+    jsonb_put_key(out, str_make(digits, (size_t)snprintf(digits, sizeof digits, "%u", position)));
+}
+
+/* Objects are compared pair by pair in their stored order, which mapped names would change. So an
+   object's key has the names as values too: {"0": name, "1": value, "2": name, ...}. */
+static Status put_mapped_json(const JsonMapping *m, Str value)
+{
+    Status st = OK;
+    JsonKind kind = jsonb_kind(value);
+
+    if (kind == JSON_STRING)
+        return put_mapped_string(m, jsonb_string(value));
+    if (kind != JSON_ARRAY && kind != JSON_OBJECT) {
+        jsonb_put(m->out, value);
+        return OK;
+    }
+    jsonb_put_open(m->out, kind == JSON_OBJECT);
+    for (uint32_t i = 0; i < jsonb_count(value); i++) {
+        if (kind == JSON_OBJECT && m->mapping == text_to_key) {
+            put_position(m->out, 2 * i);
+            TRY(put_mapped_string(m, jsonb_key_at(value, i)));
+            put_position(m->out, 2 * i + 1);
+        } else if (kind == JSON_OBJECT) {
+            Str name = jsonb_at(value, i++);
+
+            if (jsonb_kind(name) != JSON_STRING || i == jsonb_count(value))
+                FAIL(m->call->ctx, E_INVALID_PARAMETER_VALUE, "invalid collation key");
+            Datum text = datum_string(OID_TEXT, jsonb_string(name));
+
+            TRY(m->mapping(m->call, m->order, &text));
+            jsonb_put_key(m->out, datum_str(&text));
+        }
+        TRY(put_mapped_json(m, jsonb_at(value, i)));
+    }
+    jsonb_put_close(m->out);
+done:
+    return st;
+}
+
+static Status map_json(FuncCall *call, TextMapping mapping, const Order *order, Datum *value)
+{
+    JsonMapping m = {call, mapping, order, jsonb_builder_new(call->scope)};
+    Status st = put_mapped_json(&m, datum_str(value));
+
+    return st == OK ? jsonb_take(call->ctx, m.out, call->scope, &value->string) : st;
+}
+
 static Status map_texts(FuncCall *call, TextMapping mapping, const Order *order, Datum *value)
 {
     if (value->is_null || (order->collator == NULL && order->fields.count == 0))
@@ -132,6 +204,8 @@ static Status map_texts(FuncCall *call, TextMapping mapping, const Order *order,
         return map_elements(call, mapping, order, value);
     if (type_is_row(value->type.oid))
         return map_fields(call, mapping, order, value);
+    if (order->collator && value->type.oid == OID_JSONB)
+        return map_json(call, mapping, order, value);
     if (order->collator && type_phys(value->type) == PHYS_STRING)
         return mapping(call, order, value);
     return OK;
@@ -192,7 +266,8 @@ done:
     return st;
 }
 
-static_assert(CASE_UPPER == 1 && CASE_TITLE == 2, "the variants in collation.def");
+static_assert(CASE_UPPER == 1 && CASE_TITLE == 2 && CASE_FOLD == 3,
+              "the variants in collation.def");
 
 /* (text, locale); the variant is the CaseMapping. */
 KERNEL_TEXT_ROWS(func_collation_case, {
@@ -200,6 +275,18 @@ KERNEL_TEXT_ROWS(func_collation_case, {
     TRY(kernel_compiled(call, KERNEL_STR(1), open_collator, &collator));
     TRY(collator_map_case(call->ctx, collator, KERNEL_STR(0), call->func->variant, &buf));
 })
+
+DATUM_KERNEL(func_uncollated_compare)
+{
+    if (!type_equal(arg[0].type, arg[1].type) ||
+        (arg->type.oid != OID_JSONB && type_info(arg->type.oid)->element != OID_JSONB))
+        return error_raise(call->ctx, E_DATATYPE_MISMATCH,
+                           "the arguments must be jsonb or jsonb[]");
+    int order = datum_compare(&arg[0], &arg[1]);
+
+    out->int32 = (order > 0) - (order < 0);
+    return OK;
+}
 
 /* The binder replaces the call where the collation is another one. */
 DATUM_KERNEL(func_collation_for)

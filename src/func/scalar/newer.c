@@ -4,6 +4,7 @@
 // See datum_kernel.h.
 #include "base/crc32.h"
 #include "base/crc32c.h"
+#include "func/ascii_twin.h"
 #include "func/datum_kernel.h"
 #include "func/zone.h"
 #include "types/datetime.h"
@@ -48,7 +49,8 @@ KERNEL_TEXT_ROWS(func_casefold, {
     Str text = KERNEL_STR(0);
     for (size_t at = 0; at < text.len;) {
         uint32_t code = unicode_next(text, &at);
-        bool stays = code == CAPITAL_I_WITH_DOT || code == SMALL_DOTLESS_I;
+        bool stays = code == CAPITAL_I_WITH_DOT || code == SMALL_DOTLESS_I ||
+                     (code >= 0x80 && func_is_ascii_twin(call->func));
         unicode_append(&buf, stays ? code : unicode_lower(unicode_upper(code)));
     }
 })

@@ -30,6 +30,17 @@ static void close_collator(void *collator)
 #define LOCALE_BYTES_MAX 1024
 #define CASE_PIECE_BYTES ((size_t)256 << 10)
 
+/* Turkish and Azerbaijani fold I to a dotless i. */
+static uint32_t fold_options(const char *locale)
+{
+    char language[ULOC_LANG_CAPACITY] = {0};
+
+    uloc_getLanguage(locale, language, sizeof language - 1, &(UErrorCode){U_ZERO_ERROR});
+    if (strcmp(language, "tr") == 0 || strcmp(language, "az") == 0)
+        return U_FOLD_CASE_EXCLUDE_SPECIAL_I;
+    return U_FOLD_CASE_DEFAULT;
+}
+
 Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out)
 {
     UErrorCode code = U_ZERO_ERROR;
@@ -39,7 +50,7 @@ Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out)
     locale += *locale == LOCALE_NONDETERMINISTIC;
     *out = scope_new(scope, Collator);
     (*out)->order = ucol_open(locale, &code);
-    (*out)->cases = ucasemap_open(locale, 0, &code);
+    (*out)->cases = ucasemap_open(locale, fold_options(locale), &code);
     scope_defer(scope, close_collator, *out);
     return check(ctx, code);
 }
@@ -115,6 +126,8 @@ static Status map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mappi
 
     if (mapping == CASE_TITLE)
         written = ucasemap_utf8ToTitle(collator->cases, to, room, text.ptr, length, &code);
+    else if (mapping == CASE_FOLD)
+        written = ucasemap_utf8FoldCase(collator->cases, to, room, text.ptr, length, &code);
     else if (mapping == CASE_UPPER)
         written = ucasemap_utf8ToUpper(collator->cases, to, room, text.ptr, length, &code);
     else

@@ -26,7 +26,7 @@ void collator_append_key(const Collator *collator, Str text, StrBuf *out);
 /* Collators of one locale with the same version make the same sort keys. */
 const char *collator_version(Scope *scope, const Collator *collator);
 
-typedef enum CaseMapping { CASE_LOWER, CASE_UPPER, CASE_TITLE } CaseMapping;
+typedef enum CaseMapping { CASE_LOWER, CASE_UPPER, CASE_TITLE, CASE_FOLD } CaseMapping;
 Status collator_map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mapping, StrBuf *out);
 
 /* The language tag of ICU's locale number `at`, the root locale first; NULL past the last. */

@@ -3,6 +3,7 @@
 // Applies derived collations: puts keys in place of the values that are ordered, and picks ICU's
 // case mapping. See bind_collation.h.
 #include "catalog/types/row_type.h"
+#include "func/ascii_twin.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/deparse.h"
@@ -10,6 +11,8 @@
 #include "types/ops.h"
 
 #define COLLATION_FOR_FUNC_OID 3162
+#define MODE_AGG_OID           3984
+#define MODE_OF_KEYS_AGG_OID   15742
 
 /* The built-in functions that take a collation, by ranges of oids. */
 static const struct CollatedFunction {
@@ -26,11 +29,13 @@ static const struct CollatedFunction {
     {1049, 1052, 0, false},   /* char(n) */
     {2983, 2986, 0, false},   /* rows */
     {3218, 3218, 0, false},   /* width_bucket */
+    {4039, 4042, 0, false},   /* jsonb */
     {6388, 6390, 0, true},    /* array_sort */
     {14451, 14451, 0, false}, /* dbaspot_rows_before */
     {870, 870, COLLATION_LOWER_FUNC_OID, false},
     {871, 871, COLLATION_UPPER_FUNC_OID, false},
     {872, 872, COLLATION_INITCAP_FUNC_OID, false},
+    {6412, 6412, COLLATION_FOLD_FUNC_OID, false},
 };
 
 static const struct CollatedFunction *collated_function(const FuncInfo *info)
@@ -65,6 +70,8 @@ static bool holds_rows(const Expr *expr)
 
 static Str locale_of(Binder *b, Oid type, Oid collation)
 {
+    if (without_array(type) == OID_JSONB) /* its strings always have the database's collation */
+        return catalog_collation_locale(b->env->catalog, OID_COLLATION_DEFAULT);
     if (!type_is_collatable(type) || type_info(without_array(type))->extension ||
         collation == COLLATION_CONFLICT || (collation == 0 && without_array(type) == OID_NAME))
         return (Str){0};
@@ -198,6 +205,22 @@ static void lower_by_language(Binder *b, Expr *ilike)
         ilike->args[i] = collation_call(b->scope, COLLATION_LOWER_FUNC_OID, ilike->args[i], locale);
 }
 
+/* A name has the collation "C" even in a statement that has no other. */
+static void restrict_to_ascii(Binder *b, Expr *call)
+{
+    const FuncInfo *twin = func_ascii_twin(call->func.info);
+    bool collated = b->collated;
+
+    if (twin == NULL)
+        return;
+    b->collated = true;
+    Oid collation = bind_input_collation(b, call->args, call->args_count).collation;
+
+    b->collated = collated;
+    if (catalog_collation_is_ascii(b->env->catalog, collation))
+        call->func.info = twin;
+}
+
 Status bind_collate_call(Binder *b, Expr **call)
 {
     Status st = OK;
@@ -205,6 +228,8 @@ Status bind_collate_call(Binder *b, Expr **call)
     bool chooses = expr->kind == EXPR_GREATEST || expr->kind == EXPR_LEAST;
     Str order;
 
+    if (!chooses)
+        restrict_to_ascii(b, expr);
     if (expr->args_count == 0 || (!b->collated && !holds_rows(expr->args[0])))
         return OK;
     if (!chooses &&
@@ -312,6 +337,13 @@ Status bind_collate_aggregate(Binder *b, Expr *agg)
         if (derived.collation == COLLATION_CONFLICT)
             return conflict(b, derived, (*value)->location);
         Str order = collation_key_order(bind_collation_key(b, *value));
+        if (agg->agg.info->oid == MODE_AGG_OID && collation_order_is_lossy(order)) {
+            if (type_info((*value)->type.oid)->category != 'S')
+                return bind_unsupported(
+                    b, agg->location,
+                    "mode() of arrays or rows under a nondeterministic collation is");
+            agg->agg.info = agg_by_oid(MODE_OF_KEYS_AGG_OID);
+        }
         if (order.len)
             *value =
                 collation_key_new(b->scope, *value, collation_order_reversible(b->scope, order));
