@@ -5,8 +5,8 @@
 #include "node/upgrade.h"
 
 #include "catalog/types/collation.h"
-#include "commands/table/index_words.h"
 #include "session/own_session.h"
+#include "sql/optimise/index_edition.h"
 
 /* A prepared transaction may hold the table's lock, and nobody can finish it yet. */
 #define UPGRADE_COMMAND "SET lock_timeout = 100; REINDEX (UPGRADE) INDEX"
@@ -35,7 +35,7 @@ static bool upgrade_index(void *arg, const Object *object)
     const Object *database = catalog_by_oid(upgrade->catalog, object->database);
     const Object *schema = catalog_by_oid(upgrade->catalog, object->schema);
     bool is_candidate = has_quoted_digit(index->predicate_sql) || !index_order_is_current(index) ||
-                        index_may_have_stop_words(index);
+                        !index_edition_is_current(index);
     OwnSession own = {0};
     Ctx ctx;
 

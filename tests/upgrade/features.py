@@ -151,3 +151,9 @@ class Definitions:
     @classmethod
     def go_on(cls, cluster):
         expect_equal(cls.run(cluster, cls.AFTER), re.findall(r"^-- => (.*)", cls.AFTER, re.M))
+
+
+class Corrected(Definitions):
+    """Indexes on functions whose results have been corrected since release 0.2.0."""
+
+    BEFORE, AFTER = (Path(__file__).parent / "0.2.0" / "corrected.sql").read_text(encoding="utf-8").split("-- PART 2")

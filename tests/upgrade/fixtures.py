@@ -37,6 +37,7 @@ DEPLOYMENTS: dict[str, Any] = {
     "store_cluster": stores.StoredCluster,
     "features": features.Features,
     "definitions": features.Definitions,
+    "corrected": features.Corrected,
 }
 VARIANTS = ("plain", "encrypted")
 TEST_KEY = "0123456789abcdef" * 4

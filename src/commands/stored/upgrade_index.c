@@ -2,16 +2,36 @@
 //
 // Release 0.1.0 read an index's literals under each writer's TimeZone and DateStyle, so its entries
 // may follow different readings. The index is rebuilt under one. So is an index that is not ordered
-// by its collation, or by another version of it, and one that holds stop words.
+// by its collation, or by another version of it, and one that calls a corrected function.
 #include "commands/stored/stored.h"
 #include "commands/table/index_order.h"
-#include "commands/table/index_words.h"
+#include "sql/optimise/index_edition.h"
+
+static Status calls_corrected_function(Ddl *d, const Index *index, bool *out)
+{
+    Status st = OK;
+    const Table *table = (const Table *)catalog_by_oid(d->catalog, index->table);
+    Expr *bound;
+
+    *out = false;
+    for (uint32_t i = 0; i <= index->columns_count; i++) {
+        Str sql = i < index->columns_count ? index->columns[i].expr_sql : index->predicate_sql;
+
+        if (sql.len == 0)
+            continue;
+        TRY(ddl_bind_stored(d, table, sql, sql_type(OID_INVALID), &bound));
+        *out |= index_edition_affects(bound);
+    }
+done:
+    return st;
+}
 
 /* *out is NULL if the definition is resolved and the order is right already. */
 static Status resolve(Ddl *d, const Object *index, Index **out)
 {
     Status st = OK;
     StoredExprs exprs = ddl_stored_exprs(d, d->scope, index);
+    bool is_outdated = false;
 
     *out = NULL;
     for (uint32_t i = 0; i < exprs.count; i++) {
@@ -26,7 +46,10 @@ static Status resolve(Ddl *d, const Object *index, Index **out)
     if (ddl_settle_index_order(d, (const Table *)catalog_by_oid(d->catalog, settled->table),
                                settled))
         *out = settled;
-    if (index_settle_stop_words(d->scope, settled))
+    if (!index_edition_is_current(settled))
+        TRY(calls_corrected_function(d, settled, &is_outdated));
+    index_edition_set_current(d->scope, settled);
+    if (is_outdated)
         *out = settled;
 done:
     return st;

@@ -16,9 +16,9 @@
 #include "commands/stored/stored.h"
 #include "commands/table/index_method.h"
 #include "commands/table/index_order.h"
-#include "commands/table/index_words.h"
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
+#include "sql/optimise/index_edition.h"
 #include "types/equal_bytes.h"
 #include "types/ops.h"
 #include "types/range/range.h"
@@ -615,7 +615,7 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
     index->object.owner = table->object.owner;
     index->object.comment = spec->comment;
     ddl_settle_index_order(d, table, index);
-    index_settle_stop_words(d->scope, index);
+    index_edition_set_current(d->scope, index);
     if (spec->constraint)
         index->constraint_oid = catalog_new_oid(d->catalog);
     return index;

@@ -6,6 +6,7 @@
 
 #include "catalog/property/stale.h"
 #include "catalog/types/collation.h"
+#include "sql/optimise/index_edition.h"
 #include "sql/optimise/paths/paths.h"
 #include "sql/parse/parse.h"
 #include "types/compare.h"
@@ -46,7 +47,7 @@ static Expr *over_scan(Optimiser *o, const Plan *scan, const Expr *expr)
     return mapping.complete ? simplify(o, mapped) : NULL;
 }
 
-static Expr *bind_definition(Optimiser *o, const Plan *scan, Str sql)
+static Expr *bind_definition(Optimiser *o, const Plan *scan, const Index *index, Str sql)
 {
     BindEnv env = *o->env;
     AstNode *ast;
@@ -61,6 +62,8 @@ static Expr *bind_definition(Optimiser *o, const Plan *scan, Str sql)
                  sql_bind_expr(&ctx, o->scope, &env, ast, scan->scan.table, sql_type(OID_INVALID),
                                &expr) == OK;
     ctx_free(&ctx);
+    if (bound && !index_edition_is_current(index) && index_edition_affects(expr))
+        return NULL;
     return bound ? over_scan(o, scan, expr) : NULL;
 }
 
@@ -73,7 +76,7 @@ Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint
         if (table->columns[i].id == key->column)
             return over_scan(o, scan, expr_column(o->scope, i + 1, table->columns[i].type, NULL));
     }
-    Expr *expr = bind_definition(o, scan, key->expr_sql);
+    Expr *expr = bind_definition(o, scan, index, key->expr_sql);
     return expr && type_equal(expr->type, key->key.type) ? expr : NULL;
 }
 
@@ -171,7 +174,7 @@ bool index_is_readable(const Index *index)
 ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index)
 {
     ExprList conjuncts = {0};
-    Expr *predicate = bind_definition(o, scan, index->predicate_sql);
+    Expr *predicate = bind_definition(o, scan, index, index->predicate_sql);
 
     expr_conjuncts(o->scope, predicate ? predicate : expr_bool(o->scope, false), &conjuncts);
     return conjuncts;
