@@ -5,6 +5,7 @@
     build/venv/bin/python tests/inference/index_test.py DBASPOT [TEST...]
 """
 
+import math
 import random
 import re
 import shutil
@@ -161,6 +162,77 @@ def test_newer_vectors_outside_their_rows(site):
         c.rows("SET dbaspot.fast_paths = force; BEGIN; UPDATE t SET v = array_fill(id + 400, '{1500}') WHERE id % 2 = 0")
         equal(c.rows(search), [["100"], ["102"], ["98"]])
         expect(rows_fetched(c, search) < 100, "all updated rows were fetched")
+
+
+@case
+def test_repeated_vectors_keep_their_recall(site):
+    """Unit vectors with 20 copies each, and as many zero vectors, which are nearer to most of them than their neighbours are."""
+    chance = random.Random(1)
+
+    def unit(dimensions):
+        vector = [chance.gauss(0, 1) for _ in range(dimensions)]
+        return [round(x / math.hypot(*vector), 3) for x in vector]
+
+    def recall(search, targets):
+        found = 0
+        for target in targets:
+            text = search.format(target)
+            got, wanted = c.rows(text), exact(c, text)
+            equal((len(got), len({row[0] for row in got})), (len(wanted), len(wanted)))
+            found += sum(float(row[1]) <= float(wanted[-1][1]) for row in got) / len(wanted)
+        return found / len(targets)
+
+    with Client(site.start("a")) as c:
+        c.rows("CREATE EXTENSION vector")
+        for method, dimensions, metric, operator in (("hnsw", 8, "cosine", "<=>"), ("hnsw", 100, "l2", "<->"), ("ivfflat", 24, "l2", "<->")):
+            points = [unit(dimensions) for _ in range(300)]
+            c.rows(f"CREATE TABLE t (id int PRIMARY KEY, v vector({dimensions})) WITH (tier = columns)")
+            copy(c, "t", [(i, points[i // 40] if i % 2 else [0] * dimensions) for i in range(12000)])
+            c.rows(f"CREATE INDEX ON t USING {method} (v vector_{metric}_ops); SET dbaspot.fast_paths = force")
+            targets = [[x + y / 3 for x, y in zip(point, unit(dimensions), strict=True)] for point in chance.sample(points, 10)]
+            targets += [unit(dimensions) for _ in range(5)]
+            for change in ("SELECT", "DELETE FROM t WHERE id % 40 < 4 OR id < 1000"):
+                c.rows(change)
+                for condition, limit in (("true", 1), ("true", 50), ("id % 7 = 1", 10), ("id % 2 = 1", 30), ("id > 9000", 5)):
+                    search = f"SELECT id, v {operator} '{{0}}' FROM t WHERE {condition} ORDER BY 2 LIMIT {limit}"
+                    share = recall(search, targets)
+                    expect(share >= 0.9, f"recall {share}: {method}, {dimensions} dimensions, {change}, {search}")
+                search = f"SELECT id FROM t ORDER BY v {operator} '{targets[0]}' LIMIT 5"
+                expect(rows_fetched(c, search) < 200, f"{method} with {dimensions} dimensions was scanned")
+            c.rows("DROP TABLE t")
+        c.rows("CREATE TABLE t (id int PRIMARY KEY, v vector(4)) WITH (tier = columns)")
+        copy(c, "t", [(i, [0] * 4) for i in range(ROWS)])
+        c.rows(INDEX)
+        equal((len(c.rows(SEARCH)), rows_fetched(c, SEARCH) < 200), (5, True))
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+@case
+def test_graphs_of_format_1_are_kept_unless_vectors_repeat(site):
+    server = site.start("a")
+    with Client(server) as c:
+        load(c)
+        c.rows(INDEX)
+    (graph,) = graphs(site, "a")
+    server.stop()
+    good, first, code = graph.read_bytes(), 128, 32
+    for second, is_kept in ((good[first + code:first + 2 * code], True), (good[first:first + code], False), (bytes(code), False)):
+        checked = good[12:40] + bytes(24) + good[64:first + code] + second + good[first + 2 * code:]
+        old = good[:4] + struct.pack("<II", 1, crc32c(checked)) + checked
+        graph.write_bytes(old)
+        server = site.start("a")
+        with Client(server) as c:
+            wait_for(lambda c=c: uses_graph(c), "a graph")
+        server.stop()
+        expect(graph.read_bytes() == (old if is_kept else good), f"is_kept: {is_kept}")
 
 
 @case

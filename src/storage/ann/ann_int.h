@@ -12,10 +12,16 @@
 
 /* --- image.c ---------------------------------------------------------------------------------- */
 
+#define ANN_NO_ROW UINT32_MAX
+
 /* An opened image. */
 typedef struct AnnGraph {
     Quantizer quantizer;
-    uint32_t members_count;
+    uint32_t rows_count;       /* that have distances */
+    uint32_t members_count;    /* their distinct codes, other than the zero vector's */
+    const uint32_t *next_copy; /* by row: the next with its code; NULL if none has one */
+    uint32_t zero_row;         /* the first with the zero vector, or ANN_NO_ROW */
+    const void *codes, *zero_code;
     Hnsw *hnsw;            /* NULL without members */
     const Signs *signs;    /* NULL unless the codes are bytes */
     _Atomic uint64_t busy; /* a bit for each of its search contexts */
@@ -37,10 +43,15 @@ Status ann_image_build(Ctx *ctx, Scope *scope, const AnnBuild *build, Str *out);
 /* The image must last as long as `scope`. E_DATA_CORRUPTED unless it was built for these two. */
 Status ann_image_open(Ctx *ctx, Scope *scope, const RosFile *file, const AnnSpec *spec, Str image,
                       AnnGraph **out);
-/* The file's rows that are nearest to a code, nearest first; `out` has room for `count`, which is
- * at most the number of members. */
+/* The first row of each of the distinct codes that are nearest to a code, nearest first. `out` has
+   room for one more than *count. */
 Status ann_graph_search(Ctx *ctx, Scope *scratch, AnnGraph *graph, const void *code,
                         uint32_t *count, uint32_t *out);
+
+static inline uint32_t ann_graph_next_copy(const AnnGraph *graph, uint32_t row)
+{
+    return graph->next_copy ? graph->next_copy[row] : ANN_NO_ROW;
+}
 
 /* --- ann_file.c ------------------------------------------------------------------------------- */
 

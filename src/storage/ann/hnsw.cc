@@ -161,7 +161,9 @@ bool hnsw_search(const Hnsw *self, uint32_t context, const void *code, uint32_t 
 
     if (result.error.release())
         return false;
-    *count = static_cast<uint32_t>(result.dump_to(out));
+    *count = static_cast<uint32_t>(result.size());
+    for (uint32_t i = 0; i < *count; i++)
+        out[i] = static_cast<uint32_t>(get_slot(result[i].member));
     return true;
 }
 

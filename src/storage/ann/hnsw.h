@@ -44,7 +44,7 @@ uint32_t hnsw_row(const Hnsw *self, uint32_t slot);
 size_t hnsw_save(const Hnsw *self, char *out, size_t room);
 /* Reads saved links in place. NULL: they are malformed. */
 Hnsw *hnsw_view(const HnswSpace *space, const char *saved, size_t bytes);
-/* Up to *count rows, nearest first. False: out of memory. */
+/* Up to *count slots, nearest first. False: out of memory. */
 bool hnsw_search(const Hnsw *self, uint32_t context, const void *code, uint32_t *count,
                  uint32_t *out);
 /* NULL is allowed. */

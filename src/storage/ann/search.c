@@ -18,6 +18,11 @@
 #define LOOP_BREADTH_MAX 127
 /* So much more breadth adds one row to those that are ranked exactly. */
 #define BREADTH_PER_ROW  32
+/* However many copies they have, about so many distinct codes are ranked exactly. */
+#define CODES_MIN        4
+/* Once a search has looked at this share of a file's rows as copies, a scan is cheaper. */
+#define COPIES_SHARE     32
+#define LOOP_COPIES_MAX  1024
 /* In units of about ten nanoseconds. */
 #define COST_OF_BREADTH  300
 #define COST_OF_FILTER   2
@@ -43,6 +48,7 @@ typedef struct Search {
     uint32_t first_row, end_row;
     NewerRows newer;
     uint32_t hidden_count; /* an estimate */
+    uint32_t copies_seen;
 } Search;
 
 static Status add_key(Search *s, Str key)
@@ -57,23 +63,23 @@ static void add_range(Search *s, KeyRange range, uint64_t rows)
     s->result->ranges_rows += rows;
 }
 
-/* Adds the keys that pass the filter, until *passed reaches s->wanted. */
-static Status add_filtered(Search *s, Str *keys, uint32_t count, uint32_t *passed)
+/* Adds the keys that pass the filter, until *passed reaches `wanted`. */
+static Status add_filtered(Search *s, Str *keys, uint32_t count, uint32_t wanted, uint32_t *passed)
 {
     Status st = OK;
 
     if (s->query->filter && count)
         TRY(s->query->filter(s->query->arg, keys, &count));
-    for (uint32_t i = 0; i < count && *passed < s->wanted; i++, ++*passed)
+    for (uint32_t i = 0; i < count && *passed < wanted; i++, ++*passed)
         TRY(add_key(s, keys[i]));
 done:
     return st;
 }
 
 /* How many keys are worth giving to add_filtered next. */
-static uint32_t step_keys(const Search *s, uint32_t passed)
+static uint32_t step_keys(const Search *s, uint32_t missing)
 {
-    return s->query->filter ? ANN_FILTER_KEYS : MIN(s->wanted - passed, ANN_FILTER_KEYS);
+    return s->query->filter ? ANN_FILTER_KEYS : MIN(missing, ANN_FILTER_KEYS);
 }
 
 // --- newer rows ---------------------------------------------------------------------------------
@@ -128,10 +134,10 @@ static Status add_newer(Search *s, Timestamp floor, bool *is_few)
         TRY(add_key(s, s->newer.unranked.data[i]));
     for (uint32_t passed = 0; passed < s->wanted && s->newer.nearest.count;) {
         uint32_t count = 0;
-        while (count < step_keys(s, passed) && newer_rows_take(&s->newer, &keys[count]))
+        while (count < step_keys(s, s->wanted - passed) && newer_rows_take(&s->newer, &keys[count]))
             count++;
         TRY(ctx_check_cancel(s->ctx));
-        TRY(add_filtered(s, keys, count, &passed));
+        TRY(add_filtered(s, keys, count, s->wanted, &passed));
     }
     st = estimate_hidden(s);
 done:
@@ -153,22 +159,68 @@ static Status read_key(Search *s, uint32_t row, Str *out)
     return OK;
 }
 
-/* Adds the first s->wanted of the rows that are visible and pass the filter. */
+/* Appends the row's key if the row is visible. */
+static Status take_row(Search *s, uint32_t row, Str *keys, uint32_t *count)
+{
+    Status st = OK;
+
+    if (row < s->first_row || row >= s->end_row)
+        return OK;
+    TRY(read_key(s, row, &keys[*count]));
+    *count += !newer_rows_hide(&s->newer, keys[*count]);
+done:
+    return st;
+}
+
+static bool has_seen_too_many_copies(const Search *s)
+{
+    return s->copies_seen > MAX(BREADTH_MAX, s->file->rows_count / COPIES_SHARE);
+}
+
+/* Adds as many rows of a chain as the query can use. They count as fewer, since the next codes may
+   be nearer in truth. */
+static Status add_copies(Search *s, uint32_t row, uint32_t *passed)
+{
+    Status st = OK;
+    uint32_t counted = MAX(s->wanted / CODES_MIN, 1), wanted = MAX(s->query->count, counted);
+    uint32_t added = 0;
+    Str keys[ANN_FILTER_KEYS];
+
+    while (row != ANN_NO_ROW && added < wanted) {
+        uint32_t count = 0;
+        for (; row != ANN_NO_ROW && count < step_keys(s, wanted - added);
+             row = ann_graph_next_copy(s->graph, row)) {
+            if (++s->copies_seen > LOOP_COPIES_MAX && s->query->on_loop)
+                return STATUS_TO_POOL;
+            if (has_seen_too_many_copies(s))
+                return OK;
+            TRY(take_row(s, row, keys, &count));
+        }
+        TRY(ctx_check_cancel(s->ctx));
+        TRY(add_filtered(s, keys, count, wanted, &added));
+    }
+    *passed = MIN(*passed + MIN(added, counted), s->wanted);
+done:
+    return st;
+}
+
+/* Adds the first s->wanted of the rows and their copies that are visible and pass the filter. */
 static Status add_passing(Search *s, const uint32_t *rows, uint32_t rows_count, uint32_t *passed)
 {
     Status st = OK;
     Str keys[ANN_FILTER_KEYS];
 
     *passed = 0;
-    for (uint32_t at = 0; at < rows_count && *passed < s->wanted;) {
+    for (uint32_t at = 0; at < rows_count && *passed < s->wanted && !has_seen_too_many_copies(s);) {
         uint32_t count = 0;
-        for (; at < rows_count && count < step_keys(s, *passed); at++) {
-            if (rows[at] < s->first_row || rows[at] >= s->end_row)
-                continue;
-            TRY(read_key(s, rows[at], &keys[count]));
-            count += !newer_rows_hide(&s->newer, keys[count]);
+        if (ann_graph_next_copy(s->graph, rows[at]) != ANN_NO_ROW) {
+            TRY(add_copies(s, rows[at++], passed));
+            continue;
         }
-        TRY(add_filtered(s, keys, count, passed));
+        while (at < rows_count && count < step_keys(s, s->wanted - *passed) &&
+               ann_graph_next_copy(s->graph, rows[at]) == ANN_NO_ROW)
+            TRY(take_row(s, rows[at++], keys, &count));
+        TRY(add_filtered(s, keys, count, s->wanted, passed));
     }
 done:
     return st;
@@ -180,7 +232,7 @@ static bool graph_pays(const Search *s, double breadth, double share)
     double scan_cost = (double)(s->end_row - s->first_row) * COST_OF_FILTER +
                        s->file->rows_count * share * COST_OF_VECTOR;
 
-    return breadth <= MIN(BREADTH_MAX, s->graph->members_count) &&
+    return breadth <= MIN(BREADTH_MAX, s->graph->rows_count) && !has_seen_too_many_copies(s) &&
            (s->query->is_forced || breadth * COST_OF_BREADTH < scan_cost);
 }
 
@@ -194,7 +246,7 @@ static Status search_graph(Search *s, bool *is_enough)
     *is_enough = false;
     while (!*is_enough && graph_pays(s, breadth, share)) {
         uint32_t count = (uint32_t)breadth, passed;
-        uint32_t *rows = scope_new_array(s->scratch, uint32_t, count);
+        uint32_t *rows = scope_new_array(s->scratch, uint32_t, count + 1);
         s->result->keys.count = before;
         s->result->work += (uint64_t)count * WORK_OF_BREADTH;
         if (s->query->on_loop && count > LOOP_BREADTH_MAX)
@@ -203,6 +255,11 @@ static Status search_graph(Search *s, bool *is_enough)
         TRY(ann_graph_search(s->ctx, s->scratch, s->graph, s->code, &count, rows));
         TRY(add_passing(s, rows, count, &passed));
         *is_enough = passed == s->wanted;
+        if (breadth >= s->graph->members_count) { /* a broader search would find no more */
+            *is_enough = !has_seen_too_many_copies(s) &&
+                         s->result->keys.count - before >= MIN(s->query->count, s->wanted);
+            break;
+        }
         share = (passed + 0.5) / breadth;
         breadth = MAX(2 * breadth, 1.5 * s->wanted / share);
     }
@@ -256,7 +313,7 @@ static Status search_segment(Search *s, const Segment *segment)
     scope_reset(s->scratch);
     s->file = segment_file(segment, s->snapshot->read_ts);
     s->graph = NULL;
-    s->hidden_count = s->first_row = s->end_row = 0;
+    s->hidden_count = s->copies_seen = s->first_row = s->end_row = 0;
     if (s->file) {
         s->demand.file_rows += s->file->rows_count;
         TRY(open_graph(s));
