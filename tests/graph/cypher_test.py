@@ -455,5 +455,38 @@ def test_dump_and_restart(server):
             check(c)
 
 
+def test_numerics_keep_their_digits(server):
+    """SQL's own results for the column are the reference."""
+    digits = ["0", "0.1", "0.10000000000000000001", "0.09999999999999999999", "0.099999999999999999991", "19.99", "0.3333333333333333",
+              "12345678901234.56", "1234567890123456.78", "1234567890123456.79", "9007199254740993", "9007199254740993.0",
+              "9007199254740993.5", "9007199254740994", "9223372036854775807", "9223372036854775809", "18446744073709551615",
+              "18446744073709551614", "1" + "0" * 30, "1" + "0" * 29 + "1", "9" * 30,
+              "1234567890123456700000", "123456789012345000", "123456789012345000.0"]
+    with Client(server) as c:
+        c.rows(f"""CREATE TABLE account (id serial PRIMARY KEY, n numeric);
+            INSERT INTO account (n) SELECT n * sign FROM unnest('{{{",".join(digits)}}}'::numeric[]) n, unnest('{{1,-1}}'::int[]) sign;
+            SELECT declare_graph('bank'); SELECT add_vertex_table('bank', 'A', 'account')""")
+
+        def ask(text, columns):
+            return c.rows(f"SELECT * FROM cypher('bank', $$ {text} $$) AS ({columns})")
+
+        for value, wanted in (("a.n", "n"), ("-a.n", "-n"), ("abs(a.n)", "abs(n)"), ("[properties(a)][0].n", "n")):
+            same(c.rows(f"""SELECT id, got FROM cypher('bank', $$ MATCH (a) RETURN a.id, {value} $$) AS (id int, got numeric)
+                JOIN account USING (id) WHERE got IS DISTINCT FROM {wanted}"""), [], value)
+        same(ask("MATCH (a) RETURN a.id ORDER BY a.n, a.id", "id int"), c.rows("SELECT id FROM account ORDER BY n, id"))
+        same(ask("MATCH (a) RETURN count(DISTINCT a.n)", "n int"), c.rows("SELECT count(DISTINCT n) FROM account"))
+        for operator in ("=", "<"):
+            same(ask(f"MATCH (a), (b) WHERE a.n {operator} b.n RETURN a.id, b.id ORDER BY a.id, b.id", "a int, b int"),
+                 c.rows(f"SELECT a.id, b.id FROM account a JOIN account b ON a.n {operator} b.n ORDER BY 1, 2"), operator)
+        for literal in ("19.99", "0.3333333333333333", "-1234567890123456.78", "9007199254740993"):
+            same(ask(f"MATCH (a) WHERE a.n = {literal} RETURN a.id ORDER BY a.id", "id int"),
+                 c.rows(f"SELECT id FROM account WHERE n = {literal} ORDER BY id"), literal)
+        same(ask("RETURN toInteger(9007199254740993.5), toFloat(0.10000000000000000001)", "i int8, f text"), [["9007199254740993", "0.1"]])
+        same(ask("RETURN [.12345678901234567890]", "j json"), [["[0.12345678901234567890]"]])
+        c.rows("CREATE TABLE kept WITH (tier = columns) AS SELECT id, to_agtype(n) AS a FROM account; CREATE INDEX ON kept (a, id)")
+        c.rows("VACUUM kept")
+        same(c.rows("SELECT id FROM kept WHERE a::text::agtype = a ORDER BY a, id"), c.rows("SELECT id FROM account ORDER BY n, id"))
+
+
 if __name__ == "__main__":
     main(Server)

@@ -2,6 +2,7 @@
 //
 // Cypher's arithmetic, comparisons and conversions: bodies of cypher.def, whose arguments have been
 // checked. Comparisons are three-valued, also inside lists and maps.
+#include "base/find.h"
 #include "base/map.h"
 #include "func/graph/cypher.h"
 
@@ -77,6 +78,18 @@ Status cypher_eval_add(const CypherCall *c)
     return OK;
 }
 
+static void put_with_sign(StrBuf *out, Str long_float, bool is_negative)
+{
+    Str digits = ag_string(long_float);
+    size_t skipped = digits.ptr[0] == '-';
+    StrBuf text = {0};
+
+    strbuf_append_c(&text, is_negative ? "-" : "");
+    strbuf_append(&text, digits.ptr + skipped, digits.len - skipped);
+    ag_put_long_float(out, strbuf_str(&text));
+    strbuf_free(&text);
+}
+
 Status cypher_eval_math(const CypherCall *c)
 {
     static double (*const functions[CYPHER_OPS_COUNT])(double) = {
@@ -89,6 +102,10 @@ Status cypher_eval_math(const CypherCall *c)
         return put_integer(c, (x > 0) - (x < 0));
     if (ag_kind(c->arg[0]) == AG_INT && (c->op == CY_NEG || c->op == CY_ABS))
         return put_integer(c, (int128_t)ag_int(c->arg[0]) * (c->op == CY_NEG || x < 0 ? -1 : 1));
+    if (ag_is_long_float(c->arg[0]) && (c->op == CY_NEG || c->op == CY_ABS)) {
+        put_with_sign(c->out, c->arg[0], c->op == CY_NEG && x > 0);
+        return OK;
+    }
     switch (c->op) {
     case CY_NEG: x = -x; break;
     case CY_ROUND: x = x - floor(x) >= 0.5 ? ceil(x) : floor(x); break;
@@ -253,6 +270,16 @@ Status cypher_eval_identity(const CypherCall *c)
     return OK;
 }
 
+/* Drops the fraction of a long float's digits. Any other number is returned as it is. */
+static Str truncate_digits(Str number, StrBuf *room)
+{
+    const char *point = ag_is_long_float(number) ? str_find(ag_string(number), STR(".")) : NULL;
+    Str whole =
+        point ? str_make(ag_string(number).ptr, (size_t)(point - ag_string(number).ptr)) : STR("");
+
+    return whole.len && ag_parse_number(whole, room) ? strbuf_str(room) : number;
+}
+
 /* The integer or string that the value equals, if there is one. */
 Status cypher_eval_probe(const CypherCall *c)
 {
@@ -260,9 +287,14 @@ Status cypher_eval_probe(const CypherCall *c)
 
     if (ag_is(value, cypher_functions[c->op].result))
         return cypher_eval_identity(c);
-    if (c->op == CY_IF_INT && ag_kind(value) == AG_FLOAT && fits_integer(ag_float(value)) &&
-        ag_float(value) == trunc(ag_float(value)))
+    if (c->op == CY_IF_INT && ag_is_long_float(value)) {
+        Str whole = truncate_digits(value, c->out);
+        if (ag_kind(whole) != AG_INT || ag_compare(whole, value) != 0)
+            strbuf_clear(c->out);
+    } else if (c->op == CY_IF_INT && ag_kind(value) == AG_FLOAT && fits_integer(ag_float(value)) &&
+               ag_float(value) == trunc(ag_float(value))) {
         ag_put_int(c->out, (int64_t)ag_float(value));
+    }
     return OK;
 }
 
@@ -274,11 +306,32 @@ Status cypher_eval_row_count(const CypherCall *c)
     return cypher_eval_identity(c);
 }
 
+static Status convert_number(const CypherCall *c, Str value)
+{
+    Status st = OK;
+    StrBuf whole = {0};
+
+    if (c->op == CY_TO_FLOAT) {
+        ag_put_float(c->out, ag_float(value));
+        return OK;
+    }
+    value = truncate_digits(value, &whole);
+    if (ag_kind(value) != AG_FLOAT)
+        ag_put_int(c->out, ag_int(value));
+    else if (fits_integer(ag_float(value)))
+        ag_put_int(c->out, (int64_t)ag_float(value));
+    else if (!is_nan(value))
+        st = error_raise(c->ctx, E_NUMERIC_OUT_OF_RANGE, "integer overflow");
+    strbuf_free(&whole);
+    return st;
+}
+
 Status cypher_eval_convert(const CypherCall *c)
 {
     Str value = c->arg[0],
         text = ag_kind(value) == AG_STRING ? str_trim(ag_string(value)) : STR("");
-    char number[9];
+    StrBuf parsed = {0};
+    Status st = OK;
 
     if (c->op == CY_TO_STRING) {
         put_text_of(c->out, c->arg, 1);
@@ -287,20 +340,13 @@ Status cypher_eval_convert(const CypherCall *c)
     } else if (c->op == CY_TO_BOOLEAN) {
         if (str_equal_nocase(text, STR("true")) || str_equal_nocase(text, STR("false")))
             ag_put_bool(c->out, text.len == 4);
-    } else if (ag_kind(value) != AG_STRING || ag_parse_number(text, c->out)) {
-        if (c->out->len)
-            value = str_make(memcpy(number, c->out->ptr, sizeof number), sizeof number);
-        strbuf_clear(c->out);
-        if (c->op == CY_TO_FLOAT)
-            ag_put_float(c->out, ag_float(value));
-        else if (ag_kind(value) != AG_FLOAT)
-            ag_put_int(c->out, ag_int(value));
-        else if (fits_integer(ag_float(value)))
-            ag_put_int(c->out, (int64_t)ag_float(value));
-        else if (!is_nan(value))
-            return error_raise(c->ctx, E_NUMERIC_OUT_OF_RANGE, "integer overflow");
+    } else if (ag_kind(value) != AG_STRING) {
+        st = convert_number(c, value);
+    } else if (ag_parse_number(text, &parsed)) {
+        st = convert_number(c, strbuf_str(&parsed));
     }
-    return OK;
+    strbuf_free(&parsed);
+    return st;
 }
 
 /* An item that cannot be converted becomes null. */

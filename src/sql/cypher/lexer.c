@@ -109,7 +109,6 @@ Str parser_number(Parser *p, bool negative)
     unsigned base = mark == 'x' ? 16 : mark == 'o' ? 8 : 10;
     size_t at = base == 10 ? 0 : 2;
     uint128_t magnitude = 0;
-    double real = 0;
 
     strbuf_clear(&p->buffer);
     for (; at < text.len && digit_value(text.ptr[at]) < base; at++)
@@ -119,9 +118,12 @@ Str parser_number(Parser *p, bool negative)
             parser_fail(p, E_NUMERIC_OUT_OF_RANGE, "integer is out of range");
         ag_put_int(&p->buffer, (int64_t)(negative ? -(int128_t)magnitude : (int128_t)magnitude));
     } else {
-        if (base != 10 || float_parse(text, &real) != FLOAT_OK || !isfinite(real))
+        Str number = str_from(
+            scope_printf(p->scope, "%s%.*s", negative ? "-" : "", (int)text.len, text.ptr));
+        if (base != 10 || !ag_parse_number(number, &p->buffer)) {
             parser_fail(p, E_SYNTAX, "invalid number");
-        ag_put_float(&p->buffer, negative ? -real : real);
+            ag_put_float(&p->buffer, 0);
+        }
     }
     p->at++;
     return str_copy(p->scope, strbuf_str(&p->buffer));

@@ -5,6 +5,8 @@
 #include "types/graph/agtype.h"
 
 #include "base/hash.h"
+#include "types/float.h"
+#include "types/graph/long_float.h"
 
 #include <limits.h>
 #include <math.h>
@@ -22,7 +24,7 @@ static uint32_t u32_at(const char *at)
 
 static size_t value_bytes(Str from)
 {
-    switch (ag_kind(from)) {
+    switch (ag_is_long_float(from) ? AG_STRING : ag_kind(from)) {
     case AG_NULL: return 1;
     case AG_BOOL: return 2;
     case AG_INT:
@@ -62,6 +64,8 @@ double ag_float(Str value)
 
     if (ag_kind(value) == AG_INT)
         return (double)ag_int(value);
+    if (ag_is_long_float(value))
+        return float_parse(ag_string(value), &number) == FLOAT_OK ? number : NAN;
     memcpy(&number, value.ptr + 1, sizeof number);
     return number;
 }
@@ -229,6 +233,9 @@ static bool take_valid(Str *rest, unsigned kinds, unsigned depth_max)
 {
     Str value;
 
+    if (rest->len >= 5 && ag_is_long_float(*rest))
+        return (kinds & IS_FLOAT) && value_bytes(*rest) <= rest->len && ag_next(rest, &value) &&
+               long_float_is_valid(ag_string(value));
     if (rest->len == 0 || (uint8_t)rest->ptr[0] >> 4 != 1 || ag_kind(*rest) > AG_NULL ||
         !ag_is(*rest, kinds) || (ag_kind(*rest) <= AG_STRING && rest->len < 5) ||
         value_bytes(*rest) > rest->len || !ag_next(rest, &value))
@@ -266,18 +273,42 @@ bool ag_is_valid(Str bytes)
 typedef struct NumberKey {
     uint64_t nearest; /* in unsigned order, NaN last */
     uint16_t rest;
+    bool is_between; /* a long float above `rest`, which its digits order further */
 } NumberKey;
 
 static NumberKey number_key(Str value)
 {
     double x = ag_float(value);
-    int64_t rest = ag_kind(value) == AG_INT ? (int64_t)(ag_int(value) - (int128_t)x) : 0;
+    LongPlace place = {0};
     uint64_t bits;
 
+    if (ag_kind(value) == AG_INT)
+        place.rest = (int64_t)(ag_int(value) - (int128_t)x);
+    else if (ag_is_long_float(value))
+        place = long_float_place(value);
     x = x == 0 ? 0 : x;
     memcpy(&bits, &x, sizeof bits);
     bits = isnan(x) ? UINT64_MAX : bits >> 63 ? ~bits : bits | UINT64_C(1) << 63;
-    return (NumberKey){bits, (uint16_t)(rest + 0x8000)};
+    return (NumberKey){bits, (uint16_t)(place.rest + 0x8000), place.is_between};
+}
+
+static int compare_numbers(Str a, Str b)
+{
+    NumberKey x = number_key(a), y = number_key(b);
+    StrBuf left = {0}, right = {0};
+
+    if (x.nearest != y.nearest)
+        return x.nearest > y.nearest ? 1 : -1;
+    if (x.rest != y.rest)
+        return x.rest - y.rest;
+    if (!x.is_between || !y.is_between)
+        return x.is_between - y.is_between;
+    long_float_sort_key(&left, a);
+    long_float_sort_key(&right, b);
+    int order = str_compare(strbuf_str(&left), strbuf_str(&right));
+    strbuf_free(&left);
+    strbuf_free(&right);
+    return order;
 }
 
 static int rank_of(Str value)
@@ -296,10 +327,7 @@ int ag_compare(Str a, Str b)
     case AG_VERTEX:
     case AG_EDGE: return ag_compare(ag_item(a, AG_ID), ag_item(b, AG_ID));
     case AG_INT:
-    case AG_FLOAT: {
-        NumberKey x = number_key(a), y = number_key(b);
-        return x.nearest != y.nearest ? (x.nearest > y.nearest ? 1 : -1) : x.rest - y.rest;
-    }
+    case AG_FLOAT: return compare_numbers(a, b);
     default: break;
     }
     Str left = ag_items(a), right = ag_items(b), x, y;
@@ -333,6 +361,8 @@ void ag_sort_key(StrBuf *out, Str value)
         NumberKey key = number_key(value);
         strbuf_append(out, &(uint64_t){__builtin_bswap64(key.nearest)}, 8);
         strbuf_append(out, &(uint16_t){__builtin_bswap16(key.rest)}, 2);
+        if (key.is_between)
+            long_float_sort_key(out, value);
     } else if (ag_is(value, IS_ENTITY)) {
         ag_sort_key(out, ag_item(value, AG_ID));
     } else if (ag_kind(value) == AG_BOOL) {

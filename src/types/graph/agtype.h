@@ -5,6 +5,7 @@
 //   tag        1 byte: the format's version (1) in the upper half, the AgKind in the lower
 //   boolean    1 byte;  integer, float   8 bytes;  null   nothing more
 //   string     length (4 bytes), text
+//   long float as a string, with AG_LONG_FLOAT_TAG: a float whose digits a double would round
 //   container  length of the items (4), their count (4), nesting depth (1), the items
 //
 // A map's items are keys and values in turn, shorter keys first. A vertex holds its id, a list of
@@ -57,9 +58,18 @@ enum { AG_ID, AG_LABELS, AG_PROPERTIES, AG_START, AG_END };
 #define AG_EMPTY_LIST   STR("\x13\0\0\0\0\0\0\0\0\1")
 #define AG_HEADER_BYTES 10
 
+/* Version 2 of a string, so that a reader of version 1 finds the value's end. */
+#define AG_LONG_FLOAT_TAG ((char)(0x20 | AG_STRING))
+
+/* Its text is ag_string, and ag_float is the nearest double. */
+static inline bool ag_is_long_float(Str value)
+{
+    return value.ptr[0] == AG_LONG_FLOAT_TAG;
+}
+
 static inline AgKind ag_kind(Str value)
 {
-    return (AgKind)(value.ptr[0] & 15);
+    return ag_is_long_float(value) ? AG_FLOAT : (AgKind)(value.ptr[0] & 15);
 }
 
 static inline bool ag_is(Str value, unsigned kinds)
@@ -102,6 +112,7 @@ void ag_sort_key(StrBuf *out, Str value);
 void ag_put_bool(StrBuf *out, bool value);
 void ag_put_int(StrBuf *out, int64_t value);
 void ag_put_float(StrBuf *out, double value);
+void ag_put_long_float(StrBuf *out, Str text);
 void ag_put_string(StrBuf *out, Str text);
 /* Starts a container; its items are appended, then the result is passed to ag_close. */
 size_t ag_open(StrBuf *out, AgKind kind);

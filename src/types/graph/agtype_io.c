@@ -7,6 +7,7 @@
 #include "types/contrib/embedding.h"
 #include "types/float.h"
 #include "types/graph/agtype.h"
+#include "types/graph/long_float.h"
 #include "types/json.h"
 #include "types/numeric.h"
 #include "types/ops.h"
@@ -55,7 +56,12 @@ void ag_print(StrBuf *out, Str value, bool as_json)
     case AG_NULL: strbuf_append_c(out, "null"); break;
     case AG_BOOL: strbuf_append_c(out, ag_int(value) ? "true" : "false"); break;
     case AG_INT: int64_print(out, ag_int(value)); break;
-    case AG_FLOAT: print_float(out, ag_float(value), as_json); break;
+    case AG_FLOAT:
+        if (ag_is_long_float(value))
+            strbuf_append_str(out, ag_string(value));
+        else
+            print_float(out, ag_float(value), as_json);
+        break;
     case AG_VERTEX:
     case AG_EDGE: print_entity(out, value, as_json); break;
     case AG_STRING:
@@ -139,6 +145,8 @@ bool ag_parse_number(Str text, StrBuf *out)
         magnitude = magnitude * 10 + (unsigned)(text.ptr[at] - '0');
     if (at == text.len && at > negative && magnitude <= (uint128_t)INT64_MAX + negative)
         ag_put_int(out, (int64_t)(negative ? -(int128_t)magnitude : (int128_t)magnitude));
+    else if (long_float_put(out, text, false))
+        return true;
     else if (float_parse(text, &real) == FLOAT_OK)
         ag_put_float(out, real);
     else
@@ -341,6 +349,21 @@ static void put_embedding(StrBuf *out, Str value)
     ag_close(out, opened);
 }
 
+static Status put_numeric(Ctx *ctx, StrBuf *out, Str text)
+{
+    size_t start = out->len;
+    StrBuf exact = {0};
+    Status st = ag_parse(ctx, text, out);
+
+    if (st == OK && ag_kind(str_make(out->ptr + start, out->len - start)) == AG_FLOAT &&
+        long_float_put(&exact, text, true)) {
+        out->len = start;
+        strbuf_append_str(out, strbuf_str(&exact));
+    }
+    strbuf_free(&exact);
+    return st;
+}
+
 Status ag_put_datum(Ctx *ctx, StrBuf *out, const Datum *value, const TypeIoContext *io)
 {
     Status st = OK;
@@ -371,7 +394,9 @@ Status ag_put_datum(Ctx *ctx, StrBuf *out, const Datum *value, const TypeIoConte
     standard.bytea_escape = false;
     standard.zone = NULL;
     type_output_datum(&text, value, &standard);
-    if (type == OID_NUMERIC || type == OID_JSON || type == OID_JSONB)
+    if (type == OID_NUMERIC)
+        st = put_numeric(ctx, out, strbuf_str(&text));
+    else if (type == OID_JSON || type == OID_JSONB)
         st = ag_parse(ctx, strbuf_str(&text), out);
     else
         ag_put_string(out, strbuf_str(&text));
@@ -407,6 +432,11 @@ static Status cast_value(const CastCall *call, Str value, StrBuf *text, Datum *o
                            ag_kind_name(ag_kind(value)), type_format(call->scope, call->target));
     } else if (to == OID_BOOL) {
         from = (Datum){.type = sql_type(OID_BOOL), .boolean = ag_int(value)};
+    } else if (ag_is_long_float(value)) {
+        Status st = type_input(call->ctx, call->scope, sql_type(OID_NUMERIC),
+                               str_copy(call->scope, ag_string(value)), call->io, &from);
+        if (st != OK)
+            return st;
     } else if (ag_kind(value) == AG_FLOAT) {
         from = (Datum){.type = sql_type(OID_FLOAT8), .float64 = ag_float(value)};
     } else {
