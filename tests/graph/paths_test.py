@@ -21,7 +21,7 @@ except ImportError:
         raise
     os.execv(VENV, [os.path.abspath(VENV), *sys.argv])
 
-from graphs import cypher, same  # noqa: E402
+from graphs import cypher, fails, same, statement  # noqa: E402
 from wire import Client, Server, main  # noqa: E402
 
 SEEDS = range(100 if os.environ.get("SOAK") else 3)
@@ -102,6 +102,42 @@ def test_shortest_paths(server):
                     same(sorted(map(tuple, ask("shortestPath", 1, "a.n, b.n"))), sorted(p for p in lengths if lengths[p]), what)
 
 
+def test_shortest_paths_under_conditions(server):
+    """The paths are the shortest of the graph without the vertices and edges that fail."""
+    conditions = [
+        ("all(e IN relationships(p) WHERE e.k % 4 > 0)", lambda a, b, v: True, lambda a, b, k: k % 4 > 0),
+        ("none(e IN r WHERE e.k % 5 = 0) AND length(p) < 9", lambda a, b, v: True, lambda a, b, k: k % 5 > 0),
+        ("NOT any(v IN nodes(p) WHERE v.n % 5 = 0) AND all(e IN r WHERE CASE WHEN e.k > 3 THEN true END)",
+         lambda a, b, v: v % 5 > 0, lambda a, b, k: k > 3),
+        ("all(e IN r WHERE e.k % 6 <> b.n % 6) AND EXISTS { (a)--() }", lambda a, b, v: True, lambda a, b, k: k % 6 != b % 6)]
+    with Client(server) as c:
+        for name, arrow, graph in load(c, 1, 9, 22):
+            for condition, has_vertex, has_edge in conditions:
+                wanted = []
+                for a, b in itertools.permutations(graph, 2):
+                    rest = nx.subgraph_view(graph, filter_node=lambda v, a=a, b=b, f=has_vertex: f(a, b, v),
+                                            filter_edge=lambda u, v, k, a=a, b=b, f=has_edge: f(a, b, k))
+                    if a in rest and b in rest and nx.has_path(rest, a, b):
+                        wanted.append([a, b, nx.shortest_path_length(rest, a, b)])
+                for function, rows in (("shortestPath", ""), ("allShortestPaths", "DISTINCT")):
+                    text = f"MATCH p = {function}((a){arrow.format('r*')}(b)) WHERE {condition} RETURN {rows} a.n, b.n, length(p)"
+                    same(sorted(cypher(c, text, 3, graph=name)), sorted(wanted), f"{name} {text}")
+
+
+def test_conditions_on_a_shortest_path(server):
+    with Client(server) as c:
+        c.rows("DROP SCHEMA IF EXISTS g CASCADE; SELECT create_graph('g')")
+        cypher(c, """CREATE (a {n: 1})-[:E {k: 1}]->(b {n: 2})-[:E]->(z {n: 9}), (a)-[:E {k: 2}]->(b),
+            (a)-[:E]->()-[:E]->()-[:E]->(z)""")
+        route = "MATCH p = shortestPath(({n: 1})-[*]->({n: 9}))"
+        same(cypher(c, route + ", (x {n: 2}) WHERE NOT x IN nodes(p) RETURN length(p)"), [[3]])
+        same(cypher(c, route + " WITH * WHERE length(p) > 2 RETURN length(p)"), [])
+        for k in (1, 2):
+            same(cypher(c, f"MATCH shortestPath(({{n: 1}})-[r]->({{n: 2}})) WHERE r.k = {k} RETURN r.k"), [[k]])
+        for condition in ("length(p) > 2", "any(v IN nodes(p) WHERE v.n IS NULL)", "all(v IN nodes(p) WHERE length(p) = 3)"):
+            fails(c, statement(f"{route} WHERE {condition} RETURN p"), "0A000")
+
+
 def test_neighbourhoods_of_a_large_graph(server):
     """A small part of a large stored graph is read through its indexes; a large part is not."""
     graph = nx.gnm_random_graph(3000, 9000, seed=1, directed=True)
@@ -119,6 +155,11 @@ def test_neighbourhoods_of_a_large_graph(server):
                 pattern = "(a)" + arrow.format(f"*0..{hops}") + "(b)"
                 found = cypher(c, f"MATCH p = shortestPath({pattern}) WHERE id(a) = {start} RETURN id(b), length(p)", 2)
                 same(dict(found), nx.single_source_shortest_path_length(followed, start, hops), pattern)
+        rest = graph.subgraph(n for n in graph if n % 3)
+        for start, hops in ((1, 2), (2, 3), (4, 7)):
+            found = cypher(c, f"MATCH p = shortestPath((a)-[*0..{hops}]->(b)) WHERE id(a) = {start} "
+                              "AND all(v IN nodes(p) WHERE id(v) % 3 > 0) RETURN id(b), length(p)", 2)
+            same(dict(found), nx.single_source_shortest_path_length(rest, start, hops), start)
         same(cypher(c, "MATCH (a)-[*0..2]-(b) WHERE id(a) = 7 RETURN b"), [])
 
 

@@ -63,8 +63,8 @@ typedef struct Region {
     bool follows[2];
     int64_t hops;
 } Region;
-/* `types` and `properties` must live as long as `scope`. */
-Status topology_open(Session *session, Scope *scope, const Graph *graph, Str types, Str properties,
+/* `types` and `filter`, as cypher_traverse takes them, must live as long as `scope`. */
+Status topology_open(Session *session, Scope *scope, const Graph *graph, Str types, Str filter,
                      Topology **out);
 /* A structure that covers at least the region, and is valid until `scope` ends. */
 Status topology_load(Topology *topology, Scope *scope, const Region *region, Adjacency **out);

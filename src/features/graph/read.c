@@ -64,6 +64,14 @@ static Status find_reader(Session *session, Str name, GraphReader **out)
     return st;
 }
 
+static bool is_filter(Str filter)
+{
+    if (ag_kind(filter) != AG_LIST)
+        return ag_kind(filter) == AG_MAP;
+    return ag_kind(ag_item(filter, 0)) == AG_MAP && ag_kind(ag_item(filter, 1)) == AG_LIST &&
+           ag_kind(ag_item(filter, 2)) == AG_LIST;
+}
+
 /* Properties may vary by row, so only a few topologies that depend on them are kept. */
 static Status find_topology(Session *session, FuncCall *call, const Datum *arg, Topology **out)
 {
@@ -71,7 +79,7 @@ static Status find_topology(Session *session, FuncCall *call, const Datum *arg, 
     Str types = graph_value(&arg[1]), properties = graph_value(&arg[2]);
     GraphReader *reader = NULL;
 
-    if (ag_kind(types) != AG_LIST || ag_kind(properties) != AG_MAP)
+    if (ag_kind(types) != AG_LIST || !is_filter(properties))
         FAIL(session_ctx(session), E_INVALID_PARAMETER_VALUE,
              "a traversal needs a list of types and a map of properties");
     TRY(find_reader(session, datum_str(&arg[0]), &reader));

@@ -94,26 +94,13 @@ static bool read_ids(const Batch *batch, uint32_t row, int64_t *ids)
     return true;
 }
 
-static Status load_batch(void *adjacency, Ctx *ctx, const Batch *batch)
-{
-    Status st = OK;
-    int64_t ids[3] = {0};
-
-    for (uint32_t i = 0; i < batch->rows_count && st == OK; i++) {
-        if (read_ids(batch, i, ids))
-            st = batch->columns_count == 1
-                     ? adjacency_add_vertex(ctx, adjacency, ids[0])
-                     : adjacency_add_edge(ctx, adjacency, ids[0], ids[1], ids[2]);
-    }
-    return st;
-}
-
 struct Topology {
     Session *session;
     Scope *scope;
     const Graph *graph;
     Names types;
     Str properties;
+    KeySet avoided[2];   /* ids of vertices, and of edges */
     AstNode *queries[2]; /* of all vertices, of all edges */
     bool is_private;
     AdjacencyKey key;
@@ -134,18 +121,43 @@ static int64_t exploring_budget(const Topology *t)
     return (int64_t)MIN(rows / EXPLORED_SHARE, t->is_private ? UINT32_MAX : EXPLORED_SHARED_MAX);
 }
 
-Status topology_open(Session *session, Scope *scope, const Graph *graph, Str types, Str properties,
+static Status read_avoided(Topology *t, Str filter)
+{
+    Status st = OK;
+    Ctx *ctx = session_ctx(t->session);
+
+    for (uint32_t i = 0; i < 2; i++) {
+        for (Str ids = ag_items(ag_item(filter, 1 + i)), id; ag_next(&ids, &id);) {
+            TRY(ctx_charge(ctx, 1));
+            if (ag_kind(id) == AG_INT && key_set_find(&t->avoided[i], ag_int(id)) == NO_VERTEX)
+                TRY(key_set_add(ctx, t->scope, &t->avoided[i], ag_int(id)));
+        }
+    }
+done:
+    return st;
+}
+
+static bool is_avoided(const Topology *t, bool is_edge, int64_t id)
+{
+    return t->avoided[is_edge].count && key_set_find(&t->avoided[is_edge], id) != NO_VERTEX;
+}
+
+Status topology_open(Session *session, Scope *scope, const Graph *graph, Str types, Str filter,
                      Topology **out)
 {
     Status st = OK;
     const NestedFrame *frame = nested_frame(session);
     Topology *t = *out = scope_new(scope, Topology);
     Sources sources = {.snapshot = &frame->inherited, .storage = session_node(session)->storage};
+    bool avoids = ag_kind(filter) == AG_LIST;
+    Str properties = avoids ? ag_item(filter, 0) : filter;
 
     *t = (Topology){session, scope, graph, .properties = properties};
+    if (avoids)
+        TRY(read_avoided(t, filter));
     /* A serializable transaction must record its reads. */
-    sources.is_private =
-        !frame->inherits || frame->inherited.observer || txn_past(session_txn(session));
+    sources.is_private = t->avoided[0].count || t->avoided[1].count || !frame->inherits ||
+                         frame->inherited.observer || txn_past(session_txn(session));
     strbuf_append_str(&sources.name, types);
     strbuf_append_str(&sources.name, properties);
     for (Str items = ag_items(types), type; ag_next(&items, &type);) {
@@ -170,6 +182,26 @@ done:
     return st;
 }
 
+typedef struct Load {
+    const Topology *topology;
+    Adjacency *whole;
+} Load;
+
+static Status load_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    Status st = OK;
+    const Load *load = arg;
+    bool is_edge = batch->columns_count > 1;
+    int64_t ids[3] = {0};
+
+    for (uint32_t i = 0; i < batch->rows_count && st == OK; i++) {
+        if (read_ids(batch, i, ids) && !is_avoided(load->topology, is_edge, ids[0]))
+            st = is_edge ? adjacency_add_edge(ctx, load->whole, ids[0], ids[1], ids[2])
+                         : adjacency_add_vertex(ctx, load->whole, ids[0]);
+    }
+    return st;
+}
+
 static Status load_whole(Topology *t)
 {
     Status st = OK;
@@ -179,7 +211,7 @@ static Status load_whole(Topology *t)
     Adjacency *whole = adjacency_new(t->scope, pool, graph_memory(session));
 
     for (uint32_t i = 0; i < 2; i++) {
-        NestedResult result = {.scope = scope, .sink = &(ExecSink){load_batch, whole}};
+        NestedResult result = {.scope = scope, .sink = &(ExecSink){load_batch, &(Load){t, whole}}};
         TRY(graph_run(session, graph_query(scope, t->queries[i]), NULL, 0, &result));
     }
     TRY(adjacency_finish(session_ctx(session), whole));
@@ -208,6 +240,9 @@ static Status explore_batch(void *arg, Ctx *ctx, const Batch *batch)
         int64_t ids[3] = {0};
         if (!read_ids(batch, i, ids) || key_set_find(&e->edges, ids[0]) != NO_VERTEX)
             continue;
+        if (is_avoided(e->topology, true, ids[0]) || is_avoided(e->topology, false, ids[1]) ||
+            is_avoided(e->topology, false, ids[2]))
+            continue;
         TRY(key_set_add(ctx, e->part->scope, &e->edges, ids[0]));
         TRY(adjacency_add_vertex(ctx, e->part, ids[1]));
         TRY(adjacency_add_vertex(ctx, e->part, ids[2]));
@@ -234,7 +269,7 @@ static Status explore(Topology *t, const Region *region, Adjacency *part)
                                                       side == INCOMING));
     }
     TRY(graph_run(session, t->lookup, (Datum[]){graph_id(region->start)}, 1, &result));
-    if (result.count)
+    if (result.count && !is_avoided(t, false, region->start))
         TRY(adjacency_add_vertex(session_ctx(session), part, region->start));
     result.sink = &(ExecSink){explore_batch, &e};
     for (uint32_t at = 0, level_end = 1, depth = 0;

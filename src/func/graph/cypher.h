@@ -67,7 +67,8 @@ Status cypher_properties(Ctx *ctx, Str value, Str *out);
 /* 54000 or 53200 unless a result of this size can be built. */
 Status cypher_check_size(const CypherCall *c, uint128_t bytes);
 
-/* The flags of cypher_traverse(graph, types, properties, flags, min, max, start, target). */
+/* The flags of cypher_traverse(graph, types, filter, flags, min, max, start, target). The filter is
+   a map of properties, or a list of that, the ids of vertices to avoid, and those of edges. */
 enum {
     TRAVERSE_OUTGOING = 1 << 0,
     TRAVERSE_INCOMING = 1 << 1,

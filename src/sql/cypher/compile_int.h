@@ -143,6 +143,15 @@ void compile_match(Compiler *c, Block *block, const CypherClause *clause);
 AstNode *traverse_trail(Compiler *c, const Traverse *traverse);
 AstNode *traverse_path(Compiler *c, const Traverse *traverse);
 
+/* shortest.c */
+/* Whether the pattern is a shortest path on which WHERE has conditions; whether those use a name.
+ */
+bool shortest_is_restricted(const Pattern *pattern, const Term *where);
+bool shortest_needs(const Pattern *pattern, const Term *where, Str name);
+/* The filter of cypher_traverse under those conditions. 0A000 if a search cannot obey them. */
+AstNode *shortest_filter(Compiler *c, Block *block, const Pattern *pattern, const Term *where,
+                         AstNode *properties);
+
 /* project.c */
 void compile_projection(Compiler *c, Block *block, const CypherClause *clause);
 /* Lets traversals find each end once, where the number of paths to it cannot change the result. */

@@ -157,7 +157,10 @@ static void match_traversal(Match *m, const Pattern *pattern, uint32_t at, bool 
     const PatternItem *item = &pattern->items.data[at], *node = &pattern->items.data[to];
     Traverse *traverse = scope_new(b->scope, Traverse);
     AstNode *target = build_null(b, "int8");
-    bool has_target = block_find(m->block, node->name) || (pattern->search && is_anchored(m, node));
+    const Term *where = m->clause->where;
+    bool has_target = block_find(m->block, node->name) ||
+                      (pattern->search && is_anchored(m, node)) ||
+                      shortest_needs(pattern, where, node->name);
 
     *traverse = (Traverse){build_int(b, traverse_flags(pattern, item, backwards)),
                            compile_alias(c, "walk"), item};
@@ -168,6 +171,8 @@ static void match_traversal(Match *m, const Pattern *pattern, uint32_t at, bool 
     }
     AstNode *filter = item->properties ? compile_sql(c, compile_term(c, m->block, item->properties))
                                        : build_value(b, AG_EMPTY_MAP);
+    if (shortest_is_restricted(pattern, where))
+        filter = shortest_filter(c, m->block, pattern, where, filter);
     AstNode *call =
         CALL_AGE(b, "cypher_traverse", build_text(b, c->graph->schema->object.name),
                  build_value(b, cypher_name_list(b->scope, item->labels)), filter,
@@ -247,8 +252,13 @@ void compile_match(Compiler *c, Block *block, const CypherClause *clause)
     Match m = {.c = c, .block = block, .clause = clause};
     Values **parts = scope_new_array(c->b.scope, Values *, clause->patterns.count);
 
-    for (uint32_t i = 0; i < clause->patterns.count && c->status == OK; i++)
-        parts[i] = match_pattern(&m, &clause->patterns.data[i]);
+    /* Conditions on a shortest path may use the variables of other patterns, so those go first. */
+    for (int is_late = 0; is_late < 2; is_late++) {
+        for (uint32_t i = 0; i < clause->patterns.count && c->status == OK; i++) {
+            if (shortest_is_restricted(&clause->patterns.data[i], clause->where) == is_late)
+                parts[i] = match_pattern(&m, &clause->patterns.data[i]);
+        }
+    }
     /* Properties may refer to any variable of the clause. */
     for (uint32_t i = 0; i < clause->patterns.count && c->status == OK; i++) {
         for (uint32_t k = 0; k < parts[i]->count; k++) {
