@@ -344,5 +344,23 @@ def test_failover(program):
                 expect(node.local(comparison(name)) == [], f"{name} differs on {node}")
 
 
+@case
+def test_text_search_changes_recompute_views(site):
+    queries = {"named": "SELECT id, to_tsvector('mine', body) FROM texts", "by_row": "SELECT id, to_tsvector(config, body) FROM chosen",
+               "matching": "SELECT count(*) FROM texts WHERE to_tsvector('mine', body) @@ 'the'::tsquery"}
+    with Client(site.start("a")) as c:
+        c.rows("""CREATE TEXT SEARCH CONFIGURATION mine (COPY = english); CREATE TEXT SEARCH DICTIONARY words (TEMPLATE = simple);
+            CREATE TABLE texts (id int PRIMARY KEY, body text); INSERT INTO texts VALUES (1, 'the foxes');
+            CREATE TABLE chosen AS SELECT *, 'mine'::regconfig AS config FROM texts""")
+        for name, query in queries.items():
+            c.rows(f"CREATE MATERIALIZED VIEW {name} WITH (incremental = on) AS {query}")
+        for change in ("ALTER TEXT SEARCH CONFIGURATION mine ALTER MAPPING FOR asciiword WITH words",
+                       "ALTER TEXT SEARCH DICTIONARY words (STOPWORDS = english)"):
+            before = {name: c.rows(query) for name, query in queries.items()}
+            c.rows(change)
+            for name, query in queries.items():
+                expect(c.rows(f"TABLE {name}") == c.rows(query) != before[name], f"{name} after {change}")
+
+
 if __name__ == "__main__":
     wire.main()

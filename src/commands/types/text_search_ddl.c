@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // There is one parser, and dictionaries read no files. A change rebuilds the indexes whose
-// expressions name the configuration, because their entries could no longer be found. See
-// text_search_ddl.h.
+// expressions name the configuration, because their entries could no longer be found, and
+// recomputes the incremental views that may use it. See text_search_ddl.h.
 #include "commands/types/text_search_ddl.h"
 
 #include "catalog/external/external.h"
+#include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/stored/used.h"
 #include "commands/table/rewrite.h"
 #include "func/search/token_types.h"
@@ -150,6 +152,52 @@ done:
     return st;
 }
 
+// --- incremental views --------------------------------------------------------------------------
+
+typedef struct ViewSearch {
+    Ddl *d;
+    OidList views;
+} ViewSearch;
+
+static bool add_view(void *arg, const Object *object)
+{
+    ViewSearch *search = arg;
+
+    if (object->database == search->d->bind->database && incremental_state_relation(object))
+        array_push(search->d->scope, &search->views, object->oid);
+    return true;
+}
+
+/* Whether the view's tables have a column that names configurations or dictionaries. */
+static bool reads_choice(const Ddl *d, const View *view)
+{
+    for (uint32_t i = 0; i < view->sources_count; i++) {
+        const Object *table = catalog_by_oid(d->catalog, view->sources[i].oid);
+        Oid row = table ? catalog_object_type(table) : 0;
+
+        if (row && (catalog_type_contains(d->catalog, row, OID_REGCONFIG) ||
+                    catalog_type_contains(d->catalog, row, OID_REGDICTIONARY)))
+            return true;
+    }
+    return false;
+}
+
+static Status recompute_views(Ddl *d, Oid changed)
+{
+    Status st = OK;
+    ViewSearch search = {.d = d};
+
+    catalog_each(d->catalog, OBJECT_TABLE, add_view, &search);
+    for (uint32_t i = 0; i < search.views.count; i++) {
+        const Table *view = (const Table *)catalog_by_oid(d->catalog, search.views.data[i]);
+        if (view && (uses_changed(&(IndexSearch){d, changed, {0}}, view->definition->query_sql) ||
+                     reads_choice(d, view->definition)))
+            TRY(incremental_ddl_recompute(d, view->object.oid));
+    }
+done:
+    return st;
+}
+
 static Status store(Ddl *d, SearchObject *object)
 {
     const TsDefinition *definition = &object->definition;
@@ -167,7 +215,12 @@ static Status store(Ddl *d, SearchObject *object)
                      (Dependency){.oid = catalog_extension(d->catalog, "unaccent")->oid});
     Status st = ddl_class_put(d, &object->head);
 
-    return st != OK || is_new ? st : rebuild_indexes(d, object->head.object.oid);
+    if (st != OK || is_new)
+        return st;
+    TRY(rebuild_indexes(d, object->head.object.oid));
+    TRY(recompute_views(d, object->head.object.oid));
+done:
+    return st;
 }
 
 // --- dictionaries -------------------------------------------------------------------------------
