@@ -61,6 +61,7 @@ typedef struct BindEnv {
     bool filters_input;  /* the WHERE of COPY, whose rows have the tableoid of the named table */
     bool is_edge_user;   /* a client's session at an edge node */
     Oid edge_table;      /* at an edge: gets a row from the centre, which has checked it */
+    bool is_applied;     /* a subscription's change; see nested_begin_change */
     /* The snapshot that the plan will read at; 0 if that is taken after planning. */
     Timestamp snapshot_ts;
     struct ParseCache *parsed; /* stored/parse_cache.h; may be NULL */

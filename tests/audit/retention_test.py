@@ -226,6 +226,45 @@ def test_what_a_hold_blocks(site):
 
 
 @case
+def test_a_hold_covers_children(site):
+    server = site.start("a", *FAST)
+    with Client(server) as client:
+        client.rows("""create type mood as enum ('calm'); create table mail (customer int, body text, at date);
+            create table early (mood mood, at date, body text, customer int); alter table early inherit mail;
+            create function chosen(mail) returns bool language sql as 'select $1.customer = 8';""" +
+                    HOLD.format("h", "mail", "when (old.customer = 7)") + ";" +
+                    HOLD.format("whole_row", "mail", "when (chosen(old))").replace("update", "update of body") + """;
+            create table late () inherits (early); create table other (like mail);
+            insert into early (customer, at) values (6, '2000-01-01'), (7, '2000-01-01'), (8, '2000-01-01');
+            insert into late table early; insert into other values (7); alter table other inherit mail""")
+        for text in ("delete from mail", "delete from late where customer = 7", "delete from only early where customer = 8",
+                     "delete from other", "update mail set at = null where customer = 7", "update late set body = '' where customer = 8",
+                     "merge into mail using (select) s on true when matched then delete", "truncate late", "drop table late",
+                     "alter table early no inherit mail", "alter table late no inherit early", "alter table early drop mood",
+                     "alter type mood rename value 'calm' to 'glad'"):
+            same((text, code(client, text)), (text, "55000"))
+        client.rows("update mail set at = at - 1 where customer = 8; delete from only early where customer = 6;"
+                    "alter table late set (expire_column = at, expire_after = '1 day')")
+        wait_for(lambda: client.rows("select customer from late order by 1") == [["7"], ["8"]], "the expiry of the other row")
+        client.rows("create temp table draft () inherits (mail); insert into draft values (7); drop table draft")
+        client.rows("drop trigger h on mail; drop trigger whole_row on mail; delete from mail; drop table late")
+
+
+@case
+def test_a_hold_on_columns_binds_other_triggers(site):
+    with Client(site.start("a")) as client:
+        client.rows("""create function scrub() returns trigger language plpgsql as
+                'begin if new.note = ''scrub'' then new.body = null; end if; return new; end';
+            create table t (id int, body text, note text); insert into t values (1, 'evidence'), (2, 'other');""" +
+                    HOLD.format("h", "t", "when (old.id = 1)").replace("update", "update of body"))
+        for name in ("before_the_hold", "past_the_hold"):
+            client.rows(f"create trigger {name} before update on t for each row execute function scrub()")
+            same(code(client, "update t set note = 'scrub'"), "55000")
+            client.rows(f"update t set note = 'read'; update t set note = 'scrub' where id = 2; drop trigger {name} on t")
+        same(client.rows("select body from t order by id"), [["evidence"], [None]])
+
+
+@case
 def test_a_hold_covers_types_and_its_condition(site):
     with Client(site.start("a")) as client:
         client.rows("""create type mood as enum ('calm', 'angry'); create type mail as (body text, mood mood);

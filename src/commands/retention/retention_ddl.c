@@ -4,7 +4,7 @@
 // DDL. See retention_ddl.h.
 #include "commands/retention/retention_ddl.h"
 
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
@@ -157,6 +157,18 @@ typedef struct HoldSearch {
     const Trigger *found;
 } HoldSearch;
 
+static bool family_stores_type(Ddl *d, Oid table, Oid type)
+{
+    Tables family =
+        inheritance_family(d->catalog, d->scope, (const Table *)catalog_by_oid(d->catalog, table));
+
+    for (uint32_t i = 0; i < family.count; i++) {
+        if (catalog_type_contains(d->catalog, catalog_object_type(&family.data[i]->object), type))
+            return true;
+    }
+    return false;
+}
+
 static bool find_hold(void *arg, const Object *object)
 {
     HoldSearch *search = arg;
@@ -164,8 +176,7 @@ static bool find_hold(void *arg, const Object *object)
 
     if (!object_is_legal_hold(object) || object->database != search->database)
         return true;
-    Oid row = catalog_object_type(catalog_by_oid(search->d->catalog, hold->head.parent));
-    if (search->type && catalog_type_contains(search->d->catalog, row, search->type))
+    if (search->type && family_stores_type(search->d, hold->head.parent, search->type))
         search->found = hold;
     if (search->shape && hold_reads_type(search->d, hold, search->shape))
         search->found = hold;
@@ -286,6 +297,17 @@ static Status check_detach(Ddl *d, const Partition *before, const Partition *aft
                : OK;
 }
 
+/* NO INHERIT, or dropping the child, would take rows out of the parent's holds. */
+static Status check_unlink(Ddl *d, const ChildTable *link)
+{
+    ClassObjects holds = retention_holds(d->catalog, d->scope, link->head.parent);
+    const Object *child = catalog_by_oid(d->catalog, link->table);
+
+    return holds.count && child && !catalog_is_temp(d->catalog, child)
+               ? refuse(d, (const Trigger *)holds.data[0])
+               : OK;
+}
+
 /* Held values also depend on their types, and the choice of rows on the condition's code. */
 static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *after)
 {
@@ -328,6 +350,8 @@ Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
         TRY(check_held_table(d, (const Table *)before, (const Table *)after));
     if (before && before->kind == OBJECT_PARTITION)
         TRY(check_detach(d, (const Partition *)before, (const Partition *)after));
+    if (before && !after && before->kind == OBJECT_CHILD_TABLE)
+        TRY(check_unlink(d, (const ChildTable *)before));
     if ((before || after) &&
         !ast_is(d->statement, AST_CREATE_DATABASE)) { /* a copy changes nothing */
         TRY(check_names(d, before, after));
@@ -339,14 +363,15 @@ done:
     return st;
 }
 
-Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Str *out)
+Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Oid table,
+                          Str *out)
 {
     Status st = OK;
     BoundTrigger bound = {.trigger = hold};
     AstNode *when;
 
     TRY(trigger_bind_condition(ctx, scope, env, &bound, NULL));
-    if (bound.reads_settings) {
+    if (bound.reads_settings || table != hold->head.parent) {
         *out = str_from(
             scope_printf(scope, "pg_catalog.dbaspot_is_held('%u', old.*)", hold->head.object.oid));
         return OK;

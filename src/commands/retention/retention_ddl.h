@@ -13,6 +13,7 @@ Status retention_stored_value(Ddl *d, const TableDraft *draft, Str name, Str *va
 /* For each change of the catalog; either object may be NULL. */
 Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after);
 /* An SQL expression over the row `old` with the value of the hold's WHEN condition. */
-Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Str *out);
+Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Oid table,
+                          Str *out);
 
 #endif

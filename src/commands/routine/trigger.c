@@ -255,8 +255,10 @@ Status ddl_create_trigger(Ddl *d, const AstCreateTrigger *ast)
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "function %s must return type trigger",
              ddl_written_name(d, &ast->function));
     trigger.function = function.oid;
-    if (function.oid == OID_FUNCTION_LEGAL_HOLD)
+    if (function.oid == OID_FUNCTION_LEGAL_HOLD) {
         trigger.mode = TRIGGER_ALWAYS;
+        TRY(ddl_open_descendants(d, relation->oid, TABLE_SHARE_ROW_EXCLUSIVE, &(OidList){0}));
+    }
     trigger.referenced = referenced ? referenced->oid : 0;
     TRY(put_trigger(d, relation, ast, trigger));
 done:

@@ -5,6 +5,7 @@
 #include "exec/trigger/trigger.h"
 
 #include "base/scratch.h"
+#include "catalog/retention/policy.h"
 #include "catalog/routine/builtin.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
@@ -33,6 +34,7 @@ typedef struct AfterEvent {
 
 struct Triggers {
     const TriggerSet *set;
+    const Catalog *catalog;
     TriggerQueue *queue;
     ScalarEnv env;       /* its scope lasts for one row */
     Scalar **conditions; /* by trigger */
@@ -120,14 +122,24 @@ static Status condition_holds(const Triggers *self, uint32_t at, const TriggerFi
 {
     const BoundTrigger *bound = &self->set->triggers.data[at];
     const SessionInfo *session = self->env.session;
+    TriggerFiring as_parent;
+    RowShape parent;
 
     *out = true;
+    if (!self->conditions[at])
+        return OK;
+    if (bound->trigger->head.parent != self->set->relation->oid) { /* an inherited legal hold */
+        parent = row_shape_of_relation(catalog_by_oid(self->catalog, bound->trigger->head.parent));
+        as_parent = (TriggerFiring){.shape = &parent};
+        as_parent.rows[TRIGGER_OLD_ROW] =
+            retention_held_row(self->catalog, self->env.scope, bound->trigger, firing->shape,
+                               firing->rows[TRIGGER_OLD_ROW]);
+        firing = &as_parent;
+    }
     if (bound->reads_settings)
         return session->routines->is_held(session->session, &self->holds[at],
                                           firing->rows[TRIGGER_OLD_ROW], out);
-    return self->conditions[at]
-               ? trigger_test_condition(self->env, self->conditions[at], &bound->refs, firing, out)
-               : OK;
+    return trigger_test_condition(self->env, self->conditions[at], &bound->refs, firing, out);
 }
 
 static Status fire(const Triggers *self, const Trigger *trigger, const TriggerTarget *target,
@@ -192,6 +204,7 @@ Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool r
     Triggers *self = *out = scope_new(scope, Triggers);
 
     *self = (Triggers){.set = set,
+                       .catalog = env->catalog,
                        .queue = env->triggers,
                        .env = {.ctx = ctx,
                                .scope = scope_open(scope, "trigger"),
@@ -320,6 +333,37 @@ bool triggers_parent_changed_row(const Triggers *triggers)
     return triggers->is_changed_by_parent;
 }
 
+static bool changes_held_column(const Triggers *self, const Trigger *hold,
+                                const TriggerFiring *firing)
+{
+    for (uint32_t i = 0; i < firing->shape->count; i++) {
+        if (!self->generated[i] &&
+            !datum_is_identical(&firing->rows[TRIGGER_NEW_ROW][i],
+                                &firing->rows[TRIGGER_OLD_ROW][i]) &&
+            retention_holds_column(self->catalog, hold, firing->shape->columns[i].name))
+            return true;
+    }
+    return false;
+}
+
+/* Fires the legal holds whose UPDATE OF columns the BEFORE triggers have changed. */
+static Status guard_held_columns(const Triggers *self, TriggerFiring firing)
+{
+    Status st = OK;
+    bool holds;
+
+    for (uint32_t i = 0; i < self->set->triggers.count; i++) {
+        const BoundTrigger *bound = &self->set->triggers.data[i];
+        if (!bound->guards_columns || !changes_held_column(self, bound->trigger, &firing))
+            continue;
+        TRY(condition_holds(self, i, &firing, &holds));
+        if (holds)
+            TRY(fire(self, bound->trigger, NULL, &firing));
+    }
+done:
+    return st;
+}
+
 Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Batch *row)
 {
     Status st = OK;
@@ -347,6 +391,8 @@ Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Bat
         if (event != TRIGGER_DELETE)
             firing.rows[TRIGGER_NEW_ROW] = firing.result;
     }
+    if (event == TRIGGER_UPDATE && firing.result)
+        TRY(guard_held_columns(triggers, firing));
     if (event != TRIGGER_DELETE && (firing.result || triggers->has_generated))
         TRY(replace_values(triggers, scope, firing.rows[TRIGGER_NEW_ROW], row));
 done:

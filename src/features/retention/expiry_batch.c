@@ -64,7 +64,8 @@ static Status append_refusal(Keepers *k, const Table *child, const ForeignKey *k
         if (!cascades && !(hold->type & TRIGGER_UPDATE))
             continue;
         if (hold->when_sql.len)
-            TRY(ddl_hold_condition(session_ctx(k->session), k->scope, k->env, hold, &condition));
+            TRY(ddl_hold_condition(session_ctx(k->session), k->scope, k->env, hold,
+                                   child->object.oid, &condition));
         strbuf_printf(k->sql, " OR (%.*s)", STR_ARGS(condition));
     }
     if (cascades && depth < CASCADE_DEPTH_MAX) {
@@ -185,7 +186,7 @@ static Status build_batch(Session *session, Scope *scope, ExpiryBatch batch, Str
     append_age_test(rows, policy);
     for (uint32_t i = 0; i < holds.count; i++) {
         TRY(ddl_hold_condition(session_ctx(session), scope, &env, (const Trigger *)holds.data[i],
-                               &condition));
+                               batch.table, &condition));
         strbuf_printf(rows, " AND (%.*s) IS NOT TRUE", STR_ARGS(condition));
     }
     Keepers keepers = {.session = session, .scope = scope, .env = &env, .sql = rows};

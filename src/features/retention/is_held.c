@@ -2,10 +2,25 @@
 //
 // The function dbaspot_is_held, by which expiry leaves out held rows.
 // The session's thread.
+#include "catalog/partition/inheritance.h"
 #include "catalog/retention/policy.h"
 #include "catalog/types/row_type.h"
 #include "features/retention/retention_int.h"
 #include "session/routine/hold.h"
+
+static bool is_held_type(const Catalog *catalog, Scope *scope, const Trigger *hold, Oid type)
+{
+    const Object *table = catalog_by_oid(catalog, hold->head.parent);
+
+    if (type == catalog_object_type(table))
+        return true;
+    Tables family = inheritance_family(catalog, scope, (const Table *)table);
+    for (uint32_t i = 0; i < family.count; i++) {
+        if (type == catalog_object_type(&family.data[i]->object))
+            return true;
+    }
+    return false;
+}
 
 Status retention_is_held(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
@@ -19,7 +34,7 @@ Status retention_is_held(Session *session, FuncCall *call, const Datum *arg, Dat
         object->database != session_database_oid(session))
         return error_raise(call->ctx, E_UNDEFINED_OBJECT, "legal hold %u does not exist",
                            (Oid)arg[0].int32);
-    if (arg[1].type.oid != catalog_object_type(catalog_by_oid(catalog, hold->head.parent)))
+    if (!is_held_type(catalog, call->scope, hold, arg[1].type.oid))
         return error_raise(call->ctx, E_DATATYPE_MISMATCH,
                            "the row is not of the table of legal hold \"%s\"", object->name.ptr);
     out->boolean = true;
@@ -32,6 +47,7 @@ Status retention_is_held(Session *session, FuncCall *call, const Datum *arg, Dat
         test = call->state = scope_new(scope, HoldTest);
         *test = (HoldTest){.scope = scope, .hold = hold};
     }
-    return session_test_hold(session, test, row_shape_unpack(catalog, call->scope, &arg[1], &shape),
-                             &out->boolean);
+    const Datum *row = row_shape_unpack(catalog, call->scope, &arg[1], &shape);
+    return session_test_hold(
+        session, test, retention_held_row(catalog, call->scope, hold, &shape, row), &out->boolean);
 }

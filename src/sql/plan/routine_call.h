@@ -67,6 +67,7 @@ typedef struct BoundTrigger {
     Expr *when;          /* NULL: always */
     VariableRefs refs;   /* of `when`: the slots are TRIGGER_NEW_ROW and TRIGGER_OLD_ROW */
     bool reads_settings; /* it is a legal hold, and settings may change the value of `when` */
+    bool guards_columns; /* it is a legal hold on columns that only other triggers can change */
 } BoundTrigger;
 
 typedef struct TriggerSet {

@@ -167,6 +167,17 @@ static bool has_before_update(ClassObjects triggers)
     return false;
 }
 
+static bool lists_column(const Binder *b, const Trigger *trigger, const Column *column)
+{
+    if (object_is_legal_hold(&trigger->head.object))
+        return retention_holds_column(b->env->catalog, trigger, column->name);
+    for (uint32_t i = 0; i < trigger->columns_count; i++) {
+        if (trigger->columns[i] == column->id)
+            return true;
+    }
+    return false;
+}
+
 /* UPDATE OF counts a generated column if one of its sources is set, or could be by a trigger. That
    MERGE counts all of them holds only for tables that have rows. */
 static bool updates_listed_column(const Binder *b, const ModifyPlan *modify, const TriggerSet *set,
@@ -177,24 +188,32 @@ static bool updates_listed_column(const Binder *b, const ModifyPlan *modify, con
     SourceSearch search = {modify->conflict ? modify->conflict->updated : modify->updated, false};
 
     for (uint32_t i = 0; search.updated && i < modify->table->columns_count; i++) {
-        for (uint32_t k = 0; k < trigger->columns_count; k++) {
-            if (trigger->columns[k] != modify->table->columns[i].id)
-                continue;
-            const bool *named =
-                has_no_rows && set->generated[i] ? modify->assigned : search.updated;
-            search.found |= named[i] || (set->generated[i] && has_before_update(all));
-            if (set->generated[i])
-                expr_walk(set->generated[i], find_updated_source, &search);
-        }
+        if (!lists_column(b, trigger, &modify->table->columns[i]))
+            continue;
+        const bool *named = has_no_rows && set->generated[i] ? modify->assigned : search.updated;
+        search.found |= named[i] || (set->generated[i] && has_before_update(all));
+        if (set->generated[i])
+            expr_walk(set->generated[i], find_updated_source, &search);
     }
     return search.found || trigger->columns_count == 0;
+}
+
+/* In firing order. */
+static ClassObjects triggers_of(const Binder *b, Oid table)
+{
+    ClassObjects own = catalog_parts(b->env->catalog, b->scope, OBJECT_TRIGGER, table);
+    ClassObjects all = retention_inherited_holds(b->env->catalog, b->scope, table);
+
+    for (uint32_t i = 0; i < own.count; i++)
+        array_push(b->scope, &all, own.data[i]);
+    return all;
 }
 
 Status bind_triggers(Binder *b, ModifyPlan *modify)
 {
     Status st = OK;
     const Table *table = modify->table;
-    ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_TRIGGER, table->object.oid);
+    ClassObjects all = triggers_of(b, table->object.oid);
 
     if (all.count == 0)
         return OK;
@@ -210,15 +229,18 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
     for (uint32_t i = 0; i < all.count; i++) {
         const Trigger *trigger = (const Trigger *)all.data[i];
         BoundTrigger bound = {.trigger = trigger, .events = trigger->type & set->events};
-        if (!updates_listed_column(b, modify, set, all, trigger))
+        if ((bound.events & TRIGGER_UPDATE) &&
+            !updates_listed_column(b, modify, set, all, trigger)) {
             bound.events &= ~(uint32_t)TRIGGER_UPDATE;
-        if (bound.events == 0 || trigger->mode == TRIGGER_DISABLED)
+            bound.guards_columns = object_is_legal_hold(&trigger->head.object);
+        }
+        if ((bound.events == 0 && !bound.guards_columns) || trigger->mode == TRIGGER_DISABLED)
             continue;
         /* Of a partitioned table the statement triggers fire; of its leaves, the row triggers. */
         if (trigger->type & TRIGGER_ROW
                 ? catalog_partition_key(b->env->catalog, b->scope, table->object.oid) != NULL ||
                       bind_routes_to_children(b, modify)
-                : modify->is_leaf)
+                : modify->is_leaf || b->env->is_applied)
             continue;
         if (trigger->when_sql.len)
             TRY(trigger_bind_condition(b->ctx, b->scope, b->env, &bound, NULL));
