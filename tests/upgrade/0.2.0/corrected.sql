@@ -13,6 +13,11 @@ CREATE INDEX foreign_letters ON word (id) WHERE c !~ '^\w+$';
 CREATE INDEX parsed ON word USING gin (to_tsvector('english', d));
 CREATE INDEX parsed_by_function ON word USING gin (words(d));
 ANALYZE word;
+-- This index cannot be rebuilt, since two of its keys become equal.
+CREATE TABLE street (name text COLLATE "de-x-icu");
+INSERT INTO street SELECT 'Weg ' || i FROM generate_series(1, 3000) i UNION ALL VALUES ('Straße'), ('STRASSE');
+CREATE UNIQUE INDEX ON street (casefold(name));
+ANALYZE street;
 CREATE TYPE pair AS (a int, b int);
 CREATE VIEW whole_elements AS SELECT (x).b, y FROM unnest(ARRAY[(1, 2)::pair], ARRAY[3]) u (x, y);
 CREATE VIEW whole_row AS SELECT (v.column1).b FROM unnest(ARRAY[(1, 2)::pair]) t, LATERAL (VALUES (t.*)) v;
@@ -47,6 +52,12 @@ SELECT id, reads($$SELECT id FROM word WHERE words(d) @@ '7e5'$$, 'parsed_by_fun
 -- => 7|t
 INSERT INTO word VALUES (0, 'é7', '');
 REINDEX TABLE word;
+SELECT count(*) FROM street WHERE casefold(name) = 'strasse';
+-- => 2
+DELETE FROM street WHERE name = 'Straße';
+REINDEX (UPGRADE) INDEX street_casefold_idx;
+SELECT name, reads($$SELECT name FROM street WHERE casefold(name) = 'x'$$, 'street_casefold_idx') FROM street WHERE casefold(name) = 'strasse';
+-- => STRASSE|t
 TABLE whole_elements;
 -- => 2|3
 TABLE whole_row;
