@@ -158,6 +158,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .is_referential = session->plans_referential || (session->options.expires_rows && !frame),
         .is_edge_user = is_edge && !session->options.background,
         .edge_table = is_edge ? session->nested.synced_table : 0,
+        .is_applied = session->nested.applies_change && !frame,
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,
     };

@@ -55,6 +55,7 @@ struct DeferredKeys {
     ARRAY(NotedRows *) noted;
     DeferredTriggers triggers;
     uint32_t hooked_count; /* of the imported events */
+    bool defers_claims;
 };
 
 DeferredKeys *deferred_keys_new(Scope *transaction)
@@ -85,6 +86,11 @@ void deferred_keys_set(DeferredKeys *self, Txn *txn, Oid key, bool is_deferred)
     array_push(self->scope, &self->modes, mode);
 }
 
+void deferred_keys_defer_claims(DeferredKeys *self)
+{
+    self->defers_claims = true;
+}
+
 bool deferred_keys_mode(const DeferredKeys *self, Oid constraint, bool initially)
 {
     for (uint32_t i = self->modes.count; i > 0; i--) {
@@ -107,7 +113,8 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
                        .initially_deferred = index->initially_deferred};
     uint32_t at = 0;
 
-    if (self == NULL || !deferred_keys_defers(self, &mode))
+    if (self == NULL || !index->deferrable ||
+        (!self->defers_claims && !deferred_keys_defers(self, &mode)))
         return false;
     while (at < self->claims.count && (self->claims.data[at]->checked ||
                                        self->claims.data[at]->relation != index->relation_id))

@@ -63,6 +63,8 @@ Status deferred_keys_reshape(Ctx *ctx, DeferredKeys *self, Txn *txn, const Resha
 /* SET CONSTRAINTS: of one constraint (its oid), or of all (0). `txn` may be NULL if it has no
    savepoint. */
 void deferred_keys_set(DeferredKeys *deferred, Txn *txn, Oid key, bool is_deferred);
+/* Defers all deferrable unique and exclusion constraints, whatever their modes. */
+void deferred_keys_defer_claims(DeferredKeys *deferred);
 /* Whether a deferrable constraint of any kind is deferred now. */
 bool deferred_keys_mode(const DeferredKeys *deferred, Oid constraint, bool initially);
 bool deferred_keys_has_modes(const DeferredKeys *deferred);

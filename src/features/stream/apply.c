@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tables and columns are matched by name. As in PostgreSQL, an update or delete that finds no row
-// does nothing. See apply.h.
+// does nothing, and only row triggers fire. See apply.h.
 #include "features/stream/apply.h"
-#include "catalog/partition/partition.h"
+#include "catalog/partition/inheritance.h"
 
 #include "base/network_bytes.h"
 #include "catalog/stream/publication.h"
 #include "features/stream/stream_int.h"
 #include "foreign/connection.h"
+#include "session/nested/nested.h"
+#include "types/ops.h"
 
 /* Statements are prepared again when a table has had this many forms. */
 #define FORMS_MAX 256u
 
 typedef struct MappedColumn {
     Str name;
-    bool is_key;   /* rows are found by it */
-    bool is_fixed; /* GENERATED ALWAYS AS IDENTITY */
+    bool is_identity;    /* the publisher sends its old value */
+    bool is_key;         /* rows are found by it */
+    const char *cast;    /* converts an old value as the local column has; may be empty */
+    bool lacks_equality; /* so its text is compared */
 } MappedColumn;
 
 typedef struct Statement {
@@ -26,11 +30,13 @@ typedef struct Statement {
 } Statement;
 
 typedef struct MappedTable {
-    Scope *scope, *forms_scope;
+    Scope *scope, *local_scope, *forms_scope; /* each inside the one before */
+    Str schema_name, name;
     const char *sql_name;
-    uint64_t copied_lsn; /* UINT64_MAX: it is not subscribed */
-    const char *only;    /* "ONLY " unless the table is partitioned */
-    bool is_unique;
+    uint64_t catalog_version; /* of what is known about the local table */
+    uint64_t copied_lsn;      /* UINT64_MAX: it is not subscribed */
+    const char *only;         /* "ONLY " unless the table is partitioned */
+    bool is_unique, has_triggers;
     uint32_t count;
     MappedColumn *columns;
     StrMap *forms;
@@ -75,37 +81,120 @@ static Status malformed(Ctx *ctx)
 
 // --- Relation messages --------------------------------------------------------------------------
 
-/* The table's own identity finds the rows if the publisher sends all its columns. */
+/* The replica identity's index, or else the primary key; NULL if there is neither. */
+static const Index *find_key(const Table *table)
+{
+    const Index *key = table_identity_index(table);
+
+    for (uint32_t i = 0; !key && i < table->indexes_count; i++) {
+        if (table->indexes[i]->primary && !table->indexes[i]->deferrable)
+            key = table->indexes[i];
+    }
+    return key;
+}
+
+static bool key_has(const Index *key, const Column *column)
+{
+    for (uint32_t i = 0; key && i < key->columns_count; i++) {
+        if (key->columns[i].column == column->id)
+            return true;
+    }
+    return false;
+}
+
+/* A parameter takes the column's type by itself, but neither its precision nor a row type. A cast
+   to a string's length would cut a value that storing refuses. */
+static void map_type(const Applier *self, Scope *scope, SqlType type, MappedColumn *column)
+{
+    const TypeInfo *info = type_info(type.oid);
+    bool rounds = !type_equal(type, sql_type(type.oid)) && info->category != 'S';
+    Oid element = info->element ? info->element : type.oid;
+    const TypeOps *ops = type_ops(element);
+
+    column->lacks_equality = element == OID_JSON || (ops && ops->unordered);
+    column->cast = "";
+    if (rounds || column->lacks_equality || type_is_user(type.oid))
+        column->cast =
+            scope_printf(scope, "::%s", nested_type_name(self->own->session, self->scratch, type));
+}
+
+/* The local key finds the rows if the publisher sends the old values of all its columns. */
 static Status map_columns(Applier *self, const Table *table, MappedTable *mapped)
 {
-    const Index *index = table_identity_index(table);
-    bool *is_own_key = scope_new_array(self->scratch, bool, mapped->count + 1);
+    const Index *key = find_key(table);
     uint32_t covered = 0;
 
     for (uint32_t i = 0; i < mapped->count; i++) {
         MappedColumn *column = &mapped->columns[i];
-        uint32_t at = 0;
-        while (at < table->columns_count && !str_equal(table->columns[at].name, column->name))
-            at++;
-        if (at == table->columns_count)
+        const Column *local = table_column_named(table, column->name);
+        if (!local)
             return error_raise(
                 self->ctx, E_NOT_IN_PREREQUISITE_STATE,
                 "logical replication target relation %s is missing replicated column \"%.*s\"",
                 mapped->sql_name, (int)column->name.len, column->name.ptr);
-        column->is_fixed = table->columns[at].generated == GENERATED_ALWAYS_IDENTITY;
-        is_own_key[i] = column->is_key && table_identity_has(table, &table->columns[at]);
-        covered += is_own_key[i];
+        map_type(self, mapped->local_scope, local->type, column);
+        column->is_key = column->is_identity && key_has(key, local);
+        covered += column->is_key;
     }
-    mapped->is_unique = index && covered == index->columns_count;
-    for (uint32_t i = 0; mapped->is_unique && i < mapped->count; i++)
-        mapped->columns[i].is_key = is_own_key[i];
+    mapped->is_unique = key && covered == key->columns_count;
+    for (uint32_t i = 0; !mapped->is_unique && i < mapped->count; i++)
+        mapped->columns[i].is_key = mapped->columns[i].is_identity;
     return OK;
+}
+
+static bool has_triggers(const Catalog *catalog, Scope *scope, Oid table)
+{
+    ClassObjects partitions = catalog_partitions(catalog, scope, table);
+    bool found = catalog_parts(catalog, scope, OBJECT_TRIGGER, table).count > 0;
+
+    for (uint32_t i = 0; !found && i < partitions.count; i++)
+        found = has_triggers(catalog, scope, ((const Partition *)partitions.data[i])->table);
+    return found;
+}
+
+/* Looks the local table up, unless the catalog is as it was the last time. */
+static Status map_local_table(Applier *self, MappedTable *mapped)
+{
+    Status st = OK;
+    Catalog *catalog = session_catalog(self->own->session);
+    bool is_first = mapped->local_scope == NULL;
+
+    catalog_refresh(catalog);
+    if (!is_first && mapped->catalog_version == catalog_version(catalog))
+        return OK;
+    scope_close(mapped->local_scope);
+    mapped->local_scope = scope_open(mapped->scope, "local table");
+    mapped->forms_scope = scope_open(mapped->local_scope, "statements");
+    mapped->forms = NULL;
+    mapped->catalog_version = catalog_version(catalog);
+    const Schema *schema = catalog_schema(catalog, mapped->schema_name);
+    const Object *table =
+        schema ? catalog_relation(catalog, schema->object.oid, mapped->name) : NULL;
+    if (!table) {
+        mapped->copied_lsn = 0; /* its first change fails */
+        for (uint32_t i = 0; i < mapped->count; i++) {
+            mapped->columns[i].is_key = mapped->columns[i].is_identity;
+            mapped->columns[i].cast = "";
+        }
+        return OK;
+    }
+    const SubscribedTable *part =
+        subscribed_table(catalog, self->scratch, self->subscription, table->oid);
+    /* A table that is added later waits for its copy, which the next worker makes. */
+    if (!part || (!is_first && mapped->copied_lsn == UINT64_MAX)) {
+        mapped->copied_lsn = UINT64_MAX;
+        return OK;
+    }
+    mapped->only = catalog_partition_key(catalog, self->scratch, table->oid) ? "" : "ONLY ";
+    mapped->has_triggers = has_triggers(catalog, self->scratch, table->oid);
+    TRY(map_columns(self, (const Table *)table, mapped));
+    TRY(progress_get(self->ctx, catalog, part->head.object.oid, &mapped->copied_lsn));
+done:
+    return st;
 }
 
 static Status map_table(Applier *self, ByteReader *message)
 {
-    Status st = OK;
-    Catalog *catalog = session_catalog(self->own->session);
     uint64_t oid = network_take_uint(message, 4);
     Str schema_name = network_take_text(message), name = network_take_text(message);
     const MappedTable *old = u64map_get(self->tables, oid);
@@ -118,34 +207,18 @@ static Status map_table(Applier *self, ByteReader *message)
     connection_append_quoted(&self->sql, ".", name, '"');
     bytes_take_u8(message);
     *mapped = (MappedTable){.scope = scope,
-                            .forms_scope = scope_open(scope, "statements"),
+                            .schema_name = str_copy(scope, schema_name),
+                            .name = str_copy(scope, name),
                             .sql_name = scope_strdup(scope, strbuf_c(&self->sql)),
                             .only = "",
-                            .copied_lsn = UINT64_MAX,
                             .count = (uint32_t)network_take_uint(message, 2)};
     mapped->columns = scope_new_array(scope, MappedColumn, mapped->count + 1);
     for (uint32_t i = 0; i < mapped->count && !message->bad; i++) {
-        mapped->columns[i].is_key = bytes_take_u8(message) & 1;
+        mapped->columns[i].is_identity = bytes_take_u8(message) & 1;
         mapped->columns[i].name = str_copy(scope, network_take_text(message));
         bytes_take_u64(message); /* its type */
     }
-    if (message->bad)
-        return malformed(self->ctx);
-    catalog_refresh(catalog);
-    const Schema *schema = catalog_schema(catalog, schema_name);
-    const Object *table = schema ? catalog_relation(catalog, schema->object.oid, name) : NULL;
-    const SubscribedTable *part =
-        table ? subscribed_table(catalog, self->scratch, self->subscription, table->oid) : NULL;
-    if (!table)
-        mapped->copied_lsn = 0; /* its first change fails */
-    if (!part)
-        return OK;
-    if (!catalog_partition_key(catalog, self->scratch, table->oid))
-        mapped->only = "ONLY ";
-    TRY(progress_get(self->ctx, catalog, part->head.object.oid, &mapped->copied_lsn));
-    TRY(map_columns(self, (const Table *)table, mapped));
-done:
-    return st;
+    return message->bad ? malformed(self->ctx) : OK;
 }
 
 // --- statements ---------------------------------------------------------------------------------
@@ -159,11 +232,13 @@ static uint32_t put_conditions(StrBuf *sql, const MappedTable *table, const char
     for (uint32_t i = 0; i < table->count; i++) {
         if (!(bits[i] & (FORM_EQUALS | FORM_IS_NULL)))
             continue;
-        connection_append_quoted(sql, separator, table->columns[i].name, '"');
+        const MappedColumn *column = &table->columns[i];
+        const char *as_text = column->lacks_equality ? "::text" : "";
+        connection_append_quoted(sql, separator, column->name, '"');
         if (bits[i] & FORM_EQUALS)
-            strbuf_printf(sql, " = $%u", ++params);
-        else
-            strbuf_append_c(sql, " IS NULL");
+            strbuf_printf(sql, "%s = $%u%s%s", as_text, ++params, column->cast, as_text);
+        else /* IS NULL is also true of a row of NULLs */
+            strbuf_append_c(sql, *column->cast ? "::text IS NULL" : " IS NULL");
         separator = " AND ";
     }
     return params;
@@ -198,7 +273,8 @@ static void put_statement(StrBuf *sql, const MappedTable *table, const char *for
     put_conditions(sql, table, bits);
     if (table->is_unique)
         return;
-    strbuf_printf(sql, " AND ctid = (SELECT ctid FROM %s", table->sql_name); /* one of equal rows */
+    /* Of equal rows, only one changes. */
+    strbuf_printf(sql, " AND ctid = (SELECT ctid FROM %s%s", table->only, table->sql_name);
     put_conditions(sql, table, bits);
     strbuf_append_c(sql, " LIMIT 1)");
 }
@@ -250,19 +326,20 @@ static const Value *take_tuple(Applier *self, const MappedTable *table, ByteRead
     return values;
 }
 
-/* Returns all bits. An unchanged key is not set, which spares its index and foreign keys. */
-static int choose_form(const MappedTable *table, const Value *old, const Value *new, char *form)
+/* Returns all bits. */
+static int choose_form(const MappedTable *table, const Value *old, const Value *new,
+                       bool sets_same_key, char *form)
 {
     int all = 0;
 
     for (uint32_t i = 0; i < table->count; i++) {
-        const MappedColumn *column = &table->columns[i];
+        bool finds = *form != 'I' && table->columns[i].is_key;
         bool is_same = old[i].kind == new[i].kind &&str_equal(old[i].text, new[i].text);
-        int bits = *form == 'I' || !column->is_key || old[i].kind == 'u' ? 0
-                   : old[i].kind == 'n'                                  ? FORM_IS_NULL
-                                                                         : FORM_EQUALS;
-        if (*form != 'D' && new[i].kind != 'u' &&
-            (*form == 'I' || (column->is_key ? !is_same : !column->is_fixed)))
+        int bits = 0;
+
+        if (finds && old[i].kind != 'u')
+            bits = old[i].kind == 'n' ? FORM_IS_NULL : FORM_EQUALS;
+        if (*form != 'D' && new[i].kind != 'u' && (!finds || !is_same || sets_same_key))
             bits |= FORM_SET;
         form[1 + i] = (char)bits;
         all |= bits;
@@ -305,39 +382,52 @@ done:
 
 static Status apply_row(Applier *self, char type, ByteReader *message, uint64_t final_lsn)
 {
+    Status st = OK;
     MappedTable *table = u64map_get(self->tables, network_take_uint(message, 4));
     bool has_two = bytes_take_u8(message) != 'N' && type == 'U';
 
     if (!table)
         return malformed(self->ctx);
+    TRY(map_local_table(self, table));
     if (final_lsn < table->copied_lsn)
         return OK;
     const Value *old = take_tuple(self, table, message);
     const Value *new = has_two &&bytes_take_u8(message) ? take_tuple(self, table, message) : old;
     char *form = scope_alloc(self->scratch, table->count + 1);
     *form = type;
-    int bits = choose_form(table, old, new, form);
+    /* An unchanged key is not set, which spares its index, unless UPDATE OF triggers may see it. */
+    int bits = choose_form(table, old, new, table->has_triggers, form);
+    if (type == 'U' && !(bits & FORM_SET))
+        bits = choose_form(table, old, new, true, form);
     if (message->bad || (type != 'I' && !(bits & (FORM_EQUALS | FORM_IS_NULL))))
         return malformed(self->ctx);
-    return type == 'U' && !(bits & FORM_SET) ? OK : run_form(self, table, form, old, new);
+    TRY(nested_begin_change(self->own->session));
+    st = run_form(self, table, form, old, new);
+    nested_end_change(self->own->session);
+done:
+    return st;
 }
 
 static Status apply_truncate(Applier *self, ByteReader *message, uint64_t final_lsn)
 {
+    Status st = OK;
     uint64_t count = network_take_uint(message, 4);
     uint8_t options = bytes_take_u8(message);
 
     for (uint64_t i = 0; i < count; i++) {
-        const MappedTable *table = u64map_get(self->tables, network_take_uint(message, 4));
+        MappedTable *table = u64map_get(self->tables, network_take_uint(message, 4));
         if (!table || message->bad)
             return malformed(self->ctx);
+        TRY(map_local_table(self, table));
         if (final_lsn >= table->copied_lsn)
             strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only,
                           table->sql_name);
     }
     if (self->sql.len && (options & TRUNCATE_RESTARTS_IDENTITY))
         strbuf_append_c(&self->sql, " RESTART IDENTITY");
-    return own_session_query(self->own, strbuf_c(&self->sql));
+    TRY(own_session_query(self->own, strbuf_c(&self->sql)));
+done:
+    return st;
 }
 
 Status applier_apply(Applier *self, Str message, uint64_t final_lsn)

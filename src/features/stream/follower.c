@@ -8,6 +8,7 @@
 #include "features/stream/stream_int.h"
 #include "foreign/connection.h"
 #include "os/clock.h"
+#include "session/nested/nested.h"
 #include "txn/lock.h"
 #include "types/scalar/lsn.h"
 
@@ -21,6 +22,7 @@ typedef struct Following {
     Applier *applier;
     uint64_t final_lsn; /* of the publisher's open transaction; 0: none */
     uint64_t done_lsn;  /* applied, but perhaps not committed */
+    uint64_t lone_lsn;  /* the final position of the group's only transaction; 0: it has several */
     int64_t group_ns;   /* when the local transaction began; 0: there is none */
     int64_t status_ns, heard_ns;
     bool owes_reply;
@@ -83,6 +85,7 @@ static Status commit_group(Ctx *ctx, Following *self)
     TRY(follower_commit(ctx, follower, follower->subscription->head.object.oid, self->done_lsn));
     follower->applied_lsn = self->done_lsn;
     self->group_ns = 0;
+    self->lone_lsn = 0;
 done:
     return st;
 }
@@ -122,14 +125,17 @@ static Status take_change(Ctx *ctx, Following *self, ByteReader *message)
     message->bad |= (type == 'B') != (self->final_lsn == 0);
     if (type == 'B') {
         self->final_lsn = network_take_uint(message, 8);
+        self->lone_lsn = self->group_ns ? 0 : self->final_lsn;
         return begin_group(ctx, self);
     }
     if (type == 'C') {
         bytes_take(message, 1 + sizeof(uint64_t));
         self->done_lsn = network_take_uint(message, 8);
-        bool is_careful = self->final_lsn <= follower->careful_lsn;
+        /* Deferred triggers must see the rows as their own transaction left them. */
+        bool ends_group = self->final_lsn <= follower->careful_lsn ||
+                          nested_has_deferred_triggers(follower->own.session);
         self->final_lsn = 0;
-        return !message->bad && (is_careful || clock_mono_ns() - self->group_ns > GROUP_NS)
+        return !message->bad && (ends_group || clock_mono_ns() - self->group_ns > GROUP_NS)
                    ? commit_group(ctx, self)
                    : OK;
     }
@@ -256,7 +262,7 @@ Status follower_run(Ctx *ctx, Scope *scope, Follower *self)
 done:
     if (self->has_failed_here && stream.group_ns)
         self->careful_lsn = MAX(stream.final_lsn, stream.done_lsn);
-    self->failed_lsn = self->has_failed_here ? stream.final_lsn : 0;
+    self->failed_lsn = self->has_failed_here ? MAX(stream.final_lsn, stream.lone_lsn) : 0;
     if (st == STATUS_ENOUGH)
         return error_raise(ctx, E_CONNECTION_FAILURE, "the publisher has ended the stream");
     return st;

@@ -3,6 +3,7 @@
 // The fields of a session that features may read and change.
 // See feature.h.
 #include "catalog/security/tenant.h"
+#include "exec/referential/referential.h"
 #include "session/session_int.h"
 
 Node *session_node(const Session *session)
@@ -118,6 +119,27 @@ Status nested_wait_for_lock(Session *session, Ctx *ctx)
 void nested_act_as_replica(Session *session, Oid table)
 {
     session->nested.synced_table = table;
+}
+
+Status nested_begin_change(Session *session)
+{
+    Status st = OK;
+
+    TRY(session_txn_ensure(session));
+    deferred_keys_defer_claims(session->deferred);
+    session->nested.applies_change = true;
+done:
+    return st;
+}
+
+void nested_end_change(Session *session)
+{
+    session->nested.applies_change = false;
+}
+
+bool nested_has_deferred_triggers(const Session *session)
+{
+    return session->txn && session->deferred && deferred_keys_triggers(session->deferred)->first;
 }
 
 void session_identity(const Session *session, SessionIdentity *out)

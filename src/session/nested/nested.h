@@ -40,6 +40,12 @@ const ActiveStatement *nested_active_statement(const Session *session);
 Status nested_wait_for_lock(Session *session, Ctx *ctx);
 /* The table's triggers fire as with session_replication_role = replica; 0 ends that. */
 void nested_act_as_replica(Session *session, Oid table);
+/* Between these two, a statement outside routines is a subscription's change of one row. It may set
+   identity columns, and fires no statement triggers. Deferrable keys wait for the commit. */
+Status nested_begin_change(Session *session);
+void nested_end_change(Session *session);
+/* Whether a deferred trigger waits for the commit. */
+bool nested_has_deferred_triggers(const Session *session);
 /* The call stack, innermost first. */
 void nested_context(const Session *session, StrBuf *out);
 /* Valid until the next nested statement. */

@@ -22,6 +22,7 @@ typedef struct NestedState {
     uint32_t cursors_named, cursors_settled;
     uint32_t key_actions; /* running actions of foreign keys; each counts as a trigger level */
     Oid synced_table;     /* it is being written on behalf of another site */
+    bool applies_change;  /* see nested_begin_change */
     StrMap *epochs;       /* role, search path and planner settings -> plan_epoch */
     struct RoutineCache *cache;
 } NestedState;

@@ -156,7 +156,8 @@ static Status assign(Binder *b, SetList *set, const AstTarget *target, Expr *val
         TRY(bind_target_default(b, set->table, set->view, at, &set->new_row[at]));
         goto done;
     }
-    if (column->generated == GENERATED_ALWAYS_IDENTITY || column->generated == GENERATED_STORED)
+    if ((column->generated == GENERATED_ALWAYS_IDENTITY && !b->env->is_applied) ||
+        column->generated == GENERATED_STORED)
         TRY(updated_to_default_only(b, column));
     TRY(bind_assign(b, column, value, &set->new_row[at]));
 done:
