@@ -113,13 +113,17 @@ class Features:
 
     @classmethod
     def go_on(cls, cluster):
-        graphs = cls.graphs(cluster.nodes[0])
-        expect(graphs, "the fixture has no vector graph")
+        expect(cls.graphs(cluster.nodes[0]), "the fixture has no vector graph")
         with encrypted(cluster.nodes[0]) as node:
             expect_answers(node)
             expect_equal(node.rows("SELECT pg_has_role('ann', 'staff', 'USAGE'), pg_has_role('ann', 'staff', 'SET')"), [["t", "f"]])
-            plan = node.rows(f"EXPLAIN (ANALYZE, FORMAT JSON) {NEAREST.format('v')}")[0][0]
-            expect(": 2000" not in plan.replace('"Plan Rows": 2000', "") and cls.graphs(node) == graphs, f"a graph is not used: {plan}")
+
+            def uses_graph():
+                plan = node.rows(f"EXPLAIN (ANALYZE, FORMAT JSON) {NEAREST.format('v')}")[0][0]
+                return ": 2000" not in plan.replace('"Plan Rows": 2000', "")
+
+            wait_for(uses_graph, "a graph")  # one of format 1 is built again, because of the zero vector
+            expect_equal(node.rows(NEAREST.format("v")), [["157"]])
             expect_equal(node.rows("SELECT kind, erased FROM dbaspot.erasure ORDER BY kind"), [["backup", "f"], ["node", "t"]])
             node.rows("SELECT dbaspot_rotate_master_key(), dbaspot_rotate_data_key()")
             node.rows("VACUUM (ERASE)")
