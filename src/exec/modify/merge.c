@@ -59,7 +59,7 @@ static Status write_run(Worker *worker, MergeState *state, uint32_t action, cons
     if (plan->modify->kind != MODIFY_INSERT) {
         TRY(check_once(worker, state, plan->modify->routing, rows));
         TRY(row_writer_check_policies(writer, POLICY_OLD_ROW,
-                                      &(Batch){rows->rows_count, count, rows->columns + 1}));
+                                      &(Batch){rows->rows_count, count + 1, rows->columns + 1}));
         uint32_t old_at = plan->modify->kind == MODIFY_UPDATE ? count : 0;
         memcpy(columns + old_at, rows->columns + 1, (count + 1) * sizeof *columns);
         out.columns_count = old_at + count + 1;

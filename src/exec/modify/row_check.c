@@ -8,6 +8,7 @@
 #include "exec/modify/row_writer.h"
 #include "exec/trigger/trigger.h"
 #include "func/domain.h"
+#include "sql/plan/partition.h"
 #include "storage/overflow/overflow.h"
 #include "types/compare.h"
 
@@ -289,6 +290,22 @@ static Status raise_policy(const RowWriter *writer, const CheckExpr *check)
                        writer->table->object.name.ptr);
 }
 
+/* MERGE checks its old rows before they are routed. Their keys follow them, and name the child. */
+static bool concerns(const CheckExpr *check, const RowWriter *writer, const Batch *rows,
+                     uint32_t row)
+{
+    const Table *table = writer->table;
+
+    if (check->only_table && writer->plan->routing) {
+        Str key = strview_str(&vector_at(&rows->columns[table->columns_count], StrView, row));
+        const RoutingNode *child =
+            u64map_get(writer->plan->routing->by_relation, partition_split_key(&key));
+
+        table = child->table;
+    }
+    return check->only_table == OID_INVALID || check->only_table == table->object.oid;
+}
+
 Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Batch *rows)
 {
     Status st = OK;
@@ -306,7 +323,7 @@ Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Bat
             continue;
         TRY(eval_run(writer->worker, named->checks[i], &own, &v));
         for (uint32_t row = 0; row < own.rows_count; row++) {
-            if (eval_bool_at(v, row) != 1)
+            if (eval_bool_at(v, row) != 1 && concerns(&plan->checks[i], writer, rows, row))
                 return raise_policy(named, &plan->checks[i]);
         }
     }
@@ -380,7 +397,7 @@ Status row_writer_check_views(RowWriter *writer, const Batch *rows)
             own = rows_reorder(writer->worker->batch, &own, writer->to_root, own.columns_count, 1);
         TRY(eval_run(writer->worker, named->checks[i], &own, &v));
         for (uint32_t row = 0; row < own.rows_count; row++) {
-            if (eval_bool_at(v, row) == 1)
+            if (eval_bool_at(v, row) == 1 || !concerns(&plan->checks[i], writer, rows, row))
                 continue;
             TRY(row_writer_check_claims(writer, false)); /* their errors come first */
             return raise_check(named, &plan->checks[i], &own, row);

@@ -3,6 +3,7 @@
 // Changing rows through a view: a simple view stands for its table. The table is the target; the
 // view's columns are expressions over it, seen under the view's name, and the view's WHERE holds
 // for the rows that are found, and, WITH CHECK OPTION, for those that are written. One thread.
+#include "sql/bind/partition/child_checks.h"
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
@@ -491,7 +492,7 @@ static bool is_checked(const ViewTarget *t, const View *view)
     return false;
 }
 
-Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify)
+static Status add_view_checks(Binder *b, const ViewTarget *t, Oid child, ModifyPlan *modify)
 {
     Status st = OK;
     Level *level = scope_new(b->scope, Level);
@@ -500,13 +501,16 @@ Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify)
     RangeItem *item;
 
     level_init(level, NULL);
-    const RangeItem *base = bind_row_item(b, level, t->table, STR(""), modify->new_columns);
+    RangeItem *base = bind_row_item(b, level, t->table, STR(""), modify->new_columns);
+
+    base->tableoid = bind_child_tableoid(b, child);
     TRY(bind_view_columns(b, t, level, base, t->view->object.name, &where, &item));
     for (uint32_t i = 0; i < modify->checks_count; i++)
         array_push(b->scope, &checks, modify->checks[i]);
     for (uint32_t i = 0; i < where.count; i++) {
         CheckExpr check = {.name = bind_c(b, where.data[i].view->object.name),
                            .of_view = true,
+                           .only_table = child,
                            .expr = where.data[i].expr};
         if (is_checked(t, where.data[i].view))
             array_push(b->scope, &checks, check);
@@ -520,6 +524,21 @@ Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify)
     }
     modify->checks = checks.data;
     modify->checks_count = checks.count;
+done:
+    return st;
+}
+
+Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify)
+{
+    Status st = OK;
+    bool reads_tableoid = false;
+
+    for (const ViewTarget *at = t; at; at = at->inner)
+        reads_tableoid |= sql_names_tableoid(at->view->query_sql);
+    CheckedChildren children = bind_checked_children(b, modify, reads_tableoid);
+
+    for (uint32_t i = 0; i < children.count; i++)
+        TRY(add_view_checks(b, t, children.data[i], modify));
 done:
     return st;
 }

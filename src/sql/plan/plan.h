@@ -83,6 +83,7 @@ typedef struct CheckExpr {
     const char *name;                 /* NULL: the domain's NOT NULL */
     const struct DomainNames *domain; /* whose condition it is; NULL: the table's */
     Expr *expr;                       /* over ModifyPlan.new_columns */
+    Oid only_table;                   /* it checks only this child's rows; 0: all rows */
     bool of_partition;                /* the bound of a partition */
     PolicyStage policy;   /* of the restrictive policy `name`, or of the permissive ones */
     const char *not_null; /* the column, if it stands for a NOT NULL that is not valid yet */

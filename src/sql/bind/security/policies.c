@@ -7,6 +7,7 @@
 
 #include "catalog/property/property.h"
 #include "catalog/security/policy.h"
+#include "sql/bind/partition/child_checks.h"
 #include "sql/plan/leakproof.h"
 #include "sql/stored/parse_cache.h"
 
@@ -23,6 +24,7 @@ typedef struct Subject {
     Oid role;
     const ColumnId *ids;
     const RangeItem *item; /* where it is scanned, for system columns; may be NULL */
+    Oid child;             /* the table that holds the written row; 0: unknown */
 } Subject;
 
 /* NULL `name`: the permissive policies together. */
@@ -71,7 +73,7 @@ static Level *row_level(const Subject *s, const AstTableRef *ref)
     item->table_name = s->table->object.name;
     item->scan = s->item ? s->item->scan : NULL;
     item->stamp = s->item ? s->item->stamp : 0;
-    item->tableoid = s->item ? s->item->tableoid : NULL;
+    item->tableoid = s->item ? s->item->tableoid : bind_child_tableoid(b, s->child);
     bind_apply_source(b, &ref->name, s->table->columns, item);
     return level;
 }
@@ -304,22 +306,44 @@ Status bind_lock_policies(Binder *b, const RangeItem *item)
 
 // --- rows that are written ----------------------------------------------------------------------
 
+static bool policies_name_tableoid(const Subject *s)
+{
+    ClassObjects all =
+        catalog_parts(s->b->env->catalog, s->b->scope, OBJECT_ROW_POLICY, s->table->object.oid);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Policy *policy = (const Policy *)all.data[i];
+
+        if (sql_names_tableoid(policy->visible.query_sql) ||
+            sql_names_tableoid(policy->check.query_sql))
+            return true;
+    }
+    return false;
+}
+
 static Status add_checks(Subject s, ModifyPlan *modify, PolicyStage stage, char command,
                          bool with_select)
 {
     Status st = OK;
     Binder *b = s.b;
-    Requirements all = {0};
+    CheckedChildren children = bind_checked_children(b, modify, policies_name_tableoid(&s));
     CheckList checks = {0};
 
     s.ids = modify->new_columns;
-    TRY(collect(&s, command, stage != POLICY_OLD_ROW, &all));
-    if (with_select)
-        TRY(collect(&s, POLICY_SELECT, false, &all));
-    for (uint32_t i = 0; i < all.count; i++)
-        array_push(
-            b->scope, &checks,
-            (CheckExpr){.name = all.data[i].name, .expr = all.data[i].expr, .policy = stage});
+    for (uint32_t k = 0; k < children.count; k++) {
+        Requirements all = {0};
+
+        s.child = children.data[k];
+        TRY(collect(&s, command, stage != POLICY_OLD_ROW, &all));
+        if (with_select)
+            TRY(collect(&s, POLICY_SELECT, false, &all));
+        for (uint32_t i = 0; i < all.count; i++)
+            array_push(b->scope, &checks,
+                       (CheckExpr){.name = all.data[i].name,
+                                   .expr = all.data[i].expr,
+                                   .only_table = s.child,
+                                   .policy = stage});
+    }
     for (uint32_t i = 0; i < modify->checks_count; i++)
         array_push(b->scope, &checks, modify->checks[i]);
     modify->checks = checks.data;
