@@ -14,6 +14,7 @@
 #include "catalog/table_reach.h"
 #include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
+#include "exec/trigger/trigger.h"
 #include "txn/delegated.h"
 #include "txn/remote.h"
 #include "txn/rows/row_lock.h"
@@ -848,8 +849,13 @@ Status referential_queue_run(Ctx *ctx, const ExecEnv *env, ReferentialQueue *que
     own.written = NULL;
     own.own_mark = 0; /* actions see what the statement has written */
     own.has_parts = false;
-    for (uint32_t i = 0; i < queue->events.count; i++) {
+    for (uint32_t i = 0, round_end = 0; i < queue->events.count; i++) {
         ReferentialEvent event = queue->events.data[i]; /* the list may grow meanwhile */
+
+        if (i == round_end) { /* the actions of one round cause the events of the next */
+            round_end = queue->events.count;
+            TRY(trigger_queue_run_early(env->triggers));
+        }
         TRY(referential_run(ctx, queue->scope, &own, &event));
     }
 done:

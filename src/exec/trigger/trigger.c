@@ -399,6 +399,12 @@ done:
     return st;
 }
 
+/* In PostgreSQL, foreign keys are triggers too, and triggers fire in the order of their names. */
+static bool precedes_foreign_keys(const Trigger *trigger)
+{
+    return str_compare(trigger->head.object.name, STR("RI_ConstraintTrigger_a")) < 0;
+}
+
 static Status queue_row(Triggers *self, TriggerTarget *target, const Batch *rows, uint32_t row)
 {
     Status st = OK;
@@ -418,6 +424,7 @@ static Status queue_row(Triggers *self, TriggerTarget *target, const Batch *rows
         queue->last = memory;
         *queue->last = (AfterEvent){NULL, self, self->set->triggers.data[i].trigger, target,
                                     target->rows_count + row};
+        queue->has_early |= precedes_foreign_keys(queue->last->trigger);
     }
 done:
     return st;
@@ -466,19 +473,47 @@ static Datum *stored_row(const AfterEvent *event, int side)
     return read_row(event->triggers, batch, (uint32_t)(event->row - target->read[side].first_row));
 }
 
+static Status fire_after_row(const AfterEvent *event)
+{
+    const TriggerTarget *target = event->target;
+    TriggerFiring firing = new_firing(event->triggers, target->event, NULL, 0);
+
+    for (int side = 0; side < 2; side++) {
+        if (has_side(target->event, side))
+            firing.rows[side] = stored_row(event, side);
+    }
+    return fire(event->triggers, event->trigger, target, &firing);
+}
+
+Status trigger_queue_run_early(TriggerQueue *queue)
+{
+    Status st = OK;
+
+    if (queue == NULL || !queue->has_early)
+        return OK;
+    queue->has_early = false;
+    queue->last = NULL;
+    for (AfterEvent **link = &queue->first, *event; (event = *link) != NULL;) {
+        if (precedes_foreign_keys(event->trigger)) {
+            *link = event->next;
+            TRY(fire_after_row(event));
+        } else {
+            queue->last = event;
+            link = &event->next;
+        }
+    }
+    for (TriggerTarget *target = queue->targets; target; target = target->next)
+        memset(target->read, 0, sizeof target->read);
+done:
+    return st;
+}
+
 Status trigger_queue_run(TriggerQueue *queue)
 {
     Status st = OK;
 
-    for (const AfterEvent *event = queue->first; event; event = event->next) {
-        const TriggerTarget *target = event->target;
-        TriggerFiring firing = new_firing(event->triggers, target->event, NULL, 0);
-        for (int side = 0; side < 2; side++) {
-            if (has_side(target->event, side))
-                firing.rows[side] = stored_row(event, side);
-        }
-        TRY(fire(event->triggers, event->trigger, target, &firing));
-    }
+    for (const AfterEvent *event = queue->first; event; event = event->next)
+        TRY(fire_after_row(event));
     for (const TriggerTarget *target = queue->targets; target; target = target->next)
         TRY(fire_statement(target, 0));
     *queue = (TriggerQueue){.scope = queue->scope};

@@ -13,6 +13,7 @@ typedef struct TriggerQueue {
     Scope *scope;
     struct TriggerTarget *targets;
     struct AfterEvent *first, *last;
+    bool has_early; /* see trigger_queue_run_early */
 } TriggerQueue;
 
 /* The triggers of one writer. */
@@ -38,6 +39,9 @@ Status triggers_after_rows(Triggers *triggers, uint32_t event, const Batch *rows
 /* For updated rows that have left their partition and that no other has taken: only the OLD TABLE
  * gets them. REQUIRES: the triggers are those of a partitioned table. */
 Status triggers_after_lost_rows(Triggers *triggers, const Batch *rows);
+/* Fires the AFTER ROW events that come before the checks and actions of foreign keys: those of
+ * triggers whose names sort before "RI_ConstraintTrigger". `queue` may be NULL. */
+Status trigger_queue_run_early(TriggerQueue *queue);
 /* Fires the AFTER ROW events in order, then the AFTER STATEMENT triggers. */
 Status trigger_queue_run(TriggerQueue *queue);
 
