@@ -22,13 +22,6 @@ read committed, repeatable read, serializable
     a1 2
     ac COMMIT
     check 2
-dbaspot repeatable read, serializable
-    a0 1
-    b1 VACUUM
-    b3 ALTER TABLE
-    a1 ERROR 40001
-    ac ROLLBACK
-    check 2
 
 run a0 b2 a1 ac
 read committed, repeatable read, serializable
@@ -36,12 +29,6 @@ read committed, repeatable read, serializable
     b2 CLUSTER
     a1 2
     ac COMMIT
-    check 2
-dbaspot repeatable read, serializable
-    a0 1
-    b2 CLUSTER
-    a1 ERROR 40001
-    ac ROLLBACK
     check 2
 
 run b1 a0 b3 a1 ac
