@@ -503,6 +503,23 @@ static void tell_reason(Session *session)
         error_raise(ctx, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
 
+static bool is_catchable(CancelReason reason)
+{
+    return reason == CANCEL_USER || reason == CANCEL_STATEMENT_TIMEOUT;
+}
+
+bool session_catch_cancel(Session *session)
+{
+    if (session->ctx.cancel != &session->cancel || !is_catchable(session->cancel_reason))
+        return false;
+    tell_reason(session);
+    atomic_store(&session->cancel, false);
+    if (is_catchable(session->cancel_reason))
+        return true;
+    atomic_store(&session->cancel, true); /* it has been terminated meanwhile */
+    return false;
+}
+
 void session_begin_preparing(Session *session)
 {
     atomic_store_explicit(&session->cancel, false, memory_order_relaxed);

@@ -24,6 +24,9 @@ bool prepared_is_empty(const Prepared *prepared);
 void session_start_prepared(Session *session, Prepared *prepared, const Datum *params);
 /* Rows returned or changed by the statement whose completion the sink is being told of. */
 uint64_t session_rows_affected(const Session *session);
+/* For a routine whose handler catches the session's error, which is 57014: withdraws the request to
+ * cancel. False if it cannot be caught, as when the session is being terminated. */
+bool session_catch_cancel(Session *session);
 const Settings *session_settings(const Session *session);
 /* Before parameters are read: brings labels, names and the meaning of 'now' up to date. */
 void session_begin_input(Session *session);

@@ -4,6 +4,7 @@
 // keep their values when it is rolled back.
 #include "base/memory.h"
 #include "features/plpgsql/run/run.h"
+#include "session/session_handle.h"
 
 static char **item_of(Error *error, PlItem item)
 {
@@ -169,8 +170,8 @@ static const PlBranch *find_handler(const PlStatement *block, const Error *error
     Status status = error->status;
 
     /* PL-2 */
-    if (status == OK || status == E_QUERY_CANCELED || status == E_ADMIN_SHUTDOWN ||
-        status == E_LEADER_CHANGED || status == E_OUTCOME_UNKNOWN || status >= STATUS_LOCK_WAIT)
+    if (status == OK || status == E_ADMIN_SHUTDOWN || status == E_LEADER_CHANGED ||
+        status == E_OUTCOME_UNKNOWN || status >= STATUS_LOCK_WAIT)
         return NULL;
     for (uint32_t i = 0; i < block->branches.count; i++) {
         const PlBranch *handler = &block->branches.data[i];
@@ -216,6 +217,8 @@ Status pl_run_guarded(PlRun *r, const PlStatement *block)
     if (st != OK)
         pl_add_context(r);
     const PlBranch *handler = st == OK ? NULL : find_handler(block, &r->ctx->error);
+    if (handler && st == E_QUERY_CANCELED && !session_catch_cancel(r->session))
+        handler = NULL;
     /* After these, an outer rollback undoes the block's work too. */
     bool is_left = st == STATUS_MOVE || (st == E_QUERY_CANCELED && !handler);
     nested_release(r->session, &savepoint, st != OK && !is_left);
