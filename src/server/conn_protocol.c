@@ -11,6 +11,7 @@
 #include "server/replication/sender.h"
 #include "server/route/route.h"
 #include "session/route/route.h"
+#include "session/session_handle.h"
 #include "types/public_oid.h"
 
 #include <stdio.h>
@@ -23,16 +24,28 @@
 /* Answers to pipelined requests are sent when there are this many bytes. */
 #define OUT_FLUSH_BYTES   ((size_t)64 << 10)
 
+static bool session_has(const Conn *conn, SettingId id, const char *choice)
+{
+    return conn->session && settings_int(session_settings(conn->session), id) ==
+                                setting_find_choice(setting_info(id), str_from(choice));
+}
+
 void conn_log_error(const Conn *conn, LogLevel level, const Error *error, Str statement)
 {
     if (!log_wants(conn->loop->server->log, level))
         return;
+    bool is_terse = session_has(conn, SETTING_LOG_ERROR_VERBOSITY, "terse");
+    bool omits_statement =
+        session_has(conn, SETTING_LOG_MIN_ERROR_STATEMENT, "panic") ||
+        (level == LOG_LEVEL_ERROR && (session_has(conn, SETTING_LOG_MIN_ERROR_STATEMENT, "log") ||
+                                      session_has(conn, SETTING_LOG_MIN_ERROR_STATEMENT, "fatal")));
+
     conn_log(conn, &(LogRecord){.level = level,
                                 .message = error->message,
                                 .sqlstate = error_code(error),
-                                .detail = error->detail,
-                                .hint = error->hint,
-                                .statement = statement});
+                                .detail = is_terse ? NULL : error->detail,
+                                .hint = is_terse ? NULL : error->hint,
+                                .statement = omits_statement ? (Str){0} : statement});
 }
 
 void conn_fatal_error(Conn *conn, Ctx *ctx)

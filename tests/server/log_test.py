@@ -56,6 +56,15 @@ def test_json_lines(program):
                    for line in mine), f"no plan: {mine}")
 
 
+def test_a_session_keeps_secrets_out_of_logged_errors(program):
+    with Server(program, "--log-min-messages", "error") as server, Client(server) as c:
+        c.rows("CREATE TABLE t (secret text PRIMARY KEY)")
+        c.rows("SET log_min_error_statement = log; SET log_error_verbosity = terse")
+        c.run("INSERT INTO t VALUES ('hunter2'), ('hunter2')")
+        wait_for(lambda: "duplicate key" in server.text(), "the error")
+        expect("hunter2" not in server.text(), server.text())
+
+
 def test_levels(program):
     """log_min_messages, and a reload that changes it."""
     with tempfile.TemporaryDirectory(prefix="dbaspot-server-test-") as directory:
