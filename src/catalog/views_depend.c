@@ -6,6 +6,7 @@
 #include "catalog/class/class.h"
 #include "catalog/constraint/not_null.h"
 #include "catalog/external/external.h"
+#include "catalog/external/function_acl.h"
 #include "catalog/external/members.h"
 #include "catalog/partition/inheritance.h"
 #include "catalog/partition/key_class.h"
@@ -512,6 +513,8 @@ static bool write_class_depends(void *arg, const Object *object)
 {
     const ClassObject *member = (const ClassObject *)object;
 
+    if (is_function_acl(object))
+        return true;
     if (object->kind == OBJECT_EXTENSION && str_is(object->name, OWN_VIEWS_EXTENSION))
         write_own_views(((ViewWalk *)arg)->writer, part_of(object));
     write_edge(arg, part_of(object), (Dependency){.oid = object->schema});

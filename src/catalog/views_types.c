@@ -3,6 +3,7 @@
 // pg_catalog's tables of what is built in: types, functions, operators, access methods. Made from
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
+#include "catalog/external/function_acl.h"
 #include "catalog/external/members.h"
 #include "catalog/postgres18/shapes.h"
 #include "catalog/routine/builtin.h"
@@ -280,10 +281,16 @@ static void write_proc(RowWriter *w, const ProcRow *p)
     writer_int(w, p->oid);
     writer_c(w, p->name);
     writer_extension(w, p->extension, "pronamespace", "proowner");
+    const Routine *holder =
+        p->func ? function_acl_find(writer_catalog(w), writer_scope(w), p->func) : NULL;
+    if (holder)
+        writer_int(writer_override(w, "proowner"), holder->head.object.owner);
     if (p->extension) {
         writer_int(writer_override(w, "prolang"), LANGUAGE_C);
         writer_c(writer_override(w, "probin"), extension_library(writer_scope(w), p->extension));
     }
+    if (holder)
+        writer_acl(writer_override(w, "proacl"), &holder->head.object);
     writer_real(w, p->cost);
     writer_real(w, p->set ? 1000 : 0);
     writer_int(w, p->variadic);

@@ -117,6 +117,18 @@ def test_a_dump_is_restored_here():
     psql("postgres", "DROP DATABASE script; DROP DATABASE archive;")
 
 
+def test_privileges_on_extension_functions_are_restored():
+    psql("postgres", "CREATE DATABASE hardened; CREATE DATABASE restored;")
+    psql("hardened", """SET client_min_messages = warning;
+        SELECT format('CREATE EXTENSION IF NOT EXISTS %I CASCADE', name) FROM pg_available_extensions \\gexec
+        REVOKE ALL ON ALL FUNCTIONS IN SCHEMA public, ag_catalog FROM PUBLIC; GRANT ALL ON FUNCTION crypt TO pg_monitor""")
+    text = dump("hardened")
+    expect("GRANT ALL ON FUNCTION public.crypt(text, text) TO pg_monitor;" in text, True)
+    psql("restored", text)
+    expect(dump("restored"), text)
+    psql("postgres", "DROP DATABASE hardened; DROP DATABASE restored;")
+
+
 def test_a_parallel_dump_recreates_its_database():
     """pg_dump -j shares a snapshot; pg_restore -C -j creates the database."""
     text = dump("original")

@@ -4,6 +4,7 @@
 // built-in objects are overridden by name.
 #include "catalog/routine/views.h"
 
+#include "catalog/external/function_acl.h"
 #include "catalog/postgres18/shapes.h"
 #include "catalog/routine/builtin.h"
 #include "catalog/routine/shape.h"
@@ -119,6 +120,8 @@ static bool write_routine(void *arg, const Object *object)
     uint32_t count = 0, defaults = 0;
     Oid variadic = OID_INVALID;
 
+    if (is_function_acl(object))
+        return true;
     for (uint32_t i = 0; i < routine->params_count; i++) {
         const RoutineParam *param = &routine->params[i];
         if (param_is_input(param))

@@ -9,6 +9,7 @@
 #include "catalog/system_views.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/system_column.h"
+#include "commands/acl/built_in.h"
 #include "commands/acl/owned.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -521,6 +522,7 @@ static Status edit_all_in_schema(Ddl *d, const AstGrant *ast, Str name, uint32_t
     TRY(ddl_find_schema(d, name, &schema));
     TRY(ddl_check_privilege(d, &schema->object, ACL_USAGE));
     walk.schema = schema->object.oid;
+    TRY(ddl_grant_on_built_ins_in(d, ast, walk.schema, privileges));
     catalog_each(d->catalog, ddl_grant_kind(ast->type), note_relation, &walk);
     if (ast->type == AST_OBJ_TABLE)
         catalog_each(d->catalog, OBJECT_VIEW, note_relation, &walk);
@@ -608,6 +610,24 @@ done:
     return st;
 }
 
+static Status edit_class_object(Ddl *d, const AstGrant *ast, const AstObject *name,
+                                uint32_t privileges)
+{
+    const Object *object;
+    bool is_built_in = false;
+    Status st = ddl_class_find(d, ast->type, name, false, &object);
+
+    if (st == E_UNDEFINED_FUNCTION) {
+        error_clear(d->ctx);
+        TRY(ddl_grant_on_built_in(d, ast, name, &is_built_in));
+        return is_built_in ? OK : ddl_class_find(d, ast->type, name, false, &object);
+    }
+    if (st == OK)
+        st = edit_object(d, ast, object, privileges);
+done:
+    return st;
+}
+
 Status ddl_grant(Ddl *d, const AstGrant *ast)
 {
     Status st = OK;
@@ -636,13 +656,11 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
     TRY(read_privileges(d, ast, &privileges));
     for (uint32_t i = 0; i < ast->objects.count; i++) {
         const AstObject *name = (const AstObject *)ast->objects.items[i];
-        const Object *object;
-        if (ddl_class_kind(ast->type) && !ast->all_in_schema) {
-            TRY(ddl_class_find(d, ast->type, name, false, &object));
-            TRY(edit_object(d, ast, object, privileges));
-        } else {
+
+        if (ddl_class_kind(ast->type) && !ast->all_in_schema)
+            TRY(edit_class_object(d, ast, name, privileges));
+        else
             TRY(edit_named(d, ast, &name->name, privileges));
-        }
     }
 done:
     return st;

@@ -722,7 +722,7 @@ static void append_arguments(Describe *call, bool with_defaults)
             sql_quote_identifier(&call->out, p->name);
             strbuf_append_char(&call->out, ' ');
         }
-        strbuf_append_c(&call->out, type_format(call->scope, sql_type(p->type)));
+        strbuf_append_c(&call->out, sql_type_format(call->env, call->scope, sql_type(p->type)));
         if (with_defaults && p->default_sql.len)
             strbuf_printf(&call->out, " DEFAULT %s", p->default_sql.ptr);
     }

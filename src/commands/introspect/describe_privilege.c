@@ -6,6 +6,7 @@
 #include "catalog/acl.h"
 #include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
+#include "catalog/external/function_acl.h"
 #include "catalog/external/members.h"
 #include "catalog/external/own_schema.h"
 #include "catalog/routine/language.h"
@@ -333,6 +334,8 @@ static Status has_function_privilege(Question *q, int64_t *out, bool *found)
         return st;
     const Object *routine = (const Object *)catalog_routine(catalog, oid);
     const FuncInfo *built_in = func_by_oid(oid);
+    if (built_in && built_in->privilege == FOR_PUBLIC)
+        routine = (const Object *)function_acl_find(catalog, q->scope, built_in);
     *found = routine || describe_is_function(oid);
     q->valid = ACL_EXECUTE;
     if (routine)

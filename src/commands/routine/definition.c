@@ -24,7 +24,7 @@ void definition_append_name(StrBuf *out, const BindEnv *env, const Object *objec
     Str signature = ((const ClassObject *)object)->signature;
     Oid type;
 
-    if (!ddl_is_visible(env, object))
+    if (object->schema && !ddl_is_visible(env, object))
         append_schema(out, env, object);
     (object->kind == OBJECT_OPERATOR ? strbuf_append_str : sql_quote_identifier)(out, object->name);
     if (!with_types)

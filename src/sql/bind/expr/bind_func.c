@@ -283,6 +283,7 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
                            b->env->view ? b->env->view->object.owner : b->env->role,
                            info->privilege))
         FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", info->name);
+    TRY(bind_check_extension_call(b, info, call->location));
     TRY(coerce_args(b, call, info, declared, &poly));
     if (type_is_polymorphic(info->result) && !poly.used)
         BIND_FAIL(b, call->location, E_FEATURE_NOT_SUPPORTED,
