@@ -38,7 +38,7 @@ struct SnapshotRegistry {
     _Atomic(SlotChunk *) chunks;
     _Atomic Timestamp gc_ts;
     /* The mutex guards the rest. */
-    uint64_t next_id;
+    uint64_t first_id, next_id;
     RecentEnd *recent; /* a ring; NULL until the first entry */
     uint64_t ended_count;
     Timestamp newest_ts, forgotten_ts; /* of the commits that have entered and left the ring */
@@ -129,8 +129,17 @@ void snapshot_start_ids(SnapshotRegistry *registry, uint64_t first_id, Timestamp
 {
     mutex_lock(&registry->mutex);
     registry->next_id = MAX(registry->next_id, first_id);
+    registry->first_id = registry->next_id;
     registry->forgotten_ts = MAX(registry->forgotten_ts, installed_ts);
     mutex_unlock(&registry->mutex);
+}
+
+bool snapshot_has_drawn(SnapshotRegistry *registry, uint64_t id)
+{
+    mutex_lock(&registry->mutex);
+    bool is_drawn = id >= registry->first_id && id < registry->next_id;
+    mutex_unlock(&registry->mutex);
+    return is_drawn;
 }
 
 void snapshot_list_as(SnapshotSlot *slot, uint64_t id)

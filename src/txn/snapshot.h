@@ -27,6 +27,8 @@ void snapshot_slot_give(SnapshotRegistry *registry, SnapshotSlot *slot, WriterSt
 /* The node begins to commit: ids go on from at least `first_id`, and the commits up to
    `installed_ts` are another process's. */
 void snapshot_start_ids(SnapshotRegistry *registry, uint64_t first_id, Timestamp installed_ts);
+/* Whether the id was drawn since the last snapshot_start_ids. */
+bool snapshot_has_drawn(SnapshotRegistry *registry, uint64_t id);
 /* The id under which the slot's transaction is listed from now on; 0: it is not. */
 void snapshot_list_as(SnapshotSlot *slot, uint64_t id);
 /* Before the commit is installed. */

@@ -111,6 +111,16 @@ done:
     return st;
 }
 
+bool txn_writer_age(const Txn *txn, uint32_t xmin, int32_t *out)
+{
+    const TxnManager *manager = txn->manager;
+    uint64_t own = txn_writer_id(txn);
+
+    *out = (int32_t)((uint32_t)own - xmin);
+    return *out == 0 || (!manager->is_replica && !manager->remote.has_shards &&
+                         snapshot_has_drawn(manager->snapshots, own - (uint64_t)(int64_t)*out));
+}
+
 Status txn_unseen_writers(Ctx *ctx, Scope *scope, const Txn *txn, UnseenWriters *out)
 {
     TxnManager *manager = txn->manager;

@@ -36,5 +36,8 @@ void txn_show_writer_id(Txn *txn);
 /* The end of another transaction is known while it is among the recent ones of this process. A
    commit counts once it is durable. Raises 0A000 like txn_unseen_writers. */
 Status txn_writer_status(Ctx *ctx, const Txn *txn, uint64_t id, WriterStatus *out);
+/* How many ids lie between a row's xmin and the transaction's own. False if another process may
+   have drawn that id, since each counts from a start of its own. */
+bool txn_writer_age(const Txn *txn, uint32_t xmin, int32_t *out);
 
 #endif

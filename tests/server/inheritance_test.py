@@ -179,8 +179,8 @@ def test_binary_copy_refuses_a_ctid_that_is_no_tid(server):
 
 def test_binary_copy_sends_a_ctid_only_if_signed_readers_get_it_right(server):
     """DuckDB reads block and offset as signed numbers, adds them up, and splits the sum again for its UPDATE."""
-    readable = (0, 2**15 - 1, 2**15, 2**16 - 1, 2**16, 2**16 + 2**15, 2**31, 2**46 - 1, -1, -2**15 - 1, -2**45)
-    others = (2**46, 2**47 - 1, 2**47, 2**48 - 1, -2**45 - 1)
+    readable = (0, 2**15 - 1, 2**15, 2**16 - 1, 2**16, 2**16 + 2**15, 2**31 - 1, -1, -2**15 - 1, -2**31)
+    others = (2**31, 2**46, 2**47, 2**48 - 2**31, 2**48 - 1, -2**31 - 1)
     script = f"CREATE TABLE t (id bigint PRIMARY KEY); INSERT INTO t SELECT unnest('{set(readable + others)}'::bigint[])"
     with database(server, "signed", script) as c:
         for key in readable + others:

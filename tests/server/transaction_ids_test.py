@@ -62,13 +62,22 @@ def test_an_outbox_reader_misses_no_row(program):
         expect(len(seen) == 1 + 3 * 120, f"{len(seen) - 1} rows")
 
 
+def test_age_counts_the_transactions_since(program):
+    with Server(program) as server, Client(server) as client:
+        client.rows(OUTBOX)
+        client.rows(WRITE)
+        client.rows(f"BEGIN; {WRITE}")
+        found = client.rows("SELECT age(xmin), txid_current() - writer::text::bigint FROM outbox ORDER BY 1")
+        expect(found[0] == ["0", "0"] and found[1][0] == found[1][1] != "0", found)
+
+
 def test_old_transactions_are_forgotten(program):
     with Server(program, "--synchronous-commit=off") as server, Client(server) as writer, Client(server) as reader:
         reader.rows(OUTBOX)
         reader.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE outbox")
         first = writer.value(WRITE)
         writer.rows("DO $$ BEGIN FOR i IN 1..32768 LOOP PERFORM txid_current(); COMMIT; END LOOP; END $$")
-        expect(status(writer, first) is None, "the status")
+        expect(error_of(writer.run(f"SELECT pg_xact_status('{first}')")) == "0A000", "the status")
         expect(error_of(reader.run("SELECT pg_current_snapshot()")) == "72000", "the snapshot")
         expect(sees(writer, first), "a new snapshot")
 
@@ -85,7 +94,9 @@ def test_a_prepared_transaction_stays_in_progress(program):
     try:
         expect(found == ["committed", "aborted", "in progress"], found)
         with Server(program, directory=first.directory) as server, Client(server) as client:
-            expect((status(client, committed), status(client, prepared)) == (None, "in progress"), "after the crash")
+            expect(status(client, prepared) == "in progress", "after the crash")
+            expect(error_of(client.run(f"SELECT pg_xact_status('{committed}')")) == "0A000", "a forgotten status")
+            expect(client.value("SELECT age(xmin) FROM outbox") is None, "a forgotten age")
             expect(sees(client, committed) and not sees(client, prepared), "the snapshot after the crash")
             client.rows("COMMIT PREPARED 'p'")
             expect(status(client, prepared) == "committed" and sees(client, prepared), "after the commit")

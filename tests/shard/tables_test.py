@@ -144,6 +144,23 @@ def test_current_of_finds_its_row_in_column_files(server):
             expect_equal(client.rows("UPDATE task SET state = 1 WHERE CURRENT OF c RETURNING id; COMMIT; DROP TABLE task"), [["11"]])
 
 
+def test_current_of_never_takes_another_row(server):
+    """Neither on a sharded table, nor after more key changes than are remembered."""
+    with connect(server) as client, connect(server) as other:
+        for options in "", "WITH (shard_key = 'id', shards = 2)":
+            client.rows(f"CREATE TABLE seat (id int PRIMARY KEY, guest text) {options}; INSERT INTO seat SELECT generate_series(1, 5000)")
+            for writer, change, error in ((other, "UPDATE seat SET guest = 'next' WHERE id = 1", None),
+                                          (other, "UPDATE seat SET id = -id; INSERT INTO seat VALUES (5000)", "40001"),
+                                          (client, "UPDATE seat SET id = id - 100000; INSERT INTO seat VALUES (5000)", "40001")):
+                client.rows("BEGIN; DECLARE c CURSOR FOR SELECT FROM seat WHERE id = 5000; MOVE c")
+                writer.rows(change)
+                expect_equal(wire.error_of(client.run("DELETE FROM seat WHERE CURRENT OF c")), error)
+                client.rows("ROLLBACK")
+            client.rows("""DO $$ DECLARE c CURSOR FOR TABLE seat; BEGIN
+                FOR r IN c LOOP UPDATE seat SET id = id + 20000 WHERE CURRENT OF c; END LOOP; END $$""")
+            expect_equal(client.rows("SELECT count(*) FROM seat WHERE id > 10000; DROP TABLE seat"), [["5001"]])
+
+
 def test_correlated_lookups_give_the_rows_of_unsharded_tables(server):
     queries = ("SELECT (SELECT total FROM sale WHERE buyer = b.id ORDER BY day DESC, id LIMIT 1) FROM buyer b",
                "SELECT id, ARRAY(SELECT id FROM sale WHERE buyer = b.id ORDER BY day, id) FROM buyer b",

@@ -12,6 +12,7 @@
 #include "txn/delegated.h"
 #include "txn/frame.h"
 #include "txn/rows/row_lock.h"
+#include "txn/writer_id.h"
 
 #define SEEN_SLOT_BYTES 64
 
@@ -306,7 +307,8 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
     for (uint32_t i = columns; i < excluded->columns_count; i++)
         update[i] = excluded->columns[i];
     row.columns_count = excluded->columns_count;
-    rows_set_system_column(worker->batch, &row, columns, OID_XID, 1);
+    rows_set_system_column(worker->batch, &row, columns, OID_XID,
+                           (uint32_t)txn_writer_id(self->writer->txn));
     self->returning->replaced = existing;
     st = returning_add(self->writer, self->returning, &row);
     self->returning->replaced = NULL;

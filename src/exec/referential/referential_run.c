@@ -133,7 +133,11 @@ static Status raise_for_new_row(void *arg, Ctx *ctx, const Batch *batch)
 
     for (; at < batch->rows_count; at++) {
         Datum ctid = datum_from_vector(&batch->columns[run->event->key->columns_count], at);
-        if (noted_rows_has(run->new_rows, ctid_to_key(scope, table, has_children, &ctid)))
+        Str keys[CTID_KEYS_MAX];
+        uint32_t count = ctid_to_keys(scope, table, has_children, &ctid, keys);
+
+        if (noted_rows_has(run->new_rows, keys[0]) ||
+            (count > 1 && noted_rows_has(run->new_rows, keys[1])))
             break;
     }
     scope_close(scope);

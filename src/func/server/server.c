@@ -12,12 +12,22 @@ DATUM_KERNEL(func_cursor_key)
     return st == OK ? call->session->hooks->cursor_key(call->session->session, call, arg, out) : st;
 }
 
+/* This server's positions are commit timestamps. These are the ones of the years 2005 to 2077;
+   a PostgreSQL server would have to write 4 EiB of log to reach them. */
+static bool is_commit_timestamp(uint64_t lsn)
+{
+    return lsn >= UINT64_C(1) << 62 && lsn < UINT64_C(3) << 62;
+}
+
+/* The bytes between two different commits are not known. Subtracting 0/0 gives a position as a
+   number. */
 DATUM_KERNEL(func_lsn_difference)
 {
-    int128_t difference =
-        (int128_t)lsn_number(strview_str(&arg[0].string)) - lsn_number(strview_str(&arg[1].string));
+    uint64_t later = lsn_number(datum_str(&arg[0])), earlier = lsn_number(datum_str(&arg[1]));
 
-    return numeric_from_int128(call->ctx, call->scope, difference, 0, &out->numeric);
+    if (later != earlier && is_commit_timestamp(later) && is_commit_timestamp(earlier))
+        return kernel_return_null(out);
+    return numeric_from_int128(call->ctx, call->scope, (int128_t)later - earlier, 0, &out->numeric);
 }
 
 DATUM_KERNEL(func_lsn_shift)
@@ -45,10 +55,12 @@ done:
     return st;
 }
 
-/* There is no JIT, and no transaction ID ages toward a wraparound. */
-DATUM_KERNEL(func_zero)
+/* The catalogs name the multixact 0, which stands for none. */
+DATUM_KERNEL(func_multixact_age)
 {
-    out->int64 = 0;
+    if (arg[0].int64 != 0)
+        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED, "multixacts are not supported");
+    out->int32 = 0;
     return OK;
 }
 

@@ -3,6 +3,8 @@
 // The small functions of functions.def, about the connection, the transaction and other sessions,
 // and the registration of all of them. See functions.h.
 #include "catalog/class/class.h"
+#include "catalog/row_stamp.h"
+#include "catalog/table_shards.h"
 #include "commands/introspect/describe.h"
 #include "func/datum_kernel.h"
 #include "monitor/cluster_activity.h"
@@ -12,6 +14,8 @@
 #include "session/session_int.h"
 #include "sql/plan/cursor_key.h"
 #include "sql/plan/partition.h"
+#include "storage/table/table.h"
+#include "txn/frame.h"
 #include "txn/writer_id.h"
 #include "types/scalar/snapshot.h"
 
@@ -28,6 +32,37 @@ Status session_server_address(Session *session, FuncCall *call, const Datum *arg
                           out);
     out->int32 = options->server_port;
     return OK;
+}
+
+/* Where the changes of keys are not all known, the row under the key must be the version that the
+   cursor has fetched, whose stamp is `fetched`, or one that this transaction has made of it. */
+static Status check_same_row(Session *session, FuncCall *call, const Table *table, Str key,
+                             Str fetched, Followed known)
+{
+    Status st = OK;
+    uint32_t own = (uint32_t)txn_writer_id(session->txn), stamp = 0;
+    bool found = false;
+    Batch row;
+
+    if (table && table_has_stamps(table)) {
+        RowCodec *codec = row_codec_new(call->scope, &table->relation, &table->columns_count, 1);
+
+        TRY(table_get_many(call->ctx, call->scope, txn_statement_snapshot(session->txn),
+                           &table->relation, codec, &key, 1, &found, &row));
+    }
+    if (found)
+        stamp = (uint32_t)vector_at(&row.columns[0], int32_t, 0);
+    uint32_t sent = __builtin_bswap32(stamp); /* as by int4send */
+    bool is_same = stamp == own ? known == FOLLOWED_UNLESS_OTHERS
+                                : str_equal(fetched, (Str){(const char *)&sent, sizeof sent});
+
+    if (found && is_same)
+        return OK;
+    st = error_raise(call->ctx, E_SERIALIZATION_FAILURE,
+                     "the cursor's row has changed, and could not be followed");
+    error_hint(call->ctx, "Declare the cursor with FOR UPDATE.");
+done:
+    return st;
 }
 
 /* The key of the table's row on which the cursor stands; absent if that row is gone. */
@@ -68,7 +103,20 @@ static Status current_key(Session *session, FuncCall *call, Str name, const Tabl
         at.relation = partition_split_key(&at.key);
     size_t prefix_bytes = key.len - at.key.len;
     *out = (Str){0};
-    if (txn_follow_row(session->txn, call->scope, &portal->cursor->opened, is_locked, &at)) {
+    Followed known =
+        txn_follow_row(session->txn, call->scope, &portal->cursor->opened, is_locked, &at);
+    if (known > FOLLOWED_SAME) {
+        bool has_stamp =
+            column + 1 < plan->result_columns_count + plan->cursor_keys.count &&
+            plan->cursor_keys.data[column + 1 - plan->result_columns_count].relation == 0;
+        Str stamp = has_stamp ? vector_str(&batch.columns[column + 1], (uint32_t)row) : STR("");
+        const Table *holder = at.relation == table->relation_id
+                                  ? table
+                                  : table_of_relation(session->catalog, call->scope, at.relation);
+
+        TRY(check_same_row(session, call, holder, at.key, stamp, known));
+    }
+    if (known != FOLLOWED_GONE) {
         StrBuf *now = scope_new(call->scope, StrBuf);
         strbuf_init_in(now, call->scope);
         strbuf_append(now, key.ptr, prefix_bytes);
@@ -151,10 +199,26 @@ Status session_writer_status(Session *session, FuncCall *call, const Datum *arg,
     if (status == WRITER_IN_FUTURE)
         FAIL(call->ctx, E_INVALID_PARAMETER_VALUE, "transaction ID %" PRIu64 " is in the future",
              id);
-    return status == WRITER_UNKNOWN ? kernel_return_null(out)
-                                    : kernel_return(str_from(words[status]), out);
+    if (status == WRITER_UNKNOWN) /* NULL would pass for "not committed" */
+        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED,
+             "the status of transaction %" PRIu64 " is not kept", id);
+    return kernel_return(str_from(words[status]), out);
 done:
     return st;
+}
+
+/* The catalogs have 0 as their oldest unfrozen id, since no id needs freezing. */
+Status session_writer_age(Session *session, FuncCall *call UNUSED, const Datum *arg, Datum *out)
+{
+    uint32_t xid = (uint32_t)arg[0].int64;
+
+    if (xid <= ROW_STAMP_FROZEN) {
+        out->int32 = xid == 0 ? 0 : INT32_MAX;
+        return OK;
+    }
+    if (session->txn == NULL || !txn_writer_age(session->txn, xid, &out->int32))
+        return kernel_return_null(out);
+    return OK;
 }
 
 /* As in PostgreSQL, xmax follows the last transaction that has ended. */

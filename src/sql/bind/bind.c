@@ -248,6 +248,26 @@ static void list_tables(const Binder *b, PlannedStatement *out)
     }
 }
 
+static bool changes_rows(const AstNode *node)
+{
+    const AstWith *with = NULL;
+
+    switch (node->kind) {
+    case AST_UPDATE:
+    case AST_DELETE:
+    case AST_MERGE: return true;
+    case AST_STATEMENT: return changes_rows(((const AstStatement *)node)->body);
+    case AST_SELECT: with = ((const AstSelect *)node)->with; break;
+    case AST_INSERT: with = ((const AstInsert *)node)->with; break;
+    default: break;
+    }
+    for (uint32_t i = 0; with && i < with->ctes.count; i++) {
+        if (changes_rows(((const AstCte *)with->ctes.items[i])->query))
+            return true;
+    }
+    return false;
+}
+
 Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
                      PartitionSurvey *survey, PlannedStatement *out)
 {
@@ -257,6 +277,7 @@ Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statem
 
     binder_init(&b, ctx, scope, env);
     b.survey = survey;
+    b.changes_rows = changes_rows(statement);
     TRY(bind_statement(&b, statement, &query));
     TRY(check_params(&b));
     if (!env->defines)

@@ -197,6 +197,7 @@ typedef struct Binder {
     uint32_t stored_depth;           /* stored texts entered from the tree that was given */
     struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
+    bool changes_rows; /* the statement has an UPDATE, DELETE or MERGE, even if not yet bound */
     bool runs_routines, reads_outside;
     CursorKeys cursor_keys;
     uint32_t aggregates_depth; /* of any level, around what is being bound */

@@ -176,9 +176,11 @@ done:
 }
 
 /* A cursor can update the only table that it reads, or those that it locks. */
-static void keep_cursor_keys(Binder *b, const Level *level, const AstSelect *ast,
-                             TargetList *targets)
+static Status keep_cursor_keys(Binder *b, const Level *level, const AstSelect *ast,
+                               TargetList *targets)
 {
+    Status st = OK;
+
     b->cursor_keys.count = 0;
     for (uint32_t i = 0; i < level->items.count; i++) {
         const RangeItem *item = level->items.data[i];
@@ -189,7 +191,16 @@ static void keep_cursor_keys(Binder *b, const Level *level, const AstSelect *ast
             continue;
         keep_key(b, item->key, targets);
         array_push(b->scope, &b->cursor_keys, ((CursorKey){item->table->relation_id, is_locked}));
+        if (item->stamp == 0)
+            continue;
+        Expr *stamp = expr_column(b->scope, item->stamp, sql_type(OID_INT4), "xmin"), *bytes;
+
+        TRY(bind_call(b, STR("int4send"), &stamp, 1, -1, &bytes));
+        array_push(b->scope, targets, (Target){.expr = bytes, .name = STR("xmin"), .junk = true});
+        array_push(b->scope, &b->cursor_keys, (CursorKey){0});
     }
+done:
+    return st;
 }
 
 Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *targets)
@@ -212,7 +223,7 @@ Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *t
         }
     }
     if (ast->for_cursor && !obstacle(level, ast))
-        keep_cursor_keys(b, level, ast, targets);
+        TRY(keep_cursor_keys(b, level, ast, targets));
     if (level->inherited)
         list_tables(b, level, &level->inherited->clause, level->inherited);
 done:

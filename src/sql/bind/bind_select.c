@@ -34,6 +34,7 @@ static Status bind_clauses(Binder *b, Select *select)
     TRY(bind_window_clause(b, level, &ast->windows));
     level->want_keys =
         ast->locking.count > 0 || level->inherited || (ast->for_cursor && ast->from.count == 1);
+    level->want_stamps = level->want_keys && ast->for_cursor;
     level->locking = ast->locking;
     level->where = ast->where;
     level->filtered = ast->from;

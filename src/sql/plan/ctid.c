@@ -1,63 +1,91 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See ctid.h. A tid is the integer of the key, split into a block and an offset. Clients such as
-// DuckDB read the offset as a signed number, so it takes only 15 bits of the key, and its top bit
-// comes from bit 47. Negative keys trade places with keys from 2^46 on, so that they too have a tid
-// that these clients can read.
+// See ctid.h. The block of a tid is the row's key, and its offset comes from the row's stamp.
+// Negative keys take the blocks from 2^31 on, so that every int4 has a block of 32 bits; larger
+// keys move up to make room. A key that needs more than the 48 bits of a block is its own tid,
+// without a version. Such a tid can look like that of a key from 2^31 on, so a look-up tries both.
 #include "sql/plan/ctid.h"
 
 #include "func/datum_kernel.h"
 #include "types/array.h"
 #include "types/equal_bytes.h"
 
-#define SWAPPED_AT    (INT64_C(1) << 46)
-#define SWAPPED_COUNT (INT64_C(1) << 45)
-
-#define OFFSET_BITS 15
-#define BLOCK_BITS  32
-#define OFFSET_SIGN (INT64_C(1) << OFFSET_BITS)
-#define BLOCK_MASK  (((INT64_C(1) << BLOCK_BITS) - 1) << OFFSET_BITS) /* in a key */
-#define KEY_BIT_47  (OFFSET_SIGN << BLOCK_BITS)
-#define MOVED_BITS  (BLOCK_MASK | KEY_BIT_47)
+#define OFFSET_BITS   16
+#define OFFSET_MASK   ((1 << OFFSET_BITS) - 1)
+#define NEGATIVE_KEYS (INT64_C(1) << 31)
+#define BLOCKS        (INT64_C(1) << 48)
+/* The bounds of page ranges have other offsets: those of PostgreSQL's rows (up to 291), or the
+   largest signed or unsigned one. DuckDB reads the offset as a signed number. */
+#define VERSION_FIRST 512
+#define VERSION_END   INT16_MAX
+/* Where all rows lie, to the bound of a page range. */
+#define FIRST_ITEM    1
 
 static const char hex_digits[] = "0123456789abcdef";
+static const FuncInfo versioned_tid_func;
 
-/* It is its own inverse. */
-static int64_t swap_negative(int64_t value)
+static bool has_room_for_version(int64_t key)
 {
-    if (value < 0 && value >= -SWAPPED_COUNT)
-        return value + SWAPPED_AT + SWAPPED_COUNT;
-    if (value >= SWAPPED_AT && value < SWAPPED_AT + SWAPPED_COUNT)
-        return value - SWAPPED_AT - SWAPPED_COUNT;
-    return value;
+    return key >= -NEGATIVE_KEYS && key < BLOCKS - NEGATIVE_KEYS;
 }
 
-static int64_t tid_from_integer(int64_t integer)
+static int64_t tid_from_key(int64_t key, uint32_t stamp)
 {
-    int64_t key = swap_negative(integer);
+    if (!has_room_for_version(key))
+        return key;
+    uint64_t block = key < NEGATIVE_KEYS ? (uint32_t)key : (uint64_t)(key + NEGATIVE_KEYS);
+    uint64_t offset = VERSION_FIRST + stamp % (VERSION_END - VERSION_FIRST);
 
-    return (key & ~MOVED_BITS) | (key & BLOCK_MASK) << 1 | (key & KEY_BIT_47) >> BLOCK_BITS;
+    return (int64_t)(block << OFFSET_BITS | offset);
 }
 
-static int64_t tid_to_integer(int64_t tid)
+static int64_t key_of_block(int64_t tid)
 {
-    return swap_negative((tid & ~MOVED_BITS) | (tid >> 1 & BLOCK_MASK) |
-                         (tid & OFFSET_SIGN) << BLOCK_BITS);
+    int64_t block = (int64_t)((uint64_t)tid >> OFFSET_BITS);
+
+    return block <= UINT32_MAX ? (int32_t)(uint32_t)block : block - NEGATIVE_KEYS;
+}
+
+static bool is_page_bound(int64_t tid)
+{
+    int64_t offset = tid & OFFSET_MASK;
+
+    return (uint64_t)tid >> OFFSET_BITS <= UINT32_MAX &&
+           (offset < VERSION_FIRST || offset >= VERSION_END);
 }
 
 // --- from the key -------------------------------------------------------------------------------
+
+static Status integer_of_key(FuncCall *call, const Datum *encoded, int64_t *out)
+{
+    Status st = OK;
+    KeyColumn column = {.type = sql_type((Oid)call->func->variant)};
+    Str key = datum_str(encoded);
+    Datum id;
+
+    TRY(key_decode(call->ctx, call->scope, &column, &key, &id));
+    if (column.type.oid == OID_INT2)
+        *out = id.int16;
+    else
+        *out = column.type.oid == OID_INT8 ? id.int64 : id.int32;
+done:
+    return st;
+}
 
 /* The variant is the key's type. */
 static Status tid_of(FuncCall *call, const Datum *arg, Datum *out)
 {
     Status st = OK;
-    KeyColumn column = {.type = sql_type((Oid)call->func->variant)};
-    Str key = datum_str(arg);
-    Datum id;
+    int64_t key;
 
-    TRY(key_decode(call->ctx, call->scope, &column, &key, &id));
-    int64_t value = column.type.oid == OID_INT8 ? id.int64 : id.int32;
-    out->int64 = tid_from_integer(column.type.oid == OID_INT2 ? id.int16 : value);
+    TRY(integer_of_key(call, &arg[0], &key));
+    if (call->func == &versioned_tid_func && !has_room_for_version(key)) {
+        st = error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                         "the ctid of a row with such a large key cannot show that it has changed");
+        error_hint(call->ctx, "Identify the row by its primary key, and its version by xmin.");
+        goto done;
+    }
+    out->int64 = tid_from_key(key, (uint32_t)arg[1].int64);
 done:
     return st;
 }
@@ -67,16 +95,24 @@ static Status key_to_tid(FuncCall *call, const Vector *const *args, uint32_t row
     return kernel_each_row(call, args, rows, tid_of, out);
 }
 
+static void write_hex(char *out, const uint8_t *bytes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        out[2 * i] = hex_digits[bytes[i] >> 4];
+        out[2 * i + 1] = hex_digits[bytes[i] & 0xF];
+    }
+}
+
 static Status text_of(FuncCall *call, const Datum *arg, Datum *out)
 {
-    Str key = datum_str(arg);
-    char *text = scope_alloc(call->scope, 2 * key.len + 1);
+    Str key = datum_str(&arg[0]);
+    uint32_t stamp = (uint32_t)arg[1].int64;
+    size_t length = 2 * (key.len + sizeof stamp);
+    char *text = scope_alloc(call->scope, length);
 
-    for (size_t i = 0; i < key.len; i++) {
-        text[2 * i] = hex_digits[(uint8_t)key.ptr[i] >> 4];
-        text[2 * i + 1] = hex_digits[key.ptr[i] & 0xF];
-    }
-    return kernel_return((Str){text, 2 * key.len}, out);
+    write_hex(text, (const uint8_t *)key.ptr, key.len);
+    write_hex(text + 2 * key.len, (const uint8_t *)&stamp, sizeof stamp);
+    return kernel_return((Str){text, length}, out);
 }
 
 static Status key_to_text(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
@@ -93,17 +129,18 @@ static Status no_key_yet(FuncCall *call, const Vector *const *args UNUSED, uint3
 
 #define CTID_FUNC(type, function, key_type)                                                       \
     {                                                                                             \
-        .name = "ctid", .args_count = 1, .args = {OID_BYTEA}, .result = (type),                   \
+        .name = "ctid", .args_count = 2, .args = {OID_BYTEA, OID_XID}, .result = (type),          \
         .kernel = (function), .variant = (key_type), .strict = true, .leakproof = true, .cost = 2 \
     }
 static const FuncInfo tid_funcs[] = {CTID_FUNC(OID_TID, key_to_tid, OID_INT2),
                                      CTID_FUNC(OID_TID, key_to_tid, OID_INT4),
                                      CTID_FUNC(OID_TID, key_to_tid, OID_INT8)};
+static const FuncInfo versioned_tid_func = CTID_FUNC(OID_TID, key_to_tid, OID_INT8);
 static const FuncInfo text_func = CTID_FUNC(OID_TEXT, key_to_text, 0);
 static const FuncInfo no_key_func = {
     .name = "ctid", .kernel = no_key_yet, .volatility = STABLE, .partial = true};
 
-Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key)
+Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key, Expr *xmin)
 {
     const FuncInfo *info = &text_func;
 
@@ -112,11 +149,19 @@ Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key
             key_part_column(table, NULL, 0)->type.oid == (Oid)tid_funcs[i].variant)
             info = &tid_funcs[i];
     }
-    Expr *call = expr_new(scope, EXPR_FUNC, sql_type(info->result), key ? 1 : 0);
+    Expr *call = expr_new(scope, EXPR_FUNC, sql_type(info->result), key ? 2 : 0);
     call->func.info = key ? info : &no_key_func;
-    if (key)
+    if (key) {
         call->args[0] = key;
+        call->args[1] = xmin;
+    }
     return call;
+}
+
+void ctid_require_version(Expr *call)
+{
+    if (call->func.info->variant == OID_INT8)
+        call->func.info = &versioned_tid_func;
 }
 
 bool ctid_is_call(const Expr *expr)
@@ -155,9 +200,88 @@ bool ctid_is_of_scan(const Expr *expr, const Plan *scan)
     return key->kind == EXPR_COLUMN && key->column.id == scan->columns[scan->columns_count - 1].id;
 }
 
+// --- order --------------------------------------------------------------------------------------
+
+static Status refuse_pages(Ctx *ctx)
+{
+    error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                "selecting the rows to change by a range of pages is not supported");
+    error_hint(ctx, "Use a range of the primary key, or ctid IN (SELECT ctid ... LIMIT n).");
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
+/* *out is the sign of the comparison of any row with the bound, if that is of a page range. */
+static Status compare_with_pages(Ctx *ctx, const Datum *bound, bool changes_rows, int32_t *out,
+                                 bool *is_of_pages)
+{
+    *is_of_pages = bound->type.oid == OID_TID && is_page_bound(bound->int64);
+    if (!*is_of_pages)
+        return OK;
+    *out = (bound->int64 < FIRST_ITEM) - (bound->int64 > FIRST_ITEM);
+    return changes_rows ? refuse_pages(ctx) : OK;
+}
+
+/* The variant is true in a statement that changes rows. */
+static Status order_of(FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    Datum bound = arg[1];
+    bool is_of_pages;
+
+    if (bound.type.oid == OID_TEXT && memchr(datum_str(&arg[1]).ptr, '(', datum_str(&arg[1]).len))
+        TRY(type_input(call->ctx, call->scope, sql_type(OID_TID), datum_str(&arg[1]), call->io,
+                       &bound));
+    TRY(compare_with_pages(call->ctx, &bound, call->func->variant, &out->int32, &is_of_pages));
+    if (is_of_pages)
+        goto done;
+    if (bound.type.oid != arg[0].type.oid)
+        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "the ctid of this table is not a tid");
+    if (bound.type.oid == OID_TID)
+        out->int32 = (arg[0].int64 > bound.int64) - (arg[0].int64 < bound.int64);
+    else
+        out->int32 = str_compare(datum_str(&arg[0]), datum_str(&bound));
+done:
+    return st;
+}
+
+static Status to_order(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    return kernel_each_row(call, args, rows, order_of, out);
+}
+
+#define ORDER_FUNC(changes_rows)                                                       \
+    {                                                                                  \
+        .name = "ctid_order", .args_count = 2, .result = OID_INT4, .kernel = to_order, \
+        .variant = (changes_rows), .strict = true, .partial = true, .cost = 2          \
+    }
+
+Status ctid_order_expr(Ctx *ctx, Scope *scope, Expr *ctid, Expr *bound, bool changes_rows,
+                       Expr **out)
+{
+    static const FuncInfo funcs[] = {ORDER_FUNC(false), ORDER_FUNC(true)};
+    Status st = OK;
+    Datum sign = {.type = sql_type(OID_INT4)};
+    bool is_of_pages = false;
+
+    /* A constant spares each range but the first its scan. */
+    if (bound->kind == EXPR_CONST && !bound->constant.is_null)
+        TRY(compare_with_pages(ctx, &bound->constant, changes_rows, &sign.int32, &is_of_pages));
+    if (is_of_pages) {
+        *out = expr_const(scope, &sign);
+        goto done;
+    }
+    *out = expr_new(scope, EXPR_FUNC, sign.type, 2);
+    (*out)->func.info = &funcs[changes_rows];
+    (*out)->args[0] = ctid;
+    (*out)->args[1] = bound;
+done:
+    return st;
+}
+
 // --- back to the key ----------------------------------------------------------------------------
 
-static Str bytes_of_hex(Scope *scope, Str text)
+/* Without the stamp. Empty if the text is no ctid. */
+static Str key_of_text(Scope *scope, Str text)
 {
     char *bytes = scope_alloc(scope, text.len / 2 + 1);
 
@@ -167,25 +291,40 @@ static Str bytes_of_hex(Scope *scope, Str text)
             return STR("");
         bytes[i / 2] = (char)((uint8_t)bytes[i / 2] << 4 | (digit - hex_digits));
     }
-    return (Str){bytes, text.len / 2};
+    return (Str){bytes, MAX(text.len / 2, sizeof(uint32_t)) - sizeof(uint32_t)};
 }
 
-Str ctid_to_key(Scope *scope, const Table *table, bool is_partitioned, const Datum *ctid)
+/* Row ids, which stand in for a missing primary key, count from 1. */
+static bool may_lack_version(const Table *table)
+{
+    return table->key_columns_count == 1 && table->key_columns[0].type.oid == OID_INT8;
+}
+
+static Str encode_integer(Scope *scope, const Table *table, int64_t value)
 {
     const KeyColumn *column = key_part_column(table, NULL, 0);
-    StrBuf key = {0};
+    StrBuf *key = scope_new(scope, StrBuf);
 
+    strbuf_init_in(key, scope);
+    key_append_datum(key, column, &(Datum){.type = column->type, .int64 = value});
+    return strbuf_str(key);
+}
+
+uint32_t ctid_to_keys(Scope *scope, const Table *table, bool is_partitioned, const Datum *ctid,
+                      Str out[CTID_KEYS_MAX])
+{
     if (ctid->type.oid != OID_TID) {
-        Str all = bytes_of_hex(scope, datum_str(ctid));
+        Str all = key_of_text(scope, datum_str(ctid));
         size_t prefix = is_partitioned ? sizeof table->relation_id : 0;
         ASSERT(all.len > prefix && memcmp(all.ptr, &table->relation_id, prefix) == 0);
-        return (Str){all.ptr + prefix, all.len - prefix};
+        out[0] = (Str){all.ptr + prefix, all.len - prefix};
+        return 1;
     }
-    key_append_datum(&key, column,
-                     &(Datum){.type = column->type, .int64 = tid_to_integer(ctid->int64)});
-    Str bytes = str_copy(scope, strbuf_str(&key));
-    strbuf_free(&key);
-    return bytes;
+    out[0] = encode_integer(scope, table, key_of_block(ctid->int64));
+    if (!may_lack_version(table) || has_room_for_version(ctid->int64))
+        return 1;
+    out[1] = encode_integer(scope, table, ctid->int64);
+    return 2;
 }
 
 typedef struct KeyReading {
@@ -210,8 +349,8 @@ static Datum part_of(FuncCall *call, const Datum *ctid, SqlType type)
     if (ctid->is_null)
         return value;
     if (ctid->type.oid == OID_TID)
-        return (Datum){.type = type, .int64 = tid_to_integer(ctid->int64)};
-    Str all = bytes_of_hex(call->scope, datum_str(ctid));
+        return (Datum){.type = type, .int64 = key_of_block(ctid->int64)};
+    Str all = key_of_text(call->scope, datum_str(ctid));
     if (all.len <= prefix || memcmp(all.ptr, &table->relation_id, prefix) != 0)
         return value;
     Str key = {all.ptr + prefix, all.len - prefix}, rest = key;
@@ -232,16 +371,28 @@ static Datum part_of(FuncCall *call, const Datum *ctid, SqlType type)
 static Status parts_of(FuncCall *call, const Datum *arg, Datum *out)
 {
     Status st = OK;
-    DatumList list = {0};
+    const KeyReading *reading = call->func->data;
+    DatumList ctids = {0}, parts = {0};
 
-    if (!type_is_array(type_info(arg->type.oid))) {
+    if (!type_is_array(type_info(call->result_type.oid))) {
         *out = part_of(call, arg, call->result_type);
         return OK;
     }
-    TRY(kernel_elements(call, arg, &list));
-    for (uint32_t i = 0; i < list.count; i++)
-        list.data[i] = part_of(call, &list.data[i], array_element_type(call->result_type));
-    TRY(kernel_return_array(call, &list, out));
+    SqlType type = array_element_type(call->result_type);
+
+    if (type_is_array(type_info(arg->type.oid)))
+        TRY(kernel_elements(call, arg, &ctids));
+    else
+        array_push(call->scope, &ctids, *arg);
+    for (uint32_t i = 0; i < ctids.count; i++) {
+        const Datum *ctid = &ctids.data[i];
+
+        array_push(call->scope, &parts, part_of(call, ctid, type));
+        if (ctid->type.oid == OID_TID && !ctid->is_null && may_lack_version(reading->table) &&
+            !has_room_for_version(ctid->int64))
+            array_push(call->scope, &parts, ((Datum){.type = type, .int64 = ctid->int64}));
+    }
+    TRY(kernel_return_array(call, &parts, out));
 done:
     return st;
 }
@@ -279,6 +430,7 @@ Expr *ctid_key_part(Scope *scope, const Table *table, const Expr *own, Expr *cti
         if (!is_decodable(key_part_column(table, NULL, i)))
             return NULL;
     }
+    is_array |= is_tid && may_lack_version(table);
     *reading = (KeyReading){table, has_prefix(own), part};
     *info = (FuncInfo){.name = "ctid_key",
                        .args_count = 1,

@@ -8,8 +8,8 @@
 #include "storage/relation.h"
 
 typedef struct CursorKey {
-    RelationId relation;
-    bool is_locked; /* the cursor locks its rows */
+    RelationId relation; /* 0: the column has the stamp of the previous entry's row, as bytea */
+    bool is_locked;      /* the cursor locks its rows */
 } CursorKey;
 
 #endif

@@ -25,6 +25,7 @@ struct KeyChanges {
     uint32_t count, cap;
     StrBuf keys;
     uint64_t incomplete; /* the relation_bit of each relation of which records are missing */
+    WriteMark lost_end;  /* one more than the last write whose move or reuse of a key is missing */
 };
 
 struct KeyChangeLog {
@@ -42,6 +43,8 @@ void key_changes_add(KeyChanges **changes, const KeyChange *change, WriteMark ma
 
     if (self->count == CHANGES_MAX || self->keys.len > LOG_BYTES_MAX / 4) {
         self->incomplete |= relation_bit(change->place.relation);
+        if (change->kind >= KEY_MOVED)
+            self->lost_end = mark + 1;
         return;
     }
     if (self->count == self->cap) {
@@ -160,6 +163,11 @@ KeyFate key_changes_follow(const KeyChanges *changes, const KeyPlace *at, WriteM
     if (changes)
         follow(changes, at->relation, from, to, &fate);
     return fate;
+}
+
+bool key_changes_lacks_moves(const KeyChanges *changes, RelationId relation, WriteMark from)
+{
+    return changes && changes->lost_end > from && (changes->incomplete & relation_bit(relation));
 }
 
 KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, Timestamp ts, Scope *scope)

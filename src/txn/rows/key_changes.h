@@ -43,6 +43,8 @@ void key_changes_undo(KeyChanges *changes, WriteMark mark);
    until the next change. */
 KeyFate key_changes_follow(const KeyChanges *changes, const KeyPlace *at, WriteMark from,
                            WriteMark to);
+/* Whether that answer may miss a move or a reuse of a key, because there were too many. */
+bool key_changes_lacks_moves(const KeyChanges *changes, RelationId relation, WriteMark from);
 void key_changes_free(KeyChanges *changes);
 
 /* Thread-safe. */

@@ -430,25 +430,39 @@ TxnMoment txn_moment(Txn *txn)
     return (TxnMoment){txn->id, txn->snapshot.read_ts, txn_savepoint(txn).writes};
 }
 
-bool txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_locked, KeyPlace *at)
+static Followed follow_commits(Txn *txn, Scope *scope, Timestamp ts, KeyPlace *at)
 {
-    KeyFate fate;
-
     /* This node does not know what other transactions have done to a sharded table's keys. */
-    bool asks_log = !is_locked && !relation_is_sharded(at->relation);
-    for (Timestamp ts = since->read_ts; asks_log && ts < txn->snapshot.read_ts;
-         ts = fate.commit_ts) {
-        fate = txn_key_fate(txn, at, ts, scope);
+    if (relation_is_sharded(at->relation))
+        return txn_has_one_snapshot(txn) ? FOLLOWED_SAME : FOLLOWED_UNLESS_OTHERS;
+    while (ts < txn->snapshot.read_ts) {
+        KeyFate fate = txn_key_fate(txn, at, ts, scope);
+
+        if (fate.kind == KEY_UNKNOWN)
+            return FOLLOWED_UNLESS_OTHERS;
         if (fate.kind < KEY_MOVED || fate.commit_ts > txn->snapshot.read_ts)
             break;
         if (fate.kind != KEY_MOVED)
-            return false;
+            return FOLLOWED_GONE;
         at->key = fate.key;
+        ts = fate.commit_ts;
     }
-    fate = key_changes_follow(txn->key_changes, at, since->txn == txn->id ? since->mark : 0,
-                              txn->statement_mark);
+    return FOLLOWED_SAME;
+}
+
+Followed txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_locked,
+                        KeyPlace *at)
+{
+    Followed known = is_locked ? FOLLOWED_SAME : follow_commits(txn, scope, since->read_ts, at);
+    WriteMark from = since->txn == txn->id ? since->mark : 0;
+    KeyFate fate = key_changes_follow(txn->key_changes, at, from, txn->statement_mark);
+
+    if (known == FOLLOWED_GONE || fate.kind > KEY_MOVED)
+        return FOLLOWED_GONE;
     at->key = str_copy(scope, fate.key);
-    return fate.kind <= KEY_MOVED;
+    if (key_changes_lacks_moves(txn->key_changes, at->relation, from))
+        return FOLLOWED_UNLESS_ANY;
+    return fate.kind == KEY_UNCHANGED ? known : FOLLOWED_SAME;
 }
 
 void txn_newest_open(Txn *txn, Snapshot *out)

@@ -58,10 +58,19 @@ typedef struct TxnMoment {
 
 /* As of its latest snapshot and its writes so far. */
 TxnMoment txn_moment(Txn *txn);
-/* Sets at->key to the key under which the open statement sees the row that had it `since`. False
-   if the row has left the relation, or another has taken its key. `is_locked`: by this transaction,
-   ever since. Where key_changes.h knows nothing, the key stays. */
-bool txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_locked, KeyPlace *at);
+
+/* From the most to the least that is known of the row under a key. */
+typedef enum Followed {
+    FOLLOWED_GONE,          /* the row has left the relation, or another has taken its key */
+    FOLLOWED_SAME,          /* any row under the key is the same row */
+    FOLLOWED_UNLESS_OTHERS, /* unless another transaction has written under the key */
+    FOLLOWED_UNLESS_ANY,    /* unless any transaction has, including this one */
+} Followed;
+
+/* Sets at->key to the key under which the open statement sees the row that had it `since`, as far
+   as key_changes.h knows. `is_locked`: by this transaction, ever since. */
+Followed txn_follow_row(Txn *txn, Scope *scope, const TxnMoment *since, bool is_locked,
+                        KeyPlace *at);
 
 /* A snapshot with all commits so far and the transaction's writes, until txn_newest_close. Unlike
    txn_consequence_begin it leaves alone the statement's snapshot, which other threads may read. */

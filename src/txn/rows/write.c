@@ -201,11 +201,21 @@ done:
     return st;
 }
 
+/* The note tells the transaction's cursors why the row is missing. */
+static Status delete_remote(Ctx *ctx, Txn *txn, const KeyPlace *at, TxnVerdict *verdict)
+{
+    Status st = txn_remote_row(ctx, txn, &(RowOp){ROW_OP_DELETE, 0, at->relation, at->key, {0}},
+                               NULL, verdict);
+
+    if (st == OK && *verdict == TXN_GRANTED)
+        note_change(txn, KEY_UPDATED, at, (Str){0});
+    return st;
+}
+
 Status txn_delete(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *verdict)
 {
     if (relation_is_sharded(relation))
-        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_DELETE, 0, relation, key, {0}}, NULL,
-                              verdict);
+        return delete_remote(ctx, txn, &(KeyPlace){relation, key}, verdict);
     Status st = OK;
     KeyPlace at = {relation, key};
 

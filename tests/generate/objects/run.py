@@ -6,7 +6,6 @@ import collections
 import contextlib
 import pathlib
 import re
-import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
@@ -95,12 +94,6 @@ def counts_dropped_checks(steps, ours, theirs):
         for a, b in zip(own, other, strict=True))
 
 
-def is_of_extension(function):
-    """Whether one of PostgreSQL's extension scripts creates it."""
-    folder = pathlib.Path(subprocess.check_output([f"{postgres.BIN}/pg_config", "--sharedir"], text=True).strip())
-    return any(re.search(rf"FUNCTION {function} ?\(", script.read_text()) for script in folder.glob("extension/*.sql"))
-
-
 def is_excused(steps, ours, theirs):
     """For the last of the steps."""
     statement = steps[-1]
@@ -126,9 +119,6 @@ def is_excused(steps, ours, theirs):
         return intended("lost-moved-row")
     if "granted back to your own grantor" in (theirs.message or "") and not ours.error and "(id)" in statement:
         return intended("column-grant-circle")
-    denied = re.fullmatch(r"permission denied for function (\w+)", theirs.message or "")
-    if denied and not ours.error and "CREATE EXTENSION" in statement and is_of_extension(denied[1]):
-        return intended("extension-privileges")
     if theirs.error == "XX000":
         return intended("internal-errors")
     if "attinhcount" in statement and any(re.search(r"DROP (COLUMN )?\w+ CASCADE", s) for s in steps) and ours.rows and theirs.rows:

@@ -7,7 +7,6 @@
 #include "sql/bind/routine/implied.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
-#include "sql/plan/ctid.h"
 #include "sql/plan/effects.h"
 
 // --- ANY, ALL ----------------------------------------------------------------------------------
@@ -445,46 +444,11 @@ done:
     return st;
 }
 
-/* `ctid BETWEEN` the starts of two pages: tools split a table into such ranges by
-   pg_class.relpages, and rely on each row being in exactly one. Rows have no pages here, so all
-   count as lying in the first. Leaves *out NULL for any other BETWEEN. */
-static Status bind_page_range(Binder *b, Level *level, const AstBetween *ast, Expr **out)
-{
-    enum { OFFSETS = 1 << 16 };
-    Status st = OK;
-    const AstColumnRef *column = (const AstColumnRef *)ast->arg;
-    Expr *ctid, *ends[2];
-
-    *out = NULL;
-    if (!ast_is(ast->arg, AST_COLUMN_REF) || column->path.count == 0 ||
-        !str_is(column->path.items[column->path.count - 1], "ctid") || ast->negated ||
-        ast->symmetric || !ast_is(ast->low, AST_CAST) || !ast_is(ast->high, AST_CAST))
-        return OK;
-    TRY(bind_again(b, level, ast->arg, &ctid));
-    for (int i = 0; i < 2; i++) {
-        const AstNode *end = i ? ast->high : ast->low;
-        if (!ctid_is_call(ctid) || !ast_is(((const AstCast *)end)->arg, AST_CONST))
-            return OK;
-        TRY(bind_expr(b, level, end, &ends[i]));
-        if (ends[i]->kind != EXPR_CONST || ends[i]->type.oid != OID_TID ||
-            ends[i]->constant.is_null || ends[i]->constant.int64 % OFFSETS)
-            return OK;
-    }
-    *out = expr_const(
-        b->scope, &(Datum){.type = sql_type(OID_BOOL),
-                           .boolean = ends[0]->constant.int64 == 0 && ends[1]->constant.int64 > 0});
-done:
-    return st;
-}
-
 Status bind_between(Binder *b, Level *level, const AstBetween *ast, Expr **out)
 {
     Status st = OK;
     Expr *straight, *swapped;
 
-    TRY(bind_page_range(b, level, ast, out));
-    if (*out)
-        goto done;
     TRY(bind_range(b, level, ast, ast->low, ast->high, &straight));
     *out = straight;
     if (!ast->symmetric)

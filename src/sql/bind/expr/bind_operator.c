@@ -7,6 +7,7 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/plan/ctid.h"
@@ -239,8 +240,10 @@ Status bind_apply_op(Binder *b, Str name, Expr *left, Expr *right, int32_t locat
     if (left) {
         TRY(bind_tid_variable(b, &in.left, in.right));
         TRY(bind_tid_variable(b, &in.right, in.left));
+        TRY(bind_ctid_order(b, name, &in.left, &in.right));
     }
     TRY(bind_find_operator(b, name, in.left, in.right, location, &op));
+    TRY(bind_check_extension_call(b, op->func, location));
     TRY(coerce_operands(b, op, &in));
     uint32_t count = left ? 2 : 1;
     Expr *expr = expr_new(b->scope, EXPR_FUNC, sql_type(OID_INVALID), count);

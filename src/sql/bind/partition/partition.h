@@ -48,13 +48,16 @@ bool bind_may_use_ctid(const Binder *b);
 /* The value of a system column, or NULL where an outer join found no row of the item. */
 Expr *bind_if_matched(Binder *b, const RangeItem *item, Expr *value);
 
-/* Whether the statement, or a policy of the table, may read xmin; and the same for a view. */
+/* Whether the statement, or a policy of the table, may read xmin or ctid; and the same for a view.
+ */
 bool bind_may_use_xmin(const Binder *b, const Table *table);
 bool bind_view_may_use_xmin(const View *view);
 /* Whether the statement may read xmin, xmax, cmin or cmax. */
 bool bind_may_use_row_version(const Binder *b);
 /* A system column of a catalog that has one value in all rows. */
 Expr *bind_fixed_system_column(Binder *b, const RangeItem *item, Oid type, int value);
+/* If the operator orders a ctid against a bound, replaces both operands: see ctid_order_expr. */
+Status bind_ctid_order(Binder *b, Str op, Expr **left, Expr **right);
 /* ctid, xmin or xmax of a table's row; NULL for other names. */
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name);
 /* Gives the rows of an INSERT the xmax and tableoid columns that the executor fills in for

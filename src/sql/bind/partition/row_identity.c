@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The system columns that applications use to identify rows and detect changes. Rows have no
-// physical address here: ctid is the row's key. xmin is its stamp (catalog/row_stamp.h).
+// physical address here: xmin is the row's stamp (catalog/row_stamp.h), and ctid joins that with
+// its key.
 #include <ctype.h>
 
 #include "base/hash.h"
@@ -41,6 +42,11 @@ static bool mentions(const Binder *b, Str word)
     return text_mentions(b->view ? b->view->query_sql : b->env->text, word);
 }
 
+static bool text_may_use_stamp(Str text)
+{
+    return text_mentions(text, STR("xmin")) || text_mentions(text, STR("ctid"));
+}
+
 bool bind_may_use_ctid(const Binder *b)
 {
     return mentions(b, STR("ctid")) || mentions(b, STR("tableoid")) || mentions(b, STR("xmin")) ||
@@ -49,7 +55,7 @@ bool bind_may_use_ctid(const Binder *b)
 
 bool bind_may_use_xmin(const Binder *b, const Table *table)
 {
-    bool found = mentions(b, STR("xmin"));
+    bool found = text_may_use_stamp(b->view ? b->view->query_sql : b->env->text);
 
     if (found || table->object.properties.len == 0 ||
         !property_is_true(&table->object, PROPERTY_ROW_SECURITY))
@@ -57,7 +63,7 @@ bool bind_may_use_xmin(const Binder *b, const Table *table)
     ClassObjects all =
         catalog_parts(b->env->catalog, b->scope, OBJECT_ROW_POLICY, table->object.oid);
     for (uint32_t i = 0; i < all.count; i++)
-        found |= text_mentions(((const Policy *)all.data[i])->visible.query_sql, STR("xmin"));
+        found |= text_may_use_stamp(((const Policy *)all.data[i])->visible.query_sql);
     return found;
 }
 
@@ -69,7 +75,7 @@ bool bind_may_use_row_version(const Binder *b)
 
 bool bind_view_may_use_xmin(const View *view)
 {
-    return text_mentions(view->query_sql, STR("xmin"));
+    return text_may_use_stamp(view->query_sql);
 }
 
 static Expr *add_column(Binder *b, Level *level, Plan *insert, Oid type, const char *name)
@@ -170,7 +176,8 @@ static Status own_xid(FuncCall *call, const Vector *const *args UNUSED, uint32_t
     return OK;
 }
 
-static Expr *bind_xmin(Binder *b, const RangeItem *item)
+/* As an xid. NULL if the scan does not give it. */
+static Expr *bind_stamp(Binder *b, const RangeItem *item)
 {
     static const FuncInfo stored = {
         .name = "xid", .result = OID_XID, .kernel = stamp_to_xid, .strict = true, .cost = 1};
@@ -181,17 +188,48 @@ static Expr *bind_xmin(Binder *b, const RangeItem *item)
                                  .placement = ON_REPLICA,
                                  .cost = 1};
 
-    if (!table_has_stamps(item->table))
-        return bind_if_matched(b, item, bind_row_hash(b, item));
     if (item->scan && item->stamp == 0)
         return NULL;
-    for (uint32_t i = 0; i < item->columns_count; i++) /* privileges and policies: as for the row */
-        bind_range_ref(b, &item->columns[i], 0);
     Expr *call = expr_new(b->scope, EXPR_FUNC, sql_type(OID_XID), item->stamp != 0);
     call->func.info = item->stamp ? &stored : &own; /* else the statement is writing the row */
     if (item->stamp)
         call->args[0] = expr_column(b->scope, item->stamp, row_stamp_column.type, "xmin");
     return call;
+}
+
+static Expr *bind_xmin(Binder *b, const RangeItem *item)
+{
+    if (!table_has_stamps(item->table))
+        return bind_if_matched(b, item, bind_row_hash(b, item));
+    for (uint32_t i = 0; i < item->columns_count; i++) /* privileges and policies: as for the row */
+        bind_range_ref(b, &item->columns[i], 0);
+    return bind_stamp(b, item);
+}
+
+static Status refuse_xmax(FuncCall *call, const Vector *const *args UNUSED, uint32_t rows UNUSED,
+                          Vector *out UNUSED)
+{
+    error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                "xmax is supported only in the RETURNING list of INSERT and UPDATE");
+    error_hint(call->ctx, "To find the rows that are not locked, use FOR UPDATE SKIP LOCKED.");
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
+/* A stored row does not record who locks or deletes it. The error comes at run time, so that a view
+   with xmax can still be dumped and restored. */
+static Expr *bind_xmax(Binder *b, const RangeItem *item)
+{
+    static const FuncInfo unknown = {
+        .name = "xmax", .kernel = refuse_xmax, .volatility = STABLE, .partial = true};
+
+    if (item->xmax)
+        return expr_copy(b->scope, item->xmax);
+    if (item->scan == NULL && item->stamp == 0 && b->view == NULL) /* it has just been written */
+        return expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)});
+    Expr *call = expr_new(b->scope, EXPR_FUNC, sql_type(OID_XID), 0);
+
+    call->func.info = &unknown;
+    return bind_if_matched(b, item, call);
 }
 
 static Status fixed_value(FuncCall *call, const Vector *const *args UNUSED, uint32_t rows,
@@ -244,16 +282,14 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
     if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
         return NULL;
     if (str_is(name, "xmax"))
-        return item->xmax ? expr_copy(b->scope, item->xmax)
-                          : bind_if_matched(
-                                b, item, expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)}));
+        return bind_xmax(b, item);
     if (str_is(name, "xmin"))
         return bind_xmin(b, item);
     if (!str_is(name, "ctid") || (item->key == 0 && b->view == NULL))
         return NULL;
     bool is_partitioned = table_spans_relations(b->env->catalog, b->scope, item->table->object.oid);
     if (item->key == 0) /* a column of a view that is written through */
-        return ctid_expr(b->scope, item->table, is_partitioned, NULL);
+        return ctid_expr(b->scope, item->table, is_partitioned, NULL, NULL);
     bind_need(b, item->table->object.oid, ACL_SELECT);
     bind_column_info(b, item->key)->is_named = true;
     Expr *key = expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid");
@@ -263,5 +299,30 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
         if (bind_apply_op(b, STR("||"), expr_const(b->scope, &prefix), key, -1, &key) != OK)
             return NULL;
     }
-    return ctid_expr(b->scope, item->table, is_partitioned, key);
+    Expr *xmin = table_has_stamps(item->table) ? bind_stamp(b, item) : bind_row_hash(b, item);
+
+    return xmin ? ctid_expr(b->scope, item->table, is_partitioned, key, xmin) : NULL;
+}
+
+static bool is_order(Str op)
+{
+    return str_is(op, "<") || str_is(op, "<=") || str_is(op, ">") || str_is(op, ">=");
+}
+
+Status bind_ctid_order(Binder *b, Str op, Expr **left, Expr **right)
+{
+    Status st = OK;
+
+    if (ctid_is_call(*left) == ctid_is_call(*right) || !is_order(op))
+        return OK;
+    Expr **ctid = ctid_is_call(*left) ? left : right, **bound = ctid == left ? right : left;
+
+    if ((*bound)->type.oid == OID_UNKNOWN)
+        TRY(bind_coerce(b, *bound, (*ctid)->type, CAST_IMPLICIT, -1, bound));
+    if ((*bound)->type.oid != OID_TID && (*bound)->type.oid != (*ctid)->type.oid)
+        return OK;
+    TRY(ctid_order_expr(b->ctx, b->scope, *ctid, *bound, b->changes_rows, ctid));
+    *bound = bind_int4(b, 0);
+done:
+    return st;
 }

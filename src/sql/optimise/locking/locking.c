@@ -174,9 +174,15 @@ static bool note_ctid(void *arg, Expr *expr)
         use->first = use->first ? use->first : expr;
         use->has_second |= !expr_equal(use->first, expr);
     }
-    for (int side = 0; side < 2 && expr->args_count >= 2; side++)
-        use->meets_value |=
-            ctid_is_call(expr_uncast(expr->args[side])) && is_given(expr->args[!side]);
+    for (int side = 0; side < 2 && expr->args_count >= 2; side++) {
+        Expr *operand = (Expr *)expr_uncast(expr->args[side]);
+
+        if (!ctid_is_call(operand) || !is_given(expr->args[!side]))
+            continue;
+        use->meets_value = true;
+        if (expr->kind != EXPR_FUNC || predicate_compare(expr) == COMPARE_EQ)
+            ctid_require_version(operand);
+    }
     return true;
 }
 
@@ -193,7 +199,8 @@ static void note_ctids(CtidUse *use, Plan *plan)
 }
 
 /* Whether ctids come from an earlier statement. One that selects them itself, as a deletion in
-   batches does, selects anew when it runs again. */
+   batches does, selects anew when it runs again. A ctid that meets a given value must tell the
+   row's version, and is made to fail if it cannot. */
 static bool is_given_ctids(Plan *source)
 {
     CtidUse use = {0};
@@ -230,13 +237,15 @@ static void plan_modify(Walk *walk, Plan *plan)
 
     if (modify->kind == MODIFY_INSERT || modify->table->object.kind != OBJECT_TABLE)
         return;
+    bool has_given_ctids = is_given_ctids(plan->children[0]);
+
     /* A row that no longer matches would need two actions, so the statement runs again. */
     if (modify->has_unmatched_target)
         return;
     if (reaches_shards(walk->o, TABLE_ROW_EXCLUSIVE)) {
         note_effects_below(plan, &effects);
         if (!effects.is_volatile && !node_is_volatile(plan) && !modify_has_before_row(modify) &&
-            !(effects.has_ctid && is_given_ctids(plan->children[0])))
+            !has_given_ctids)
             return;
     }
     uint32_t key_at = modify_old_row_at(modify) + modify->table->columns_count;

@@ -425,8 +425,8 @@ static Expr *wanted_ctids(const Match *m, const Expr *conjunct)
     return value && bounds_may_use(m->s, value) ? value : NULL;
 }
 
-/* Bounds the table's key by the parts of the ctids. A tid says no more than its key, so only a text
-   keeps its filter. Of a list, only the first part is used. */
+/* Bounds the table's key by the parts of the ctids. Their versions are left to the filter. Of a
+   list, only the first part is used. */
 static bool take_ctid(Match *m, uint32_t at)
 {
     Scope *scope = m->s->o->scope;
@@ -442,12 +442,12 @@ static bool take_ctid(Match *m, uint32_t at)
     if (value == NULL)
         return false;
     m->path->served[at] = true;
-    m->path->used[at] = own->type.oid == OID_TID;
-    if (type_is_array(type_info(ctids->type.oid))) {
+    if (type_is_array(type_info(value->type.oid))) {
         Expr *keys =
             m->key->count > 1 ? ctid_key_part(scope, table, own, ctids, CTID_WHOLE_KEY) : NULL;
         bounds->array = keys ? keys : value;
-        m->path->ranges = estimate_array_length(ctids);
+        m->path->ranges =
+            type_is_array(type_info(ctids->type.oid)) ? estimate_array_length(ctids) : 1;
         m->part = keys ? m->key->count : 1;
         return true;
     }
