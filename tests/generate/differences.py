@@ -224,9 +224,6 @@ INTENDED = {
     "added-attribute-null": Intended(
         "The stored definition gains a NULL, which cannot be told from a written one.",
         "compatibility.md", "The `NULL` that it gains for a new attribute has a cast"),
-    "extension-privileges": Intended(
-        "An extension's functions are a part of the program, and have no access lists.",
-        "compatibility.md", "default privileges do not reach built-in functions or those of extensions"),
     "extension-functions": Intended(
         "Indexes and wrappers are built in, and need no such functions. The manual lists the others that are missing.",
         "extensions.md", "The support functions of indexes and wrappers are not in `pg_proc`"),

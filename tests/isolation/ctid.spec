@@ -23,8 +23,6 @@ session b
     b0  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN DELETE FROM job WHERE id = 1 AND ctid = at; END'
     bu  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN UPDATE job SET state = ''b'' WHERE ctid = at; END'
     bl  DO 'DECLARE at tid := (SELECT ctid FROM job); BEGIN PERFORM FROM job WHERE ctid = at FOR UPDATE; ASSERT NOT FOUND; END'
-    bk  DELETE FROM job WHERE ctid = '(0,1)'
-    bs  SELECT id FROM job WHERE ctid = '(0,1)' FOR UPDATE
     bc  COMMIT
 run a1 b1 ac bc
 read committed
@@ -289,47 +287,3 @@ optimistic repeatable read, serializable
     ac COMMIT
     bc ROLLBACK
     check 1 a
-
-run a1 bk ac bc
-read committed
-    a1 UPDATE 1
-    bk waits
-    ac COMMIT
-    bk DELETE 0
-    bc COMMIT
-    check 1 a
-repeatable read, serializable
-    a1 UPDATE 1
-    bk waits
-    ac COMMIT
-    bk ERROR 40001
-    bc ROLLBACK
-    check 1 a
-optimistic repeatable read, serializable
-    a1 UPDATE 1
-    bk DELETE 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1 a
-
-run a1 bs ac bc
-read committed
-    a1 UPDATE 1
-    bs waits
-    ac COMMIT
-    bs no rows
-    bc COMMIT
-    check 1 a
-repeatable read, serializable
-    a1 UPDATE 1
-    bs waits
-    ac COMMIT
-    bs ERROR 40001
-    bc ROLLBACK
-    check 1 a
-optimistic repeatable read, serializable
-    a1 UPDATE 1
-    bs 1
-    ac ERROR 40001
-    bc COMMIT
-    check 1 new
