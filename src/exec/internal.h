@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs a statement on behalf of another: the queries of DDL, routines, foreign keys and
+// Runs a statement on behalf of another: the queries of DDL, foreign keys and
 // incremental views. The role, snapshot and audit mode have no default. The
 // transaction's thread.
 #ifndef DBASPOT_EXEC_INTERNAL_H

@@ -55,15 +55,20 @@ static void transaction_unref(RemoteTransaction *self)
     scope_close(self->scope);
 }
 
-static void end_transactions(void *arg)
+void remote_transactions_end(RemoteTransactions *all)
 {
-    RemoteTransactions *all = arg;
-
     while (all->first) {
         RemoteTransaction *transaction = all->first;
         all->first = transaction->next;
         transaction_unref(transaction);
     }
+}
+
+static void free_transactions(void *arg)
+{
+    RemoteTransactions *all = arg;
+
+    remote_transactions_end(all);
     mutex_free(&all->mutex);
 }
 
@@ -72,7 +77,7 @@ RemoteTransactions *remote_transactions_new(Scope *scope)
     RemoteTransactions *all = scope_new(scope, RemoteTransactions);
 
     mutex_init(&all->mutex);
-    scope_defer(scope, end_transactions, all);
+    scope_defer(scope, free_transactions, all);
     return all;
 }
 

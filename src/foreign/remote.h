@@ -13,6 +13,8 @@ typedef struct RemoteCursor RemoteCursor;
 
 /* An empty set. Its transactions end with `scope`, or with their last cursor if that is later. */
 RemoteTransactions *remote_transactions_new(Scope *scope);
+/* Ends them earlier; later scans begin new ones. REQUIRES: no scan is being opened. */
+void remote_transactions_end(RemoteTransactions *all);
 
 /* Runs a SELECT in the transaction of `options->session`, or outside one on a connection of its
    own. The cursor ends with `scope`. */

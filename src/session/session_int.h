@@ -142,6 +142,8 @@ struct Session {
     Savepoint *savepoints;
     struct DeferredKeys *deferred; /* of the transaction */
     struct KeptOverlays *overlays; /* likewise */
+    struct RemoteTransactions
+        *remotes; /* info.remotes within a transaction; NULL before the first */
     struct InternalPlans *internal_plans;
     bool plans_referential; /* one of them is being made */
     Isolation isolation;

@@ -96,7 +96,9 @@ Status session_txn_ensure(Session *session)
     catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
     session->overlays = kept_overlays_new(session->txn_scope);
-    session->info.remotes = remote_transactions_new(session->txn_scope);
+    if (UNLIKELY(session->remotes == NULL))
+        session->remotes = remote_transactions_new(session->scope);
+    session->info.remotes = session->remotes;
     if (session->tenancy.use)
         tenancy_begin(session);
     st = session_past_begin(session);
@@ -109,6 +111,8 @@ done:
 static void open_plain_catalog(Session *session)
 {
     scope_reset(session->txn_scope);
+    if (session->info.remotes)
+        remote_transactions_end(session->info.remotes);
     session->info.remotes = NULL;
     session->catalog =
         catalog_open(session->node->catalogs, session->txn_scope, session->database, NULL);

@@ -519,17 +519,9 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         TRY(move_to_leader(session, &session->ctx)); /* which computes rows on demand */
     if (is_paced && open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);
-    session_exec_env(session, snapshot, NULL, 0, &env);
+    session_exec_env(session, snapshot, params, plan->variables.count, &env);
     env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) && stops_early(result);
-    /* Its admission has audited it, since the paths above read the tables too. */
-    InternalStatement statement = {.plan = &plan->statement,
-                                   .role = INTERNAL_CURRENT_ROLE,
-                                   .snapshot = INTERNAL_SEES_GIVEN,
-                                   .audit = INTERNAL_NOT_AUDITED,
-                                   .params = params,
-                                   .params_count = plan->variables.count,
-                                   .sink = &sink};
-    TRY(exec_run_internal(&session->ctx, e->scope, &env, &statement, &result->count));
+    TRY(exec_run(&session->ctx, e->scope, &plan->statement, &env, &sink, &result->count));
 done:
     return st;
 }

@@ -29,8 +29,6 @@ static Status lock_tables(const Lifecycle *self)
 {
     const Txn *txn = self->session->txn;
 
-    if (self->locks && lock_stamp_holds(self->locks, txn))
-        return OK;
     Status st = session_lock_tables(self->session, self->plan);
 
     if (st == OK && self->locks)
@@ -115,10 +113,16 @@ static Status plan_and_lock(Lifecycle *self)
         TRY(self->ops->plan(self, is_stale));
         if (UNLIKELY(session->audit))
             session_audit_plan(session, self->plan);
-        TRY(lock_tables(self));
+        bool had_locks = self->locks && lock_stamp_holds(self->locks, session->txn);
+
+        if (!had_locks)
+            TRY(lock_tables(self));
         TRY(validate_definitions(self));
-        catalog_refresh(session->catalog);
-        if (plan_is_current(self->plan, session->catalog) &&
+        /* A routine's loop sees no new definitions while it keeps the same locks. */
+        bool is_known_current = had_locks && session->nested.frame;
+        if (!is_known_current)
+            catalog_refresh(session->catalog);
+        if ((is_known_current || plan_is_current(self->plan, session->catalog)) &&
             plan_suits_snapshot(self->plan, session_snapshot_time(session)))
             break;
         TRY(ctx_check_cancel(&session->ctx));

@@ -191,7 +191,7 @@ done:
     return st;
 }
 
-Status lifecycle_run(Lifecycle *self)
+__attribute__((flatten)) Status lifecycle_run(Lifecycle *self)
 {
     Status st = OK;
     Session *session = self->session;

@@ -17,9 +17,9 @@ typedef enum LifecyclePath {
 typedef struct Lifecycle Lifecycle;
 
 typedef struct LifecycleOps {
-    /* Sets `plan`, and `locks` if that plan is cached. It is called before each attempt, and again
-       with `is_stale` if the plan no longer suits the catalog or the snapshot. NULL: the statement
-       takes its own locks. */
+    /* Sets `plan` to one for the session's catalog, and `locks` if that plan is cached. It is
+       called before each attempt, and again with `is_stale` if the plan no longer suits the catalog
+       or the snapshot. NULL: the statement takes its own locks. */
     Status (*plan)(Lifecycle *self, bool is_stale);
     Status (*execute)(Lifecycle *self);
     /* Sends what `execute` has held back, once the statement has passed its checks. May be NULL. */
