@@ -197,7 +197,7 @@ done:
 RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alias)
 {
     uint32_t count = table->columns_count;
-    bool with_key = level->want_keys || bind_may_use_ctid(b);
+    bool may_use_ctid = bind_may_use_ctid(b), with_key = level->want_keys || may_use_ctid;
     bool with_stamp =
         (level->want_stamps || bind_may_use_xmin(b, table)) && table_has_stamps(table);
     Plan *plan = plan_new(b->scope, PLAN_SCAN, count + with_stamp + with_key);
@@ -237,6 +237,7 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
         item->key = bind_new_column(b, level);
         plan->columns[count + with_stamp] = (PlanColumn){item->key, sql_type(OID_BYTEA), "ctid"};
         plan->scan.with_key = true;
+        plan->scan.decodes_key = may_use_ctid;
     }
     plan->scan.table = table;
     plan->scan.alias = bind_c(b, alias);

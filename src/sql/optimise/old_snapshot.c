@@ -78,8 +78,7 @@ static Table *find_former(const Optimiser *o, const ScanPlan *scan)
             ? catalog_former_table(o->env->catalog, o->scope, scan->table, o->env->snapshot_ts)
             : NULL;
 
-    /* ctid decodes the present kind of key. A cursor only carries its keys along. */
-    if (former && scan->with_key && false && !has_same_key(former, scan->table))
+    if (former && scan->decodes_key && !has_same_key(former, scan->table))
         return NULL;
     return former;
 }

@@ -30,6 +30,7 @@ typedef struct ScanPlan {
     const char *alias;         /* as the query calls it, for EXPLAIN; NULL: the table's name */
     const uint32_t *column_at; /* of the output columns, for table_stored_column */
     bool with_key;             /* the last output column is the row's key (bytea) */
+    bool decodes_key;          /* ctid may be computed from it */
     ExprList filters;          /* conjuncts, evaluated in the scan, cheapest first */
     ScanMethod method;
     const Index *index; /* SCAN_INDEX: a secondary index */
