@@ -30,8 +30,8 @@ dbaspot serializable
     a1 SELECT 1
     b1 waits
     ac COMMIT
-    b1 ALTER TYPE
-    bc ERROR 40001
+    b1 ERROR 40001
+    bc ROLLBACK
     check (1,x)
 
 run a2 b2 ac bc
@@ -46,8 +46,8 @@ dbaspot serializable
     a2 SELECT 1
     b2 waits
     ac COMMIT
-    b2 ALTER TYPE
-    bc ERROR 40001
+    b2 ERROR 40001
+    bc ROLLBACK
     check ("(1,x)")
 
 run a3 b3 ac bc
@@ -62,8 +62,8 @@ dbaspot serializable
     a3 SELECT 1
     b3 waits
     ac COMMIT
-    b3 ALTER TABLE
-    bc ERROR 40001
+    b3 ERROR 40001
+    bc ROLLBACK
     check (1)
 
 run a4 b1 ac bc

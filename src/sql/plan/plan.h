@@ -23,8 +23,6 @@ typedef struct PlanColumn {
     const char *name;
 } PlanColumn;
 
-struct ExecCounters;
-
 typedef struct ScanPlan {
     const Table *table;
     const char *alias;         /* as the query calls it, for EXPLAIN; NULL: the table's name */

@@ -53,6 +53,8 @@ class Comparison:
         self.writes_child = set()  # the connections whose transactions may have
         self.rewrites_child = False  # a transaction may have updated a row of child that it had written
         self.checks = collections.Counter()  # by connection: its transaction's statements that may have deferred a check
+        self.rewrites_shelf = False  # a statement may have given it new values
+        self.levels = {}  # by connection: the isolation level of its last transaction block
         self.has_action = False  # the foreign key of child has one
         self.unlinkers = set()  # the connections that may have taken a row of child from its parent
         self.has_released = set()  # the connections whose transactions have released a savepoint
@@ -108,6 +110,7 @@ class Comparison:
             self.xact_lockers.add(step.name)
         step = Step(step.name, step.text.removeprefix("COPY ("))
         self.is_serializable |= "SERIALIZABLE" in step.text
+        self.rewrites_shelf |= "ALTER TABLE shelf" in step.text
         self.blockers = {blocker for _, blocker in self.theirs.edges}
         self.rewrites_child |= step.text.startswith("UPDATE child") and step.name in self.writes_child
         if step.text.startswith(("UPDATE child", "INSERT INTO child", "UPDATE parent SET", "INSERT INTO parent")):
@@ -116,6 +119,7 @@ class Comparison:
             self.writes_child.discard(step.name)
         if step.text.startswith("BEGIN"):
             self.checks[step.name] = 0
+            self.levels[step.name] = step.text.removeprefix("BEGIN ISOLATION LEVEL ").partition(";")[0]
             self.has_released.discard(step.name)
             self.xact_lockers.discard(step.name)
             self.locks_for_update.discard(step.name)
@@ -185,6 +189,11 @@ class Comparison:
         return (own == "ERROR 40001" != other and self.has_action and name in self.keeps_snapshot and self.unlinkers - {name}
                 and re.search(r"DELETE FROM parent|THEN DELETE|parent .*SET (id|code) = (\d|excluded)", self.last[name]))
 
+    def _meets_rewritten_shelf(self, name, own):
+        """Whether an older snapshot fails to use a table that PostgreSQL shows it as empty."""
+        return (self.rewrites_shelf and own and kind_of(own) == "ERROR 40001" and self.levels.get(name, "READ COMMITTED") != "READ COMMITTED"
+                and re.search("shelf|book|^COMMIT|^SET CONSTRAINTS", self.last[name]))
+
     def _awaits_undone_lock(self, step, differing, theirs):
         """Whether a rollback to a savepoint leaves only PostgreSQL's waiters waiting, for a transaction with a released savepoint."""
         is_undo = step.text.startswith("ROLLBACK TO") or "ERROR" in theirs[step.name]
@@ -226,6 +235,8 @@ class Comparison:
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
         differing = {name for name in theirs if ours.get(name) != theirs[name]}
+        if any(self._meets_rewritten_shelf(name, ours.get(name)) for name in differing):
+            return intended("rewrite-refuses-reads")
         if all(name != step.name and self._awaits_waiter_of_old_version(name) for name in differing):
             return intended("one-queue-per-row")
         if self._awaits_undone_lock(step, differing, theirs):
