@@ -6,6 +6,7 @@ A path's case wraps a plain SELECT or write. The plain statement gives the expec
 """
 
 import collections
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -221,6 +222,23 @@ def test_refresh_concurrently_beside_readers(server):
             reader.rows("CLOSE ALL; DROP TABLE IF EXISTS saved")
             same(case.path, told(reader.run(case.read("SELECT v FROM m"))), [v + 1 for v in before])
             reader.rows("ROLLBACK")
+
+
+def test_readers_race_with_refreshes(server):
+    """A refresh can commit between a reader's plan and its snapshot, in either order."""
+    texts = ("SELECT count(*) FROM raced", "SELECT count_raced()", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM raced; COMMIT")
+
+    def read(text):
+        with Client(server) as reader:
+            while not refreshes.done():
+                same(text, reader.value(text), "200")
+
+    with Client(server) as writer, concurrent.futures.ThreadPoolExecutor(len(texts) + 1) as threads:
+        writer.rows("CREATE MATERIALIZED VIEW raced AS SELECT generate_series(1, 200) AS id; CREATE UNIQUE INDEX ON raced (id);"
+                    "CREATE FUNCTION count_raced() RETURNS bigint STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM raced); END'")
+        refreshes = threads.submit(lambda: [writer.rows("REFRESH MATERIALIZED VIEW CONCURRENTLY raced") for _ in range(300)])
+        list(threads.map(read, texts))
+        refreshes.result()
 
 
 def test_own_rewrite_keeps_the_snapshot(server):

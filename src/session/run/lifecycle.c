@@ -4,6 +4,7 @@
 // differs from the others only in its row of paths.def. See lifecycle.h.
 #include "session/run/lifecycle.h"
 
+#include "os/thread.h"
 #include "session/route/delegation.h"
 #include "session/session_concurrency.h"
 #include "sql/plan/validity.h"
@@ -97,14 +98,24 @@ static void settle_attempt(Lifecycle *self, Status outcome)
     }
 }
 
-/* REFRESH CONCURRENTLY does not wait for readers, so it may commit between their locks and their
-   snapshot. A catalog version is published before its commit becomes visible (CAT-1). */
-static bool misses_refresh(const Lifecycle *self)
+/* REFRESH CONCURRENTLY does not wait for readers, so the plan and a new snapshot can lie on either
+   side of its commit. The catalog's version is published just before the rows are visible (CAT-1).
+ */
+static bool races_with_refresh(const Lifecycle *self)
 {
-    if (!self->ops->plan || !self->plan->reads_materialized)
+    const PlannedStatement *plan = self->plan;
+
+    if (!self->ops->plan || !plan->reads_materialized)
         return false;
+    Timestamp ts = snapshot_time(self->snapshot);
+
+    if (plan->snapshot_ts == 0 && plan->catalog_ts > ts && plan->last_filled &&
+        table_fill_time(&plan->last_filled->object) > ts) {
+        thread_yield();
+        return true;
+    }
     catalog_refresh(self->session->catalog);
-    return !plan_is_current(self->plan, self->session->catalog);
+    return !plan_is_current(plan, self->session->catalog);
 }
 
 Status lifecycle_begin(Lifecycle *self)
@@ -114,8 +125,10 @@ Status lifecycle_begin(Lifecycle *self)
     bool is_nested = session->nested.frame != NULL;
 
     ASSERT(self->phase == PHASE_ADMITTED); /* RUN-1 */
-    if (!is_nested)
+    if (!is_nested)                        /* a routine keeps the mode of its caller */
         concurrency_choose(session);
+    else if (UNLIKELY(session->routing.context.enabled))
+        concurrency_limit_waits(session);
     Status st =
         txn_statement_begin(&session->ctx, session->txn, reads_durable(self), &self->snapshot);
     self->phase = st == OK ? PHASE_BEGUN : PHASE_IDLE;
@@ -123,7 +136,7 @@ Status lifecycle_begin(Lifecycle *self)
         return st;
     mark_attempt(self);
     self->is_in_cluster = false;
-    if (misses_refresh(self))
+    if (races_with_refresh(self))
         return lifecycle_end(self, STATUS_RETRY);
     self->is_in_cluster = path->enter && (is_nested ? txn_manager_has_shards(session->node->txns)
                                                     : session->routing.context.enabled);
