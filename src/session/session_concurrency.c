@@ -37,11 +37,16 @@ bool concurrency_is_optimistic(const Session *session)
     return settings_int(session->settings, SETTING_CONCURRENCY) == OPTIMISTIC;
 }
 
+void concurrency_limit_waits(Session *session)
+{
+    txn_limit_remote_waits(session->txn, settings_int(session->settings, SETTING_LOCK_TIMEOUT));
+}
+
 void concurrency_choose(Session *session)
 {
     txn_lock_late(session->txn, late_rows(session));
     if (session->routing.context.enabled)
-        txn_limit_remote_waits(session->txn, settings_int(session->settings, SETTING_LOCK_TIMEOUT));
+        concurrency_limit_waits(session);
 }
 
 void concurrency_note_lost(Session *session)

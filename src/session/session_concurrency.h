@@ -9,6 +9,8 @@
 
 /* Before a statement that may write. */
 void concurrency_choose(Session *session);
+/* Only its part that passes lock_timeout on to the shards. */
+void concurrency_limit_waits(Session *session);
 /* A transaction has lost to another one. */
 void concurrency_note_lost(Session *session);
 /* One that has written has committed. */

@@ -38,6 +38,9 @@ def test_it_delays_only_its_own_rows(program):
                 node.rows(OTHERS)
                 expect_locked(node)
             expect_error(client, "SET lock_timeout = 100; UPDATE t SET v = 1 WHERE k = 1", "55P03")
+            for node in cluster.nodes:
+                with node.connect() as fresh:
+                    expect_error(fresh, "DO $$BEGIN SET lock_timeout = 100; UPDATE t SET v = 1 WHERE k = 1; END$$", "55P03")
             expect_error(client, "BEGIN; UPDATE t SET v = 1 WHERE k = 40; PREPARE TRANSACTION 'undone'", "42710")
             client.rows("RESET lock_timeout; UPDATE t SET v = 1 WHERE k = 40")
         other.rows("ROLLBACK PREPARED 'undone'")
