@@ -206,6 +206,24 @@ def test_repeated_vectors_keep_their_recall(site):
         equal((len(c.rows(SEARCH)), rows_fetched(c, SEARCH) < 200), (5, True))
 
 
+@case
+def test_further_sort_keys_choose_among_equal_vectors(site):
+    search = "SELECT id FROM t ORDER BY v <-> '[0,0,0,1]', id DESC LIMIT 3 OFFSET {}"
+
+    def check(last):
+        for offset in (0, 3, 60):
+            equal(c.rows(search.format(offset)), [[str(last - offset - i)] for i in range(3)])
+        expect(rows_fetched(c, search.format(0)) < ROWS / 2, "the table was scanned")
+
+    with Client(site.start("a")) as c:
+        c.rows(TABLE.format(""))
+        copy(c, "t", [(i, [0, 0, 0, 1] if i <= 100 else [i] * 4) for i in range(ROWS)])
+        c.rows(INDEX + "; SET dbaspot.fast_paths = force")
+        check(100)
+        c.rows("INSERT INTO t SELECT i, '[0,0,0,1]' FROM generate_series(5000, 5199) i")
+        check(5199)
+
+
 def crc32c(data):
     crc = 0xFFFFFFFF
     for byte in data:

@@ -256,6 +256,7 @@ static void code_nearest(Coder *c, ScanPlan *scan)
     CODE(c, plan->spec);
     CODE(c, plan->breadth);
     plan->is_forced = code_flag(c, plan->is_forced);
+    plan->wants_ties = code_flag(c, plan->wants_ties);
     code_expr(c, &terms->operand);
     code_expr(c, &plan->count);
     require(c, has_failed(c) || (ann_spec_is_valid(&plan->spec) && plan->breadth > 0 &&

@@ -80,6 +80,7 @@ static Status make_query(Query *query, const ScanPlan *scan, AnnQuery *out)
 
     *out = (AnnQuery){.relation = scan->table->relation_id,
                       .spec = plan->spec,
+                      .wants_ties = plan->wants_ties,
                       .is_forced = plan->is_forced,
                       .on_loop = query->budget != NULL};
     TRY(nearest_breadth(query->caller, plan, &out->breadth));

@@ -19,6 +19,7 @@ typedef struct NearestPlan {
     uint32_t lists;   /* of an ivfflat index; 0 for hnsw */
     uint32_t breadth; /* in a fragment, from the coordinator's settings; else 0 */
     bool is_forced;   /* dbaspot.fast_paths */
+    bool wants_ties;  /* further sort keys choose among rows with equal vectors */
     Expr *count;      /* bigint; NULL as a value: all rows */
     Expr *distance;   /* only for EXPLAIN; may be NULL */
 } NearestPlan;

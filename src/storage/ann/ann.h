@@ -36,6 +36,7 @@ typedef struct AnnQuery {
     Str vector;            /* floats */
     uint32_t count;        /* of nearest rows that are wanted */
     uint32_t breadth;      /* ef_search */
+    bool wants_ties;       /* all rows with the vector of a wanted one are wanted too */
     bool is_forced; /* missing graphs are built first, and graphs are used whatever the cost */
     bool on_loop;   /* STATUS_TO_POOL instead of reading a graph from its file */
     /* Keeps, in their order, those of up to ANN_FILTER_KEYS keys whose rows are wanted. NULL: all.

@@ -102,6 +102,31 @@ done:
     return st;
 }
 
+static Status add_nearest_newer(Search *s)
+{
+    Status st = OK;
+    NewerRows *newer = &s->newer;
+    Str keys[ANN_FILTER_KEYS];
+    float last = 0;
+
+    for (uint32_t passed = 0; passed < s->wanted && newer->nearest.count;) {
+        uint32_t count = 0;
+        while (count < step_keys(s, s->wanted - passed) && newer->nearest.count) {
+            last = newer->nearest.data[0].distance;
+            count += newer_rows_take(newer, &keys[count]);
+        }
+        TRY(ctx_check_cancel(s->ctx));
+        TRY(add_filtered(s, keys, count, s->wanted, &passed));
+    }
+    while (s->query->wants_ties && newer->nearest.count &&
+           newer->nearest.data[0].distance <= last && newer_rows_take(newer, keys)) {
+        TRY(ctx_check_cancel(s->ctx));
+        TRY(add_filtered(s, keys, 1, 1, &(uint32_t){0}));
+    }
+done:
+    return st;
+}
+
 /* *is_few is false, and none is added, if more than the file's rows would have to be read. */
 static Status add_newer(Search *s, Timestamp floor, bool *is_few)
 {
@@ -115,7 +140,6 @@ static Status add_newer(Search *s, Timestamp floor, bool *is_few)
                       .floor = floor,
                       .rows_max = s->file->rows_count};
     bool is_limited = s->query->on_loop && spec.rows_max > BREADTH_MAX;
-    Str keys[ANN_FILTER_KEYS];
 
     if (is_limited)
         spec.rows_max = BREADTH_MAX;
@@ -132,13 +156,7 @@ static Status add_newer(Search *s, Timestamp floor, bool *is_few)
         return OK;
     for (uint32_t i = 0; i < s->newer.unranked.count; i++)
         TRY(add_key(s, s->newer.unranked.data[i]));
-    for (uint32_t passed = 0; passed < s->wanted && s->newer.nearest.count;) {
-        uint32_t count = 0;
-        while (count < step_keys(s, s->wanted - passed) && newer_rows_take(&s->newer, &keys[count]))
-            count++;
-        TRY(ctx_check_cancel(s->ctx));
-        TRY(add_filtered(s, keys, count, s->wanted, &passed));
-    }
+    TRY(add_nearest_newer(s));
     st = estimate_hidden(s);
 done:
     return st;
@@ -182,7 +200,8 @@ static bool has_seen_too_many_copies(const Search *s)
 static Status add_copies(Search *s, uint32_t row, uint32_t *passed)
 {
     Status st = OK;
-    uint32_t counted = MAX(s->wanted / CODES_MIN, 1), wanted = MAX(s->query->count, counted);
+    uint32_t counted = MAX(s->wanted / CODES_MIN, 1);
+    uint32_t wanted = s->query->wants_ties ? UINT32_MAX : MAX(s->query->count, counted);
     uint32_t added = 0;
     Str keys[ANN_FILTER_KEYS];
 

@@ -22,6 +22,7 @@ typedef struct Wanted {
     Expr *count;
     double rows;
     double input_rows; /* of the sort */
+    bool has_ties;     /* further sort keys follow */
 } Wanted;
 
 static bool has_vector_index(const Plan *plan)
@@ -105,6 +106,7 @@ static bool use_index(Optimiser *o, Plan *plan, const Index *index, Wanted wante
                         .operand = expr_copy(o->scope, operand),
                         .nearest = scope_new(o->scope, NearestPlan)};
     *terms->nearest = (NearestPlan){.spec = spec,
+                                    .wants_ties = wanted.has_ties,
                                     .is_forced = paths_are_forced(o),
                                     .count = expr_copy(o->scope, wanted.count),
                                     .distance = expr_copy(o->scope, wanted.key)};
@@ -192,7 +194,8 @@ static void choose_for_sort(Optimiser *o, Plan *sort)
     Wanted wanted = {.key = sort->sort.keys[0].expr,
                      .count = early_rows_needed(o, sort->sort.limit, sort->sort.offset),
                      .rows = wanted_rows(sort->sort.limit, sort->sort.offset),
-                     .input_rows = input->rows_estimate};
+                     .input_rows = input->rows_estimate,
+                     .has_ties = sort->sort.keys_count > 1};
     double saved = 0;
 
     if (!wanted.count || sort->sort.keys[0].descending || sort->sort.keys[0].nulls_first)
