@@ -229,9 +229,6 @@ static bool append_prefix(StrBuf *key, const KeyColumn *column, const Bounds *bo
         return false;
     Str start = key_pattern_prefix(bounds->worker->batch, bounds->spec.bounds->prefix_kind,
                                    datum_str(&pattern));
-    /* The pattern may match the padding of char(n), which keys do not have. */
-    while (column->type.oid == OID_BPCHAR && start.len && start.ptr[start.len - 1] == ' ')
-        start.len--;
     Datum prefix = datum_string(column->type.oid, start);
     key_append_datum(key, column, &prefix);
     key->len -= TEXT_END_BYTES;

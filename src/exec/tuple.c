@@ -5,6 +5,7 @@
 #include "exec/tuple.h"
 
 #include "base/vectorize.h"
+#include "types/blanks.h"
 #include "types/compare.h"
 #include "types/numeric.h"
 
@@ -433,7 +434,8 @@ uint32_t tuple_match(TupleMatch *match, uint32_t *rows, uint32_t count)
     uint32_t kept = 0, lost = 0;
 
     if ((field.type.oid == OID_NUMERIC && v->type.typmod != field.type.typmod) ||
-        (field.phys == PHYS_STRING && !type_orders_bytes(field.type.oid)))
+        (field.phys == PHYS_STRING &&
+         (!type_orders_bytes(field.type) || type_holds_blanks(v->type))))
         return match_general(match, &field, rows, count);
     kept = count_identical(&field, copy, tuples, rows, count);
     if (field.phys == PHYS_STRING && match->is_scattered)

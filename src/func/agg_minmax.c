@@ -135,7 +135,7 @@ static ALWAYS_INLINE Status update(AggCall *call, const Vector *v, uint32_t rows
     case PHYS_INT128: INT_EXTREMES(int128_t) return OK;
     default: break;
     }
-    if (v->phys == PHYS_STRING && type_orders_bytes(v->type.oid))
+    if (v->phys == PHYS_STRING && type_orders_bytes(v->type))
         return update_texts(call, v, rows, states, one, max);
     for (uint32_t i = 0; i < rows; i++) {
         if (!vector_is_null(v, i))

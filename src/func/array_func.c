@@ -5,6 +5,8 @@
 #include "base/array.h"
 #include "func/elements.h"
 #include "func/rows.h"
+#include "types/blanks.h"
+#include "types/cast.h"
 #include "types/compare.h"
 
 SqlType func_derive_second(const SqlType *args, uint32_t args_count)
@@ -142,10 +144,40 @@ done:
     return st;
 }
 
-KERNEL_TRY_ROWS(func_array_append,
-                TRY(add_element(call, args[0], args[1], i, false, &KERNEL_RESULT(StrView)));)
-KERNEL_TRY_ROWS(func_array_prepend,
-                TRY(add_element(call, args[1], args[0], i, true, &KERNEL_RESULT(StrView)));)
+/* The result of combining arrays or elements has no length, so char(n) arguments get their padding
+   before `kernel` sees them. */
+static Status run_padded(Status (*kernel)(KERNEL_PARAMS), KERNEL_PARAMS)
+{
+    Status st = OK;
+    Vector padded[3];
+    const Vector *given[ARRAY_COUNT(padded)];
+
+    ASSERT(call->args_count <= ARRAY_COUNT(padded));
+    for (uint32_t k = 0; k < call->args_count; k++) {
+        SqlType type = sql_type(args[k]->type.oid);
+
+        given[k] = args[k];
+        if (!cast_adds_blanks(args[k]->type, type))
+            continue;
+        TRY(cast_vector(call->ctx, call->scope, args[k], rows, type, false, kernel_io(call),
+                        &padded[k]));
+        given[k] = &padded[k];
+    }
+    TRY(kernel(call, given, rows, out));
+done:
+    return st;
+}
+
+#define COMBINING_KERNEL(name, ...)                                             \
+    static KERNEL_TRY_ROWS(name##_rows, __VA_ARGS__) Status name(KERNEL_PARAMS) \
+    {                                                                           \
+        return run_padded(name##_rows, call, args, rows, out);                  \
+    }
+
+COMBINING_KERNEL(func_array_append,
+                 TRY(add_element(call, args[0], args[1], i, false, &KERNEL_RESULT(StrView)));)
+COMBINING_KERNEL(func_array_prepend,
+                 TRY(add_element(call, args[1], args[0], i, true, &KERNEL_RESULT(StrView)));)
 
 static Status incompatible(Ctx *ctx, const char *detail)
 {
@@ -184,7 +216,7 @@ static Status joined_shape(Ctx *ctx, const ArrayView *a, const ArrayView *b, Arr
     return OK;
 }
 
-KERNEL_TRY_ROWS(func_array_cat, {
+COMBINING_KERNEL(func_array_cat, {
     ArrayView a, b;
     Builder builder = {.scope = call->scope};
     bool no_a = vector_is_null(args[0], i);
@@ -295,7 +327,7 @@ KERNEL_TRY_ROWS(func_array_remove, {
     TRY(finish(call, &kept, &KERNEL_RESULT(StrView)));
 })
 
-KERNEL_TRY_ROWS(func_array_replace, {
+COMBINING_KERNEL(func_array_replace, {
     ArrayView view;
     Builder builder = {.scope = call->scope};
     if (vector_is_null(args[0], i)) {

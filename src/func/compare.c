@@ -7,6 +7,7 @@
 #include "base/vectorize.h"
 #include "func/kernel.h"
 #include "types/array.h"
+#include "types/blanks.h"
 #include "types/datetime.h"
 #include "types/numeric.h"
 
@@ -262,6 +263,42 @@ STRING_KERNEL(func_string_lt, strview_compare(&x, &y) < 0)
 STRING_KERNEL(func_string_le, strview_compare(&x, &y) <= 0)
 STRING_KERNEL(func_string_gt, strview_compare(&x, &y) > 0)
 STRING_KERNEL(func_string_ge, strview_compare(&x, &y) >= 0)
+
+/* Gives a char operand whose bytes can be compared; false if that would take a copy of many rows. A
+   constant loses its blanks in `room`. */
+static bool char_as_bytes(const Vector *v, StrView *room, Vector *out)
+{
+    *out = *v;
+    if (!type_holds_blanks(v->type))
+        return true;
+    if (v->form != VECTOR_CONST)
+        return false;
+    if (!vector_is_null(v, 0)) {
+        *room = strview_strip_blanks(v->values);
+        out->values = room;
+    }
+    return true;
+}
+
+#define CHAR_KERNEL(name, bytewise, op)                                                     \
+    Status name(KERNEL_PARAMS)                                                              \
+    {                                                                                       \
+        StrView room[2];                                                                    \
+        Vector a, b;                                                                        \
+        uint8_t *r = out->values;                                                           \
+        if (char_as_bytes(args[0], &room[0], &a) && char_as_bytes(args[1], &room[1], &b))   \
+            return bytewise(call, (const Vector *[]){&a, &b}, rows, out);                   \
+        for (uint32_t i = 0; i < rows; i++)                                                 \
+            r[i] = kernel_row_valid(out, i) && vector_compare(args[0], i, args[1], i) op 0; \
+        return OK;                                                                          \
+    }
+
+CHAR_KERNEL(func_bpchar_eq, func_string_eq, ==)
+CHAR_KERNEL(func_bpchar_ne, func_string_ne, !=)
+CHAR_KERNEL(func_bpchar_lt, func_string_lt, <)
+CHAR_KERNEL(func_bpchar_le, func_string_le, <=)
+CHAR_KERNEL(func_bpchar_gt, func_string_gt, >)
+CHAR_KERNEL(func_bpchar_ge, func_string_ge, >=)
 
 MOMENT_KERNEL(func_moment_eq, ==)
 MOMENT_KERNEL(func_moment_ne, !=)

@@ -4,6 +4,8 @@
 // See kernel.h and types/record.h.
 #include "func/datum_kernel.h"
 #include "func/rows.h"
+#include "types/blanks.h"
+#include "types/cast.h"
 #include "types/record.h"
 
 /* `first`: the argument behind the fields' names. */
@@ -51,6 +53,8 @@ KERNEL_TRY_ROWS(func_row_field, {
         found = record_next(&reader, &field);
     if (!found || field.type.oid != out->type.oid || type_phys(field.type) != out->phys)
         FAIL(call->ctx, E_DATATYPE_MISMATCH, "row does not have the expected columns");
+    if (type_is_char_or_its_array(field.type.oid) && field.type.typmod != out->type.typmod)
+        TRY(cast_datum(call->ctx, call->scope, &field, out->type, true, kernel_io(call), &field));
     if (field.is_null)
         KERNEL_NULL(i);
     else

@@ -5,6 +5,7 @@
 // it. See kernel.h.
 #include "func/ascii_twin.h"
 #include "func/func_int.h"
+#include "types/blanks.h"
 #include "types/unicode.h"
 
 /* A string result in PostgreSQL's limit. */
@@ -70,6 +71,8 @@ static int32_t length_of(Str text)
 KERNEL_ROWS(func_length, KERNEL_RESULT(int32_t) = length_of(KERNEL_STR(0));)
 KERNEL_ROWS(func_octet_length, KERNEL_RESULT(int32_t) = (int32_t)KERNEL_STR(0).len;)
 KERNEL_ROWS(func_bit_length, KERNEL_RESULT(int32_t) = (int32_t)KERNEL_STR(0).len * 8;)
+
+KERNEL_ROWS(func_bpchar_length, KERNEL_RESULT(int32_t) = length_of(strip_blanks(KERNEL_STR(0)));)
 
 /* char(n) is held without its blanks, but they count here. */
 KERNEL_ROWS(func_bpchar_octet_length, {

@@ -6,6 +6,7 @@
 #include "types/cast.h"
 
 #include "types/array.h"
+#include "types/blanks.h"
 #include "types/cast_int.h"
 #include "types/contrib/embedding.h"
 #include "types/datetime.h"
@@ -20,6 +21,7 @@ static const CastInfo infos[] = {
 };
 
 static Status through_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+static Status keep_values(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 
 static const CastKernel kernels[] = {
 #define CAST_DEF(from, to, context, method, kernel) kernel,
@@ -128,9 +130,10 @@ static Status fit_strings(const CastCall *call, uint32_t rows, Vector *v)
     Status st = OK;
     StrView *views = v->values;
     size_t bytes_max = (size_t)call->target.typmod - 4;
+    bool strips = call->target.oid == OID_BPCHAR;
 
     for (uint32_t row = 0; row < rows; row++) {
-        if (views[row].len <= bytes_max || !cast_row_valid(v, row))
+        if ((views[row].len <= bytes_max && !strips) || !cast_row_valid(v, row))
             continue;
         Str text = strview_str(&views[row]);
         TRY(io_fit_string(call->ctx, call->target, text, call->explicit_cast, &text));
@@ -264,7 +267,7 @@ done:
 }
 
 /* One array, its elements cast as a vector. */
-static Status cast_one_array(const CastCall *call, Str bytes, StrView *out)
+static Status cast_one_array(const CastCall *call, SqlType type, Str bytes, StrView *out)
 {
     Status st = OK;
     ArrayView view;
@@ -274,6 +277,8 @@ static Status cast_one_array(const CastCall *call, Str bytes, StrView *out)
 
     TRY(ctx_check_cancel(call->ctx));
     array_view(bytes, &view);
+    if (type.oid == OID_BPCHAR_ARRAY)
+        view.element.typmod = type.typmod;
     shape.dimensions = view.dimensions;
     memcpy(shape.lengths, view.lengths, sizeof shape.lengths);
     memcpy(shape.lower, view.lower, sizeof shape.lower);
@@ -305,7 +310,7 @@ static Status through_elements(const CastCall *call, const Vector *in, uint32_t 
 
     for (uint32_t row = 0; row < rows; row++) {
         if (cast_row_valid(in, row))
-            TRY(cast_one_array(call, strview_str((const StrView *)in->values + row),
+            TRY(cast_one_array(call, in->type, strview_str((const StrView *)in->values + row),
                                (StrView *)out->values + row));
     }
 done:
@@ -330,7 +335,11 @@ static CastKernel find_kernel(const Vector *in, SqlType target)
         return cast_numeric_numeric;
     if (is_row_cast(from, target.oid))
         return cast_row;
+    if (cast_adds_blanks(in->type, target))
+        return from == OID_BPCHAR ? cast_add_blanks : through_elements;
     int row = from == target.oid ? -1 : find_row(from, target.oid);
+    if (row >= 0 && kernels[row] == NULL && type_holds_blanks(in->type))
+        return cast_strip_blanks;
     if (row >= 0)
         return kernels[row];
     switch (cast_find(from, target.oid, CAST_EXPLICIT)) {

@@ -78,7 +78,9 @@ Status cast_bool_text(const CastCall *call, const Vector *in, uint32_t rows, Vec
 Status cast_int4_char(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_char_int4(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_text_name(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
-Status cast_text_bpchar(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_bpchar_name(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_strip_blanks(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_add_blanks(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_text_reg(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_date_timestamp(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_date_timestamptz(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);

@@ -2,6 +2,7 @@
 //
 // Casts among the string types, "char", and the date and time types. Strings that become a piece of
 // themselves share the bytes; times of day and dates out of a timestamptz are the session's zone's.
+#include "types/blanks.h"
 #include "types/cast_int.h"
 #include "types/datetime.h"
 #include "types/io_int.h"
@@ -70,15 +71,36 @@ Status cast_char_int4(KERNEL_ARGS)
         return OK;                                        \
     }
 
-static Str strip_blanks(Str text)
-{
-    while (text.len && text.ptr[text.len - 1] == ' ')
-        text.len--;
-    return text;
-}
-
 CLIP(cast_text_name, io_clip_utf8(text, NAME_BYTES_MAX))
-CLIP(cast_text_bpchar, strip_blanks(text))
+CLIP(cast_strip_blanks, strip_blanks(text))
+CLIP(cast_bpchar_name, strip_blanks(io_clip_utf8(text, NAME_BYTES_MAX)))
+
+Status cast_add_blanks(KERNEL_ARGS)
+{
+    Status st = OK;
+    const StrView *from = in->values;
+    StrView *to = out->values;
+    size_t width = (size_t)in->type.typmod - 4;
+
+    for (uint32_t row = 0; row < rows; row++) {
+        if (!cast_row_valid(in, row))
+            continue;
+        Str text = strview_str(&from[row]);
+        size_t blanks = width - MIN(width, str_utf8_length(text));
+        char small[STRVIEW_INLINE_MAX];
+        void *bytes = small;
+
+        if (text.len + blanks > sizeof small) {
+            TRY(ctx_check_cancel(call->ctx));
+            TRY(scope_alloc_data(call->ctx, call->scope, text.len + blanks, &bytes));
+        }
+        memcpy(bytes, text.ptr, text.len);
+        memset((char *)bytes + text.len, ' ', blanks);
+        to[row] = strview_make(bytes, text.len + blanks);
+    }
+done:
+    return st;
+}
 
 Status cast_text_reg(KERNEL_ARGS)
 {

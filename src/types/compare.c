@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/vectorize.h"
+#include "types/blanks.h"
 #include "types/datetime.h"
 #include "types/numeric.h"
 #include "types/ops.h"
@@ -55,9 +56,9 @@ static bool is_nested(Oid oid)
     return ops && ops->compare;
 }
 
-bool type_orders_bytes(Oid type)
+bool type_orders_bytes(SqlType type)
 {
-    return !is_nested(type);
+    return !is_nested(type.oid) && !type_holds_blanks(type);
 }
 
 /* A numeric of any physical form. */
@@ -119,7 +120,20 @@ static inline uint64_t hash_string(const StrView *view)
     return hash_memory(view->ptr, view->len);
 }
 
+static inline uint64_t hash_without_blanks(const StrView *view)
+{
+    StrView stripped = strview_strip_blanks(view);
+
+    return hash_string(&stripped);
+}
+
 /* --- comparing rows --- */
+
+/* REQUIRES: both hold strings. */
+static inline bool compare_by_bytes(const Vector *a, const Vector *b)
+{
+    return type_orders_bytes(a->type) && !type_holds_blanks(b->type);
+}
 
 #define COMPARE_AT(T, order)             \
     do {                                 \
@@ -135,6 +149,8 @@ static int compare_strings(const Vector *a, uint32_t i, const Vector *b, uint32_
 
     if (UNLIKELY(is_nested(a->type.oid)))
         return type_ops(a->type.oid)->compare(strview_str(x), strview_str(y));
+    if (UNLIKELY(type_holds_blanks(a->type) || type_holds_blanks(b->type)))
+        return str_compare(strip_blanks(strview_str(x)), strip_blanks(strview_str(y)));
     return strview_compare(x, y);
 }
 
@@ -208,7 +224,7 @@ bool vector_equal(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_r
 
     if (a_null || b_null)
         return a_null == b_null;
-    if (a->phys == PHYS_STRING && !is_nested(a->type.oid))
+    if (a->phys == PHYS_STRING && compare_by_bytes(a, b))
         return strview_equal(&vector_at(a, StrView, a_row), &vector_at(b, StrView, b_row));
     return vector_compare(a, a_row, b, b_row) == 0;
 }
@@ -218,6 +234,7 @@ bool vector_equal(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_r
 #define HASH_VALUE(x)   hash_i64((int64_t)(x))
 #define HASH_FLOAT(x)   hash_double((double)(x))
 #define HASH_STRING(x)  hash_string(&(x))
+#define HASH_BPCHAR(x)  hash_without_blanks(&(x))
 #define HASH_BYTES16(x) hash_16(&(x))
 #define HASH_NESTED(x)  type_ops(v->type.oid)->hash(strview_str(&(x)))
 #define HASH_NUMERIC(x) numeric_hash(&(x))
@@ -324,6 +341,8 @@ NOT_VECTORIZED static void hash_rows(const Vector *from, uint32_t rows, uint64_t
     default:
         if (is_nested(v->type.oid))
             HASH_LOOP(StrView, HASH_NESTED);
+        else if (type_holds_blanks(v->type))
+            HASH_LOOP(StrView, HASH_BPCHAR);
         else
             HASH_LOOP(StrView, HASH_STRING);
     }
@@ -441,7 +460,7 @@ uint32_t vector_select_equal(const Vector *a, const Vector *b, RowPairs pairs, u
 {
     uint32_t kept = 0;
     bool by_call = a->type.oid == OID_NUMERIC ? !same_scale(a, b)
-                                              : a->phys == PHYS_STRING && is_nested(a->type.oid);
+                                              : a->phys == PHYS_STRING && !compare_by_bytes(a, b);
 
     if (by_call)
         return select_by_compare(a, b, pairs, selection, count, nulls_equal);

@@ -3,8 +3,8 @@
 // Order, equality and hashes of values, per type, over vectors: what sorts, joins, GROUP BY and
 // unique keys are made of. Both sides of a comparison have the same type, but numerics may differ
 // in typmod. The order is PostgreSQL's default btree order (C collation, NaN above all, -0 = 0,
-// intervals by 30-day months); values that compare equal hash alike. char(n) is held without its
-// blanks, so byte order serves it. Any thread.
+// intervals by 30-day months); values that compare equal hash alike. The trailing blanks of char
+// values do not count. Any thread.
 #ifndef DBASPOT_TYPES_COMPARE_H
 #define DBASPOT_TYPES_COMPARE_H
 
@@ -13,7 +13,7 @@
 #define HASH_OF_NULL 0x9ae16a3b2f90404fULL
 
 /* Strings of this type are ordered by their bytes (strview_compare). */
-bool type_orders_bytes(Oid type);
+bool type_orders_bytes(SqlType type);
 /* <0, 0, >0. REQUIRES: neither row is NULL. */
 int vector_compare(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_row);
 /* NULLs too: they are equal to each other and before or behind everything. */

@@ -3,6 +3,7 @@
 // Text and binary forms of the types that are strings in a vector: text, varchar, char(n), name,
 // "char", bytea and the texts of the catalog. Lengths count characters, name's limit counts bytes.
 // char(n) is held without trailing blanks (TYPES-2).
+#include "types/blanks.h"
 #include "types/io_int.h"
 #include "types/json.h"
 
@@ -30,13 +31,6 @@ Str io_clip_utf8(Str text, size_t bytes)
     return str_make(text.ptr, bytes);
 }
 
-static Str strip_blanks(Str text)
-{
-    while (text.len && text.ptr[text.len - 1] == ' ')
-        text.len--;
-    return text;
-}
-
 /* Bytes of the first `chars` characters. */
 static size_t bytes_of_chars(Str text, size_t chars)
 {
@@ -54,7 +48,7 @@ Status io_fit_string(Ctx *ctx, SqlType type, Str text, bool cut, Str *out)
     Status st = OK;
 
     ASSERT(type.oid == OID_VARCHAR || type.oid == OID_BPCHAR);
-    *out = type.oid == OID_BPCHAR ? strip_blanks(text) : text;
+    *out = type.typmod < 4 ? text : significant_bytes(type.oid, text);
     if (type.typmod < 4 || out->len <= (size_t)type.typmod - 4)
         return st;
     size_t chars = (size_t)type.typmod - 4;

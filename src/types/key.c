@@ -22,6 +22,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "types/array.h"
+#include "types/blanks.h"
 #include "types/collation/key_collation.h"
 #include "types/decimal/digits.h"
 #include "types/jsonb.h"
@@ -209,7 +210,7 @@ static void append_not_null(StrBuf *out, SqlType type, PhysType phys, const void
         else if (UNLIKELY(is_array(type)))
             append_array(out, bytes);
         else
-            append_bytes(out, bytes);
+            append_bytes(out, significant_bytes(type.oid, bytes));
     } else if (phys == PHYS_NUMERIC) {
         append_numeric(out, value);
     } else {
@@ -328,7 +329,8 @@ static void append_value(StrBuf *out, const KeyColumn *column, PhysType phys, co
     }
     strbuf_append_char(out, 1);
     if (UNLIKELY(column->collation != NULL) && key_column_collation(column))
-        append_collated(out, column->collation, strview_str(value));
+        append_collated(out, column->collation,
+                        significant_bytes(column->type.oid, strview_str(value)));
     else
         append_not_null(out, column->type, phys, value);
     if (column->descending) {

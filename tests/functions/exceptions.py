@@ -58,7 +58,6 @@ KNOWN_DIFFERENCES = [
     ("PostgreSQL also sums squares, which overflow", r'"avg".*e30', "value 22003"),
     ("PostgreSQL scales within the integer type", r"\"to_char\".*int[48].*V", "value 22003"),
     ("real is summed in double precision", r'"sum".*3\.4e38', "value 22003"),
-    ("char(n) is held without trailing blanks", r" '::\"\w+\"::\"bpchar\"", "value value"),
     ("PostgreSQL 15 returns invalid UTF-8", r"351'::\"char\"::\"bpchar\"", "value value"),
     ("the date is not converted to a timestamp", r'"date_part".*5874897', "value 22008"),
     ("a series is computed a batch ahead of LIMIT", r'"generate_series".*timestamp', "22008 value"),

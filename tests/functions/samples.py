@@ -42,7 +42,7 @@ EDGES = {
     "text": TEXTS,
     "varchar": TEXTS,
     "name": TEXTS,
-    "bpchar": [text.rstrip() for text in TEXTS],
+    "bpchar": [*TEXTS, "a  ", "ab "],
     "char": words("|a|A|1|\\351"),
     "bytea": words("|a|abc|abcabc|\\x00|\\xff00|\\xc3a9|\\x5c27|" + "0123456789" * 7),
     "bit": BITS,

@@ -17,10 +17,6 @@ static Status add_columns(Ddl *d, const AstCreateTableAs *ast, const PlannedStat
     for (uint32_t i = 0; i < query->result_columns_count; i++) {
         const PlanColumn *from = &query->result_columns[i];
         SqlType type = from->type.oid == OID_UNKNOWN ? sql_type(OID_TEXT) : from->type;
-        /* Padding follows from the length in the type, which min(), for example, does not declare.
-         */
-        if (ast->materialized_view && type.oid == OID_BPCHAR)
-            type = query->plan->columns[i].type;
         Column column = {.name =
                              i < ast->columns.count ? ast->columns.items[i] : str_from(from->name),
                          .type = type,

@@ -64,7 +64,7 @@ static bool builds_left(const JoinPlan *join)
 
 static bool is_bytewise(SqlType type)
 {
-    return type_phys(type) == PHYS_STRING && type_orders_bytes(type.oid);
+    return type_phys(type) == PHYS_STRING && type_orders_bytes(type);
 }
 
 static bool generate_key(Generator *g, const Expr *key, uint32_t dictionary, Value *out)

@@ -7,6 +7,7 @@
 
 #include "func/datum_kernel.h"
 #include "types/array.h"
+#include "types/blanks.h"
 #include "types/datetime.h"
 #include "types/range/range.h"
 #include "types/record.h"
@@ -221,6 +222,7 @@ uint64_t jenkins_hash(const Datum *value, uint64_t seed)
     case OID_CIDR: return hash_sent(value, seed);
     case OID_CHAR:
         return hash_integer(value->string.len ? (int8_t)datum_str(value).ptr[0] : 0, seed);
+    case OID_BPCHAR: return hash(strip_blanks(datum_str(value)), seed);
     case OID_OIDVECTOR: return hash_oids(value, seed);
     case OID_PG_LSN: return hash_integer((int64_t)lsn_number(datum_str(value)), seed);
     default: break;

@@ -8,6 +8,7 @@
 #include "func/func_int.h"
 #include "func/hash/jenkins.h"
 #include "types/array.h"
+#include "types/blanks.h"
 #include "types/collation/key_collation.h"
 #include "types/scalar/lsn.h"
 
@@ -50,11 +51,12 @@ static uint64_t hash_sort_key(const Datum *value, SortKeys *keys)
         }
         return hash;
     }
+    Str text = significant_bytes(value->type.oid, datum_str(value));
+
     if (keys->ctx)
-        keys->status =
-            collator_sort_key(keys->ctx, (Collator *)keys->collator, datum_str(value), &key);
+        keys->status = collator_sort_key(keys->ctx, (Collator *)keys->collator, text, &key);
     else
-        collator_append_key(keys->collator, datum_str(value), &key);
+        collator_append_key(keys->collator, text, &key);
     strbuf_append_char(&key, '\0');
     Datum bytes = datum_string(OID_BYTEA, strbuf_str(&key));
 

@@ -6,6 +6,7 @@
 // texts. Under a nondeterministic collation the original is left out, so that equal texts have
 // equal keys.
 #include "func/datum_kernel.h"
+#include "types/blanks.h"
 #include "types/collation/icu.h"
 #include "types/compare.h"
 #include "types/jsonb.h"
@@ -72,7 +73,8 @@ static Status text_to_key(FuncCall *call, const Order *order, Datum *value)
     StrBuf *key = kernel_buffer(call), *text = kernel_buffer(call);
 
     TRY(scope_charge(call->ctx, call->scope, 8 * (size_t)value->string.len));
-    TRY(collator_sort_key(call->ctx, order->collator, datum_str(value), key));
+    TRY(collator_sort_key(call->ctx, order->collator,
+                          significant_bytes(value->type.oid, datum_str(value)), key));
     char *digits = strbuf_reserve(text, 2 * key->len + 1);
     for (; text->len < 2 * key->len; text->len++)
         digits[text->len] =

@@ -8,6 +8,7 @@
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
+#include "types/blanks.h"
 
 // --- coercing a query --------------------------------------------------------------------------
 
@@ -68,13 +69,15 @@ static bool needs_cast(SqlType from, SqlType to)
         return true;
     if (to.oid == OID_NUMERIC)
         return from.typmod != to.typmod;
-    return to.typmod >= 0 && from.typmod != to.typmod;
+    return (to.typmod >= 0 && from.typmod != to.typmod) || cast_adds_blanks(from, to);
 }
 
 static Status retype_expr(Binder *b, Expr **expr, SqlType type, CastContext context)
 {
     Status st = OK;
 
+    if (cast_adds_blanks((*expr)->type, type))
+        context = CAST_ASSIGNMENT;
     TRY(bind_coerce(b, *expr, type, context, -1, expr));
     if (type.oid == OID_NUMERIC && type.typmod < 0)
         TRY(bind_plain_numeric(b, expr));

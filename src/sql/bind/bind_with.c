@@ -7,6 +7,7 @@
 #include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "types/blanks.h"
 
 Cte *bind_find_cte(Level *level, Str name)
 {
@@ -141,7 +142,7 @@ static const AstNode *base_query(Binder *b, const AstSelect *query)
 }
 
 /* Types of the base as the rows of the recursion have them: numerics of any scale, and no length or
-   precision that is only derived from the base's values. char(n) needs its length for padding. */
+   precision that is only derived from the base's values. */
 static Status settle_base(Binder *b, Recursion *r)
 {
     SqlType *types = scope_new_array(b->scope, SqlType, r->base.columns_count + 1);
@@ -152,9 +153,9 @@ static Status settle_base(Binder *b, Recursion *r)
             column->declared = false;
         /* These types hold a value in the same way with any modifier. */
         if (!column->declared && column->type.oid != OID_NUMERIC &&
-            column->type.oid != OID_BPCHAR && column->type.oid != OID_BPCHAR_ARRAY)
+            !type_is_char_or_its_array(column->type.oid))
             column->type.typmod = -1;
-        types[i] = column->type;
+        types[i] = column->declared ? column->type : sql_type(column->type.oid);
         if (column->type.oid == OID_NUMERIC) {
             types[i].typmod = -1;
             column->declared = false;

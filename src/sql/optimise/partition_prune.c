@@ -128,6 +128,9 @@ static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partitio
     bool is_point = op == COMPARE_EQ && test->kind == EXPR_FUNC && key->columns_count == 1;
     ExprList parts = {0};
 
+    /* A pattern tells apart equal char values, which share a partition. */
+    if (op == COMPARE_NONE && test->args[0]->type.oid == OID_BPCHAR)
+        return NULL;
     if (key->strategy == PARTITION_HASH)
         return is_point && partition_key_locale(key, 0).len == 0
                    ? test_hash(p, test->args[1], partition)

@@ -135,6 +135,7 @@ static bool is_widening(SqlType from, SqlType to)
     case OID_NUMERIC: return to.oid == OID_NUMERIC;
     case OID_TEXT:
     case OID_VARCHAR: return to.typmod < 0 && (to.oid == OID_TEXT || to.oid == OID_VARCHAR);
+    case OID_BPCHAR: return to.oid == OID_BPCHAR && to.typmod < 0;
     case OID_INT2:
     case OID_INT4: return to.oid == OID_INT4 || to.oid == OID_INT8;
     default: return false;

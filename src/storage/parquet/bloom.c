@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "storage/parquet/convert.h"
 #include "storage/parquet/thrift.h"
+#include "types/blanks.h"
 
 #define HEADER_BYTES_MAX 64
 #define FILTER_BYTES_MAX (UINT32_C(128) << 20)
@@ -28,6 +29,8 @@ static uint32_t choose_bit(uint64_t hash, int word)
 
 bool bloom_can_hash(const Leaf *leaf)
 {
+    if (type_holds_blanks(leaf->type))
+        return false;
     switch (leaf->form) {
     case FORM_SAME: /* of floats, -0 equals 0 */
         return leaf->physical != PHYSICAL_FLOAT && leaf->physical != PHYSICAL_DOUBLE &&
@@ -66,7 +69,11 @@ uint64_t parquet_bloom_hash(const ParquetFile *file, uint32_t column, const Datu
     if (!bloom_can_hash(leaf))
         return 0;
     ASSERT(!value->is_null && type_phys(value->type) == type_phys(leaf->type));
-    values_to_file(leaf, value->bytes, 1, true, raw);
+    Datum sought = *value;
+
+    if (type_holds_blanks(value->type))
+        sought.string = strview_strip_blanks(&value->string);
+    values_to_file(leaf, sought.bytes, 1, true, raw);
     return bloom_hash(leaf, raw);
 }
 

@@ -6,6 +6,7 @@
 #include "storage/parquet/convert.h"
 #include "storage/parquet/nested.h"
 #include "storage/parquet/thrift.h"
+#include "types/blanks.h"
 
 /* The metadata as it is being read. */
 typedef struct Footer {
@@ -281,6 +282,8 @@ static void apply_bounds(const Footer *footer, const Leaf *leaf, const Bounds *b
     stats->distinct_count = leaf->is_list ? -1 : bounds->distinct_count;
     chunk->may_have_nans = bounds->nans_count != 0;
     if (leaf->is_list || leaf->reason || footer->orders_unknown)
+        return;
+    if (type_holds_blanks(leaf->type)) /* Its order is not that of its bytes. */
         return;
     chunk->bounds_hold = footer->has_orders;
     if (min.ptr == NULL || max.ptr == NULL || !footer->has_orders) {

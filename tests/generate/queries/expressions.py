@@ -84,8 +84,7 @@ class Expressions:
         node = sql(f"{quoted(value)}::{type_name(kind)}", kind=kind)
         if self.parameters is not None and self.chance(50):
             self.parameters.append((kind, value))
-            cast = f"::{type_name(kind)}" * (kind == "bpchar")  # A parameter's type has no length.
-            return sql(f"${len(self.parameters)}{cast}", kind=kind, plain=node)
+            return sql(f"${len(self.parameters)}", kind=kind, plain=node)
         if kind in WITH_CONSTRUCTOR and self.chance(20):
             return sql(f"{kind}({quoted(value)})", kind=kind, plain=node)
         if kind == "int4" and value is not None and len(value) < 9:
@@ -122,8 +121,7 @@ class Expressions:
         return sql(INEXACT[node.kind], node, kind=node.kind, exact=True)
 
     def exact_constant(self, kind):
-        """Every char value has the same length here, so equal ones are identical."""
-        return self.constant(kind) if kind == "bpchar" else self.exact(self.constant(kind))
+        return self.exact(self.constant(kind))
 
     def key(self, scope, depth=1):
         """An expression that can be grouped and sorted."""

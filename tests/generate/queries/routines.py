@@ -28,8 +28,7 @@ LEFT_OUT = [
     r"(sum|avg)\(float|(var|stddev)\w*\(float|regr_|corr|covar_",  # The result depends on the order of the rows.
     r"jsonb?_populate_record",  # Its first argument must be a row; expressions.py has a form for it.
     r"age\(\w+\)$",  # It depends on the date.
-    r"(float[48]|interval|numeric)_?(larger|smaller)",  # Either of two equal arguments may be returned.
-    intended("char-without-length") and r"bpchar_(larger|smaller)",
+    r"(float[48]|interval|numeric|bpchar)_?(larger|smaller)",  # Either of two equal arguments may be returned.
     intended("comparison-sign") and r"(bt(int2|char|name|text|nametext|textname)|bit|varbit|bytea|bpchar|jsonb_|network_|uuid_)cmp",
     intended("text-search-order") and r"(ts\w+_(eq|ne|cmp)|=|<>)\(tsquery",
     intended("abbreviated-networks") and r"abbrev\(cidr",

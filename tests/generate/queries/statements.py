@@ -131,8 +131,6 @@ class Statements(Idioms):
         """Through a view or a table. Sorting it again shows the collations that its columns got."""
         query = self.query(Scope(), 2)
         kind = self.pick(["view", "view", "view", "table", "materialized view"])
-        if any(field.kind == "bpchar" for field in query.fields) and intended("char-without-length"):
-            kind = "view"
         keys = [field.name for field in query.fields if field.kind in ("text", "varchar")][:1]
         source = query.node.but(ordered=False)
         statements = [sql(f"create {kind} v as §", source), optional("table v")]
@@ -227,8 +225,7 @@ class Statements(Idioms):
 
     def function(self):
         query = self.query(Scope(), 1)
-        kinds = {f.name: "text" if f.kind == "bpchar" and intended("char-without-length") else type_name(f.kind)
-                 for f in query.fields}
+        kinds = {f.name: type_name(f.kind) for f in query.fields}
         columns = listed(sql(f"o{name} {kind}", tag=name) for name, kind in kinds.items())
         body = self.pick(["language sql as $body$ § $body$", "language sql stable begin atomic §; end",
                           "language plpgsql as $body$ begin return query §; end $body$"])

@@ -3,7 +3,6 @@
 
 import re
 
-from differences import intended
 from samples import EDGES
 
 # The extremes mostly overflow, which ends a query without a result. tests/functions covers them.
@@ -32,12 +31,12 @@ WITHOUT_ORDER = ("json", "jsonpath", "tsvector", "tsquery", "xml", "point", "lin
 WITH_CONSTRUCTOR = ("pg_lsn", "point", "lseg", "box", "path", "polygon", "circle", *(kind for kind in VALUES if kind.endswith("multirange")))
 # In these types, equal values can print differently. The form, if any, makes them identical.
 INEXACT = {"numeric": "trim_scale(§)", "float8": "(§ + 0::float8)", "float4": "(§ + 0::float4)",
-           "interval": "justify_interval(§)", "jsonb": None, "bpchar": None, "_numeric": None, "_float4": None,
+           "interval": "justify_interval(§)", "jsonb": None, "bpchar": "(§)::text::bpchar", "_numeric": None, "_float4": None,
            "_float8": None, "numrange": None, "nummultirange": None}
-EXACT_DECLARATIONS = ("numeric(10,2)", "numeric(25,3)", "char(40)", "price")
+EXACT_DECLARATIONS = ("numeric(10,2)", "numeric(25,3)", "char(40)", "char(50)", "price")
 DECLARATIONS = {
     "int4": ["int", "int", "int", "small"], "numeric": ["numeric", "numeric(10,2)", "numeric(25,3)", "price"],
-    "text": ["text", "text", "label"], "varchar": ["varchar", "varchar(40)"], "bpchar": ["char(40)"],
+    "text": ["text", "text", "label"], "varchar": ["varchar", "varchar(40)"], "bpchar": ["char(40)", "char(50)", "bpchar"],
     "timestamp": ["timestamp", "timestamp(0)"], "bit": ["varbit"], "interval": ["interval", "interval(2)"],
 }
 COLLATIONS = ['"en-x-icu"', '"de-x-icu"', '"sv-x-icu"', '"und-x-icu"']
@@ -53,8 +52,6 @@ def user_types(collation):
 
 def type_name(kind):
     """Quoted where the bare word would imply a length."""
-    if kind == "bpchar" and intended("char-without-length"):
-        return "char(40)"
     return '"bit"' if kind == "bit" else type_name(kind[1:]) + "[]" if kind[0] == "_" else kind
 
 

@@ -6,6 +6,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "types/array.h"
+#include "types/blanks.h"
 #include "types/geometry/shape.h"
 
 static Status bind_elements(Binder *b, Level *level, const AstArray *ast, Oid target, Expr *expr)
@@ -70,6 +71,11 @@ Status bind_array(Binder *b, Level *level, const AstArray *ast, Oid target, Expr
         TRY(bind_coerce(b, expr->args[i], sql_type(element), context, expr->args[i]->location,
                         &expr->args[i]));
         TRY(bind_plain_numeric(b, &expr->args[i]));
+    }
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        if (cast_adds_blanks(expr->args[i]->type, (SqlType){element, typmod}))
+            TRY(bind_coerce(b, expr->args[i], sql_type(element), CAST_ASSIGNMENT, -1,
+                            &expr->args[i]));
     }
     const TypeInfo *info = type_info(element);
     expr->type = sql_type(info->array || !info->element ? info->array : element);

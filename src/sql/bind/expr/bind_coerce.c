@@ -6,6 +6,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
+#include "types/blanks.h"
 
 bool bind_can_coerce(Oid from, Oid to, CastContext context)
 {
@@ -124,6 +125,11 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
         bind_trace_coercion(b, expr, target.oid);
     if (from == OID_UNKNOWN)
         return coerce_unknown(b, expr, target, context, out);
+    /* An operand keeps the length that gives it its padding. What is assigned loses the length. */
+    if (context == CAST_ASSIGNMENT && cast_adds_blanks(expr->type, target)) {
+        *out = make_cast(b, expr, target, context);
+        goto done;
+    }
     if (from == target.oid && (target.typmod < 0 || target.typmod == expr->type.typmod)) {
         *out = expr;
         goto done;

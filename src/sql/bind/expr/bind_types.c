@@ -9,6 +9,7 @@
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/stored/stored.h"
+#include "types/blanks.h"
 
 #include <stdlib.h>
 
@@ -296,6 +297,8 @@ Status bind_to_common(Binder *b, Expr **exprs, uint32_t count, Oid type, const c
     for (uint32_t i = 0; i < count; i++) {
         if (type == OID_NUMERIC && out->typmod < 0)
             TRY(bind_plain_numeric(b, &exprs[i]));
+        else if (cast_adds_blanks(exprs[i]->type, *out))
+            TRY(bind_coerce(b, exprs[i], *out, CAST_ASSIGNMENT, exprs[i]->location, &exprs[i]));
         else if (out->typmod >= 0)
             TRY(bind_coerce(b, exprs[i], *out, CAST_IMPLICIT, exprs[i]->location, &exprs[i]));
     }

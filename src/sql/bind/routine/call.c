@@ -11,6 +11,7 @@
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/plan/denied_call.h"
+#include "types/blanks.h"
 
 static void describe_result(const Catalog *catalog, Scope *scope, RoutineCall *call)
 {
@@ -200,13 +201,14 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
             continue;
         if (!param_is_input(param))
             type.domain = 0;
+        /* With the argument's length, an inlined body sees a char(n) column, and not a cast. */
+        if (param->mode == PARAM_IN && type_holds_blanks(type.base) &&
+            args[i]->type.oid == OID_BPCHAR)
+            call->param_types[i].base = type.base = args[i]->type;
         if (param->mode == PARAM_VARIADIC && match->spreads)
             TRY(gather_variadic(b, site, match, type, &args[i]));
         else
             TRY(coerce_arg(b, type, &args[i]));
-        /* The padding of char(n) is not stored, so the parameter needs the argument's length. */
-        if (param->mode == PARAM_IN && type.base.oid == OID_BPCHAR)
-            call->param_types[i].base = args[i]->type;
         (*out)->args[at++] = param_is_input(param) ? args[i] : expr_null(b->scope, type.base);
     }
     DerivedCollation input = bind_input_collation(b, (*out)->args, (*out)->args_count);

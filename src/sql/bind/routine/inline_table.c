@@ -98,8 +98,6 @@ static Status project(Binder *b, const BoundQuery *body, const BoundQuery *query
         TRY(bind_coerce(b, value, to->type, CAST_ASSIGNMENT, -1, &value));
         if (to->type.oid == OID_NUMERIC && to->type.typmod < 0)
             TRY(bind_plain_numeric(b, &value));
-        if (to->type.oid == OID_BPCHAR && !type_equal(value->type, to->type))
-            return OK;
         plan->columns[i] = (PlanColumn){to->id, value->type, bind_c(b, to->name)};
         array_push(b->scope, &plan->project.exprs, value);
     }

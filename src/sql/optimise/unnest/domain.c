@@ -5,7 +5,10 @@
 // whatever they are, and the aggregate is grouped by those values. The outer side is then needed
 // twice: a copy is read again where it is one table, else it is materialised as a common table.
 #include "sql/optimise/unnest/unnest_int.h"
+#include "types/blanks.h"
 #include "types/compare.h"
+
+#define BPCHAR_OCTET_LENGTH_FUNC_OID 1375
 
 /* Outer columns that the aggregate's arguments or its input use. */
 static ColumnList used_columns(Pull *p, const Plan *aggregate)
@@ -83,6 +86,10 @@ static ExprList domain_keys(Optimiser *o, const Plan *source, const U64Map *ids,
         if (type_has_one_form(keys.data[i]->type))
             continue;
         Expr *form = expr_new(o->scope, EXPR_CAST, sql_type(OID_TEXT), 1);
+        if (type_holds_blanks(keys.data[i]->type)) { /* A cast to text would drop them. */
+            form = expr_new(o->scope, EXPR_FUNC, sql_type(OID_INT4), 1);
+            form->func.info = func_by_oid(BPCHAR_OCTET_LENGTH_FUNC_OID);
+        }
         form->args[0] = expr_copy(o->scope, keys.data[i]);
         array_push(o->scope, &keys, form);
     }
