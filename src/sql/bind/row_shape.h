@@ -50,6 +50,9 @@ Expr *bind_operand_for(Binder *b, const Expr *value);
 
 /* bind_subquery.c: = or <> between a row and a subquery, which runs once for all its columns. */
 Status bind_row_with_query(Binder *b, const RowPair *rows, Str op, Expr **out);
+/* A scalar subquery that gives its row as one value. `fields` gets the query's columns. */
+Status bind_query_as_row(Binder *b, Level *level, const AstSublink *ast, TargetList *fields,
+                         Expr **out);
 
 /* bind_composite.c */
 bool bind_is_row_constructor(const Expr *expr);

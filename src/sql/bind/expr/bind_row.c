@@ -302,7 +302,8 @@ Expr *bind_not(Binder *b, Expr *arg, int32_t location)
 typedef struct RowComparison {
     const RowPair *rows;
     RowEntries left, right;
-    bool is_plain; /* bind_rows_are_plain */
+    bool is_plain;  /* bind_rows_are_plain */
+    bool is_shared; /* the subquery's columns and the volatile entries are fields of one operand */
 } RowComparison;
 
 /* The operands of column `at`, bound anew each time they are needed: a node has one parent. */
@@ -312,7 +313,7 @@ static Status bind_sides(Binder *b, const RowComparison *c, uint32_t at, Expr *o
     const RowPair *rows = c->rows;
 
     TRY(bind_row_entry(b, rows->level, c->left.data[at], &out[0]));
-    if (rows->right)
+    if (rows->right || c->is_shared)
         TRY(bind_row_entry(b, rows->level, c->right.data[at], &out[1]));
     else
         TRY(bind_sublink_column(b, rows->level, rows->right_query, at, c->left.count, &out[1]));
@@ -452,7 +453,7 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
         ImpliedOperator in = implied_at(c, op, at, sides);
 
         TRY(find_users(b, c, &in, &is_users));
-        Expr *shared = share_volatile(b, sides);
+        Expr *shared = c->is_shared ? NULL : share_volatile(b, sides);
 
         in = implied_at(c, strict, at, sides);
         TRY(compare_sides(b, &in, is_users, &less));
@@ -470,6 +471,41 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
     *out = rest;
     if (c->rows->right == NULL && c->left.count > 1 && op.ptr[0] != '~')
         TRY(add_leading_bound(b, c, op, out));
+done:
+    return st;
+}
+
+/* An inequality with a volatile subquery, which must run once for all its columns. */
+static Status bind_ordered_once(Binder *b, RowComparison *c, Str op, Expr **out)
+{
+    Status st = OK;
+    Level *level = c->rows->level;
+    Expr row = {.type = sql_type(OID_RECORD), .location = -1};
+    Expr *operand = expr_operand(b->scope, &row), *value;
+    TargetList columns = {0}, shared = {0};
+
+    for (uint32_t i = 0; i < c->left.count; i++) {
+        TRY(bind_row_entry(b, level, c->left.data[i], &value));
+        if (!expr_is_volatile(value))
+            continue;
+        Expr *field = bind_field_at(b, operand, shared.count, value->type);
+
+        c->left.data[i] = (RowEntry){.column = collated_like(b, field, value)};
+        array_push(b->scope, &shared, (Target){.expr = value});
+    }
+    TRY(bind_query_as_row(b, level, c->rows->right_query, &columns, &value));
+    Expr *query = bind_field_at(b, operand, shared.count, value->type);
+
+    array_push(b->scope, &shared, (Target){.expr = value});
+    for (uint32_t i = 0; i < columns.count; i++) {
+        const Expr *column = columns.data[i].expr;
+        Expr *field = bind_field_at(b, query, i, column->type);
+
+        array_push(b->scope, &c->right, (RowEntry){.column = collated_like(b, field, column)});
+    }
+    c->is_shared = true;
+    TRY(bind_ordered(b, c, op, out));
+    *out = expr_with_operand(b->scope, make_row(b, &shared, -1), *out);
 done:
     return st;
 }
@@ -525,11 +561,11 @@ Status bind_row_op(Binder *b, const RowPair *rows, Str op, Expr **out)
         TRY(bind_row_entries(b, rows->level, rows->right, &c.right));
     st = compare_entries(b, &c, op, out);
     /* Each column has its own copy of a subquery, and volatile ones could return different rows. */
-    if (st == OK && rows->right == NULL && c.left.count > 1 &&
-        (str_is(op, "=") || str_is(op, "<>")))
+    if (st == OK && rows->right == NULL && c.left.count > 1)
         expr_walk(*out, find_volatile_query, &is_volatile);
     if (is_volatile)
-        return bind_row_with_query(b, rows, op, out);
+        return is_inequality(op) ? bind_ordered_once(b, &c, op, out)
+                                 : bind_row_with_query(b, rows, op, out);
     if (st == E_UNDEFINED_FUNCTION && bind_compares_as_records(b, rows->left, rows->right)) {
         error_clear(b->ctx);
         c.left.data[0] = (RowEntry){.ast = rows->left->args.items[0]};

@@ -265,6 +265,26 @@ done:
     return st;
 }
 
+Status bind_query_as_row(Binder *b, Level *level, const AstSublink *ast, TargetList *fields,
+                         Expr **out)
+{
+    Status st = OK;
+    Target row = {.name = STR("row")};
+    BoundQuery query;
+
+    b->sublinks++;
+    st = bind_query(b, level, ast->query, false, &query);
+    b->sublinks--;
+    TRY(st);
+    bind_query_values(b, &query, fields);
+    TRY(bind_named_row(b, fields, ast->node.location, &row.expr));
+    bind_reproject(b, level, &(TargetList){.data = &row, .count = 1}, &query);
+    *out = make_subquery(b, SUBQUERY_SCALAR, &query, row.expr->type, 0);
+    (*out)->location = ast->node.location;
+done:
+    return st;
+}
+
 /* The join gives exactly one row, of NULLs if the query has none. So ANY means the same. */
 Status bind_row_with_query(Binder *b, const RowPair *rows, Str op, Expr **out)
 {
