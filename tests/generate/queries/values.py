@@ -33,7 +33,7 @@ WITH_CONSTRUCTOR = ("pg_lsn", "point", "lseg", "box", "path", "polygon", "circle
 INEXACT = {"numeric": "trim_scale(§)", "float8": "(§ + 0::float8)", "float4": "(§ + 0::float4)",
            "interval": "justify_interval(§)", "jsonb": None, "bpchar": "(§)::text::bpchar", "_numeric": None, "_float4": None,
            "_float8": None, "numrange": None, "nummultirange": None}
-EXACT_DECLARATIONS = ("numeric(10,2)", "numeric(25,3)", "char(40)", "char(50)", "price")
+EXACT_DECLARATIONS = ("numeric(10,2)", "numeric(25,3)", "price")
 DECLARATIONS = {
     "int4": ["int", "int", "int", "small"], "numeric": ["numeric", "numeric(10,2)", "numeric(25,3)", "price"],
     "text": ["text", "text", "label"], "varchar": ["varchar", "varchar(40)"], "bpchar": ["char(40)", "char(50)", "bpchar"],
