@@ -163,7 +163,7 @@ class Selects(Sources):
         table = self.item("t0 as {}", [], self.schema.tables[0].fields)
         own = (sql(f"{name}.n", kind="int4"), sql(f"{name}.v", kind=kind))
         first, step = (sql(f"(§)::{type_name(kind)}" + f" collate {self.schema.collation}" * (kind in (
-            "text", "varchar", "_text")), self.exact(self.expression(kind, Scope(columns), 1)))
+            "text", "varchar", "bpchar", "_text")), self.exact(self.expression(kind, Scope(columns), 1)))
                        for columns in (table.columns, table.columns + own))
         fields = [Field("n", "int4", True), Field("v", kind, False)]
         clause, added = self.pick([("", [])] * 3 + [
