@@ -250,9 +250,6 @@ INTENDED = {
         "numeric(p,s) is stored as an integer.", "values.md", "The scaled integer types cannot hold `NaN`"),
     "domains-as-base-types": Intended(
         "Values are held as their base types.", "types.md", "an array of a domain as the array of its base type"),
-    "char-without-length": Intended(
-        "char(n) is stored without its padding, which is made from n.", "types.md",
-        "A `char` value whose type has no length loses its trailing blanks"),
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
