@@ -167,6 +167,7 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
 
     take_sets(b, level, &keys, &windowed);
     plan = bind_sets_plan(b, &windowed, plan);
+    plan = bind_share_window_keys(b, level, &select.tail.targets, plan);
     TRY(bind_window_plan(b, level, &plan));
     TRY(bind_tail_plan(b, level, &select.tail, plan, out));
 done:

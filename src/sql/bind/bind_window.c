@@ -6,6 +6,7 @@
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/plan/collation_key.h"
 
 // --- definitions -------------------------------------------------------------------------------
 
@@ -330,6 +331,98 @@ static void set_keys(Binder *b, WindowPlan *plan, const Window *window)
         plan->keys[i] = window->partition[i];
     for (uint32_t i = 0; i < window->order_count; i++)
         plan->keys[window->partition_count + i] = window->order[i];
+}
+
+/* The outputs of the projection below the windows. The volatile keys start at `first`. */
+typedef struct SharedKeys {
+    Binder *b;
+    TargetList outputs;
+    uint32_t first;
+    ColumnId *ids;
+} SharedKeys;
+
+static uint32_t find_shared(const SharedKeys *shared, const Expr *expr)
+{
+    uint32_t at = shared->first;
+
+    while (at < shared->outputs.count && !expr_equal(shared->outputs.data[at].expr, expr))
+        at++;
+    return at;
+}
+
+static void share_volatile(SharedKeys *shared, const SortKey *keys, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        Expr *value = collation_key_order(keys[i].expr).len ? keys[i].expr->args[0] : keys[i].expr;
+
+        if (expr_is_volatile(value) && find_shared(shared, value) == shared->outputs.count)
+            array_push(shared->b->scope, &shared->outputs,
+                       (Target){.expr = value, .name = STR("window key")});
+    }
+}
+
+/* Outermost first, since one key may contain another. */
+static Expr *use_shared(const SharedKeys *shared, const Expr *expr)
+{
+    Scope *scope = shared->b->scope;
+    uint32_t at = find_shared(shared, expr);
+
+    if (at < shared->outputs.count) {
+        Expr *column = expr_column(scope, shared->ids[at], expr->type, "window key");
+
+        column->column.declared = bind_reported_typmod(expr) == expr->type.typmod;
+        column->collation = expr->collation;
+        column->location = expr->location;
+        return column;
+    }
+    Expr *copy = scope_new(scope, Expr);
+
+    *copy = *expr;
+    copy->args = scope_new_array(scope, Expr *, expr->args_count + 1);
+    for (uint32_t i = 0; i < expr->args_count; i++)
+        copy->args[i] = use_shared(shared, expr->args[i]);
+    return copy;
+}
+
+static void use_shared_in_keys(const SharedKeys *shared, SortKey *keys, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        keys[i].expr = use_shared(shared, keys[i].expr);
+}
+
+Plan *bind_share_window_keys(Binder *b, Level *level, TargetList *targets, Plan *child)
+{
+    SharedKeys shared = {.b = b, .first = child->columns_count};
+
+    for (uint32_t i = 0; level->window_calls.count && i < child->columns_count; i++) {
+        const PlanColumn *column = &child->columns[i];
+        Target kept = {.expr = expr_column(b->scope, column->id, column->type, column->name),
+                       .name = str_from(column->name)};
+
+        array_push(b->scope, &shared.outputs, kept);
+    }
+    for (uint32_t i = 0; i < level->window_calls.count; i++) {
+        const Window *window = &level->windows.data[level->window_calls.data[i].window];
+
+        share_volatile(&shared, window->partition, window->partition_count);
+        share_volatile(&shared, window->order, window->order_count);
+    }
+    if (shared.outputs.count <= shared.first)
+        return child;
+    shared.ids = scope_new_array(b->scope, ColumnId, shared.outputs.count);
+    Plan *plan = bind_project(b, level, child, &shared.outputs, shared.ids);
+
+    for (uint32_t i = 0; i < level->windows.count; i++) {
+        const Window *window = &level->windows.data[i];
+
+        use_shared_in_keys(&shared, window->partition, window->partition_count);
+        use_shared_in_keys(&shared, window->order, window->order_count);
+    }
+    for (uint32_t i = 0; i < level->window_calls.count; i++)
+        level->window_calls.data[i].call = use_shared(&shared, level->window_calls.data[i].call);
+    for (uint32_t i = 0; i < targets->count; i++)
+        targets->data[i].expr = use_shared(&shared, targets->data[i].expr);
+    return plan;
 }
 
 static Plan *window_plan(Binder *b, const Level *level, const uint32_t *leaders, uint32_t leader,

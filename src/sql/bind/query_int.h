@@ -153,6 +153,9 @@ Status bind_windows(Binder *b, Level *level);
 Status bind_regroup_windows(Binder *b, Grouping *grouping);
 /* One node for all windows that one order serves. */
 Status bind_window_plan(Binder *b, const Level *level, Plan **plan);
+/* Computes the windows' volatile keys in a projection. As in PostgreSQL, the targets and the window
+   functions' arguments that repeat such a key get its value. */
+Plan *bind_share_window_keys(Binder *b, Level *level, TargetList *targets, Plan *child);
 
 /* A locking clause that covers a subquery in FROM. The subquery outputs its tables' keys, so that
    rows are locked only after the enclosing query's conditions. */
