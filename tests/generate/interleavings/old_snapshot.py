@@ -209,7 +209,8 @@ class OldSnapshot:
         with contextlib.ExitStack() as stack:
             self.ours = Side(stack.enter_context((ShardedServer if options.sharded else Server)(options.program)), [])
             stack.callback(self.ours.close)
-            self.theirs = Side(stack.enter_context(Postgres("-c autovacuum=off -c jit=off")), FOR_POSTGRES)
+            # Constraint exclusion trusts a newer check under an older snapshot, and skips rows.
+            self.theirs = Side(stack.enter_context(Postgres("-c autovacuum=off -c jit=off -c constraint_exclusion=off")), FOR_POSTGRES)
             stack.callback(self.theirs.close)
             self.stack = stack.pop_all()
 
