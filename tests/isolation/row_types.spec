@@ -33,6 +33,13 @@ dbaspot serializable
     b1 ERROR 40001
     bc ROLLBACK
     check (1,x)
+sharded serializable
+    a1 SELECT 1
+    b1 waits
+    ac COMMIT
+    b1 ALTER TYPE
+    bc ERROR 40001
+    check (1,x)
 
 run a2 b2 ac bc
 read committed, repeatable read, serializable
@@ -49,6 +56,13 @@ dbaspot serializable
     b2 ERROR 40001
     bc ROLLBACK
     check ("(1,x)")
+sharded serializable
+    a2 SELECT 1
+    b2 waits
+    ac COMMIT
+    b2 ALTER TYPE
+    bc ERROR 40001
+    check ("(1,x)")
 
 run a3 b3 ac bc
 read committed, repeatable read, serializable
@@ -64,6 +78,13 @@ dbaspot serializable
     ac COMMIT
     b3 ERROR 40001
     bc ROLLBACK
+    check (1)
+sharded serializable
+    a3 SELECT 1
+    b3 waits
+    ac COMMIT
+    b3 ALTER TABLE
+    bc ERROR 40001
     check (1)
 
 run a4 b1 ac bc
