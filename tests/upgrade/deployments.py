@@ -2,6 +2,8 @@
 """What a release stores besides one data directory. Each deployment has two halves: the released program writes it
 and is killed, and today's program goes on from there. Both get a cluster without nodes, whose directory is the fixture."""
 
+import contextlib
+import fcntl
 import sys
 from pathlib import Path
 
@@ -12,10 +14,15 @@ from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, 
 NETWORK = "127.84.45"  # the members' addresses are part of what a cluster stores
 
 
+@contextlib.contextmanager
 def site(program):
-    cluster = ShardedCluster(program, size=0, flags=STEADY)
-    cluster.network = NETWORK
-    return cluster
+    """All fixtures share their addresses, so the tests on a machine take turns."""
+    with open(f"/tmp/dbaspot-tests-{NETWORK}.lock", "a") as turn:
+        fcntl.flock(turn, fcntl.LOCK_EX)
+        cluster = ShardedCluster(program, size=0, flags=STEADY)
+        cluster.network = NETWORK
+        with cluster:
+            yield cluster
 
 
 def succeed(cluster, *arguments):
