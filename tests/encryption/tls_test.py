@@ -135,7 +135,8 @@ def test_standbys_and_edges_use_their_certificates(site):
                 wait_for(lambda run=run, follower=follower, role=role: succeeds(lambda: expect(
                     run(follower, f"SELECT a FROM t WHERE k = {len(role)}") == [[word]], "")), f"the {role}")
                 follower.stop()
-            expect(bool(find_secrets(recorder.streams(), [word.encode()])) == (name == "plain"), f"{name} {role}")
+            # An edge's rows travel compressed, but the startup message does not.
+            expect(bool(find_secrets(recorder.streams(), [word.encode(), b"user\0postgres"])) == (name == "plain"), f"{name} {role}")
     site.refuse_start("misled", *mutual(make_certificates(site, "other")), "--standby-of", support.url(primary),
                       fails="certificate verify failed")
 
