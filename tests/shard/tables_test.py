@@ -261,6 +261,25 @@ def test_a_template_has_sharded_tables(server):
     leader.rows("DROP DATABASE duplicate")
 
 
+def test_a_stable_function_meets_a_new_shard_key(server):
+    """It cannot take a newer snapshot, so its caller starts again, or fails if that is a cursor."""
+    leader = server.cluster.leader()
+    leader.rows("CREATE FUNCTION counted(int) RETURNS bigint STABLE LANGUAGE plpgsql AS 'BEGIN RETURN count(*) FROM rekeyed; END'")
+    for node in server.cluster.roles()[:2]:
+        with leader.connect() as changer, node.connect() as client, node.connect() as reader:
+            changer.rows("CREATE TABLE rekeyed (id int, k int) WITH (shard_key = 'id'); SELECT pg_advisory_lock(73)")
+            reader.rows("BEGIN; DECLARE c CURSOR FOR SELECT counted(i) FROM generate_series(1, 2) i")
+            query = BACKGROUND.submit(client.rows, "SELECT counted(length(pg_advisory_xact_lock_shared(73)::text))")
+            wait_for(lambda: leader.rows("SELECT count(*) FROM pg_locks WHERE NOT granted") == [["1"]], "the query's snapshot")
+            for text in ("TRUNCATE rekeyed", "ALTER TABLE rekeyed SET (shard_key = 'k')", "INSERT INTO rekeyed VALUES (1, 1)"):
+                changer.rows(text)
+            changer.rows("SELECT pg_advisory_unlock(73)")
+            expect_equal(query.result(), [["1"]])
+            expect_error(reader, "FETCH ALL c", "40001")
+            reader.rows("ROLLBACK")
+            changer.rows("DROP TABLE rekeyed")
+
+
 def test_shards_need_privileges(server):
     with connect(server) as client:
         client.rows("CREATE ROLE low LOGIN; CREATE TABLE hidden (k int) WITH (shards = 2);"

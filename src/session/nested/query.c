@@ -580,7 +580,11 @@ static Status execute_nested(Lifecycle *self)
             TRY(row_value_check(&session->ctx, e->scope, session->catalog, e->params[i],
                                 generic->tables, generic->tables_count));
     }
-    TRY(execute(e, e->chosen, frame->inherits ? &frame->inherited : self->snapshot, e->result));
+    st = execute(e, e->chosen, frame->inherits ? &frame->inherited : self->snapshot, e->result);
+    if (UNLIKELY(st == STATUS_RETRY) && frame->inherits) { /* it would get the same snapshot */
+        error_clear(&session->ctx);
+        st = txn_ask_for_retry(&session->ctx, session->txn);
+    }
 done:
     return st;
 }
