@@ -89,10 +89,16 @@ static void list_add(CatalogVersion *version, uint64_t key, Oid oid)
     u64map_put(version->groups, key, member);
 }
 
+static uint64_t kind_bit(ObjectKind kind)
+{
+    return UINT64_C(1) << (kind % 64);
+}
+
 static void group_add(CatalogVersion *version, const Object *object, ObjectKind kind, Oid parent)
 {
     ObjectGroup group = {.kind = kind, .parent = parent, .name = object->name};
 
+    version->kinds |= kind_bit(kind);
     list_add(version, list_key(group, EVERY_DATABASE), object->oid);
     if (is_listed_by_database(group))
         list_add(version, list_key(group, object->database), object->oid);
@@ -136,6 +142,9 @@ static void collect_list(const CatalogVersion *version, ObjectGroup group, Oid d
 void version_collect(const CatalogVersion *version, ObjectGroup group, Scope *scope,
                      GroupObjects *out)
 {
+    /* Most catalogs have no partitions, policies or publications, but every statement asks. */
+    if (!((version->kinds | (version->base ? version->base->kinds : 0)) & kind_bit(group.kind)))
+        return;
     if (group.database && is_listed_by_database(group)) {
         collect_list(version, group, group.database, scope, out);
         collect_list(version, group, 0, scope, out);

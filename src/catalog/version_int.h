@@ -39,6 +39,7 @@ struct CatalogVersion {
     U64Map *by_oid;  /* Entry; one without an object hides the base's */
     StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
     U64Map *groups;  /* for version_collect */
+    uint64_t kinds;  /* a filter: the kinds in `groups`, by kind_bit */
     DatabaseVersion databases[DATABASE_SLOTS]; /* ids of versions */
 };
 
