@@ -182,11 +182,11 @@ def test_decimals_and_intervals_in_composite_values(_):
     with dbaspot.connect(autocommit=True) as connection:
         equal(connection.sql("TABLE frame").arrow().to_pylist(), frame.to_pylist())
         equal(connection.execute("TABLE frame").fetch_record_batch().schema.field("s").type, frame["s"].type)
-        connection.execute("CREATE DOMAIN price AS numeric(20,2); CREATE TYPE line AS (p price, n numeric, i interval)")
-        equal(connection.sql("SELECT (?, 0.5, NULL)::line", [amount]).arrow()[0].to_pylist(), [{"p": amount, "n": 0.5, "i": None}])
+        connection.execute("CREATE DOMAIN price AS numeric(20,2); CREATE TYPE item AS (p price, n numeric, i interval)")
+        equal(connection.sql("SELECT (?, 0.5, NULL)::item", [amount]).arrow()[0].to_pylist(), [{"p": amount, "n": 0.5, "i": None}])
         for text in ("0", "1 day", "-1 year -2 mons +3 days -04:05:06.07", "1 mon -1 day 100:00:00.000001", "-0.5 s", "2 years"):
-            ((line, interval),) = connection.sql("SELECT (1, 1, $1::text::interval)::line, $1::text::interval", [text]).fetchall()
-            equal(line["i"], interval)
+            ((item, interval),) = connection.sql("SELECT (1, 1, $1::text::interval)::item, $1::text::interval", [text]).fetchall()
+            equal(item["i"], interval)
 
 
 def test_random_text(_):
