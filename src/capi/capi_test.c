@@ -432,7 +432,7 @@ static void a_repeated_transaction_is_whole(void **state UNUSED)
     dbaspot_stmt *insert;
 
     run("CREATE TABLE repeated (id int PRIMARY KEY, v int); INSERT INTO repeated VALUES (1, 0);"
-        "SET dbaspot.retry = on");
+        "SET dbaspot.retry = on; SET dbaspot.concurrency = optimistic");
     assert_int_equal(dbaspot_connect(db, &other), DBASPOT_OK);
     insert = prepare("INSERT INTO repeated VALUES ($1, 0)");
     run("BEGIN ISOLATION LEVEL REPEATABLE READ");
@@ -444,7 +444,7 @@ static void a_repeated_transaction_is_whole(void **state UNUSED)
     conn = other;
     run("UPDATE repeated SET v = v + 10 WHERE id = 1");
     conn = own;
-    run("COMMIT; SET dbaspot.retry = off");
+    run("COMMIT; SET dbaspot.retry = off; RESET dbaspot.concurrency");
     assert_string_equal(answer("SELECT count(*) || ' ' || sum(v) FROM repeated"), "4 11");
     dbaspot_stmt_free(insert);
     dbaspot_disconnect(other);
