@@ -56,7 +56,7 @@ Status lifecycle_admit(Lifecycle *self);
 /* Takes the snapshot and enters the cluster. If it succeeds, exactly one lifecycle_end follows. */
 Status lifecycle_begin(Lifecycle *self);
 /* Keeps the statement's work or undoes it, and returns its final outcome. */
-Status lifecycle_end(Lifecycle *self, Status outcome);
+Status lifecycle_end(Lifecycle *self, Status st);
 /* All steps, repeated after STATUS_RETRY. STATUS_TO_POOL and STATUS_MOVE pass up, and so does
    STATUS_LOCK_WAIT unless the path blocks. */
 Status lifecycle_run(Lifecycle *self);
