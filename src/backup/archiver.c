@@ -11,26 +11,35 @@
 #include "backup/repository.h"
 #include "os/clock.h"
 #include "session/monitor/observed.h"
+#include "storage/export/attachment.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
 #include "storage/storage_key.h"
 
-#define FRAME_BYTES ((size_t)4 << 20)
-#define DRAIN_NS    INT64_C(10000000000)
-#define NAP_NS      INT64_C(1000000000)
+#include <inttypes.h>
+
+#define FRAME_BYTES        ((size_t)4 << 20)
+#define DRAIN_NS           INT64_C(10000000000)
+#define NAP_NS             INT64_C(1000000000)
 /* Between two looks at the repository while nothing is committed. */
-#define CHECK_NS    INT64_C(10000000000)
+#define CHECK_NS           INT64_C(10000000000)
+#define START_NS           INT64_C(10000000000)
+/* Of the log that a detached copy keeps, so that attaching it soon needs no new backup. */
+#define DETACHED_BYTES_MAX ((uint64_t)1 << 30)
+#define REPLACE_HINT                                                                               \
+    "To let it take over the archive, run \"dbaspot attach --data DIR\"; to do without one, give " \
+    "--archive off."
 
 struct Archiver {
     Node *node;
     Storage *storage;
     ReplicationLink *link;
-    ArchiverWarn warn;
-    void *warn_arg;
+    ArchiverOptions options;
     int64_t interval_ns;
     Thread thread;
-    Event stopping, stopped;
+    Event started, stopping, stopped;
+    Ctx refusal; /* of the start; written before `started` is set */
     _Atomic bool canceled;
 
     /* The thread's own. */
@@ -39,6 +48,7 @@ struct Archiver {
     Repository *outer; /* of the cluster, if the node is a set */
     uint64_t timeline;
     bool has_seen_repository;
+    bool is_lacking;  /* the last round has left commits that this node should upload */
     Timestamp end_ts; /* of the archive, as last read or written */
     int64_t checked_ns;
     Timestamp warned_ts;    /* where the last gap that was logged ends */
@@ -84,12 +94,68 @@ static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHi
     error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                 "the archive has commits up to %s that this server does not have",
                 commit_time_text(end_ts).text);
-    error_hint(ctx, "If the data directory is a file-level copy, archive it to a new location.");
+    error_hint(ctx, "The data directory is a snapshot, or was rolled back. " REPLACE_HINT);
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
+/* BACKUP-6: the newest timeline that has archived anything owns the archive. */
+static Status check_successor(Ctx *ctx, Repository *repository, const Timeline *own)
+{
+    Status st = OK;
+    TimelineHistories histories;
+    ArchiveSegment head;
+
+    TRY(repository_list_timelines(ctx, repository, &histories));
+    for (uint32_t i = 0; i < histories.count; i++) {
+        const Timeline *other = timeline_current(&histories.data[i]);
+
+        if (other->created_ts <= own->created_ts)
+            continue;
+        TRY(repository_get_head(ctx, repository, other->id, &head));
+        if (head.through_ts == 0)
+            continue;
+        st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                         "another server has replaced this one in archive \"%s\"",
+                         repository->store->location);
+        error_detail(ctx, "Its timeline %016" PRIx64 " began at %s.", other->id,
+                     commit_time_text(other->created_ts).text);
+        error_hint(ctx, "Start this one with --standby-of. " REPLACE_HINT);
+        break;
+    }
+done:
+    return st;
+}
+
+Status archiver_check_owner(Ctx *ctx, const char *location, Storage *storage)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "archive owner");
+    TimelineHistory history;
+    Repository *repository;
+    bool is_detached = false;
+
+    TRY(attachment_is_detached(ctx, storage, &is_detached));
+    if (is_detached)
+        goto done;
+    TRY(timeline_read(ctx, scope, storage, &history));
+    TRY(repository_open(ctx, scope, location, &repository));
+    st = repository_check_owner(ctx, repository, &history);
+    if (st == E_NOT_IN_PREREQUISITE_STATE)
+        error_hint(ctx, "If the data directory was empty, check that its volume is mounted, or "
+                        "restore it from the archive. A new database needs a new archive.");
+    if (st == OK)
+        st = check_successor(ctx, repository, timeline_current(&history));
+    if (st != OK && st != E_NOT_IN_PREREQUISITE_STATE) {
+        error_clear(ctx); /* it is new, or down */
+        st = OK;
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
 /* Where the archive resumes if the log begins at `ts`: at the end of the next backup, or at `ts` if
-   no backup is older. TIMESTAMP_MAX: there are backups, but this log can be applied to none. */
+   no backup is older. TIMESTAMP_MAX: this log can be applied to no backup. */
 static Status find_base(Ctx *ctx, Archiver *archiver, const TimelineHistory *history, Timestamp ts,
                         Timestamp *out)
 {
@@ -101,7 +167,7 @@ static Status find_base(Ctx *ctx, Archiver *archiver, const TimelineHistory *his
     TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
                         &repository));
     TRY(repository_list_backups(ctx, repository, &ids));
-    *out = ids.count ? TIMESTAMP_MAX : ts;
+    *out = TIMESTAMP_MAX;
     for (uint32_t i = ids.count; i-- > 0;) {
         TRY(repository_get_manifest(ctx, archiver->scratch, repository, ids.data[i], &manifest));
         if (!archive_includes_backup(history, &manifest))
@@ -127,12 +193,10 @@ static void warn_of_start(Archiver *archiver, Timestamp end_ts, Timestamp start_
         error_raise(&ctx, E_NOT_IN_PREREQUISITE_STATE, "starting a new log archive");
     if (backs_up)
         error_detail(&ctx, "The server takes a backup, to which later commits can be applied.");
-    else
-        error_hint(&ctx, "Take a backup now: later commits can be restored only on top of one.");
     if (end_ts)
         replication_link_fail(archiver->link, &ctx.error);
     if (!start_ts || archiver->warned_ts != start_ts)
-        archiver->warn(archiver->warn_arg, &ctx.error);
+        archiver->options.warn(archiver->options.arg, &ctx.error);
     archiver->warned_ts = start_ts;
     ctx_free(&ctx);
 }
@@ -210,6 +274,8 @@ static Status check_end(Ctx *ctx, Archiver *archiver, const TimelineHistory *his
     Archive archive;
 
     TRY(repository_archive_end(ctx, archiver->repository, history, &end_ts));
+    if (end_ts > archiver->end_ts) /* another server may be writing this timeline */
+        TRY(check_lineage(ctx, archiver, history, end_ts));
     if (end_ts >= archiver->end_ts)
         goto done;
     TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
@@ -229,6 +295,7 @@ static Status check_repository(Ctx *ctx, Archiver *archiver)
     Status st = OK;
     TimelineHistory history;
     Repository *repository;
+    Timestamp end_ts;
     StoreNames ids;
 
     if (!archiver->link->lacks_backup && archiver->checked_ns &&
@@ -240,6 +307,9 @@ static Status check_repository(Ctx *ctx, Archiver *archiver)
                         &repository));
     TRY(repository_list_backups(ctx, repository, &ids));
     archiver->link->lacks_backup = ids.count == 0;
+    if (ids.count == 0) /* BACKUP-5 */
+        TRY(backup_create_locally(ctx, repository->store->location, archiver->storage, &end_ts));
+    archiver->link->lacks_backup = false;
     archiver->checked_ns = clock_mono_ns();
 done:
     return st;
@@ -335,18 +405,52 @@ done:
     return st;
 }
 
+static Status find_detached(Ctx *ctx, Archiver *archiver, bool *out)
+{
+    if (!archiver->options.is_detached)
+        return attachment_is_detached(ctx, archiver->storage, out);
+    *out = archiver->options.is_detached(archiver->options.arg);
+    return OK;
+}
+
+static Status stay_detached(Ctx *ctx, Archiver *archiver)
+{
+    RetentionStatus retention;
+    Timestamp held_ts;
+
+    replication_link_set_state(archiver->link, "detached", false);
+    retention_status(archiver->storage, &retention);
+    if (retention.bytes <= DETACHED_BYTES_MAX)
+        return OK;
+    return retention_hold(ctx, archiver->storage, ARCHIVE_SLOT,
+                          storage_synced_ts(archiver->storage), &held_ts);
+}
+
+static bool is_starting(Archiver *archiver)
+{
+    return archiver->options.checks_start && !event_is_set(&archiver->started);
+}
+
 static Status run_round(Ctx *ctx, Archiver *archiver)
 {
     Status st = OK;
-    bool uploads = !node_is_replica(archiver->node);
+    bool uploads = !node_is_replica(archiver->node), is_detached = false;
 
     scope_reset(archiver->scratch);
+    TRY(find_detached(ctx, archiver, &is_detached));
+    archiver->is_lacking = uploads && !is_detached;
+    if (is_detached)
+        return stay_detached(ctx, archiver);
+    if (uploads && is_starting(archiver))
+        TRY(archiver_check_owner(ctx, archiver->repository->store->location, archiver->storage));
     if (!archiver->cursor)
         TRY(find_position(ctx, archiver, uploads));
+    event_set(&archiver->started);
     if (uploads && !archiver->cursor)
         goto done;
     for (bool caught_up = !uploads; !caught_up;)
         TRY(upload_segment(ctx, archiver, &caught_up));
+    archiver->is_lacking = false;
     if (uploads)
         TRY(check_repository(ctx, archiver));
     replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
@@ -372,25 +476,47 @@ static void run(void *arg)
 
     for (bool last = false; !last && !archiver->canceled;) {
         last = event_is_set(&archiver->stopping);
-        if (run_round(&ctx, archiver) != OK) {
+        Status st = run_round(&ctx, archiver);
+        if (st == E_NOT_IN_PREREQUISITE_STATE && is_starting(archiver)) {
+            error_adopt(&archiver->refusal, &ctx);
+            error_clear(&ctx);
+            /* The next round would not look for a successor. */
+            event_set(&archiver->started);
+            event_wait_until(&archiver->stopping, clock_mono_ns() + START_NS);
+        } else if (st != OK) {
             forget_position(archiver);
             if (!archiver->canceled && replication_link_fail(archiver->link, &ctx.error))
-                archiver->warn(archiver->warn_arg, &ctx.error);
+                archiver->options.warn(archiver->options.arg, &ctx.error);
             error_clear(&ctx);
             /* If the limit has dropped the slot, the log after the gap is still worth keeping. */
             if (retention_hold(&ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts) != OK)
                 error_clear(&ctx);
         }
+        event_set(&archiver->started);
         rest(archiver);
     }
     forget_position(archiver);
     event_set(&archiver->stopped);
 }
 
-Status archiver_start(Ctx *ctx, Node *node, uint64_t set_id, const Settings *settings,
-                      ArchiverWarn warn, void *arg, Archiver **out)
+/* An archive that answers too late does not keep the server from starting. */
+static Status await_start(Ctx *ctx, Archiver *archiver)
+{
+    if (!event_wait_until(&archiver->started, clock_mono_ns() + START_NS))
+        return OK;
+    Status st = archiver->refusal.error.status;
+    if (st != OK) {
+        archiver->canceled = true;
+        error_adopt(ctx, &archiver->refusal);
+    }
+    return st;
+}
+
+Status archiver_start(Ctx *ctx, Node *node, const ArchiverOptions *options, Archiver **out)
 {
     Status st = OK;
+    const Settings *settings = options->settings;
+    uint64_t set_id = options->set_id;
     Str location = settings_string(settings, SETTING_ARCHIVE);
     Timestamp held_ts;
 
@@ -404,11 +530,11 @@ Status archiver_start(Ctx *ctx, Node *node, uint64_t set_id, const Settings *set
     archiver->node = node;
     archiver->storage = node_storage(node);
     archiver->link = &node_replication(node)->archive;
-    archiver->warn = warn;
-    archiver->warn_arg = arg;
+    archiver->options = *options;
     archiver->interval_ns = settings_int(settings, SETTING_ARCHIVE_TIMEOUT) * 1000000;
     archiver->scope = scope;
     archiver->scratch = scope_open(scope, "round");
+    event_init(&archiver->started);
     event_init(&archiver->stopping);
     event_init(&archiver->stopped);
     strbuf_init_in(&archiver->frame, scope);
@@ -421,24 +547,32 @@ Status archiver_start(Ctx *ctx, Node *node, uint64_t set_id, const Settings *set
     replication_link_set_state(archiver->link, "starting", false);
     TRY(thread_start(ctx, &archiver->thread, "archiver", run, archiver));
     *out = archiver;
+    return options->checks_start ? await_start(ctx, archiver) : OK;
 done:
-    if (st != OK)
-        scope_close(scope);
+    scope_close(scope);
     return st;
 }
 
-void archiver_stop(Archiver *archiver, bool drains)
+Status archiver_stop(Ctx *ctx, Archiver *archiver, bool drains)
 {
-    Ctx ctx = {0};
+    Status st = OK;
+    Ctx own = {0};
 
     if (!archiver)
-        return;
-    if (drains && checkpoint_sync_log(&ctx, archiver->storage) != OK)
-        error_clear(&ctx);
-    archiver->canceled = !drains;
+        return OK;
+    if (drains && checkpoint_sync_log(&own, archiver->storage) != OK)
+        error_clear(&own);
+    if (!drains)
+        archiver->canceled = true;
     event_set(&archiver->stopping);
     event_wait_until(&archiver->stopped, clock_mono_ns() + DRAIN_NS);
     archiver->canceled = true;
     thread_join(&archiver->thread);
+    if (drains && archiver->is_lacking && archiver->end_ts < storage_synced_ts(archiver->storage)) {
+        st = error_raise(ctx, E_IO, "the log archive lacks the last commits");
+        error_hint(ctx, "Keep this data directory. The next start uploads them.");
+    }
+    ctx_free(&archiver->refusal);
     scope_close(archiver->scope);
+    return st;
 }

@@ -9,6 +9,7 @@
 #include "backup/transfer.h"
 #include "base/settings.h"
 #include "node/node.h"
+#include "storage/export/attachment.h"
 
 /* Stores the chunks that the repository lacks, or with `full` all of them, then the manifest. */
 Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
@@ -22,6 +23,9 @@ typedef struct RestoreOptions {
     Timestamp at_ts;       /* the last commit wanted; 0: all */
     uint64_t timeline;     /* 0: the newest one that existed at at_ts */
     const Settings *settings; /* of the node that applies the log; names the key file */
+    /* What the directory becomes; ATTACHMENT_KEEP for a set, which has no role of its own. */
+    Attachment attachment;
+    bool abandons_rest; /* the commits after its end are given up on purpose */
     /* Called with the restored replica, which is the database at `ts`. May be NULL. */
     Status (*finish)(Ctx *ctx, void *arg, Node *node, Timestamp ts);
     void *finish_arg;

@@ -10,6 +10,7 @@
 #include "backup/staging.h"
 #include "node/node.h"
 #include "os/kms/kms.h"
+#include "storage/export/role.h"
 
 typedef struct Restore {
     Repository *repository;
@@ -107,6 +108,8 @@ static Status plan(Ctx *ctx, Restore *restore)
     } else {
         TRY(archive_list(ctx, repository, &restore->archive));
         TRY(choose_backup(ctx, restore));
+        if (!options->timeline && options->attachment != ATTACHMENT_KEEP)
+            TRY(archive_check_rivals(ctx, &restore->archive, restore->history, restore->target_ts));
         TRY(choose_segments(ctx, restore));
     }
     restore->result->timeline = timeline_current(restore->history)->id;
@@ -215,6 +218,9 @@ Status backup_restore(Ctx *ctx, Repository *repository, const RestoreOptions *op
     TRY(plan(ctx, &restore));
     TRY(copy_files(ctx, &restore, staging->dir));
     TRY(apply_log(ctx, &restore, staging->dir));
+    AttachmentChange pending = {options->attachment, options->abandons_rest ? out->timeline : 0};
+    if (pending.attachment != ATTACHMENT_KEEP)
+        TRY(role_write(ctx, staging->dir, &(DirectoryRole){.pending = pending}));
     TRY(staging_commit(ctx, staging));
 done:
     scope_close(scope);

@@ -24,6 +24,7 @@ int user_main(int argc, char **argv);
 int backup_main(int argc, char **argv);
 int restore_main(int argc, char **argv);
 int promote_main(int argc, char **argv);
+int attach_main(int argc, char **argv);
 int branch_main(int argc, char **argv);
 int gateway_main(int argc, char **argv);
 

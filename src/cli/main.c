@@ -36,6 +36,7 @@ static const Subcommand subcommands[] = {
     {"backup", backup_main, "back up a running server; list, verify and prune backups"},
     {"restore", restore_main, "restore a backup, to the last commit or to a point in time"},
     {"promote", promote_main, "make a standby a primary"},
+    {"attach", attach_main, "let a restored, copied or moved database take its original's place"},
     {"user", user_main, "add, list and drop users of a data directory or a server"},
     {"workload", workload_main, "make the data of TPC-H, run the transactions of TPC-C"},
 };

@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "http/http.h"
 #include "server/server.h"
+#include "storage/export/role.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 typedef struct Command {
     int argc;
     char **argv;
+    bool ends_archive;
 } Command;
 
 static const char *const aliases[] = {"data", "data_directory", "force", "object_store_force",
@@ -40,7 +42,25 @@ static void usage(void)
     cli_print_settings();
 }
 
-static Status read_settings(Ctx *ctx, const Command *command, Settings *settings)
+/* Without the setting, the archive is the one that the directory remembers. */
+static Status find_archive(Ctx *ctx, Scope *scope, Command *command, Settings *settings)
+{
+    Status st = OK;
+    Str given = settings_string(settings, SETTING_ARCHIVE);
+    DirectoryRole role;
+
+    if (str_is(given, "off")) {
+        command->ends_archive = true;
+        return settings_set(ctx, settings, SETTING_ARCHIVE, STR(""));
+    }
+    TRY(role_read(ctx, scope, settings_string(settings, SETTING_DATA_DIRECTORY).ptr, &role));
+    if (given.len == 0 && role.archive.len)
+        TRY(settings_set(ctx, settings, SETTING_ARCHIVE, role.archive));
+done:
+    return st;
+}
+
+static Status read_settings(Ctx *ctx, Command *command, Settings *settings)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "command line");
@@ -54,6 +74,7 @@ static Status read_settings(Ctx *ctx, const Command *command, Settings *settings
         FAIL(ctx, E_CONFIG_FILE, "unexpected argument \"%s\"", argv[1]);
     if (settings_string(settings, SETTING_DATA_DIRECTORY).len == 0)
         FAIL(ctx, E_CONFIG_FILE, "where is the data? Give --data DIR");
+    TRY(find_archive(ctx, scope, command, settings));
 done:
     scope_close(scope);
     return st;
@@ -75,7 +96,7 @@ int server_main(int argc, char **argv)
 {
     Status st = OK;
     Settings *settings = settings_new();
-    Command command = {argc, argv};
+    Command command = {.argc = argc, .argv = argv};
     int code = 0;
     Ctx ctx;
 
@@ -92,6 +113,7 @@ int server_main(int argc, char **argv)
                                           .log = log_line,
                                           .reload = reload,
                                           .arg = &command,
+                                          .ends_archive = command.ends_archive,
                                           .front_end = &http_front_end}));
 done:
     if (st != OK)

@@ -175,7 +175,6 @@ static void raft_thread_main(void *arg)
     uv_poll_start(&cluster->wakes, UV_READABLE, on_wake);
     uv_prepare_init(&cluster->loop, &cluster->advance);
     uv_prepare_start(&cluster->advance, on_advance);
-    uv_timer_init(&cluster->loop, &cluster->alarm);
     uv_timer_init(&cluster->loop, &cluster->reminder);
     uv_timer_init(&cluster->loop, &cluster->ticker);
     uv_timer_start(&cluster->ticker, on_tick, 0, (uint64_t)(cluster->tick_ns / MS_NS));
@@ -210,6 +209,8 @@ Status cluster_start_member(Ctx *ctx, Cluster *cluster)
 
     TRY(raftlog_open(ctx, &cluster->disk, &state, &cluster->log));
     TRY(upgrade_check_table(ctx, cluster, &state.members));
+    if (!cluster->home)
+        TRY(identity_start(ctx, cluster));
     cluster->engine = engine_new(cluster, state.hard.commit);
     cluster->gossip = gossip_new(state.id, (uint64_t)clock_wall_us(), send_gossip, cluster);
     atomic_store(&cluster->id, state.id);
@@ -230,6 +231,7 @@ static Cluster *cluster_new(const Settings *settings, const ClusterHost *host)
 
     ASSERT(has_loop);
     cluster->loop.data = cluster;
+    uv_timer_init(&cluster->loop, &cluster->alarm);
     cluster->scope = scope_open(NULL, "cluster");
     cluster->scratch = scope_open(cluster->scope, "message");
     cluster->settings = settings;

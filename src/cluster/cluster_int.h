@@ -15,6 +15,7 @@
 #include "cluster/placement.h"
 #include "os/thread.h"
 #include "os/waker.h"
+#include "storage/export/role.h"
 
 #define ELECTION_TICKS 10
 #define MS_NS          INT64_C(1000000)
@@ -82,6 +83,7 @@ typedef struct Joiner {
     ARRAY(char *) seeds;
     Link *link;
     uint32_t attempts;
+    bool is_listening; /* it has no seeds, and takes a member that calls it for one */
     char redirect[MEMBER_ADDRESS_BYTES];
 } Joiner;
 
@@ -148,6 +150,7 @@ struct Cluster {
     int64_t fetch_ns; /* no snapshot is fetched before then */
     Joiner joiner;
     KeyCheck key_check;
+    DirectoryRole role; /* of the home group */
 };
 
 /* cluster.c. Any thread, but for the last two. */
@@ -169,6 +172,21 @@ Status setup_lock(Ctx *ctx, Scope *scope, const char *dir, File **out);
 Status setup_network(Ctx *ctx, Cluster *cluster, const char *address);
 /* Founds a cluster if that is asked for. *is_member false: the node has to join. */
 Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member);
+
+/* identity.c: keeps a directory from acting as a node that it is not. For the home group. */
+/* Reads the role, and refuses a directory that does not fit it. */
+Status identity_check_directory(Ctx *ctx, Cluster *cluster, bool is_member);
+/* Before a cluster is founded on an empty directory: waits a moment for members of an existing one.
+   A caller becomes a seed. */
+void identity_listen(Cluster *cluster);
+/* For the hello of a node that is not of this node's cluster. */
+void identity_meet_stranger(Cluster *cluster, const Hello *hello);
+/* Stores that the directory is a member's, and this start. */
+Status identity_start(Ctx *ctx, Cluster *cluster);
+/* The payload of a welcome: what this node knows of the caller's last start. */
+void identity_put_welcome(const Cluster *cluster, NodeId caller, StrBuf *out);
+/* Stops the node if a peer's welcome shows that the directory was rolled back. */
+void identity_check_welcome(Cluster *cluster, ByteReader payload);
 
 /* driver.c: consensus. */
 Status driver_open(Ctx *ctx, Cluster *cluster, const NodeState *state);

@@ -42,6 +42,8 @@ static bool answer_hello(Cluster *cluster, const Hello *hello, StrBuf *out)
     const MemberTable *table = &cluster->shared.members;
     const char *reason = NULL;
 
+    if (!cluster->consensus || hello->cluster_id != table->cluster_id)
+        identity_meet_stranger(cluster, hello);
     if (!cluster->consensus) { /* expected: the leader adds a node before that node knows its id */
         frame_put(out, FRAME_REFUSE, STR("the node at this address is still joining"));
         return false;
@@ -63,10 +65,16 @@ static bool answer_hello(Cluster *cluster, const Hello *hello, StrBuf *out)
     } else if (!peers_meet(cluster, hello->from, hello->node, hello->address)) {
         reason = "too many nodes";
     }
-    if (reason)
+    if (reason) {
         cluster_complain(cluster, "refused node %u at %s: %s", hello->node, hello->address, reason);
-    frame_put(out, reason ? FRAME_REFUSE : FRAME_WELCOME, reason ? str_from(reason) : STR(""));
-    return reason == NULL;
+        frame_put(out, FRAME_REFUSE, str_from(reason));
+        return false;
+    }
+    size_t start = frame_open(out, FRAME_WELCOME);
+    if (hello->purpose == LINK_CONTROL)
+        identity_put_welcome(cluster, hello->from, out);
+    frame_close(out, start);
+    return true;
 }
 
 static void refuse(Inbound *inbound, uint8_t version, char *reason, bool is_told)

@@ -161,6 +161,9 @@ static Status take_welcome(Ctx *ctx, Link *link)
         membership_fail_removed(peer->cluster);
     else
         TRY(peers_check_welcome(ctx, &frame));
+    identity_check_welcome(peer->cluster, frame.payload);
+    if (atomic_load(&peer->cluster->failed)) /* CLUSTER-6 */
+        goto done;
     link_limit_retransmission(link);
     peer->is_welcome[channel_of(peer, link)] = true;
     peer->is_absent = false;

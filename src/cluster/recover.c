@@ -30,9 +30,14 @@ static Status remove_log(Ctx *ctx, Scope *scope, const RaftLogOptions *disk, Raf
 {
     Status st = OK;
     const char *raft_dir = scope_printf(scope, "%s/" NODE_RAFT_DIR, disk->dir);
+    DirectoryRole old;
 
     raftlog_close(*log);
     *log = NULL;
+    TRY(role_read(ctx, scope, disk->dir, &old));
+    Attachment attachment = old.is_copy ? ATTACHMENT_DETACH : ATTACHMENT_KEEP;
+    TRY(role_write(ctx, disk->dir,
+                   &(DirectoryRole){.archive = old.archive, .pending.attachment = attachment}));
     TRY(files_unlink(ctx, disk->files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk->dir)));
     TRY(files_sync_dir(ctx, disk->files, raft_dir));
     TRY(files_remove_tree(ctx, disk->files, raft_dir));

@@ -2,6 +2,7 @@
 //
 // From settings to a node that can take part: credentials, addresses, the listener, and the state
 // of the data directory. Runs before the cluster's threads start.
+#include "backup/archiver.h"
 #include "cluster/cluster_int.h"
 #include "monitor/replication.h"
 #include "os/durable_dir.h"
@@ -262,6 +263,9 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
     TRY(random_entropy(ctx, &table.cluster_id, sizeof table.cluster_id));
     TRY(node_open(ctx, &(NodeOptions){.dir = cluster->disk.dir, .settings = cluster->settings},
                   &node));
+    if (!cluster->home && text_of(cluster->settings, SETTING_ARCHIVE))
+        TRY(archiver_check_owner(ctx, text_of(cluster->settings, SETTING_ARCHIVE),
+                                 node_storage(node)));
     /* A restored directory has just begun a timeline, and the archive must not miss that commit. */
     if (text_of(cluster->settings, SETTING_ARCHIVE))
         TRY(retention_hold(ctx, node_storage(node), ARCHIVE_SLOT, 0, &held_ts));
@@ -269,6 +273,7 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
         TRY(cluster->host.found(cluster->host.arg, ctx, node));
     base.commit_ts = storage_installed_ts(node_storage(node));
     TRY(storage_wait_durable(ctx, node_storage(node), base.commit_ts));
+    cluster->role.pending = (AttachmentChange){0}; /* opening the node has committed it */
     TRY(raftlog_create(ctx, &cluster->disk, 1, &base, &table));
     cluster_log(cluster, cluster->home ? "founded the set" : "founded a new cluster");
 done:
@@ -289,6 +294,12 @@ static Status check_disk(Ctx *ctx, const Cluster *cluster)
     return E_DISK_FULL;
 }
 
+/* Nobody can know a port that the system has just chosen. */
+static bool has_fixed_port(const Cluster *cluster)
+{
+    return strcmp(strrchr(text_of(cluster->settings, SETTING_CLUSTER_LISTEN), ':'), ":0") != 0;
+}
+
 Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member)
 {
     Status st = OK;
@@ -300,12 +311,17 @@ Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member)
                           scope_printf(cluster->scratch, ENGINE_INCOMING_DIR, dir)));
     TRY(check_disk(ctx, cluster));
     TRY(node_is_cluster_member(ctx, dir, is_member));
+    if (!cluster->home)
+        TRY(identity_check_directory(ctx, cluster, *is_member));
     if (*is_member)
         goto done;
+    TRY(files_exists(ctx, files_os(), scope_printf(cluster->scratch, "%s/wos", dir), &has_data));
+    if (!cluster->home && !has_data && cluster->joiner.seeds.count == 0 && has_fixed_port(cluster))
+        identity_listen(cluster);
     *is_member = cluster->home ? cluster->opening.founds : cluster->joiner.seeds.count == 0;
+    cluster->role.was_founded_empty = *is_member && !has_data;
     if (*is_member)
         return found_cluster(ctx, cluster);
-    TRY(files_exists(ctx, files_os(), scope_printf(cluster->scratch, "%s/wos", dir), &has_data));
     if (has_data) {
         st =
             error_raise(ctx, E_CONFIG_FILE,

@@ -37,8 +37,10 @@ typedef struct ReplicationMonitor {
     Mutex streams_mutex;
     ReplicationStream *streams; /* newest first */
     ReplicationLink archive, standby;
-    _Atomic bool is_standby; /* a thread follows a primary, and heeds the next field */
-    _Atomic bool wants_promotion;
+    _Atomic bool is_standby; /* a thread follows a primary, and the next fields are in use */
+    _Atomic bool wants_promotion, promotion_detaches;
+    bool (*is_primary_up)(void *arg); /* asks it, which may take seconds */
+    void *primary_arg;
 } ReplicationMonitor;
 
 ReplicationMonitor *replication_monitor_new(Scope *scope);

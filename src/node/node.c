@@ -19,6 +19,7 @@
 #include "node/audit_upkeep.h"
 #include "node/node_int.h"
 #include "node/piece.h"
+#include "node/role.h"
 #include "node/upgrade.h"
 #include "notify/hub.h"
 #include "os/clock.h"
@@ -134,18 +135,47 @@ done:
 }
 
 /* A commit outside the Raft log would make this replica differ from the others. */
-static Status refuse_cluster_member(Ctx *ctx, const char *dir)
+static Status refuse_cluster_member(Ctx *ctx, const char *dir, const DirectoryRole *role)
 {
     bool is_member = false;
 
     if (node_is_cluster_member(ctx, dir, &is_member) != OK)
         error_clear(ctx); /* opening it reports what is wrong with the path */
-    if (!is_member)
+    if (!is_member && !role->is_member)
         return OK;
     error_raise(ctx, E_CONFIG_FILE, "data directory \"%s\" belongs to a cluster node", dir);
     error_hint(ctx, "Start the server with --cluster-listen, or take the directory out of its "
                     "cluster with \"dbaspot cluster recover\".");
     return E_CONFIG_FILE;
+}
+
+/* Opens the storage in the role that its directory has. A standby's makes `options` a replica's. */
+static Status open_in_role(Ctx *ctx, Node *node, NodeOptions *options)
+{
+    Status st = OK;
+    bool is_for_users = options->served || options->embedded;
+    DirectoryRole role;
+
+    if (!node->dir || options->read_only || options->clustered)
+        return open_storage(ctx, node, options);
+    TRY((is_for_users ? node_role_find : role_read)(ctx, node->scope, node->dir, &role));
+    TRY(refuse_cluster_member(ctx, node->dir, &role));
+    if (role.is_standby && bucket_is_configured(node->settings))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "a standby cannot keep its data in an object store");
+    options->replica |= role.is_standby;
+    TRY(open_storage(ctx, node, options));
+    if (is_for_users || role.is_stored)
+        TRY(node_role_adopt(ctx, node, &role));
+done:
+    return st;
+}
+
+/* Before the storage's first own commit. */
+static Status claim_timeline(Ctx *ctx, Node *node)
+{
+    Status st = timeline_claim(ctx, node->storage);
+
+    return st == OK ? node_role_settle(ctx, node) : st;
 }
 
 static Status open_features(Ctx *ctx, Node *node)
@@ -230,9 +260,10 @@ void node_commons_close(NodeCommons *commons)
     storage_budget_free(commons->budget);
 }
 
-Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
+Status node_open(Ctx *ctx, const NodeOptions *given, Node **out)
 {
     Status st = OK;
+    NodeOptions in_role = *given, *options = &in_role;
     Node *node = mem_alloc_zero(sizeof *node);
     TxnManager *txns = NULL;
     CatalogManager *catalogs = NULL;
@@ -262,11 +293,9 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     TRY(plugins_load(ctx, settings_string(node->settings, SETTING_PLUGINS)));
     runtime_attach(node->scope, settings_string(node->settings, SETTING_ONNXRUNTIME),
                    (size_t)settings_int(node->settings, SETTING_MODEL_MEMORY));
-    if (node->dir && !options->read_only && !options->clustered)
-        TRY(refuse_cluster_member(ctx, node->dir));
-    TRY(open_storage(ctx, node, options));
-    if (!options->replica)
-        TRY(timeline_claim(ctx, node->storage));
+    TRY(open_in_role(ctx, node, options));
+    if (!options->replica && !options->read_only)
+        TRY(claim_timeline(ctx, node));
     TRY(txn_manager_open(ctx, node->storage, &txns));
     atomic_store(&node->txns, txns);
     TRY(catalog_manager_open(ctx, txns, node->storage, &catalogs));
@@ -307,7 +336,7 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
 
     TRY(storage_promote(ctx, node->storage, outbox));
     if (!outbox)
-        TRY(timeline_claim(ctx, node->storage));
+        TRY(claim_timeline(ctx, node));
     TRY(catalog_manager_promote(ctx, node->catalogs));
     TRY(audit_upkeep_prepare(ctx, node));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */

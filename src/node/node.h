@@ -31,7 +31,8 @@ typedef struct NodeOptions {
     const struct BucketMember *member; /* of a replica in a cluster; otherwise NULL */
 } NodeOptions;
 
-Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);
+/* The directory of a standby opens as a replica in any case. */
+Status node_open(Ctx *ctx, const NodeOptions *given, Node **out);
 /* The background jobs of a served or clustered node wait for this call, since they read what its
    host attaches. REQUIRES: it has not been promoted. After an error, close the node. */
 Status node_start_jobs(Ctx *ctx, Node *node);

@@ -26,4 +26,14 @@ static inline bool disk_space_is_low(DiskSpace disk)
                                                                                       << 30;
 }
 
+/* Whether data that is kept for others, and takes `held_bytes`, has nearly filled the disk. Little
+   such data is not to blame for a disk that is full anyway. */
+static inline bool disk_space_is_taken_by(DiskSpace disk, uint64_t held_bytes)
+{
+    const uint64_t reserve_max = (uint64_t)256 << 20;
+    uint64_t reserve = held_bytes < reserve_max ? held_bytes : reserve_max;
+
+    return disk.total_bytes && disk.available_bytes < reserve + held_bytes / 8;
+}
+
 #endif

@@ -648,14 +648,17 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
     if (cluster.arg) /* they may have been reloaded */
         node_set_settings(node, server->config->settings);
     mutex_unlock(&server->config_mutex);
-    Status st = cluster.arg ? OK : node_start_jobs(ctx, node); /* a cluster starts them itself */
-    return st == OK ? replication_start(ctx, server) : st;
+    Status st = replication_start(ctx, server);
+    return st == OK && !cluster.arg ? node_start_jobs(ctx, node) : st; /* a cluster starts them */
 }
 
 void server_detach_node(Server *server)
 {
-    replication_stop(server, atomic_load(&server->stopping));
+    Ctx ctx = {0};
+
+    (void)replication_stop(&ctx, server, atomic_load(&server->stopping));
     mutex_lock(&server->config_mutex);
+    error_adopt(&server->failure, &ctx);
     server->node = NULL;
     mutex_unlock(&server->config_mutex);
 }
@@ -691,6 +694,9 @@ static Status close_node(Ctx *ctx, Server *server)
         bool has_run = ctx->error.status == OK;
         Status closed = server_cluster_close(ctx, server);
 
+        error_adopt(ctx, &server->failure);
+        if (closed == OK)
+            closed = ctx->error.status;
         return closed == OK && has_run ? suspend_leave_cluster(ctx, server) : closed;
     }
     Node *node = server->node;

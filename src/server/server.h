@@ -17,6 +17,7 @@ typedef struct ServerOptions {
        never change. */
     Status (*reload)(void *arg, Ctx *ctx, Settings **out);
     void *arg;
+    bool ends_archive;               /* the setting `archive` is empty because it was turned off */
     const ServerFrontEnd *front_end; /* see inner/inner.h; may be NULL */
 } ServerOptions;
 

@@ -42,6 +42,7 @@ struct ShardService {
     _Atomic uint32_t fragments_count; /* running here */
     _Atomic uint64_t row_calls_count; /* sent to other nodes */
     _Atomic bool has_cut_link;        /* from the monitor: between any two live nodes */
+    _Atomic bool is_attached;         /* the cluster is known not to be a detached copy */
     struct Lines *lines;
     struct Outboxes *outboxes;
     struct Inlets *inlets;

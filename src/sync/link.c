@@ -410,6 +410,61 @@ done:
     return st;
 }
 
+static bool has_write_of(const SyncRecord *record, SiteIds sites)
+{
+    for (uint32_t i = 0; i < record->siblings.count; i++) {
+        for (uint32_t k = 0; k < sites.count; k++) {
+            if (record->siblings.data[i].dot.site == sites.data[k])
+                return true;
+        }
+    }
+    return false;
+}
+
+/* SYNC-2. Every record differs from one range without a hash, and one that is settled without a
+   replacement is removed. */
+static Status evict_page(SyncLink *self, SiteIds own, StrBuf *key, bool *has_more)
+{
+    Status st = OK;
+    SyncItem everything = {0};
+    SyncMessage request = {.call = SYNC_SETTLE}, page, reply;
+    SyncRecord record;
+
+    TRY(ask(self, SIDE_EDGE,
+            (SyncMessage){.call = SYNC_DIFFER,
+                          .position = strbuf_str(key),
+                          .items = {.data = &everything, .count = 1}},
+            &page));
+    assign(key, page.position);
+    *has_more = page.has_more;
+    for (uint32_t i = 0; i < page.items.count; i++) {
+        TRY(sync_record_decode(self->ctx, self->scope, page.items.data[i].record, &record));
+        if (!has_write_of(&record, own))
+            array_push(self->scope, &request.items, page.items.data[i]);
+    }
+    while (request.items.count) {
+        TRY(ask(self, SIDE_EDGE, request, &reply));
+        request.items.data += reply.items.count;
+        request.items.count -= reply.items.count;
+    }
+done:
+    return st;
+}
+
+Status sync_link_evict(SyncLink *self, SyncTable table, SiteIds own)
+{
+    SyncTables linked = self->tables;
+    StrBuf key = {0};
+
+    self->tables = (SyncTables){.data = &table, .count = 1};
+    Status st = save(self); /* so that the table is repaired if it is linked again */
+    for (bool has_more = true; st == OK && has_more; scope_reset(self->scope))
+        st = evict_page(self, own, &key, &has_more);
+    self->tables = linked;
+    strbuf_free(&key);
+    return st;
+}
+
 bool sync_link_is_repairing(const SyncLink *self)
 {
     bool is = false;

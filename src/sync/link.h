@@ -19,6 +19,8 @@ typedef struct SyncCursor {
 
 typedef enum SyncBracket { SYNC_BEGIN, SYNC_COMMIT, SYNC_ROLLBACK } SyncBracket;
 
+typedef ARRAY(uint64_t) SiteIds;
+
 typedef struct SyncLink SyncLink;
 
 struct SyncLink {
@@ -45,6 +47,9 @@ struct SyncLink {
 Status sync_link_start(SyncLink *self, uint64_t selection);
 /* One page each way. After an error the link must be started again. */
 Status sync_link_step(SyncLink *self);
+/* Removes from the edge the rows of a table that is not linked, except those with a write of one of
+   the `own` sites, which the centre may lack. REQUIRES: the link is started. */
+Status sync_link_evict(SyncLink *self, SyncTable table, SiteIds own);
 bool sync_link_is_repairing(const SyncLink *self);
 /* Whether the edge lacks a record of the table because it could not take it. */
 bool sync_link_is_stuck(const SyncLink *self, uint32_t table);

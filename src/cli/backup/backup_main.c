@@ -15,7 +15,7 @@
 
 static const char usage[] =
     "Usage: dbaspot backup URL --to DEST [--full] [--allow-partial] [--max-rate RATE]\n"
-    "                      [--progress | --quiet]\n"
+    "                      [--region REGION] [--progress | --quiet]\n"
     "       dbaspot backup list DEST [--json]\n"
     "       dbaspot backup log DEST [--encryption-key URIS] [--encryption-key-file FILE]\n"
     "       dbaspot backup verify DEST [--max-rate RATE] [--progress | --quiet]\n"
@@ -30,6 +30,8 @@ static const char usage[] =
     "  prune            Remove all but the newest N backups, and the log before them.\n"
     "  --full           Copy everything again; this replaces damaged chunks.\n"
     "  --allow-partial  Exit with 0 even if shards without a quorum had to be left out.\n"
+    "  --region REGION  Where DEST is, if tenants are pinned to regions; \"any\" ignores the "
+    "pins.\n"
     "  --max-rate RATE  Bytes per second, such as 20MB; a bare number is kB.\n"
     "  --progress       Report progress even if standard error is not a terminal.\n\n"
     "Exit status: 0 on success, 1 on failure or damage, 2 for wrong usage.\n";
@@ -64,13 +66,12 @@ static Status open_source(Ctx *ctx, BackupCommand *command, Upstream **upstream,
 {
     Status st = OK;
     Ctx retry = {.cancel = ctx->cancel};
+    UpstreamIdentity identity = {.region = str_from(command->region)};
 
-    TRY(upstream_connect(ctx, command->scope, command->url, &(UpstreamIdentity){0}, NULL,
-                         upstream));
+    TRY(upstream_connect(ctx, command->scope, command->url, &identity, NULL, upstream));
     st = upstream_open_source(ctx, *upstream, 0, source);
     if (st == E_CANNOT_CONNECT_NOW &&
-        upstream_connect(&retry, command->scope, command->url, &(UpstreamIdentity){0}, NULL,
-                         upstream) == OK &&
+        upstream_connect(&retry, command->scope, command->url, &identity, NULL, upstream) == OK &&
         upstream_open_partial(&retry, *upstream, source, missing) == OK) {
         error_clear(ctx);
         st = OK;
@@ -187,7 +188,8 @@ static Status prune(Ctx *ctx, BackupCommand *command)
 int backup_main(int argc, char **argv)
 {
     static const BackupCommandSpec taking = {
-        usage, "URL --to ", "--full --allow-partial --max-rate --progress --quiet ", create};
+        usage, "URL --to ", "--full --allow-partial --region --max-rate --progress --quiet ",
+        create};
     static const struct {
         const char *name;
         BackupCommandSpec spec;

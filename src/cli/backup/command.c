@@ -119,6 +119,10 @@ static Status parse(Ctx *ctx, const BackupCommandSpec *spec, char **arguments, B
         {"--allow-partial", .is_given = &into->allows_partial},
         {"--stale-sets", .text = &into->stale_sets},
         {"--keep-shards", .is_given = &into->keeps_shards},
+        {"--region", .text = &into->region},
+        {"--attach", .is_given = &into->attaches},
+        {"--force", .is_given = &into->is_forced},
+        {"--roll-back-prepared", .is_given = &into->rolls_back_prepared},
         {"--nodes", .number = &into->nodes, .low = 1, .high = MEMBERS_MAX},
     };
     int64_t bytes_per_second = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the backup, restore and promote commands share: one table of options, the progress bar, and
-// cancellation by SIGINT or SIGTERM. One command per process.
+// What the backup, restore, promote and attach commands share: one table of options, the progress
+// bar, and cancellation by SIGINT or SIGTERM. One command per process.
 #ifndef DBASPOT_CLI_BACKUP_COMMAND_H
 #define DBASPOT_CLI_BACKUP_COMMAND_H
 
@@ -10,10 +10,11 @@
 typedef struct BackupCommand {
     Scope *scope;
     const char *url, *location, *dir, *at, *backup_id, *timeline, *rate, *memory_limit;
-    const char *key, *key_file, *stale_sets;
+    const char *key, *key_file, *stale_sets, *region;
     const char *object_store, *branch, *parent;
     int64_t keep, nodes;
     bool full, quiet, progress, json, dry_run, allows_partial, keeps_shards;
+    bool attaches, is_forced, rolls_back_prepared;
     Repository *repository; /* at `location`, if the command has one */
     Meter meter;
     int64_t started_ns, drawn_ns;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The two ways back to a writable database: `dbaspot restore` from a repository, and
-// `dbaspot promote` for a standby. One thread, apart from the workers of a transfer.
+// `dbaspot restore`: from a repository, or from a branch in an object store. One thread, apart from
+// the workers of a transfer.
 #include "backup/commit_time.h"
 #include "backup/staging.h"
 #include "bucket/branch.h"
 #include "cli/backup/command.h"
 #include "cli/cli.h"
-#include "server/replication/client.h"
+#include "node/role.h"
 #include "shard/backup/cluster_backup.h"
 #include "shard/backup/stored.h"
 
@@ -20,7 +20,9 @@ static const char restore_usage[] =
     "       dbaspot restore --object-store URL [--branch NAME] --data DIR [--at TIMESTAMP]\n\n"
     "Restores the newest backup in DEST and the archived log after it into DIR, which must be\n"
     "missing or empty. After a failure DIR is as it was. The second form makes DIR an ordinary\n"
-    "data directory with the whole of a branch.\n\n"
+    "data directory with the whole of a branch. DIR is a detached copy: it does not archive,\n"
+    "follow subscriptions, expire rows or sync until \"dbaspot attach\".\n\n"
+    "  --attach                    DIR replaces its original, which is gone for good.\n"
     "  --at TIMESTAMP              Stop at this time (UTC unless it names a zone), or at this\n"
     "                              commit number from \"dbaspot backup log\"; inclusive.\n"
     "  --backup ID                 Start from this backup; given alone, apply no log.\n"
@@ -28,6 +30,7 @@ static const char restore_usage[] =
     "  --stale-sets ID,...         Restore these sets of a sharded cluster only as far as\n"
     "                              their own archives reach, and the others further.\n"
     "                              From a branch, leave them empty.\n"
+    "  --roll-back-prepared        Give up the prepared transactions that have used shards.\n"
     "  --keep-shards               Leave the shards in DEST, for the nodes of a new cluster\n"
     "                              to restore side by side. DIR founds that cluster.\n"
     "  --nodes N                   They begin when N data nodes have joined.\n"
@@ -37,10 +40,18 @@ static const char restore_usage[] =
     "  --max-rate RATE             Bytes per second, such as 20MB; a bare number is kB.\n"
     "  --progress, --quiet         Always report progress; print only errors.\n";
 
-static const char promote_usage[] =
-    "Usage: dbaspot promote URL\n\n"
-    "Makes the standby at URL a primary, as SELECT pg_promote() does. Needs a superuser.\n"
-    "Stop the old primary first: nothing keeps it from accepting writes.\n";
+static Attachment attachment_of(const BackupCommand *command)
+{
+    return command->attaches ? ATTACHMENT_ATTACH : ATTACHMENT_DETACH;
+}
+
+static void explain_attachment(const BackupCommand *command)
+{
+    if (!command->quiet && !command->attaches)
+        printf(
+            "it is a detached copy; if it replaces its original, run: dbaspot attach --data %s\n",
+            command->dir);
+}
 
 static void warn(void *command, const char *message)
 {
@@ -52,8 +63,12 @@ static Status restore(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
     Settings *settings;
-    RestoreOptions options = {.dir = command->dir, .backup_id = command->backup_id};
-    ShardRestore shards = {.keeps_shards = command->keeps_shards,
+    RestoreOptions options = {.dir = command->dir,
+                              .backup_id = command->backup_id,
+                              .attachment = attachment_of(command),
+                              .abandons_rest = command->at || command->backup_id};
+    ShardRestore shards = {.keeps_prepared = !command->rolls_back_prepared,
+                           .keeps_shards = command->keeps_shards,
                            .nodes = (uint32_t)command->nodes,
                            .warn = warn,
                            .arg = command};
@@ -83,6 +98,7 @@ static Status restore(Ctx *ctx, BackupCommand *command)
                ": last commit %s\n",
                result.backup_id, result.commits_count, result.timeline,
                commit_time_text(result.end_ts).text);
+    explain_attachment(command);
 done:
     return st;
 }
@@ -103,7 +119,8 @@ static Status restore_branch(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
     BranchRequest request = {.parent = command->branch};
-    ShardRestore shards = {.warn = warn, .arg = command};
+    ShardRestore shards = {
+        .keeps_prepared = !command->rolls_back_prepared, .warn = warn, .arg = command};
     char omitted[SETS_MAX];
     Settings *settings;
     Staging *staging;
@@ -123,10 +140,13 @@ static Status restore_branch(Ctx *ctx, BackupCommand *command)
     TRY(staging_open(ctx, command->scope, command->dir, false, &staging));
     TRY(branch_export(ctx, settings, &request, staging->dir,
                       &(ExportFinish){merge_sets, &(BranchRestore){&shards, settings}}, &end_ts));
+    TRY(role_write(ctx, staging->dir,
+                   &(DirectoryRole){.pending.attachment = attachment_of(command)}));
     TRY(staging_commit(ctx, staging));
     if (!command->quiet)
         printf("restored branch %s: last commit %s\n",
                command->branch ? command->branch : BRANCH_MAIN, commit_time_text(end_ts).text);
+    explain_attachment(command);
 done:
     return st;
 }
@@ -135,12 +155,14 @@ int restore_main(int argc UNUSED, char **argv)
 {
     static const BackupCommandSpec spec = {
         restore_usage, "--from --data ",
-        "--at --backup --timeline --stale-sets --keep-shards --nodes --encryption-key-file "
+        "--attach --roll-back-prepared --at --backup --timeline --stale-sets --keep-shards --nodes "
+        "--encryption-key-file "
         "--encryption-key --memory-limit --max-rate --progress --quiet ",
         restore};
     static const BackupCommandSpec branch_spec = {
         restore_usage, "--object-store --data ",
-        "--branch --at --stale-sets --encryption-key-file --encryption-key --memory-limit --quiet ",
+        "--attach --roll-back-prepared --branch --at --stale-sets --encryption-key-file "
+        "--encryption-key --memory-limit --quiet ",
         restore_branch};
 
     for (char **argument = argv + 1; *argument; argument++) {
@@ -148,18 +170,4 @@ int restore_main(int argc UNUSED, char **argv)
             return backup_command_main(&branch_spec, argv + 1);
     }
     return backup_command_main(&spec, argv + 1);
-}
-
-static Status promote(Ctx *ctx, BackupCommand *command)
-{
-    Status st = upstream_promote(ctx, command->url);
-
-    if (st == OK)
-        puts("promoted");
-    return st;
-}
-
-int promote_main(int argc UNUSED, char **argv)
-{
-    return backup_command_main(&(BackupCommandSpec){promote_usage, "URL ", "", promote}, argv + 1);
 }

@@ -10,6 +10,7 @@
 #include "commands/stream/stream_ddl.h"
 #include "foreign/connection.h"
 #include "foreign/foreign.h"
+#include "storage/export/attachment.h"
 #include "types/scalar/lsn.h"
 
 #define CHANGEABLE "slot_name, synchronous_commit, binary, streaming, disable_on_error"
@@ -197,6 +198,7 @@ static Status store(Ddl *d, Subscription *subscription, Steps steps)
     TRY(ddl_class_put(d, &subscription->head));
     if (!steps.connects)
         return OK;
+    TRY(attachment_require(d->ctx, d->env->storage, "connect to a publisher"));
     TRY(subscription_connect(d->ctx, d->scope, subscription, d->bind->session,
                              d->bind->server_settings, &publisher));
     TRY(refresh_tables(d, publisher, subscription, steps.copies_data));
@@ -287,6 +289,7 @@ static Status drop(Ddl *d, const AstReplication *ast, Subscription subscription)
     Str slot = str_copy(d->scope, subscription.slot);
     DropSet *set = ddl_drop_new(d, false);
     Connection *publisher;
+    bool is_detached = false;
 
     subscription.slot = STR("");
     TRY(ddl_class_put(d, &subscription.head));
@@ -294,6 +297,12 @@ static Status drop(Ddl *d, const AstReplication *ast, Subscription subscription)
     TRY(ddl_drop_run(set));
     if (slot.len == 0)
         return OK;
+    TRY(attachment_is_detached(d->ctx, d->env->storage, &is_detached));
+    if (is_detached) {
+        ddl_notice(d, "00000", "a detached copy leaves replication slot \"%.*s\" on the publisher",
+                   STR_ARGS(slot));
+        return OK;
+    }
     TRY(check_no_block(d, ast));
     st = subscription_connect(d->ctx, d->scope, &subscription, d->bind->session,
                               d->bind->server_settings, &publisher);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The views of archiving and standbys, and promotion. Every role may read the state and the lag.
-// Locations and error texts, which name paths and hosts, are NULL for roles without REPLICATION.
+// The views of archiving and standbys, promotion and attaching. Every role may read the state and
+// the lag. Locations and error texts, which name paths and hosts, are NULL for roles without
+// REPLICATION.
 #include "features/admin/admin_int.h"
 
 #include "monitor/replication.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "storage/export/attachment.h"
 #include "storage/export/retention.h"
 
 #define PROMOTION_WAIT_NS INT64_C(60000000000)
@@ -82,7 +84,11 @@ Status admin_write_archive(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
         return OK;
     retention_status(node->storage, &retention);
     writer_int(writer, (int64_t)retention.bytes);
-    writer_int(writer, settings_int(session_settings(session), SETTING_MAX_SLOT_WAL_KEEP_SIZE));
+    int64_t limit = settings_int(session_settings(session), SETTING_MAX_SLOT_WAL_KEEP_SIZE);
+    if (limit < 0)
+        writer_null(writer);
+    else
+        writer_int(writer, limit);
     writer_end(writer);
     return OK;
 }
@@ -106,20 +112,64 @@ Status admin_write_slots(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 
 /* --- functions ------------------------------------------------------------------------------ */
 
+/* Two primaries would both accept writes. */
+static Status check_primary(Session *session, FuncCall *call)
+{
+    ReplicationMonitor *monitor = session_node(session)->replication;
+    bool is_forced = call->func->variant;
+
+    if (!monitor->is_primary_up(monitor->primary_arg))
+        return OK;
+    if (!is_forced) {
+        error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "the primary is still running");
+        error_hint(call->ctx, "Stop it first. With \"dbaspot promote --force\" or "
+                              "dbaspot_force_promote(), both servers accept writes.");
+        return E_NOT_IN_PREREQUISITE_STATE;
+    }
+    monitor->promotion_detaches = true;
+    session_notice(session, NOTICE_WARNING, "01000",
+                   "the primary is still running, so this server becomes a detached copy");
+    return OK;
+}
+
 Status admin_promote(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
 {
-    Status st = OK;
     Node *node = session_node(session);
     int64_t deadline_ns = clock_mono_ns() + PROMOTION_WAIT_NS;
 
     if (!node->replication->is_standby)
-        FAIL(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "this server is not a standby");
-    node->replication->wants_promotion = true;
+        return error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "this server is not a standby");
     exec_pool_wait_begin(node->pool);
+    Status st = check_primary(session, call);
+    if (st == OK)
+        node->replication->wants_promotion = true;
     while (st == OK && node->replication->is_standby && clock_mono_ns() < deadline_ns)
         st = host_sleep_until(call->ctx, clock_mono_ns() + PROMOTION_POLL_NS);
     exec_pool_wait_end(node->pool);
     out->boolean = !node_is_replica(node);
+    return st;
+}
+
+Status admin_is_detached(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
+{
+    return attachment_is_detached(call->ctx, session_node(session)->storage, &out->boolean);
+}
+
+Status admin_attach(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
+{
+    Status st = OK;
+    Node *node = session_node(session);
+
+    if (node_is_replica(node) || session_is_read_only(session))
+        FAIL(call->ctx, E_READ_ONLY_TRANSACTION,
+             "cannot execute dbaspot_attach() in a read-only transaction");
+    TRY(attachment_is_detached(call->ctx, node->storage, &out->boolean));
+    if (!out->boolean)
+        goto done;
+    TRY(attachment_change(call->ctx, node->storage,
+                          (AttachmentChange){.attachment = ATTACHMENT_ATTACH}));
+    node->replication->archive.is_awaited = true;
+    node_warn(node, "attached: this database has taken its original's place");
 done:
     return st;
 }

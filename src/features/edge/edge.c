@@ -17,6 +17,8 @@
 #include "session/own_session.h"
 #include "session/security/residency.h"
 #include "session/session_role.h"
+#include "storage/export/attachment.h"
+#include "storage/export/timeline.h"
 #include "sync/link.h"
 
 #define MS_NS    INT64_C(1000000)
@@ -330,12 +332,32 @@ static uint64_t link_tables(Edge *self, Scope *scope, const EdgePlan *plan)
     return selection;
 }
 
+/* Writes under an earlier identity of this site may be unsent too. */
+static Status evict_revoked(Edge *self, Scope *scope, const EdgePlan *plan)
+{
+    Status st = OK;
+    TimelineHistory history = {0};
+    SiteIds own = {0};
+
+    array_push(scope, &own, self->link.sites[SIDE_EDGE]);
+    if (self->node->dir)
+        TRY(timeline_read(self->link.ctx, scope, self->node->storage, &history));
+    for (uint32_t i = 0; i < history.count; i++)
+        array_push(scope, &own, history.timelines[i].id);
+    for (const EdgeTable *table = plan->data; table < plan->data + plan->count; table++) {
+        if (table->is_revoked && table->exists)
+            TRY(sync_link_evict(&self->link, table->name, own));
+    }
+done:
+    return st;
+}
+
 /* Definitions need qualified names, but the bodies of triggers and functions their usual path. */
-static Status start_link(Edge *self, Scope *scope)
+static Status start_link(Edge *self, Scope *scope, uint64_t centre_site)
 {
     Status st = OK;
     Ctx *ctx = self->link.ctx;
-    EdgeSchemas schemas = {.wanted = self->wanted};
+    EdgeSchemas schemas = {.wanted = self->wanted, .centre_site = centre_site};
     SyncMessage reply;
 
     self->tables.count = self->tables.cap = 0;
@@ -344,6 +366,7 @@ static Status start_link(Edge *self, Scope *scope)
     TRY(connection_execute(ctx, self->centre, "SET search_path = ''"));
     TRY(query_centre(self, scope, edge_columns_query, &schemas.columns[SIDE_CENTRE]));
     TRY(query_centre(self, scope, edge_checks_query, &schemas.checks[SIDE_CENTRE]));
+    TRY(query_centre(self, scope, edge_revoked_query, &schemas.revoked));
     TRY(connection_execute(ctx, self->centre, "RESET search_path"));
     EdgePlan plan = edge_plan(scope, &schemas);
     TRY(open_as_owner(self, scope, &plan));
@@ -360,6 +383,7 @@ static Status start_link(Edge *self, Scope *scope)
     uint64_t selection = link_tables(self, scope, &plan);
     TRY(random_entropy(ctx, &self->link.tag, sizeof self->link.tag));
     TRY(sync_link_start(&self->link, selection));
+    TRY(evict_revoked(self, scope, &plan));
 done:
     return st;
 }
@@ -475,10 +499,11 @@ static Status follow(Edge *self, Scope *scope)
     SyncMessage hello = {0};
 
     link->scope = scope_open(scope, "sync step");
+    TRY(attachment_require(link->ctx, self->node->storage, "sync with other sites"));
     TRY(connect_centre(self, scope));
     for (bool retries = false;; scope_reset(tables)) {
         TRY(call(link, SIDE_CENTRE, &(SyncMessage){.call = SYNC_HELLO}, &hello));
-        TRY(start_link(self, tables));
+        TRY(start_link(self, tables, hello.site));
         self->is_hasty = true;
         TRY(run_rounds(self, hello.schema, &retries));
     }

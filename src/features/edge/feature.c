@@ -4,6 +4,8 @@
 // See edge.h.
 #include "features/edge/edge_int.h"
 
+#include "storage/export/attachment.h"
+#include "storage/export/timeline.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/sync.h"
 
@@ -43,9 +45,27 @@ static Status open_node(Ctx *ctx, Node *node, void **out)
     return edge_new(ctx, node->scope, node, &self->edge);
 }
 
+/* A branch, or one that was reset, must not get its parent's later writes from edges. */
+static Status start_branch(Ctx *ctx, Node *node)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "branch");
+    TimelineHistory history;
+
+    TRY(timeline_read(ctx, scope, node->storage, &history));
+    if (history.count > 1)
+        TRY(attachment_change(
+            ctx, node->storage,
+            (AttachmentChange){.abandoned_timeline = history.timelines[history.count - 2].id}));
+done:
+    scope_close(scope);
+    return st;
+}
+
 static const Declaration declarations[] = {
 #define DECLARATIONS "features/edge/edge.def"
 #include "catalog/declare/rows.def"
 };
 
-Feature edge_feature = {.declarations = declarations, .open_node = open_node};
+Feature edge_feature = {
+    .declarations = declarations, .open_node = open_node, .start_branch = start_branch};

@@ -5,12 +5,35 @@
 #include "features/edge/rows.h"
 
 #include "catalog/acl.h"
+#include "catalog/routine/routine.h"
 #include "catalog/security/policy.h"
 #include "catalog/table_layout.h"
 #include "features/edge/edge_int.h"
 #include "foreign/connection.h"
 #include "session/audit/audit.h"
 #include "txn/journal/sync.h"
+
+static void find_triggers(SyncedTable *self, const Catalog *catalog)
+{
+    ClassObjects triggers =
+        catalog_parts(catalog, self->scope, OBJECT_TRIGGER, self->table->object.oid);
+
+    self->has_triggers = triggers.count > 0;
+    for (uint32_t i = 0; i < triggers.count; i++)
+        self->skips_triggers |= ((const Trigger *)triggers.data[i])->mode == TRIGGER_ON_ORIGIN;
+}
+
+Status synced_table_check_triggers(const SyncedTable *self)
+{
+    if (!self->skips_triggers || (self->privileges & ACL_TRIGGER))
+        return OK;
+    /* Not a privilege error, which would reject the edge's writes instead of delaying them. */
+    return error_raise(
+        session_ctx(self->session), E_NOT_IN_PREREQUISITE_STATE,
+        "writes from an edge would bypass triggers of table \"%s\"; at the centre, "
+        "ENABLE ALWAYS those triggers, or grant the edge's role TRIGGER on the table",
+        self->table->object.name.ptr);
+}
 
 Status synced_table_open(Session *session, const SyncStore *store, const SyncTable *selection,
                          SyncedTable *out)
@@ -50,7 +73,7 @@ Status synced_table_open(Session *session, const SyncStore *store, const SyncTab
         !store->is_edge && row_security_applies(catalog, session_role(session), table, false);
     out->versions =
         versions_open(ctx, store->scope, session_txn(session), out->table, session_io(session));
-    out->has_triggers = catalog_parts(catalog, store->scope, OBJECT_TRIGGER, oid).count > 0;
+    find_triggers(out, catalog);
     out->function = table_layout(out->table->options).conflict_function;
 done:
     return st;

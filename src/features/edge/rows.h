@@ -27,6 +27,7 @@ typedef struct SyncedTable {
     const Versions *versions;
     Str function;
     bool has_triggers, has_policies, is_edge;
+    bool skips_triggers; /* some do not fire for synced rows */
     uint32_t privileges;
     NestedQuery queries[SYNCED_FILTER + 1];
     /* The last statement that gave defaults, and the columns that got them. */
@@ -38,6 +39,8 @@ typedef struct SyncedTable {
 /* Locks the table, which the role must be able to read. */
 Status synced_table_open(Session *session, const SyncStore *store, const SyncTable *selection,
                          SyncedTable *out);
+/* Only a role that could replace the triggers may write past them. */
+Status synced_table_check_triggers(const SyncedTable *self);
 /* A row of NULLs with that key. */
 Status synced_table_parse_key(const SyncedTable *self, Str key, Datum **out);
 Status synced_table_passes(SyncedTable *self, Str key, bool *out);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An edge gets columns, defaults, checks, the primary key and the policy. A copied check has the
-// centre's definition as its comment, which tells it from the edge's own. See schema.h.
+// centre's definition as its comment, which tells it from the edge's own. The comment of the
+// primary key names the centre's site and table, which tells that table from a later one of the
+// same name. See schema.h.
 #include "features/edge/schema.h"
 
 #include "base/hash.h"
@@ -14,6 +16,7 @@
 /* The values are terminated. */
 typedef struct ColumnRow {
     Str oid, schema, table, sql_table, key, policy, function, has_policies;
+    Str key_name, key_comment;
     Str name, type, not_null, default_sql, generated;
 } ColumnRow;
 
@@ -28,6 +31,7 @@ const char edge_columns_query[] =
     "'conflict_function=' || proname = ANY (reloptions) AND prorettype = reltype AND pronargs = 2 "
     "AND provolatile = 'i' AND pg_has_role(proowner, relowner, 'MEMBER') ORDER BY p.oid LIMIT 1), "
     "CASE WHEN row_security_active(c.oid) THEN 't' END, "
+    "quote_ident(conname), obj_description(k.oid, 'pg_constraint'), "
     "quote_ident(attname), format_type(atttypid, atttypmod), "
     "CASE WHEN attnotnull THEN ' NOT NULL' END, pg_get_expr(adbin, adrelid), "
     "replace(attgenerated::text, 'v', 's') "
@@ -47,6 +51,11 @@ const char edge_checks_query[] =
     "regexp_replace(pg_get_constraintdef(k.oid), ' NOT VALID$', ''), "
     "obj_description(k.oid, 'pg_constraint') FROM pg_constraint k JOIN pg_class c "
     "ON c.oid = conrelid WHERE contype = 'c' AND reloptions::text ~ 'multi_writer=' ORDER BY 1, 2";
+
+const char edge_revoked_query[] =
+    "SELECT nspname::text, relname::text FROM pg_class c JOIN pg_namespace n "
+    "ON n.oid = relnamespace WHERE reloptions::text ~ 'multi_writer=' AND NOT "
+    "(has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))";
 
 typedef struct ColumnRows {
     const ColumnRow *rows;
@@ -155,7 +164,8 @@ static void plan_creation(const Planner *p)
             strbuf_printf(sql, " DEFAULT (%s)", row->default_sql.ptr);
         strbuf_append_c(sql, ", ");
     }
-    strbuf_printf(sql, "%s) WITH (%s)", p->centre.rows->key.ptr, p->centre.rows->policy.ptr);
+    strbuf_printf(sql, "CONSTRAINT %s %s) WITH (%s)", p->centre.rows->key_name.ptr,
+                  p->centre.rows->key.ptr, p->centre.rows->policy.ptr);
     add_step(p, STEP_NEEDED, strbuf_c(sql));
 }
 
@@ -249,11 +259,56 @@ static bool is_prefix(ColumnRows edge, ColumnRows centre)
     return is;
 }
 
+static const char *site_comment(const Planner *p)
+{
+    return scope_printf(p->scope, "From site %016llx, table ",
+                        (unsigned long long)p->schemas->centre_site);
+}
+
+static Str origin_comment(const Planner *p)
+{
+    return str_from(scope_printf(p->scope, "%s%s", site_comment(p), p->centre.rows->oid.ptr));
+}
+
+/* Another site has other oids if it was loaded from a dump, and then needs the edge's rows. */
+static bool was_created_again(const Planner *p)
+{
+    const char *site = site_comment(p);
+
+    return p->edge.count && strncmp(p->edge.rows->key_comment.ptr, site, strlen(site)) == 0 &&
+           !str_equal(p->edge.rows->key_comment, origin_comment(p));
+}
+
+static void plan_origin(const Planner *p)
+{
+    const ColumnRow *own = p->edge.count ? p->edge.rows : p->centre.rows;
+    StrBuf *sql = new_text(p->scope);
+
+    if (p->edge.count && str_equal(own->key_comment, origin_comment(p)))
+        return;
+    strbuf_printf(sql, "COMMENT ON CONSTRAINT %s ON %s", own->key_name.ptr, own->sql_table.ptr);
+    connection_append_quoted(sql, " IS ", origin_comment(p), '\'');
+    add_step(p, STEP_NEEDED, strbuf_c(sql));
+}
+
+static bool is_revoked(const EdgeSchemas *schemas, const SyncTable *table)
+{
+    for (uint32_t i = 0; i + 1 < schemas->revoked.count; i += 2) {
+        if (is_named(table, schemas->revoked.data[i], schemas->revoked.data[i + 1]))
+            return true;
+    }
+    return false;
+}
+
 static const char *find_problem(const Planner *p)
 {
+    if (p->table->is_revoked)
+        return "this role may not read it at the centre";
     if (p->centre.count == 0)
         return "the centre has dropped it, or has no such multi-writer table that this role can "
                "read";
+    if (was_created_again(p))
+        return "the centre has dropped it and created another; drop it here to get the new one";
     if (!is_prefix(p->edge, p->centre))
         return "it has other columns, another key or another policy at the centre";
     if (strstr(p->centre.rows->policy.ptr, "conflict_function") &&
@@ -268,6 +323,7 @@ static void plan_table(Scope *scope, const EdgeSchemas *schemas, EdgeTable *tabl
                  columns_of(&schemas->columns[SIDE_EDGE], &table->name)};
 
     table->exists = p.edge.count > 0;
+    table->is_revoked = p.centre.count == 0 && is_revoked(schemas, &table->name);
     table->problem = find_problem(&p);
     if (table->problem)
         return;
@@ -276,6 +332,7 @@ static void plan_table(Scope *scope, const EdgeSchemas *schemas, EdgeTable *tabl
     if (!str_equal(p.centre.rows->function, table->exists ? p.edge.rows->function : STR("")))
         add_step(&p, STEP_NEEDED, p.centre.rows->function.ptr);
     plan_checks(&p);
+    plan_origin(&p);
     Str parts[] = {p.centre.rows->oid, table->exists ? p.edge.rows->oid : STR(""),
                    table->name.filter, p.centre.rows->has_policies};
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++)

@@ -13,12 +13,16 @@
 /* A row for each column, and for each check, of the multi-writer tables that the role can read; all
    values are text. */
 extern const char edge_columns_query[], edge_checks_query[];
+/* The schema and name of each multi-writer table that the role cannot read. */
+extern const char edge_revoked_query[];
 
 typedef ARRAY(Str) TextList;
 
 typedef struct EdgeSchemas {
     SyncTables wanted;              /* none: all */
     TextList columns[2], checks[2]; /* of those queries by SyncSide, in one list each */
+    TextList revoked;               /* at the centre */
+    uint64_t centre_site;
 } EdgeSchemas;
 
 /* What becomes of a table if a statement fails. */
@@ -37,6 +41,7 @@ typedef struct EdgeTable {
     SyncTable name;
     const char *problem;   /* why it cannot be synced; else NULL */
     bool is_abandoned;     /* only the edge has it, and edge_tables does not ask for it */
+    bool is_revoked;       /* the centre has it, and the edge's role may not read it */
     bool exists;           /* at the edge */
     bool has_policies;     /* for the edge's role at the centre */
     uint64_t identity;     /* a hash of its oids at both sites, its filter and has_policies */

@@ -11,6 +11,7 @@
 #include "func/datum_kernel.h"
 #include "os/clock.h"
 #include "session/security/residency.h"
+#include "storage/export/attachment.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/sync.h"
 #include "txn/quota.h"
@@ -270,6 +271,27 @@ static void end(SyncStore *store, bool rolls_back)
     nested_release(((Store *)store)->session, &((Store *)store)->savepoint, rolls_back);
 }
 
+/* A restore to a point in time has given up the centre's later writes, but edges may still have
+   them. The centre knows all of that timeline's writes that it has kept. */
+static Status check_abandoned(SyncStore *store, const SyncChange *change)
+{
+    Status st = OK;
+    Storage *storage = session_node(((Store *)store)->session)->storage;
+    bool is_abandoned = false;
+
+    for (uint32_t i = 0; i < change->after.siblings.count; i++) {
+        Dot dot = change->after.siblings.data[i].dot;
+
+        if (dot.site == store->request->site || sync_record_knows(&change->before, dot))
+            continue;
+        TRY(attachment_is_abandoned(store->ctx, storage, dot.site, &is_abandoned));
+        if (is_abandoned)
+            FAIL(store->ctx, E_INVALID_PARAMETER_VALUE, "a restore of the centre has undone it");
+    }
+done:
+    return st;
+}
+
 static Status change(SyncStore *store, const SyncChange *change)
 {
     Status st = OK;
@@ -279,6 +301,10 @@ static Status change(SyncStore *store, const SyncChange *change)
     const StorageQuota *quota = txn_quota(txn_of(store));
     uint64_t refusals = quota ? quota->refusals : 0;
 
+    if (!store->is_edge) {
+        TRY(synced_table_check_triggers(table));
+        TRY(check_abandoned(store, change));
+    }
     if (table->has_policies)
         TRY(check_policies(store, change));
     TRY(versions_put(table->versions, store->scratch, &change->item, tag));
@@ -427,6 +453,7 @@ static Status answer(Session *session, Scope *scope, Str bytes, SyncMessage *rep
              "dbaspot_sync() must be called directly, at READ COMMITTED");
     if (self.base.is_edge && !session_options(session)->background)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "an edge cannot be the centre of another");
+    TRY(attachment_require(ctx, storage, "sync with other sites"));
     TRY(sync_message_decode(ctx, scope, bytes, &request));
     TRY(open_store(&self));
     TRY(sync_answer(&self.base, reply));

@@ -14,6 +14,7 @@
 #include "os/host.h"
 #include "session/own_session.h"
 #include "session/session_handle.h"
+#include "storage/export/attachment.h"
 
 /* A suspended database is woken for expiry after so many times retention_interval. */
 #define SLEEP_INTERVALS   60
@@ -286,9 +287,13 @@ Status expiry_step(Job *job)
     ObjectList databases = {.scope = job->scope};
     U64Map *started = u64map_new(job->scope);
     Oid failed_database = 0;
+    bool is_detached = false;
 
     supervise(job->state, &failed_database);
     node_retention(job->node)->expiry_rounds_count++;
+    TRY(attachment_is_detached(job->ctx, job->node->storage, &is_detached));
+    if (is_detached) /* it may have been restored for the rows that have expired since */
+        goto done;
     catalog_each(shared, OBJECT_DATABASE, add_object, &databases);
     for (uint32_t i = 0; i < databases.all.count; i++) {
         const Object *database = databases.all.data[i];

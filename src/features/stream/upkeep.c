@@ -4,6 +4,8 @@
 // nodes of sets, whose journals are trimmed by calls from here.
 #include "features/stream/stream_int.h"
 
+#include "os/resources.h"
+#include "storage/export/attachment.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/journal.h"
 
@@ -64,16 +66,16 @@ Status stream_trim_journal(Job *job)
     TRY(trim(ctx, self, floor_ts));
     stream_node(node)->journal_bytes =
         self->meter.bytes + txn_manager_trim_journals(node->txns, floor_ts);
-    if (!stores || stream_node(node)->journal_bytes <= self->bytes_max)
+    uint64_t bytes = stream_node(node)->journal_bytes;
+    bool fills_disk = node->dir && disk_space_is_taken_by(resources_disk_space(node->dir), bytes);
+    if (!stores || (bytes <= self->bytes_max && !fills_disk))
         return OK;
     TRY(slots_lose_oldest(ctx, node, &lost));
     if (*lost.name)
-        node_warn(
-            node,
-            scope_printf(
-                scope,
-                "invalidated replication slot \"%s\": its changes exceed max_slot_wal_keep_size",
-                lost.name));
+        node_warn(node, scope_printf(scope, "invalidated replication slot \"%s\": its changes %s",
+                                     lost.name,
+                                     fills_disk ? "have nearly filled the disk"
+                                                : "exceed max_slot_wal_keep_size"));
 done:
     return st;
 }
@@ -99,9 +101,13 @@ Status stream_finish_journal(Job *job, bool saves)
 
 Status stream_supervise(Job *job)
 {
-    if (job->node->is_served && workers_supervise(stream_node(job->node)->subscriptions))
+    bool is_detached = false;
+    Status st = attachment_is_detached(job->ctx, job->node->storage, &is_detached);
+
+    if (st == OK && !is_detached && job->node->is_served &&
+        workers_supervise(stream_node(job->node)->subscriptions))
         job->rest_ns = SUPERVISE_NS;
-    return OK;
+    return st;
 }
 
 Status stream_stop_workers(Job *job, bool saves UNUSED)

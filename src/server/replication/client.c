@@ -33,10 +33,15 @@ static Status fail_result(Ctx *ctx, const PGconn *conn, const PGresult *result)
 {
     Str sqlstate = str_from(PQresultErrorField(result, PG_DIAG_SQLSTATE));
     const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
 
     for (int status = OK + 1; message && status < STATUS_COUNT; status++) {
-        if (str_is(sqlstate, error_sqlstate((Status)status)))
-            return error_raise(ctx, (Status)status, "%s", message);
+        if (!str_is(sqlstate, error_sqlstate((Status)status)))
+            continue;
+        error_raise(ctx, (Status)status, "%s", message);
+        if (hint)
+            error_hint(ctx, "%s", hint);
+        return (Status)status;
     }
     return fail_connection(ctx, conn);
 }
@@ -72,7 +77,8 @@ static void put_options(StrBuf *out, const PQconninfoOption *options, Str region
     }
 }
 
-/* The caller finishes *out, also after an error. */
+/* The caller finishes *out, also after an error. Without `out` it only asks whether the server
+   accepts connections, which needs no valid password. */
 static Status open_connection(Ctx *ctx, const char *url, const UpstreamIdentity *identity,
                               const char *replication, PGconn **out)
 {
@@ -120,6 +126,12 @@ static Status open_connection(Ctx *ctx, const char *url, const UpstreamIdentity 
                             startup.len ? strbuf_c(&startup) : NULL,
                             replication,
                             NULL};
+    if (!out) {
+        bool is_up = PQpingParams(keys, values, 1) == PQPING_OK;
+
+        strbuf_free(&startup);
+        return is_up ? OK : error_raise(ctx, E_CONNECTION_FAILURE, "the server does not answer");
+    }
     *out = PQconnectdbParams(keys, values, 1);
     strbuf_free(&startup);
     PQsetNoticeProcessor(*out, ignore_notice, NULL);
@@ -297,21 +309,32 @@ done:
     return st;
 }
 
-Status upstream_promote(Ctx *ctx, const char *url)
+bool upstream_is_up(const char *url, const UpstreamIdentity *identity)
+{
+    Ctx ctx = {0};
+    Status st = open_connection(&ctx, url, identity, NULL, NULL);
+
+    ctx_free(&ctx);
+    return st == OK;
+}
+
+Status upstream_call(Ctx *ctx, const char *url, const char *function, bool *out)
 {
     Status st = OK;
+    char *query = mem_printf("SELECT pg_catalog.%s()", function);
     PGconn *conn = NULL;
     PGresult *result = NULL;
 
     TRY(open_connection(ctx, url, &(UpstreamIdentity){0}, NULL, &conn));
-    result = PQexec(conn, "SELECT pg_catalog.pg_promote()");
-    if (PQresultStatus(result) != PGRES_TUPLES_OK)
+    result = PQexec(conn, query);
+    if (PQresultStatus(result) == PGRES_TUPLES_OK)
+        *out = str_is(str_from(PQgetvalue(result, 0, 0)), "t");
+    else
         st = fail_result(ctx, conn, result);
-    else if (!str_is(str_from(PQgetvalue(result, 0, 0)), "t"))
-        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "the standby is not promoted yet; see its log");
 done:
     PQclear(result);
     PQfinish(conn);
+    mem_free(query);
     return st;
 }
 

@@ -34,7 +34,10 @@ Status upstream_open_partial(Ctx *ctx, Upstream *upstream, BackupSource **out,
                              const char **missing);
 /* Turns that source to another part; see COMMAND_PART. */
 Status upstream_select_part(Ctx *ctx, Upstream *upstream, uint32_t part, bool *found);
-/* Calls pg_promote() over an ordinary connection. */
-Status upstream_promote(Ctx *ctx, const char *url);
+/* Whether the server accepts connections. */
+bool upstream_is_up(const char *url, const UpstreamIdentity *identity);
+/* Calls a built-in function without arguments that returns a boolean, over an ordinary connection.
+ */
+Status upstream_call(Ctx *ctx, const char *url, const char *function, bool *out);
 
 #endif

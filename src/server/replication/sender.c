@@ -72,12 +72,10 @@ static Status check_residency(Ctx *ctx, Sender *sender)
     return residency_check_copy(ctx, sender->conn->session, &sender->permitted_version);
 }
 
-/* A backup is checked only if it states a region: tenants with disjoint regions would otherwise
-   make a cluster impossible to back up. */
 static Status check_checkpoint_residency(Ctx *ctx, Sender *sender)
 {
-    return sender->is_backup && residency_receiver(sender->conn->session).len == 0
-               ? OK
+    return sender->is_backup
+               ? residency_check_backup(ctx, sender->conn->session, &sender->permitted_version)
                : check_residency(ctx, sender);
 }
 

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Starts the threads that the settings `archive` and `standby_of` ask for. A server with neither
-// starts none. See services.h.
+// Starts the threads that the settings and the role of the directory ask for. A server that neither
+// archives nor is a standby starts none. See services.h.
 #include "server/replication/services.h"
 
 #include "backup/archiver.h"
 #include "base/memory.h"
+#include "monitor/replication.h"
+#include "node/role.h"
 #include "server/replication/standby.h"
+#include "session/node_state.h"
 #include "storage/export/retention.h"
-
-static bool is_standby(const Server *server)
-{
-    return settings_string(server->settings, SETTING_STANDBY_OF).len > 0;
-}
 
 void replication_warn(Server *server, const char *service, const Error *error)
 {
@@ -35,26 +33,89 @@ static void warn_of_archive(void *server, const Error *error)
 
 Status replication_prepare(Ctx *ctx, Server *server, NodeOptions *options)
 {
-    if (!is_standby(server))
+    if (settings_string(server->settings, SETTING_STANDBY_OF).len == 0)
         return OK;
     options->replica = true;
     return standby_seed(ctx, server);
 }
 
-Status replication_start(Ctx *ctx, Server *server)
+/* A directory of an earlier release does not know its archive, but shows that it has one. */
+static Status check_forgotten_archive(Ctx *ctx, Server *server)
 {
-    int64_t limit = settings_int(server->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE);
+    RetentionStatus retention;
 
-    retention_set_limit(node_storage(server->node), (uint64_t)limit);
-    Status st = archiver_start(ctx, server->node, 0, server->settings, warn_of_archive, server,
-                               &server->archiver);
-    return st == OK && is_standby(server) ? standby_start(ctx, server, &server->standby) : st;
+    if (server->options->ends_archive || settings_string(server->settings, SETTING_ARCHIVE).len)
+        return OK;
+    retention_status(node_storage(server->node), &retention);
+    for (uint32_t i = 0; i < retention.slots_count; i++) {
+        if (strcmp(retention.slots[i].name, ARCHIVE_SLOT) != 0)
+            continue;
+        error_raise(ctx, E_CONFIG_FILE, "data directory \"%s\" keeps its log for an archive",
+                    server->node->dir);
+        error_hint(ctx, "Give --archive DEST, or --archive off to discard that log.");
+        return E_CONFIG_FILE;
+    }
+    return OK;
 }
 
-void replication_stop(Server *server, bool drains)
+static Status remember_archive(Ctx *ctx, Server *server)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "role");
+    Str location = settings_string(server->settings, SETTING_ARCHIVE);
+    DirectoryRole role;
+
+    if (location.len && !strstr(location.ptr, "://"))
+        location = str_from(files_absolute(scope, location.ptr));
+    TRY(role_read(ctx, scope, server->node->dir, &role));
+    if (str_equal(role.archive, location))
+        goto done;
+    role.archive = location;
+    TRY(role_write(ctx, server->node->dir, &role));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status warn_if_detached(Ctx *ctx, Server *server)
+{
+    bool is_detached = false;
+    Status st = attachment_is_detached(ctx, node_storage(server->node), &is_detached);
+
+    if (is_detached)
+        server_say(server, LOG_LEVEL_WARNING,
+                   "this database is a detached copy: it does not archive, follow subscriptions, "
+                   "expire rows or sync; if it replaces its original, run \"dbaspot attach\"");
+    return st;
+}
+
+Status replication_start(Ctx *ctx, Server *server)
+{
+    Status st = OK;
+    Node *node = server->node;
+    int64_t limit = settings_int(server->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE);
+    ArchiverOptions archiving = {.settings = server->settings,
+                                 .checks_start = !node->is_clustered,
+                                 .warn = warn_of_archive,
+                                 .arg = server};
+
+    TRY(warn_if_detached(ctx, server));
+    TRY(check_forgotten_archive(ctx, server));
+    retention_set_limit(node_storage(node), (uint64_t)limit);
+    TRY(archiver_start(ctx, node, &archiving, &server->archiver));
+    if (node->dir)
+        TRY(remember_archive(ctx, server));
+    if (!node->is_clustered && node_is_replica(node))
+        TRY(standby_start(ctx, server, &server->standby));
+done:
+    return st;
+}
+
+Status replication_stop(Ctx *ctx, Server *server, bool drains)
 {
     standby_stop(server->standby);
-    archiver_stop(server->archiver, drains);
+    Status st = archiver_stop(ctx, server->archiver, drains);
     server->standby = NULL;
     server->archiver = NULL;
+    return st;
 }

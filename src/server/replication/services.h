@@ -12,8 +12,9 @@
 Status replication_prepare(Ctx *ctx, Server *server, NodeOptions *options);
 /* After server->node has opened. Call replication_stop even if it fails. */
 Status replication_start(Ctx *ctx, Server *server);
-/* Before it closes. `drains`: the archiver may take a few seconds to finish. */
-void replication_stop(Server *server, bool drains);
+/* Before it closes. `drains`: the archiver may take a few seconds to finish, and it is an error if
+   it does not. */
+Status replication_stop(Ctx *ctx, Server *server, bool drains);
 /* Logs a problem of the named service. Any thread. */
 void replication_warn(Server *server, const char *service, const Error *error);
 

@@ -14,7 +14,9 @@
 #include "server/replication/client.h"
 #include "server/replication/services.h"
 #include "session/monitor/observed.h"
+#include "session/node_state.h"
 #include "shard/follow/follow.h"
+#include "storage/export/role.h"
 
 #include <inttypes.h>
 
@@ -35,16 +37,60 @@ struct Standby {
     Unsharder *unsharder; /* while it follows a cluster with sets */
 };
 
-static Status connect_primary(Ctx *ctx, Scope *scope, Server *server, const _Atomic bool *hurry,
-                              Upstream **out)
+static const char *primary_url(const Server *server)
+{
+    Str url = settings_string(server->settings, SETTING_STANDBY_OF);
+
+    return url.len ? url.ptr : NULL;
+}
+
+static UpstreamIdentity identify(Scope *scope, Server *server)
 {
     Config *config = server_config(server);
     UpstreamIdentity identity = {tls_client_from_settings(scope, config->settings),
                                  settings_string(server->settings, SETTING_REGION)};
 
     config_unref(config);
-    return upstream_connect(ctx, scope, settings_string(server->settings, SETTING_STANDBY_OF).ptr,
-                            &identity, hurry, out);
+    return identity;
+}
+
+static Status connect_primary(Ctx *ctx, Scope *scope, Server *server, const _Atomic bool *hurry,
+                              Upstream **out)
+{
+    UpstreamIdentity identity = identify(scope, server);
+
+    if (primary_url(server))
+        return upstream_connect(ctx, scope, primary_url(server), &identity, hurry, out);
+    error_raise(ctx, E_CONFIG_FILE, "this standby has no primary to follow, and stays read-only");
+    error_hint(ctx, "Start it with --standby-of, or make it a primary with \"dbaspot promote\".");
+    return E_CONFIG_FILE;
+}
+
+static bool is_primary_up(void *server)
+{
+    Scope *scope = scope_open(NULL, "ping");
+    UpstreamIdentity identity = identify(scope, server);
+    bool is_up = primary_url(server) && upstream_is_up(primary_url(server), &identity);
+
+    scope_close(scope);
+    return is_up;
+}
+
+static Status store_role(Ctx *ctx, const char *dir, bool is_standby, Attachment attachment)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "role");
+    DirectoryRole role;
+
+    TRY(role_read(ctx, scope, dir, &role));
+    if (role.is_standby == is_standby)
+        goto done;
+    role.is_standby = is_standby;
+    role.pending = (AttachmentChange){.attachment = attachment};
+    TRY(role_write(ctx, dir, &role));
+done:
+    scope_close(scope);
+    return st;
 }
 
 /* --- seeding -------------------------------------------------------------------------------- */
@@ -141,6 +187,7 @@ Status standby_seed(Ctx *ctx, Server *server)
     mark.base_ts = source->manifest.checkpoint.end_ts;
     TRY(copy_mark_write(ctx, staging->dir, &mark));
     TRY(copy_sets(ctx, server, upstream, source, staging->dir));
+    TRY(store_role(ctx, staging->dir, true, ATTACHMENT_KEEP));
     TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP));
     TRY(staging_commit(ctx, staging));
 done:
@@ -248,12 +295,16 @@ static void report(Standby *standby, Ctx *ctx)
 static void promote(Standby *standby)
 {
     Ctx ctx = {0};
+    Attachment attachment =
+        standby->monitor->promotion_detaches ? ATTACHMENT_DETACH : ATTACHMENT_KEEP;
 
-    if (node_promote(&ctx, standby->node) == OK) {
+    if (store_role(&ctx, standby->node->dir, false, attachment) == OK &&
+        node_promote(&ctx, standby->node) == OK) {
         replication_link_set_state(&standby->monitor->standby, NULL, false);
         server_say(standby->server, LOG_LEVEL_LOG, "promoted: this server now accepts writes");
     } else {
-        error_hint(&ctx, "To complete the promotion, restart the server without --standby-of.");
+        error_hint(&ctx, "Restart the server without --standby-of, and promote it again if it is "
+                         "still a standby.");
         report(standby, &ctx);
     }
 }
@@ -302,6 +353,8 @@ static Status admit(Ctx *ctx, Standby *standby)
         error_clear(ctx); /* the thread retries */
         st = OK;
     }
+    if (st == OK)
+        TRY(store_role(ctx, dir, true, ATTACHMENT_KEEP));
 done:
     scope_close(scope);
     return st;
@@ -323,6 +376,8 @@ Status standby_start(Ctx *ctx, Server *server, Standby **out)
     replication_link_advance(&monitor->standby, storage_installed_ts(node_storage(server->node)),
                              0);
     replication_link_set_state(&monitor->standby, "starting", false);
+    monitor->is_primary_up = is_primary_up;
+    monitor->primary_arg = server;
     monitor->is_standby = true;
     TRY(thread_start(ctx, &standby->thread, "standby", run, standby));
     *out = standby;

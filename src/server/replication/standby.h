@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A standby: a server whose node is a replica of the one in the setting `standby_of`. A thread
-// applies the primary's commits, reconnects after errors, and promotes the node on request.
+// applies the primary's commits, reconnects after errors, and promotes the node on request. Without
+// that setting a standby follows nobody.
 #ifndef DBASPOT_SERVER_REPLICATION_STANDBY_H
 #define DBASPOT_SERVER_REPLICATION_STANDBY_H
 

@@ -4,6 +4,7 @@
 // by commands/security/residency.c. See residency.h.
 #include "session/security/residency.h"
 
+#include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/security/tenant.h"
 #include "monitor/replication.h"
@@ -64,18 +65,50 @@ static Status check_receiver(Ctx *ctx, const Object *tenant, Str region)
     return st;
 }
 
+static Status check_copy(Ctx *ctx, const Catalog *catalog, Str region, uint64_t *passed_version)
+{
+    uint64_t version = catalog_version(catalog) + 1;
+    Status st =
+        version == *passed_version ? OK : check_receiver(ctx, objector(catalog, region), region);
+
+    if (st == OK)
+        *passed_version = version;
+    return st;
+}
+
 Status residency_check_copy(Ctx *ctx, const Session *session, uint64_t *passed_version)
+{
+    Scope *scope = scope_open(NULL, "residency");
+    Status st = check_copy(ctx, catalog_open(session->node->catalogs, scope, 0, NULL),
+                           residency_receiver(session), passed_version);
+
+    scope_close(scope);
+    return st;
+}
+
+static bool is_on_this_machine(const Session *session)
+{
+    Str address = session->options.client_address;
+
+    return address.len == 0 || str_is(address, "::1") ||
+           (address.len > 4 && memcmp(address.ptr, "127.", 4) == 0);
+}
+
+Status residency_check_backup(Ctx *ctx, const Session *session, uint64_t *passed_version)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "residency");
     const Catalog *catalog = catalog_open(session->node->catalogs, scope, 0, NULL);
+    bool is_superuser = acl_is_superuser(catalog, session_role(session));
     Str region = residency_receiver(session);
-    uint64_t version = catalog_version(catalog) + 1;
 
-    if (version != *passed_version)
-        TRY(check_receiver(ctx, objector(catalog, region), region));
-    *passed_version = version;
-done:
+    if (is_superuser && region.len == 0 && is_on_this_machine(session))
+        region = settings_string(session->settings, SETTING_REGION);
+    if (!is_superuser || !str_is(region, "any"))
+        st = check_copy(ctx, catalog, region, passed_version);
+    if (st != OK)
+        error_hint(ctx, "Give the region of the backup's destination with --region. A superuser "
+                        "can ignore the pins with --region any.");
     scope_close(scope);
     return st;
 }

@@ -17,6 +17,9 @@ Str residency_receiver(const Session *session);
 /* For files and log, which hold all tenants. *passed_version starts at 0 and saves repeated work.
  */
 Status residency_check_copy(Ctx *ctx, const Session *session, uint64_t *passed_version);
+/* The same for a backup. A superuser on this machine is in the server's region unless it states
+   another, and may state "any", since tenants with disjoint regions have none in common. */
+Status residency_check_backup(Ctx *ctx, const Session *session, uint64_t *passed_version);
 /* For changes of the session's database. */
 Status residency_check_stream(Ctx *ctx, const Session *session);
 

@@ -29,6 +29,8 @@ typedef struct ShardRestore {
        led sets. */
     bool keeps_shards;
     uint32_t nodes;
+    /* It is an error, not a warning, that a prepared transaction cannot be merged. */
+    bool keeps_prepared;
     void (*warn)(void *arg, const char *message);
     void *arg;
 } ShardRestore;

@@ -237,6 +237,15 @@ static Status roll_back_held(Ctx *ctx, const Merge *merge)
     for (uint32_t i = 0; i < count; i++) {
         if (!all[i].has_branches)
             continue;
+        if (shards->keeps_prepared) {
+            st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                             "prepared transaction \"%.*s\" has used sharded tables, and cannot be "
+                             "restored",
+                             STR_ARGS(all[i].name));
+            error_hint(ctx, "Choose a time when it was not prepared with --at, or give it up with "
+                            "--roll-back-prepared.");
+            goto done;
+        }
         TRY(txn_finish_prepared(ctx, merge->node->txns, all[i].name, &(PreparedEnd){0}, &ts));
         shards->warn(
             shards->arg,

@@ -263,7 +263,7 @@ static Status take_home_write(Ctx *ctx, Unsharder *self, const KeyPlace *at, con
         return OK;
     if (row && at->relation == RELATION_CATALOG)
         return take_object(ctx, self, at, *row);
-    if (row && at->relation == RELATION_TIMELINE)
+    if (row && at->relation == RELATION_TIMELINE && timeline_is_history_key(at->key))
         return take_timelines(ctx, self, at, *row);
     return put(ctx, self, at->relation, at->key, row);
 }

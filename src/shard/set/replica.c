@@ -6,8 +6,10 @@
 
 #include "bucket/member/member.h"
 #include "features/retention/retention.h"
+#include "shard/coord/coordinator.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replicas.h"
+#include "storage/export/attachment.h"
 #include "storage/export/retention.h"
 #include "storage/export/timeline.h"
 
@@ -33,6 +35,24 @@ static void on_archive_problem(void *arg, const Error *error)
     shard_log(replica->participant.service, "set %u: archiver: %s", replica->id, error->message);
 }
 
+/* A cluster that is attached stays so. Until the home group's database has shown that, the set does
+   not archive. */
+static bool is_cluster_detached(void *arg)
+{
+    ShardService *service = ((Replica *)arg)->participant.service;
+    Coordinator *home = service->is_attached ? NULL : shard_borrow_node(service);
+    bool is_detached = true;
+    Ctx ctx = {0};
+
+    if (home) {
+        if (attachment_is_detached(&ctx, home->node->storage, &is_detached) == OK)
+            service->is_attached = !is_detached;
+        shard_return_coordinator(service);
+    }
+    ctx_free(&ctx);
+    return !service->is_attached;
+}
+
 static Status on_attach(void *arg, Ctx *ctx, Node *node)
 {
     Status st = OK;
@@ -54,8 +74,13 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
     TRY(timeline_read(ctx, scope, node->storage, &history));
     replica->database_id = timeline_database_id(&history);
     TRY(participant_start(ctx, &replica->reader, NULL, node));
-    TRY(archiver_start(ctx, node, replica->database_id, replica->settings, on_archive_problem,
-                       replica, &replica->archiver));
+    TRY(archiver_start(ctx, node,
+                       &(ArchiverOptions){.settings = replica->settings,
+                                          .set_id = replica->database_id,
+                                          .warn = on_archive_problem,
+                                          .is_detached = is_cluster_detached,
+                                          .arg = replica},
+                       &replica->archiver));
 done:
     scope_close(scope);
     return st;
@@ -71,10 +96,13 @@ static Status on_lead(void *arg, Ctx *ctx)
 static void on_detach(void *arg)
 {
     Replica *replica = arg;
+    Ctx ctx = {0};
 
     participant_stop(&replica->participant);
     participant_stop(&replica->reader);
-    archiver_stop(replica->archiver, replica->participant.service->retiring);
+    if (archiver_stop(&ctx, replica->archiver, replica->participant.service->retiring) != OK)
+        on_archive_problem(replica, &ctx.error);
+    ctx_free(&ctx);
     replica->archiver = NULL;
 }
 

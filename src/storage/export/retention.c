@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "os/resources.h"
 #include "storage/remote_files.h"
 #include "storage/storage_core.h"
 #include "storage/wal/record.h"
@@ -207,6 +208,14 @@ static bool is_exempt(const RetentionSlot *slot)
     return strcmp(slot->name, REMOTE_SLOT) == 0;
 }
 
+static bool holds_too_much_locked(Scope *scope, const Retention *retention)
+{
+    uint64_t bytes = held_bytes_locked(scope, retention);
+
+    return bytes > retention->bytes_max ||
+           disk_space_is_taken_by(resources_disk_space(retention->storage->dir), bytes);
+}
+
 /* Removes what no slot needs. If `changed`, also enforces the limit and saves the state. */
 static void trim_locked(Retention *retention, bool changed)
 {
@@ -220,7 +229,7 @@ static void trim_locked(Retention *retention, bool changed)
         changed |= forget_locked(scope, retention, oldest ? oldest->ts : TIMESTAMP_MAX, &unlinks);
         if (!oldest || !changed ||
             (oldest->ts >= retention->floor_ts &&
-             (is_exempt(oldest) || held_bytes_locked(scope, retention) <= retention->bytes_max)))
+             (is_exempt(oldest) || !holds_too_much_locked(scope, retention))))
             break;
         *oldest = retention->slots.data[--retention->slots.count];
     }

@@ -2,7 +2,8 @@
 //
 // Log retention: keeps WAL segments and bulk-loaded files that recovery no longer needs, for
 // consumers of the commit stream. Each consumer has a named slot, which survives restarts. Beyond
-// the size limit the oldest log goes, and with it the slots that needed it. Any thread.
+// the size limit, or when it has nearly filled the disk, the oldest log goes, and with it the slots
+// that needed it. Any thread.
 #ifndef DBASPOT_STORAGE_EXPORT_RETENTION_H
 #define DBASPOT_STORAGE_EXPORT_RETENTION_H
 

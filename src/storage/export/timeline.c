@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The timeline history is the one row of RELATION_TIMELINE; the mark of a copy is the file
+// The timeline history is a row of RELATION_TIMELINE; the mark of a copy is the file
 // DIR/dbaspot.copy. The mark goes after the new timeline is committed, so a crash in between only
 // starts one timeline more. See timeline.h.
 #include "storage/export/timeline.h"
@@ -50,6 +50,11 @@ TimelineHistory timeline_decode(Scope *scope, ByteReader *reader)
     }
     reader->bad = reader->bad || version != HISTORY_VERSION || count == 0;
     return (TimelineHistory){timelines, count};
+}
+
+bool timeline_is_history_key(Str key)
+{
+    return str_equal(key, HISTORY_KEY);
 }
 
 /* out->count is 0 if there is no row. */

@@ -38,6 +38,8 @@ void timeline_encode(StrBuf *out, const TimelineHistory *history);
 /* Sets reader->bad if it is malformed. */
 TimelineHistory timeline_decode(Scope *scope, ByteReader *reader);
 
+/* Whether a row of RELATION_TIMELINE is the history. */
+bool timeline_is_history_key(Str key);
 /* As of the last commit in the local log. E_CANNOT_CONNECT_NOW if there is none yet. */
 Status timeline_read(Ctx *ctx, Scope *scope, Storage *storage, TimelineHistory *out);
 /* To be called before a storage's first own commit: gives a new database its identity, and a marked

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The file holds its own stamp (os/stamp.h), which a copy of it does not have. The format is a
+// version byte, the stamp, the fields, and a CRC-32C of all that. It is never encrypted.
+// See role.h.
+#include "storage/export/role.h"
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "os/file.h"
+#include "os/stamp.h"
+
+#define ROLE_FORMAT 1u
+
+static void encode(StrBuf *out, const DirectoryRole *role, uint64_t stamp)
+{
+    bytes_put_u8(out, ROLE_FORMAT);
+    bytes_put_u64(out, stamp);
+    bytes_put_u8(out, role->is_standby);
+    bytes_put_u8(out, role->is_member);
+    bytes_put_u8(out, role->was_founded_empty);
+    bytes_put_str(out, role->archive);
+    bytes_put_u8(out, (uint8_t)role->pending.attachment);
+    bytes_put_u64(out, role->pending.abandoned_timeline);
+    bytes_put_u32(out, role->runs_count);
+    for (uint32_t i = 0; i < role->runs_count; i++)
+        bytes_put_u64(out, role->runs[i]);
+    bytes_put_u32(out, crc32c(0, out->ptr, out->len));
+}
+
+/* False if the bytes are damaged. */
+static bool decode(Scope *scope, Str bytes, DirectoryRole *out, uint64_t *stamp)
+{
+    ByteReader reader = {.rest = bytes};
+    uint8_t format = bytes_take_u8(&reader);
+
+    *stamp = bytes_take_u64(&reader);
+    out->is_standby = bytes_take_u8(&reader) != 0;
+    out->is_member = bytes_take_u8(&reader) != 0;
+    out->was_founded_empty = bytes_take_u8(&reader) != 0;
+    out->archive = str_copy(scope, bytes_take_str(&reader));
+    uint8_t attachment = bytes_take_u8(&reader);
+    out->pending.abandoned_timeline = bytes_take_u64(&reader);
+    uint32_t runs_count = bytes_take_u32(&reader);
+    if (format != ROLE_FORMAT || attachment > ATTACHMENT_ATTACH || runs_count > ROLE_RUNS_MAX)
+        return false;
+    out->pending.attachment = (Attachment)attachment;
+    for (; out->runs_count < runs_count; out->runs_count++)
+        out->runs[out->runs_count] = bytes_take_u64(&reader);
+    uint32_t checksum = crc32c(0, bytes.ptr, bytes.len - reader.rest.len);
+    return bytes_take_u32(&reader) == checksum && !reader.bad;
+}
+
+Status role_read(Ctx *ctx, Scope *scope, const char *dir, DirectoryRole *out)
+{
+    Status st = OK;
+    const char *path = scope_printf(scope, "%s/" ROLE_FILE, dir);
+    uint64_t stored_stamp, stamp = 0;
+    Str bytes;
+
+    *out = (DirectoryRole){0};
+    if (files_exists(ctx, files_os(), path, &out->is_stored) != OK)
+        error_clear(ctx); /* opening the directory reports what is wrong with its path */
+    if (!out->is_stored)
+        return OK;
+    TRY(files_read_all(ctx, scope, files_os(), path, &bytes));
+    if (!decode(scope, bytes, out, &stored_stamp)) {
+        st = error_raise(ctx, E_DATA_CORRUPTED, "file \"%s\" is damaged or has an unknown format",
+                         path);
+        error_hint(ctx, "It holds no data. Remove it, and start the server with all the flags that "
+                        "it had, such as --archive and --standby-of.");
+        goto done;
+    }
+    TRY(os_file_stamp(ctx, path, &stamp));
+    out->is_copy = stamp != stored_stamp;
+done:
+    return st;
+}
+
+Status role_write(Ctx *ctx, const char *dir, const DirectoryRole *role)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "role");
+    const char *path = scope_printf(scope, "%s/" ROLE_FILE, dir);
+    const char *draft = scope_printf(scope, "%s.new", path);
+    File *file = NULL;
+    uint64_t stamp = 0;
+    StrBuf bytes;
+
+    strbuf_init_in(&bytes, scope);
+    TRY(file_open(ctx, files_os(), draft, FILE_WRITE | FILE_CREATE, &file));
+    TRY(file_truncate(ctx, file, 0));
+    TRY(os_file_stamp(ctx, draft, &stamp));
+    encode(&bytes, role, stamp);
+    TRY(file_write(ctx, file, bytes.ptr, bytes.len, 0));
+    TRY(file_sync(ctx, file));
+    TRY(files_rename(ctx, files_os(), draft, path));
+    TRY(files_sync_dir(ctx, files_os(), dir));
+done:
+    file_close(file);
+    scope_close(scope);
+    return st;
+}
