@@ -17,6 +17,9 @@ typedef struct GpuBackend {
     /* Loads the driver and describes up to `max` devices; returns their number. */
     uint32_t (*discover)(GpuDevice *out, uint32_t max);
     int (*open)(GpuDevice *device);
+    /* Whether the device is unusable after this result, until the process ends. May be NULL. */
+    bool (*is_fatal)(int code);
+    bool (*is_out_of_memory)(int code);
     int (*allocate)(GpuDevice *device, size_t bytes, uintptr_t *out);
     void (*release)(GpuDevice *device, uintptr_t buffer);
     int (*write)(GpuDevice *device, uintptr_t buffer, size_t at, Str bytes);
@@ -30,7 +33,7 @@ typedef struct GpuBackend {
 
 extern const GpuBackend gpu_cuda, gpu_opencl;
 
-/* E_DEVICE_FAILED unless `code` is 0. */
+/* E_DEVICE_FAILED unless `code` is 0. A fatal code retires the device. */
 Status gpu_check(Ctx *ctx, const GpuDevice *device, const char *action, int code);
 
 #endif

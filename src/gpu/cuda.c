@@ -225,8 +225,23 @@ static int launch(GpuDevice *device, GpuProgram program, const GpuBuffer *buffer
     return code ? code : cu.CtxSynchronize();
 }
 
+/* The results that the driver's reference says leave the context unusable: an uncorrectable memory
+   error, an illegal address, a timeout or an assertion in a kernel, and the exceptions from a
+   hardware stack error to a failed launch. */
+static bool is_fatal(int code)
+{
+    return code == 214 || code == 700 || code == 702 || code == 710 || (code >= 714 && code <= 719);
+}
+
+static bool is_out_of_memory(int code)
+{
+    return code == 2;
+}
+
 const GpuBackend gpu_cuda = {
     .name = "cuda",
+    .is_fatal = is_fatal,
+    .is_out_of_memory = is_out_of_memory,
     .dialect = "typedef long long i64; typedef unsigned long long u64;\n"
                "#define KERNEL extern \"C\" __global__\n"
                "#define DEVICE static __device__ inline\n"

@@ -12,10 +12,11 @@
 #define CPU_BUDGET_BYTES ((uint64_t)1 << 30)
 
 static struct {
-    Mutex mutex; /* guards all but `open` */
+    Mutex mutex; /* guards all but `has_failed` and `open` */
     char wanted[128];
     uint64_t memory_limit;
-    bool is_discovered, has_failed;
+    bool is_discovered;
+    _Atomic bool has_failed;
     uint32_t count;
     GpuDevice devices[DEVICES_MAX];
     GpuDevice *chosen;
@@ -101,7 +102,7 @@ GpuDevice *gpu_device(bool allows_cpu)
 
 GpuDevice *gpu_device_if_open(void)
 {
-    return all.open;
+    return all.has_failed ? NULL : all.open;
 }
 
 uint32_t gpu_threads(const GpuDevice *device)
@@ -111,6 +112,8 @@ uint32_t gpu_threads(const GpuDevice *device)
 
 Status gpu_check(Ctx *ctx, const GpuDevice *device, const char *action, int code)
 {
+    if (code && device->backend->is_fatal && device->backend->is_fatal(code))
+        all.has_failed = true;
     return code == 0 ? OK
                      : error_raise(ctx, E_DEVICE_FAILED, "could not %s: %s error %d", action,
                                    device->backend->name, code);
@@ -136,10 +139,13 @@ void gpu_release(GpuDevice *device, size_t bytes)
 Status gpu_buffer_new(Ctx *ctx, GpuDevice *device, size_t bytes, GpuBuffer *out)
 {
     *out = (GpuBuffer){.bytes = bytes};
-    if (device->backend->allocate(device, MAX(bytes, sizeof(uint64_t)), &out->handle) == 0)
+    int code = device->backend->allocate(device, MAX(bytes, sizeof(uint64_t)), &out->handle);
+    if (code == 0)
         return OK;
     gpu_release(device, bytes);
     *out = (GpuBuffer){0};
+    if (!device->backend->is_out_of_memory(code))
+        return gpu_check(ctx, device, "allocate device memory", code);
     return error_raise(ctx, E_OUT_OF_MEMORY, "the device could not allocate %zu bytes", bytes);
 }
 

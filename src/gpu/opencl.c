@@ -180,8 +180,16 @@ static int launch(GpuDevice *device, GpuProgram program, const GpuBuffer *buffer
     return code ? code : cl.Finish(device->queue);
 }
 
+/* CL_MEM_OBJECT_ALLOCATION_FAILURE, CL_OUT_OF_RESOURCES, CL_OUT_OF_HOST_MEMORY, and
+   CL_INVALID_BUFFER_SIZE for a buffer above the device's limit. */
+static bool is_out_of_memory(int code)
+{
+    return code == -4 || code == -5 || code == -6 || code == -61;
+}
+
 const GpuBackend gpu_opencl = {
     .name = "opencl",
+    .is_out_of_memory = is_out_of_memory,
     .dialect = "#pragma OPENCL EXTENSION cl_khr_fp64 : enable\n"
                "#pragma OPENCL EXTENSION cl_khr_int64_base_atomics : enable\n"
                "#pragma OPENCL EXTENSION cl_khr_int64_extended_atomics : enable\n"

@@ -2,7 +2,7 @@
 //
 // A stand-in for libcuda.so.1 on machines without a GPU. It reports one device and accepts the
 // machine code that the real NVRTC makes. Like an older driver, it refuses PTX. But a launch does
-// nothing; with STUB_FAILS set, it fails.
+// nothing; with STUB_FAILS set, it fails with that code.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
 #pragma GCC visibility push(default)
 
-enum { INVALID_VALUE = 1, NO_CONTEXT = 201, UNSUPPORTED_PTX = 222, LAUNCH_FAILED = 719 };
+enum { INVALID_VALUE = 1, NO_CONTEXT = 201, UNSUPPORTED_PTX = 222 };
 
 static int context;
 static _Thread_local void *current;
@@ -62,7 +62,9 @@ int cuCtxSetCurrent(void *wanted)
 }
 int cuCtxSynchronize(void)
 {
-    return getenv("STUB_FAILS") ? LAUNCH_FAILED : in_context();
+    const char *code = getenv("STUB_FAILS");
+
+    return code ? (int)strtol(code, NULL, 10) : in_context();
 }
 int cuMemAlloc_v2(void **out, size_t bytes)
 {

@@ -44,10 +44,19 @@ def test_nvrtc_compiles_every_kernel(program):
 
 
 def test_a_device_error_falls_back(program):
-    with stub_server(program, STUB_FAILS="1") as (_, client):
+    """701 is CUDA_ERROR_LAUNCH_OUT_OF_RESOURCES, after which the next launch can work."""
+    with stub_server(program, STUB_FAILS="701") as (_, client):
         suites.run_queries(client, 300)
         pipelines, launches, failures, used = counters(client, "pipelines", "launches", "device_fallbacks", "used_bytes")
         expect(failures == launches >= 3 * len(suites.QUERIES) and pipelines == used == 0, f"{launches} launches, {failures} failures")
+
+
+def test_a_dead_device_is_retired(program):
+    """719 is CUDA_ERROR_LAUNCH_FAILED, after which every call fails."""
+    with stub_server(program, STUB_FAILS="719") as (_, client):
+        suites.run_queries(client, 300)
+        equal(client.rows("SELECT in_use, launches, device_fallbacks, used_bytes FROM dbaspot.devices WHERE backend = 'cuda'"),
+              [["f", "1", "1", "0"]])
 
 
 if __name__ == "__main__":
