@@ -42,7 +42,8 @@ def text_model(content=LOOKUP, **settings):
 
 def test_texts_are_tokenized_and_pooled(program):
     with Server(program, RUNTIME) as server, Client(server) as c:
-        for name, settings in {"mean": {}, "cls": {"pooling": "cls"}, "last": {"pooling": "last", "max_tokens": "8"},
+        for name, settings in {"mean": {}, "cls": {"pooling": "cls"}, "last": {"pooling": "last", "max_tokens": "8", "truncate": "true"},
+                               "short": {"max_tokens": "8"},
                                "unit": {"normalize": "true"}}.items():
             c.rows(create(name, text_model(**settings)))
         fails(c, "SELECT embed('mean', 'red')", "42704")
@@ -52,6 +53,9 @@ def test_texts_are_tokenized_and_pooled(program):
               ["[4,4]", None, "[0,6]", "[3,8]", "[0,3]", "[1.5,3]"])
         equal(c.rows("SELECT embed('cls', 'red'), embed('last', 'red green'), embed('unit', 'green')"), [["[0,6]", "[9,6]", "[0.6,0.8]"]])
         equal(c.value("SELECT embed('last', repeat('red ', 6) || 'green red' || repeat(' é', 1000000))"), "[9,6]")
+        equal(c.value("SELECT embed('short', repeat('red ', 7))"), "[2.625,0.75]")
+        for text in ("repeat('red ', 8)", "repeat(' ', 1000) || 'red'"):
+            fails(c, f"SELECT embed('short', {text})", "22001")
         equal(column(c, "SELECT id FROM t ORDER BY embed('mean', body) <-> embed('mean', 'red') LIMIT 2"), ["5", "6"])
         c.rows("CREATE TABLE stored AS SELECT embed('mean', body) AS v FROM t; CREATE INDEX ON stored USING hnsw (v vector_l2_ops)")
         c.rows("CREATE VIEW v AS SELECT embed('cls', body) FROM t")
@@ -68,7 +72,7 @@ def test_bad_text_models_are_refused(program):
     with Server(program, RUNTIME) as server, Client(server) as c:
         c.rows("CREATE EXTENSION vector")
         for settings in ({"tokenizer": "{"}, {"tokenizer": b"\xff"}, {"tokenizer": '{"model": {"type": "é"}}'}, {"pooling": "max"},
-                         {"normalize": "yes"}, {"max_tokens": "7"}, {"max_tokens": "9" * 30}, {"max_tokens": "x"}):
+                         {"normalize": "yes"}, {"truncate": "1"}, {"max_tokens": "7"}, {"max_tokens": "9" * 30}, {"max_tokens": "x"}):
             fails(c, create("m", text_model(**settings)), "22023")
         fails(c, create("m", text_model(linear(1, 2))), "22023")
         c.rows(create("plain", linear(1, 2)) + ";" + create("m", text_model()))
@@ -77,8 +81,8 @@ def test_bad_text_models_are_refused(program):
         fails(c, "SELECT embed('m', 'a', 'b')", "42883")
         # A token beyond the model's table, and a template that makes the library panic.
         for old, new in (('"red": 2', '"red": 99'), ('"special_tokens": {"[CLS]"', '"special_tokens": {"other"')):
-            c.rows(create("m", text_model(tokenizer=TOKENIZER.replace(old, new))))
-            fails(c, "SELECT embed('m', 'red')", "39000")
+            version = c.value(create("m", text_model(tokenizer=TOKENIZER.replace(old, new))))
+            fails(c, f"SELECT embed('m@{version}', 'red')", "39000")
 
 
 def test_batches_shrink_to_fit(program):
@@ -122,6 +126,10 @@ def hub(answer):
         server.shutdown()
 
 
+def modules(*stages):
+    return json.dumps([{"path": f"{at}_{stage}", "type": f"sentence_transformers.models.{stage}"} for at, stage in enumerate(stages)])
+
+
 @case
 def test_models_are_added_from_folders(site):
     server = site.start("a", RUNTIME)
@@ -132,12 +140,21 @@ def test_models_are_added_from_folders(site):
     (folder / "tokenizer.json").write_text(TOKENIZER)
     site.run(*add, fails="has no model.onnx")
     (folder / "model.onnx").write_bytes(LOOKUP)
-    equal(site.run(*add), "added tiny_1_5, version 1: mean pooling, up to 512 tokens\n")
+    site.run(*add, fails="choose with --pooling")
+    equal(site.run(*add, "--pooling", "mean"), "added tiny_1_5, version 1: mean pooling, up to 512 tokens\n")
     (folder / "1_Pooling/config.json").write_text('{"pooling_mode_cls_token": true, "pooling_mode_mean_tokens": false}')
     (folder / "tokenizer_config.json").write_text('{"model_max_length": 1000000000000000019884624838656}')
     (folder / "sentence_bert_config.json").write_text('{"max_seq_length": 77}')
-    equal(site.run(*add, "--no-normalize"), "added tiny_1_5, version 2: cls pooling, up to 77 tokens\n")
-    equal(sql(server, "CREATE EXTENSION vector", "SELECT embed('tiny_1_5@1', 'green'), embed('tiny_1_5', 'green')"), [["[0.6,0.8]", "[0,6]"]])
+    equal(site.run(*add, "--no-normalize").splitlines()[0], "added tiny_1_5, version 2: cls pooling, up to 77 tokens")
+    equal(sql(server, "CREATE EXTENSION vector", "SELECT embed('tiny_1_5', 'green'), embed('tiny_1_5@2', 'green')"), [["[0.6,0.8]", "[0,6]"]])
+    (folder / "modules.json").write_text(modules("Transformer", "Pooling"))
+    site.run(*add)
+    equal(sql(server, "SELECT dbaspot.set_current_model('tiny_1_5@3')", "SELECT embed('tiny_1_5', 'green')"), [["[0,6]"]])
+    (folder / "modules.json").write_text(modules("Transformer", "Pooling", "Dense", "Normalize"))
+    site.run(*add, fails="has the stage sentence_transformers.models.Dense")
+    (folder / "modules.json").write_text(modules("Transformer", "Pooling"))
+    (folder / "1_Pooling/config.json").write_text('{"pooling_mode_cls_token": true, "pooling_mode_max_tokens": true}')
+    site.run(*add, fails="is not one of mean, cls or last")
     site.run(*add, "--pooling", "sum", fails="the pooling must be")
     (folder / "1_Pooling/config.json").write_text("{")
     site.run(*add, fails="1_Pooling/config.json")
@@ -150,6 +167,9 @@ def test_models_are_added_from_a_hub(site):
     with hub(lambda _: (200, LOOKUP)) as (storage, leaked):
         answers = {"/a/tiny/resolve/v1/tokenizer.json": (307, "/cache/t"), "/cache/t": (200, TOKENIZER.encode()),
                    "/a/tiny/resolve/v1/onnx/model.onnx": (302, storage + "/blob"), "/a/gated/resolve/main/tokenizer.json": (401, None),
+                   "/a/tiny/resolve/v1/config.json": (200, b'{"_name_or_path": "b/base"}'),
+                   "/b/base/resolve/main/modules.json": (200, modules("Transformer", "Pooling", "Normalize").encode()),
+                   "/b/base/resolve/main/1_Pooling/config.json": (200, b'{"pooling_mode_lasttoken": true}'),
                    "/a/loop/resolve/main/tokenizer.json": (302, "/a/loop/resolve/main/tokenizer.json")}
         with hub(lambda path: answers.get(path, (404, None))) as (endpoint, tokens), \
                 mock.patch.dict(os.environ, HF_ENDPOINT=endpoint, HF_TOKEN="test", no_proxy="127.0.0.1"):
@@ -159,7 +179,7 @@ def test_models_are_added_from_a_hub(site):
                                   "a/../b": "neither a folder", "tiny": "neither a folder"}.items():
                 site.run(*add, name, fails=message)
     equal((tokens, leaked), ({"Bearer test"}, {None}))
-    equal(sql(server, "CREATE EXTENSION vector", "SELECT embed('m', 'green')"), [["[0.6,0.8]"]])
+    equal(sql(server, "CREATE EXTENSION vector", "SELECT embed('m', 'green red')"), [["[1,0]"]])
 
 
 if __name__ == "__main__":

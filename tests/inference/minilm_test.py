@@ -32,7 +32,7 @@ TEXTS = ["", " ", "Hello, world!", "Crème brûlée à Zürich", "数据库里�
 
 def with_model(program):
     server = Server(program, runtime_flag())
-    added = subprocess.run([program, "model", "add", MODEL, "--name", "minilm", "--url", url(server)], check=False)
+    added = subprocess.run([program, "model", "add", MODEL, "--name", "minilm", "--truncate", "--url", url(server)], check=False)
     if added.returncode:
         server.stop()
         server.clean()
@@ -44,7 +44,7 @@ def in_python(texts):
     """In padded batches, as sentence-transformers runs it."""
     tokenizer_file, model_file = (hf_hub_download(MODEL, name, cache_dir=ROOT / "build/models") for name in ("tokenizer.json", "onnx/model.onnx"))
     tokenizer, session = Tokenizer.from_file(tokenizer_file), onnxruntime.InferenceSession(model_file)
-    tokenizer.truncation, tokenizer.padding = Truncation(512), Padding()
+    tokenizer.truncation, tokenizer.padding = Truncation(256), Padding()  # max_seq_length of the original model
     encoder = tokenizer.compile()
     for first in range(0, len(texts), 4):
         encodings = encoder.encode_batch(texts[first:first + 4])

@@ -29,17 +29,23 @@ static bool is_plain(const char *name)
            name[strspn(name, NAME_CHARACTERS)] == '\0';
 }
 
+bool hub_is_name(const char *name)
+{
+    const char *slash = strchr(name, '/');
+
+    return is_plain(name) && slash && slash[1] && !strchr(slash + 1, '/');
+}
+
 Status hub_open(Ctx *ctx, Scope *scope, const char *name, const char *revision, ModelSource *out)
 {
     Status st = OK;
-    const char *slash = strchr(name, '/');
     bool exists;
 
     *out = (ModelSource){.name = name, .revision = revision};
     TRY(files_exists(ctx, files_os(), name, &exists));
     if (exists)
         return OK;
-    if (!is_plain(name) || !slash || !slash[1] || strchr(slash + 1, '/'))
+    if (!hub_is_name(name))
         FAIL(ctx, E_UNDEFINED_FILE, "\"%s\" is neither a folder nor a name such as OWNER/MODEL",
              name);
     TRY(http_open(ctx, scope, &out->http));

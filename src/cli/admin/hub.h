@@ -13,6 +13,9 @@ typedef struct ModelSource {
     HttpClient *http; /* NULL: a folder */
 } ModelSource;
 
+/* Whether it has the form OWNER/MODEL. */
+bool hub_is_name(const char *name);
+
 /* A folder if it exists, else OWNER/NAME on the hub. */
 Status hub_open(Ctx *ctx, Scope *scope, const char *name, const char *revision, ModelSource *out);
 /* Without an address if the source has no such file. */

@@ -135,9 +135,12 @@ static Status create_model(Ddl *d, Request *r)
         model = *r->model;
     else
         model.head.object = ddl_new_object(d, OBJECT_MODEL, model.head.object.schema, r->name.name);
-    model.current = r->version ? r->version : model.latest + 1;
-    model.latest = MAX(model.latest, model.current);
-    ModelVersion version = {.number = model.current,
+    int32_t number = r->version ? r->version : model.latest + 1;
+    /* The vectors of another version cannot be compared with those that are stored. */
+    if (!r->model || code.signature.text.tokenizer.len == 0)
+        model.current = number;
+    model.latest = MAX(model.latest, number);
+    ModelVersion version = {.number = number,
                             .created_us = d->bind->session->transaction_start_us,
                             .digest = code.digest,
                             .content = code.content};

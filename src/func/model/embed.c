@@ -39,7 +39,8 @@ static Status prepare(FuncCall *call, const ModelCode *model)
         return OK;
     EmbedState *state = scope_new(call->state_scope, EmbedState);
     TRY(runtime_load_text(call->ctx, call->state_scope, model, &state->tokenizer));
-    state->tokens = scope_new_array(call->state_scope, TextToken, model->signature.text.tokens_max);
+    state->tokens =
+        scope_new_array(call->state_scope, TextToken, onnx_text_cut(&model->signature.text));
     state->run_tokens = model->signature.batch_rows == 1 ? 1 : RUN_TOKENS_MAX;
     strbuf_init_in(&state->last_text, call->state_scope);
     strbuf_init_in(&state->last_vector, call->state_scope);
@@ -52,16 +53,24 @@ static Status tokenize(FuncCall *call, Scope *scope, const ModelCode *model, Str
 {
     Status st = OK;
     EmbedState *state = call->state;
-    size_t bytes = MIN(text.len, (size_t)model->signature.text.tokens_max * BYTES_PER_TOKEN_MAX);
+    const OnnxText *options = &model->signature.text;
+    size_t bytes = MIN(text.len, (size_t)options->tokens_max * BYTES_PER_TOKEN_MAX);
     char message[TOKENIZER_MESSAGE_BYTES];
 
     while (bytes > 0 && bytes < text.len && (text.ptr[bytes] & 0xc0) == 0x80)
         bytes--;
     TRY(ctx_check_cancel(call->ctx));
-    out->count = model->signature.text.tokens_max;
+    out->count = onnx_text_cut(options);
     if (!tokenizer_encode(state->tokenizer, bytes ? text.ptr : "", bytes, state->tokens,
                           &out->count, message, sizeof message))
         FAIL(call->ctx, E_EXTERNAL_ROUTINE, "model \"%s\" failed: %s", model->name, message);
+    if (!options->truncates && (out->count > options->tokens_max || bytes < text.len)) {
+        st = error_raise(call->ctx, E_STRING_TOO_LONG,
+                         "text is too long for model \"%s\", which takes %u tokens", model->name,
+                         options->tokens_max);
+        error_hint(call->ctx, "Split the text, or add the model with --truncate.");
+        goto done;
+    }
     if (out->count == 0)
         FAIL(call->ctx, E_DATA_EXCEPTION, "model \"%s\" finds no token in the text", model->name);
     TRY(scope_alloc_data(call->ctx, scope, out->count * sizeof(TextToken), (void **)&out->tokens));

@@ -462,6 +462,7 @@ static Status read_text(Reader *r, Str model, OnnxSignature *signature)
     OnnxText *text = &signature->text;
     Str limit = metadata(r, model, ONNX_KEY_MAX_TOKENS, "512");
     Str normalize = metadata(r, model, ONNX_KEY_NORMALIZE, "true");
+    Str truncate = metadata(r, model, ONNX_KEY_TRUNCATE, "false");
 
     text->tokenizer = metadata(r, model, ONNX_KEY_TOKENIZER, "");
     if (text->tokenizer.len == 0)
@@ -473,6 +474,9 @@ static Status read_text(Reader *r, Str model, OnnxSignature *signature)
     text->normalizes = str_is(normalize, "true");
     if (!text->normalizes && !str_is(normalize, "false"))
         return bad_text_model(r, ONNX_KEY_NORMALIZE " must be true or false");
+    text->truncates = str_is(truncate, "true");
+    if (!text->truncates && !str_is(truncate, "false"))
+        return bad_text_model(r, ONNX_KEY_TRUNCATE " must be true or false");
     for (size_t i = 0; i < limit.len && text->tokens_max <= ONNX_TOKENS_MAX; i++) {
         bool is_digit = limit.ptr[i] >= '0' && limit.ptr[i] <= '9';
         text->tokens_max =

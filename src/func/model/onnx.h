@@ -54,6 +54,7 @@ typedef ARRAY(OnnxPort) OnnxPorts;
 #define ONNX_KEY_POOLING    "dbaspot.pooling"
 #define ONNX_KEY_NORMALIZE  "dbaspot.normalize"
 #define ONNX_KEY_MAX_TOKENS "dbaspot.max_tokens"
+#define ONNX_KEY_TRUNCATE   "dbaspot.truncate"
 #define ONNX_TOKENS_MIN     8
 #define ONNX_TOKENS_MAX     32768
 
@@ -65,10 +66,17 @@ typedef struct OnnxText {
     Str tokenizer; /* empty: it is no text model */
     OnnxPooling pooling;
     bool normalizes;
+    bool truncates; /* a text with too many tokens is cut, instead of being an error */
     uint32_t tokens_max;
     OnnxTextInput inputs[TEXT_INPUTS_MAX]; /* in the signature's order */
     uint32_t output;                       /* floats for each token, or for the whole text */
 } OnnxText;
+
+/* Where the tokenizer cuts. One token beyond the limit shows that a text is too long. */
+static inline uint32_t onnx_text_cut(const OnnxText *text)
+{
+    return text->tokens_max + !text->truncates;
+}
 
 typedef struct OnnxSignature {
     OnnxPorts inputs, outputs;

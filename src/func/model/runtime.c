@@ -324,8 +324,8 @@ static Status load_entry(Ctx *ctx, Scope *scope, const ModelCode *model, Cached 
     TRY(onnx_check(ctx, scope, model->content));
     if (text->tokenizer.len && !entry->tokenizer) {
         char message[TOKENIZER_MESSAGE_BYTES];
-        entry->tokenizer = tokenizer_new(text->tokenizer.ptr, text->tokenizer.len, text->tokens_max,
-                                         message, sizeof message);
+        entry->tokenizer = tokenizer_new(text->tokenizer.ptr, text->tokenizer.len,
+                                         onnx_text_cut(text), message, sizeof message);
         if (!entry->tokenizer)
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid tokenizer: %s", message);
     }
