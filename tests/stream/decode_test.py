@@ -106,6 +106,22 @@ def test_one_node(program):
         compare(server, f"postgresql://postgres@127.0.0.1:{server.port}/postgres")
 
 
+def test_changes_have_positions_of_their_own(program):
+    """Two transactions commit within microseconds, which have fewer positions than they have changes."""
+    rows = 100000
+    with wire.Server(program, "--synchronous-commit=off") as server, wire.Client(server) as one, wire.Client(server) as two:
+        one.rows("CREATE TABLE t (k int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t")
+        one.rows("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        one.rows(f"BEGIN; INSERT INTO t SELECT generate_series(1, {rows})")
+        two.send(wire.query("DO 'BEGIN FOR k IN 1..5000 LOOP INSERT INTO t VALUES (-k); COMMIT; END LOOP; END'"))
+        wire.wait_for(lambda: one.value("SELECT count(*) FROM t WHERE k = -1") == "1", "the first commit")
+        one.rows("COMMIT")
+        two.until_ready()
+        expect_equal(one.rows("SELECT count(*), count(DISTINCT lsn) FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL, "
+                              "'proto_version', '1', 'publication_names', 'p') WHERE get_byte(data, 0) IN (ascii('I'), ascii('C'))"),
+                     [[str(rows + 1 + 2 * 5000)] * 2])
+
+
 def test_sharded(program):
     with ShardedServer(program) as server:
         compare(server.cluster.roles()[1], server.url)

@@ -47,7 +47,8 @@ done:
 }
 
 /* STREAM-4. Debezium resumes by dropping messages up to the one with its start position. Close
-   commits have overlapping positions, so that could match a change which it has never seen. */
+   commits in sets have overlapping positions, so that could match a change which it has never seen.
+ */
 static Status protect_start(Ctx *ctx, Scope *scope, SlotReader *self, const Snapshot *snapshot)
 {
     Status st = OK;

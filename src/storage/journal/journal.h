@@ -8,6 +8,10 @@
 
 #include "storage/storage.h"
 
+/* A change stream numbers a commit's changes by the timestamps before the commit's own. It needs
+   one for each write, and these few more. */
+#define JOURNAL_SPARE_POSITIONS 4u
+
 /* Big-endian. A set appends its id, since two sets can commit at one timestamp. */
 typedef struct JournalKey {
     uint64_t ts, number;

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/steady_clock.h"
+#include "storage/journal/journal.h"
 #include "storage/sharded/shard_storage.h"
 #include "storage/write/load.h"
 #include "storage/write/pressure.h"
@@ -89,7 +90,8 @@ typedef struct CommitHook {
 typedef struct Commit {
     uint64_t payload_bytes; /* of its record; pieces apart */
     size_t set_bytes, set_weight;
-    Timestamp ts; /* preset when a replica applies */
+    Timestamp ts;             /* preset when a replica applies */
+    uint64_t positions_count; /* that a change stream needs before it */
     uint64_t txn_id;
     Shipment shipment;
     bool skipped; /* its hook refused it, after it had taken a timestamp */
@@ -277,13 +279,14 @@ done:
 
 /* --- the commit ---------------------------------------------------------------------------- */
 
-static Timestamp next_ts_locked(const Storage *storage)
+/* At least `room` timestamps are left out before it. */
+static Timestamp next_ts_locked(const Storage *storage, uint64_t room)
 {
     Timestamp now = (Timestamp)clock_steady_us() << TIMESTAMP_COUNTER_BITS;
 
     Timestamp floor_ts = MAX(storage->last_ts, storage->clock_ts);
 
-    return timestamp_unreserved(MAX(now, floor_ts + 1));
+    return timestamp_unreserved(MAX(now, floor_ts + 1 + room));
 }
 
 /* It looks now and then at what is being written, but not while nothing is. */
@@ -302,7 +305,7 @@ static Status enter_locked(Ctx *ctx, Storage *storage, StorageCommitHook hook, v
     Status st = OK;
 
     if (out->ts == 0)
-        out->ts = next_ts_locked(storage);
+        out->ts = next_ts_locked(storage, out->positions_count);
     TRY(wal_reserve(ctx, storage->wal, out->payload_bytes, out->ts, &out->place));
     out->generation = NULL;
     st = hook ? hook(ctx, hook_arg, out->ts) : OK;
@@ -365,6 +368,8 @@ static Status begin_commit(Ctx *ctx, Storage *storage, WriteSet *set, Commit *co
     TRY(storage_note_loads(ctx, set));
     commit->payload_bytes = writeset_encoded_bytes(set);
     commit->set_bytes = writeset_bytes(set);
+    if (writeset_has_relation(set, RELATION_JOURNAL))
+        commit->positions_count = writeset_mark(set) + JOURNAL_SPARE_POSITIONS;
     commit->set_weight = storage_weight(commit->set_bytes, writeset_heap_bytes(set));
     TRY(throttle(ctx, storage, commit->payload_bytes));
     if (commit->shipment.outbox)
