@@ -172,10 +172,16 @@ static Status check_format(Ctx *ctx, Scope *scope, Storage *storage)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
              "data directory \"%s\" has format %u, this program knows %u", storage->dir, version,
              FORMAT_VERSION);
+    storage->had_older_format = version < FORMAT_VERSION;
     if ((!found || version < FORMAT_VERSION) && !storage->options.read_only)
         TRY(wos_meta_write(ctx, storage->wos, &mark, 1));
 done:
     return st;
+}
+
+bool storage_had_older_format(const Storage *storage)
+{
+    return storage->had_older_format;
 }
 
 static Status open_wos(Ctx *ctx, Storage *storage)

@@ -87,6 +87,9 @@ struct OutsideFiles *storage_outside_files(Storage *storage);
 /* The memory that transactions and queries may take. */
 MemoryPool *storage_pool(Storage *storage);
 
+/* When it was opened. Unless that was read-only, earlier releases refuse the directory now. */
+bool storage_had_older_format(const Storage *storage);
+
 Timestamp storage_installed_ts(const Storage *storage);
 /* For a commit of which storage_newest has shown a version: returns when all of it can be seen. */
 void storage_await_installed(Storage *storage, Timestamp commit_ts);

@@ -74,6 +74,7 @@ typedef struct DroppedRelation {
 
 struct Storage {
     StorageOptions options;
+    bool had_older_format;
     char *dir;               /* NULL: memory only */
     Files *raw_files;        /* where everything lies; the log seals its records itself */
     Files *files;            /* the same, or sealed ones over them */

@@ -51,8 +51,22 @@ def reference_answers(release):
     return answers
 
 
+def expect_shell_upgrades_on_request(program, data):
+    def contents():
+        return {path: path.read_bytes() for path in Path(data).rglob("*") if path.is_file() and path.name != "dbaspot.lock"}
+
+    before = contents()
+    shell = [program, "shell", data, "-XAtq", "-c", "SET timezone = 'Asia/Tokyo'", "-c", "SELECT count(*) > 0 FROM keyless"]
+    expect_same(run(shell), "t\n")
+    expect(contents() == before, "a query has changed the directory")
+    expect_same(run([*shell, "-c", "CREATE TABLE written (); DROP TABLE written", "-c", "SHOW timezone"]), "t\nAsia/Tokyo\n")
+    expect(contents() != before, "a write has not reached the directory")
+
+
 def directory_opens(build, release, variant, answers, directory):
     program, flags = str(build / "dbaspot"), key_flags(variant, directory)
+    if variant == "plain" and release.name in WITHOUT_XMIN:
+        expect_shell_upgrades_on_request(program, shutil.copytree(f"{directory}/data", f"{directory}/for_shell"))
     steps = list(zip(SCRIPTS, answers, strict=True))
     for part in (steps, steps[-1:]):
         with Server(program, *flags, directory=directory) as server:

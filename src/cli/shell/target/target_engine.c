@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The engine in this process as a Target: one node, one session, stepped on the shell's thread.
-// Values are made text by the functions that the server uses too.
+// Values are made text by the functions that the server uses too. A directory in the format of
+// an earlier release is only read, until a statement needs more.
 #include "cli/shell/target/target.h"
 
 #include "base/memory.h"
 #include "cli/cli.h"
 #include "node/node.h"
+#include "os/file.h"
 #include "os/thread.h"
+#include "sql/parse/parse.h"
+#include "storage/export/role.h"
 
 typedef struct Engine {
     Target target;
@@ -20,6 +24,8 @@ typedef struct Engine {
     TypeOutput *outputs;    /* a column's */
     StrBuf text;            /* of one row */
     Str *values;
+    bool is_reading_old; /* the directory still has its older format */
+    StrBuf settings_sql; /* the SET statements of that time */
 } Engine;
 
 static void wake(void *arg)
@@ -145,6 +151,8 @@ static Status connect_session(Ctx *ctx, Target *target, const TargetAddress *add
         .wake_arg = engine,
     };
 
+    if (!engine->node)
+        FAIL(ctx, E_CONNECTION_FAILURE, "the database is no longer open");
     TRY(session_open(ctx, engine->node, &options, &session));
     if (engine->session)
         session_close(engine->session);
@@ -192,20 +200,122 @@ static Status finish(Ctx *ctx, Engine *engine)
     return ctx->error.status;
 }
 
-static Status run(Ctx *ctx, Target *target, Str sql, const TargetSink *sink)
+static Status run_text(Ctx *ctx, Engine *engine, Str sql, const TargetSink *sink)
 {
-    Engine *engine = (Engine *)target;
-
     engine->sink = sink;
     session_start_query(engine->session, sql);
     return finish(ctx, engine);
 }
+
+// --- directories of earlier releases ------------------------------------------------------------
+
+static Status open_node(Ctx *ctx, Engine *engine, bool only_reads)
+{
+    const char *dir = engine->target.place;
+    NodeOptions options = {.dir = strcmp(dir, ":memory:") == 0 ? NULL : dir,
+                           .settings = engine->settings,
+                           .read_only = only_reads,
+                           .replica = only_reads,
+                           .embedded = true};
+
+    return node_open(ctx, &options, &engine->node);
+}
+
+/* A directory that has a role is known to have today's format. Opening it for writing reports the
+   errors of this attempt. */
+static void try_reading_old(Engine *engine)
+{
+    DirectoryRole role;
+    bool has_data = false;
+    Ctx ctx = {0};
+
+    if (files_exists(&ctx, files_os(), scope_printf(engine->scope, "%s/wos", engine->target.place),
+                     &has_data) == OK &&
+        has_data && role_read(&ctx, engine->scope, engine->target.place, &role) == OK &&
+        !role.is_stored && open_node(&ctx, engine, true) == OK)
+        engine->is_reading_old = storage_had_older_format(node_storage(engine->node));
+    if (!engine->is_reading_old) {
+        node_close_fast(engine->node);
+        engine->node = NULL;
+    }
+    ctx_free(&ctx);
+}
+
+static void ignore_tag(void *arg UNUSED, const char *tag UNUSED)
+{
+}
+
+/* If the directory cannot be opened for writing, the shell goes on reading it. */
+static Status upgrade(Ctx *ctx, Engine *engine)
+{
+    Session *reader = engine->session;
+    Ctx failure = {0};
+
+    engine->session = NULL;
+    session_close(reader);
+    node_close_fast(engine->node);
+    engine->node = NULL;
+    engine->is_reading_old = open_node(&failure, engine, false) != OK;
+    Status st = engine->is_reading_old ? open_node(ctx, engine, true) : OK;
+    if (st == OK)
+        st = connect_session(ctx, &engine->target, &(TargetAddress){0});
+    if (st == OK && engine->settings_sql.len)
+        st = run_text(ctx, engine, strbuf_str(&engine->settings_sql),
+                      &(TargetSink){.complete = ignore_tag});
+    error_adopt(ctx, &failure);
+    return st == OK ? ctx->error.status : st;
+}
+
+/* The kind of the text's only statement, and AST_SELECT for several queries or a syntax error.
+   Anything else gives AST_STATEMENT. */
+static AstKind kind_of(Scope *scope, Str sql)
+{
+    AstList list = {0};
+    Ctx ctx = {0};
+
+    if (sql_parse(&ctx, scope, sql, &list) != OK)
+        list.count = 0;
+    ctx_free(&ctx);
+    for (uint32_t i = 0; i < list.count; i++) {
+        AstKind kind = ((const AstStatement *)list.items[i])->body->kind;
+
+        if (kind != AST_SELECT)
+            return list.count == 1 ? kind : AST_STATEMENT;
+    }
+    return AST_SELECT;
+}
+
+static Status run(Ctx *ctx, Target *target, Str sql, const TargetSink *sink)
+{
+    Engine *engine = (Engine *)target;
+
+    if (!engine->session)
+        return error_raise(ctx, E_CONNECTION_FAILURE, "the database is no longer open");
+    if (!engine->is_reading_old)
+        return run_text(ctx, engine, sql, sink);
+    AstKind kind = kind_of(engine->scope, sql);
+    if (kind == AST_SELECT || kind == AST_SHOW || kind == AST_EXPLAIN || kind == AST_SET) {
+        Status st = run_text(ctx, engine, sql, sink);
+
+        if (st == OK && kind == AST_SET)
+            strbuf_printf(&engine->settings_sql, "%.*s\n;", (int)sql.len, sql.ptr);
+        if (st != E_READ_ONLY_TRANSACTION)
+            return st;
+        error_clear(ctx);
+    }
+    Status st = upgrade(ctx, engine);
+    return st == OK ? run_text(ctx, engine, sql, sink) : st;
+}
+
+// --- the other entry points ---------------------------------------------------------------------
 
 static Status describe(Ctx *ctx, Target *target, Str sql, const TargetSink *sink)
 {
     Engine *engine = (Engine *)target;
     const PlannedStatement *statement = NULL;
 
+    if (!engine->session)
+        return error_raise(ctx, E_CONNECTION_FAILURE, "the database is no longer open");
     engine->sink = sink;
     session_start_parse(engine->session, (Str){0}, sql, NULL, 0);
     Status st = finish(ctx, engine);
@@ -220,17 +330,24 @@ static Status describe(Ctx *ctx, Target *target, Str sql, const TargetSink *sink
 
 static void cancel(Target *target)
 {
-    session_cancel(((Engine *)target)->session, CANCEL_USER);
+    Session *session = ((Engine *)target)->session;
+
+    if (session)
+        session_cancel(session, CANCEL_USER);
 }
 
 static double progress(Target *target)
 {
-    return session_progress(((const Engine *)target)->session);
+    Session *session = ((const Engine *)target)->session;
+
+    return session ? session_progress(session) : -1;
 }
 
 static char transaction(const Target *target)
 {
-    return session_transaction_status(((const Engine *)target)->session);
+    const Session *session = ((const Engine *)target)->session;
+
+    return session ? session_transaction_status(session) : 'I';
 }
 
 /* It does not leave the process. */
@@ -251,6 +368,7 @@ static void close_engine(Target *target)
         node_close(engine->node);
     settings_free(engine->settings);
     strbuf_free(&engine->text);
+    strbuf_free(&engine->settings_sql);
     scope_close(engine->scope);
     mem_free(engine);
 }
@@ -262,7 +380,6 @@ Status target_open_engine(Ctx *ctx, const char *dir, const TargetAddress *addres
     Status st = OK;
     Engine *engine = mem_alloc_zero(sizeof *engine);
     int arguments_count = 1; /* none: settings of the environment alone */
-    bool in_memory = strcmp(dir, ":memory:") == 0;
 
     engine->target.kind = &kind;
     engine->target.is_superuser = true;
@@ -276,10 +393,10 @@ Status target_open_engine(Ctx *ctx, const char *dir, const TargetAddress *addres
     target_set_string(&engine->target.port, "");
     target_set_string(&engine->target.place, dir);
     target_set_string(&engine->target.server, "dbaspot " DBASPOT_VERSION);
-    NodeOptions options = {
-        .dir = in_memory ? NULL : dir, .settings = engine->settings, .embedded = true};
     TRY(cli_settings(ctx, engine->settings, NULL, &arguments_count, (char *[]){"shell", NULL}));
-    TRY(node_open(ctx, &options, &engine->node));
+    try_reading_old(engine);
+    if (!engine->node)
+        TRY(open_node(ctx, engine, false));
     TRY(connect_session(ctx, &engine->target, address));
     *out = &engine->target;
 done:
