@@ -165,6 +165,7 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         for table in ("t", "doomed"):
             first.rows(TABLE.format(table, "replicas = 1"))
         succeed(cluster, "backup", first.url, "--to", archive)
+        succeed(cluster, "backup", "prune", archive, "--keep", "1")  # the archive's own first backup
         first.rows("INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g; CREATE TABLE plain (k int)")
         wait_for(lambda: restored_count(cluster, archive, "t")[0] == 400, "the archive")
 
@@ -487,6 +488,23 @@ def test_rows_that_are_older_than_their_constraints(program):
                 expect_equal(cluster.value("SELECT count(*) FROM a WHERE k NOT IN (SELECT v FROM a)"), "0")
             first.rows(f"DELETE FROM {table} WHERE {violation}")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
+
+
+def test_a_foreign_key_that_lost_commits_have_broken_is_not_valid(program):
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        first, data, backups = cluster.add(), cluster.add("--region", "data"), cluster.directory / "backups"
+        cluster.settle(voters=1)
+        first.rows("CREATE TABLE parent (k int PRIMARY KEY) WITH (shard_key = 'k', regions = 'data', replicas = 1);"
+                   "CREATE TABLE early (k int REFERENCES parent); CREATE TABLE late (k int REFERENCES parent);"
+                   "INSERT INTO parent VALUES (1); INSERT INTO early VALUES (1)")
+        succeed(cluster, "backup", first.url, "--to", backups)
+        first.rows("INSERT INTO parent VALUES (2); INSERT INTO late VALUES (2)")
+        data.kill()
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        succeed(cluster, "cluster", "repair", first.url, "--backup", backups, "--force")
+        expect_equal(cluster.rows("SELECT conname, convalidated FROM pg_constraint WHERE contype = 'f' ORDER BY 1"),
+                     [["early_k_fkey", "t"], ["late_k_fkey", "f"]])
 
 
 def test_incremental_views_follow_the_rows_that_are_left(program):
