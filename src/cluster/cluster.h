@@ -42,6 +42,8 @@ typedef struct ClusterHost {
     void (*accept_calls)(void *arg, LinkSocket socket, NodeId from);
     /* Why the node must not be removed now; NULL: it may. */
     const char *(*vetoes_removal)(void *arg, NodeId id);
+    /* Why a node of that region must not join yet, in `scope`; NULL: it may. NULL for a set. */
+    const char *(*vetoes_region)(void *arg, Scope *scope, const char *region);
     void (*cancel)(void *arg, int32_t pid, int32_t secret);
     /* The host should stop and call cluster_close: after cluster_retire, or after a failure. */
     void (*stop)(void *arg);

@@ -190,6 +190,19 @@ static void add_member(Cluster *cluster, const Member *member)
     propose(cluster, &next);
 }
 
+static bool is_vetoed(Cluster *cluster, const Member *member)
+{
+    if (!cluster->host.vetoes_region)
+        return false;
+    scope_reset(cluster->scratch);
+    const char *reason =
+        cluster->host.vetoes_region(cluster->host.arg, cluster->scratch, member->profile.region);
+    if (reason)
+        cluster_complain(cluster, "the node at %s, in region \"%s\", must wait to join: %s",
+                         member->profile.cluster_address, member->profile.region, reason);
+    return reason != NULL;
+}
+
 void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer)
 {
     const MemberTable *table = &cluster->shared.members;
@@ -213,7 +226,7 @@ void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer)
         frame_put(answer, FRAME_REFUSE, STR("the cluster has the maximum number of nodes"));
         return;
     }
-    if (may_propose(cluster))
+    if (may_propose(cluster) && !is_vetoed(cluster, member))
         add_member(cluster, member);
     frame_put(answer, FRAME_REDIRECT, str_from(next));
 }

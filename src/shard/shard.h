@@ -29,6 +29,8 @@ void shard_detach(ShardService *service);
 uint32_t shard_count_transactions(ShardService *service);
 void shard_accept(ShardService *service, LinkSocket socket, NodeId from);
 const char *shard_vetoes_removal(ShardService *service, NodeId id);
+/* Why a node of that region must not join yet, in `scope`; NULL: it may. */
+const char *shard_vetoes_region(ShardService *service, Scope *scope, const char *region);
 
 /* The cluster as this node sees it, in `scope`. It does not block, and needs no quorum. */
 void shard_health(ShardService *service, Scope *scope, ClusterHealth *out);

@@ -105,6 +105,11 @@ def test_a_misplaced_server_keeps_the_rows_but_serves_none(program):
         in_acme(primary, f"CREATE TABLE t AS SELECT '{PLANTED}' v")
         stated = url(primary) + "?options=-c%20replication.region%3D"
         run(program, "backup", stated + "us", "--to", f"{folder}/backup", says='is in region "us"')
+        admin.rows("CREATE USER copier REPLICATION")
+        copier = url(primary).replace("postgres@", "copier@")
+        run(program, "backup", copier, "--to", f"{folder}/backup", says="states no region")
+        run(program, "backup", copier, "--to", f"{folder}/backup", "--region", "any", says='is in region "any"')
+        run(program, "backup", copier, "--to", f"{folder}/backup", "--region", "eu")
         for source in (stated + "eu", url(primary)):
             run(program, "backup", source, "--to", f"{folder}/backup")
         run(program, "restore", "--from", f"{folder}/backup", "--data", f"{folder}/data")
@@ -195,11 +200,31 @@ def test_a_cluster_checks_streams_and_restores(program):
             fails(unknown, create, "42501")
             known.rows(create)
         founder = second.new("--region=us")
-        run(program, "backup", abroad.url, "--to", cluster.directory / "backup")
+        run(program, "backup", abroad.url, "--to", cluster.directory / "backup", says='is in region "us"')
+        run(program, "backup", abroad.url, "--to", cluster.directory / "backup", "--region", "any")
         run(program, "restore", "--from", cluster.directory / "backup", "--data", founder.data)
         equal(refusal(founder.start().ready(), user="acme", database="acme"), "55000")
         second.add("--region=eu")
         await_rows(founder, 1)  # once the table has moved to that node
+
+
+def test_a_new_cluster_keeps_other_regions_waiting(program):
+    """The rows are first in a single server's files, which every node that joins would receive."""
+    with ShardedCluster(program, size=1, flags=("--region=eu",)) as cluster, ShardedCluster(program, size=0) as second:
+        old = cluster.leader()
+        with old.connect() as admin:
+            add_tenant(admin, "acme")
+            admin.rows(pin("eu"))
+        in_acme(old, "CREATE TABLE t (id int PRIMARY KEY, v text) WITH (compression = none)",
+                f"INSERT INTO t SELECT i, '{PLANTED}' || i FROM generate_series(1, 5000) i")
+        founder, abroad = second.new("--region=eu"), second.new("--region=us")
+        run(program, "backup", old.url, "--to", cluster.directory / "backup")
+        run(program, "restore", "--from", cluster.directory / "backup", "--data", founder.data)
+        abroad.start()
+        founder.start(join=False).ready()
+        await_rows(abroad.ready(), 5000)
+        expect("must wait to join" in founder.text() and holds(founder.data), "the test proves nothing")
+        expect(not holds(abroad.data), "the rows have left their region")
 
 
 if __name__ == "__main__":

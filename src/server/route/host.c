@@ -120,6 +120,11 @@ static const char *vetoes_removal(void *arg, NodeId id)
     return shard_vetoes_removal(((Server *)arg)->cluster->shards, id);
 }
 
+static const char *vetoes_region(void *arg, Scope *scope, const char *region)
+{
+    return shard_vetoes_region(((Server *)arg)->cluster->shards, scope, region);
+}
+
 static void on_cancel(void *arg, int32_t pid, int32_t secret)
 {
     server_cancel(arg, pid, secret);
@@ -242,6 +247,7 @@ Status server_cluster_open(Ctx *ctx, Server *server)
                              .lead = on_lead,
                              .accept_calls = on_calls,
                              .vetoes_removal = vetoes_removal,
+                             .vetoes_region = vetoes_region,
                              .cancel = on_cancel,
                              .stop = on_stop};
     ServerCluster *host = server->cluster = mem_alloc_zero(sizeof *host);

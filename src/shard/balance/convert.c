@@ -13,6 +13,7 @@
 #include "shard/balance/blocks.h"
 #include "shard/balance/contents.h"
 #include "shard/balance/move.h"
+#include "shard/balance/residue.h"
 #include "shard/health/events.h"
 #include "shard/health/notes.h"
 #include "txn/key_watch.h"
@@ -296,9 +297,12 @@ Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator)
     if (!table)
         return OK;
     bool returns = relation_is_sharded(table->relation_id);
-    Status st = !returns && table_keys_suit_shards(table)
-                    ? convert(ctx, scope, coordinator, table)
-                    : rewrite(ctx, coordinator->node, choice.catalog, &table->object);
+    Status st = returns ? OK : residue_note(ctx, coordinator, choice.catalog, table);
+    if (st != OK)
+        return st;
+    st = !returns && table_keys_suit_shards(table)
+             ? convert(ctx, scope, coordinator, table)
+             : rewrite(ctx, coordinator->node, choice.catalog, &table->object);
     if (st != OK && st != STATUS_RETRY && coordinator->is_leading) {
         blocks_add_failure(coordinator->blocks, table->relation_id, &ctx->error);
         return STATUS_RETRY;

@@ -10,6 +10,7 @@
 #include "shard/balance/move.h"
 #include "shard/balance/placed.h"
 #include "shard/balance/planner.h"
+#include "shard/balance/residue.h"
 #include "shard/health/events.h"
 
 #define ROUND_NS     (100 * SHARD_MS_NS)
@@ -181,6 +182,7 @@ static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self, PlacedMeter *
     TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP}, examine,
                   &search));
     TRY(search.best.map ? move(ctx, scope, self, &search.best) : convert_next(ctx, scope, self));
+    TRY(residue_erase(ctx, scope, self));
     if (!search.has_unplaced && !self->may_need_moves)
         TRY(placed_balance(ctx, scope, self, meter));
 done:
