@@ -241,7 +241,7 @@ endif()
 
 # Backups, the log archive and standbys. The label integration runs only when it is asked for.
 if(TARGET dbaspot)
-  foreach(test backup archive standby cloud cluster objects suite)
+  foreach(test backup archive detached standby cloud cluster objects suite)
     add_test(NAME "backup/${test}" COMMAND tests/backup/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)

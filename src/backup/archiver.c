@@ -11,9 +11,11 @@
 #include "backup/repository.h"
 #include "os/clock.h"
 #include "session/monitor/observed.h"
+#include "session/node_state.h"
 #include "storage/export/attachment.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
+#include "storage/export/role.h"
 #include "storage/replica/replica.h"
 #include "storage/storage_key.h"
 
@@ -45,9 +47,10 @@ struct Archiver {
     /* The thread's own. */
     Scope *scope, *scratch;
     Repository *repository;
+    Str full_location; /* of that, from the root if it is a directory */
     Repository *outer; /* of the cluster, if the node is a set */
     uint64_t timeline;
-    bool has_seen_repository;
+    _Atomic bool has_seen_repository; /* the start reads it too */
     bool is_lacking;  /* the last round has left commits that this node should upload */
     Timestamp end_ts; /* of the archive, as last read or written */
     int64_t checked_ns;
@@ -211,16 +214,57 @@ static Status begin_anew(Ctx *ctx, Archiver *archiver, const TimelineHistory *hi
     bool has_gap = end_ts > timeline_current(history)->fork_ts;
 
     TRY(find_base(ctx, archiver, history, *start_ts, &base_ts));
-    if (has_gap || !archiver->outer) /* a set has made its own first backup */
+    if (has_gap || (base_ts == TIMESTAMP_MAX && !archiver->outer))
         warn_of_start(archiver, has_gap ? end_ts : 0, *start_ts, base_ts == TIMESTAMP_MAX);
-    if (base_ts == *start_ts)
-        goto done;
     if (base_ts == TIMESTAMP_MAX)
         TRY(backup_create_locally(ctx, archiver->repository->store->location, archiver->storage,
                                   &base_ts));
     TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, base_ts, start_ts));
     replication_link_advance(archiver->link, *start_ts, 0);
 done:
+    return st;
+}
+
+static bool store_location(DirectoryRole *role, const void *arg)
+{
+    const Archiver *archiver = arg;
+    DirectoryRole old = *role;
+
+    role->archive = archiver ? archiver->full_location : (Str){0};
+    role->has_seen_archive = archiver && archiver->has_seen_repository;
+    return old.has_seen_archive != role->has_seen_archive || old.archive.len != role->archive.len ||
+           (old.archive.len && !str_equal(old.archive, role->archive));
+}
+
+/* A set's archive is its cluster's. */
+static Status remember_location(Ctx *ctx, const Archiver *archiver)
+{
+    return archiver->outer ? OK : role_change(ctx, archiver->node->dir, store_location, archiver);
+}
+
+static Status recall_location(Ctx *ctx, Archiver *archiver, const char *location)
+{
+    DirectoryRole role;
+    Status st = role_read(ctx, archiver->scope, archiver->node->dir, &role);
+
+    archiver->full_location =
+        str_from(strstr(location, "://") ? location : files_absolute(archiver->scope, location));
+    archiver->has_seen_repository =
+        st == OK && role.has_seen_archive && str_equal(role.archive, archiver->full_location);
+    return st;
+}
+
+/* A repository that has vanished is down, not new. */
+static Status check_presence(Ctx *ctx, const Archiver *archiver)
+{
+    uint64_t database_id;
+    Status st = archiver->has_seen_repository
+                    ? repository_identify(ctx, archiver->repository, &database_id)
+                    : OK;
+
+    if (st == E_UNDEFINED_FILE)
+        error_hint(ctx, "Check that its volume is mounted. To begin a new archive there, first "
+                        "start the server once with --archive off.");
     return st;
 }
 
@@ -234,13 +278,15 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
 
     if (archiver->outer) /* which the home group creates */
         TRY(repository_identify(ctx, archiver->outer, &database_id));
-    if (archiver->has_seen_repository) /* a repository that has vanished is down, not new */
-        TRY(repository_identify(ctx, archiver->repository, &database_id));
+    TRY(check_presence(ctx, archiver));
     TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
     if (uploads)
         TRY(repository_claim(ctx, archiver->repository, &history));
     TRY(repository_archive_end(ctx, archiver->repository, &history, &end_ts));
-    archiver->has_seen_repository |= uploads || end_ts;
+    if (!archiver->has_seen_repository && (uploads || end_ts)) {
+        archiver->has_seen_repository = true;
+        TRY(remember_location(ctx, archiver));
+    }
     archiver->end_ts = end_ts;
     archiver->checked_ns = 0;
     Timestamp synced_ts = storage_synced_ts(archiver->storage);
@@ -523,7 +569,7 @@ Status archiver_start(Ctx *ctx, Node *node, const ArchiverOptions *options, Arch
     *out = NULL;
     if (location.len == 0) {
         retention_release(node_storage(node), ARCHIVE_SLOT);
-        return OK;
+        return node->dir ? role_change(ctx, node->dir, store_location, NULL) : OK;
     }
     Scope *scope = scope_open(NULL, "archiver");
     Archiver *archiver = scope_new(scope, Archiver);
@@ -543,11 +589,13 @@ Status archiver_start(Ctx *ctx, Node *node, const ArchiverOptions *options, Arch
     if (set_id)
         TRY(parts_open(ctx, archiver->outer, set_id, &archiver->repository));
     TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts));
+    TRY(recall_location(ctx, archiver, location.ptr));
     replication_link_set_peer(archiver->link, location.ptr);
     replication_link_set_state(archiver->link, "starting", false);
     TRY(thread_start(ctx, &archiver->thread, "archiver", run, archiver));
     *out = archiver;
-    return options->checks_start ? await_start(ctx, archiver) : OK;
+    st = options->checks_start ? await_start(ctx, archiver) : OK;
+    return st == OK ? remember_location(ctx, archiver) : st;
 done:
     scope_close(scope);
     return st;
@@ -568,7 +616,8 @@ Status archiver_stop(Ctx *ctx, Archiver *archiver, bool drains)
     event_wait_until(&archiver->stopped, clock_mono_ns() + DRAIN_NS);
     archiver->canceled = true;
     thread_join(&archiver->thread);
-    if (drains && archiver->is_lacking && archiver->end_ts < storage_synced_ts(archiver->storage)) {
+    if (drains && archiver->is_lacking &&
+        archiver->link->commit_ts < storage_synced_ts(archiver->storage)) {
         st = error_raise(ctx, E_IO, "the log archive lacks the last commits");
         error_hint(ctx, "Keep this data directory. The next start uploads them.");
     }

@@ -37,7 +37,9 @@ static Status remove_log(Ctx *ctx, Scope *scope, const RaftLogOptions *disk, Raf
     TRY(role_read(ctx, scope, disk->dir, &old));
     Attachment attachment = old.is_copy ? ATTACHMENT_DETACH : ATTACHMENT_KEEP;
     TRY(role_write(ctx, disk->dir,
-                   &(DirectoryRole){.archive = old.archive, .pending.attachment = attachment}));
+                   &(DirectoryRole){.archive = old.archive,
+                                    .has_seen_archive = old.has_seen_archive,
+                                    .pending.attachment = attachment}));
     TRY(files_unlink(ctx, disk->files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk->dir)));
     TRY(files_sync_dir(ctx, disk->files, raft_dir));
     TRY(files_remove_tree(ctx, disk->files, raft_dir));

@@ -59,6 +59,12 @@ done:
     return st;
 }
 
+static bool clear_pending(DirectoryRole *role, const void *arg UNUSED)
+{
+    role->pending = (AttachmentChange){0};
+    return true;
+}
+
 Status node_role_settle(Ctx *ctx, Node *node)
 {
     Status st = OK;
@@ -70,8 +76,7 @@ Status node_role_settle(Ctx *ctx, Node *node)
     if (role.pending.attachment == ATTACHMENT_KEEP)
         goto done;
     TRY(attachment_change(ctx, node->storage, role.pending));
-    role.pending = (AttachmentChange){0};
-    TRY(role_write(ctx, node->dir, &role));
+    TRY(role_change(ctx, node->dir, clear_pending, NULL));
 done:
     scope_close(scope);
     return st;

@@ -121,7 +121,7 @@ def test_timelines(site):
     times = [sql(old, f"insert into t values ('{word}')", NOW)[0][0] for word in "abc"]
     site.backup(old)
     old.stop()
-    site.restore("new", "--at", times[0])
+    site.restore("new", "--at", times[0], "--attach")
     new = site.start("new", "--archive", site.dest)
     sql(new, "insert into t values ('x')")
     new.stop()
@@ -131,13 +131,70 @@ def test_timelines(site):
     expect(site.restored(query, "--at", times[1]) == [["a b"]], "the timeline of that time")
     expect(site.restored(query, "--timeline", timeline) == [["a b c"]], "the old timeline")
 
-    shutil.copytree(site.data("new"), site.data("clone"))
-    for name, word in (("new", "y"), ("clone", "z")):
-        server = site.start(name, "--archive", site.dest)
+    site.refuse_start("old", fails="another server has replaced this one")
+    site.start("old", "--archive", "off").stop()
+
+
+@case
+def test_a_restore_asks_which_of_two_live_timelines(site):
+    first = site.start("a", "--archive", site.dest)
+    sql(first, "create table t as select 'shared' as word")
+    archived(first)
+    site.restore("b", "--attach")
+    second = site.start("b", "--archive", site.dest)
+    for server, word in ((second, "b"), (first, "a")):
         sql(server, f"insert into t values ('{word}')")
         server.stop()
-    expect("does not have" in server.text(), "a file-level copy was not refused")
-    expect(site.restored(query) == [["a x y"]], "two histories were mixed")
+    site.restore("c", fails="--timeline")
+    found = {str(site.restored("table t order by 1", "--timeline", path.name)) for path in site.dest.glob("timelines/*")}
+    expect(found == {str([[word], ["shared"]]) for word in "ab"}, found)
+
+
+@case
+def test_a_twin_stops_archiving(site):
+    """Both start from one snapshot of the volume, before either has a later commit."""
+    server = site.start("a", "--archive", site.dest)
+    sql(server, "create table t (word text)")
+    server.stop()
+    shutil.copytree(site.data("a"), site.data("b"), ignore=shutil.ignore_patterns("dbaspot.role"))
+    (site.data("b") / "dbaspot.role").hardlink_to(site.data("a") / "dbaspot.role")
+    original, twin = site.start("a"), site.start("b")
+    sql(original, "insert into t values ('original')")
+    archived(original)
+    sql(twin, "insert into t values ('twin')")
+    wait_for(lambda: "does not have" in twin.text(), "the refusal")
+    twin.process.terminate()
+    expect(twin.process.wait() == 1 and "lacks the last commits" in twin.text(), "the stop hid the missing commit")
+    expect(site.restored("table t") == [["original"]], "two histories were mixed")
+
+
+@case
+def test_an_archive_that_was_rolled_back_is_noticed(site):
+    server = site.start("a", "--archive", site.dest)
+    work = Workload(server)
+    archived(server)
+    shutil.copytree(site.dest, site.root / "older")
+    work.insert(server, 1)
+    archived(server)
+    site.dest.rename(site.root / "hidden")
+    (site.root / "older").rename(site.dest)
+    work.insert(server, 1)
+    wait_for(lambda: "no longer has the log" in server.text(), "the warning")
+    archived(server)
+    expect(site.restored(work.QUERY) == work.expected(), "the archive lost commits")
+
+
+@case
+def test_a_directory_without_a_role_keeps_its_log(site):
+    site.start("a", "--archive", site.dest).stop()
+    (site.data("a") / "dbaspot.role").unlink()
+    site.refuse_start("a", fails="--archive off")
+    site.start("a", "--archive", site.dest).stop()
+    server = site.start("a")
+    archived(server)
+    server.stop()
+    site.start("a", "--archive", "off").stop()
+    expect(sql(site.start("a"), "select from dbaspot.archive union all select from dbaspot.replication_slots") == [], "it still archives")
 
 
 if __name__ == "__main__":

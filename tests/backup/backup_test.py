@@ -78,6 +78,7 @@ def test_damage_is_named(site):
         work.insert(server, 1)
         archived(server)
     server.stop()
+    site.run("backup", "prune", site.dest, "--keep", "1")
     chunk = max(site.dest.glob("data/*"), key=os.path.getsize)
     manifest = next(site.dest.glob("backups/*"))
     for path in (chunk, manifest, *sorted(site.dest.glob("log/*"))[-2:]):

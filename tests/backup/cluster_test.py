@@ -49,12 +49,11 @@ def test_an_archive_that_cannot_be_restored_is_reported(site):
     with Cluster(site.program, flags=("--archive", store, "--archive-timeout", "100ms", *STEADY)) as cluster:
         leader, follower, _ = cluster.roles()
         work = Workload(leader)
-        await_problems("backup_missing")
-        site.backup(leader)
+        archived(leader)
         await_problems()
 
         follower.stop()
-        follower.flags = ("--archive=",)
+        follower.flags = ("--archive=off",)
         follower.start()
         await_problems("archive_differs")
         follower.stop()
@@ -71,15 +70,13 @@ def test_an_archive_that_cannot_be_restored_is_reported(site):
         insert_and_await("failing")
         expect(not store.exists(), "the new leader has begun another archive")
 
-        cluster.stop()
+        for node in cluster.nodes:
+            node.kill()
         for node in cluster.nodes:
             node.start()
-        await_problems("backup_missing")
-        insert_and_await("archiving")
-        archived(cluster.leader())
-        store.rename(site.root / "hidden")
+        insert_and_await("failing")
+        expect(not store.exists(), "a restart has begun another archive")
         away.rename(store)
-        wait_for(lambda: any("no longer has the log" in node.text() for node in cluster.nodes), "the warning")
         archived(cluster.leader())
         await_problems()
         cluster.stop()

@@ -27,9 +27,9 @@ def test_copies_are_equal(site):
                              "--keep", *FILES],
                             capture_output=True, text=True, check=False)
     expect(result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:])
+    primary.stop()
     site.run("promote", url(standby))
     standby.stop()
-    primary.stop()
     site.restore("c")
     reports = {site.run("check", site.data(name)) for name in "abc"}
     expect(len(reports) == 1 and "\n0 tables" not in min(reports), reports)

@@ -265,9 +265,9 @@ def test_backups_and_standbys(site):
     standby = site.start("standby", "--standby-of", url(server))
     for _ in range(5):
         work.step(server)
+    server.stop()
     site.run("promote", url(standby))
     standby.stop()
-    server.stop()
     site.restore("restored")
     equal(len({site.checksum(name) for name in ("a", "standby", "restored")}), 1)
 

@@ -121,6 +121,7 @@ def test_strangers_are_refused(program):
         second.stop()
         expect_refusal(second.launch(), "belongs to a cluster node")
         shutil.rmtree(second.data)
+        used.data.rename(second.data)
         second.start(join=False).ready()
         for node in (first, second):
             wait_for(lambda n=node: "different clusters" in n.text(), "the log line")
@@ -172,7 +173,28 @@ def test_an_old_copy_is_detected(program):
         follower.stop()
         shutil.rmtree(follower.data)
         (follower.disk / "copy").rename(follower.data)
-        expect_refusal(follower.start(), "lacks entries that it has acknowledged")
+        expect_refusal(follower.start(), "is a copy of a cluster node's")
+        expect(cluster.run("attach", "--data", follower.data).returncode == 0, "it cannot be attached")
+        expect_refusal(follower.start(), "an old copy")
+
+
+def test_a_second_cluster_stops_when_the_members_return(program):
+    with Cluster(program, size=2, flags=STEADY) as cluster:
+        founder, other = cluster.nodes
+        other.stop()
+        founder.kill()
+        shutil.rmtree(founder.data)
+        founder.start(join=False).ready()
+        other.start()
+        expect_refusal(founder, "founded a cluster on an empty directory")
+
+
+def test_a_founder_refuses_the_archive_of_another_database(program):
+    with Cluster(program, size=0, flags=STEADY) as cluster:
+        founder = cluster.add("--archive", cluster.directory / "archive")
+        founder.stop()
+        shutil.rmtree(founder.data)
+        expect_refusal(founder.start(), "belongs to another database")
 
 
 if __name__ == "__main__":

@@ -80,7 +80,7 @@ def test_restores_are_consistent(program):
         commits = succeed("backup", "log", archive, *key).splitlines()
         truncation = max(at for at, line in enumerate(commits) if "drop" in line)
         restore(2, "--at", commits[truncation - 1].split()[0])
-        cluster.nodes = [restore(3)]
+        cluster.nodes = [restore(3, "--attach")]
         cluster.flags += ("--archive", archive, "--archive-timeout", "200ms")
         cluster.nodes[0].start().ready()
         cluster.add(*key)
@@ -131,11 +131,13 @@ def test_a_new_cluster_restores_the_sets(program):
         cluster.stop()
         single = cluster.new(member=False)
         result = cluster.run("restore", "--from", archive, "--data", single.data, *key, "--at", moment)
+        expect(result.returncode == 1 and '"held" has used sharded tables, and cannot be restored' in result.stderr, result.stderr)
+        result = cluster.run("restore", "--from", archive, "--data", single.data, *key, "--at", moment, "--roll-back-prepared")
         expect('"held" has used sharded tables, and is rolled back' in result.stderr, result.stderr)
         expect_equal(single.launch(*key).ready().rows("SELECT gid FROM pg_prepared_xacts UNION ALL SELECT k::text FROM held"), [])
         single.stop()
 
-        cluster.nodes = [first]
+        cluster.nodes, old_sets = [first], len(list(archive.glob("set-*")))
         first.start().ready()
         wait_for(lambda: any("waits for 2 data nodes" in message for _, message in first.problems()), "the report")
         expect(not list(first.data.glob("sets/*")), "a set was restored too early")
@@ -145,6 +147,9 @@ def test_a_new_cluster_restores_the_sets(program):
         state = f"{STATE} UNION ALL SELECT sum(changes), 0, 0, 0 FROM bank WHERE u < 0"
         expect_equal(cluster.rows(state), [["100", "0", "0", "1"], ["100", "0", "0", "0"]])
         second.rows("COMMIT PREPARED 'held'")
+        expect_equal(len(list(archive.glob("timelines/*"))), 1)
+        expect_equal(len(list(archive.glob("set-*"))), old_sets)
+        expect_equal(second.rows("SELECT dbaspot_attach()"), [["t"]])
         expect_equal(cluster.value("SELECT count(*) FROM held"), "30")
         second.rows(f"{move}; REINDEX TABLE bank")
         merged, moments = cluster.new(member=False), []

@@ -132,7 +132,9 @@ def test_a_standby_from_before_the_shards_takes_over(program):
         expect(cluster.run("backup", standby.url, "--to", archive).returncode == 1, "its backup joined the cluster's")
 
         leader.rows("INSERT INTO line VALUES ('last')")
-        expect_equal(standby.rows("SELECT pg_promote()"), [["t"]])
+        with standby.connect() as client:
+            expect_error(client, "SELECT pg_promote()", "55000")
+        expect_equal(standby.rows("SELECT dbaspot_force_promote()"), [["t"]])
         with standby.connect() as client:
             expect_equal(client.rows("SELECT gid FROM pg_prepared_xacts"), [["unsharded"]])
             client.rows("COMMIT PREPARED 'unsharded'")
@@ -154,7 +156,7 @@ def test_a_standby_takes_over_at_each_step_of_a_move(program):
                 if step not in ("move-locked", "move-drained"):
                     leader.rows(f"DELETE FROM t WHERE k < 3; UPDATE t SET u = -u; UPDATE t SET a = {LARGE.format('b')} WHERE k % 5 = 0")
                     wanted = contents(leader)
-                expect_equal(standby.rows("SELECT pg_promote()"), [["t"]])
+                expect_equal(standby.rows("SELECT dbaspot_force_promote()"), [["t"]])
                 expect_equal((step, contents(standby)), (step, wanted))
             with standby.connect() as client:
                 expect_error(client, "INSERT INTO t SELECT 0, u FROM t WHERE k = 7", "23505")

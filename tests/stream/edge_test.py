@@ -68,7 +68,7 @@ def test_conflicts_resolve_by_policy(program):
 
 def test_rejections_filters_and_columns(program):
     with lone_node(program) as centre:
-        centre.rows(TABLE.format("t", "columns") + GRANT + "REVOKE DELETE ON t FROM shop;"
+        centre.rows(TABLE.format("t", "columns") + GRANT + "REVOKE DELETE ON t FROM shop; GRANT TRIGGER ON t TO shop;"
                     "INSERT INTO t VALUES (1, 0, NULL), (2, 0, NULL), (11, 0, NULL);"
                     "CREATE FUNCTION no() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';"
                     "CREATE TRIGGER no BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION no()")
@@ -226,6 +226,43 @@ def test_tables_fail_alone(program):
         becomes(edge, status, [["synced", None]])
 
 
+def test_an_edge_cannot_bypass_triggers(program):
+    with lone_node(program) as centre:
+        centre.rows(TABLE.format("t", "columns") + GRANT + "INSERT INTO t VALUES (1, 100);"
+                    "CREATE FUNCTION no() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';"
+                    "CREATE TRIGGER no BEFORE UPDATE ON t FOR EACH ROW WHEN (new.a < old.a) EXECUTE FUNCTION no()")
+        edge = new_edge(centre)
+        edge.rows("UPDATE t SET a = 1")
+        edge.rows("INSERT INTO t VALUES (2, 2)")
+        becomes(edge, "SELECT state, last_error ~ 'bypass triggers' FROM dbaspot.edge", [["failing", "t"]])
+        expect_equal(shown(centre), "(1,100,new)")
+        centre.rows("ALTER TABLE t ENABLE ALWAYS TRIGGER no")
+        expect_equal([shown(sync(edge)), shown(centre)], ["(1,100,new)(2,2,new)"] * 2)
+
+
+def test_a_table_that_was_created_again_stays_empty(program):
+    with lone_node(program) as centre:
+        centre.rows(TABLE.format("t", "columns") + GRANT + "INSERT INTO t VALUES (1), (2)")
+        edge = new_edge(centre)
+        centre.rows("DROP TABLE t;" + TABLE.format("t", "columns") + "GRANT ALL ON t TO shop; INSERT INTO t VALUES (3)")
+        becomes(edge, "SELECT last_error ~ 'created another' FROM dbaspot.edge", [["t"]])
+        edge.rows("DROP TABLE t")
+        expect_equal([shown(sync(edge)), shown(centre)], ["(3,,new)"] * 2)
+
+
+def test_revoked_rows_leave_the_edge(program):
+    """More than a page of them. The edge's unsent write stays, and arrives after the next GRANT."""
+    with lone_node(program) as centre:
+        centre.rows(TABLE.format("t", "columns") + GRANT + "INSERT INTO t SELECT generate_series(1, 3000)")
+        edge = new_edge(centre)
+        offline(edge).rows("INSERT INTO t VALUES (0)")
+        centre.rows("REVOKE ALL ON t FROM shop")
+        becomes(online(edge, centre), "SELECT count(*), max(k) FROM t", [["1", "0"]])
+        expect_equal(centre.rows("SELECT count(*) FROM t; GRANT ALL ON t TO shop"), [["3000"]])
+        for node in (edge, centre):
+            becomes(node, "SELECT count(*) FROM t", [["3001"]])
+
+
 def test_policies_confine_an_edge(program):
     with lone_node(program) as centre:
         centre.rows("""CREATE TABLE t (k text PRIMARY KEY, store text, v int) WITH (multi_writer = columns);
@@ -379,7 +416,7 @@ def test_repairs_send_only_differences(program):
         sync(edge)
         centre.kill()
         shutil.rmtree(centre.data)
-        expect_equal(centre.cluster.run("restore", "--from", backup, "--data", centre.data).returncode, 0)
+        expect_equal(centre.cluster.run("restore", "--from", backup, "--data", centre.data, "--attach").returncode, 0)
         centre.launch().ready()
         expect_equal(shown(sync(edge)), shown(centre))
         expect_equal(centre.rows("SELECT count(*), sum(a) FROM t"), [["1999", "1"]])

@@ -520,7 +520,9 @@ static void report(Edge *self, Scope *scope, const Error *error)
     if (!str_is(strbuf_str(&self->last_error), text))
         node_warn(self->node, scope_printf(scope, "cannot sync with the centre: %s", text));
     mutex_lock(&self->mutex);
-    self->status.state = error->status == E_CONNECTION_FAILURE ? "offline" : "failing";
+    /* The centre's own errors have that status too, and name the command. */
+    bool is_offline = error->status == E_CONNECTION_FAILURE && !error->where;
+    self->status.state = is_offline ? "offline" : "failing";
     strbuf_clear(&self->last_error);
     strbuf_append_c(&self->last_error, text);
     mutex_unlock(&self->mutex);

@@ -7,9 +7,9 @@
 #include "backup/archiver.h"
 #include "base/memory.h"
 #include "monitor/replication.h"
-#include "node/role.h"
 #include "server/replication/standby.h"
 #include "session/node_state.h"
+#include "storage/export/attachment.h"
 #include "storage/export/retention.h"
 
 void replication_warn(Server *server, const char *service, const Error *error)
@@ -58,32 +58,13 @@ static Status check_forgotten_archive(Ctx *ctx, Server *server)
     return OK;
 }
 
-static Status remember_archive(Ctx *ctx, Server *server)
-{
-    Status st = OK;
-    Scope *scope = scope_open(NULL, "role");
-    Str location = settings_string(server->settings, SETTING_ARCHIVE);
-    DirectoryRole role;
-
-    if (location.len && !strstr(location.ptr, "://"))
-        location = str_from(files_absolute(scope, location.ptr));
-    TRY(role_read(ctx, scope, server->node->dir, &role));
-    if (str_equal(role.archive, location))
-        goto done;
-    role.archive = location;
-    TRY(role_write(ctx, server->node->dir, &role));
-done:
-    scope_close(scope);
-    return st;
-}
-
 static Status warn_if_detached(Ctx *ctx, Server *server)
 {
     bool is_detached = false;
     Status st = attachment_is_detached(ctx, node_storage(server->node), &is_detached);
 
     if (is_detached)
-        server_say(server, LOG_LEVEL_WARNING,
+        server_say(server, LOG_LEVEL_LOG,
                    "this database is a detached copy: it does not archive, follow subscriptions, "
                    "expire rows or sync; if it replaces its original, run \"dbaspot attach\"");
     return st;
@@ -103,8 +84,6 @@ Status replication_start(Ctx *ctx, Server *server)
     TRY(check_forgotten_archive(ctx, server));
     retention_set_limit(node_storage(node), (uint64_t)limit);
     TRY(archiver_start(ctx, node, &archiving, &server->archiver));
-    if (node->dir)
-        TRY(remember_archive(ctx, server));
     if (!node->is_clustered && node_is_replica(node))
         TRY(standby_start(ctx, server, &server->standby));
 done:

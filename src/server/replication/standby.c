@@ -76,21 +76,22 @@ static bool is_primary_up(void *server)
     return is_up;
 }
 
-static Status store_role(Ctx *ctx, const char *dir, bool is_standby, Attachment attachment)
+static bool become_standby(DirectoryRole *role, const void *arg UNUSED)
 {
-    Status st = OK;
-    Scope *scope = scope_open(NULL, "role");
-    DirectoryRole role;
+    bool was_standby = role->is_standby;
 
-    TRY(role_read(ctx, scope, dir, &role));
-    if (role.is_standby == is_standby)
-        goto done;
-    role.is_standby = is_standby;
-    role.pending = (AttachmentChange){.attachment = attachment};
-    TRY(role_write(ctx, dir, &role));
-done:
-    scope_close(scope);
-    return st;
+    role->is_standby = true;
+    role->pending = (AttachmentChange){0}; /* it has its primary's state */
+    return !was_standby;
+}
+
+static bool become_primary(DirectoryRole *role, const void *arg)
+{
+    const ReplicationMonitor *monitor = arg;
+
+    role->is_standby = false;
+    role->pending.attachment = monitor->promotion_detaches ? ATTACHMENT_DETACH : ATTACHMENT_KEEP;
+    return true;
 }
 
 /* --- seeding -------------------------------------------------------------------------------- */
@@ -187,7 +188,7 @@ Status standby_seed(Ctx *ctx, Server *server)
     mark.base_ts = source->manifest.checkpoint.end_ts;
     TRY(copy_mark_write(ctx, staging->dir, &mark));
     TRY(copy_sets(ctx, server, upstream, source, staging->dir));
-    TRY(store_role(ctx, staging->dir, true, ATTACHMENT_KEEP));
+    TRY(role_change(ctx, staging->dir, become_standby, NULL));
     TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP));
     TRY(staging_commit(ctx, staging));
 done:
@@ -295,10 +296,8 @@ static void report(Standby *standby, Ctx *ctx)
 static void promote(Standby *standby)
 {
     Ctx ctx = {0};
-    Attachment attachment =
-        standby->monitor->promotion_detaches ? ATTACHMENT_DETACH : ATTACHMENT_KEEP;
 
-    if (store_role(&ctx, standby->node->dir, false, attachment) == OK &&
+    if (role_change(&ctx, standby->node->dir, become_primary, standby->monitor) == OK &&
         node_promote(&ctx, standby->node) == OK) {
         replication_link_set_state(&standby->monitor->standby, NULL, false);
         server_say(standby->server, LOG_LEVEL_LOG, "promoted: this server now accepts writes");
@@ -354,7 +353,7 @@ static Status admit(Ctx *ctx, Standby *standby)
         st = OK;
     }
     if (st == OK)
-        TRY(store_role(ctx, dir, true, ATTACHMENT_KEEP));
+        TRY(role_change(ctx, dir, become_standby, NULL));
 done:
     scope_close(scope);
     return st;

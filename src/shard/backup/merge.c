@@ -242,8 +242,9 @@ static Status roll_back_held(Ctx *ctx, const Merge *merge)
                              "prepared transaction \"%.*s\" has used sharded tables, and cannot be "
                              "restored",
                              STR_ARGS(all[i].name));
-            error_hint(ctx, "Choose a time when it was not prepared with --at, or give it up with "
-                            "--roll-back-prepared.");
+            error_hint(
+                ctx, "Restore a backup with --keep-shards, choose another time, or give it up with "
+                     "--roll-back-prepared.");
             goto done;
         }
         TRY(txn_finish_prepared(ctx, merge->node->txns, all[i].name, &(PreparedEnd){0}, &ts));

@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "os/file.h"
 #include "os/stamp.h"
+#include "os/thread.h"
 
 #define ROLE_FORMAT 1u
 
@@ -20,6 +21,7 @@ static void encode(StrBuf *out, const DirectoryRole *role, uint64_t stamp)
     bytes_put_u8(out, role->is_member);
     bytes_put_u8(out, role->was_founded_empty);
     bytes_put_str(out, role->archive);
+    bytes_put_u8(out, role->has_seen_archive);
     bytes_put_u8(out, (uint8_t)role->pending.attachment);
     bytes_put_u64(out, role->pending.abandoned_timeline);
     bytes_put_u32(out, role->runs_count);
@@ -39,6 +41,7 @@ static bool decode(Scope *scope, Str bytes, DirectoryRole *out, uint64_t *stamp)
     out->is_member = bytes_take_u8(&reader) != 0;
     out->was_founded_empty = bytes_take_u8(&reader) != 0;
     out->archive = str_copy(scope, bytes_take_str(&reader));
+    out->has_seen_archive = bytes_take_u8(&reader) != 0;
     uint8_t attachment = bytes_take_u8(&reader);
     out->pending.abandoned_timeline = bytes_take_u64(&reader);
     uint32_t runs_count = bytes_take_u32(&reader);
@@ -98,6 +101,22 @@ Status role_write(Ctx *ctx, const char *dir, const DirectoryRole *role)
     TRY(files_sync_dir(ctx, files_os(), dir));
 done:
     file_close(file);
+    scope_close(scope);
+    return st;
+}
+
+Status role_change(Ctx *ctx, const char *dir, bool (*edit)(DirectoryRole *role, const void *arg),
+                   const void *arg)
+{
+    static Mutex mutex = MUTEX_INIT;
+    Scope *scope = scope_open(NULL, "role");
+    DirectoryRole role;
+
+    mutex_lock(&mutex);
+    Status st = role_read(ctx, scope, dir, &role);
+    if (st == OK && edit(&role, arg))
+        st = role_write(ctx, dir, &role);
+    mutex_unlock(&mutex);
     scope_close(scope);
     return st;
 }

@@ -2,7 +2,7 @@
 //
 // The role of a data directory: what it is to other servers and to its archive. It is stored, so
 // that a missing flag cannot change it. The file also tells whether the directory is a copy.
-// Only the process that has locked the directory writes it, one thread at a time.
+// Only the process that has locked the directory writes it.
 #ifndef DBASPOT_STORAGE_EXPORT_ROLE_H
 #define DBASPOT_STORAGE_EXPORT_ROLE_H
 
@@ -16,6 +16,7 @@ typedef struct DirectoryRole {
     bool is_member;         /* of a cluster */
     bool was_founded_empty; /* it founded its cluster without a database */
     Str archive;            /* the location of its log archive; empty: none */
+    bool has_seen_archive;  /* so if that is missing, it is down and not new */
     /* To be committed when the database is next opened for writing. */
     AttachmentChange pending;
     /* A member's last starts, oldest first. One that other nodes know and this list lacks shows
@@ -33,5 +34,9 @@ Status role_read(Ctx *ctx, Scope *scope, const char *dir, DirectoryRole *out);
 /* Durably. The directory no longer counts as a copy afterwards, so the caller must have dealt with
    `is_copy`. */
 Status role_write(Ctx *ctx, const char *dir, const DirectoryRole *role);
+/* Reads the role, lets `edit` change it, and writes it if that returns true. Unlike role_write, it
+   may be called by any thread. */
+Status role_change(Ctx *ctx, const char *dir, bool (*edit)(DirectoryRole *role, const void *arg),
+                   const void *arg);
 
 #endif
