@@ -18,6 +18,7 @@
 #include "server/conn.h"
 #include "server/gateway/behind.h"
 #include "server/inner/inner.h"
+#include "server/login/rules.h"
 #include "server/ports.h"
 #include "server/replication/services.h"
 #include "server/route/route.h"
@@ -555,6 +556,7 @@ static Status serve(Ctx *ctx, Server *server)
     if (server->options->front_end)
         TRY(server->options->front_end->open(ctx, server));
     metric_history_start(server->history, &server->loops[0]);
+    renewal_watch(server);
     TRY(server_listen(ctx, server));
     if (!is_clustered(server))
         behind_announce(server, server->node);
@@ -637,7 +639,9 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .fail = fail,
         .log_lines = each_log_line,
         .ports = server_describe_ports,
-        .rules = server_write_rules,
+        .rules = rules_write_view,
+        .rules_file = rules_file_text,
+        .check_rules = rules_check,
         .cluster = cluster,
     };
 
