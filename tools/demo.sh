@@ -86,7 +86,7 @@ sql() {
 }
 
 # Prints where and how to sign in; $1 keeps the password. The role is no superuser, because a superuser's password
-# would end the trust in local clients.
+# would end the owner's logins without one.
 show_dashboard() {
     if [ ! -s "$1" ] || [ -z "$(sql postgres -Atc "SELECT to_regrole('demo')")" ]; then
         (umask 077 && od -An -N8 -tx8 /dev/urandom | tr -d ' ' >"$1")

@@ -258,6 +258,7 @@ static void introduce(Greeting *greeting, const DialPeer *peer)
 {
     snprintf(greeting->host, sizeof greeting->host, "%s", peer->host);
     greeting->port = peer->port;
+    greeting->is_own_account = peer->is_own_account;
 }
 
 /* Is entered and left with the mutex held. A reader that fails is passed over from then on. */

@@ -31,6 +31,10 @@ typedef struct NodeControl {
                       void *visit_arg); /* for dbaspot.server_log */
     uint32_t (*ports)(void *arg, Scope *scope, struct PortSecurity *out); /* for dbaspot.tls */
     void (*rules)(void *arg, struct RowWriter *writer); /* for dbaspot.authentication_rules */
+    /* The text of the server's file of authentication rules; a NULL pointer if it has none. */
+    Str (*rules_file)(void *arg, Scope *scope);
+    /* E_CONFIG_FILE unless the text has the syntax of pg_hba.conf. */
+    Status (*check_rules)(Ctx *ctx, Str text);
     ClusterControl cluster;
 } NodeControl;
 

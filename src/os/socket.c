@@ -5,12 +5,19 @@
 #include "os/socket.h"
 
 #include <errno.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pwd.h>
 #include <sys/socket.h>
 #include <sys/types.h>
+#include <unistd.h>
+
+/* The kernel reports this for every account that the user namespace does not map. */
+#define UID_UNMAPPED 65534u
 
 /* struct ucred, which the C library shows to GNU programs only. */
 typedef struct PeerCredentials {
@@ -45,6 +52,71 @@ Str socket_peer_user(int fd, Scope *scope)
         getpwuid_r(peer.user, &entry, buffer, sizeof buffer, &found) != 0 || found == NULL)
         return (Str){0};
     return str_copy(scope, str_from(found->pw_name));
+}
+
+typedef union Address {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+} Address;
+
+static void put_endpoint(const Address *address, uint32_t host[4], uint16_t *port)
+{
+    if (address->any.sa_family == AF_INET) {
+        host[0] = address->v4.sin_addr.s_addr;
+        *port = address->v4.sin_port;
+    } else {
+        memcpy(host, &address->v6.sin6_addr, sizeof address->v6.sin6_addr);
+        *port = address->v6.sin6_port;
+    }
+}
+
+/* Looks up the client's end of a TCP connection in the kernel's socket table (sock_diag(7)). */
+static uid_t find_tcp_owner(const Address *client, const Address *server)
+{
+    struct {
+        struct nlmsghdr header;
+        struct inet_diag_req_v2 body;
+    } request = {.header = {.nlmsg_len = sizeof request,
+                            .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+                            .nlmsg_flags = NLM_F_REQUEST},
+                 .body = {.sdiag_family = (uint8_t)client->any.sa_family,
+                          .sdiag_protocol = IPPROTO_TCP,
+                          .id.idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}}};
+    struct {
+        struct nlmsghdr header;
+        struct inet_diag_msg body;
+    } reply = {0};
+    struct inet_diag_sockid *id = &request.body.id;
+    int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+
+    if (fd < 0)
+        return UID_UNMAPPED;
+    put_endpoint(client, id->idiag_src, &id->idiag_sport);
+    put_endpoint(server, id->idiag_dst, &id->idiag_dport);
+    bool is_found = send(fd, &request, sizeof request, 0) == (ssize_t)sizeof request &&
+                    recv(fd, &reply, sizeof reply, MSG_DONTWAIT) == (ssize_t)sizeof reply &&
+                    reply.header.nlmsg_type == SOCK_DIAG_BY_FAMILY;
+    close(fd);
+    /* A socket that its process has closed has no inode, and is reported as root's. Without a
+       connected socket, the kernel answers with a listener on the client's port. */
+    if (!is_found || reply.body.idiag_inode == 0 || reply.body.id.idiag_dport != id->idiag_dport)
+        return UID_UNMAPPED;
+    return reply.body.idiag_uid;
+}
+
+bool socket_peer_is_own_account(int fd)
+{
+    Address own = {0}, other = {0};
+    PeerCredentials peer = {.user = UID_UNMAPPED};
+
+    if (getsockname(fd, &own.any, &(socklen_t){sizeof own}) != 0)
+        return false;
+    if (own.any.sa_family == AF_UNIX)
+        (void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer});
+    else if (getpeername(fd, &other.any, &(socklen_t){sizeof other}) == 0)
+        peer.user = find_tcp_owner(&other, &own);
+    return peer.user != UID_UNMAPPED && peer.user == geteuid();
 }
 
 static int64_t bytes_moved(ssize_t result)

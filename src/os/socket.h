@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the event loop does not offer for connected sockets: how long silence is borne, and who is
-// at the other end of a Unix socket. Any thread.
+// at the other end. Any thread.
 #ifndef DBASPOT_OS_SOCKET_H
 #define DBASPOT_OS_SOCKET_H
 
@@ -18,6 +18,9 @@ typedef struct KeepAlive {
 void socket_keep_alive(int fd, const KeepAlive *options);
 /* The name of the system's user whose process is connected; empty if unknown. */
 Str socket_peer_user(int fd, Scope *scope);
+/* Whether the other end belongs to this process's account, and is a Unix socket or a TCP socket of
+   this network namespace. False if the kernel cannot tell. */
+bool socket_peer_is_own_account(int fd);
 
 /* For threads that block on one non-blocking socket. Each waits up to the timeout and returns the
    bytes moved: 0 if the time passed, -1 if the connection has ended. */

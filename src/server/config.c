@@ -4,9 +4,9 @@
 // The contract, and which thread may call, stands in the header.
 #include "server/config.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
 #include "os/file.h"
-#include "server/login/login.h"
 
 /* The file that is named, or pg_hba.conf in the data directory if it exists; else none. */
 static Status find_hba(Ctx *ctx, Scope *scope, const Settings *settings, const char **out)
@@ -29,21 +29,52 @@ done:
     return st;
 }
 
+static Status use_rules(Ctx *ctx, Config *config, Str text)
+{
+    Hba *hba = NULL;
+    Status st = hba_parse(ctx, config->scope, text, &hba);
+
+    config->hba = hba;
+    config->hba_text = text;
+    return st;
+}
+
 static Status load_hba(Ctx *ctx, Config *config)
 {
     Status st = OK;
     const char *path;
     Str text;
-    Hba *hba;
 
     TRY(find_hba(ctx, config->scope, config->settings, &path));
     if (path == NULL)
         return OK;
     TRY(files_read_all(ctx, config->scope, files_os(), path, &text));
-    TRY(hba_parse(ctx, config->scope, text, &hba));
-    config->hba = hba;
+    TRY(use_rules(ctx, config, text));
 done:
     return st;
+}
+
+uint64_t config_digest_certificates(const Settings *settings)
+{
+    static const SettingId files[] = {SETTING_SSL_CERT_FILE,     SETTING_SSL_KEY_FILE,
+                                      SETTING_SSL_CA_FILE,       SETTING_SSL_CRL_FILE,
+                                      SETTING_CLUSTER_CERT_FILE, SETTING_CLUSTER_KEY_FILE,
+                                      SETTING_CLUSTER_CA_FILE,   SETTING_CLUSTER_CRL_FILE};
+    Scope *scope = scope_open(NULL, "certificates");
+    uint64_t digest = 0;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
+        Str path = settings_string(settings, files[i]), content;
+
+        if (path.len && files_read_all(&ctx, scope, files_os(), path.ptr, &content) == OK)
+            digest = hash_combine(digest, hash_str(content));
+        error_clear(&ctx); /* loading reports a file that cannot be read */
+    }
+    ctx_free(&ctx);
+    scope_close(scope);
+    return digest;
 }
 
 static Status load_tls(Ctx *ctx, Config *config)
@@ -79,9 +110,8 @@ static Status load_tls(Ctx *ctx, Config *config)
     return tls_context_new(ctx, &options, &config->tls);
 }
 
-Status config_load(Ctx *ctx, const Settings *settings, Config **out)
+static Config *new_config(const Settings *settings)
 {
-    Status st = OK;
     Config *config = mem_alloc_zero(sizeof *config);
 
     atomic_init(&config->refs, 1);
@@ -90,6 +120,30 @@ Status config_load(Ctx *ctx, const Settings *settings, Config **out)
     config->log_min_duration_ms = settings_int(settings, SETTING_LOG_MIN_DURATION_STATEMENT);
     config->authentication_ms = settings_int(settings, SETTING_AUTHENTICATION_TIMEOUT);
     config->tracks_metrics = settings_bool(settings, SETTING_TRACK_METRICS);
+    config->certificates_digest = config_digest_certificates(settings);
+    return config;
+}
+
+Status config_renew_certificates(Ctx *ctx, const Config *old, Config **out)
+{
+    Status st = OK;
+    Config *config = new_config(old->settings);
+
+    if (old->hba)
+        TRY(use_rules(ctx, config, str_copy(config->scope, old->hba_text)));
+    TRY(load_tls(ctx, config));
+    *out = config;
+done:
+    if (st != OK)
+        config_unref(config);
+    return st;
+}
+
+Status config_load(Ctx *ctx, const Settings *settings, Config **out)
+{
+    Status st = OK;
+    Config *config = new_config(settings);
+
     TRY(load_hba(ctx, config));
     TRY(load_tls(ctx, config));
     *out = config;
@@ -113,11 +167,4 @@ void config_unref(Config *config)
     settings_free(config->settings);
     scope_close(config->scope);
     mem_free(config);
-}
-
-bool config_trusts_local(const Config *config, Node *node)
-{
-    enum { AUTO, TRUST, SCRAM } auth = settings_int(config->settings, SETTING_AUTH);
-
-    return auth == TRUST || (auth == AUTO && !node_has_password(node));
 }

@@ -15,9 +15,11 @@ typedef struct Config {
     _Atomic uint32_t refs;
     Scope *scope;
     Settings *settings;
-    const Hba *hba;              /* NULL: the setting `auth` decides */
-    TlsContext *tls;             /* NULL: none */
-    int64_t log_min_duration_ms; /* -1: none is logged */
+    const Hba *hba; /* NULL: the server has no file of rules */
+    Str hba_text;
+    uint64_t certificates_digest; /* of the files, before they were loaded */
+    TlsContext *tls;              /* NULL: none */
+    int64_t log_min_duration_ms;  /* -1: none is logged */
     int64_t authentication_ms;
     bool tracks_metrics;
 } Config;
@@ -26,7 +28,9 @@ typedef struct Config {
 Status config_load(Ctx *ctx, const Settings *settings, Config **out);
 Config *config_ref(Config *config);
 void config_unref(Config *config);
-/* Without a file of rules: whether local clients need no password. */
-bool config_trusts_local(const Config *config, Node *node);
+/* The same settings and rules, with the certificates that the files hold now. */
+Status config_renew_certificates(Ctx *ctx, const Config *old, Config **out);
+/* Changes with the content of any certificate, key or revocation list that the settings name. */
+uint64_t config_digest_certificates(const Settings *settings);
 
 #endif

@@ -69,6 +69,7 @@ struct Conn {
     char local[ADDRESS_BYTES_MAX]; /* the address that it connected to */
     uint16_t local_port;
     struct sockaddr_in6 far_client; /* what a gateway has passed on; the family 0: none has */
+    bool is_far_owner;              /* that client has the gateway's own account */
     Tls *tls;                       /* NULL: not encrypted */
     bool has_spoken;                /* the client has sent a byte */
     bool is_direct_tls;             /* it began with the handshake */

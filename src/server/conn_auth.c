@@ -8,6 +8,7 @@
 #include "server/inner/inner.h"
 #include "server/log.h"
 #include "server/login/login.h"
+#include "server/login/rules.h"
 #include "server/scram.h"
 
 #define AUTH_SASL          10
@@ -52,34 +53,36 @@ static bool is_member(void *arg, Str role)
     return node_is_member(asker->node, asker->user, role);
 }
 
-static bool is_loopback(const struct sockaddr *address)
-{
-    if (address->sa_family == AF_INET)
-        return ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr) >> 24 == 127;
-    const struct in6_addr *v6 = &((const struct sockaddr_in6 *)address)->sin6_addr;
-    return IN6_IS_ADDR_LOOPBACK(v6) || (IN6_IS_ADDR_V4MAPPED(v6) && v6->s6_addr[12] == 127);
-}
-
-/* Without a file of rules: whoever comes from elsewhere needs a password. */
-static HbaRule rule_by_setting(const Conn *conn, const struct sockaddr *address)
-{
-    bool local = address == NULL || is_loopback(address);
-    bool trusted = config_trusts_local(conn->config, conn->loop->server->node);
-
-    return (HbaRule){.method = local && trusted ? HBA_TRUST : HBA_SCRAM};
-}
-
 static bool is_encrypted(const Conn *conn)
 {
     return conn->tls || (conn->inner && conn->inner->origin.tls_version);
 }
 
-static HbaRule find_rule(Conn *conn, Str user, Str database)
+/* A gateway's own socket says nothing about its client, and HTTP always needs a password. */
+static bool is_owner(const Conn *conn)
+{
+    uv_os_fd_t fd;
+
+    if (conn->far_client.sin6_family)
+        return conn->is_far_owner;
+    return !conn->inner && uv_fileno((const uv_handle_t *)&conn->stream, &fd) == 0 &&
+           socket_peer_is_own_account(fd);
+}
+
+static bool has_password(const Conn *conn, const Auth *auth)
+{
+    Login login;
+
+    node_find_login(conn->loop->server->node, auth->scope, auth->user, &login);
+    return login.password.len > 0;
+}
+
+static Status find_rule(Ctx *ctx, Conn *conn, Auth *auth, Str database)
 {
     struct sockaddr_storage storage;
     const struct sockaddr *address = (const struct sockaddr *)&storage;
     int length = sizeof storage;
-    Asker asker = {conn->loop->server->node, user};
+    Asker asker = {conn->loop->server->node, auth->user};
 
     if (conn->is_pipe)
         address = NULL;
@@ -88,16 +91,19 @@ static HbaRule find_rule(Conn *conn, Str user, Str database)
     else if (conn->inner)
         address = (const struct sockaddr *)&conn->inner->origin.address;
     else if (uv_tcp_getpeername(&conn->tcp, (struct sockaddr *)&storage, &length) != 0)
-        return (HbaRule){.method = HBA_REJECT}; /* it has gone */
-    if (conn->config->hba == NULL)
-        return rule_by_setting(conn, address);
-    return hba_find(conn->config->hba, &(HbaClient){.address = address,
-                                                    .encrypted = is_encrypted(conn),
-                                                    .replication = conn->is_replication,
-                                                    .database = database,
-                                                    .user = user,
-                                                    .is_member = is_member,
-                                                    .arg = &asker});
+        return OK; /* it has gone, and meets no rule */
+    HbaClient client = {.address = address,
+                        .encrypted = is_encrypted(conn),
+                        .replication = conn->is_replication,
+                        .database = database,
+                        .user = auth->user,
+                        .is_member = is_member,
+                        .arg = &asker};
+    Status st = rules_find(ctx, auth->scope, conn->config, asker.node, &client, &auth->rule);
+
+    if (auth->rule.method == HBA_OWNER && (has_password(conn, auth) || !is_owner(conn)))
+        auth->rule.method = HBA_SCRAM;
+    return st;
 }
 
 static Status refuse(Ctx *ctx, const Conn *conn, HbaMethod method, Str user, Str database)
@@ -243,7 +249,7 @@ Status conn_auth_begin(Ctx *ctx, Conn *conn, Str user, Str database, bool *done)
     conn->auth = auth;
     auth->scope = scope;
     auth->user = str_copy(scope, user);
-    auth->rule = find_rule(conn, user, database);
+    TRY(find_rule(ctx, conn, auth, database));
     HbaMethod method = auth->rule.method;
     *done = method != HBA_SCRAM || conn->inner;
     if (!conn->is_pipe && !is_encrypted(conn) &&
@@ -277,17 +283,13 @@ Status conn_auth_message(Ctx *ctx, Conn *conn, char type, Str payload, bool *don
 
 const char *conn_auth_method(const Conn *conn)
 {
-    static const char *const names[] = {[HBA_TRUST] = "trust",
-                                        [HBA_SCRAM] = "scram-sha-256",
-                                        [HBA_CERT] = "cert",
-                                        [HBA_PEER] = "peer"};
-
     if (conn->inner)
         return "http";
-    return conn->auth ? names[conn->auth->rule.method] : "";
+    return conn->auth ? hba_method_name(conn->auth->rule.method) : "";
 }
 
 bool conn_is_authenticated(const Conn *conn)
 {
-    return !conn->inner && conn->auth && conn->auth->rule.method != HBA_TRUST;
+    return !conn->inner && conn->auth && conn->auth->rule.method != HBA_TRUST &&
+           conn->auth->rule.method != HBA_OWNER;
 }

@@ -224,6 +224,8 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
 
     TRY(conn_open_session(ctx, conn, startup->user, startup->database, origin_of(scope, conn),
                           false));
+    if (conn->route)
+        TRY(route_check_login(ctx, conn));
     if (conn_is_authenticated(conn)) {
         conn->login_method = conn_auth_method(conn);
         session_set_system_user(conn->session, conn->login_method, startup->user);

@@ -407,17 +407,24 @@ static void write_words(RowWriter *writer, const WordList *words)
     strbuf_free(&text);
 }
 
-void hba_write_rules(const Hba *hba, bool with_numbers, RowWriter *writer)
+const char *hba_method_name(HbaMethod method)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(methods); i++) {
+        if (methods[i].method == method)
+            return methods[i].name;
+    }
+    return method == HBA_OWNER ? "owner" : "";
+}
+
+void hba_write_rules(const Hba *hba, HbaMethod trusted, const char *source, RowWriter *writer)
 {
     for (uint32_t i = 0; i < hba->lines.count; i++) {
         const Line *line = &hba->lines.data[i];
-        size_t type = 0, method = 0;
+        size_t type = 0;
 
         while (types[type].type != line->type)
             type++;
-        while (methods[method].method != line->rule.method)
-            method++;
-        writer_nonzero(writer, with_numbers ? line->number : 0);
+        writer_nonzero(writer, strcmp(source, "auth") == 0 ? 0 : line->number);
         writer_c(writer, types[type].name);
         write_words(writer, &line->databases);
         write_words(writer, &line->users);
@@ -425,11 +432,13 @@ void hba_write_rules(const Hba *hba, bool with_numbers, RowWriter *writer)
             writer_null(writer);
         else
             writer_text(writer, str_copy(writer_scope(writer), line->address_text));
-        writer_c(writer, methods[method].name);
+        writer_c(writer,
+                 hba_method_name(line->rule.method == HBA_TRUST ? trusted : line->rule.method));
         if (line->rule.client_cert || line->rule.verify_ca)
             writer_c(writer, line->rule.client_cert ? "verify-full" : "verify-ca");
         else
             writer_null(writer);
+        writer_c(writer, source);
         writer_end(writer);
     }
 }

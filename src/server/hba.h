@@ -15,7 +15,8 @@ typedef enum HbaMethod {
     HBA_REJECT,
     HBA_SCRAM,
     HBA_CERT,
-    HBA_PEER, /* Unix sockets: the system's user of the same name */
+    HBA_PEER,  /* Unix sockets: the system's user of the same name */
+    HBA_OWNER, /* the server's own account, for a role without a password; otherwise HBA_SCRAM */
 } HbaMethod;
 
 typedef struct Hba Hba;
@@ -41,7 +42,8 @@ typedef struct HbaRule {
 /* E_CONFIG_FILE with the line. In `scope`. */
 Status hba_parse(Ctx *ctx, Scope *scope, Str text, Hba **out);
 HbaRule hba_find(const Hba *hba, const HbaClient *client);
-/* The rows of dbaspot.authentication_rules. */
-void hba_write_rules(const Hba *hba, bool with_numbers, RowWriter *writer);
+/* The rows of dbaspot.authentication_rules. A `trust` rule shows the method `trusted`. */
+void hba_write_rules(const Hba *hba, HbaMethod trusted, const char *source, RowWriter *writer);
+const char *hba_method_name(HbaMethod method);
 
 #endif

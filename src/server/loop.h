@@ -73,6 +73,12 @@ typedef struct Listener {
     bool is_open;
 } Listener;
 
+typedef struct Renewal {
+    uv_timer_t timer;
+    uint64_t digest;      /* of the certificates' files at the last look */
+    uint64_t looks_count; /* in a row that found it */
+} Renewal;
+
 struct Server {
     Node *node;
     ServerCluster *cluster; /* NULL: a lone server */
@@ -85,6 +91,7 @@ struct Server {
     Log *log;
     Mutex config_mutex; /* guards the pointer */
     Config *config;
+    Renewal renewal;
     char mock_key[32]; /* makes up salts for users that do not exist */
     Loop *loops;
     uint32_t loops_count;
@@ -141,6 +148,9 @@ void loop_stop_if_empty(Loop *loop);
 void loop_note_event(Loop *loop);
 /* Gives a connected socket to the next loop in turn. First loop's thread. */
 void server_give_socket(Server *server, int fd);
+
+/* login/renewal.c. Before the first loop runs. */
+void renewal_watch(Server *server);
 
 /* listen.c: opens what the settings ask for on the first loop. E_CONFIG_FILE, E_IO. */
 Status server_listen(Ctx *ctx, Server *server);

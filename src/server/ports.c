@@ -44,26 +44,3 @@ uint32_t server_describe_ports(void *arg, Scope *scope, PortSecurity *out)
     config_unref(config);
     return count;
 }
-
-void server_write_rules(void *arg, RowWriter *writer)
-{
-    Server *server = arg;
-    Config *config = server_config(server);
-    Scope *scope = writer_scope(writer);
-    const char *local = config_trusts_local(config, server->node) ? "trust" : "scram-sha-256";
-    const char *defaults =
-        scope_printf(scope,
-                     "local all all %s\nhost all all 127.0.0.0/8 %s\nhost all all ::1/128 %s\n"
-                     "host all all all scram-sha-256",
-                     local, local, local);
-    Hba *implied;
-    Ctx ctx;
-
-    ctx_init(&ctx);
-    if (config->hba)
-        hba_write_rules(config->hba, true, writer);
-    else if (hba_parse(&ctx, scope, str_from(defaults), &implied) == OK)
-        hba_write_rules(implied, false, writer);
-    ctx_free(&ctx);
-    config_unref(config);
-}

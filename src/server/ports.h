@@ -9,8 +9,5 @@
 
 /* `arg` is the Server; `out` has room for PORTS_MAX. */
 uint32_t server_describe_ports(void *arg, Scope *scope, PortSecurity *out);
-/* The authentication rules in force: those of the file, or those that the setting `auth` implies.
- */
-void server_write_rules(void *arg, struct RowWriter *writer);
 
 #endif

@@ -86,7 +86,7 @@ def test_a_hardened_server_passes(program):
             run(program, "shell", url, "-c", "SELECT dbaspot.create_tenant('acme'), dbaspot.set_tenant_limit('acme', 'regions', 'eu')")
             expect("residency" in with_verdict(report(program, url), "review"), "the archive may be elsewhere")
             rules = ("shell", url, "-Atc", "TABLE dbaspot.authentication_rules")
-            equal(run(program, *rules), "1|hostssl|all|all|127.0.0.0/8|cert|verify-full\n2|host|all|all|all|reject|\n")
+            equal(run(program, *rules), "1|hostssl|all|all|127.0.0.0/8|cert|verify-full|file\n2|host|all|all|all|reject||file\n")
             (folder / "hba").write_text('hostssl all all all cert\nhost a,"all" +staff ::1/128 trust\n')
             expect("authentication" in with_verdict(report(program, url), "pass"), "the file is not in force yet")
             run(program, "shell", url, "-c", "SELECT pg_reload_conf()")

@@ -132,7 +132,7 @@ def test_password_and_lost_slot(site):
     sql(primary, "create role copier login replication password 'hunter2'", "create user plain")
     primary.stop()
     (site.data("a") / "pg_hba.conf").write_text(
-        "host replication copier 127.0.0.1/32 scram-sha-256\nhost all postgres 127.0.0.1/32 trust\n")
+        "host replication copier 127.0.0.1/32 scram-sha-256\nhost all postgres,plain 127.0.0.1/32 trust\n")
     primary = site.start("a")
     site.refuse_start("b", "--standby-of", url(primary, "copier:wrong"), fails="password")
     flags = ("--standby-of", url(primary, "copier:hunter2"))

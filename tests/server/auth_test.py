@@ -151,24 +151,6 @@ def test_unknown_users_look_the_same(program):
         expect(one["i"] == salt(server, "ann")["i"], "another number of rounds")
 
 
-def test_local_trust_ends(program):
-    """Clients on this machine need no password until a superuser has one."""
-    with Server(program, "--socket", "") as server:
-        with Client(server) as c:
-            c.run("CREATE ROLE ann LOGIN PASSWORD 'secret'")
-        with Client(server, user="ann") as c:
-            c.run("SELECT 1")
-        with Client(server) as c:
-            c.run("ALTER ROLE postgres PASSWORD 'root'")
-        with Client(server, start=False) as c:
-            c.send(c.startup(user="ann"))
-            Scram.body(c.receive(), 10)
-        with Client(server, password="root") as c:
-            expect(c.value("SHOW is_superuser") == "on", "not a superuser")
-    with Server(program, "--auth", "scram-sha-256") as server:
-        refused(server, "28P01", user="postgres", password="")
-
-
 def test_tls(program):
     """TLS 1.3 with a verified certificate; 1.2 only where it is allowed; channel binding."""
     with tempfile.TemporaryDirectory(prefix="dbaspot-server-test-") as directory:

@@ -301,6 +301,7 @@ OWN_STATEMENTS = {
     **dict.fromkeys(each("SELECT dbaspot_{}()", "rotate_master_key", "rotate_data_key", "reencrypt"), set()),
     "SELECT FROM dbaspot.tls": {"analyst"},
     "TABLE dbaspot.authentication_rules": {"analyst"},
+    "SELECT dbaspot.set_authentication_rules(NULL)": set(),
     "SELECT FROM dbaspot.devices LIMIT 1": {"analyst"},
     "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
     **dict.fromkeys(each("SELECT count(*) FROM dbaspot.{}", "sets", "problems"), {*ROLES, "read-only"}),

@@ -56,7 +56,7 @@ def test_health_covers_every_set(program):
             await_problems(node, "node_down", "set_degraded", "set_unavailable")
             expect_equal([node.get(path)[0] for path in ("/readyz", "/readyz?scope=node", "/healthz")], [503, 200, 200])
             expect_equal((metric(node, "shard_sets_unavailable"), metric(node, "ready")), (1, 0))
-        with first.connect(user="app") as client:
+        with first.connect(user="app", password="role-secret") as client:
             expect_equal(client.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "1")
             for text in ("TABLE dbaspot.events", "TABLE dbaspot.server_log", "TABLE dbaspot.set_contents",
                          "SELECT dbaspot_cluster_repair(1, 'nothing', '')"):

@@ -24,6 +24,10 @@
 /* Its settings are those of ALTER ROLE ALL SET: no session can connect to it. */
 #define GLOBAL_SETTINGS_HOLDER  OID_DATABASE_TEMPLATE0
 
+/* These two are of that object too. The second is set when a superuser's password goes away. */
+#define PROPERTY_AUTHENTICATION_RULES "authentication_rules"
+#define PROPERTY_PASSWORDS_REQUIRED   "passwords_required"
+
 typedef struct Property {
     const char *name, *value;
 } Property;

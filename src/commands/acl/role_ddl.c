@@ -9,6 +9,7 @@
 #include "catalog/temporary.h"
 #include "commands/acl/privilege.h"
 #include "commands/large/large_ddl.h"
+#include "commands/security/authentication.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/used.h"
 
@@ -371,6 +372,7 @@ Status ddl_alter_role(Ddl *d, const AstAlterRole *ast)
     Role role = *found;
     TRY(role_options(d, &ast->options, &role));
     TRY(check_alter(d, found, &role, &ast->options));
+    TRY(ddl_keep_passwords_required(d, found, &role));
     ddl_permit(d, role.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &role.object));
     TRY(member_options(d, &ast->options, role.object.oid, ast->drop_members));
@@ -484,6 +486,7 @@ static Status drop_role(Ddl *d, const Role *role)
     if (catalog_by_oid(d->catalog, role->object.oid) == NULL)
         return STATUS_RETRY;
     TRY(check_unused(d, role));
+    TRY(ddl_keep_passwords_required(d, role, NULL));
     catalog_each(d->catalog, OBJECT_ROLE, note_member, &members);
     for (uint32_t i = 0; i < members.oids.count; i++)
         TRY(remove_member(d, role, members.oids.data[i], &no_options));

@@ -15,6 +15,9 @@ enum { POSITION_INSERT, POSITION_FLUSH, POSITION_REPLAY, POSITION_PAUSED };
 #include "catalog/declare/prototypes.def"
 
 bool admin_attribute_is_constant(const Datum *name);
+bool admin_may_have_rules_file(const Node *node);
+Status admin_store_rules_start(Job *job);
+Status admin_store_rules_finish(Job *job, bool saves);
 bool admin_metrics_are_kept(const Node *node);
 Status admin_metrics_start(Job *job);
 Status admin_metrics_finish(Job *job, bool saves);

@@ -66,15 +66,6 @@ Status admin_write_ports(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
     return OK;
 }
 
-Status admin_write_rules(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
-{
-    const Node *node = session_node(session);
-
-    if (node->control.rules)
-        node->control.rules(node->control.arg, writer);
-    return OK;
-}
-
 /* The audit log's keys follow the data's master key, unless they have one of their own. */
 static Status rewrap_audit_keys(Ctx *ctx, const Session *session)
 {

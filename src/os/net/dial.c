@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "os/host.h"
+#include "os/socket.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -95,6 +96,7 @@ int dial_accept(int listener, int timeout_ms, DialPeer *peer)
     }
     enable(fd, IPPROTO_TCP, TCP_NODELAY);
     describe(&address, length, peer);
+    peer->is_own_account = socket_peer_is_own_account(fd);
     return fd;
 }
 

@@ -10,6 +10,7 @@
 typedef struct DialPeer {
     char host[64]; /* numeric */
     uint16_t port;
+    bool is_own_account; /* see socket_peer_is_own_account */
 } DialPeer;
 
 /* On HOST:PORT, where port 0 takes a free one. *bound tells which. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A gateway proves itself by the secret in the object store's root, so it needs no configuration of
-// its own. It is trusted for the client's address alone; TLS and authentication end here.
+// its own. It is trusted for the client's address and account; TLS and authentication end here.
 // See behind.h.
 #include "server/gateway/behind.h"
 
@@ -98,6 +98,7 @@ void behind_accept_greeting(Conn *conn, Str payload)
         return;
     }
     conn->far_client = address;
+    conn->is_far_owner = greeting.is_own_account;
     snprintf(conn->client, sizeof conn->client, "%s", greeting.host);
     conn->client_port = greeting.port;
     conn->is_pipe = conn->has_spoken = false;

@@ -6,6 +6,9 @@
 
 #include "server/wire.h"
 
+/* Above the port, in the same word. Servers of 0.2.0 ignore it. */
+#define OWN_ACCOUNT_BIT (1u << 16)
+
 void greeting_encode(StrBuf *out, const Greeting *greeting)
 {
     Str host = str_from(greeting->host);
@@ -15,7 +18,7 @@ void greeting_encode(StrBuf *out, const Greeting *greeting)
     strbuf_append(out, greeting->secret, sizeof greeting->secret);
     bytes_put_u32(out, greeting->group);
     bytes_put_str(out, host);
-    bytes_put_u32(out, greeting->port);
+    bytes_put_u32(out, greeting->port | (greeting->is_own_account ? OWN_ACCOUNT_BIT : 0));
 }
 
 bool greeting_decode(Str payload, Greeting *out)
@@ -26,7 +29,9 @@ bool greeting_decode(Str payload, Greeting *out)
     memcpy(out->secret, secret.ptr, secret.len);
     out->group = bytes_take_u32(&reader);
     bytes_take_text(&reader, out->host, sizeof out->host);
-    out->port = (uint16_t)bytes_take_u32(&reader);
+    uint32_t word = bytes_take_u32(&reader);
+    out->port = (uint16_t)word;
+    out->is_own_account = (word & OWN_ACCOUNT_BIT) != 0;
     return !reader.bad && reader.rest.len == 0;
 }
 

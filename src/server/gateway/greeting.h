@@ -18,6 +18,7 @@ typedef struct Greeting {
     char host[GREETING_HOST_SIZE]; /* its numeric address; empty: the gateway asks for a ServerLoad
                                     */
     uint16_t port;
+    bool is_own_account; /* the client runs on the gateway's machine, under its account */
 } Greeting;
 
 /* Appends the whole packet. */

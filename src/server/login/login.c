@@ -5,6 +5,7 @@
 #include "server/login/login.h"
 
 #include "catalog/acl.h"
+#include "catalog/property/property.h"
 #include "os/clock.h"
 #include "session/node_state.h"
 
@@ -41,7 +42,7 @@ static bool note_password(void *arg, const Object *object)
     return !*(bool *)arg;
 }
 
-bool node_has_password(Node *node)
+bool node_requires_passwords(Node *node)
 {
     Scope *work = scope_open(NULL, "login");
     const Catalog *catalog = catalog_open(node->catalogs, work, 0, NULL);
@@ -52,8 +53,10 @@ bool node_has_password(Node *node)
     bool found = node->has_password;
     mutex_unlock(&node->settings_mutex);
     if (!known) {
-        found = false;
-        catalog_each(catalog, OBJECT_ROLE, note_password, &found);
+        found = property_is_true(catalog_by_oid(catalog, GLOBAL_SETTINGS_HOLDER),
+                                 PROPERTY_PASSWORDS_REQUIRED);
+        if (!found)
+            catalog_each(catalog, OBJECT_ROLE, note_password, &found);
         mutex_lock(&node->settings_mutex);
         node->passwords_looked = true;
         node->passwords_version = version;
@@ -62,4 +65,16 @@ bool node_has_password(Node *node)
     }
     scope_close(work);
     return found;
+}
+
+Str node_stored_rules(Node *node, Scope *scope)
+{
+    Scope *work = scope_open(NULL, "login");
+    const Catalog *catalog = catalog_open(node->catalogs, work, 0, NULL);
+    const char *text = property_get(catalog_by_oid(catalog, GLOBAL_SETTINGS_HOLDER),
+                                    PROPERTY_AUTHENTICATION_RULES);
+    Str rules = text ? str_from(scope_strdup(scope, text)) : (Str){0};
+
+    scope_close(work);
+    return rules;
 }

@@ -16,7 +16,9 @@ typedef struct Login {
 void node_find_login(Node *node, Scope *scope, Str user, Login *out);
 /* Directly or through others; false for names that do not exist. */
 bool node_is_member(Node *node, Str user, Str role);
-/* Some superuser has a password, so that there is a way in with one. */
-bool node_has_password(Node *node);
+/* A superuser has a password, or once had one. */
+bool node_requires_passwords(Node *node);
+/* The authentication rules in the catalog; a NULL pointer if it has none. */
+Str node_stored_rules(Node *node, Scope *scope);
 
 #endif

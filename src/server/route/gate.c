@@ -8,7 +8,7 @@
 #include "server/conn_encoding.h"
 #include "server/route/route_int.h"
 
-/* Without a quorum, logins go on with the roles that this node has. */
+/* Without a quorum, logins go on with the roles that this node has; see route_check_login. */
 #define LOGIN_WAIT_NS     (1000 * ROUTE_MS_NS)
 #define LED_LOGIN_WAIT_NS (5000 * ROUTE_MS_NS)
 /* Backend process ids are unique across nodes, as long as each stays within its range. */
@@ -239,8 +239,10 @@ bool route_admit_login(Conn *conn)
         conn_fatal(conn, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
         return false;
     }
-    if (view.role == CLUSTER_CHANGING || !((view.has_lease && view.role != CLUSTER_FOLLOWING) ||
-                                           is_confirmed(conn, 1) || clock_mono_ns() >= waited_ns)) {
+    route->has_unconfirmed_login =
+        !(view.has_lease && view.role != CLUSTER_FOLLOWING) && !is_confirmed(conn, 1);
+    if (view.role == CLUSTER_CHANGING ||
+        (route->has_unconfirmed_login && clock_mono_ns() < waited_ns)) {
         if (hold_for_barrier(conn, 1) == GATE_STOP && view.role != CLUSTER_CHANGING)
             route_set_deadline(conn, waited_ns);
         return false;
@@ -249,6 +251,22 @@ bool route_admit_login(Conn *conn)
     route->covered = 0;
     conn->pid = (int32_t)((view.self - 1) % PID_RANGES) * PID_RANGE + conn->pid % PID_RANGE;
     return true;
+}
+
+Status route_check_login(Ctx *ctx, const Conn *conn)
+{
+    const ServerCluster *host = route_host(conn);
+    int64_t limit_ms = settings_int(conn->config->settings, SETTING_CLUSTER_STALE_LOGINS);
+
+    /* A superuser must be able to inspect and repair the cluster. */
+    if (!conn->route->has_unconfirmed_login || conn->identity.superuser || limit_ms < 0)
+        return OK;
+    if (cluster_has_caught_up(host->cluster) &&
+        (host->is_led || clock_mono_ns() - host->led_ns < limit_ms * ROUTE_MS_NS))
+        return OK;
+    error_raise(ctx, E_CANNOT_CONNECT_NOW, "this node cannot confirm its roles with a quorum");
+    error_hint(ctx, "Only superusers can log in here until it can; see cluster_stale_logins.");
+    return E_CANNOT_CONNECT_NOW;
 }
 
 static Route route_message(Conn *conn, Str message)

@@ -3,6 +3,7 @@
 // The server as the cluster's host. The cluster's threads only set flags and wake the loops; each
 // loop then takes or releases the node, and looks after its own connections.
 #include "base/memory.h"
+#include "os/clock.h"
 #include "server/gateway/behind.h"
 #include "server/route/route_int.h"
 #include "shard/backup/stored.h"
@@ -165,6 +166,16 @@ void loop_cluster_check_released(Loop *loop)
         release_node(loop);
 }
 
+static void note_leader(ServerCluster *host, const ClusterView *view)
+{
+    bool is_led = view->leader &&
+                  (view->leader == view->self || cluster_is_live(host->cluster, view->leader));
+
+    if (is_led || host->is_led)
+        host->led_ns = clock_mono_ns();
+    host->is_led = is_led;
+}
+
 static void follow_view(Loop *loop)
 {
     ServerCluster *host = loop->server->cluster;
@@ -175,6 +186,8 @@ static void follow_view(Loop *loop)
     loop->has_node = loop->has_node || host->is_attached;
     bool detaches = loop->cluster->is_detaching = loop->has_node && !host->is_attached;
     mutex_unlock(&host->mutex);
+    if (loop == loop->server->loops)
+        note_leader(host, &view);
     shard_mark_event_loop();
     trunks_check_nodes(loop);
     for (Conn *conn = loop->conns; conn; conn = conn->next) {

@@ -41,6 +41,8 @@ void route_free(Conn *conn);
 Gate route_gate(Conn *conn);
 /* False: the StartupMessage is held until this node knows the current roles. */
 bool route_admit_login(Conn *conn);
+/* 57P03 if the role was found in a catalog older than cluster_stale_logins. */
+Status route_check_login(Ctx *ctx, const Conn *conn);
 /* Before every ReadyForQuery. */
 void route_note_ready(Conn *conn, char status);
 /* After input was handled. */

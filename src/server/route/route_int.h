@@ -95,14 +95,15 @@ struct ConnRoute {
     uint64_t ticket;     /* of a barrier that was requested after the next `covered` bytes came */
     size_t covered, covered_before;
     /* The request. */
-    StrBuf query;    /* a copy of the simple query or Execute that runs */
-    StrBuf bind;     /* of the last Bind, until its portal has run */
-    bool mutes_bind; /* see route_mutes_bind */
-    bool mutes_copy; /* see route_mutes_copy */
-    Route verdict;   /* of the request, when it is rewound */
-    char last_type;  /* 0 after ReadyForQuery */
-    bool is_leading; /* its transaction counts in ServerCluster.transactions */
-    bool is_busy;    /* it counts in ServerCluster.busy */
+    StrBuf query;               /* a copy of the simple query or Execute that runs */
+    StrBuf bind;                /* of the last Bind, until its portal has run */
+    bool has_unconfirmed_login; /* it was admitted without a quorum */
+    bool mutes_bind;            /* see route_mutes_bind */
+    bool mutes_copy;            /* see route_mutes_copy */
+    Route verdict;              /* of the request, when it is rewound */
+    char last_type;             /* 0 after ReadyForQuery */
+    bool is_leading;            /* its transaction counts in ServerCluster.transactions */
+    bool is_busy;               /* it counts in ServerCluster.busy */
     /* While the node is reopened. */
     StrBuf saved;
     char lost_status;
@@ -137,6 +138,9 @@ struct ServerCluster {
     /* With an object store: connections whose work a rebase would fail, and whether one is due. */
     _Atomic uint32_t busy;
     _Atomic bool is_draining;
+    /* Whether this node knows a live leader, and when it was last seen to; 0: never. */
+    _Atomic bool is_led;
+    _Atomic int64_t led_ns;
     _Atomic uint32_t trunks_counts[MEMBERS_MAX]; /* incoming, by their node's id modulo that */
     uint32_t next_loop;                          /* the Raft thread's */
     Mutex mutex;                                 /* guards the rest */
