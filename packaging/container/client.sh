@@ -7,7 +7,7 @@ private=${TMPDIR:-/tmp}/dbaspot
 mkdir -p "$private"
 export PGCONNECT_TIMEOUT=10
 
-# Mounted secrets are readable by others, which the server and libpq refuse, so they get copies.
+# For a key that others can read, which the server and libpq refuse.
 copy_certificate() {
     mkdir -p "$1"
     cat "$TLS_DIR/tls.key" >"$1/tls.key"

@@ -36,7 +36,7 @@ class Machines(nodes.Cluster):
         (self.directory / "password").write_text(web.PASSWORD)
         self.certificates = certificates.Certificates(self.directory)
         for suffix in ("crt", "key"):
-            shutil.copyfile(self.directory / f"server.{suffix}", self.directory / f"tls.{suffix}")
+            shutil.copy(self.directory / f"server.{suffix}", self.directory / f"tls.{suffix}")
 
     def localize(self, text):
         text = re.sub(r"\bnode(\d)|db-(\d|%s)\.db-nodes\.test\.svc", rf"{self.network}.1\1\2", text)
