@@ -118,7 +118,7 @@ def test_import(server):
         expect("not empty" in project.run(1, "import", url), "a second import")
         expect("not a dbaspot server" in project.run(1, "import", server.url, "--to", url), "swapped URLs")
         project.rows("UPDATE item SET x = x + 1e-15 WHERE id = 9; DROP INDEX part_data_idx")
-        equal({t["rows"]: t["result"] for t in json.loads(project.run(3, "import", url, "--verify-only", "--json"))},
+        equal({t["rows"]: t["result"] for t in json.loads(project.run(3, "import", url, "--verify-only", "--ignore-schema", "--json"))},
               {3: "definition differs", 500: "rows differ"})
 
 
@@ -137,6 +137,64 @@ def test_import_follows(server):
         equal(project.rows("TABLE a"), [["2"]])
         equal(client.rows("SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots"), [])
         project.run(1, "import", source.url, "--finish")
+
+
+GUARDED = """
+CREATE ROLE keeper; CREATE ROLE staff; CREATE ROLE "Ann O'Neil" LOGIN PASSWORD 'pw' IN ROLE staff; CREATE ROLE guest LOGIN;
+CREATE ROLE unrelated; CREATE TABLE no_columns (); INSERT INTO no_columns DEFAULT VALUES; ALTER TABLE no_columns REPLICA IDENTITY FULL;
+CREATE TABLE salary (who name PRIMARY KEY, n int); INSERT INTO salary VALUES ('Ann O''Neil', 1), ('bob', 2);
+ALTER TABLE salary OWNER TO keeper; ALTER TABLE salary ENABLE ROW LEVEL SECURITY; GRANT SELECT ON salary TO staff;
+CREATE POLICY own ON salary TO staff USING (who = current_user);
+CREATE FUNCTION peek() RETURNS name SECURITY DEFINER LANGUAGE sql AS 'SELECT current_user';
+ALTER FUNCTION peek OWNER TO keeper; REVOKE ALL ON FUNCTION peek FROM PUBLIC;
+ALTER DEFAULT PRIVILEGES FOR ROLE keeper REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;
+CREATE VIEW top AS SELECT * FROM salary WHERE n IN (1, 2) AND who LIKE 'b%' ORDER BY n FETCH FIRST 1 ROW WITH TIES;
+REVOKE ALL ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO staff, guest;
+ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'; ALTER DATABASE postgres SET search_path = "$user", "a""; b", public;
+ALTER ROLE guest SET work_mem = '1MB'; ALTER ROLE guest IN DATABASE postgres SET work_mem = '2MB'; ALTER ROLE guest SET app.x = 'it''s';
+SELECT lo_from_bytea(1, 'stays'), lo_from_bytea(2, 'changes'), lo_from_bytea(3, 'goes'); GRANT SELECT ON LARGE OBJECT 1 TO guest
+"""
+LARGE = "SELECT oid, md5(lo_get(oid)), lomowner::regrole, lomacl, obj_description(oid, 'pg_largeobject') FROM pg_largeobject_metadata ORDER BY 1"
+
+
+def differences(output):
+    return {entry["object"]: entry["result"] for entry in json.loads(output) if "object" in entry}
+
+
+def test_import_carries_rules(server):
+    project, bare = Project(server, "guarded"), Project(server, "bare")
+    with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
+        client.rows(GUARDED)
+        project.run(0, "import", source.url, "--follow")
+        for query in ("SELECT proowner::regrole, proacl FROM pg_proc WHERE proname = 'peek'", "SELECT defaclacl FROM pg_default_acl",
+                      "SELECT rolpassword FROM pg_authid WHERE rolname LIKE 'Ann%'", LARGE):
+            equal(project.rows(query), client.rows(query))
+        equal(project.rows("SELECT to_regrole('unrelated'), has_database_privilege('clerk', 'guarded', 'CONNECT')"), [[None, "f"]])
+        equal(server.rows("SELECT n FROM salary", database="guarded", user="Ann O'Neil"), [["1"]])
+        query = "SELECT current_setting(name) FROM unnest('{timezone,search_path,work_mem,app.x}'::text[]) name"
+        with wire.Client(source, user="guest") as guest:
+            equal(server.rows(query, database="guarded", user="guest"), guest.rows(query))
+
+        changes = """CREATE POLICY late ON salary USING (n > 5); GRANT INSERT ON salary TO guest; ALTER VIEW top OWNER TO keeper;
+            CREATE TRIGGER same BEFORE UPDATE ON salary FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger();
+            ALTER DEFAULT PRIVILEGES FOR ROLE keeper GRANT EXECUTE ON FUNCTIONS TO PUBLIC; GRANT staff TO guest;
+            ALTER DATABASE {} SET timezone = 'UTC'"""
+        client.rows(changes.format("postgres") + """; SELECT lo_put(2, 0, 'C'), lo_unlink(3), lo_from_bytea(4, repeat('ab', 1100000)::bytea);
+            ALTER LARGE OBJECT 4 OWNER TO keeper; GRANT SELECT ON LARGE OBJECT 4 TO staff; COMMENT ON LARGE OBJECT 4 IS 'new'""")
+        equal(differences(project.run(3, "import", source.url, "--verify-only", "--json")).keys() & {f"LARGE OBJECT {n}" for n in range(5)},
+              {f"LARGE OBJECT {n}" for n in (2, 3, 4)})
+        equal(differences(project.run(3, "import", source.url, "--finish", "--json")),
+              {"POLICY salary late in schema public": "missing", "TRIGGER salary same in schema public": "missing",
+               "ACL TABLE salary in schema public": "definition differs", "VIEW top in schema public": "definition differs",
+               "DEFAULT ACL DEFAULT PRIVILEGES FOR FUNCTIONS": "only in the target", "MEMBERSHIP of guest in staff": "missing",
+               "SETTING timezone": "definition differs"})
+        project.rows(changes.format("guarded"))
+        project.run(0, "import", source.url, "--finish")
+        equal(project.rows(LARGE), client.rows(LARGE))
+        equal(server.rows("SELECT datname FROM pg_database WHERE datname LIKE 'dbaspot%'"), [])
+
+        bare.run(0, "import", source.url, "--drop-privileges", "--drop-settings")
+        equal(bare.rows("SELECT peek(), current_setting('search_path')"), [["postgres", '"$user", public']])
 
 
 def test_import_keeps_the_default_collation(server):

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `dbaspot import`: pipes pg_dump into psql, then compares each table on both sides. The dump and
-// the comparison read the same exported snapshot, so the source may go on changing.
-#include "base/array.h"
+// `dbaspot import`: pipes pg_dump into psql, then compares both sides. The dump and the
+// comparison read the same exported snapshot, so the source may go on changing.
+#include "cli/admin/import.h"
+
 #include "base/hash.h"
 #include "cli/admin/follow.h"
 #include "cli/admin/source_collation.h"
@@ -20,23 +21,29 @@ enum { EXIT_DIFFERENT = 3 };
 
 static const char usage[] =
     "Usage: dbaspot import SOURCE_URL [--to URL] [OPTION...]\n\n"
-    "Copies a PostgreSQL database into an empty one, and compares the columns, indexes,\n"
-    "constraints and rows of each table. Needs psql, and a pg_dump as new as the source.\n\n"
+    "Copies a PostgreSQL database into an empty one, with its roles, owners, privileges and\n"
+    "settings, and compares the schema, rows and large objects. Needs psql, and a pg_dump as\n"
+    "new as the source.\n\n"
     "  --to URL        " ADMIN_URL_HELP
-    "  --keep-owners   also copy owners and privileges; their roles must exist\n"
+    "  --keep-owners   copy roles, owners and privileges [the default]\n"
+    "  --drop-privileges   do not: the target's role owns everything, runs SECURITY DEFINER\n"
+    "                  routines, and nothing is revoked from PUBLIC\n"
+    "  --drop-settings do not copy the settings of the database and of its roles\n"
+    "  --ignore-schema compare only the tables' columns and rows\n"
     "  --change-collation  accept a target whose default collation is not the source's\n"
     "  --verify-only   only compare\n"
     "  --follow        afterwards keep applying the source's changes\n"
-    "  --finish        catch up, copy sequences, refresh materialized views, compare,\n"
-    "                  and if all is equal stop following\n"
+    "  --finish        catch up, copy sequences and large objects, refresh materialized\n"
+    "                  views, compare, and if all is equal stop following\n"
     "  --json          print the result as JSON\n\n"
-    "Exit codes: 0 equal, 1 failed, 2 wrong usage, 3 a table differs.\n";
+    "Exit codes: 0 equal, 1 failed, 2 wrong usage, 3 something differs.\n";
 
 /* So that equal values have equal text, and no row is hidden. */
 static const char settings[] =
     "SET client_encoding = UTF8; SET search_path = ''; SET DateStyle = ISO; SET TimeZone = UTC; "
     "SET IntervalStyle = postgres; SET extra_float_digits = 3; SET bytea_output = hex; SET "
-    "row_security = off; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0";
+    "row_security = off; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; "
+    "SET default_transaction_read_only = off";
 
 static const char list_tables[] =
     "SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
@@ -74,35 +81,77 @@ static bool succeeds(pid_t child)
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
+typedef struct Dump {
+    const char *url;
+    const char *snapshot; /* may be NULL */
+    bool has_rows;
+} Dump;
+
+static Status start_dump(const Import *self, const Dump *dump, int output, pid_t *out)
+{
+    const char *argv[16] = {
+        "pg_dump",           "--no-password",      "--encoding=UTF8", "--no-tablespaces",
+        "--no-publications", "--no-subscriptions", "--dbname",        dump->url};
+    size_t count = 8;
+
+    argv[count++] = "--no-blobs"; /* the dump would commit our transaction after them */
+    if (dump->snapshot)
+        argv[count++] = scope_printf(self->admin->scope, "--snapshot=%s", dump->snapshot);
+    if (!dump->has_rows)
+        argv[count++] = "--schema-only";
+    if (self->drops_privileges) {
+        argv[count++] = "--no-owner";
+        argv[count++] = "--no-privileges";
+    }
+    return start(self->admin->ctx, argv, -1, output, out);
+}
+
+Status import_dump_schema(const Import *self, const char *url, const char *snapshot, Str *out)
+{
+    Status st = OK;
+    Ctx *ctx = self->admin->ctx;
+    int output = memfd_create("pg_dump", MFD_CLOEXEC);
+    pid_t writer = 0;
+
+    if (output < 0)
+        return error_raise(ctx, E_IO, "could not create a file: %s", strerror(errno));
+    TRY(start_dump(self, &(Dump){.url = url, .snapshot = snapshot}, output, &writer));
+    if (!succeeds(writer))
+        FAIL(ctx, E_IO, "the schemas could not be compared; see the message above");
+    size_t bytes = (size_t)MAX(lseek(output, 0, SEEK_END), 0);
+    char *text = scope_alloc(self->admin->scope, bytes + 1);
+    if (pread(output, text, bytes, 0) != (ssize_t)bytes)
+        FAIL(ctx, E_IO, "could not read the output of pg_dump");
+    *out = str_make(text, bytes);
+done:
+    close(output);
+    return st;
+}
+
 typedef struct Restore {
-    const char *dump_option;
+    const char *url;
+    bool has_rows;
     const char *opening, *closing; /* psql's input before and after the dump */
     int output;                    /* for what psql echoes; negative: ours */
-    bool keeps_owners;
 } Restore;
 
 /* The closing is sent only if pg_dump has succeeded; psql's own -1 would commit a truncated dump.
  */
-static Status run_restore(Admin *admin, const Restore *job)
+static Status run_restore(const Import *self, const Restore *job)
 {
-    const char *restore[] = {"psql", "-Xqw", "--output=/dev/null", "--dbname", admin->url, NULL};
-    const char *dump[] = {"pg_dump",           "--no-password",
-                          "--encoding=UTF8",   "--no-tablespaces",
-                          "--no-publications", "--no-subscriptions",
-                          job->dump_option,    "--dbname",
-                          admin->words[0],     job->keeps_owners ? NULL : "--no-owner",
-                          "--no-privileges",   NULL};
+    Admin *admin = self->admin;
+    const char *restore[] = {"psql", "-Xqw", "--output=/dev/null", "--dbname", job->url, NULL};
+    Dump dump = {admin->words[0], self->snapshot, job->has_rows};
     pid_t reader = 0, writer = 0;
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_raise(admin->ctx, E_IO, "could not create a pipe: %s", strerror(errno));
-    dprintf(ends[1], "%s", job->opening);
     Status st = start(admin->ctx, restore, ends[0], job->output, &reader);
     close(ends[0]);
-    if (st == OK)
-        st = start(admin->ctx, dump, -1, ends[1], &writer);
     signal(SIGPIPE, SIG_IGN);
+    if (st == OK && dprintf(ends[1], "%s;\n%s", settings, job->opening) > 0)
+        st = start_dump(self, &dump, ends[1], &writer);
     bool is_sent = succeeds(writer) && dprintf(ends[1], "%s", job->closing) > 0;
     close(ends[1]);
     if ((succeeds(reader) && is_sent) || st != OK)
@@ -110,47 +159,74 @@ static Status run_restore(Admin *admin, const Restore *job)
     return error_raise(admin->ctx, E_IO, "the import has failed; see the message above");
 }
 
+Status import_restore_schema(const Import *self, const char *url)
+{
+    return run_restore(
+        self, &(Restore){url, false, "\\set ON_ERROR_ROLLBACK on\nBEGIN;\n", "COMMIT;\n", -1});
+}
+
 /* Creates all objects without their rows and rolls back, so that psql reports every one that fails
    before any time is spent on copying. */
-static Status rehearse(Admin *admin, bool keeps_owners)
+static Status rehearse(Import *self)
 {
     Status st = OK;
+    Admin *admin = self->admin;
     char state[sizeof "00000"] = "";
     int output = memfd_create("psql", MFD_CLOEXEC);
+    ImportScripts scripts;
 
     if (output < 0)
         return error_raise(admin->ctx, E_IO, "could not create a file: %s", strerror(errno));
-    TRY(run_restore(admin,
-                    &(Restore){"--schema-only",
-                               "\\set ON_ERROR_ROLLBACK on\n\\set ECHO errors\nBEGIN;\n",
-                               "ROLLBACK;\n\\echo :LAST_ERROR_SQLSTATE\n", output, keeps_owners}));
-    if (pread(output, state, sizeof state - 1, 0) < 0 || strcmp(state, "00000") != 0)
-        FAIL(admin->ctx, E_FEATURE_NOT_SUPPORTED,
-             "nothing was imported, because the target refuses the statements above");
+    TRY(import_make_scripts(self, &scripts));
+    const char *opening = scope_printf(
+        admin->scope, "\\set ON_ERROR_ROLLBACK on\n\\set ECHO errors\nBEGIN;\n%s", scripts.roles);
+    const char *closing =
+        scope_printf(admin->scope, "%sROLLBACK;\n\\echo :LAST_ERROR_SQLSTATE\n", scripts.database);
+    TRY(run_restore(self, &(Restore){admin->url, false, opening, closing, output}));
+    if (pread(output, state, sizeof state - 1, 0) < 0 || strcmp(state, "00000") != 0) {
+        st = error_raise(admin->ctx, E_FEATURE_NOT_SUPPORTED,
+                         "nothing was imported, because the target refuses the statements above");
+        error_hint(admin->ctx, "--drop-privileges leaves out roles, owners and privileges, and "
+                               "--drop-settings leaves out settings.");
+    }
 done:
     close(output);
     return st;
 }
 
-static Status copy(Admin *admin, const char *snapshot, bool keeps_owners)
-{
-    return run_restore(admin, &(Restore){scope_printf(admin->scope, "--snapshot=%s", snapshot),
-                                         "\\set ON_ERROR_STOP on\nBEGIN;\n", "COMMIT;\n", -1,
-                                         keeps_owners});
-}
-
-static Status check_target(Admin *admin, PgClient *source, PgClient *target, bool changes_collation,
-                           bool keeps_owners)
+static Status copy(Import *self)
 {
     Status st = OK;
+    Admin *admin = self->admin;
+    ImportScripts scripts;
 
-    TRY(pg_client_execute(admin->ctx, target, list_tables));
-    if (pg_client_rows_count(target))
+    TRY(import_make_scripts(self, &scripts));
+    const char *opening = scope_printf(admin->scope, "\\set ON_ERROR_STOP on\nBEGIN;\n%s%s",
+                                       scripts.roles, scripts.passwords);
+    const char *closing = scope_printf(admin->scope, "%sCOMMIT;\n", scripts.database);
+    TRY(run_restore(self, &(Restore){admin->url, true, opening, closing, -1}));
+    fputs(scripts.report, stderr);
+    TRY(pg_client_execute(admin->ctx, self->target, "ANALYZE"));
+done:
+    return st;
+}
+
+static Status check_target(Import *self, bool changes_collation)
+{
+    Status st = OK;
+    Admin *admin = self->admin;
+
+    TRY(pg_client_execute(admin->ctx, self->target, list_tables));
+    if (pg_client_rows_count(self->target))
         FAIL(admin->ctx, E_NOT_IN_PREREQUISITE_STATE, "the target database is not empty: it has %s",
-             pg_client_value(target, 0, 0));
+             pg_client_value(self->target, 0, 0));
+    TRY(pg_client_execute(admin->ctx, self->target, "SELECT FROM pg_largeobject_metadata LIMIT 1"));
+    if (pg_client_rows_count(self->target))
+        FAIL(admin->ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "the target database is not empty: it has large objects");
     if (!changes_collation)
-        TRY(source_collation_check(admin, source, target));
-    TRY(rehearse(admin, keeps_owners));
+        TRY(source_collation_check(admin, self->source, self->target));
+    TRY(rehearse(self));
 done:
     return st;
 }
@@ -194,13 +270,39 @@ static const char *difference(const Fingerprint *source, const Fingerprint *targ
     return source->rows == target->rows && source->sum == target->sum ? NULL : "rows differ";
 }
 
-static Status compare(Admin *admin, PgClient *source, PgClient *target, bool json)
+static void report_objects(const Import *self, StrBuf *json)
+{
+    Admin *admin = self->admin;
+
+    for (uint32_t i = 0; i < self->differences.count; i++) {
+        const Difference *found = &self->differences.data[i];
+
+        if (json)
+            strbuf_printf(json, "%s{\"object\": %s, \"result\": \"%s\"}", json->len ? ", " : "",
+                          admin_json(admin, found->object), found->result);
+        else
+            printf("%-58s  %s\n", admin_printable(admin->scope, found->object), found->result);
+    }
+    if (!json && self->differences.count)
+        printf("the schema differs in %u of %u objects\n", self->differences.count,
+               self->objects_count);
+    else if (!json && self->objects_count)
+        puts("the schema and the large objects are equal");
+}
+
+static Status compare(Import *self, bool ignores_schema, bool json)
 {
     Status st = OK;
+    Admin *admin = self->admin;
+    PgClient *source = self->source, *target = self->target;
     ARRAY(const char *) tables = {0};
     uint32_t different = 0;
     StrBuf report = {0};
 
+    if (!ignores_schema) {
+        TRY(import_compare_schema(self));
+        TRY(import_compare_globals(self));
+    }
     TRY(pg_client_execute(admin->ctx, source, list_tables));
     for (int row = 0; row < pg_client_rows_count(source); row++)
         array_push(admin->scope, &tables,
@@ -219,11 +321,12 @@ static Status compare(Admin *admin, PgClient *source, PgClient *target, bool jso
         else
             printf("%-40s %12llu rows  %s\n", tables.data[i], rows, result);
     }
+    if (!json)
+        printf("%u of %u tables are equal\n", tables.count - different, tables.count);
+    report_objects(self, json ? &report : NULL);
     if (json)
         printf("[%s]\n", strbuf_c(&report));
-    else
-        printf("%u of %u tables are equal\n", tables.count - different, tables.count);
-    admin->exit_code = different ? EXIT_DIFFERENT : 0;
+    admin->exit_code = different || self->differences.count ? EXIT_DIFFERENT : 0;
 done:
     strbuf_free(&report);
     return st;
@@ -245,10 +348,14 @@ static Status run(Admin *admin)
     Status st = OK;
     Ctx *ctx = admin->ctx;
     bool keeps_owners = false, only_verifies = false, follows = false, finishes = false,
-         changes_collation = false, json = false;
+         changes_collation = false, ignores_schema = false, json = false;
+    Import import = {.admin = admin};
     const Flag flags[] = {{"--to", .text = &admin->url},
                           {"--url", .text = &admin->url},
                           {"--keep-owners", .is_given = &keeps_owners},
+                          {"--drop-privileges", .is_given = &import.drops_privileges},
+                          {"--drop-settings", .is_given = &import.drops_settings},
+                          {"--ignore-schema", .is_given = &ignores_schema},
                           {"--change-collation", .is_given = &changes_collation},
                           {"--verify-only", .is_given = &only_verifies},
                           {"--follow", .is_given = &follows},
@@ -262,25 +369,30 @@ static Status run(Admin *admin)
         return admin_misuse(admin, "SOURCE_URL is missing");
     if (only_verifies + follows + finishes > 1)
         return admin_misuse(admin, "give only one of --verify-only, --follow and --finish");
+    if (keeps_owners && import.drops_privileges)
+        return admin_misuse(admin, "give only one of --keep-owners and --drop-privileges");
     TRY(open_side(admin, admin->words[0], &source));
     TRY(open_side(admin, admin->url, &target));
+    import.source = source;
+    import.target = target;
     /* The default URL is also where a local PostgreSQL listens. */
     TRY(pg_client_execute(ctx, target, "SHOW server_version"));
     if (strstr(pg_client_value(target, 0, 0), "dbaspot") == NULL)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "the target is not a dbaspot server; name one with --to");
     if (!only_verifies && !finishes)
-        TRY(check_target(admin, source, target, changes_collation, keeps_owners));
+        TRY(check_target(&import, changes_collation));
     following = (Following){.admin = admin, .source = source, .target = target};
     TRY(follows ? follow_begin(&following) : finishes ? follow_catch_up(&following) : OK);
     TRY(pg_client_execute(
         ctx, source,
         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot()"));
-    if (!only_verifies && !finishes) {
-        TRY(copy(admin, pg_client_value(source, 0, 0), keeps_owners));
-        TRY(pg_client_execute(ctx, target, "ANALYZE"));
-    }
-    TRY(compare(admin, source, target, json));
+    import.snapshot = scope_strdup(admin->scope, pg_client_value(source, 0, 0));
+    if (!only_verifies && !finishes)
+        TRY(copy(&import));
+    if (!only_verifies)
+        TRY(import_copy_large_objects(&import));
+    TRY(compare(&import, ignores_schema, json));
     if (admin->exit_code == 0)
         TRY(follows ? follow_subscribe(&following) : finishes ? follow_end(&following) : OK);
 done:

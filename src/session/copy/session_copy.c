@@ -358,7 +358,7 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
     strbuf_init(&text);
     if (ast->query) {
         TRY(session_plan(session, ast->query, run->text, &params, &params_count, plan));
-        if (plan->result_columns_count == 0)
+        if (!plan->returns_rows)
             FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY query must have a RETURNING clause");
         goto done;
     }
