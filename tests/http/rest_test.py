@@ -6,6 +6,7 @@ import email.utils
 import http.client
 import json
 import socket
+import subprocess
 import time
 
 import web
@@ -164,6 +165,23 @@ def test_leaving_cancels(server):
     api.connection.close()
     web.await_running(server, "SELECT pg_sleep(600)", 0)
     api.fails(404, "25P01", transaction + "/commit")
+
+
+def test_a_dump_keeps_revocations_and_options_of_memberships(server):
+    with web.Server(server.program) as source, web.Server(server.program) as restored:
+        source.rows("""CREATE ROLE a; CREATE ROLE z; CREATE ROLE own NOINHERIT; GRANT z TO own WITH INHERIT TRUE;
+                       GRANT a, z, pg_monitor TO clerk WITH INHERIT FALSE, SET FALSE; GRANT a TO own WITH ADMIN TRUE, SET FALSE""")
+        ended, kept = Api(source, "clerk"), Api(source, "clerk")
+        ended.ok("POST /v1/logout")
+        dump = subprocess.run(["pg_dumpall", "--roles-only", "-d", source.url], capture_output=True, check=True).stdout
+        subprocess.run(["psql", "-Xq", restored.url], input=dump, capture_output=True, check=True)
+        Api(restored, token=ended.token).sql_fails(401, "28P01")
+        equal(Api(restored, token=kept.token).rows("SELECT 1"), [[1]])
+        query = """SELECT roleid::regrole::text, member::regrole::text, admin_option, inherit_option, set_option
+                   FROM pg_auth_members WHERE member >= 16384 ORDER BY 1, 2"""
+        equal(restored.rows(query, options="-c postgres_version=18"),
+              [["a", "clerk", "f", "f", "f"], ["a", "own", "t", "f", "f"], ["pg_monitor", "clerk", "f", "f", "f"],
+               ["z", "clerk", "f", "f", "f"], ["z", "own", "f", "t", "t"]])
 
 
 def test_rows(server):

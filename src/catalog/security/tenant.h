@@ -17,6 +17,9 @@
 #define LABEL_MEMBERS    "members"
 #define LABEL_LIMITS     "limits"
 #define LABEL_ATTRIBUTES "attributes"
+#define LABEL_MEMBER_OF  "member_of"
+#define LABEL_GRANTED_TO "granted_to"
+#define LABEL_REVOKED    "revoked_tokens"
 
 #define TENANT_CPU_SHARE_DEFAULT 100
 

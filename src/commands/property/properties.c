@@ -133,16 +133,14 @@ done:
 }
 
 /* A token's id begins with its expiry in Unix time. It is kept a day longer, for slow clocks. */
-static Status revoke_token(Ddl *d, const Object *role, const AstSet *set)
+Status ddl_revoke_token(Ddl *d, const Object *role, Str id)
 {
     Status st = OK;
     int64_t forgotten_s = clock_wall_us() / 1000000 - 86400;
     Object head = *role;
     Property old;
-    Str id;
-
-    TRY(ast_set_text(d->ctx, d->scope, set, AST_SET_SCALAR, &id));
     const char *name = str_to_c(d->scope, id);
+
     if (id.len == 0 || id.len > NAME_BYTES_MAX || strspn(name, "0123456789abcdef-") != id.len)
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "a token's id is the part before its first dot");
     for (Str rest = role->properties; property_next(&rest, PROPERTY_REVOKED, &old);) {
@@ -181,8 +179,11 @@ Status ddl_alter_defaults(Ddl *d, const AstRole *role, Str database, const AstSe
         TRY(role ? ddl_check_role_admin(d, (const Role *)object, "alter")
                  : ddl_check_owner(d, object));
     ddl_permit(d, object->oid);
-    if (role && set->values.count && str_is(set->name, "dbaspot.revoke_token"))
-        return revoke_token(d, object, set);
+    if (role && set->values.count && str_is(set->name, "dbaspot.revoke_token")) {
+        Str id;
+        TRY(ast_set_text(d->ctx, d->scope, set, AST_SET_SCALAR, &id));
+        return ddl_revoke_token(d, object, id);
+    }
     Object head = *object;
     if (set->kind != AST_SET_RESET_ALL) {
         TRY(read_setting(d, set, &setting));

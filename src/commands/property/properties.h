@@ -16,6 +16,9 @@ Status ddl_alter_property(Ddl *d, const Object *object, const AstAlterCommand *c
 /* ALTER ROLE ... SET; without a role, ALTER DATABASE ... SET. */
 Status ddl_alter_defaults(Ddl *d, const AstRole *role, Str database, const AstSet *set);
 
+/* Ends a login token of the HTTP API. The caller checks the privilege. */
+Status ddl_revoke_token(Ddl *d, const Object *role, Str id);
+
 /* Records the shape of the system views that a new view's query was written for. */
 void ddl_note_postgres_version(Ddl *d, Object *view);
 

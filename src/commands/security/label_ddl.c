@@ -2,12 +2,13 @@
 //
 // SECURITY LABEL ON ROLE, which restores what catalog/security/role_label.c shows. Each key of the
 // label replaces that part of the role's state, through the calls behind the administration
-// functions. Labels of schemas are models.
+// functions; memberships and revoked tokens are added. Labels of schemas are models.
 #include "commands/security/security_ddl.h"
 
 #include "catalog/security/tenant.h"
 #include "commands/acl/privilege.h"
 #include "commands/model/model_ddl.h"
+#include "commands/property/properties.h"
 #include "commands/security/admin_call.h"
 #include "types/jsonb.h"
 
@@ -26,9 +27,12 @@ static Status call(Ddl *d, const AdminCall *function, Str first, Str second, Str
 static Status fail_label(Ddl *d)
 {
     error_raise(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid security label");
-    error_hint(d->ctx, "A label is a JSON object with the keys \"" LABEL_TENANT
-                       "\" (a name), \"" LABEL_MEMBERS "\" (an array of names), \"" LABEL_LIMITS
-                       "\" and \"" LABEL_ATTRIBUTES "\" (objects of strings).");
+    error_hint(d->ctx,
+               "A label is a JSON object with the keys \"" LABEL_TENANT
+               "\" (a name), \"" LABEL_MEMBERS "\" (an array of names), \"" LABEL_LIMITS
+               "\" and \"" LABEL_ATTRIBUTES "\" (objects of strings), \"" LABEL_MEMBER_OF
+               "\" and \"" LABEL_GRANTED_TO "\" (objects of options by role), and \"" LABEL_REVOKED
+               "\" (an array of ids).");
     return E_INVALID_PARAMETER_VALUE;
 }
 
@@ -105,6 +109,70 @@ static Status set_attributes(Ddl *d, Str role, Str values)
     return replace_properties(d, role, values, PROPERTY_ATTRIBUTE, &admin_call_set_user_attribute);
 }
 
+static Status read_options(Ddl *d, Str options, AstGrantRole *grant)
+{
+    if (jsonb_kind(options) != JSON_OBJECT)
+        return fail_label(d);
+    for (uint32_t i = 0; i < jsonb_count(options); i++) {
+        Str key = jsonb_key_at(options, i);
+        Str value = jsonb_at(options, i);
+        AstSwitch *option = str_is(key, "inherit") ? &grant->inherit : &grant->set;
+
+        if ((!str_is(key, "inherit") && !str_is(key, "set")) || jsonb_kind(value) != JSON_BOOL)
+            return fail_label(d);
+        *option = jsonb_bool(value) ? AST_ON : AST_OFF;
+    }
+    return OK;
+}
+
+static Status grant_memberships(Ddl *d, Str role, Str others, bool is_member)
+{
+    Status st = OK;
+
+    if (jsonb_kind(others) != JSON_OBJECT)
+        return fail_label(d);
+    for (uint32_t i = 0; i < jsonb_count(others); i++) {
+        Str other = terminated(d, jsonb_key_at(others, i)), of = is_member ? other : role;
+        AstRole member = {.kind = AST_ROLE_NAME, .name = is_member ? role : other};
+        AstGrantRole grant = {.grant = true,
+                              .roles = {.items = &of, .count = 1},
+                              .grantees = {&(AstNode *){&member.node}, 1}};
+
+        TRY(ctx_check_cancel(d->ctx));
+        TRY(read_options(d, jsonb_at(others, i), &grant));
+        TRY(ddl_grant_role(d, &grant));
+    }
+done:
+    return st;
+}
+
+static Status join_roles(Ddl *d, Str role, Str others)
+{
+    return grant_memberships(d, role, others, true);
+}
+
+static Status add_grantees(Ddl *d, Str role, Str others)
+{
+    return grant_memberships(d, role, others, false);
+}
+
+static Status revoke_tokens(Ddl *d, Str role, Str ids)
+{
+    Status st = OK;
+    Str id = {0};
+
+    if (jsonb_kind(ids) != JSON_ARRAY)
+        return fail_label(d);
+    ddl_permit(d, catalog_role(d->catalog, role)->object.oid);
+    for (uint32_t i = 0; i < jsonb_count(ids); i++) {
+        TRY(ctx_check_cancel(d->ctx));
+        TRY(take_string(d, jsonb_at(ids, i), &id));
+        TRY(ddl_revoke_token(d, &catalog_role(d->catalog, role)->object, id));
+    }
+done:
+    return st;
+}
+
 static Status apply_label(Ddl *d, Str role, Str label)
 {
     /* In this order: a role has members and limits only once it is a tenant. */
@@ -112,10 +180,10 @@ static Status apply_label(Ddl *d, Str role, Str label)
         const char *key;
         Status (*apply)(Ddl *d, Str role, Str value);
         bool needs_superuser;
-    } parts[] = {{LABEL_TENANT, set_tenant, true},
-                 {LABEL_MEMBERS, add_members, true},
-                 {LABEL_LIMITS, set_limits, true},
-                 {LABEL_ATTRIBUTES, set_attributes, false}};
+    } parts[] = {{LABEL_TENANT, set_tenant, true},     {LABEL_MEMBERS, add_members, true},
+                 {LABEL_LIMITS, set_limits, true},     {LABEL_ATTRIBUTES, set_attributes, false},
+                 {LABEL_MEMBER_OF, join_roles, false}, {LABEL_GRANTED_TO, add_grantees, false},
+                 {LABEL_REVOKED, revoke_tokens, true}};
     Status st = OK;
     uint32_t known = 0, at;
 
