@@ -9,7 +9,7 @@ typedef enum Placement {
     ON_ANY_NODE,    /* it needs only its arguments and the state that moves with a session */
     ON_REPLICA,     /* it reads the catalog or the node's state, wherever the statement reads */
     ON_LEADER,      /* it changes something, or needs state that only the leader has */
-    ON_CLIENT_NODE, /* it is about the client's node; elsewhere it warns (route.c) */
+    ON_CLIENT_NODE, /* it is about the client's node; elsewhere it warns, or fails if it writes */
 } Placement;
 
 /* Superusers have all of these. See acl_has_privilege. */

@@ -324,6 +324,13 @@ static Status hook_check_call(void *arg, FuncCall *call)
         (info->is_hidden_from_tenants && session->info.tenant))
         return error_raise(call->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
                            info->name);
+    if (info->writes && info->placement == ON_CLIENT_NODE && session->routing.context.is_relayed) {
+        error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                    "%s would change node %u, not the node that this session is connected to",
+                    info->name, session->routing.context.node);
+        error_hint(call->ctx, "Call it in a statement of its own, outside a transaction block.");
+        return E_NOT_IN_PREREQUISITE_STATE;
+    }
     session_check_placement(session, info->placement, info->name);
     return OK;
 }

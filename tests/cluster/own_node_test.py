@@ -4,7 +4,10 @@
 
     tests/cluster/own_node_test.py PROGRAM [TEST...]"""
 
-from nodes import EVENTUAL, STEADY, Cluster, expect, wait_for, wire
+import os
+import subprocess
+
+from nodes import CLIENT_PORT, EVENTUAL, STEADY, Cluster, expect, wait_for, wire
 
 WHERE = "SELECT dbaspot_cluster_node() FROM dbaspot.jobs LIMIT 1"
 LONG = f"{WHERE} /*{' ' * 8000}*/"
@@ -52,6 +55,9 @@ def test_a_follower_answers_for_itself(program):
             answer = client.run("BEGIN; SELECT dbaspot_drop_standby_slot('none')")
             same([m.fields()["M"].split(",")[0] for m in answer if m.kind == "N"],
                  [f"dbaspot_drop_standby_slot is evaluated on node {leader.id()}"])
+            answer = client.run("ROLLBACK; BEGIN; SELECT dbaspot_rotate_data_key()")
+            same([m.fields()["M"].split(",")[0] for m in answer if m.kind == "E"],
+                 [f"dbaspot_rotate_data_key would change node {leader.id()}"])
         with leader.connect() as writer, follower.connect() as reader:
             for number in range(50):
                 writer.rows(f"CREATE OR REPLACE VIEW changing AS SELECT {number} AS n FROM here")
@@ -84,6 +90,38 @@ def test_system_user_is_the_same_on_every_node(program):
             admin.rows(f"SELECT dbaspot_cluster_transfer_leader({successor})")
             wait_for(lambda: nodes[1].rows("SELECT pg_is_in_recovery()", password="root", options=EVENTUAL) == [["f"]], "the transfer")
             same(silent.rows("SELECT system_user, dbaspot_cluster_node() FROM plain LIMIT 1"), [["scram-sha-256:ann", successor]])
+
+
+def refusal(node, **parameters):
+    try:
+        node.connect(options=EVENTUAL, **parameters).close()
+    except wire.Refused as reason:
+        return reason.fields["C"]
+    return None
+
+
+def test_followers_have_the_rules_and_give_whole_dumps(program):
+    with Cluster(program, size=1, flags=STEADY) as cluster:
+        leader = cluster.leader()
+        leader.rows("CREATE ROLE former LOGIN; CREATE UNLOGGED TABLE cart AS SELECT 'three teas' AS v;"
+                    "SELECT dbaspot.set_authentication_rules(E'host all former all reject\\nhost all all all trust')")
+        follower = cluster.add()
+        same(refusal(follower, user="former"), "28000")
+        dump = subprocess.run(["pg_dump", "-h", follower.host, "-p", str(CLIENT_PORT), "-U", "postgres"], env={**os.environ, "PGAPPNAME": "nightly"}, capture_output=True, text=True, check=True)
+        expect("three teas" in dump.stdout, "the dump lacks the rows of an unlogged table")
+
+
+def test_stale_roles_admit_only_superusers(program):
+    with Cluster(program, size=2, flags=(*STEADY, "--cluster-stale-logins=1h")) as cluster:
+        leader, follower = cluster.roles()
+        leader.rows("CREATE ROLE ann LOGIN")
+        same(refusal(follower, user="ann"), None)
+        leader.kill()
+        same(refusal(follower, user="ann"), None)
+        follower.kill()
+        follower.start()
+        wait_for(lambda: follower.local("SELECT 1"), "the restart")
+        same((refusal(follower), refusal(follower, user="ann")), (None, "57P03"))
 
 
 if __name__ == "__main__":

@@ -246,11 +246,21 @@ done:
     return st;
 }
 
+/* pg_dump can be given any application name, but it always empties the search path and then asks in
+   these words. */
+static bool is_asked_by_pg_dump(const Session *session)
+{
+    Str path = settings_string(session->settings, SETTING_SEARCH_PATH);
+
+    return path.len == 0 &&
+           str_is(session->request.run.text, "SELECT pg_catalog.pg_is_in_recovery()");
+}
+
 Status session_is_in_recovery(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
                               Datum *out)
 {
     /* In recovery, pg_dump silently leaves out the rows of unlogged tables, which replicas have. */
-    if (str_is(settings_string(session->settings, SETTING_APPLICATION_NAME), "pg_dump")) {
+    if (is_asked_by_pg_dump(session)) {
         out->boolean = false;
         return OK;
     }
