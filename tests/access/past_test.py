@@ -64,6 +64,30 @@ def test_policies_see_the_present_of_shards(program):
         check_policies(cluster.leader().connect, "WITH (shards = 2)")
 
 
+def test_owners_rights_do_not_reach_the_past(program):
+    with Server(program, "--version-retention=1h") as server, Client(server) as admin:
+        admin.rows("""CREATE ROLE eve LOGIN; CREATE ROLE auditor LOGIN; CREATE ROLE filtered LOGIN;
+            CREATE TABLE member AS SELECT 'eve'::name AS who UNION SELECT 'auditor' UNION SELECT 'filtered';
+            CREATE TABLE doc AS SELECT 'secret' AS body; CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM doc;
+            CREATE VIEW joined AS SELECT body FROM doc, member WHERE who = session_user; CREATE VIEW nested AS TABLE joined;
+            CREATE FUNCTION docs() RETURNS SETOF text SECURITY DEFINER LANGUAGE sql AS 'TABLE joined';
+            GRANT SELECT ON joined, nested, total TO PUBLIC; GRANT SELECT ON doc, member TO auditor, filtered;
+            ALTER ROLE auditor BYPASSRLS; ALTER TABLE doc ENABLE ROW LEVEL SECURITY""")
+        past = f"SET dbaspot.read_timestamp = '{admin.value('SELECT clock_timestamp()')}'"
+        admin.rows("SELECT pg_sleep(0.001); DELETE FROM member")
+        for user in "eve", "filtered":
+            with Client(server, user=user) as client:
+                client.rows("PREPARE early AS TABLE joined")
+                equal(column(client, "EXECUTE early") + column(client, "SELECT docs()"), [])
+                client.rows(past)
+                for query in "TABLE joined", "TABLE nested", "EXECUTE early", "SELECT docs()", "SELECT * FROM docs()":
+                    fails(client, query, "42501")
+                equal(column(client, "TABLE total"), ["1"])
+        with Client(server, user="auditor") as client:
+            client.rows(past)
+            equal(column(client, "TABLE nested"), ["secret"])
+
+
 def test_revoked_grants_stay_revoked(program):
     with Server(program, "--version-retention=1h") as server, Client(server) as admin:
         admin.rows("""CREATE ROLE team; CREATE ROLE eve LOGIN IN ROLE team; CREATE TABLE t AS SELECT 1 a; GRANT SELECT ON t TO team;

@@ -2,6 +2,7 @@
 //
 // Calls routines for the executor. Each call gets a statement frame and, for its duration, the role
 // and settings that its definition asks for.
+#include "catalog/acl.h"
 #include "catalog/property/property.h"
 #include "catalog/sync/versions.h"
 #include "exec/agg/agg_routine.h"
@@ -51,6 +52,20 @@ static bool runs_as_owner(const Invocation *invocation, const Routine *routine)
             !property_is_true(&invocation->trigger->trigger->head.object, PROPERTY_BORROWED));
 }
 
+/* The routine would decide by old rows, which may grant what has since been revoked. Within a
+   policy it reads the present. */
+static Status check_past_as_owner(Session *session, const Object *routine)
+{
+    Timestamp past = session->txn ? txn_past(session->txn) : 0;
+
+    if (!past || txn_snapshot_ts(session->txn) != past ||
+        acl_has_role(session->catalog, session->role, routine->owner))
+        return OK;
+    return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE,
+                       "cannot read the past with the rights of the owner of \"%s\"",
+                       routine->name.ptr);
+}
+
 static Status run_configured(Invocation *invocation, const Compiled *compiled)
 {
     Status st = OK;
@@ -63,6 +78,8 @@ static Status run_configured(Invocation *invocation, const Compiled *compiled)
     bool switches = runs_as_owner(invocation, routine);
     uint32_t applied = 0;
 
+    if (switches && (st = check_past_as_owner(session, &routine->head.object)) != OK)
+        return st;
     invocation->frame.may_commit = false;
     if (switches)
         session_switch_role(session, routine->head.object.owner, true);

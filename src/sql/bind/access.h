@@ -29,4 +29,8 @@ void bind_need_targets(Binder *b, const Object *relation, const AstList *targets
 AstList bind_inserted_columns(Binder *b, const Object *relation, const AstList *listed,
                               uint32_t given);
 
+/* Whether the past is being read with the rights of a view's owner. The view's conditions then test
+   old rows, which may grant what has since been revoked, so the reader needs those rights too. */
+bool bind_view_lends_past(const Binder *b, Oid role);
+
 #endif

@@ -14,7 +14,7 @@
 
 #define WHOLE_RELATION (-1)
 
-static void need(Binder *b, Access wanted)
+static void add_access(Binder *b, Access wanted)
 {
     for (uint32_t i = b->accesses.count; i > 0; i--) { /* mostly the last one */
         Access *access = &b->accesses.data[i - 1];
@@ -25,6 +25,23 @@ static void need(Binder *b, Access wanted)
         }
     }
     array_push(b->scope, &b->accesses, wanted);
+}
+
+bool bind_view_lends_past(const Binder *b, Oid role)
+{
+    return b->env->planner.reads_past && role != b->env->role && !b->policies && b->view &&
+           !b->view->materialized;
+}
+
+static void need(Binder *b, Access wanted)
+{
+    add_access(b, wanted);
+    if (!bind_view_lends_past(b, wanted.role))
+        return;
+    const Object *relation = catalog_by_oid(b->env->catalog, wanted.relation);
+    wanted.role = b->env->role;
+    if (relation && relation->kind == OBJECT_TABLE)
+        add_access(b, wanted);
 }
 
 void bind_need(Binder *b, Oid relation, uint32_t privileges)
@@ -202,5 +219,7 @@ Status bind_check_access(Binder *b)
                    object->name));
     }
 done:
+    if (st != OK && b->env->planner.reads_past)
+        error_hint(b->ctx, "Reading the past through a view needs privileges on its tables.");
     return st;
 }

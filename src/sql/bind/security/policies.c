@@ -7,6 +7,7 @@
 
 #include "catalog/property/property.h"
 #include "catalog/security/policy.h"
+#include "sql/bind/access.h"
 #include "sql/bind/partition/child_checks.h"
 #include "sql/plan/leakproof.h"
 #include "sql/stored/parse_cache.h"
@@ -37,6 +38,11 @@ typedef ARRAY(Requirement) Requirements;
 static Status find_subject(Binder *b, const Table *table, Oid role, Subject *out)
 {
     *out = (Subject){.b = b, .role = role};
+    if (!b->env->defines && bind_view_lends_past(b, role) &&
+        row_security_applies(b->env->catalog, b->env->role, &table->object, false))
+        return error_raise(b->ctx, E_INSUFFICIENT_PRIVILEGE,
+                           "cannot read the past of table \"%s\" with the rights of a view's owner",
+                           table->object.name.ptr);
     if (b->env->defines ||
         !row_security_applies(b->env->catalog, role, &table->object, b->env->is_referential))
         return OK;
