@@ -504,6 +504,23 @@ def test_erase_leaves_no_trace(site):
 
 
 @case
+def test_erase_removes_the_value_with_which_a_column_was_added(site):
+    server = site.start("a")
+    words = {name: planted() for name in ("t", "p", "replaced")}
+    sql(server, "create table t (id int primary key)", "create table replaced (id int)", "create table kept (id int)",
+        "create table p (id int) partition by list (id)", "create table p1 partition of p default",
+        *(f"insert into {name} values (1), (2)" for name in (*words, "kept")),
+        *(f"alter table {name} add note text default '{word}'" for name, word in words.items()),
+        "alter table kept add note text default 'still needed'", "alter table replaced alter note set default 'other'",
+        *(f"alter table {name} alter note drop default" for name in ("t", "p", "kept")),
+        *(f"delete from {name}" for name in words))
+    same(erase(server), [])
+    same(sql(server, "select attrelid::regclass from pg_attribute where atthasmissing"), [])
+    same(sql(server, "select note from kept"), [["still needed"]] * 2)
+    same([name for name, word in words.items() if traces(site.data("a"), word)], [])
+
+
+@case
 def test_erase_removes_dropped_columns(site):
     server = site.start("a", "--row-group-rows", "50", "--autovacuum=off")  # whose locks would meet the short timeouts
     words = {name: planted() for name in ("rows", "file", "partition", "held", "default", "locked")}
@@ -522,7 +539,7 @@ def test_erase_removes_dropped_columns(site):
         reader.rows("begin; lock locked in access share mode")
         warnings = erase(server, "set lock_timeout = '300ms'")
         same([warning for warning in warnings if "dropped columns" in warning],
-             ["deleted rows may remain in table public.locked of database postgres: values of dropped columns remain: "
+             ["deleted rows may remain in table public.locked of database postgres: values of added or dropped columns remain: "
               "canceling statement due to lock timeout"])
         same(sql(server, "select name, erased from dbaspot.erasure where kind = 'table'"), [["public.locked of database postgres", "f"]])
         reader.rows("lock h")

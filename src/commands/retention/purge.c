@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // DROP COLUMN only adds a row schema, so older rows keep the column's values until the table is
-// rewritten. See purge.h.
+// rewritten. ADD COLUMN keeps the value of the older rows in the catalog until then. See purge.h.
 #include "commands/retention/purge.h"
 
 #include "catalog/acl.h"
@@ -33,9 +33,34 @@ static bool keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Ta
            !catalog_is_temp(catalog, &table->object);
 }
 
+/* A value that the column's default spells out is in the table's definition anyway. */
+static bool keeps_added_values(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    StrBuf text = {0};
+    bool found = false;
+
+    for (uint32_t i = 0; !found && i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+
+        if (column->missing.is_null)
+            continue;
+        strbuf_clear(&text);
+        type_output_datum(&text, &column->missing, NULL);
+        found = strstr(str_to_c(scope, column->default_sql), strbuf_c(&text)) == NULL;
+    }
+    strbuf_free(&text);
+    return found && !catalog_is_temp(catalog, &table->object);
+}
+
+static bool needs_rewrite(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    return keeps_dropped_columns(catalog, scope, table) ||
+           keeps_added_values(catalog, scope, table);
+}
+
 bool table_needs_purge(const Catalog *catalog, Scope *scope, const Table *table)
 {
-    return table_keeps_versions(&table->object) || keeps_dropped_columns(catalog, scope, table);
+    return table_keeps_versions(&table->object) || needs_rewrite(catalog, scope, table);
 }
 
 static Status purge(Ddl *d, Oid oid)
@@ -56,8 +81,7 @@ static Status purge(Ddl *d, Oid oid)
     if (table && table_keeps_versions(&table->object))
         TRY(ddl_drop_kept_versions(d, *table));
     table = (const Table *)catalog_by_oid(d->catalog, oid);
-    if (!table || table_is_versioned(&table->object) ||
-        !keeps_dropped_columns(d->catalog, d->scope, table))
+    if (!table || table_is_versioned(&table->object) || !needs_rewrite(d->catalog, d->scope, table))
         return OK;
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);

@@ -9,8 +9,8 @@
 
 struct Ddl;
 
-/* Whether the table's own files may have values of a dropped column, or it keeps the versions of a
-   multi-writer table. */
+/* Whether the table's own files may have values of a dropped column, its definition has the value
+   with which a column was added, or it keeps the versions of a multi-writer table. */
 bool table_needs_purge(const Catalog *catalog, Scope *scope, const Table *table);
 /* Purges those of the statement's tables, and of their partitions, that do. Skips tables of other
    owners and multi-writer tables. */

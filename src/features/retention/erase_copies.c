@@ -140,13 +140,13 @@ static Status renew_table(Copies *self, OwnSession *own, const Catalog *catalog,
     const Table *now =
         (const Table *)catalog_by_oid(session_catalog(own->session), table->object.oid);
     if (now && needs_purge && table_needs_purge(catalog, self->scope, now))
-        array_push(
-            self->scope, &self->all,
-            copy_in(self, catalog, table, "table",
-                    scope_printf(self->scope, "%s remain: %s",
-                                 table_keeps_versions(&now->object) ? "kept versions"
-                                                                    : "values of dropped columns",
-                                 why ? why : "it cannot be rewritten")));
+        array_push(self->scope, &self->all,
+                   copy_in(self, catalog, table, "table",
+                           scope_printf(self->scope, "%s remain: %s",
+                                        table_keeps_versions(&now->object)
+                                            ? "kept versions"
+                                            : "values of added or dropped columns",
+                                        why ? why : "it cannot be rewritten")));
     else if (now && why && !needs_purge)
         array_push(self->scope, &self->all,
                    copy_in(self, catalog, table, VIEW_KIND,
