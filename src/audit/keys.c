@@ -136,6 +136,19 @@ done:
     return st;
 }
 
+Status audit_keys_require(Ctx *ctx, Scope *scope, const AuditDir *dir)
+{
+    bool exists = false;
+    Status st = files_exists(ctx, dir->files, path_in(scope, dir, KEYS_FILE), &exists);
+
+    if (st != OK || exists)
+        return st;
+    error_raise(ctx, E_CONFIG_FILE, "a new audit log needs a master key");
+    error_hint(ctx, "Set audit_key. With the value \"unprotected\", the key lies beside the log, "
+                    "and whoever can read the directory can read and forge the log.");
+    return E_CONFIG_FILE;
+}
+
 Status audit_keys_rewrap(Ctx *ctx, const AuditDir *dir, const KeyProvider *master)
 {
     Status st = OK;

@@ -33,4 +33,7 @@ Status audit_keys_rewrap(Ctx *ctx, const AuditDir *dir, const KeyProvider *maste
 Status audit_keys_read_public(Ctx *ctx, Scope *scope, Files *files, const char *path,
                               SignatureKey **out);
 
+/* E_CONFIG_FILE, asking for a master key, unless the directory has its keys already. */
+Status audit_keys_require(Ctx *ctx, Scope *scope, const AuditDir *dir);
+
 #endif

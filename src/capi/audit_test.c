@@ -76,8 +76,8 @@ static void records_fast_paths(void **state UNUSED)
 
     ctx_init(&ctx);
     assert_non_null(mkdtemp(root));
-    assert_int_equal(dbaspot_open_with(NULL, &(dbaspot_setting){"audit_dir", root}, 1, &db),
-                     DBASPOT_OK);
+    dbaspot_setting settings[] = {{"audit_dir", root}, {"audit_key", "unprotected"}};
+    assert_int_equal(dbaspot_open_with(NULL, settings, ARRAY_COUNT(settings), &db), DBASPOT_OK);
     assert_int_equal(dbaspot_connect(db, &conn), DBASPOT_OK);
     run(conn, "CREATE TABLE t (id int8 PRIMARY KEY)");
     run(conn, "BEGIN");

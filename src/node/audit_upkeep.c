@@ -58,6 +58,10 @@ Status audit_upkeep_open_log(Ctx *ctx, Node *node, const NodeOptions *options)
                            .warn_arg = node};
     if (node->dir && path_is_within(log.dir.path, node->dir))
         return error_raise(ctx, E_CONFIG_FILE, "audit_dir must be outside the data directory");
+    if (!log.dir.master.wrap &&
+        !str_is(settings_string(node->settings, SETTING_AUDIT_KEY), AUDIT_KEY_UNPROTECTED) &&
+        audit_keys_require(ctx, node->scope, &log.dir) != OK)
+        return ctx->error.status;
     return audit_log_open(ctx, &log, &node->audit);
 }
 

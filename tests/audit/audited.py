@@ -16,11 +16,13 @@ from sharded import STEADY, ShardedCluster
 __all__ = ["SEED", "STEADY", "Client", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
 
 SOAK = bool(os.environ.get("SOAK"))
+UNPROTECTED = ("--audit-key", "unprotected")
+LITERALS = ("--audit-literals=on",)  # the tests find their entries by constants
 LOST = (OSError, EOFError, wire.Failed)
 
 
 def start(site, name="a", *flags):
-    return site.start(name, "--audit-dir", site.root / f"{name}-audit", *flags)
+    return site.start(name, "--audit-dir", site.root / f"{name}-audit", *([] if site.key else UNPROTECTED), *LITERALS, *flags)
 
 
 def export(program, directory, *flags):
@@ -70,7 +72,7 @@ def holding(directory, needle):
 class AuditedCluster(ShardedCluster):
     def new(self, *flags, **options):
         node = super().new(*flags, **options)
-        node.flags += ("--audit-dir", node.disk / "audit")
+        node.flags += ("--audit-dir", node.disk / "audit", *UNPROTECTED, *LITERALS)
         return node
 
     def entries(self):

@@ -266,11 +266,14 @@ def test_work_stops_without_the_log(site):
 @case
 def test_embedded(site):
     environment = {"DBASPOT_AUDIT_DIR": str(site.root / "a-audit")}
-    result = subprocess.run([site.program, "shell", site.data("a"), "-c", "create table t as select 1 as embedded"],
+    site.refuse_start("a", "--audit-dir", site.root / "a-audit", fails="needs a master key")
+    environment["DBASPOT_AUDIT_KEY"] = "unprotected"
+    result = subprocess.run([site.program, "shell", site.data("a"), "-c", "create table t as select 12345 as embedded"],
                             env=environment, capture_output=True, check=False)
     same(result.returncode, 0)
     found = entries(site)
     same([one(found, "as embedded")[key] for key in ("protocol", "outcome")], ["embedded", "committed"])
+    expect("12345" not in texts(one(found, "as embedded"))[0], "a constant is kept by default")
     same([entry["protocol"] for entry in found if entry["event"] == "login"], ["embedded"])
     site.run("shell", site.data("a"), "-c", "table t", fails="audit_dir is not set", code=2)
 

@@ -193,7 +193,7 @@ def test_deferred_checks_wait_for_the_parent(server):
 def test_audit_entries(shared):
     log = os.path.join(shared.directory, "audit")
     wanted = {}
-    with Server(shared.program, "--audit-dir", log) as server, Client(server) as client:
+    with Server(shared.program, "--audit-dir", log, "--audit-key", "unprotected") as server, Client(server) as client:
         client.rows("CREATE FUNCTION tell(n bigint) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'")
         texts = [(case.read("SELECT id FROM $t"), "read") for case in CASES]
         texts += [(case.write("DELETE FROM $t RETURNING id"), "write") for case in WRITERS]

@@ -69,9 +69,9 @@ class Archived:
     ROWS = "SELECT string_agg(k || v, ',' ORDER BY k) FROM t"
 
     @staticmethod
-    def start(cluster):
+    def start(cluster, *flags):
         return cluster.nodes[0].launch(
-            "--log-segment-size", "1MB", "--archive", cluster.directory / "archive", "--archive-timeout", "20ms",
+            *flags, "--log-segment-size", "1MB", "--archive", cluster.directory / "archive", "--archive-timeout", "20ms",
             "--audit-dir", cluster.directory / "audit").ready()
 
     @staticmethod
@@ -89,7 +89,7 @@ class Archived:
 
     @classmethod
     def write(cls, cluster):
-        node = cls.start(cluster)
+        node = cls.start(cluster, "--audit-key", "unprotected")
         node.rows("CREATE TABLE t (k int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'); CREATE PUBLICATION p FOR TABLE t")
         node.rows("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
         succeed(cluster, "backup", node.url, "--to", cluster.directory / "archive")

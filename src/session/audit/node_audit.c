@@ -16,6 +16,8 @@ KeyProvider node_audit_master(Scope *scope, const Settings *settings)
 {
     Str uris = settings_string(settings, SETTING_AUDIT_KEY);
 
+    if (str_is(uris, AUDIT_KEY_UNPROTECTED))
+        return (KeyProvider){0};
     return uris.len ? kms_provider(str_to_c(scope, uris))
                     : kms_provider_from_settings(scope, settings);
 }

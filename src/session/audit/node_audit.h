@@ -11,7 +11,9 @@
 #include "session/session.h"
 
 /* The key in RELATION_COMPLIANCE of a database that is audited. */
-#define AUDITED_KEY STR("audited")
+/* The value of audit_key that lets a new log keep its master key in its own directory. */
+#define AUDIT_KEY_UNPROTECTED "unprotected"
+#define AUDITED_KEY           STR("audited")
 
 /* The master keys that the settings name for the audit log, in `scope`. */
 KeyProvider node_audit_master(Scope *scope, const Settings *settings);
