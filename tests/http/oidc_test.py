@@ -77,6 +77,19 @@ def test_roles(program):
         guest.fails(403, "28000", f"{transaction}/sql", {"sql": WHO})
 
 
+def test_omitted_groups_and_other_audience_claims(program):
+    with Provider() as provider, web.Server(program, *provider.flags("Admin=postgres, guests=guest, *=clerk"),
+                                            "--oidc-role-claim", "groups, roles", "--oidc-audience-claim", "client_id") as server:
+        def api(**claims):
+            return Api(server, token=provider.token(**{"aud": None, "client_id": AUDIENCE, **claims}))
+
+        equal(api().rows(WHO), [["clerk", "ann"]])
+        api(aud=AUDIENCE, client_id="other").sql_fails(401, "28P01")
+        for overage in {"_claim_names": {"groups": "src1"}}, {"hasgroups": True}:
+            web.expect("too many" in api(**overage).sql_fails(403, "28000")["message"], "the reason")
+            equal(api(roles=["Admin"], **overage).rows(WHO), [["postgres", "ann"]])
+
+
 def test_users_of_one_role_cannot_reach_each_other(program):
     """Both are members of one role, which in PostgreSQL would let each see and stop the other."""
     secret, hidden = "SELECT pg_backend_pid() AS private", [["<insufficient privilege>"]]

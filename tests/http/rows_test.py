@@ -37,7 +37,17 @@ def test_pages_follow_any_order(server):
     equal(api.ok(route("GET", "keyless", order="id.desc", offset=2, limit=2, select="id"))["rows"], [[22], [21]])
     api.rows("CREATE TABLE elder (id int PRIMARY KEY)")
     api.rows("CREATE TABLE heir () INHERITS (elder)")
-    equal("next" in api.ok(route("GET", "elder")), False)
+    api.rows("INSERT INTO heir SELECT n % 3 FROM generate_series(1, 150) n")
+    for table, options, wanted in (("elder", {}, [0, 1, 2] * 50), ("heir", {"order": "id", "limit": 7}, [0, 1, 2] * 50),
+                                   ("keyless", {"order": "a", "limit": 2, "select": "id"}, [row["id"] for row in rows])):
+        found, cursor = [], {}
+        while cursor is not None:
+            page = api.ok(route("GET", table, **options, **cursor))
+            found += [row[0] for row in page["rows"]]
+            cursor = page["next"] and {"after": page["next"]}
+        equal(sorted(found), sorted(wanted))
+    api.fails(400, "22023", route("GET", "keyless", after="x"))
+    equal(api.rows("SELECT 1 AS id, 2 AS id, 3 AS id_2, 4 AS id", shape="objects"), [{"id": 1, "id_3": 2, "id_2": 3, "id_4": 4}])
     for bad in ({"order": "a.up"}, {"order": "a,"}, {"offset": "-1"}, {"offset": "eq.3"}, {"shape": "x"}, {"order": "a", "after": "00"},
                 {"duplicates": "update"}):
         api.fails(400, "22023", route("GET", "paged", **bad))

@@ -37,7 +37,7 @@ export interface ReadOptions extends RowOptions {
 }
 
 export interface Page<T> extends Result<T> {
-    /** The `after` of the next page; null after the last. Absent if the table has no primary key. */
+    /** The `after` of the next page; null after the last. */
     next?: string | null;
 }
 

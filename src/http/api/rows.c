@@ -2,6 +2,7 @@
 //
 // The row routes and calls of functions, each one SQL statement. The primary key completes a page's
 // order, and a cursor is the sort key of a page's last row, as text that no setting changes.
+// Without a primary key, a cursor is the number of rows before the page.
 // Written values are converted by json_populate_record. See api.h.
 #include "http/api/api.h"
 #include "http/api/row_request.h"
@@ -108,8 +109,9 @@ static Status find_primary_key(Ctx *ctx, Session *session, const RowRequest *req
     return error_raise(ctx, E_UNDEFINED_TABLE, "relation %s does not exist", request->relation);
 }
 
-/* " LIMIT n OFFSET m", or parts of it. */
-static Status read_window(Ctx *ctx, const RowRequest *request, int64_t *limit, const char **out)
+/* " LIMIT n OFFSET m", or parts of it. The request's offset is added to *skipped. */
+static Status read_window(Ctx *ctx, const RowRequest *request, int64_t *limit, int64_t *skipped,
+                          const char **out)
 {
     Status st = OK;
     StrBuf *sql = http_buffer(request->scope);
@@ -119,13 +121,31 @@ static Status read_window(Ctx *ctx, const RowRequest *request, int64_t *limit, c
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"limit\" must be a positive integer");
     if (request->offset.len && !http_parse_count(request->offset, &offset))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"offset\" must be a non-negative integer");
+    *skipped += offset;
     if (*limit)
         strbuf_printf(sql, " LIMIT %lld", (long long)*limit);
-    if (offset)
-        strbuf_printf(sql, " OFFSET %lld", (long long)offset);
+    if (*skipped)
+        strbuf_printf(sql, " OFFSET %lld", (long long)*skipped);
     *out = strbuf_c(sql);
 done:
     return st;
+}
+
+/* Rows whose text is equal are interchangeable, so that text makes any order total. */
+static Status prepare_keyless(Ctx *ctx, RowRequest *request, int64_t *skipped)
+{
+    if (request->order.len && !request->keys.count)
+        return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
+                           "an \"order\" without columns needs a primary key");
+    if (request->after.len && !http_parse_count(request->after, skipped))
+        return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
+                           "\"after\" is not a cursor of this table and order");
+    if (request->keys.count) {
+        RowKey row = {
+            .sql = scope_printf(request->scope, "ROW(%s)::pg_catalog.text", request->columns)};
+        array_push(request->scope, &request->keys, row);
+    }
+    return OK;
 }
 
 /* If it fails on a pooled session, it runs again on a new one. So it changes a copy. */
@@ -134,29 +154,28 @@ static Status prepare_select(Ctx *ctx, Query *query, Session *session)
     Status st = OK;
     const RowRequest *given = OWNER_OF(query, ApiCall, query)->state;
     RowRequest copy = *given, *request = &copy;
-    int64_t limit = PAGE_ROWS;
+    int64_t limit = PAGE_ROWS, skipped = 0;
     const char *window;
     PrimaryKey primary;
 
     strbuf_append_str(copy.params = http_buffer(query->scope), strbuf_str(given->params));
     strbuf_append_str(copy.json_params = http_buffer(query->scope), strbuf_str(given->json_params));
-    TRY(read_window(ctx, request, &limit, &window));
     TRY(find_primary_key(ctx, session, request, &primary));
     uint32_t count = primary.has_children ? 0 : primary.count;
 
-    if (count == 0 && (request->after.len || (request->order.len && !request->keys.count)))
-        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
-             "\"after\", and an \"order\" without columns, need a primary key");
+    if (count == 0)
+        TRY(prepare_keyless(ctx, request, &skipped));
+    TRY(read_window(ctx, request, &limit, &skipped, &window));
     for (uint32_t i = 0; i < count; i++) {
         RowKey key = {
             scope_printf(query->scope, "t.%s", row_request_quote(request, primary.names[i])),
             request->descends, request->descends, false};
         array_push(query->scope, &request->keys, key);
     }
-    if (request->after.len)
+    if (count && request->after.len)
         TRY(add_cursor(ctx, request));
-    /* Without a key, "next": null would claim that there are no more rows. */
-    query->encoder.page_rows = count ? limit : 0;
+    query->encoder.page_rows = limit;
+    query->encoder.keyless_cursor = scope_printf(query->scope, "%lld", (long long)skipped + limit);
     query->encoder.key_count = count ? request->keys.count : 0;
     add_statement(query, request,
                   scope_printf(query->scope, "SELECT %s%s%s FROM %s t%s%s%s", request->columns,
@@ -235,7 +254,7 @@ Status api_call_function(Ctx *ctx, ApiCall *call)
     if (request->after.len || (request->order.len && !request->keys.count))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "a function has no key: \"order\" needs columns, and \"after\" is not allowed");
-    TRY(read_window(ctx, request, &limit, &window));
+    TRY(read_window(ctx, request, &limit, &(int64_t){0}, &window));
     TRY(fields_check_json(ctx, strbuf_str(&call->connection->request->body), &body));
     TRY(read_arguments(ctx, request, body, arguments));
     add_statement(query, request,

@@ -177,16 +177,16 @@ static bool read_time(JsonValue value, int64_t *out)
            (fraction.len == 0 || http_parse_count(fraction, &ignored));
 }
 
-Status jwt_check_claims(Ctx *ctx, const Jwt *jwt, Str issuer, Str audience, int64_t now_s,
+Status jwt_check_claims(Ctx *ctx, const Jwt *jwt, const JwtParties *parties, int64_t now_s,
                         int64_t *until_s)
 {
     JsonValue value;
     int64_t time_s;
 
-    if (!find_member(jwt->claims, STR("iss"), &value) || !is_string(value, issuer))
+    if (!find_member(jwt->claims, STR("iss"), &value) || !is_string(value, parties->issuer))
         return refuse(ctx, "is not from oidc_issuer");
-    if (audience.len == 0 || !find_member(jwt->claims, STR("aud"), &value) ||
-        !has_string(value, audience))
+    if (parties->audience.len == 0 || !find_member(jwt->claims, parties->audience_claim, &value) ||
+        !has_string(value, parties->audience))
         return refuse(ctx, "is not for oidc_audience");
     if (find_member(jwt->claims, STR("nbf"), &value) &&
         (!read_time(value, &time_s) || time_s > now_s + LEEWAY_S))
@@ -209,15 +209,43 @@ static bool find_claim(JsonValue claims, Str name, JsonValue *out)
     return true;
 }
 
-Str jwt_map_role(const Jwt *jwt, Str claim, Str pairs)
+/* OpenID Connect Core, section 5.6.2, lists such claims in _claim_names. Microsoft Entra uses that
+   for groups, or hasgroups where the token must fit into a URL. */
+bool jwt_omits_claim(const Jwt *jwt, Str claims)
+{
+    JsonValue names, value;
+    bool has_names = find_member(jwt->claims, STR("_claim_names"), &names);
+
+    while (claims.len) {
+        Str claim = str_trim(http_split(&claims, ','));
+
+        if ((has_names && find_member(names, claim, &value)) ||
+            (str_is(claim, "groups") && find_member(jwt->claims, STR("hasgroups"), &value)))
+            return true;
+    }
+    return false;
+}
+
+static bool any_claim_has(const Jwt *jwt, Str claims, Str wanted)
 {
     JsonValue values;
-    bool has_claim = find_claim(jwt->claims, claim, &values);
 
-    while (pairs.len) {
+    while (claims.len) {
+        if (find_claim(jwt->claims, str_trim(http_split(&claims, ',')), &values) &&
+            has_string(values, wanted))
+            return true;
+    }
+    return false;
+}
+
+Str jwt_map_role(const Jwt *jwt, Str claims, Str pairs)
+{
+    for (bool is_first = true; pairs.len; is_first = false) {
         Str role = http_split(&pairs, ','), value = str_trim(http_split(&role, '='));
 
-        if (str_is(value, "*") || (has_claim && has_string(values, value)))
+        /* An omitted value might have matched an earlier pair. */
+        if (str_is(value, "*") ? is_first || !jwt_omits_claim(jwt, claims)
+                               : any_claim_has(jwt, claims, value))
             return str_trim(role);
     }
     return STR("");

@@ -20,11 +20,21 @@ typedef struct Jwt {
 bool jwt_is_one(Str text);
 /* Syntax and algorithm only. The result lies in `scope` and `text`. */
 Status jwt_parse(Ctx *ctx, Scope *scope, Str text, Jwt *out);
+/* Whom a token must be from and for. */
+typedef struct JwtParties {
+    Str issuer, audience;
+    Str audience_claim; /* the claim that names the audience */
+} JwtParties;
+
 /* *until_s: the last second in which the token is accepted. */
-Status jwt_check_claims(Ctx *ctx, const Jwt *jwt, Str issuer, Str audience, int64_t now_s,
+Status jwt_check_claims(Ctx *ctx, const Jwt *jwt, const JwtParties *parties, int64_t now_s,
                         int64_t *until_s);
-/* The role of the first pair VALUE=ROLE whose value the claim has; empty if there is none. */
-Str jwt_map_role(const Jwt *jwt, Str claim, Str pairs);
+/* The role of the first pair VALUE=ROLE whose value one of the comma-separated claims has; empty if
+   there is none. The value * does not match a token from which the provider has left out a claim.
+ */
+Str jwt_map_role(const Jwt *jwt, Str claims, Str pairs);
+/* Whether the provider has left out one of the claims, because it has too many values. */
+bool jwt_omits_claim(const Jwt *jwt, Str claims);
 
 /* Leaves out the keys that cannot verify a token. They live in `scope`. */
 Status jwt_read_keys(Ctx *ctx, Scope *scope, Str text, JwtKeys **out);

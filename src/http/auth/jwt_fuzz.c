@@ -30,10 +30,12 @@ static void check(Ctx *ctx, Scope *scope, Str token, Str key_set)
     error_clear(ctx);
     if (jwt_parse(ctx, scope, token, &jwt) != OK)
         return;
-    if (jwt_check_claims(ctx, &jwt, STR("i"), STR("a"), 1000, &until_s) == OK)
+    if (jwt_check_claims(ctx, &jwt, &(JwtParties){STR("i"), STR("a"), STR("aud")}, 1000,
+                         &until_s) == OK)
         ASSERT(until_s >= 1000);
     error_clear(ctx);
-    ASSERT(jwt_map_role(&jwt, STR("realm.roles"), STR("x=one, *=two")).len == 3);
+    ASSERT(jwt_map_role(&jwt, STR("realm.roles"), STR("x=one, *=two")).len == 3 ||
+           jwt_omits_claim(&jwt, STR("realm.roles")));
     if (jwt_read_keys(ctx, scope, key_set, &keys) == OK && jwt_is_signed(keys, &jwt))
         ASSERT(jwt_has_key(keys, &jwt));
 }

@@ -118,13 +118,14 @@ static Status read_jwt(Ctx *ctx, Scope *scope, const HttpLoop *loop, Str text, J
 {
     Status st = OK;
     const Settings *settings = loop->config->settings;
-    Str issuer = settings_string(settings, SETTING_OIDC_ISSUER);
+    JwtParties parties = {.issuer = settings_string(settings, SETTING_OIDC_ISSUER),
+                          .audience = settings_string(settings, SETTING_OIDC_AUDIENCE),
+                          .audience_claim = settings_string(settings, SETTING_OIDC_AUDIENCE_CLAIM)};
 
-    if (issuer.len == 0)
+    if (parties.issuer.len == 0)
         return invalid(ctx);
     TRY(jwt_parse(ctx, scope, text, out));
-    TRY(jwt_check_claims(ctx, out, issuer, settings_string(settings, SETTING_OIDC_AUDIENCE),
-                         now_s(), until_s));
+    TRY(jwt_check_claims(ctx, out, &parties, now_s(), until_s));
 done:
     return st;
 }
@@ -158,8 +159,11 @@ Status token_identify(Ctx *ctx, Scope *scope, HttpLoop *loop, Str text, Token *o
         return token_parse(ctx, scope, text, out);
     TRY(read_jwt(ctx, scope, loop, text, &jwt, &out->expires_s));
     TRY(provider_check_signature(ctx, loop, &jwt));
-    Str role = jwt_map_role(&jwt, settings_string(settings, SETTING_OIDC_ROLE_CLAIM),
-                            settings_string(settings, SETTING_OIDC_ROLES));
+    Str claims = settings_string(settings, SETTING_OIDC_ROLE_CLAIM);
+    Str role = jwt_map_role(&jwt, claims, settings_string(settings, SETTING_OIDC_ROLES));
+    if (role.len == 0 && jwt_omits_claim(&jwt, claims))
+        FAIL(ctx, E_INVALID_AUTHORIZATION,
+             "the provider has left the user's groups out of the token, as there are too many");
     if (role.len == 0 || role.len > NAME_BYTES_MAX)
         FAIL(ctx, E_INVALID_AUTHORIZATION, "oidc_roles maps the token to no role");
     out->user = str_copy(scope, role);

@@ -4,6 +4,7 @@
 // fail after the last CommandComplete. See encoder.h.
 #include "http/query/encoder.h"
 
+#include "base/map.h"
 #include "http/query/value.h"
 #include "http/text.h"
 #include "server/wire.h"
@@ -84,6 +85,32 @@ static void put_column(Encoder *encoder, Str name, const TypeInfo *type)
     strbuf_append_c(encoder->out, is_array ? "[]\"}" : "\"}");
 }
 
+/* JSON parsers keep one member of each name, so a repeated name gets a suffix: id, id_2. */
+static Str *distinct_names(Scope *scope, WireReader reader, uint32_t count)
+{
+    Str *names = scope_new_array(scope, Str, count + 1);
+    StrMap *first = strmap_new(scope);
+    uint32_t *repeats = scope_new_array(scope, uint32_t, count + 1);
+
+    for (uint32_t i = 0; i < count; i++) {
+        names[i] = str_copy(scope, wire_read_string(&reader));
+        wire_read_bytes(&reader, COLUMN_BYTES);
+        if (!strmap_get(first, names[i]))
+            strmap_put(first, names[i], &repeats[i]);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        Str name = names[i];
+        uint32_t *taken = strmap_get(first, name);
+
+        if (taken == &repeats[i])
+            continue;
+        while (strmap_get(first, names[i]))
+            names[i] =
+                str_from(scope_printf(scope, "%.*s_%u", (int)name.len, name.ptr, ++*taken + 1));
+    }
+    return names;
+}
+
 /* An empty description stands for a statement that returns no rows. */
 static void begin_result(Encoder *encoder, Str description)
 {
@@ -103,8 +130,8 @@ static void begin_result(Encoder *encoder, Str description)
     encoder->columns_count =
         description.len ? (uint16_t)wire_read_int16(&reader) - encoder->key_count : 0;
     encoder->types = scope_new_array(encoder->scope, const TypeInfo *, encoder->columns_count + 1);
-    if (encoder->has_objects)
-        encoder->names = scope_new_array(encoder->scope, Str, encoder->columns_count + 1);
+    if (encoder->has_objects && !is_csv(encoder))
+        encoder->names = distinct_names(encoder->scope, reader, encoder->columns_count);
     if (!is_csv(encoder))
         strbuf_append_c(out, encoder->format == RESULT_MESSAGES
                                  ? "{\"type\":\"columns\",\"columns\":["
@@ -116,11 +143,9 @@ static void begin_result(Encoder *encoder, Str description)
         wire_read_int32(&column); /* the table */
         wire_read_int16(&column); /* and its column */
         encoder->types[i] = type_info((Oid)wire_read_int32(&column));
-        if (encoder->has_objects)
-            encoder->names[i] = str_copy(encoder->scope, name);
         if (i)
             strbuf_append_char(out, ',');
-        put_column(encoder, name, encoder->types[i]);
+        put_column(encoder, encoder->names ? encoder->names[i] : name, encoder->types[i]);
     }
     strbuf_append_c(out, is_csv(encoder) ? "\r\n" : is_document(encoder) ? "],\"rows\":[" : "]}\n");
 }
@@ -179,8 +204,9 @@ static void put_row(Encoder *encoder, Str row)
             value_put_json(out, encoder->types[i], text);
     }
     strbuf_append_c(out, row_closing(encoder));
-    if (encoder->key_count && encoder->rows_count == encoder->page_rows)
-        encoder->cursor = http_hex(encoder->scope, reader.rest);
+    if (encoder->rows_count == encoder->page_rows)
+        encoder->cursor =
+            encoder->key_count ? http_hex(encoder->scope, reader.rest) : encoder->keyless_cursor;
     if (encoder->format == RESULT_MESSAGES && (encoder->message_bytes += row.len) > MESSAGE_BYTES)
         encoder_flush(encoder);
 }

@@ -21,10 +21,11 @@ typedef struct Encoder {
     Scope *scope;
     StrBuf *out;
     ResultFormat format;
-    bool has_objects;   /* in JSON, a row is an object instead of an array */
-    int64_t rows_max;   /* of each result; the rest are only counted. 0: all */
-    int64_t page_rows;  /* not 0: the result has "next", which is a cursor if the page is full */
-    uint32_t key_count; /* trailing columns that make the cursor, and are not shown */
+    bool has_objects;  /* in JSON, a row is an object instead of an array */
+    int64_t rows_max;  /* of each result; the rest are only counted. 0: all */
+    int64_t page_rows; /* not 0: the result has "next", which is a cursor if the page is full */
+    const char *keyless_cursor; /* the cursor of a full page, if key_count is 0 */
+    uint32_t key_count;         /* trailing columns that make the cursor, and are not shown */
 
     const TypeInfo **types;
     Str *names;
