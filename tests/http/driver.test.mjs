@@ -20,6 +20,19 @@ async function until(condition) {
     while (!(await condition())) await pause(10);
 }
 
+withClient("a statement outlasts the time limits of Node's fetch", async (db) => {
+    await db.query("SELECT 1");
+    const key = Symbol.for("undici.globalDispatcher.1");
+    const usual = globalThis[key];
+    globalThis[key] = new usual.constructor({ headersTimeout: 1, bodyTimeout: 1 });
+    try {
+        assert.equal((await db.query("SELECT pg_sleep(2)")).rows.length, 1);
+    } finally {
+        await globalThis[key].close();
+        globalThis[key] = usual;
+    }
+});
+
 withClient("texts with numbered parameters, and notices", async (db) => {
     await db.query("CREATE EXTENSION IF NOT EXISTS vector");
     const { rows } = await db.query("SELECT $1 + 1 AS n, vector_dims($2::vector) AS d", [1, [1, 2.5]]);

@@ -38,6 +38,23 @@ export interface Target {
 const PROBE_MS = 2000;
 const NEVER_CONNECTED = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
 
+interface Dispatcher {
+    dispatch(options: object, handler: unknown): boolean;
+}
+
+/**
+ * Node's fetch gives up after five minutes without headers or data, which would cancel a long statement. This passes each
+ * request to the process's own dispatcher, with its proxy and TLS settings, without those limits. Browsers ignore it.
+ */
+const untimed: { dispatcher: Dispatcher } = {
+    dispatcher: {
+        dispatch(options, handler) {
+            const shared = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.1")) as Dispatcher;
+            return shared.dispatch({ ...options, headersTimeout: 0, bodyTimeout: 0 }, handler);
+        },
+    },
+};
+
 /** Browsers do not tell whether a failed request was sent. */
 function networkError(url: string, error: unknown): DatabaseError {
     const code = (error as { cause?: { code?: string } }).cause?.code ?? "";
@@ -77,6 +94,7 @@ export class Transport {
         signal?.addEventListener("abort", abort);
         try {
             const response = await fetch(url + path, {
+                ...(untimed as RequestInit),
                 method,
                 headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
                 body: text,
