@@ -20,7 +20,7 @@ def test_released_program(_):
     with tempfile.TemporaryDirectory() as path:
         with dbaspot.connect(path, memory_limit="256MB") as connection, connection.cursor() as cursor:
             cursor.execute("CREATE TABLE item (n bigint PRIMARY KEY)")
-            equal(cursor.description, [])
+            equal(cursor.description, None)
             equal(cursor.adbc_ingest("item", pa.table({"n": [1, 2]}), mode="append"), 2)
             cursor.executemany("INSERT INTO item VALUES ($1)", [(3,), (4,)])
             equal(cursor.rowcount, 2)
@@ -76,8 +76,23 @@ def test_numbers(_):
                          "extract(year FROM date '2024-01-01'), 'NaN'::numeric FROM (VALUES (1), (2)) t (a)")
     equal(result.fetchone()[:5], (Decimal("1.5"), 3, 12 * 10**18, Decimal("1.5"), 2024))
     equal([column[0].as_py() for column in result.arrow().columns[:5]], [1.5, 3, 12 * 10**18, 1.5, 2024])
-    equal(result.arrow().schema.types[:3], [pa.float64(), pa.int64(), pa.decimal128(38, 0)])
-    equal(dbaspot.sql("SELECT avg(1) WHERE false").arrow().schema.types, [pa.float64()])
+    equal(result.arrow().schema.types[:3], [pa.decimal128(38, 16), pa.int64(), pa.decimal128(38, 0)])
+    with dbaspot.connect() as connection:
+        equal([column[1] == dbaspot.NUMBER for column in connection.execute("SELECT avg(1), 1::numeric(5,2), 'a'").description], [True, True, False])
+    equal(dbaspot.sql("SELECT avg(1) WHERE false").arrow().schema.types, [pa.decimal128(38, 20)])
+    for texts in (["1234567890123456.78", "-0.001", None], ["9007199254740993"], ["1" * 50 + ".25"], ["0." + "3" * 38]):
+        values = [text and Decimal(text) for text in texts]
+        query = "SELECT n::numeric FROM unnest($1::text[]) n"
+        equal(dbaspot.sql(query, [texts]).arrow().column(0).to_pylist(), values)
+        with dbaspot.connect() as connection:
+            reader = connection.execute(query, [texts]).fetch_record_batch()
+            if len(texts[0]) < 38:
+                equal(reader.read_all().column(0).to_pylist(), values)
+            else:
+                with raises(dbaspot.NotSupportedError):
+                    reader.read_all()
+    with raises(dbaspot.NotSupportedError):
+        dbaspot.sql("VALUES ('NaN'::numeric), (1234567890123456.78)").arrow()
 
 
 def test_parameters(_):

@@ -8,7 +8,6 @@ from typing import Any
 from adbc_driver_manager import dbapi as dbapi
 from adbc_driver_manager.dbapi import BINARY as BINARY
 from adbc_driver_manager.dbapi import DATETIME as DATETIME
-from adbc_driver_manager.dbapi import NUMBER as NUMBER
 from adbc_driver_manager.dbapi import ROWID as ROWID
 from adbc_driver_manager.dbapi import STRING as STRING
 from adbc_driver_manager.dbapi import DatabaseError as DatabaseError
@@ -33,6 +32,7 @@ from adbc_driver_manager.dbapi import threadsafety as threadsafety
 from . import _connection
 from ._connection import Connection as Connection
 from ._connection import connect as connect
+from ._cursor import NUMBER as NUMBER
 from ._cursor import Cursor as Cursor
 from ._result import Result as Result
 from ._values import Parameters

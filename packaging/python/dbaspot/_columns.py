@@ -52,14 +52,16 @@ _PARSERS: dict[str, tuple[Any, pa.DataType]] = {
     "time": (lambda text: datetime.datetime.strptime(text, "%H:%M:%S.%f" if "." in text else "%H:%M:%S").time(),
              pa.time64("us")),
 }
+STREAM_NUMERIC = pa.decimal128(38, 20)  # avg() gives up to 20 decimal places
+_FITS_STREAM = r"^-?\d{1,18}(\.\d{1,20}0*)?$"
 
 
 class Numerics(enum.Enum):
     """What a numeric without a precision becomes."""
 
     TEXT = enum.auto()  # for rows, which get exact Decimals
-    FLOAT = enum.auto()  # for a stream, whose schema precedes its values
-    INFERRED = enum.auto()  # integers if all values are, and otherwise floats
+    FIXED = enum.auto()  # for a stream, whose schema precedes its values
+    INFERRED = enum.auto()  # the narrowest type that holds all values
 
 
 def _unsupported(message: str) -> NotSupportedError:
@@ -93,6 +95,22 @@ def _split_record(text: str) -> list[str | None]:
     return [match[2] or None if match[1] is None else _unescape(match[1]) for match in _RECORD_FIELD.finditer(text)]
 
 
+def _inferred_numbers(texts: pa.Array) -> pa.Array:
+    if texts.null_count == len(texts):
+        return texts.cast(STREAM_NUMERIC)
+    if pc.all(pc.match_substring_regex(texts, r"^-?\d{1,18}$")).as_py():
+        return texts.cast(pa.int64())
+    if pc.all(pc.match_substring_regex(texts, r"^-?\d")).as_py():  # no NaN or infinity
+        whole = pc.max(pc.utf8_length(pc.replace_substring_regex(texts, r"^-?0*|\..*", ""))).as_py()
+        scale = pc.max(pc.utf8_length(pc.replace_substring_regex(texts, r"^[^.]*\.?", ""))).as_py()
+        for digits, kind in ((38, pa.decimal128), (76, pa.decimal256)):
+            if whole + scale <= digits:
+                return texts.cast(kind(digits, scale))
+    if all(text in (None, "NaN") or decimal.Decimal(repr(float(text))) == decimal.Decimal(text) for text in texts.to_pylist()):
+        return texts.cast(pa.float64())
+    raise _unsupported("no Arrow type holds these numerics exactly; cast them to float8 or numeric(p,s), or use fetchall()")
+
+
 def _numbers(texts: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Array:
     if numerics is Numerics.TEXT:
         return texts
@@ -101,10 +119,10 @@ def _numbers(texts: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Array
             raise _unsupported("Arrow's decimals have no NaN; use fetchall()")
         return texts.cast(sql_type.decimal)
     if numerics is Numerics.INFERRED:
-        for digits, integer in ((18, pa.int64()), (38, pa.decimal128(38, 0))):
-            if pc.all(pc.match_substring_regex(texts, rf"^-?\d{{1,{digits}}}$")).as_py():
-                return texts.cast(integer)
-    return texts.cast(pa.float64())
+        return _inferred_numbers(texts)
+    if not pc.all(pc.match_substring_regex(texts, _FITS_STREAM), min_count=0).as_py():
+        raise _unsupported(f"a numeric does not fit a stream's {STREAM_NUMERIC}; cast it to float8 or numeric(p,s), or use arrow()")
+    return pc.replace_substring_regex(texts, r"(\.\d{20})0+$", r"\1").cast(STREAM_NUMERIC)
 
 
 def _from_text(texts: list[str | None], sql_type: SqlType, numerics: Numerics) -> pa.Array:
@@ -249,7 +267,7 @@ class Converter:
             self._types = [SqlType("text", kind.is_array) if kind.name in _sqltype.VECTORS else kind for kind in self._types]
 
     def stream_schema(self) -> pa.Schema:
-        return pa.schema([(field.name, _convert(pa.array([], field.type), sql_type, Numerics.FLOAT).type)
+        return pa.schema([(field.name, _convert(pa.array([], field.type), sql_type, Numerics.FIXED).type)
                           for field, sql_type in zip(self._fields, self._types, strict=True)])
 
     def _shapes(self, rows: pa.RecordBatch | pa.Table, at: int) -> list[list[int] | None]:
@@ -260,7 +278,7 @@ class Converter:
     def batch(self, raw: pa.RecordBatch) -> pa.RecordBatch:
         if any(self._shapes(raw, at) for at in self._shape_columns):
             raise _unsupported("a stream cannot hold arrays of several dimensions; use arrow() or fetchall()")
-        columns = [_convert(raw.column(at), sql_type, Numerics.FLOAT) for at, sql_type in enumerate(self._types)]
+        columns = [_convert(raw.column(at), sql_type, Numerics.FIXED) for at, sql_type in enumerate(self._types)]
         return pa.RecordBatch.from_arrays(columns, self.names) if columns else raw
 
     def table(self, raw: pa.Table) -> pa.Table:

@@ -36,6 +36,9 @@ def _batches(reader: Any, statement: _lib.AdbcStatement) -> Iterator[pa.RecordBa
         except StopIteration:
             return
 
+# ADBC's own type object lacks decimals.
+NUMBER = type(dbapi.NUMBER)({*dbapi.NUMBER, pa.decimal128(1).id})
+
 
 class Cursor(dbapi.Cursor, Frames):
     """A cursor of PEP 249. A query runs as its rows are fetched, so a fetch can raise its error."""
@@ -201,7 +204,7 @@ class Cursor(dbapi.Cursor, Frames):
         if not self._has_result():
             return None
         return [(field.name, field.type, None, None, None, None, None)
-                for field in self._stream().converter.stream_schema()]
+                for field in self._stream().converter.stream_schema()] or None
 
     @property
     def rownumber(self) -> int | None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
 import pyarrow.compute
+from adbc_driver_manager import NotSupportedError
 
 from ._columns import DAY_US, Converter, without_infinities
 
@@ -118,6 +119,9 @@ class Frames(abc.ABC):
 
         columns = _frame_columns(self.arrow())
         for name, column in columns.items():
+            if pa.types.is_decimal256(column.type):
+                raise NotSupportedError(f"column {name!r} has more digits than Polars' decimals; cast it to float8 or numeric(p,s)",
+                                        sqlstate="0A000")
             if column.type == pa.uuid():
                 columns[name] = pa.array([value and str(value) for value in column.to_pylist()], pa.string())
         return polars.DataFrame(pa.table(columns))

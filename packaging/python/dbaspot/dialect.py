@@ -21,11 +21,6 @@ import dbaspot
 class _Cursor(dbaspot.Cursor):
     _has_text_vectors = True  # as from PostgreSQL's drivers, which the types of the package pgvector expect
 
-    @property
-    def description(self) -> list[tuple[Any, ...]] | None:
-        """SQLAlchemy takes an empty description for a result."""
-        return super().description or None
-
 
 class _ExecutionContext(PGExecutionContext):
     def create_default_cursor(self) -> _Cursor:
