@@ -17,6 +17,9 @@ import time
 
 from stores import ROUNDS, SEED, Client, case, equal, error, expect, kill, sql, value, wait_for, wire
 
+# isort: split
+import login_test
+
 
 class Gateway:
     def __init__(self, site, name, *flags, has_rivals=False):
@@ -174,8 +177,16 @@ def test_cancel_and_authentication(site):
 
 
 @case
+def test_a_gateway_does_not_lend_its_account(site):
+    gateway = Gateway(site, "g")
+    equal(login_test.request(gateway), login_test.ADMITS)
+    if os.geteuid() == 0:  # only root can take another account
+        equal(login_test.request(gateway, login_test.OTHER_ACCOUNT), login_test.ASKS_PASSWORD)
+
+
+@case
 def test_each_branch_has_its_own_audit_log_and_archive(site):
-    gateway = Gateway(site, "g", "--", "--audit-dir", site.root / "audit", "--archive", site.root / "archives")
+    gateway = Gateway(site, "g", "--", "--audit-dir", site.root / "audit", "--audit-key", "unprotected", "--archive", site.root / "archives")
     sql(gateway, "select dbaspot_create_branch('dev')")
     equal(on(gateway, "dev", "show branch"), [["dev"]])
     gateway.stop()

@@ -55,7 +55,7 @@ spec:
         - {name: scratch, emptyDir: {medium: Memory}}
         - {name: secret, secret: {secretName: {{ required "set secret; see values.yaml" .Values.secret | quote }}}}
         {{- if or .Values.tlsSecret (not .Values.plaintext) }}
-        - {name: tls, secret: {secretName: {{ required "set tlsSecret, or plaintext=true" .Values.tlsSecret | quote }}}}
+        - {name: tls, secret: {secretName: {{ required "set tlsSecret, or plaintext=true" .Values.tlsSecret | quote }}, defaultMode: 288}} # 0440
         {{- end }}
         {{- range .Values.volumes }}
         - {{ toJson . }}
