@@ -81,6 +81,11 @@ Status sync_link_start(SyncLink *self, uint64_t selection)
     self->signature = (uint64_t)hash_xxh128(self->sites, sizeof self->sites, selection);
     self->saved_hash = hash_str(reply.position);
     load(self, reply.position);
+    /* The centre may refuse this position, and must do so before the edge sends anything. */
+    Str position = strbuf_str(&self->cursors[SIDE_CENTRE].position);
+    if (position.len && self->tables.count)
+        TRY(ask(self, SIDE_CENTRE, (SyncMessage){.call = SYNC_CHANGES, .position = position},
+                &reply));
 done:
     return st;
 }

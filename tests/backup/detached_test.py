@@ -104,6 +104,27 @@ def test_a_copied_edge_is_another_site(site):
         await_rows(server, "select n from t", [["5"]])
 
 
+@case
+def test_an_old_snapshot_of_an_edge_is_refused(site):
+    centre = site.start("centre")
+    sql(centre, SYNCED, "insert into t values (1, 0)")
+    flags = ("--edge-of", url(centre), *FAST)
+    edge = site.start("a", *flags)
+    await_rows(edge, "select state from dbaspot.edge", [["synced"]])
+    edge.stop()
+    shutil.copytree(site.data("a"), site.data("b"), ignore=shutil.ignore_patterns("dbaspot.role"))
+    (site.data("b") / "dbaspot.role").hardlink_to(site.data("a") / "dbaspot.role")
+    edge = site.start("a", *flags)
+    for n in (1, 2):  # the edge asks for the second after it has stored the first
+        sql(centre, f"update t set n = {n}")
+        await_rows(edge, "select n from t", [[str(n)]])
+    twin = site.start("b", *flags)
+    await_edge_error(twin, "is a snapshot of another")
+    twin.stop()
+    site.run("attach", "--data", site.data("b"))
+    await_rows(site.start("b", *flags), "select n from t", [["2"]])
+
+
 def restore_centre(site, is_rewound):
     """The centre deletes a row, which an edge receives but the restore lacks. Returns both after they have synced."""
     centre = site.start("centre", "--archive", site.dest)

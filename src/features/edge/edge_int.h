@@ -30,7 +30,7 @@ Status edge_start(Ctx *ctx, Edge *self);
 void edge_stop(Edge *self);
 
 /* sites.c. Keeps the hints from `position` on for the session's role at that site. */
-Status sites_note(Session *session, Scope *scope, uint64_t site, Str position);
+Status sites_note(Session *session, Scope *scope, uint64_t site, Str position, bool is_of_edge);
 /* Deletes the hints that all sites have, and hints and sites older than the retention. */
 Status sites_trim_hints(Ctx *ctx, Scope *scope, Node *node, struct JournalMeter *meter,
                         int64_t retention_us);

@@ -47,7 +47,7 @@ static int64_t time_of(Str position)
                      TIMESTAMP_COUNTER_BITS);
 }
 
-Status sites_note(Session *session, Scope *scope, uint64_t site, Str position)
+Status sites_note(Session *session, Scope *scope, uint64_t site, Str position, bool is_of_edge)
 {
     Status st = OK;
     StrBuf bytes = {0};
@@ -61,6 +61,11 @@ Status sites_note(Session *session, Scope *scope, uint64_t site, Str position)
         RELATION_SYNC,
         sync_row_key(scope, SYNC_ROW_SITE, session_database_oid(session), strbuf_str(&bytes))};
     TRY(txn_get_newest(session_ctx(session), scope, session_txn(session), &place, &old));
+    /* EDGE-3. The message is complete, since an edge reports no hint. */
+    if (is_of_edge && old.len && str_compare(position, decode(old).position) < 0)
+        FAIL(session_ctx(session), E_NOT_IN_PREREQUISITE_STATE,
+             "this edge is a snapshot of another, or was rolled back; stop it, and give it an "
+             "identity of its own with \"dbaspot attach --data DIR\"");
     if (str_equal(decode(old).position, position) && now_us < decode(old).contact_us + CONTACT_US)
         goto done;
     strbuf_clear(&bytes);

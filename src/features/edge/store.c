@@ -65,7 +65,8 @@ static Status put_row(SyncStore *store, KeyPlace place, Str row)
 
 static Status keep_hints(SyncStore *store, Str position)
 {
-    return sites_note(((Store *)store)->session, store->scope, store->request->site, position);
+    return sites_note(((Store *)store)->session, store->scope, store->request->site, position,
+                      !store->is_edge);
 }
 
 static Status find_undone(SyncStore *store, Str position, SyncItem *item)
