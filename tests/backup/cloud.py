@@ -46,6 +46,8 @@ class Cloud(http.server.ThreadingHTTPServer):
         self.keys, self.revoked, self.used = {}, set(), []
         self.aliases, self.region, self.page_keys = {}, "us-east-1", 1000
         self.token, self.lifetime, self.role_requests = "first-token", 3600, []
+        self.allows_version_1 = False  # of instance metadata
+        self.versions = None  # with versioning, by key: (id, time, data or None for a delete marker), oldest first
         self.lock = threading.Lock()
         self.before = lambda request: None  # may wait, or raise a Refusal
 
@@ -145,29 +147,71 @@ class Handler(http.server.BaseHTTPRequestHandler):
         objects, key = self.server.objects, self.resource.removeprefix("/bucket/")
         if "list-type" in self.query:
             return self.listing()
-        if self.command == "PUT":
+        if "versioning" in self.query:
+            self.server.versions = {}
+            return ""
+        if self.command == "PUT" or "delete" in self.query:
             require(self.headers["Content-MD5"] == base64.b64encode(hashlib.md5(self.body).digest()).decode(), 400, "InvalidRequest")
         if "uploads" in self.query or "uploadId" in self.query:
             return self.upload(key)
+        if "versions" in self.query or "delete" in self.query:
+            with self.server.lock:
+                return self.list_versions() if self.command == "GET" else self.delete_versions()
         if self.command == "PUT":
             with self.server.lock:
                 require("If-None-Match" not in self.headers or key not in objects, 412, "PreconditionFailed")
                 require("If-Match" not in self.headers or key in objects, 404, "NoSuchKey")
                 require("If-Match" not in self.headers or self.headers["If-Match"] == etag(objects[key]), 412, "PreconditionFailed")
-                objects[key] = self.body
-            return 200, {"ETag": etag(self.body)}, ""
+                return 200, {"ETag": etag(self.body), **self.replace(key, self.body)}, ""
         if self.command == "DELETE":
-            objects.pop(key, None)
+            with self.server.lock:
+                return 200, self.replace(key, None), ""
+        data = objects.get(key)
+        require(data is not None, 404, "NoSuchKey")
+        require("If-Match" not in self.headers or self.headers["If-Match"] == etag(data), 412, "PreconditionFailed")
+        if "Range" not in self.headers:
+            return 200, {"ETag": etag(data), **({} if self.server.versions is None else {"x-amz-version-id": "current"})}, data
+        first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
+        require(first < len(data), 416, "InvalidRange")
+        return 206, {}, data[first:last + 1]
+
+    def show(self, key, data):
+        if data is None:
+            self.server.objects.pop(key, None)
         else:
-            data = objects.get(key)
-            require(data is not None, 404, "NoSuchKey")
-            require("If-Match" not in self.headers or self.headers["If-Match"] == etag(data), 412, "PreconditionFailed")
-            if "Range" not in self.headers:
-                return 200, {"ETag": etag(data)}, data
-            first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
-            require(first < len(data), 416, "InvalidRange")
-            return 206, {}, data[first:last + 1]
-        return ""
+            self.server.objects[key] = data
+
+    def replace(self, key, data):
+        """None deletes it. Returns the headers of the reply."""
+        self.show(key, data)
+        if self.server.versions is None:
+            return {}
+        version = f"{time.monotonic_ns():020}+/"
+        self.server.versions.setdefault(key, []).append((version, f"{datetime.datetime.now(datetime.UTC):%FT%T.000Z}", data))
+        return {"x-amz-version-id": version}
+
+    def list_versions(self):
+        after_key, after_id = self.query.get("key-marker", ""), self.query.get("version-id-marker", "")
+        entries = [(key, *version, version is versions[-1]) for key, versions in sorted(self.server.versions.items())
+                   for version in reversed(versions)
+                   if key.startswith(self.query["prefix"]) and (key > after_key or (key == after_key and version[0] < after_id))]
+        page = entries[:self.server.page_keys]
+        rest = xml(IsTruncated="true", NextKeyMarker=page[-1][0], NextVersionIdMarker=page[-1][1]) if entries != page else xml(IsTruncated="false")
+        for key, version, written, data, is_latest in page:
+            name = "DeleteMarker" if data is None else "Version"
+            rest += f"<{name}>{xml(Key=key, VersionId=version, IsLatest=str(is_latest).lower(), LastModified=written, Size=len(data or b''))}</{name}>"
+        return f"<ListVersionsResult>{rest}</ListVersionsResult>"
+
+    def delete_versions(self):
+        """An older version takes the place of a deleted one. Object Lock keeps the keys in `revoked`."""
+        errors = ""
+        for key, version in re.findall("<Key>(.*?)</Key><VersionId>(.*?)</VersionId>", self.body.decode()):
+            if key in self.server.revoked:
+                errors += f"<Error>{xml(Key=key, VersionId=version, Code='AccessDenied')}</Error>"
+                continue
+            left = self.server.versions[key] = [entry for entry in self.server.versions[key] if entry[0] != version]
+            self.show(key, left[-1][2] if left else None)
+        return f"<DeleteResult>{errors}</DeleteResult>"
 
     def listing(self):
         prefix, after = self.query["prefix"], self.query.get("continuation-token", "+ &/=").split("+ &/=")[1]
@@ -191,7 +235,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             sizes = [len(parts[number]) for number in sorted(parts)]
             require(len(set(sizes[:-1])) == 1 and 0 < sizes[-1] <= sizes[0], 400, "InvalidPart")
             self.server.part_sizes.append(sizes)
-            self.server.objects[key] = b"".join(parts[number] for number in sorted(parts))
+            self.replace(key, b"".join(parts[number] for number in sorted(parts)))
         return xml(ETag='"whole"')
 
     def kms(self):
@@ -228,7 +272,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.resource == "/latest/api/token":
             require(self.command == "PUT" and "X-aws-ec2-metadata-token-ttl-seconds" in self.headers, 400, "")
             return "session"
-        require(self.headers["X-aws-ec2-metadata-token"] == "session", 401, "")
+        require(self.headers["X-aws-ec2-metadata-token"] == "session" or self.server.allows_version_1, 401, "")
         role = self.resource.removeprefix("/latest/meta-data/iam/security-credentials/")
         require(role in ("", "database"), 404, "")
         return self.agent_answer("instance") if role else "database\n"

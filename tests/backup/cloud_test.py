@@ -177,6 +177,59 @@ def test_credentials_are_renewed_before_they_are_refused(site, cloud):
 
 
 @cloud_case
+def test_instance_metadata_that_is_slow_or_down(site, cloud):
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "false"
+    may_go, tokens = threading.Event(), []
+
+    def hold_tokens(count):
+        def before(request):
+            if request.resource == "/latest/api/token":
+                tokens.append(request)
+                if len(tokens) <= count:
+                    may_go.wait()
+        tokens.clear()
+        cloud.before = before
+    try:
+        hold_tokens(1)
+        server = site.start("a")
+        expect(value(server, READ) == "3" and len(tokens) == 2, "a stall is not retried")
+        cloud.revoked.update(cloud.keys)
+        hold_tokens(99)
+        expect("could not get AWS credentials" in failure(server, READ), "an outage is taken for a lack of credentials")
+        cloud.allows_version_1 = True  # as for a container beyond the hop limit
+        expect(value(server, READ) == "3", "version 1 is not tried")
+    finally:
+        may_go.set()
+    server.stop()
+    cloud.lifetime, issued = -60, len(cloud.keys)
+
+    def extend(_):  # AWS goes on accepting them
+        for keys in cloud.keys.values():
+            keys["Expiration"] = "2999-01-01T00:00:00+00:00"
+    cloud.before = extend
+    server = site.start("a")
+    expect([value(server, READ) for _ in range(3)] == ["3"] * 3 and len(cloud.keys) == issued + 1, "overdue credentials are not kept")
+
+
+@cloud_case
+def test_endpoints_in_a_profile(site, cloud):
+    """The order is that of AWS's SDKs. Each address that must not be used has a path on the same server."""
+    os.environ.update(cloud.static_keys())
+    del os.environ["AWS_ENDPOINT_URL"]
+    write_profile(site, "config", f"[default]\nendpoint_url = {cloud.url}/default\n[profile plain]\nendpoint_url = {cloud.url}/\n"
+                                  f"[profile split]\nendpoint_url = {cloud.url}/general\nservices = own\n"
+                                  f"[services own]\nsts =\n  endpoint_url = {cloud.url}/sts\ns3 =\n  endpoint_url = {cloud.url}\n")
+    cloud.objects.clear()
+    for variables in ({"AWS_PROFILE": "plain"}, {"AWS_PROFILE": "split"}, {"AWS_ENDPOINT_URL": cloud.url},
+                      {"AWS_ENDPOINT_URL": f"{cloud.url}/general", "AWS_ENDPOINT_URL_S3": cloud.url}):
+        paths = []
+        cloud.before = lambda request, paths=paths: paths.append(request.resource)
+        with mock.patch.dict(os.environ, variables):
+            site.run("branch", "list", "--object-store", "s3://bucket", fails="holds no database")
+        expect(paths == ["/bucket/root"], (variables, paths))
+
+
+@cloud_case
 def test_bad_credentials_are_explained(site, cloud):
     requests = []
     cloud.before = lambda request: requests.append(request.resource)

@@ -9,8 +9,9 @@
 
 typedef struct AwsCredentials {
     const char *key_id, *secret;
-    const char *token; /* NULL: none */
-    int64_t expiry_s;  /* since 1970; 0: unknown */
+    const char *token;   /* NULL: none */
+    int64_t expiry_s;    /* since 1970; 0: unknown */
+    bool may_be_overdue; /* AWS goes on accepting them while their source is down */
 } AwsCredentials;
 
 typedef struct AwsRequest {
@@ -35,6 +36,9 @@ Status aws_credentials(Ctx *ctx, Scope *scope, const AwsCredentials *refused, Aw
 /* From the environment or the profile; NULL if neither names one. */
 const char *aws_region(Scope *scope);
 bool aws_is_region(Str text);
+/* What the environment or the profile names for a service, such as "s3", in the order of AWS's SDKs
+   and without a final slash; NULL: nothing. */
+const char *aws_configured_endpoint(Scope *scope, const char *service);
 /* AWS's own address of a service, without a final slash. */
 const char *aws_endpoint(Scope *scope, const char *service, const char *region);
 

@@ -14,6 +14,9 @@ Status aws_sign(Ctx *ctx, Scope *scope, const AwsRequest *request, int64_t time_
    empty. */
 const char *aws_profile_find(Scope *scope, Str file, bool is_config, const char *profile,
                              const char *name);
+/* The endpoint_url of a service in the config file's section [services NAME]; NULL likewise. */
+const char *aws_profile_find_endpoint(Scope *scope, Str config, const char *services,
+                                      const char *service);
 
 /* The environment variables that choose the source, as one text. */
 const char *aws_source_identity(Scope *scope);

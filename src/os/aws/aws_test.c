@@ -74,6 +74,20 @@ static void a_containers_token_stays_off_the_network(void **state UNUSED)
     assert_false(aws_is_container_url("http://169.254.170.2.a.test/"));
 }
 
+/* From partitions.json of AWS's SDKs. */
+static void regions_have_their_partitions_domain(void **state UNUSED)
+{
+    Scope *scope = scope_open(NULL, "test");
+
+    assert_string_equal(aws_endpoint(scope, "s3", "eu-west-1"),
+                        "https://s3.eu-west-1.amazonaws.com");
+    assert_string_equal(aws_endpoint(scope, "s3", "cn-north-1"),
+                        "https://s3.cn-north-1.amazonaws.com.cn");
+    assert_string_equal(aws_endpoint(scope, "kms", "eusc-de-east-1"),
+                        "https://kms.eusc-de-east-1.amazonaws.eu");
+    scope_close(scope);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -81,6 +95,7 @@ int main(void)
         cmocka_unit_test(profiles_follow_their_files_syntax),
         cmocka_unit_test(expiry_times_honour_their_zone),
         cmocka_unit_test(a_containers_token_stays_off_the_network),
+        cmocka_unit_test(regions_have_their_partitions_domain),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

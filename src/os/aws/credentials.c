@@ -14,10 +14,11 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define EARLY_SECONDS  300 /* before the expiry */
-#define REREAD_SECONDS 300 /* if the expiry is unknown */
-#define RETRY_SECONDS  10
-#define WAIT_NS        INT64_C(5000000)
+#define EARLY_SECONDS   300 /* before the expiry */
+#define REREAD_SECONDS  300 /* if the expiry is unknown */
+#define RETRY_SECONDS   10
+#define OVERDUE_SECONDS 60 /* if the source has only expired ones */
+#define WAIT_NS         INT64_C(5000000)
 
 static Mutex mutex = MUTEX_INIT;
 static struct {
@@ -77,7 +78,8 @@ Status aws_credentials_parse(Ctx *ctx, Scope *scope, const char *source, Str rep
 static AwsCredentials copy(Scope *scope, const AwsCredentials *from)
 {
     return (AwsCredentials){scope_strdup(scope, from->key_id), scope_strdup(scope, from->secret),
-                            from->token ? scope_strdup(scope, from->token) : NULL, from->expiry_s};
+                            from->token ? scope_strdup(scope, from->token) : NULL, from->expiry_s,
+                            from->may_be_overdue};
 }
 
 static bool is_usable_locked(const char *identity, const AwsCredentials *refused, int64_t now_s)
@@ -85,7 +87,7 @@ static bool is_usable_locked(const char *identity, const AwsCredentials *refused
     const AwsCredentials *cached = &cache.credentials;
 
     if (!cache.scope || strcmp(cache.identity, identity) != 0 ||
-        (cached->expiry_s && now_s >= cached->expiry_s))
+        (cached->expiry_s && now_s >= cached->expiry_s && !cached->may_be_overdue))
         return false;
     return !refused || strcmp(refused->secret, cached->secret) != 0 ||
            !str_equal(str_from(refused->token), str_from(cached->token));
@@ -100,6 +102,8 @@ static void store_locked(const char *identity, const AwsCredentials *fresh, int6
     cache.renewal_s = fresh->expiry_s
                           ? fresh->expiry_s - MIN(EARLY_SECONDS, (fresh->expiry_s - now_s) / 2)
                           : now_s + REREAD_SECONDS;
+    if (fresh->may_be_overdue && fresh->expiry_s && now_s >= fresh->expiry_s)
+        cache.renewal_s = now_s + OVERDUE_SECONDS;
 }
 
 static Status fetch(Ctx *ctx, Scope *scope, AwsCredentials *out)

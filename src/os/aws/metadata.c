@@ -11,12 +11,16 @@
 #define INSTANCE_URL   "http://169.254.169.254"
 #define INSTANCE_URL_6 "http://[fd00:ec2::254]"
 #define ROLES_PATH     "/latest/meta-data/iam/security-credentials/"
-/* Outside EC2 nothing answers, and the user waits this long for the error. */
+/* Outside EC2 nothing answers, and the user waits for each of these before the error. */
+#define TOKEN_SECONDS  1
+#define TOKEN_ATTEMPTS 2
 #define PROBE_SECONDS  2
 #define ANSWER_SECONDS 5
 #define ATTEMPTS_MAX   3
 
 static const AwsCredentials no_signer;
+/* Then this is an instance, and silence is an outage. */
+static _Atomic bool has_instance_answered;
 
 static AwsRequest request_to(const char *url)
 {
@@ -90,27 +94,52 @@ static const char *instance_url(Scope *scope, const char *path)
     return scope_printf(scope, "%.*s%s", (int)base.len, base.ptr, path);
 }
 
-/* Version 2 of the protocol, with a session token. A service that lacks it is asked without. */
-Status aws_instance_fetch(Ctx *ctx, Scope *scope, AwsCredentials *out)
+/* Version 2 of the protocol, with a session token. A service that lacks it is asked without. So is
+   one whose reply does not arrive, as in a container beyond the instance's hop limit. *is_usable:
+   `request` can be sent. */
+static Status open_session(Ctx *ctx, Scope *scope, AwsRequest *request, bool *is_usable)
 {
     Status st = OK;
     AwsRequest session = request_to(instance_url(scope, "/latest/api/token"));
-    AwsRequest request = request_to(instance_url(scope, ROLES_PATH));
+    HttpReply reply = {.has_timed_out = true};
     HttpClient *client;
-    HttpReply reply;
-    Str text = {0};
 
-    if (variable_is("AWS_EC2_METADATA_DISABLED", "true"))
-        return OK;
     session.call.method = "PUT";
-    session.call.timeout_seconds = PROBE_SECONDS;
+    session.call.timeout_seconds = TOKEN_SECONDS;
     http_call_add_header(&session.call, "x-aws-ec2-metadata-token-ttl-seconds: 300");
     TRY(http_open(ctx, scope, &client));
-    TRY(aws_send(ctx, client, &session, &reply));
+    for (int attempt = 0; reply.has_timed_out && attempt < TOKEN_ATTEMPTS; attempt++)
+        TRY(aws_send(ctx, client, &session, &reply));
+    *is_usable = true;
     if (reply.status == 200)
-        TRY(add_token(ctx, scope, &request.call, "x-aws-ec2-metadata-token",
-                      str_to_c(scope, str_trim(reply.body))));
-    else if (reply.failure || variable_is("AWS_EC2_METADATA_V1_DISABLED", "true"))
+        return add_token(ctx, scope, &request->call, "x-aws-ec2-metadata-token",
+                         str_to_c(scope, str_trim(reply.body)));
+    *is_usable = !variable_is("AWS_EC2_METADATA_V1_DISABLED", "true") &&
+                 (!reply.failure || reply.has_timed_out);
+    if (*is_usable && reply.failure) {
+        AwsRequest probe = *request;
+
+        probe.call.timeout_seconds = PROBE_SECONDS;
+        TRY(aws_send(ctx, client, &probe, &reply));
+        *is_usable = reply.status == 200;
+    }
+    if (!*is_usable && has_instance_answered)
+        FAIL(ctx, E_IO, "could not get AWS credentials from %s: %s", session.call.url,
+             reply.failure ? reply.failure : "it gives no token");
+done:
+    return st;
+}
+
+Status aws_instance_fetch(Ctx *ctx, Scope *scope, AwsCredentials *out)
+{
+    Status st = OK;
+    AwsRequest request = request_to(instance_url(scope, ROLES_PATH));
+    bool is_usable = false;
+    Str text = {0};
+
+    if (!variable_is("AWS_EC2_METADATA_DISABLED", "true"))
+        TRY(open_session(ctx, scope, &request, &is_usable));
+    if (!is_usable)
         return OK;
     st = aws_source_ask(ctx, scope, &request, &text);
     if (st == E_CONFIG_FILE) { /* the instance has no role, or belongs to another cloud */
@@ -122,6 +151,8 @@ Status aws_instance_fetch(Ctx *ctx, Scope *scope, AwsCredentials *out)
     request.call.url = scope_printf(scope, "%s%.*s", request.call.url, (int)text.len, text.ptr);
     TRY(aws_source_ask(ctx, scope, &request, &text));
     TRY(aws_credentials_parse(ctx, scope, request.call.url, text, out));
+    out->may_be_overdue = true;
+    has_instance_answered = true;
 done:
     return st;
 }

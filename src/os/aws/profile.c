@@ -14,26 +14,34 @@ static Str take_line(Str *rest)
     return line;
 }
 
+typedef struct Search {
+    const char *kind; /* the word before the section's name; NULL: there is none */
+    const char *section;
+    const char *parent; /* the setting below which the wanted one is nested; NULL: none */
+    const char *name;
+} Search;
+
 /* The config file writes [profile NAME], which is optional for the default profile. */
-static bool is_section_of(Str line, bool is_config, const char *profile)
+static bool is_wanted_section(Str line, const Search *search)
 {
     const char *end = memchr(line.ptr, ']', line.len);
-    Str word = STR("profile");
+    Str word = str_from(search->kind);
 
     if (!end)
         return false;
     Str name = str_trim(str_make(line.ptr + 1, (size_t)(end - line.ptr) - 1));
-    if (is_config && name.len > word.len && memcmp(name.ptr, word.ptr, word.len) == 0 &&
+    if (word.len && name.len > word.len && memcmp(name.ptr, word.ptr, word.len) == 0 &&
         (name.ptr[word.len] == ' ' || name.ptr[word.len] == '\t'))
-        return str_is(str_trim(str_make(name.ptr + word.len, name.len - word.len)), profile);
-    return str_is(name, profile) && (!is_config || str_is(name, "default"));
+        return str_is(str_trim(str_make(name.ptr + word.len, name.len - word.len)),
+                      search->section);
+    return str_is(name, search->section) &&
+           (!word.len || (str_is(word, "profile") && str_is(name, "default")));
 }
 
-const char *aws_profile_find(Scope *scope, Str file, bool is_config, const char *profile,
-                             const char *name)
+static const char *find(Scope *scope, Str file, const Search *search)
 {
     Str found = {0};
-    bool is_inside = false;
+    bool is_inside = false, is_below_parent = false;
     size_t setting_indent = SIZE_MAX;
 
     if (file.len >= 3 && memcmp(file.ptr, "\xEF\xBB\xBF", 3) == 0) /* byte order mark */
@@ -41,20 +49,37 @@ const char *aws_profile_find(Scope *scope, Str file, bool is_config, const char 
     while (file.len) {
         Str whole = take_line(&file), line = str_trim(whole);
         size_t indent = (size_t)(line.ptr - whole.ptr);
+        bool is_nested = indent > setting_indent;
 
-        if (line.len == 0 || line.ptr[0] == '#' || line.ptr[0] == ';' || indent > setting_indent)
+        if (line.len == 0 || line.ptr[0] == '#' || line.ptr[0] == ';')
             continue;
-        if (line.ptr[0] == '[') {
-            is_inside = is_section_of(line, is_config, profile);
+        if (line.ptr[0] == '[' && !is_nested) {
+            is_inside = is_wanted_section(line, search);
             setting_indent = SIZE_MAX;
             continue;
         }
         const char *equals = memchr(line.ptr, '=', line.len);
         size_t length = equals ? (size_t)(equals - line.ptr) : 0;
-        setting_indent = indent;
-        if (is_inside && length &&
-            str_equal_nocase(str_trim(str_make(line.ptr, length)), str_from(name)))
+        Str name = str_trim(str_make(line.ptr, length));
+        if (!is_nested) {
+            setting_indent = indent;
+            is_below_parent = search->parent && str_equal_nocase(name, str_from(search->parent));
+        }
+        if (is_inside && length && (is_nested ? is_below_parent : !search->parent) &&
+            str_equal_nocase(name, str_from(search->name)))
             found = str_trim(str_make(equals + 1, line.len - length - 1));
     }
     return found.len ? str_to_c(scope, found) : NULL;
+}
+
+const char *aws_profile_find(Scope *scope, Str file, bool is_config, const char *profile,
+                             const char *name)
+{
+    return find(scope, file, &(Search){is_config ? "profile" : NULL, profile, NULL, name});
+}
+
+const char *aws_profile_find_endpoint(Scope *scope, Str config, const char *services,
+                                      const char *service)
+{
+    return find(scope, config, &(Search){"services", services, service, "endpoint_url"});
 }

@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const char *value = aws_profile_find(scope, input, is_config, "a", "b");
         ASSERT(!value || !strchr(value, '\n'));
     }
+    (void)aws_profile_find_endpoint(scope, input, "a", "b");
     if (size && aws_credentials_parse(&ctx, scope, "fuzz", input, &credentials) == OK)
         ASSERT(*credentials.key_id && *credentials.secret && credentials.expiry_s >= 0);
     ctx_free(&ctx);

@@ -150,6 +150,16 @@ bool aws_is_region(Str text)
 
 const char *aws_endpoint(Scope *scope, const char *service, const char *region)
 {
-    return scope_printf(scope, "https://%s.%s.amazonaws.com%s", service, region,
-                        strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
+    static const struct {
+        const char *prefix, *domain;
+    } partitions[] = {{"cn-", "amazonaws.com.cn"},    {"eusc-", "amazonaws.eu"},
+                      {"us-iso-", "c2s.ic.gov"},      {"us-isob-", "sc2s.sgov.gov"},
+                      {"us-isof-", "csp.hci.ic.gov"}, {"eu-isoe-", "cloud.adc-e.uk"}};
+    const char *domain = "amazonaws.com";
+
+    for (size_t i = 0; i < ARRAY_COUNT(partitions); i++) {
+        if (strncmp(region, partitions[i].prefix, strlen(partitions[i].prefix)) == 0)
+            domain = partitions[i].domain;
+    }
+    return scope_printf(scope, "https://%s.%s.%s", service, region, domain);
 }

@@ -11,6 +11,8 @@
 #include "os/web/url.h"
 #include "os/web/xml.h"
 
+#include <ctype.h>
+
 #define STS_SECONDS        10
 #define STS_ATTEMPTS_MAX   4
 #define PROCESS_SECONDS    60
@@ -108,13 +110,12 @@ static Status assume_role(Ctx *ctx, Scope *scope, const Role *role, const AwsCre
                           AwsCredentials *out)
 {
     Status st = OK;
-    const char *region = aws_region(scope), *url = host_variable("AWS_ENDPOINT_URL_STS");
+    const char *region = aws_region(scope), *url = aws_configured_endpoint(scope, "sts");
     const char *token = NULL;
     StrBuf form = {0};
     Str reply = {0};
 
     region = region ? region : "us-east-1";
-    url = url ? url : host_variable("AWS_ENDPOINT_URL");
     if (role->token_file)
         TRY(aws_read_token(ctx, scope, role->token_file, &token));
     strbuf_printf(&form, "Action=AssumeRole%s&Version=2011-06-15", token ? "WithWebIdentity" : "");
@@ -316,6 +317,38 @@ const char *aws_region(Scope *scope)
         region = setting(&files, chosen_profile(), "region");
     ctx_free(&ignored);
     return region;
+}
+
+static const char *find_endpoint(const Profiles *files, const char *service)
+{
+    char *variable = scope_printf(files->scope, "AWS_ENDPOINT_URL_%s", service);
+    const char *ignores = host_variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+    const char *profile = chosen_profile(), *services = setting(files, profile, "services");
+
+    if (!ignores)
+        ignores = setting(files, profile, "ignore_configured_endpoint_urls");
+    if (str_equal_nocase(str_from(ignores), STR("true")))
+        return NULL;
+    for (char *at = variable; *at; at++)
+        *at = (char)toupper((unsigned char)*at);
+    const char *url = host_variable(variable);
+    if (!url)
+        url = host_variable("AWS_ENDPOINT_URL");
+    if (!url && services)
+        url = aws_profile_find_endpoint(files->scope, files->config, services, service);
+    return url ? url : setting(files, profile, "endpoint_url");
+}
+
+const char *aws_configured_endpoint(Scope *scope, const char *service)
+{
+    Profiles files = {.credentials = STR(""), .config = STR("")};
+    Ctx ignored = {0};
+
+    if (read_profiles(&ignored, scope, &files) != OK)
+        error_clear(&ignored); /* looking for credentials reports it */
+    ctx_free(&ignored);
+    Str url = str_from(find_endpoint(&files, service));
+    return url.len ? scope_strndup(scope, url.ptr, url.len - (url.ptr[url.len - 1] == '/')) : NULL;
 }
 
 Status aws_source_fetch(Ctx *ctx, Scope *scope, AwsCredentials *out)

@@ -39,7 +39,7 @@ static Status post(Ctx *ctx, const KeyUri *uri, Operation operation, Str input, 
         return key_uri_invalid(ctx, uri, "expected a key id, an ARN or alias/NAME");
     if (!request.region || !key_uri_is_word(request.region, "-"))
         return key_uri_invalid(ctx, uri, "it needs a region");
-    url = url ? url : host_variable("AWS_ENDPOINT_URL_KMS");
+    url = url ? url : aws_configured_endpoint(uri->scope, "kms");
     request.call.url = url ? url : aws_endpoint(uri->scope, "kms", request.region);
     strbuf_append_char(body, '{');
     if (operation != DECRYPT_WITH_ANY_KEY)
