@@ -10,14 +10,20 @@
 #include "os/file.h"
 #include "os/host.h"
 #include "os/random.h"
+#include "os/resources.h"
 
 #include <stdio.h>
 
 /* Held during a conditional write. */
-#define TURN_NAME    "turn"
-#define TURN_POLL_NS INT64_C(1000000)
-#define TURN_WAIT_NS INT64_C(10000000000)
-#define DEPTH_MAX    16
+#define TURN_NAME      "turn"
+#define TURN_POLL_NS   INT64_C(1000000)
+#define TURN_WAIT_NS   INT64_C(10000000000)
+#define DEPTH_MAX      16
+/* Freeing space in a database's store takes conditional writes. Other writes leave room for them,
+   and this file is given up if another program has filled the disk. */
+#define RESERVE_NAME   "reserve"
+#define RESERVE_BYTES  ((uint64_t)256 << 10)
+#define HEADROOM_BYTES (16 * RESERVE_BYTES)
 
 typedef struct DirectoryStore {
     Store store; /* first */
@@ -102,12 +108,21 @@ done:
     return st;
 }
 
+static bool has_room(const Store *store, uint64_t bytes)
+{
+    DiskSpace disk = resources_disk_space(store->location);
+
+    return disk.total_bytes == 0 || disk.available_bytes >= bytes + HEADROOM_BYTES;
+}
+
 static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last)
 {
     Status st = OK;
     DirectoryStore *dir = (DirectoryStore *)store;
     unsigned long long unique = 0;
 
+    if (store->landmark && !has_room(store, bytes.len))
+        FAIL(ctx, E_DISK_FULL, "object store \"%s\" is full", store->location);
     if (!dir->draft) {
         TRY(check_present(ctx, store));
         TRY(random_entropy(ctx, &unique, sizeof unique));
@@ -228,6 +243,30 @@ done:
     return st;
 }
 
+/* REQUIRES: the turn. */
+static void keep_reserve(DirectoryStore *dir)
+{
+    const char *path = path_of(dir, RESERVE_NAME);
+    File *file = NULL;
+    bool exists = true;
+    Ctx ctx = {0};
+
+    if (files_exists(&ctx, files_os(), path, &exists) == OK && !exists &&
+        has_room(&dir->store, RESERVE_BYTES) &&
+        file_open(&ctx, files_os(), path, FILE_WRITE | FILE_CREATE, &file) == OK &&
+        file_allocate(&ctx, file, RESERVE_BYTES) != OK)
+        (void)files_os()->ops->unlink(files_os(), path);
+    file_close(file);
+    ctx_free(&ctx);
+}
+
+static Status replace(Ctx *ctx, DirectoryStore *dir, const char *name, Str bytes)
+{
+    Status st = make_parents(ctx, path_of(dir, name));
+
+    return st == OK ? files_replace(ctx, files_os(), dir->path.ptr, bytes) : st;
+}
+
 static Status put_if(Ctx *ctx, Store *store, const char *name, Str bytes, StoreTag *tag,
                      bool *is_written)
 {
@@ -242,8 +281,14 @@ static Status put_if(Ctx *ctx, Store *store, const char *name, Str bytes, StoreT
     TRY(get_tagged(ctx, store, name, &present, &found));
     if (strcmp(found.text, tag->text) != 0)
         goto done;
-    TRY(make_parents(ctx, path_of(dir, name)));
-    TRY(files_replace(ctx, files_os(), dir->path.ptr, bytes));
+    st = replace(ctx, dir, name, bytes);
+    if (st == E_DISK_FULL && files_os()->ops->unlink(files_os(), path_of(dir, RESERVE_NAME)) == 0) {
+        error_clear(ctx);
+        st = replace(ctx, dir, name, bytes);
+    }
+    TRY(st);
+    if (store->landmark)
+        keep_reserve(dir);
     *tag = tag_of(bytes);
     store_count(store, bytes.len, 0);
     *is_written = true;
@@ -298,6 +343,12 @@ static Status list_tree(Ctx *ctx, Scope *scope, Store *store, const char *folder
     return st != OK ? st : check_present(ctx, store);
 }
 
+static Status sweep_versions(Ctx *ctx UNUSED, Store *store UNUSED, const char *prefix UNUSED,
+                             bool deletes UNUSED, StoreVersions *out UNUSED)
+{
+    return OK; /* a file has only one */
+}
+
 static void release(void *arg)
 {
     DirectoryStore *dir = arg;
@@ -309,8 +360,8 @@ static void release(void *arg)
 
 Store *directory_store_new(Scope *scope)
 {
-    static const StoreOps ops = {get,  put,        discard, list,     erase,
-                                 lock, get_tagged, put_if,  list_tree};
+    static const StoreOps ops = {get,  put,        discard, list,      erase,
+                                 lock, get_tagged, put_if,  list_tree, sweep_versions};
     DirectoryStore *dir = scope_new(scope, DirectoryStore);
 
     dir->store.ops = &ops;

@@ -3,12 +3,12 @@
 // An S3 prefix as an object store: ranged reads, multipart uploads, paged listings. S3 has no
 // locks, so a lock is a lease object with an expiry time: a process writes its own, then looks for
 // conflicting ones. See store.h.
+#include "os/store/s3_int.h"
+
 #include "os/aws/aws.h"
 #include "os/clock.h"
 #include "os/crypto.h"
-#include "os/host.h"
 #include "os/random.h"
-#include "os/store/store.h"
 #include "os/web/url.h"
 #include "os/web/xml.h"
 
@@ -17,35 +17,19 @@
 
 /* Some services demand parts of one size. But an upload has at most 10,000, so after EQUAL_PARTS
    they grow by PART_BYTES every PARTS_PER_STEP. */
-#define PART_BYTES          ((size_t)8 << 20)
-#define EQUAL_PARTS         8000u
-#define PARTS_PER_STEP      16u
-#define ATTEMPTS_MAX        7
-#define BEST_EFFORT_SECONDS 3
-#define CONDITIONAL_SECONDS 15
-#define REGION_SIZE         64
-#define LEASE_SECONDS       600
-#define RENEW_SECONDS       60
-#define LEASE_FOLDER        "leases"
-#define LEASE_SIZE          64
-#define BUCKET_LETTERS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
-
-typedef struct S3Store {
-    Store store; /* first */
-    HttpClient *http;
-    Scope *scratch;       /* of one request */
-    const char *endpoint; /* without a final slash; NULL: Amazon's for the region */
-    const char *bucket;
-    char region[REGION_SIZE];
-    const char *prefix;            /* empty, or ends with a slash */
-    StrBuf url;                    /* of the request being made, after the endpoint */
-    StrBuf pending;                /* bytes of the object being written that are not uploaded yet */
-    StrBuf upload_name, upload_id; /* of a multipart upload; the id is percent-encoded */
-    StrBuf parts;                  /* its completion request so far */
-    uint32_t parts_count;
-    char lease[LEASE_SIZE]; /* "leases/EXPIRY-MODE-RANDOM"; empty: none */
-    int64_t leased_s;
-} S3Store;
+#define PART_BYTES              ((size_t)8 << 20)
+#define EQUAL_PARTS             8000u
+#define PARTS_PER_STEP          16u
+#define ATTEMPTS_MAX            7
+#define BEST_EFFORT_SECONDS     3
+/* A few requests take far longer than the rest. Amazon advises a new attempt after 2 s. */
+#define PATIENCE_SECONDS_MIN    2
+#define PATIENCE_SECONDS_MAX    16
+#define URGENT_BYTES_PER_SECOND ((size_t)2 << 20)
+#define LEASE_SECONDS           600
+#define RENEW_SECONDS           60
+#define LEASE_FOLDER            "leases"
+#define BUCKET_LETTERS          "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
 static void address(S3Store *s3, const char *name)
 {
@@ -68,8 +52,8 @@ static Str other_region(const S3Store *s3, const HttpReply *response)
                : STR("");
 }
 
-static Status fail_response(Ctx *ctx, const S3Store *s3, const HttpCall *request,
-                            const HttpReply *response)
+Status s3_fail_response(Ctx *ctx, const S3Store *s3, const HttpCall *request,
+                        const HttpReply *response)
 {
     Str code = web_xml_element(s3->scratch, response->body, "Code");
     Str message = web_xml_element(s3->scratch, response->body, "Message");
@@ -103,9 +87,7 @@ static void describe_body(S3Store *s3, HttpCall *request)
     ctx_free(&ctx);
 }
 
-/* Sends it to s3->url, and once more if the bucket is in another region. A request with a timeout
-   gets one attempt. E_IO if no response arrives. */
-static Status exchange(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
+Status s3_exchange(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
 {
     Status st = OK;
 
@@ -127,6 +109,11 @@ static Status exchange(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
             FAIL(ctx, E_IO, "%s %s failed: %s", request->method, request->url, out->failure);
         if (!http_is_transient(out))
             store_count(&s3->store, request->body.len, out->body.len);
+        if (*http_reply_header(s3->http, "x-amz-version-id")) {
+            s3->is_versioned = true;
+            if (s3->store.counts)
+                s3->store.counts->versioned++;
+        }
         Str region = other_region(s3, out);
         if (has_moved || region.len == 0)
             break;
@@ -136,15 +123,42 @@ done:
     return st;
 }
 
+/* One attempt, with a time limit that follows the store's speed. A timeout closes the connection,
+   so the next attempt takes another way. */
+static Status exchange_soon(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
+{
+    int64_t start_ns = clock_mono_ns();
+
+    *out = (HttpReply){0};
+    request->timeout_seconds = s3->patience_s + (int)(request->body.len / URGENT_BYTES_PER_SECOND);
+    Status st = s3_exchange(ctx, s3, request, out);
+    int64_t twice_s = 2 * (clock_mono_ns() - start_ns) / 1000000000 + 1;
+    s3->patience_s = (int)MIN(MAX(twice_s, PATIENCE_SECONDS_MIN), PATIENCE_SECONDS_MAX);
+    return st;
+}
+
+/* For a request that can be repeated: after that attempt, it gets the usual ones. */
+static Status exchange_urgently(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
+{
+    const HttpCall patient = *request;
+    Status st = exchange_soon(ctx, s3, request, out);
+
+    if (st == OK ? out->status / 100 == 2 || out->status == 404 : !out->failure)
+        return st;
+    error_clear(ctx);
+    *request = patient;
+    return s3_exchange(ctx, s3, request, out);
+}
+
 /* A response must have the element `expected`, unless that is NULL: S3 reports some failures with
    status 200. */
 static Status perform(Ctx *ctx, S3Store *s3, HttpCall request, const char *expected, HttpReply *out)
 {
-    Status st = exchange(ctx, s3, &request, out);
+    Status st = s3_exchange(ctx, s3, &request, out);
 
     if (st == OK && (out->status / 100 != 2 ||
                      (expected && !web_xml_element(s3->scratch, out->body, expected).len)))
-        return fail_response(ctx, s3, &request, out);
+        return s3_fail_response(ctx, s3, &request, out);
     return st;
 }
 
@@ -183,7 +197,7 @@ Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t 
         http_call_add_header(&request, strbuf_c(&condition));
     }
     address(s3, object->key);
-    TRY(exchange(ctx, s3, &request, &response));
+    TRY(s3_exchange(ctx, s3, &request, &response));
     if (response.status == 206 || (response.status == 200 && offset == 0)) {
         strbuf_append(out, response.body.ptr, MIN(response.body.len, bytes));
     } else if (is_missing(s3, &response)) {
@@ -193,7 +207,7 @@ Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t 
                          store->location, object->key);
         error_hint(ctx, "Run the statement again.");
     } else if (response.status != 416) { /* the range starts past the end */
-        st = fail_response(ctx, s3, &request, &response);
+        st = s3_fail_response(ctx, s3, &request, &response);
     }
 done:
     strbuf_free(&condition);
@@ -286,7 +300,10 @@ static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last
 
         address(s3, name);
         forget_upload(s3);
-        return perform(ctx, s3, request, NULL, &response);
+        if (!store->is_urgent)
+            return perform(ctx, s3, request, NULL, &response);
+        TRY(exchange_urgently(ctx, s3, &request, &response));
+        return response.status / 100 == 2 ? OK : s3_fail_response(ctx, s3, &request, &response);
     }
     TRY(put_part(ctx, s3, name));
     strbuf_append_c(&s3->parts, "</CompleteMultipartUpload>");
@@ -315,7 +332,10 @@ static Status erase(Ctx *ctx, Store *store, const char *name)
     HttpReply response;
 
     address(s3, name);
-    return perform(ctx, s3, (HttpCall){.method = "DELETE"}, NULL, &response);
+    Status st = perform(ctx, s3, (HttpCall){.method = "DELETE"}, NULL, &response);
+    if (st == OK && *http_reply_header(s3->http, "x-amz-version-id")) /* of a delete marker */
+        return s3_erase_versions(ctx, s3, name);
+    return st;
 }
 
 /* --- conditional writes --------------------------------------------------------------------- */
@@ -340,11 +360,11 @@ static Status get_tagged(Ctx *ctx, Store *store, const char *name, StrBuf *out, 
 
     *tag = (StoreTag){0};
     address(s3, name);
-    TRY(exchange(ctx, s3, &request, &response));
+    TRY(exchange_urgently(ctx, s3, &request, &response));
     if (is_missing(s3, &response))
         return OK;
     if (response.status != 200)
-        return fail_response(ctx, s3, &request, &response);
+        return s3_fail_response(ctx, s3, &request, &response);
     TRY(take_tag(ctx, s3, name, tag));
     strbuf_append_str(out, response.body);
 done:
@@ -357,25 +377,24 @@ static Status put_if(Ctx *ctx, Store *store, const char *name, Str bytes, StoreT
     Status st = OK;
     S3Store *s3 = (S3Store *)store;
     char condition[sizeof tag->text + 16] = "if-none-match: *";
-    HttpCall request = {.method = "PUT",
-                        .headers = {condition},
-                        .body = bytes,
-                        .timeout_seconds = CONDITIONAL_SECONDS};
+    HttpCall request = {.method = "PUT", .headers = {condition}, .body = bytes};
     HttpReply response;
 
     *is_written = false;
     if (*tag->text)
         snprintf(condition, sizeof condition, "if-match: %s", tag->text);
     address(s3, name);
-    TRY(exchange(ctx, s3, &request, &response));
-    if (response.status == 412 || response.status == 409 ||
-        (*tag->text && is_missing(s3, &response)))
+    TRY(exchange_soon(ctx, s3, &request, &response));
+    /* 409 means only that another request overlapped, so it is an error that can be retried. */
+    if (response.status == 412 || (*tag->text && is_missing(s3, &response)))
         return OK;
+    if (response.status == 429 && store->counts)
+        store->counts->throttled++;
     if (response.status == 501)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "\"%s\" does not support conditional writes",
              store->location);
     if (response.status / 100 != 2)
-        return fail_response(ctx, s3, &request, &response);
+        return s3_fail_response(ctx, s3, &request, &response);
     TRY(take_tag(ctx, s3, name, tag));
     *is_written = true;
 done:
@@ -544,14 +563,6 @@ static void release(void *arg)
     strbuf_free(&s3->parts);
 }
 
-static const char *custom_endpoint(Scope *scope)
-{
-    const char *given = host_variable("AWS_ENDPOINT_URL_S3");
-    Str url = str_from(given ? given : host_variable("AWS_ENDPOINT_URL"));
-
-    return url.len ? scope_strndup(scope, url.ptr, url.len - (url.ptr[url.len - 1] == '/')) : NULL;
-}
-
 /* A lack of credentials is reported at once. A source that is down is asked again by each request.
  */
 static Status check_credentials(Ctx *ctx, S3Store *s3)
@@ -567,11 +578,11 @@ static Status check_credentials(Ctx *ctx, S3Store *s3)
 
 Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
 {
-    static const StoreOps ops = {get,  put,        discard, list,     erase,
-                                 lock, get_tagged, put_if,  list_tree};
+    static const StoreOps ops = {get,  put,        discard, list,      erase,
+                                 lock, get_tagged, put_if,  list_tree, s3_sweep_versions};
     Status st = OK;
     S3Store *s3 = scope_new(scope, S3Store);
-    const char *region = aws_region(scope), *endpoint = custom_endpoint(scope);
+    const char *region = aws_region(scope), *endpoint = aws_configured_endpoint(scope, "s3");
     int bucket = (int)strspn(path, BUCKET_LETTERS);
     const char *whole = scope_printf(scope, "/%s/", path);
 
@@ -587,6 +598,7 @@ Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
     s3->store.ops = &ops;
     s3->prefix = whole + bucket + 2;
     s3->endpoint = endpoint;
+    s3->patience_s = PATIENCE_SECONDS_MIN;
     s3->bucket = scope_strndup(scope, path, (size_t)bucket);
     snprintf(s3->region, sizeof s3->region, "%s", region ? region : "us-east-1");
     TRY(http_open(ctx, scope, &s3->http));

@@ -27,6 +27,14 @@ typedef struct StoreTag {
     char text[128];
 } StoreTag;
 
+/* What a bucket with versioning keeps beside its objects. */
+typedef struct StoreVersions {
+    uint64_t count, bytes;
+    uint64_t deleted_count; /* of those, the versions of objects that have been deleted */
+    int64_t oldest_s;       /* when the first was written, since 1970; 0: there is none */
+    bool is_unknown;        /* the store does not allow listing them */
+} StoreVersions;
+
 typedef struct StoreOps {
     /* Appends up to `bytes` from `offset`; fewer at the object's end. E_UNDEFINED_FILE: none. */
     Status (*get)(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
@@ -37,7 +45,7 @@ typedef struct StoreOps {
     void (*discard)(Store *store);
     /* Appends the names in a folder, without the folder, in byte order. */
     Status (*list)(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreNames *out);
-    /* A missing object is no error. */
+    /* A missing object is no error. Its versions go too, as far as the store allows. */
     Status (*erase)(Ctx *ctx, Store *store, const char *name);
     /* Takes or renews the store's lock, held until its scope closes. Call it at least once a
        minute. E_OBJECT_IN_USE: another process has it. A directory's lock is always exclusive. */
@@ -51,11 +59,17 @@ typedef struct StoreOps {
     /* Appends everything below a folder, or with "" everything. Keys include the folder. */
     Status (*list_tree)(Ctx *ctx, Scope *scope, Store *store, const char *folder,
                         StoreObjects *out);
+    /* With `deletes`, deletes the old versions of an object, or of all below a `prefix` that ends
+       with a slash, as far as the store allows. Adds those that remain to *out. */
+    Status (*sweep_versions)(Ctx *ctx, Store *store, const char *prefix, bool deletes,
+                             StoreVersions *out);
 } StoreOps;
 
 /* Of the requests that were answered. */
 typedef struct StoreCounts {
     _Atomic uint64_t requests, sent_bytes, received_bytes;
+    _Atomic uint64_t throttled; /* conditional writes that were refused as too frequent */
+    _Atomic uint64_t versioned; /* replies that named a version of an object */
 } StoreCounts;
 
 struct Store {
@@ -65,6 +79,9 @@ struct Store {
     /* NULL, or an object that is known to exist. A directory without it has been moved or
        unmounted, so that requests fail with E_IO. */
     const char *landmark;
+    /* Set around a put that somebody waits for. A slow attempt is then given up early and repeated,
+       so it may still arrive later: the name must never get other bytes. */
+    bool is_urgent;
 };
 
 /* Checks the location but does not touch it. The store lives as long as `scope`. */
