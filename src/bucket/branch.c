@@ -10,6 +10,8 @@
 #include "os/host.h"
 #include "os/random.h"
 
+#include <stdio.h>
+
 #define MS_NS        INT64_C(1000000)
 #define POLL_NS      (100 * MS_NS)
 /* For an upload, beyond the time that an owner may wait before it starts one. */
@@ -28,7 +30,7 @@ typedef struct Creation {
     bool has_waited;
     bool may_cut_later; /* a set lacks the time of the cut, but should have a later one */
     uint32_t group, replaced_group;
-    Timestamp at_ts;
+    BranchResult *out;
     Scope *scope;
     ARRAY(Part) origins; /* the groups that it has added, with their first heads */
 } Creation;
@@ -40,6 +42,73 @@ typedef struct Cut {
     Head *heads; /* of the parts */
     Timestamp ts;
 } Cut;
+
+/* --- legal holds ---------------------------------------------------------------------------- */
+
+/* OBJ-13 */
+static Status find_legal_hold(Ctx *ctx, Stores *stores, const Branch *branch, bool *out)
+{
+    StrBuf bytes = {0};
+    StoreTag tag = {0};
+    Status st = stores_get_tagged(ctx, stores, key_of_group(FOLDER_LEGAL_HOLDS, branch->group).text,
+                                  &bytes, &tag);
+
+    *out = *tag.text != '\0';
+    strbuf_free(&bytes);
+    return st;
+}
+
+static Status refuse_legal_hold(Ctx *ctx, Stores *stores, const Branch *branch)
+{
+    bool is_held;
+    Status st = find_legal_hold(ctx, stores, branch, &is_held);
+
+    if (st != OK || !is_held)
+        return st;
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "branch \"%s\" has a table under a legal hold",
+                branch->name);
+    error_hint(ctx, "A superuser releases a hold with DROP TRIGGER on that branch. The view "
+                    "dbaspot.legal_holds lists those of a database.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
+/* For a drop or a reset. They are also the remedy for a lost head, which is read as empty. */
+static Status read_last_head(Ctx *ctx, Stores *stores, const Branch *branch, Head *out)
+{
+    StoreTag tag;
+    Status st = head_read_of(ctx, stores, branch, out, &tag);
+
+    if (!head_is_lost(st))
+        return st;
+    error_clear(ctx);
+    *out = (Head){0};
+    return OK;
+}
+
+/* Gives a running owner the time to tell of a hold that has just been placed or released. */
+static Status await_legal_hold(Ctx *ctx, Stores *stores, const char *name)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "legal hold");
+    Head *head = scope_new(scope, Head);
+    Branch *branch;
+    bool is_held;
+    Root root;
+
+    TRY(root_read(ctx, scope, stores, &root, NULL));
+    TRY(root_require(ctx, &root, name, &branch));
+    TRY(read_last_head(ctx, stores, branch, head));
+    if (head->state != HEAD_OWNED)
+        goto done;
+    TRY(find_legal_hold(ctx, stores, branch, &is_held));
+    if (!head->commits_to_store)
+        TRY(host_sleep_until(ctx, clock_mono_ns() + MIN(head->lag_ms * MS_NS, LAG_NS_MAX)));
+    if (!head->commits_to_store || is_held)
+        TRY(host_sleep_until(ctx, clock_mono_ns() + UPLOAD_NS));
+done:
+    scope_close(scope);
+    return st;
+}
 
 /* --- creating ------------------------------------------------------------------------------- */
 
@@ -74,11 +143,11 @@ done:
 static Status check_time(Ctx *ctx, const Branch *parent, const Head *head, Timestamp at_ts)
 {
     Timestamp now_ts = (Timestamp)(clock_wall_us() + 1) << TIMESTAMP_COUNTER_BITS;
+    bool is_going = head->state == HEAD_DROPPED && !branch_is_replaced(parent);
 
-    if (head->state == HEAD_DROPPED || head->checkpoints_count == 0)
+    if (is_going || head->checkpoints_count == 0)
         return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "branch \"%s\" %s", parent->name,
-                           head->state == HEAD_DROPPED ? "is being dropped or reset"
-                                                       : "has no database yet");
+                           is_going ? "is being dropped or reset" : "has no database yet");
     if (at_ts > MAX(now_ts, head->through_ts))
         return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "a branch cannot start in the future");
     if (at_ts == 0 || at_ts >= head->checkpoints[0].from_ts)
@@ -159,7 +228,7 @@ static Status cut_parts(Ctx *ctx, Scope *scope, const Creation *self, const Root
                         const Branch *parent, Cut *cut)
 {
     Status st = OK;
-    int64_t end_ns = clock_mono_ns() + LAG_NS_MAX;
+    int64_t end_ns = clock_mono_ns() + (branch_is_replaced(parent) ? 0 : LAG_NS_MAX);
     Timestamp wanted_ts = cut->ts;
     const Part *backward;
 
@@ -255,6 +324,9 @@ static Status find_parent(Ctx *ctx, const Creation *self, const Root *root, cons
 
     if (request->resets && !old)
         return root_require(ctx, root, request->name, out);
+    if (request->resets && branch_is_replaced(old))
+        return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                           "branch \"%s\" is kept to undo a reset, and cannot be reset", old->name);
     if (!request->resets && old)
         return error_raise(ctx, E_DUPLICATE_OBJECT, "branch \"%s\" already exists", request->name);
     if (!old && root->branches.count >= BRANCHES_MAX)
@@ -302,6 +374,25 @@ static int64_t choose_wake(const Creation *self, const Branch *parent, const Hea
     return at_us < head->wake_ended_us ? head->wake_ended_us : 0;
 }
 
+/* Checks that the branch may be reset, and returns the entry that keeps it, or one without a name.
+   Its group stays as it is, so this has every commit up to the moment of the fence. */
+static Status plan_keeping(Ctx *ctx, Scope *scope, const Creation *self, const Branch *old,
+                           Branch *out)
+{
+    Status st = OK;
+    Head *head = scope_new(scope, Head);
+
+    TRY(read_last_head(ctx, self->stores, old, head));
+    TRY(refuse_legal_hold(ctx, self->stores, old));
+    if (head->checkpoints_count == 0 || head->retention_us == 0)
+        return OK;
+    *out = *old;
+    out->name = branch_replaced_name(scope, old);
+    out->created_us = clock_wall_us();
+done:
+    return st;
+}
+
 static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is_changed)
 {
     Status st = OK;
@@ -310,27 +401,34 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
     Branch *old = root_find(root, request->name), *parent;
     Head *head = scope_new(scope, Head);
     Cut cut = {.stores = self->stores};
+    Branch kept = {0};
     StoreTag tag;
 
     if (old && old->nonce == self->nonce)
         return OK;
     TRY(find_parent(ctx, self, root, old, &parent));
+    if (old && !request->recovers)
+        TRY(plan_keeping(ctx, scope, self, old, &kept));
     TRY(head_read_of(ctx, self->stores, parent, head, &tag));
     TRY(await_uploads(ctx, self, parent, root_has_parts(root, parent->group), head));
     TRY(check_time(ctx, parent, head, request->at_ts));
     cut.ts = request->at_ts ? MIN(request->at_ts, head->through_ts) : head->through_ts;
     TRY(cut_parts(ctx, scope, self, root, parent, &cut));
     TRY(check_time(ctx, parent, head, cut.ts));
-    self->group = root->next_group++;
+    do /* its name must not make it look replaced */
+        self->group = root->next_group++;
+    while (branch_is_replaced(&(Branch){.name = request->name, .group = self->group}));
     self->replaced_group = old ? old->group : 0;
     self->origins.count = 0;
     TRY(add_parts(ctx, scope, self, root, &cut));
     derive(head, self->group, cut.ts);
     head->wake_us = choose_wake(self, parent, head);
     head->wake_ended_us = 0;
-    self->at_ts = head->through_ts;
+    self->out->at_ts = head->through_ts;
+    snprintf(self->out->replaced, sizeof self->out->replaced, "%s", kept.name ? kept.name : "");
+    bool inherits_parent = parent == old || branch_is_replaced(parent);
     Branch branch = {.name = request->name,
-                     .parent = parent == old ? old->parent : parent->name,
+                     .parent = inherits_parent ? parent->parent : parent->name,
                      .group = self->group,
                      .parent_group = parent->group,
                      .nonce = self->nonce,
@@ -342,6 +440,10 @@ static Status add_branch(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
         *old = branch;
     else
         array_push(scope, &root->branches, branch);
+    if (kept.name && root_find(root, kept.name))
+        FAIL(ctx, E_DUPLICATE_OBJECT, "branch \"%s\" already exists", kept.name);
+    if (kept.name)
+        array_push(scope, &root->branches, kept);
     *is_changed = true;
 done:
     return st;
@@ -371,16 +473,9 @@ static Status drop_origins(Ctx *ctx UNUSED, Scope *scope UNUSED, void *arg, Root
                            bool *is_changed)
 {
     const Creation *self = arg;
-    Branch *branch = root_find_group(root, self->group);
 
-    *is_changed = branch && branch->origin.len;
-    if (branch)
-        branch->origin = STR("");
-    for (uint32_t i = 0; i < root->parts.count; i++) {
-        if (root->parts.data[i].group > self->group &&
-            root->parts.data[i].group < self->group + self->origins.count)
-            root->parts.data[i].origin = STR("");
-    }
+    for (uint32_t i = 0; i < self->origins.count; i++)
+        *is_changed |= root_drop_origin(root, self->origins.data[i].group);
     return OK;
 }
 
@@ -406,34 +501,42 @@ static Status move_origins_to_heads(Ctx *ctx, Creation *self)
     return st == OK ? root_update(ctx, self->stores, drop_origins, self) : st;
 }
 
+/* TLS clients name a branch in a host name, and Java sends only those that are valid in DNS. A
+   branch that exists keeps its name. */
 static Status check_name(Ctx *ctx, const BranchRequest *request)
 {
     Str name = str_from(request->name);
-    bool is_valid = branch_name_is_valid(name);
+    const char *hint = NULL;
 
-    if (is_valid && (request->resets || !branch_name_has_readers_suffix(name)))
+    if (branch_name_is_valid(name) && request->resets)
+        return OK;
+    if (!branch_name_is_valid(name) || strchr(name.ptr, '_') || name.ptr[name.len - 1] == '-' ||
+        name.len + strlen(READERS_SUFFIX) >= BRANCH_NAME_SIZE)
+        hint = "Use up to 59 lower-case letters, digits and hyphens, and neither begin nor end "
+               "with a hyphen.";
+    else if (branch_name_has_readers_suffix(name))
+        hint = "In a host name, \"" READERS_SUFFIX "\" asks for a branch's readers.";
+    else
         return OK;
     error_raise(ctx, E_INVALID_NAME, "invalid branch name \"%.80s\"", request->name);
-    if (is_valid)
-        error_hint(ctx, "In a host name, \"" READERS_SUFFIX "\" asks for a branch's readers.");
-    else
-        error_hint(ctx, "Use up to 63 lower-case letters, digits, hyphens and underscores, and "
-                        "begin with a letter or digit.");
+    error_hint(ctx, "%s", hint);
     return E_INVALID_NAME;
 }
 
-Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Timestamp *at_ts)
+Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, BranchResult *out)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "branch");
-    Creation self = {.stores = stores, .request = request, .scope = scope};
+    Creation self = {.stores = stores, .request = request, .out = out, .scope = scope};
 
     TRY(check_name(ctx, request));
+    if (request->resets && !request->recovers)
+        TRY(await_legal_hold(ctx, stores, request->name));
     TRY(random_entropy(ctx, &self.nonce, sizeof self.nonce));
     self.nonce |= 1;
     TRY(add_to_root(ctx, &self));
-    *at_ts = self.at_ts;
-    if (self.replaced_group && (st = head_fence(ctx, stores, self.replaced_group)) != OK)
+    if (self.replaced_group &&
+        (st = head_fence(ctx, stores, self.replaced_group, NULL, NULL)) != OK)
         error_detail(ctx, "The branch is reset, but a server that has it open may not stop.");
     if (st == OK && move_origins_to_heads(ctx, &self) != OK)
         error_clear(ctx);
@@ -448,7 +551,24 @@ typedef struct Drop {
     Stores *stores;
     const char *name;
     uint32_t group; /* once it is fenced */
+    const Branch *branch;
 } Drop;
+
+static Status check_drop(Ctx *ctx, void *arg)
+{
+    const Drop *self = arg;
+
+    return refuse_legal_hold(ctx, self->stores, self->branch);
+}
+
+static bool is_last_branch(const Root *root, const Branch *branch)
+{
+    for (uint32_t i = 0; i < root->branches.count; i++) {
+        if (&root->branches.data[i] != branch && !branch_is_replaced(&root->branches.data[i]))
+            return false;
+    }
+    return true;
+}
 
 static Status remove_branch(Ctx *ctx, Scope *scope UNUSED, void *arg, Root *root, bool *is_changed)
 {
@@ -458,10 +578,11 @@ static Status remove_branch(Ctx *ctx, Scope *scope UNUSED, void *arg, Root *root
 
     if (self->group == 0) {
         TRY(root_require(ctx, root, self->name, &branch));
-        if (root->branches.count == 1)
+        if (is_last_branch(root, branch))
             FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
                  "branch \"%s\" is the only one, and cannot be dropped", self->name);
-        TRY(head_fence(ctx, self->stores, branch->group));
+        self->branch = branch;
+        TRY(head_fence(ctx, self->stores, branch->group, check_drop, self));
         self->group = branch->group;
     }
     if (!branch)
@@ -476,7 +597,40 @@ done:
 
 Status branch_drop(Ctx *ctx, Stores *stores, const char *name)
 {
-    return root_update(ctx, stores, remove_branch, &(Drop){stores, name, 0});
+    Drop self = {.stores = stores, .name = name};
+    Status st = await_legal_hold(ctx, stores, name);
+
+    return st == OK ? root_update(ctx, stores, remove_branch, &self) : st;
+}
+
+/* A hold that was placed while the reset ran keeps the branch for good. */
+Status branch_drop_expired(Ctx *ctx, Stores *stores)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "replaced branches");
+    Head *head = scope_new(scope, Head);
+    StoreTag tag;
+    Root root;
+
+    TRY(root_read(ctx, scope, stores, &root, NULL));
+    for (uint32_t i = 0; i < root.branches.count; i++) {
+        const Branch *branch = &root.branches.data[i];
+
+        if (!branch_is_replaced(branch))
+            continue;
+        st = head_read_of(ctx, stores, branch, head, &tag);
+        if (st == OK && clock_wall_us() - branch->created_us >= head->retention_us)
+            st = branch_drop(ctx, stores, branch->name);
+        /* Another collector was first, or it is held. The collection reports a lost head. */
+        if (st == E_UNDEFINED_OBJECT || st == E_NOT_IN_PREREQUISITE_STATE || head_is_lost(st)) {
+            error_clear(ctx);
+            st = OK;
+        }
+        TRY(st);
+    }
+done:
+    scope_close(scope);
+    return st;
 }
 
 /* --- listing -------------------------------------------------------------------------------- */
@@ -496,10 +650,11 @@ static Status describe(Ctx *ctx, void *arg, uint32_t index)
     StoreTag tag;
     Status st = head_read_of(ctx, self->stores, &info->branch, head, &tag);
 
-    if (st == E_UNDEFINED_FILE) { /* it has been dropped and collected just now */
+    info->is_damaged = head_is_lost(st);
+    if (info->is_damaged) {
         error_clear(ctx);
         st = OK;
-        head->state = HEAD_DROPPED;
+        *head = (Head){.state = HEAD_DROPPED};
     }
     info->state = head->state;
     info->is_unused = head->checkpoints_count == 0 || head->origin == ORIGIN_BRANCH;
@@ -523,6 +678,16 @@ Status branch_list(Ctx *ctx, Scope *scope, Stores *stores, BranchList *out)
     Listing listing = {stores, out->data,
                        scope_alloc(scope, (out->count + 1) * sizeof *listing.addresses)};
     TRY(stores_each(ctx, out->count, describe, &listing));
+    bool is_reread = false;
+    for (uint32_t i = 0; i < out->count;
+         i++) { /* it may have been dropped and collected just now */
+        BranchInfo *info = &out->data[i];
+
+        if (info->is_damaged && !is_reread)
+            TRY(root_read(ctx, scope, stores, &root, NULL));
+        is_reread |= info->is_damaged;
+        info->is_damaged = info->is_damaged && root_find_group(&root, info->branch.group);
+    }
 done:
     return st;
 }
@@ -532,5 +697,9 @@ const char *branch_state_name(const BranchInfo *info)
     static const char *const names[HEAD_STATES_COUNT] = {
         [HEAD_RELEASED] = "released", [HEAD_OWNED] = "open", [HEAD_DROPPED] = "dropping"};
 
+    if (info->is_damaged)
+        return "damaged";
+    if (branch_is_replaced(&info->branch))
+        return "replaced";
     return info->state == HEAD_RELEASED && info->is_unused ? "new" : names[info->state];
 }

@@ -14,7 +14,8 @@ typedef struct BranchRequest {
     const char *name;
     const char *parent; /* NULL: main, or for a reset the branch's parent */
     Timestamp at_ts;    /* 0: the parent's last commit */
-    bool resets;
+    bool resets;        /* what it replaces stays listed, under another name, for its retention */
+    bool recovers;  /* the reset only cuts a lost cluster's logs, so it keeps and refuses nothing */
     bool is_export; /* no gateway may wake it */
     /* The caller owns this group, and has uploaded its commits. Otherwise a running parent is given
        the time to do that. */
@@ -25,14 +26,22 @@ typedef struct BranchRequest {
                             rows */
 } BranchRequest;
 
-/* *at_ts: the branch has the parent's commits up to here. */
-Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, Timestamp *at_ts);
+typedef struct BranchResult {
+    Timestamp at_ts;                 /* the branch has the parent's commits up to here */
+    char replaced[BRANCH_NAME_SIZE]; /* the name of what a reset has kept; may be empty */
+} BranchResult;
+
+/* A reset, like a drop, is E_NOT_IN_PREREQUISITE_STATE for a branch that has a legal hold. */
+Status branch_create(Ctx *ctx, Stores *stores, const BranchRequest *request, BranchResult *out);
 /* A server that has the branch stops. The collector frees its space. */
 Status branch_drop(Ctx *ctx, Stores *stores, const char *name);
+/* Drops what resets have kept for longer than its retention. */
+Status branch_drop_expired(Ctx *ctx, Stores *stores);
 
 typedef struct BranchInfo {
     Branch branch;
     HeadState state;
+    bool is_damaged;                /* its head is, or is missing */
     bool is_unused;                 /* no server has opened it yet */
     Timestamp oldest_ts, newest_ts; /* a branch of it can start between these */
     int64_t wake_us;
@@ -42,7 +51,7 @@ typedef ARRAY(BranchInfo) BranchList;
 
 /* In the order of their creation. */
 Status branch_list(Ctx *ctx, Scope *scope, Stores *stores, BranchList *out);
-/* "new", "open", "released" or "dropping". */
+/* "new", "open", "released", "dropping", "replaced" or "damaged". */
 const char *branch_state_name(const BranchInfo *info);
 
 /* For a branch with sharded tables. The directory is whole but for them, and they can be copied. */

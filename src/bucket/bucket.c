@@ -135,6 +135,7 @@ static Status release_head(Ctx *ctx, Bucket *bucket, int64_t wake_us)
         state.phase = PHASE_SEALED;
         state.counter = bucket->stored_counter;
         TRY(local_state_write(ctx, bucket->options.dir, &state));
+        bucket->is_sealed = true;
     }
     mutex_lock(&bucket->mutex);
     bucket->head->state = HEAD_RELEASED;
@@ -272,6 +273,14 @@ void bucket_set_wake(Bucket *bucket, int64_t wake_us)
         bucket->keeper.asked++;
         condition_signal(&bucket->keeper.wakes);
     }
+    mutex_unlock(&bucket->mutex);
+}
+
+void bucket_watch_legal_holds(Bucket *bucket, bool (*has_legal_holds)(void *arg), void *arg)
+{
+    mutex_lock(&bucket->mutex);
+    bucket->has_legal_holds = has_legal_holds;
+    bucket->legal_holds_arg = arg;
     mutex_unlock(&bucket->mutex);
 }
 

@@ -23,7 +23,7 @@
 #define TAKEOVER_NS (2 * LEASE_NS)
 
 /* The choices of commit_to. */
-enum { COMMIT_TO_DISK, COMMIT_TO_STORE };
+enum { COMMIT_TO_DISK, COMMIT_TO_STORE, COMMIT_TO_AUTO };
 
 /* A thread that others can ask for a round of its work. Guarded by the bucket's mutex. */
 typedef struct Service {
@@ -33,13 +33,13 @@ typedef struct Service {
     uint64_t done, failed; /* the last that a round has served, and that one has failed to */
     Status status;         /* of the last round */
     char *failure;
+    int64_t failing_ns; /* since when it has had a failure */
 } Service;
 
 struct BucketCommons {
     Scope *scope;
     Stores *stores;
     CacheRoom *room;
-    uint64_t cache_bytes;
     const char *branch;
     _Atomic bool has_secret;
     uint8_t secret[ROOT_SECRET_BYTES];
@@ -61,7 +61,7 @@ struct Bucket {
     const RemoteFiles *remote;
     Storage *storage;
     bool commits_to_store, is_new_branch;
-    bool is_taken;
+    bool is_taken, is_sealed;
     _Atomic bool is_started;
     /* What a single server has found of a cluster that had the branch before. */
     bool has_parts;
@@ -85,6 +85,8 @@ struct Bucket {
     Timestamp published_ts; /* the end of the newest checkpoint that the store is known to have */
     StoreTag tag;
     bool is_writing; /* a thread writes the head, and owns `tag` */
+    /* The writer's: heads are written at intervals until `paced_ns`, the next at `turn_ns`. */
+    int64_t paced_ns, turn_ns;
     bool needs_base; /* the log cannot go on before a checkpoint that needs none */
     bool is_releasing;
     uint64_t close_asked;      /* the shipper's request that wants the tail in a segment */
@@ -93,6 +95,8 @@ struct Bucket {
     uint64_t stored_log_bytes; /* the same as the store has it: compressed, and without files */
     uint64_t changes_count;    /* of the files, as of the last checkpoint */
     Timestamp erased_ts;
+    bool (*has_legal_holds)(void *arg); /* NULL: that is not known yet */
+    void *legal_holds_arg;
     char address[HEAD_ADDRESS_SIZE]; /* for gateways */
     Service shipper, publisher, keeper, watch;
 };
@@ -126,13 +130,20 @@ Status build_fetch_image(Ctx *ctx, Scope *scope, const Bucket *bucket, ObjectId 
 /* replay.c: applies the head's log to bucket->storage, a replica. */
 Status replay_log(Ctx *ctx, Bucket *bucket);
 
+/* continuity.c: notes that the store has had this version of the head. For the head's writer. */
+void continuity_note_counter(const Bucket *bucket, uint64_t counter);
+/* Raises bucket->local.counter to what was noted. */
+void continuity_recall_counter(Bucket *bucket);
+/* Whether the store lacks one of the objects that the directory has uploaded. */
+Status continuity_find_missing(Ctx *ctx, Bucket *bucket, bool *out);
+
 /* owner.c */
 Status owner_start(Ctx *ctx, Bucket *bucket);
 /* Returns the error of bucket_check_lost, which from now on gives that reason. */
 Status owner_lose(Ctx *ctx, Bucket *bucket, const char *reason);
 /* The same, for a head that is no longer this process's. */
 Status owner_lose_to(Ctx *ctx, Bucket *bucket, const Head *head);
-/* Makes the head this process's, in memory. */
+/* Makes the head this process's, in memory. REQUIRES: head_reserve_epoch. */
 void owner_claim(const Bucket *bucket, Head *head, uint64_t token);
 /* Returns when the store has the head as it is now. With `renews` it is written in any case. */
 Status owner_sync(Ctx *ctx, Bucket *bucket, bool renews);

@@ -9,6 +9,7 @@
 
 #include "base/map.h"
 #include "base/memory.h"
+#include "bucket/branch.h"
 #include "os/clock.h"
 
 #define NAMES_BATCH 32u
@@ -41,7 +42,7 @@ typedef struct Collector {
     StoreTag tag;
     bool has_ended_loans;
     StrBuf *heads; /* encoded: those of the branches, and then those of the parts */
-    U64Map *held_epochs;
+    U64Map *held_epochs, *named_epochs;
     StoreObjects listing;
     StrMap *entries[FOLDER_LOG + 1];
     U64Map *bounds;        /* by group */
@@ -130,7 +131,8 @@ static Status list_store(Ctx *ctx, Collector *self)
             const StoreObject *object = &self->listing.data[i];
             ObjectId id;
 
-            if (!key_parse(folder, object->key, &id) || id.epoch == 0)
+            if (!key_parse(folder, object->key, &id) || id.epoch == 0 ||
+                strstr(object->key, EPOCH_SUFFIX))
                 continue;
             Entry *entry = entry_of(self, folder, id);
             entry->bytes += object->bytes;
@@ -145,6 +147,11 @@ done:
 
 /* --- marking -------------------------------------------------------------------------------- */
 
+static uint64_t epoch_key(ObjectId id)
+{
+    return (uint64_t)id.group << 32 | id.epoch;
+}
+
 static Entry *mark(Collector *self, Folder folder, ObjectId id, bool must_exist)
 {
     Entry *entry = entry_of(self, folder, id);
@@ -156,8 +163,10 @@ static Entry *mark(Collector *self, Folder folder, ObjectId id, bool must_exist)
     }
     if (entry->marked_by == self->branch)
         return entry;
-    if (entry->marks_count++ == 0)
+    if (entry->marks_count++ == 0) {
         array_push(self->scope, &self->firsts, entry);
+        u64map_put(self->named_epochs, epoch_key(id), self);
+    }
     entry->marked_by = self->branch;
     *self->bytes += entry->bytes;
     return entry;
@@ -220,11 +229,6 @@ static Status mark_history(Ctx *ctx, Collector *self, const Head *head, uint32_t
     TRY(mark_names(ctx, self));
 done:
     return st;
-}
-
-static uint64_t epoch_key(ObjectId id)
-{
-    return (uint64_t)id.group << 32 | id.epoch;
 }
 
 /* OBJ-8. The checkpoints of the present owner name what it has uploaded. */
@@ -323,14 +327,18 @@ static void judge(Collector *self, Folder folder, const StoreObject *object, Obj
     const Bounds *bounds = u64map_get(self->bounds, id.group);
     bool is_dropped = !bounds && id.group < self->root.next_group;
     bool is_object = folder <= FOLDER_LOG && id.epoch;
-    bool is_marked = is_object && entry_of(self, folder, id)->marks_count > 0;
+    Str suffix = str_from(strrchr(object->key, '.'));
+    /* OBJ-1: an epoch stays reserved while any of its objects is named. */
+    bool is_reservation = str_is(suffix, EPOCH_SUFFIX);
+    bool is_marked = is_reservation ? u64map_get(self->named_epochs, epoch_key(id)) != NULL
+                                    : is_object && entry_of(self, folder, id)->marks_count > 0;
     bool is_held = folder == FOLDER_OBJECTS && u64map_get(self->held_epochs, epoch_key(id));
     bool is_settled =
         is_dropped ||
         (bounds && is_object && !is_held &&
          object_id_precedes(id, folder == FOLDER_LOG ? bounds->segments : bounds->objects));
     /* A writer that was killed can leave a draft beside an object that is needed. */
-    bool is_draft = str_is(str_from(strrchr(object->key, '.')), STORE_DRAFT_SUFFIX);
+    bool is_draft = str_is(suffix, STORE_DRAFT_SUFFIX);
 
     if (is_settled && (!is_marked || (is_draft && entry_of(self, folder, id)->exists))) {
         array_push(self->scope, &self->garbage, object->key);
@@ -340,7 +348,7 @@ static void judge(Collector *self, Folder folder, const StoreObject *object, Obj
     }
     self->out->kept_count++;
     self->out->kept_bytes += object->bytes;
-    self->out->unsettled_count += is_object && !is_marked;
+    self->out->unsettled_count += is_object && !is_marked && !is_reservation;
 }
 
 static Status survey(Ctx *ctx, Scope *result_scope, Collector *self)
@@ -353,6 +361,7 @@ static Status survey(Ctx *ctx, Scope *result_scope, Collector *self)
     self->heads = scope_new_array(self->scope, StrBuf, heads_count + 1);
     self->bounds = u64map_new(self->scope);
     self->held_epochs = u64map_new(self->scope);
+    self->named_epochs = u64map_new(self->scope);
     for (uint32_t i = 0; i < heads_count; i++)
         strbuf_init_in(&self->heads[i], self->scope);
     for (uint32_t i = 0; i < count; i++) {
@@ -437,9 +446,25 @@ done:
     return st;
 }
 
+/* Only after a survey that has missed nothing, since an old version can mend a lost object. The
+   location may hold other things too, so this looks only at the database's own names. */
+static Status sweep_versions(Ctx *ctx, Scope *scope, Stores *stores, bool deletes,
+                             StoreVersions *out)
+{
+    static const char *const others[] = {USAGE_FOLDER "/", TENANTS_FOLDER "/"};
+    Status st = stores_sweep_versions(ctx, stores, ROOT_NAME, deletes, out);
+
+    for (Folder folder = 0; st == OK && folder < FOLDERS_COUNT; folder++)
+        st = stores_sweep_versions(ctx, stores, scope_printf(scope, "%s/", folder_name(folder)),
+                                   deletes, out);
+    for (size_t i = 0; st == OK && deletes && i < ARRAY_COUNT(others); i++)
+        st = stores_sweep_versions(ctx, stores, others[i], true, &(StoreVersions){0});
+    return st;
+}
+
 Status collect(Ctx *ctx, Scope *scope, Stores *stores, CollectOptions options, Collection *out)
 {
-    Status st = OK;
+    Status st = options.deletes ? branch_drop_expired(ctx, stores) : OK;
     bool is_done = false;
 
     for (int attempts = 0; st == OK && !is_done;) {
@@ -452,5 +477,7 @@ Status collect(Ctx *ctx, Scope *scope, Stores *stores, CollectOptions options, C
         if (!is_done)
             st = control_retry(ctx, st, ROOT_NAME, &attempts);
     }
+    if (st == OK && out->missing_count == 0)
+        st = sweep_versions(ctx, scope, stores, options.deletes, &out->versions);
     return st;
 }

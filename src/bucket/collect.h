@@ -22,6 +22,7 @@ typedef struct Collection {
     uint64_t kept_count, kept_bytes;
     uint64_t unsettled_count; /* of those kept: no head names them, but an owner may still do so */
     uint64_t missing_count;   /* named, but not there */
+    StoreVersions versions;   /* that a bucket with versioning still keeps afterwards */
     ARRAY(BranchBytes) branches;
 } Collection;
 

@@ -16,11 +16,11 @@ Status commons_new(Ctx *ctx, Scope *scope, const Settings *settings, const char 
                    BucketCommons **out)
 {
     BucketCommons *self = *out = scope_new(scope, BucketCommons);
+    uint64_t cache_bytes = (uint64_t)settings_int(settings, SETTING_OBJECT_STORE_CACHE_SIZE);
 
     self->scope = scope;
-    self->cache_bytes = (uint64_t)settings_int(settings, SETTING_OBJECT_STORE_CACHE_SIZE);
     /* The size is counted in whole blocks. */
-    self->room = cache_room_new(scope, self->cache_bytes / OBJECT_BLOCK_BYTES * OBJECT_BLOCK_BYTES);
+    self->room = cache_room_new(scope, cache_bytes / OBJECT_BLOCK_BYTES * OBJECT_BLOCK_BYTES);
     scope_defer(scope, free_usage, &self->usage);
     return stores_open(ctx, scope, scope_strdup(scope, url), &self->stores);
 }
@@ -51,7 +51,7 @@ bool bucket_commons_admit(const BucketCommons *commons, uint32_t group, const ui
 
 static Status check_settings(Ctx *ctx, const Settings *settings)
 {
-    if (settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_DISK)
+    if (settings_int(settings, SETTING_COMMIT_TO) != COMMIT_TO_STORE)
         return OK;
     error_raise(ctx, E_CONFIG_FILE, "commit_to is for single servers");
     error_hint(ctx, "A cluster acknowledges a commit when a majority of its voters have it.");

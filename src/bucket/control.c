@@ -162,6 +162,21 @@ Status root_update_in_turn(Ctx *ctx, Stores *stores, RootChange change, void *ar
     return st;
 }
 
+bool root_drop_origin(Root *root, uint32_t group)
+{
+    Branch *branch = root_find_group(root, group);
+    Str *origin = branch ? &branch->origin : NULL;
+
+    for (uint32_t i = 0; i < root->parts.count; i++) {
+        if (root->parts.data[i].group == group)
+            origin = &root->parts.data[i].origin;
+    }
+    if (!origin || origin->len == 0)
+        return false;
+    *origin = STR("");
+    return true;
+}
+
 Status root_require(Ctx *ctx, const Root *root, const char *name, Branch **out)
 {
     *out = root_find(root, name);
@@ -181,29 +196,97 @@ Status head_read(Ctx *ctx, Stores *stores, uint32_t group, Head *out, StoreTag *
     return st;
 }
 
+Status head_find_last_epoch(Ctx *ctx, Stores *stores, uint32_t group, uint32_t *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "objects of a group");
+
+    *out = 0;
+    for (Folder folder = FOLDER_OBJECTS; folder <= FOLDER_LOG; folder++) {
+        StoreObjects objects = {0};
+        ObjectId id;
+
+        TRY(stores_list(ctx, scope, stores, key_of_group(folder, group).text, &objects));
+        for (uint32_t i = 0; i < objects.count; i++) {
+            const char *key = objects.data[i].key;
+
+            if (key_parse(folder, key, &id) && !strstr(key, EPOCH_SUFFIX))
+                *out = MAX(*out, id.epoch);
+        }
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* OBJ-11. Release 0.2.0 left the origin in the root after the head was written, so the group's
+   objects are consulted too. They may be those of a first owner that has started just now. */
+static Status read_or_derive(Ctx *ctx, Stores *stores, const Part *part, Head *out, StoreTag *tag)
+{
+    Status st = OK;
+    uint32_t epoch;
+
+    TRY(head_read(ctx, stores, part->group, out, tag));
+    if (!*tag->text && part->origin.len) {
+        TRY(head_find_last_epoch(ctx, stores, part->group, &epoch));
+        if (epoch == 0)
+            return head_decode(ctx, part->group, part->origin, out);
+        TRY(head_read(ctx, stores, part->group, out, tag));
+    }
+    if (!*tag->text || (out->origin == ORIGIN_FORCE && out->checkpoints_count == 0))
+        FAIL(ctx, E_UNDEFINED_FILE, "\"%s/%s\" is missing", stores_url(stores),
+             key_of_group(FOLDER_HEADS, part->group).text);
+done:
+    return st;
+}
+
 Status head_read_of(Ctx *ctx, Stores *stores, const Branch *branch, Head *out, StoreTag *tag)
 {
-    Status st = head_read(ctx, stores, branch->group, out, tag);
+    Status st = read_or_derive(ctx, stores,
+                               &(Part){.group = branch->group, .origin = branch->origin}, out, tag);
 
-    if (st != OK || *tag->text)
+    if (!head_is_lost(st))
         return st;
-    if (branch->origin.len)
-        return head_decode(ctx, branch->group, branch->origin, out);
-    return error_raise(ctx, E_UNDEFINED_FILE, "\"%s/%s\", the head of branch \"%s\", is missing",
-                       stores_url(stores), key_of_group(FOLDER_HEADS, branch->group).text,
-                       branch->name);
+    error_detail(ctx, "It is the head of branch \"%s\". No objects are deleted while it is lost.",
+                 branch->name);
+    error_hint(ctx, "Put the object back from a copy of the store, or start the branch's last "
+                    "single server with its data directory and --force. Otherwise reset the branch "
+                    "from another, or drop it.");
+    return st;
 }
 
 Status head_read_of_part(Ctx *ctx, Stores *stores, const Part *part, Head *out, StoreTag *tag)
 {
-    Status st = head_read(ctx, stores, part->group, out, tag);
+    Status st = read_or_derive(ctx, stores, part, out, tag);
 
-    if (st != OK || *tag->text)
+    if (!head_is_lost(st))
         return st;
-    if (part->origin.len)
-        return head_decode(ctx, part->group, part->origin, out);
-    return error_raise(ctx, E_UNDEFINED_FILE, "\"%s/%s\", the head of set %u, is missing",
-                       stores_url(stores), key_of_group(FOLDER_HEADS, part->group).text, part->set);
+    error_detail(ctx, "It is the head of set %u. No objects are deleted while it is lost.",
+                 part->set);
+    error_hint(ctx, "Put the object back from a copy of the store. Otherwise reset its branch from "
+                    "another, or drop that.");
+    return st;
+}
+
+/* A head that was put back from a copy does not know of the epochs after it. A reservation whose
+   reply is lost only skips a number. */
+Status head_reserve_epoch(Ctx *ctx, Stores *stores, Head *head)
+{
+    Status st = OK;
+    bool is_written = false;
+
+    for (int attempts = 0; !is_written;) {
+        ObjectId first = {head->group, head->epoch + 1, 0};
+        StoreKey key = key_of_object(FOLDER_OBJECTS, first, EPOCH_SUFFIX);
+
+        st = stores_put_if(ctx, stores, key.text, STR("\n"), &(StoreTag){0}, &is_written);
+        if (st == OK)
+            head->epoch++;
+        else
+            TRY(control_retry(ctx, st, key.text, &attempts));
+    }
+done:
+    return st;
 }
 
 Str head_make_empty(Scope *scope, uint32_t group)
@@ -229,7 +312,8 @@ Status head_write(Ctx *ctx, Stores *stores, Head *head, StoreTag *tag, bool *is_
     return st;
 }
 
-Status head_fence(Ctx *ctx, Stores *stores, uint32_t group)
+Status head_fence(Ctx *ctx, Stores *stores, uint32_t group, Status (*check)(Ctx *ctx, void *arg),
+                  void *arg)
 {
     Status st = OK;
     Head *head = mem_alloc(sizeof *head);
@@ -239,7 +323,15 @@ Status head_fence(Ctx *ctx, Stores *stores, uint32_t group)
         bool is_written;
 
         *head = (Head){.group = group};
-        TRY(head_read(ctx, stores, group, head, &tag));
+        st = head_read(ctx, stores, group, head, &tag);
+        if (st == E_DATA_CORRUPTED) {
+            error_clear(ctx);
+            *head = (Head){.group = group};
+            st = OK;
+        }
+        TRY(st);
+        if (check)
+            TRY(check(ctx, arg));
         if (head->state == HEAD_DROPPED)
             break;
         head->state = HEAD_DROPPED;

@@ -113,15 +113,17 @@ Status branch_export(Ctx *ctx, const Settings *settings, const BranchRequest *re
                              .keys = kms_provider_from_settings(scope, settings)};
     BranchRequest pin = *request;
     Bucket *bucket = NULL;
+    BranchResult result;
     Ctx cleanup = {0};
     uint64_t number;
 
     TRY(settings_set(ctx, own, SETTING_OBJECT_STORE_CACHE_SIZE, STR("256MB")));
     TRY(random_entropy(ctx, &number, sizeof number));
     pin.is_export = true;
-    pin.name = scope_printf(scope, "restore-%016" PRIx64, number);
+    pin.name = scope_printf(scope, EXPORT_PREFIX "%016" PRIx64, number);
     TRY(bucket_new(ctx, &options, settings_string(settings, SETTING_OBJECT_STORE).ptr, &bucket));
-    TRY(branch_create(ctx, bucket->stores, &pin, at_ts));
+    TRY(branch_create(ctx, bucket->stores, &pin, &result));
+    *at_ts = result.at_ts;
     st = copy_branch(ctx, scope, bucket, pin.name);
     if (st == OK && (bucket->has_parts || request->omitted_sets.len))
         st = finish->run(ctx, finish->arg, options.dir, bucket->commons);

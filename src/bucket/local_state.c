@@ -44,6 +44,10 @@ Status local_state_read(Ctx *ctx, Scope *scope, const char *dir, LocalState *out
         out->erased_ts = bytes_take_u64(&reader);
         out->has_led = bytes_take_u8(&reader);
     }
+    if (reader.rest.len) {
+        out->stamp = bytes_take_u64(&reader);
+        out->table_bytes = bytes_take_u64(&reader);
+    }
     reader.bad |= out->phase == PHASE_NONE || out->phase >= PHASES_COUNT;
     TRY(envelope_close(ctx, path, &reader));
 done:
@@ -74,6 +78,10 @@ Status local_state_write(Ctx *ctx, const char *dir, const LocalState *state)
     bytes_put_u64(&bytes, state->base_ts);
     bytes_put_u64(&bytes, state->erased_ts);
     bytes_put_u8(&bytes, state->has_led);
+    if (!state->cluster_id) { /* a node can go back to 0.2.0 until its cluster's upgrade ends */
+        bytes_put_u64(&bytes, state->stamp);
+        bytes_put_u64(&bytes, state->table_bytes);
+    }
     envelope_end(&bytes, start);
     Status st = files_replace(ctx, files_os(), path, strbuf_str(&bytes));
     strbuf_free(&bytes);

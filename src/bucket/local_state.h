@@ -30,6 +30,9 @@ typedef struct LocalState {
     bool commits_to_store;
     /* Its commits may not continue the store's log, so its next checkpoint must be a base. */
     bool is_diverged;
+    /* Of a single server; otherwise zeros. */
+    uint64_t stamp;       /* of the folder in which this was written, which a copy lacks */
+    uint64_t table_bytes; /* of the table of remote files, if it was closed after the release */
 
     /* Of a replica in a cluster; otherwise zeros. */
     uint64_t cluster_id;

@@ -12,10 +12,10 @@
 #include "os/host.h"
 #include "os/path.h"
 #include "os/random.h"
+#include "os/stamp.h"
 #include "storage/export/timeline.h"
 
 #define TAKEOVER_POLL_NS    (SECOND_NS / 2)
-#define WAITING_BYTES_MIN   ((uint64_t)32 << 20)
 /* The cache of a read-only open, which is in memory. */
 #define READING_CACHE_BYTES ((uint64_t)256 << 20)
 
@@ -26,6 +26,9 @@ typedef struct Opening {
     Root root;
     Branch *branch;
     bool is_forced, has_data;
+    uint64_t stamp;
+    bool is_copy;      /* of a directory whose server may still run */
+    bool is_head_lost; /* the directory takes its place */
 } Opening;
 
 /* --- the directory -------------------------------------------------------------------------- */
@@ -50,7 +53,8 @@ Status bucket_new(Ctx *ctx, const BucketOptions *options, const char *url, Bucke
     bucket->scope = scope;
     bucket->options = *options;
     bucket->head = scope_new(scope, Head);
-    bucket->commits_to_store = settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_STORE;
+    bucket->commits_to_store =
+        !options->member && settings_int(settings, SETTING_COMMIT_TO) != COMMIT_TO_DISK;
     bucket->ship_ns = settings_int(settings, SETTING_ARCHIVE_TIMEOUT) * 1000000;
     bucket->publish_ns = settings_int(settings, SETTING_OBJECT_STORE_CHECKPOINT_INTERVAL) * 1000000;
     mutex_init(&bucket->mutex);
@@ -78,8 +82,9 @@ static void close_files(Bucket *bucket)
 
 Status bucket_open_files(Ctx *ctx, Bucket *bucket)
 {
-    uint64_t cache_bytes = bucket->commons->cache_bytes;
     const char *dir = bucket->options.dir;
+    /* A founder changes the table before it writes its state anew. */
+    uint64_t table_bytes = bucket->options.member ? 0 : bucket->local.table_bytes;
     BlockCacheOptions cache = {.stores = bucket->stores, .on_miss = bucket->options.on_miss};
 
     if (bucket->options.read_only) {
@@ -91,8 +96,7 @@ Status bucket_open_files(Ctx *ctx, Bucket *bucket)
     close_files(bucket);
     bucket->cache = cache_new(&cache);
     return bucket_files_open(ctx,
-                             &(BucketFilesOptions){dir, bucket->stores, bucket->cache,
-                                                   MAX(cache_bytes / 2, WAITING_BYTES_MIN),
+                             &(BucketFilesOptions){dir, bucket->stores, bucket->cache, table_bytes,
                                                    .notes_copies = !bucket_is_part(bucket),
                                                    .read_only = bucket->options.read_only},
                              &bucket->files);
@@ -213,10 +217,13 @@ static Status choose_plan(Ctx *ctx, const Opening *self, Plan *out)
     }
     if (local->group == head->group && local->counter > head->counter)
         return self->is_forced ? OK : refuse_older_store(ctx, self);
+    if (self->is_copy && local->commits_to_store && !self->is_head_lost)
+        return OK; /* its files may be from different moments, and the store has all commits */
+    const Branch *last = root_find_group(&self->root, local->group);
     if (is_current)
         *out = PLAN_CONTINUE;
-    else if (local->phase == PHASE_ACTIVE && !local->commits_to_store && !self->is_forced &&
-             root_find_group(&self->root, local->group))
+    else if (local->phase == PHASE_ACTIVE && !local->commits_to_store && !self->is_forced && last &&
+             !branch_is_replaced(last))
         return refuse_to_discard(ctx, self);
     return OK;
 }
@@ -227,6 +234,9 @@ static Status refuse_owned(Ctx *ctx, const Opening *self, bool is_running)
                 is_running ? "branch \"%s\" is in use by another server"
                            : "branch \"%s\" has not been released by its last server",
                 self->branch->name);
+    if (self->is_copy)
+        error_detail(ctx, "Data directory \"%s\" is a copy of a server's.",
+                     self->bucket->options.dir);
     if (!is_running)
         error_hint(ctx,
                    "Stop that server, or start it again if it has crashed. If its disk is lost, "
@@ -252,10 +262,15 @@ static Status await_turn(Ctx *ctx, const Opening *self, bool *has_changed)
     Head *head = bucket->head;
     StoreTag tag = bucket->tag;
 
+    if (branch_is_replaced(self->branch))
+        FAIL(ctx, E_UNDEFINED_OBJECT,
+             "branch \"%s\" is kept to undo a reset; serve a branch of it instead",
+             self->branch->name);
     if (head->state == HEAD_DROPPED)
         FAIL(ctx, E_UNDEFINED_OBJECT, "branch \"%s\" is being dropped or reset",
              self->branch->name);
-    if (head->state == HEAD_RELEASED || is_mine(&bucket->local, head) || self->is_forced)
+    if (head->state == HEAD_RELEASED || self->is_forced ||
+        (is_mine(&bucket->local, head) && !self->is_copy))
         return OK;
     if (head->cluster_id)
         return refuse_clustered(ctx, self);
@@ -274,6 +289,24 @@ done:
 }
 
 /* --- taking --------------------------------------------------------------------------------- */
+
+/* OBJ-12. With --force, *plan changes if the directory names objects that the store lacks. */
+static Status open_existing_files(Ctx *ctx, const Opening *self, Plan *plan)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    bool is_missing = false;
+
+    TRY(bucket_open_files(ctx, bucket));
+    if (bucket->local.phase == PHASE_ACTIVE && !self->is_head_lost)
+        TRY(continuity_find_missing(ctx, bucket, &is_missing));
+    if (is_missing && !self->is_forced)
+        return refuse_older_store(ctx, self);
+    if (is_missing)
+        *plan = PLAN_BUILD;
+done:
+    return st;
+}
 
 /* The directory is ready for the head as it was read. */
 static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
@@ -301,13 +334,13 @@ static Status prepare_directory(Ctx *ctx, Opening *self, Plan plan)
                           .sequence = head->sequence,
                           .counter = head->counter,
                           .commits_to_store = bucket->was_covered || local->commits_to_store,
-                          .is_diverged = is_diverged};
+                          .is_diverged = is_diverged,
+                          .stamp = self->stamp};
     TRY(random_entropy(ctx, &local->token, sizeof local->token));
     local->token |= 1;
     if (plan == PLAN_BUILD)
         return build_directory(ctx, bucket);
     TRY(local_state_write(ctx, bucket->options.dir, local));
-    TRY(bucket_open_files(ctx, bucket));
 done:
     return st;
 }
@@ -325,17 +358,40 @@ static void claim(Bucket *bucket)
     head->is_behind = !bucket->was_covered;
 }
 
-/* The branch may have been dropped and collected since the root was read. */
-static Status check_still_listed(Ctx *ctx, Opening *self)
+/* OBJ-11. The branch may also have been dropped and collected since the root was read. */
+static Status confirm_first_owner(Ctx *ctx, Scope *scope UNUSED, void *arg, Root *root,
+                                  bool *is_changed)
+{
+    const Branch *branch = arg;
+
+    if (!root_find_group(root, branch->group))
+        return error_raise(ctx, E_UNDEFINED_OBJECT, "branch \"%s\" has been dropped or reset",
+                           branch->name);
+    *is_changed = root_drop_origin(root, branch->group);
+    return OK;
+}
+
+/* With --force, a directory of the branch stands in for a lost head. Its first checkpoint begins
+   the history anew, and until then the head counts as lost for everybody else. */
+static Status read_head(Ctx *ctx, Opening *self)
 {
     Bucket *bucket = self->bucket;
-    Root root;
-    Status st = root_read(ctx, bucket->scope, bucket->stores, &root, NULL);
+    const LocalState *local = &bucket->local;
+    Head *head = bucket->head;
+    Status st = head_read_of(ctx, bucket->stores, self->branch, head, &bucket->tag);
 
-    if (st == OK && !root_find_group(&root, bucket->head->group))
-        return error_raise(ctx, E_UNDEFINED_OBJECT, "branch \"%s\" has been dropped or reset",
-                           self->branch->name);
-    return st;
+    self->is_head_lost = head_is_lost(st);
+    if (!self->is_head_lost || !self->is_forced || !self->has_data || local->cluster_id ||
+        (local->phase != PHASE_ACTIVE && local->phase != PHASE_SEALED) ||
+        local->group != self->branch->group)
+        return st;
+    error_clear(ctx);
+    *head = (Head){.group = local->group,
+                   .token = local->token,
+                   .counter = local->counter,
+                   .sequence = local->sequence,
+                   .origin = ORIGIN_FORCE};
+    return head_find_last_epoch(ctx, bucket->stores, head->group, &head->epoch);
 }
 
 static Status take_head(Ctx *ctx, Opening *self)
@@ -343,27 +399,33 @@ static Status take_head(Ctx *ctx, Opening *self)
     Status st = OK;
     Bucket *bucket = self->bucket;
     StoreKey key = key_of_group(FOLDER_HEADS, self->branch->group);
+    bool is_first = false;
     Plan plan;
 
     for (int attempts = 0; !bucket->is_taken;) {
         bool has_changed = false;
 
-        TRY(head_read_of(ctx, bucket->stores, self->branch, bucket->head, &bucket->tag));
+        TRY(read_head(ctx, self));
         TRY(choose_plan(ctx, self, &plan));
         TRY(await_turn(ctx, self, &has_changed));
         if (has_changed)
             continue;
+        if (plan != PLAN_BUILD)
+            TRY(open_existing_files(ctx, self, &plan));
         TRY(prepare_directory(ctx, self, plan));
+        self->is_copy = false;
         TRY(cache_scan(ctx, bucket->cache));
         bucket->remote = bucket_files_prepare(bucket->files);
+        is_first |= bucket->head->epoch == 0;
+        TRY(head_reserve_epoch(ctx, bucket->stores, bucket->head));
         claim(bucket);
         bucket->renewed_ns = clock_boot_ns();
         st = head_write(ctx, bucket->stores, bucket->head, &bucket->tag, &bucket->is_taken);
         if (!bucket->is_taken)
             TRY(control_retry(ctx, st, key.text, &attempts));
     }
-    if (bucket->head->epoch == 1)
-        TRY(check_still_listed(ctx, self));
+    if (is_first || self->branch->origin.len)
+        TRY(root_update(ctx, bucket->stores, confirm_first_owner, self->branch));
 done:
     return st;
 }
@@ -412,15 +474,16 @@ static Status cut_lost_cluster(Ctx *ctx, Opening *self)
     Status st = OK;
     Bucket *bucket = self->bucket;
     const char *name = self->branch->name;
-    Timestamp at_ts;
+    BranchResult result;
 
     if (!self->is_forced || !root_has_parts(&self->root, self->branch->group))
         return OK;
     TRY(head_read_of(ctx, bucket->stores, self->branch, bucket->head, &bucket->tag));
     if (!bucket->head->cluster_id || is_mine(&bucket->local, bucket->head))
         return OK;
-    TRY(branch_create(ctx, bucket->stores,
-                      &(BranchRequest){.name = name, .parent = name, .resets = true}, &at_ts));
+    TRY(branch_create(
+        ctx, bucket->stores,
+        &(BranchRequest){.name = name, .parent = name, .resets = true, .recovers = true}, &result));
     TRY(find_branch(ctx, self));
 done:
     return st;
@@ -437,6 +500,9 @@ static Status take_branch(Ctx *ctx, Bucket *bucket)
     CopyMark mark;
 
     TRY(files_exists(ctx, files_os(), scope_printf(bucket->scope, "%s/wos", dir), &self.has_data));
+    TRY(os_file_stamp(ctx, scope_printf(bucket->scope, "%s/" BUCKET_DIR, dir), &self.stamp));
+    self.is_copy = bucket->local.phase == PHASE_ACTIVE && bucket->local.stamp &&
+                   bucket->local.stamp != self.stamp;
     TRY(find_branch(ctx, &self));
     TRY(cut_lost_cluster(ctx, &self));
     TRY(take_head(ctx, &self));
@@ -457,7 +523,7 @@ static Status take_branch(Ctx *ctx, Bucket *bucket)
     TRY(uploads_start(ctx, bucket->files));
     if (bucket->local.phase != PHASE_UPLOADING)
         TRY(uploads_drop_copies(ctx, bucket->files));
-    if (head->origin == ORIGIN_OWN)
+    if (head->origin == ORIGIN_OWN || self.is_head_lost)
         goto done;
     TRY(copy_mark_new(ctx, &mark));
     mark.base_ts = head->through_ts;
@@ -470,7 +536,7 @@ bool bucket_is_configured(const Settings *settings)
 {
     return settings_string(settings, SETTING_OBJECT_STORE).len ||
            settings_string(settings, SETTING_BRANCH).len ||
-           settings_int(settings, SETTING_COMMIT_TO) != COMMIT_TO_DISK ||
+           settings_int(settings, SETTING_COMMIT_TO) == COMMIT_TO_STORE ||
            settings_int(settings, SETTING_SUSPEND_AFTER) ||
            settings_bool(settings, SETTING_BEHIND_GATEWAY);
 }
@@ -490,7 +556,7 @@ Status bucket_clear_settings(Ctx *ctx, Settings *settings)
         const char *value;
     } defaults[] = {{SETTING_OBJECT_STORE, ""},
                     {SETTING_BRANCH, ""},
-                    {SETTING_COMMIT_TO, "disk"},
+                    {SETTING_COMMIT_TO, "auto"},
                     {SETTING_SUSPEND_AFTER, "0"},
                     {SETTING_BEHIND_GATEWAY, "off"}};
     Status st = OK;
@@ -533,6 +599,8 @@ Status bucket_open(Ctx *ctx, const BucketOptions *options, Bucket **out)
     TRY(lock_directory(ctx, *out, &storage_lock));
     TRY(check_location(ctx, options, url));
     TRY(local_state_read(ctx, (*out)->scope, options->dir, &(*out)->local));
+    if (!options->read_only)
+        continuity_recall_counter(*out);
     if (options->member)
         TRY(member_open(ctx, *out));
     else if (options->read_only || state.set) /* only a set's leader takes its head */
@@ -547,6 +615,20 @@ done:
     return st;
 }
 
+/* From now on a table that is shorter has been damaged, and not cut by a crash. */
+static void note_table_closed(const Bucket *bucket)
+{
+    LocalState state = bucket->local;
+    Ctx ctx = {0};
+
+    state.phase = PHASE_SEALED;
+    state.counter = bucket->stored_counter;
+    state.table_bytes = bucket_files_table_bytes(bucket->options.dir);
+    if (local_state_write(&ctx, bucket->options.dir, &state) != OK)
+        error_clear(&ctx); /* it is sealed all the same */
+    ctx_free(&ctx);
+}
+
 void bucket_close(Bucket *bucket)
 {
     if (!bucket)
@@ -554,6 +636,8 @@ void bucket_close(Bucket *bucket)
     bucket_stop(bucket);
     member_close(bucket);
     close_files(bucket);
+    if (bucket->is_sealed)
+        note_table_closed(bucket);
     gate_free(bucket->gate);
     file_close(bucket->lock);
     mem_free(bucket->lost);

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/file_wait.h"
+#include "os/host.h"
 
 #define RENEW_NS        (3 * SECOND_NS / 2)
 /* Without a lease, the owner only looks now and then whether it has been replaced. */
@@ -17,6 +18,10 @@
 #define STALL_NS        (15 * SECOND_NS)
 /* What a leader that stops has not uploaded is left to the next one. */
 #define MEMBER_STALL_NS (3 * SECOND_NS)
+/* Some stores take one write of an object in a second. After one has said so, commits share a write
+   at this interval for a while. */
+#define PACE_NS         (11 * SECOND_NS / 10)
+#define PACED_NS        (600 * SECOND_NS)
 
 /* --- services ------------------------------------------------------------------------------- */
 
@@ -42,6 +47,8 @@ done:
 void service_report(Bucket *bucket, Service *service, uint64_t ticket, Ctx *ctx)
 {
     mutex_lock(&bucket->mutex);
+    if (!service->failure)
+        service->failing_ns = clock_mono_ns();
     mem_free(service->failure);
     service->status = ctx->error.status;
     service->failure =
@@ -80,6 +87,16 @@ Status bucket_check_lost(Ctx *ctx, Bucket *bucket)
 static bool has_lease(const Bucket *bucket)
 {
     return !bucket->lost && (!bucket->gate || clock_boot_ns() - bucket->renewed_ns < LEASE_NS);
+}
+
+/* A store that is full still takes the head, but no segment of the log. */
+static void adjust_gate(Bucket *bucket)
+{
+    mutex_lock(&bucket->mutex);
+    const Service *shipper = &bucket->shipper;
+    bool is_stuck = shipper->failure && clock_mono_ns() - shipper->failing_ns >= LEASE_NS;
+    mutex_unlock(&bucket->mutex);
+    gate_set_shut(bucket->gate, is_stuck || !has_lease(bucket));
 }
 
 Status bucket_check_ownership(Ctx *ctx, Bucket *bucket)
@@ -122,7 +139,6 @@ void owner_claim(const Bucket *bucket, Head *head, uint64_t token)
     const Settings *settings = bucket->options.settings;
 
     head->state = HEAD_OWNED;
-    head->epoch++;
     head->token = token;
     head->cluster_id = head->term = 0;
     head->lag_ms = (uint32_t)settings_int(settings, SETTING_ARCHIVE_TIMEOUT);
@@ -144,7 +160,8 @@ static Status check_head(Ctx *ctx, Bucket *bucket, StoreTag *tag)
     if (!*found.text) {
         TRY(root_read(ctx, scope, bucket->stores, &root, NULL));
         if (root_has_group(&root, group))
-            FAIL(ctx, E_IO, "the head of branch \"%s\" is missing from the object store",
+            FAIL(ctx, E_IO, "\"%s/%s\", the head of branch \"%s\", is missing",
+                 stores_url(bucket->stores), key_of_group(FOLDER_HEADS, group).text,
                  bucket_branch(bucket));
     }
     if (!*found.text)
@@ -171,6 +188,10 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
     int64_t start_ns = 0;
 
     for (int attempts = 0;;) {
+        uint64_t throttled = stores_counts(bucket->stores)->throttled;
+
+        if (bucket->turn_ns < bucket->paced_ns)
+            TRY(host_sleep_until(ctx, bucket->turn_ns));
         TRY(bucket_check_lost(ctx, bucket));
         mutex_lock(&bucket->mutex);
         *copy = *bucket->head;
@@ -179,6 +200,9 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         mutex_unlock(&bucket->mutex);
         start_ns = clock_boot_ns();
         st = head_write(ctx, bucket->stores, copy, &bucket->tag, &is_written);
+        bucket->turn_ns = clock_mono_ns() + PACE_NS;
+        if (!is_written && stores_counts(bucket->stores)->throttled != throttled)
+            bucket->paced_ns = bucket->turn_ns + PACED_NS;
         if (is_written)
             break;
         TRY(control_retry(ctx, st, key.text, &attempts));
@@ -193,8 +217,9 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
     mutex_unlock(&bucket->mutex);
     if (bucket->gate) {
         gate_confirm(bucket->gate, copy->through_ts);
-        gate_set_shut(bucket->gate, !has_lease(bucket));
+        adjust_gate(bucket);
     }
+    continuity_note_counter(bucket, copy->counter);
 done:
     mem_free(copy);
     return st;
@@ -287,7 +312,8 @@ static void run_watch(void *arg)
         uint64_t before = requests;
 
         if (bucket->gate)
-            gate_set_shut(bucket->gate, !has_lease(bucket));
+            adjust_gate(bucket);
+        cache_fit_disk(bucket->cache);
         requests = stores_counts(bucket->stores)->requests;
         mutex_lock(&bucket->mutex);
         /* A member's requests are counted with those of its process. */

@@ -19,6 +19,9 @@ uint32_t bucket_source_group(Bucket *bucket);
 /* For the branches that begin while this server runs: when they have work to do; 0: never.
    The head is written only if that changes from or to 0. */
 void bucket_set_wake(Bucket *bucket, int64_t wake_us);
+/* The callback tells whether the committed database has a legal hold. One thread calls it before
+   each upload of commits, until bucket_stop (OBJ-13). */
+void bucket_watch_legal_holds(Bucket *bucket, bool (*has_legal_holds)(void *arg), void *arg);
 /* What the store has of the present state: the files, and the log that this process has uploaded
    since its last checkpoint. */
 uint64_t bucket_current_bytes(Bucket *bucket);

@@ -29,13 +29,15 @@ typedef struct Shipper {
     Scope *scope;    /* of `named` */
     ObjectIds named; /* by those blocks */
     uint64_t bytes;
+    /* Whether the database has a legal hold, and whether the store says so. */
+    enum { HOLDS_UNKNOWN, HOLDS_NONE, HOLDS_SOME } holds, stored_holds;
 } Shipper;
 
 static Status put_until_stored(Ctx *ctx, Bucket *bucket, const char *key, Str bytes)
 {
     Status st = OK;
 
-    while (stores_put(ctx, bucket->stores, key, bytes) != OK && !bucket->is_stopping &&
+    while (stores_put_urgently(ctx, bucket->stores, key, bytes) != OK && !bucket->is_stopping &&
            !bucket->lost) {
         mutex_lock(&bucket->mutex);
         uint64_t asked = bucket->shipper.asked;
@@ -196,6 +198,44 @@ done:
     return st;
 }
 
+/* OBJ-13: the mark is in the store before the commit that places a hold. */
+static Status mark_legal_holds(Ctx *ctx, Shipper *self)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+    StoreKey key = key_of_group(FOLDER_LEGAL_HOLDS, bucket->local.group);
+
+    mutex_lock(&bucket->mutex);
+    bool is_watched = bucket->has_legal_holds != NULL;
+    mutex_unlock(&bucket->mutex);
+    if (!is_watched)
+        return OK;
+    self->holds = bucket->has_legal_holds(bucket->legal_holds_arg) ? HOLDS_SOME : HOLDS_NONE;
+    if (self->holds == HOLDS_SOME && self->stored_holds != HOLDS_SOME) {
+        self->stored_holds = HOLDS_UNKNOWN;
+        TRY(stores_put(ctx, bucket->stores, key.text, STR("\n")));
+        self->stored_holds = HOLDS_SOME;
+    }
+done:
+    return st;
+}
+
+/* After the commit that releases the last hold. */
+static Status unmark_legal_holds(Ctx *ctx, Shipper *self)
+{
+    Status st = OK;
+    Bucket *bucket = self->bucket;
+
+    if (self->holds != HOLDS_NONE || self->stored_holds == HOLDS_NONE)
+        return OK;
+    self->stored_holds = HOLDS_UNKNOWN;
+    TRY(stores_erase(ctx, bucket->stores,
+                     key_of_group(FOLDER_LEGAL_HOLDS, bucket->local.group).text));
+    self->stored_holds = HOLDS_NONE;
+done:
+    return st;
+}
+
 static Status run_round(Ctx *ctx, Shipper *self, uint64_t ticket)
 {
     Status st = OK;
@@ -217,8 +257,10 @@ static Status run_round(Ctx *ctx, Shipper *self, uint64_t ticket)
         TRY(checkpoint_sync_log(ctx, storage));
     Timestamp end_ts = storage_synced_ts(storage);
     TRY(parts_store_facts(ctx, bucket));
+    TRY(mark_legal_holds(ctx, self));
     TRY(ship_through(ctx, self, end_ts));
     TRY(store_blocks(ctx, self, closes_segment, false));
+    TRY(unmark_legal_holds(ctx, self));
 done:
     return st;
 }

@@ -151,6 +151,19 @@ Status stores_put(Ctx *ctx, Stores *stores, const char *key, Str bytes)
     WITH_CLIENT(store->ops->put(ctx, store, key, bytes, true));
 }
 
+static Status put_urgently(Ctx *ctx, Store *store, const char *key, Str bytes)
+{
+    store->is_urgent = true;
+    Status st = store->ops->put(ctx, store, key, bytes, true);
+    store->is_urgent = false;
+    return st;
+}
+
+Status stores_put_urgently(Ctx *ctx, Stores *stores, const char *key, Str bytes)
+{
+    WITH_CLIENT(put_urgently(ctx, store, key, bytes));
+}
+
 Status stores_get_tagged(Ctx *ctx, Stores *stores, const char *key, StrBuf *out, StoreTag *tag)
 {
     WITH_CLIENT(store->ops->get_tagged(ctx, store, key, out, tag));
@@ -171,6 +184,12 @@ Status stores_erase(Ctx *ctx, Stores *stores, const char *key)
 Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out)
 {
     WITH_CLIENT(store->ops->list_tree(ctx, scope, store, folder, out));
+}
+
+Status stores_sweep_versions(Ctx *ctx, Stores *stores, const char *prefix, bool deletes,
+                             StoreVersions *out)
+{
+    WITH_CLIENT(store->ops->sweep_versions(ctx, store, prefix, deletes, out));
 }
 
 /* --- in turn -------------------------------------------------------------------------------- */

@@ -23,11 +23,15 @@ Status stores_borrow(Ctx *ctx, Scope *scope, Stores *stores, Store **out);
  */
 Status stores_get(Ctx *ctx, Stores *stores, const char *key, StrBuf *out);
 Status stores_put(Ctx *ctx, Stores *stores, const char *key, Str bytes);
+/* The same with Store.is_urgent. */
+Status stores_put_urgently(Ctx *ctx, Stores *stores, const char *key, Str bytes);
 Status stores_get_tagged(Ctx *ctx, Stores *stores, const char *key, StrBuf *out, StoreTag *tag);
 Status stores_put_if(Ctx *ctx, Stores *stores, const char *key, Str bytes, StoreTag *tag,
                      bool *is_written);
 Status stores_erase(Ctx *ctx, Stores *stores, const char *key);
 Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out);
+Status stores_sweep_versions(Ctx *ctx, Stores *stores, const char *prefix, bool deletes,
+                             StoreVersions *out);
 
 /* One thread at a time has the turn. The wait can be cancelled. */
 Status stores_begin_turn(Ctx *ctx, Stores *stores);

@@ -8,7 +8,7 @@ import copy
 import random
 import threading
 
-from stores import ROUNDS, SEED, Workload, case, equal, error, expect, kill, sql, stored, url, value, wait_for, wire
+from stores import ROUNDS, SEED, Client, Workload, case, equal, error, expect, kill, sql, stored, url, value, wait_for, wire
 
 import web  # isort: skip
 from fixture import archived  # isort: skip
@@ -82,13 +82,75 @@ def test_reset_and_drop(site):
     equal(value(site.open("child", "--branch", "child"), "table t"), "2")
 
 
+def replaced(site):
+    return [name for name, branch in site.branches().items() if branch["state"] == "replaced"]
+
+
+@case
+def test_a_reset_can_be_undone(site):
+    server = site.open("a")
+    sql(server, "create table t (v int)")
+    early = value(server, NOW)
+    sql(server, "insert into t values (1)")
+    between = value(server, NOW)
+    sql(server, "insert into t values (2)")
+    output = site.branch("reset", "main", "--from", "main", "--at", early)
+    equal(server.process.wait(timeout=30), 1)
+    old, = replaced(site)
+    expect(f"--from {old}" in output, output)
+    server = site.open("a")
+    equal(sql(server, "select dbaspot_forget_history()", "table t"), [])
+    server.stop()
+    site.refuse("b", "--branch", old, fails="kept to undo a reset")
+    site.branch("reset", old, "--from", "main", fails="kept to undo a reset")
+    site.branch("drop", "main", fails="only one")
+    site.export("between", "--branch", old, "--at", between)
+    equal(sql(site.start("between"), "table t"), [["1"]])
+    site.branch("reset", "main", "--from", old)
+    equal(sql(site.open("a"), "select v from t order by 1"), [["1"], ["2"]])
+    equal((len(replaced(site)), site.branches()["main"]["parent"]), (2, None))
+
+
+@case
+def test_what_a_reset_keeps_expires(site):
+    for retention, count in (("0", 0), ("1s", 1)):
+        site.open("a", "--history-retention", retention).stop()
+        site.branch("reset", "main", "--from", "main")
+        equal(len(replaced(site)), count)
+    wait_for(lambda: site.collect() and not replaced(site), "the expiry")
+    equal(len(list((site.store / "heads").iterdir())), 1)
+
+
+@case
+def test_a_legal_hold_protects_its_branch(site):
+    main = site.open("main")
+    sql(main, "create database other", "select dbaspot_create_branch('shop')")
+    for commit_to in ("store", "disk"):
+        shop = site.open("shop", "--branch", "shop", "--commit-to", commit_to)
+        with Client(shop, database="other") as client:
+            client.rows("create table if not exists mail as select 1 as v;"
+                        "create trigger held before update or delete on mail for each row execute function dbaspot_legal_hold('case')")
+            equal([error(main, f"select dbaspot_{verb}_branch('shop')") for verb in ("drop", "reset")], ["55000"] * 2)
+            equal(client.rows("table mail"), [["1"]])
+        kill(shop)
+        site.branch("drop", "shop", fails="legal hold")
+        site.branch("create", "unopened", "--from", "shop")
+        site.branch("drop", "unopened")
+        shop = site.open("shop")
+        with Client(shop, database="other") as client:
+            client.rows("drop trigger held on mail")
+        shop.stop()
+    site.branch("drop", "shop")
+    equal(list(site.branches()), ["main"])
+
+
 @case
 def test_bad_requests(site):
     server = site.open("a")
     sql(server, "select dbaspot_create_branch('dev')")
     for call, state in (("create_branch('dev')", "42710"), ("create_branch('A b')", "42602"), ("create_branch('../x')", "42602"),
-                        ("create_branch('dev--ro')", "42602"),
-                        ("create_branch('')", "42602"), ("create_branch(repeat('x', 64))", "42602"), ("create_branch(null)", "22004"),
+                        ("create_branch('dev--ro')", "42602"), ("create_branch('my_dev')", "42602"), ("create_branch('dev-')", "42602"),
+                        ("create_branch('')", "42602"), ("create_branch(repeat('x', 60))", "42602"), ("create_branch(null)", "22004"),
                         ("create_branch('x', 'absent')", "42704"), ("create_branch('x', null, '2001-01-01')", "72000"),
                         ("create_branch('x', null, '-infinity')", "72000"), ("create_branch('x', null, 'infinity')", "22023"),
                         ("create_branch('x', null, now() + interval '1 day')", "22023"), ("reset_branch('absent')", "42704"),
@@ -113,14 +175,14 @@ def test_rest_and_privileges(site):
     admin.fails(400, "42710", "POST /v1/branches", {"name": "dev"})
     admin.fails(400, "42602", "POST /v1/branches", {"name": "x'); drop role clerk; --"})
     admin.ok("POST /v1/branches/dev/reset", {"from": "main", "at": value(server, NOW)})
-    equal([row[0] for row in admin.ok("GET /v1/branches")["rows"]], ["main", "dev"])
+    equal([row[2] for row in admin.ok("GET /v1/branches")["rows"]], ["open", "new", "replaced"])
     for route, body in (("GET /v1/branches", None), ("POST /v1/branches", {"name": "mine"}), ("POST /v1/branches/dev/reset", {}),
                         ("DELETE /v1/branches/dev", None)):
         clerk.fails(403, "42501", route, body)
     for statement in ("select dbaspot_collect_objects()", "select dbaspot_forget_history()", "table dbaspot.object_store"):
         equal(error(server, statement, user="clerk"), "42501")
     admin.ok("DELETE /v1/branches/dev")
-    equal(list(site.branches()), ["main"])
+    equal([branch["state"] for branch in site.branches().values()], ["open", "replaced"])
 
 
 @case

@@ -12,6 +12,7 @@ import http.server
 import itertools
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -26,7 +27,8 @@ import cloud  # isort: skip
 import s3_test  # isort: skip
 import sharded  # isort: skip
 
-PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION, FORBID = range(6)  # only the last is not retried
+PASS, REFUSE, DROP_REQUEST, DROP_ANSWER, IGNORE_CONDITION, OVERLAP, THROTTLE, FORBID = range(8)  # only the last is not retried
+STATUSES = {REFUSE: 503, DROP_REQUEST: 503, OVERLAP: 409, THROTTLE: 429, FORBID: 403}
 DELAY = 0.03 if os.environ.get("SEAWEEDFS") else 0
 
 
@@ -39,7 +41,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         fault = self.server.choose(self)
         self.server.flows.wait()
         time.sleep(DELAY)
-        status_code, etag, answer = (403 if fault == FORBID else 503, None, b"") if fault in (REFUSE, DROP_REQUEST, FORBID) else s3_test.request(
+        status_code, etag, answer = (STATUSES[fault], None, b"") if fault in STATUSES else s3_test.request(
             self.server.target, self.command, self.path, body, dict(self.headers))
         if fault in (DROP_REQUEST, DROP_ANSWER):
             self.close_connection = True
@@ -88,6 +90,7 @@ def behind_proxy(test):
             stack.callback(proxy.shutdown)
             stack.callback(proxy.flows.set)
             os.environ["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_port}"
+            proxy.model = model
             test(site, proxy)
             for server in site.servers:
                 if server.process.returncode is None:
@@ -202,7 +205,7 @@ def test_outage_with_commits_to_the_disk(site, proxy):
     work.load(server)
     sql(server, "create table hot (v int)")
     server.stop()
-    server = site.open("b")
+    server = site.open("b", "--commit-to", "disk")
     proxy.flows.clear()
     sql(server, "insert into hot values (1)")
     with Client(server) as client:
@@ -389,6 +392,119 @@ def test_loads_wait_for_a_slow_store(site, proxy):
     sql(server, load.format("a", 11), load.format("b", 1))
     expect(int(status(server, "stored_bytes")) > 40000000, "the second load has not waited")
     proxy.choose = lambda request: PASS
+
+
+@behind_proxy
+def test_a_straggling_write_is_repeated(site, proxy):
+    """One write of the head, and one of a segment, are held back until their commits have been acknowledged."""
+    server, may_go = site.open("a"), threading.Event()
+    sql(server, "create table t (v text)")
+    try:
+        for folder, count in (("/heads/", 1), ("/log/", 3000)):
+            held = []
+
+            def choose(request, folder=folder, held=held):
+                if request.command == "PUT" and folder in request.path and not held:
+                    held.append(request.path)
+                    may_go.wait()
+                return PASS
+            proxy.choose = choose
+            sql(server, f"insert into t select md5(random()::text) from generate_series(1, {count})")
+            equal(len(held), 1)
+    finally:
+        may_go.set()
+    kill(server)
+    equal(value(site.open("b", "--force"), "select count(*) from t"), "3001")
+
+
+@behind_proxy
+def test_overlapping_requests_are_no_lost_race(site, proxy):
+    server, conflicts = site.open("a"), []
+
+    def choose(request):
+        if request.command == "PUT" and "/states/" in request.path and len(conflicts) < 3:
+            conflicts.append(request.path)
+            return OVERLAP
+        return PASS
+    proxy.choose = choose
+    sql(server, "create table t with (iceberg) as select 1 as v", "select dbaspot_iceberg_publish('t')")
+    equal((len(conflicts), "another server" in server.text()), (3, False))
+
+
+@behind_proxy
+def test_a_store_that_takes_one_write_of_an_object_in_a_second(site, proxy):
+    """After the first refusal the commits share writes, and none is refused again."""
+    server, written, refusals = site.open("a"), [0], []
+    sql(server, "create table t (k int)")
+
+    def choose(request):
+        if request.command != "PUT" or "/heads/" not in request.path:
+            return PASS
+        if time.monotonic() < written[0] + 1:
+            refusals.append(request.path)
+            return THROTTLE
+        written[0] = time.monotonic()
+        return PASS
+    proxy.choose = choose
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda key: sql(server, f"insert into t values ({key})"), range(24)))
+    equal((len(refusals), value(server, "select count(*) from t")), (1, "24"))
+    proxy.choose = lambda request: PASS
+    kill(server)
+
+
+def ask_s3(site, query, *options):
+    bucket, keys = site.store.split("/")[2], f"{os.environ['AWS_ACCESS_KEY_ID']}:{os.environ['AWS_SECRET_ACCESS_KEY']}"
+    token = ("--header", f"x-amz-security-token: {os.environ['AWS_SESSION_TOKEN']}") if "AWS_SESSION_TOKEN" in os.environ else ()
+    return subprocess.run(["curl", "--silent", "--show-error", "--fail-with-body", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", keys, *token,
+                           *options, f"{os.environ['AWS_ENDPOINT_URL']}/{bucket}/{query}"], capture_output=True, check=True).stdout
+
+
+def turn_versioning_on(site, proxy):
+    os.environ["AWS_ENDPOINT_URL"], proxy.model.page_keys = f"http://127.0.0.1:{proxy.target}", 1000
+    body = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+    ask_s3(site, "?versioning=", "--request", "PUT", "--header", "content-type: application/xml", "--data", body)
+
+
+def old_versions(site):
+    """The keys of the old versions and delete markers in the database's folders, apart from the running server's head."""
+    listing = ask_s3(site, "?prefix=a&versions=").decode()
+    return [key for kind, entry in re.findall("<(Version|DeleteMarker)>(.*?)</\\1>", listing, re.S)
+            for key in re.findall("<Key>(.*?/(?:objects|log)/.*?)</Key>", entry) if kind == "DeleteMarker" or "<IsLatest>false" in entry]
+
+
+@behind_proxy
+def test_collection_deletes_old_versions(site, proxy):
+    turn_versioning_on(site, proxy)
+    server = site.open("a")
+    sql(server, "create table t as select generate_series(1, 3) as k", "checkpoint", "delete from t where k = 1", "vacuum (erase)",
+        "select dbaspot_forget_history()")
+    equal((sql(server, "select name from dbaspot.erasure where not erased"), old_versions(site)), ([], []))
+    server.stop()
+    site.collect()
+    listing = ask_s3(site, "?prefix=a&versions=").decode()
+    equal(len(re.findall("<Key>[^<]*/heads/", listing)), 1)
+    equal(value(site.open("b"), "select count(*) from t"), "2")
+
+
+@behind_proxy
+def test_an_erasure_lists_versions_that_cannot_be_deleted(site, proxy):
+    if DELAY:
+        return  # it needs the model's locks
+    turn_versioning_on(site, proxy)
+    model, pending = proxy.model, "select kind from dbaspot.erasure where not erased"
+    model.page_keys = 3
+    server = site.open("a")
+    sql(server, "create table t with (compression = none) as select 'secret' || g as v from generate_series(1, 3) g", "checkpoint")
+    locked = {key for key in model.objects if "/objects/" in key}
+    model.revoked.update(locked)
+    sql(server, "delete from t", "vacuum (erase)", "select dbaspot_forget_history()")
+    equal(sql(server, pending), [["history"]])
+    expect(locked - set(model.objects), "a locked version has taken the place of its delete marker")
+    model.revoked.clear()
+    sql(server, "select dbaspot_collect_objects()")
+    equal(sql(server, pending), [])
+    equal([key for key, versions in model.versions.items() if any(b"secret" in (data or b"") for _, _, data in versions)], [])
 
 
 @behind_proxy

@@ -68,7 +68,7 @@ def write_until_killed(server, keys, acknowledged):
 @case
 def test_commits_to_the_store_survive_the_disk(site):
     chance, keys, acknowledged = random.Random(SEED), itertools.count(1), []
-    server = site.open("a", *BUSY, "--commit-to", "store")
+    server = site.open("a", *BUSY)
     sql(server, "create table t (k int primary key, v text)")
     for _ in range(5 * ROUNDS):
         writers = [threading.Thread(target=write_until_killed, args=(server, keys, acknowledged)) for _ in range(3)]
@@ -80,7 +80,7 @@ def test_commits_to_the_store_survive_the_disk(site):
         for writer in writers:
             writer.join()
         site.lose("a")
-        server = site.open("a", *BUSY, "--commit-to", "store", "--force")
+        server = site.open("a", *BUSY, "--force")
         found = {int(row[0]) for row in sql(server, "select k from t")}
         equal(set(acknowledged) - found, set())
         equal({-key for key in found}, found)
@@ -88,7 +88,7 @@ def test_commits_to_the_store_survive_the_disk(site):
 
 @case
 def test_one_owner(site):
-    first = site.open("a")
+    first = site.open("a", "--commit-to", "disk")
     sql(first, "create table t as select 1 as v")
     stored(first)
     site.refuse("b", fails="--force")
@@ -173,7 +173,7 @@ def test_a_restored_store_is_not_mixed_with_a_newer_directory(site):
 
 @case
 def test_a_store_that_is_away(site):
-    server = site.open("a")
+    server = site.open("a", "--commit-to", "disk")
     work = Workload(server)
     stored(server)
     site.store.rename(site.root / "away")

@@ -106,6 +106,9 @@ await scenario("branches", single, async () => {
         page.waitForResponse((r) => r.request().postData()?.includes("reset_branch") && r.ok()),
         click("Reset"),
     ]);
+    const replaced = row.filter({ hasText: "replaced" });
+    await replaced.getByRole("button", { name: "Drop" }).click();
+    await replaced.waitFor({ state: "detached" });
     await click("Drop");
     await row.waitFor({ state: "detached" });
 });

@@ -83,7 +83,7 @@ class FirstFormat:
     (src/bucket/format/envelope.h), so the fixture is made by cutting those off."""
 
     nodes = 1
-    APPENDED_BYTES = (("store/root", 8), ("store/heads/*", 24), ("1/data/bucket/state", 50))
+    APPENDED_BYTES = (("store/root", 8), ("store/heads/*", 24), ("1/data/bucket/state", 66))
 
     @classmethod
     def write(cls, cluster):

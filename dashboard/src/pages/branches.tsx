@@ -10,6 +10,7 @@ import { useAction, useRows, useSession } from "../session";
 interface Branch extends Row {
     name: string;
     parent: string | null;
+    state: string;
     is_current: boolean;
 }
 
@@ -66,10 +67,10 @@ export function Branches() {
         change(() => client.sql`SELECT dbaspot_create_branch(${name}, ${from}, ${at ? new Date(at) : null})`);
     }
 
-    function buttons({ name, parent, is_current }: Branch) {
+    function buttons({ name, parent, state, is_current }: Branch) {
         if (is_current) return <Badge tone="accent">this server</Badge>;
         function reset() {
-            if (confirm(`Discard all contents of ${name}, and start it again from ${parent}?`))
+            if (confirm(`Replace all contents of ${name}, and start it again from ${parent}?`))
                 change(() => client.sql`SELECT dbaspot_reset_branch(${name})`);
         }
         function drop() {
@@ -78,7 +79,8 @@ export function Branches() {
         }
         return (
             <>
-                {parent && <button onClick={reset}>Reset</button>} <button onClick={drop}>Drop</button>
+                {parent && state !== "replaced" && <button onClick={reset}>Reset</button>}{" "}
+                <button onClick={drop}>Drop</button>
             </>
         );
     }

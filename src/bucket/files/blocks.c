@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/resources.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -102,7 +103,7 @@ static Block *oldest_unused(const BlockList *list)
 
 static void evict_locked(BlockCache *cache)
 {
-    uint64_t bytes_max = cache->room->bytes_max;
+    uint64_t bytes_max = cache->room->limit;
 
     while (!cache->is_halted &&
            cache->room->probation.bytes + cache->room->proven.bytes > bytes_max) {
@@ -150,10 +151,30 @@ void block_note_read_locked(Block *block)
 
 /* --- on disk -------------------------------------------------------------------------------- */
 
+void cache_fit_disk(BlockCache *cache)
+{
+    CacheRoom *room = cache->room;
+    DiskSpace disk = cache->options.dir ? resources_disk_space(cache->options.dir) : (DiskSpace){0};
+
+    if (disk.total_bytes == 0)
+        return;
+    mutex_lock(&room->mutex);
+    uint64_t usable_bytes = room->probation.bytes + room->proven.bytes + disk.available_bytes;
+    room->limit = MIN(room->bytes_max, usable_bytes / 2);
+    evict_locked(cache);
+    mutex_unlock(&room->mutex);
+}
+
+uint64_t cache_limit(const BlockCache *cache)
+{
+    return cache->room->limit;
+}
+
 bool block_store(Block *block, Str bytes)
 {
     if (!block->object->cache->options.dir)
         return false;
+    cache_fit_disk(block->object->cache);
     char *path = block_path(block);
     File *file = NULL;
     Ctx ctx = {0};
@@ -262,6 +283,7 @@ Status cache_scan(Ctx *ctx, BlockCache *cache)
     evict_locked(cache);
 done:
     mutex_unlock(&cache->room->mutex);
+    cache_fit_disk(cache);
     scope_close(scope);
     return st;
 }

@@ -40,6 +40,10 @@ typedef struct BlockCacheOptions {
 BlockCache *cache_new(const BlockCacheOptions *options);
 /* Takes over the blocks on disk whose objects are known by now, and removes the others. */
 Status cache_scan(Ctx *ctx, BlockCache *cache);
+/* Looks at the disk, and shrinks the room until it takes no more than it leaves free. */
+void cache_fit_disk(BlockCache *cache);
+/* The room's size as of then. */
+uint64_t cache_limit(const BlockCache *cache);
 /* Ends all downloads and waits, for good. From now on blocks stay on disk when their objects go. */
 void cache_halt(BlockCache *cache);
 /* REQUIRES: it is halted, and no object is left. NULL allowed. */

@@ -42,6 +42,7 @@ typedef struct Block {
 
 struct CacheRoom {
     uint64_t bytes_max;
+    _Atomic uint64_t limit; /* the same, or less on a small disk */
     Mutex mutex;
     uint32_t caches_count;
     BlockList probation, proven; /* blocks that were read at one time, and at several */

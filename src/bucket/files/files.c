@@ -525,7 +525,7 @@ const RemoteFiles *bucket_files_prepare(BucketFiles *self)
 {
     Scope *scope = scope_open(NULL, "prepare");
     ARRAY(RemoteObject *) objects = {0};
-    uint64_t missing_bytes = 0, room = self->options.waiting_bytes_max;
+    uint64_t missing_bytes = 0, room = upload_waiting_bytes_max(self);
     void *value;
     Str key;
 

@@ -20,8 +20,8 @@ typedef struct BucketFilesOptions {
     const char *dir; /* as storage is given it */
     Stores *stores;
     BlockCache *cache;
-    uint64_t waiting_bytes_max; /* new files wait while more than this is to be uploaded */
-    bool notes_copies;          /* not for a set, whose backups are part of its home group's */
+    uint64_t table_bytes; /* the size of the table at a clean stop; 0: a crash may have cut it */
+    bool notes_copies;    /* not for a set, whose backups are part of its home group's */
     bool read_only;
 } BucketFilesOptions;
 
@@ -55,6 +55,8 @@ Status upload_await(Ctx *ctx, Scope *scope, BucketFiles *self, const char *path,
                     RemoteObject **out);
 /* Waits likewise, and appends the object's description. */
 Status upload_describe(Ctx *ctx, BucketFiles *self, const char *path, StrBuf *out);
+/* The size of the table of remote files on disk; 0: there is none, or it cannot be told. */
+uint64_t bucket_files_table_bytes(const char *dir);
 
 typedef struct BucketFilesStats {
     uint64_t files_count, remote_bytes, local_bytes;

@@ -93,5 +93,7 @@ void inode_list_locked(BucketFiles *self, Inode *inode);
 void upload_note_finished_locked(BucketFiles *self, Inode *inode);
 /* Before a file is created. Returns an errno value. */
 int upload_await_room(BucketFiles *self);
+/* New files wait while more than this is to be uploaded. */
+uint64_t upload_waiting_bytes_max(const BucketFiles *self);
 
 #endif

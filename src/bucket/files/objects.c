@@ -16,7 +16,7 @@ CacheRoom *cache_room_new(Scope *scope, uint64_t bytes_max)
 {
     CacheRoom *room = scope_new(scope, CacheRoom);
 
-    room->bytes_max = bytes_max;
+    room->limit = room->bytes_max = bytes_max;
     mutex_init(&room->mutex);
     scope_defer(scope, free_room, room);
     return room;

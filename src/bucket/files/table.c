@@ -152,6 +152,37 @@ static void restore_folders(Scope *scope, const BucketFiles *self)
     }
 }
 
+/* A crash can cut only the last change, which was not synced. */
+static bool is_cut_by_crash(const BucketFiles *self, Str rest)
+{
+    return self->options.table_bytes == 0 && !envelope_follows(ENVELOPE_TABLE, rest);
+}
+
+static Status fail_damaged(Ctx *ctx, const char *path, bool exists)
+{
+    error_clear(ctx);
+    error_raise(ctx, E_DATA_CORRUPTED, "file \"%s\" is %s", path, exists ? "damaged" : "missing");
+    error_detail(ctx, "It lists the files that are in the object store.");
+    error_hint(ctx, "Open the branch with an empty data directory.");
+    return E_DATA_CORRUPTED;
+}
+
+uint64_t bucket_files_table_bytes(const char *dir)
+{
+    char *path = mem_printf("%s/" BUCKET_TABLE_PATH, dir);
+    uint64_t bytes = 0;
+    File *file = NULL;
+    Ctx ctx = {0};
+
+    if (file_open(&ctx, files_os(), path, FILE_READ, &file) != OK ||
+        file_size(&ctx, file, &bytes) != OK)
+        bytes = 0;
+    file_close(file);
+    ctx_free(&ctx);
+    mem_free(path);
+    return bytes;
+}
+
 Status table_read(Ctx *ctx, BucketFiles *self)
 {
     Status st = OK;
@@ -164,14 +195,16 @@ Status table_read(Ctx *ctx, BucketFiles *self)
     TRY(files_exists(ctx, files_os(), path, &exists));
     if (exists)
         TRY(files_read_all(ctx, scope, files_os(), path, &rest));
+    if (exists ? rest.len < MAX(self->options.table_bytes, 1u) : self->options.table_bytes > 0)
+        TRY(fail_damaged(ctx, path, exists));
     for (bool is_first = true; rest.len; is_first = false) {
         st = envelope_open(ctx, ENVELOPE_TABLE, path, &rest, &reader);
-        if (st == E_DATA_CORRUPTED && !is_first) {
-            error_clear(ctx); /* a crash has cut a change that was not synced */
+        if (st == E_DATA_CORRUPTED && !is_first && is_cut_by_crash(self, rest)) {
+            error_clear(ctx);
             st = OK;
             break;
         }
-        TRY(st);
+        TRY(st == E_DATA_CORRUPTED ? fail_damaged(ctx, path, true) : st);
         TRY(apply_entries(ctx, scope, self, &reader));
     }
     if (!self->options.read_only)

@@ -9,11 +9,12 @@
 #include "os/clock.h"
 #include "os/file_wait.h"
 
-#define EAGER_BYTES_MIN ((uint64_t)4 << 20)
-#define RETRY_NS        INT64_C(1000000000)
+#define EAGER_BYTES_MIN   ((uint64_t)4 << 20)
+#define WAITING_BYTES_MIN ((uint64_t)32 << 20)
+#define RETRY_NS          INT64_C(1000000000)
 /* A writer waits no longer for uploads that stand still, so a store that hangs only fills the disk.
  */
-#define ROOM_WAIT_NS    INT64_C(10000000000)
+#define ROOM_WAIT_NS      INT64_C(10000000000)
 
 /* --- the queue ------------------------------------------------------------------------------ */
 
@@ -43,14 +44,20 @@ static bool is_progressing(const BucketFiles *self, int64_t began_ns)
     return clock_mono_ns() < MAX(began_ns, sent_ns) + ROOM_WAIT_NS;
 }
 
+uint64_t upload_waiting_bytes_max(const BucketFiles *self)
+{
+    return MAX(cache_limit(self->options.cache) / 2, WAITING_BYTES_MIN);
+}
+
 int upload_await_room(BucketFiles *self)
 {
     int64_t began_ns = clock_mono_ns();
+    uint64_t waiting_bytes_max = upload_waiting_bytes_max(self);
     int error = 0;
 
     mutex_lock(&self->mutex);
-    while (self->queued_bytes > self->options.waiting_bytes_max && self->drops_copies &&
-           !self->failure && is_progressing(self, began_ns) && (error = file_wait_check()) == 0)
+    while (self->queued_bytes > waiting_bytes_max && self->drops_copies && !self->failure &&
+           is_progressing(self, began_ns) && (error = file_wait_check()) == 0)
         condition_wait_until(&self->uploaded, &self->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
     mutex_unlock(&self->mutex);
     return error;

@@ -57,6 +57,23 @@ Status envelope_open(Ctx *ctx, EnvelopeKind kind, const char *name, Str *rest, B
     return OK;
 }
 
+bool envelope_follows(EnvelopeKind kind, Str bytes)
+{
+    bool is_found = false;
+    ByteReader reader;
+    Ctx ctx = {0};
+
+    for (size_t at = 1; !is_found && at + HEADER_BYTES < bytes.len; at++) {
+        Str rest = {bytes.ptr + at, bytes.len - at};
+
+        is_found = memcmp(rest.ptr, magics[kind], MAGIC_BYTES) == 0 &&
+                   envelope_open(&ctx, kind, "", &rest, &reader) == OK;
+        error_clear(&ctx);
+    }
+    ctx_free(&ctx);
+    return is_found;
+}
+
 Status envelope_close(Ctx *ctx, const char *name, const ByteReader *reader)
 {
     return reader->bad || reader->rest.len ? fail_damaged(ctx, name) : OK;

@@ -30,6 +30,8 @@ void envelope_end(StrBuf *out, size_t start);
 /* Takes one off the front of *rest; *out reads its contents. `name` is for messages.
    E_FEATURE_NOT_SUPPORTED for a later format, otherwise E_DATA_CORRUPTED. */
 Status envelope_open(Ctx *ctx, EnvelopeKind kind, const char *name, Str *rest, ByteReader *out);
+/* Whether a sound one begins anywhere after the first byte. */
+bool envelope_follows(EnvelopeKind kind, Str bytes);
 /* Fails unless the contents were well formed, and read to their end. */
 Status envelope_close(Ctx *ctx, const char *name, const ByteReader *reader);
 

@@ -18,7 +18,9 @@ typedef enum HeadState { HEAD_RELEASED, HEAD_OWNED, HEAD_DROPPED, HEAD_STATES_CO
 typedef enum HeadOrigin {
     ORIGIN_OWN,
     ORIGIN_BRANCH, /* it has never been served; its log may go on after through_ts */
-    ORIGIN_FORCE,  /* commits may have been lost, so its owner must begin a timeline */
+    /* Commits may have been lost, so its owner must begin a timeline. Without a checkpoint: the
+       head was lost, and its owner has yet to upload a directory in its place. */
+    ORIGIN_FORCE,
     ORIGINS_COUNT
 } HeadOrigin;
 

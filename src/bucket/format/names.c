@@ -16,7 +16,8 @@ const char *folder_name(Folder folder)
     static const char *const names[FOLDERS_COUNT] = {[FOLDER_OBJECTS] = "objects",
                                                      [FOLDER_LOG] = "log",
                                                      [FOLDER_HEADS] = "heads",
-                                                     [FOLDER_ICEBERG] = "iceberg"};
+                                                     [FOLDER_ICEBERG] = "iceberg",
+                                                     [FOLDER_LEGAL_HOLDS] = "legal_holds"};
 
     return names[folder];
 }

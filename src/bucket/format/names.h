@@ -14,6 +14,8 @@
 #define COPIES_FOLDER  "copies"
 /* Of an object that lists the objects which its namesake needs. */
 #define NAMES_SUFFIX   ".names"
+/* After the name of an epoch's first object: an empty one that reserves the epoch (OBJ-1). */
+#define EPOCH_SUFFIX   ".epoch"
 #define OBJECT_ID_SIZE 16u
 
 /* The folders whose contents belong to one group each, as FOLDER/GROUP or FOLDER/GROUP/NAME. They
@@ -23,6 +25,7 @@ typedef enum Folder {
     FOLDER_LOG,
     FOLDER_HEADS,
     FOLDER_ICEBERG,
+    FOLDER_LEGAL_HOLDS,
     FOLDERS_COUNT
 } Folder;
 

@@ -4,6 +4,8 @@
 // See root.h.
 #include "bucket/format/root.h"
 
+#include <stdio.h>
+
 #define BRANCH_BYTES_MIN 52u
 #define PART_BYTES_MIN   36u
 #define HOLD_BYTES       (24u + OBJECT_ID_SIZE)
@@ -245,6 +247,42 @@ bool branch_name_is_valid(Str name)
             return false;
     }
     return name.len > 0 && name.len < BRANCH_NAME_SIZE;
+}
+
+const char *branch_replaced_name(Scope *scope, const Branch *branch)
+{
+    const char *suffix = scope_printf(scope, REPLACED_INFIX "%u", branch->group);
+
+    return scope_printf(scope, "%.*s%s", (int)(BRANCH_NAME_SIZE - 1 - strlen(suffix)), branch->name,
+                        suffix);
+}
+
+bool branch_is_replaced(const Branch *branch)
+{
+    char suffix[BRANCH_NAME_SIZE];
+    size_t length = (size_t)snprintf(suffix, sizeof suffix, REPLACED_INFIX "%u", branch->group);
+    Str name = str_from(branch->name);
+
+    return name.len > length && strcmp(name.ptr + name.len - length, suffix) == 0;
+}
+
+const Branch *root_only_branch(const Root *root)
+{
+    const size_t length = strlen(EXPORT_PREFIX);
+    const Branch *only = NULL;
+
+    for (uint32_t i = 0; i < root->branches.count; i++) {
+        const Branch *branch = &root->branches.data[i];
+        bool is_export = strncmp(branch->name, EXPORT_PREFIX, length) == 0 &&
+                         strspn(branch->name + length, "0123456789abcdef") == 2 * sizeof(uint64_t);
+
+        if (is_export || branch_is_replaced(branch))
+            continue;
+        if (only)
+            return NULL;
+        only = branch;
+    }
+    return only;
 }
 
 bool branch_name_has_readers_suffix(Str name)

@@ -13,13 +13,17 @@
 #define ROOT_SECRET_BYTES 32u
 /* After a branch's name in a host name, it asks for its readers. No new branch's name ends so. */
 #define READERS_SUFFIX    "--ro"
+/* With 16 hex digits, it names the branch that keeps the objects of a running restore. */
+#define EXPORT_PREFIX     "restore-"
+/* Between a branch's name and its group, in the name under which a reset keeps what it replaces. */
+#define REPLACED_INFIX    "--reset-"
 
 typedef struct Branch {
     const char *name;
     const char *parent; /* its name at that time; empty: none */
     uint32_t group, parent_group;
-    uint64_t nonce; /* tells its creator that a write whose reply was lost has happened */
-    int64_t created_us;
+    uint64_t nonce;      /* tells its creator that a write whose reply was lost has happened */
+    int64_t created_us;  /* or when it was replaced */
     Timestamp at_ts;     /* it has the parent's commits up to here */
     Timestamp erased_ts; /* the parent's last erasure that had finished in what it started from */
     /* Its first head, encoded, which keeps that head's objects. Empty once the head is written. */
@@ -82,5 +86,10 @@ void root_prune(Root *root);
 /* Valid names can be labels of host names, apart from underscores, and names of directories. */
 bool branch_name_is_valid(Str name);
 bool branch_name_has_readers_suffix(Str name);
+/* The name under which a reset keeps the branch. */
+const char *branch_replaced_name(Scope *scope, const Branch *branch);
+bool branch_is_replaced(const Branch *branch);
+/* The one branch that clients can use; NULL if there are several. */
+const Branch *root_only_branch(const Root *root);
 
 #endif

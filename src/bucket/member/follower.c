@@ -22,9 +22,9 @@
 
 static uint64_t own_bytes_max(const Bucket *bucket)
 {
-    const BucketCommons *commons = bucket->commons;
+    CacheRoom *room = bucket->commons->room;
 
-    return MAX(commons->cache_bytes / OWN_SHARE / cache_room_count_caches(commons->room),
+    return MAX(cache_limit(bucket->cache) / OWN_SHARE / cache_room_count_caches(room),
                OWN_BYTES_MIN);
 }
 
@@ -73,7 +73,7 @@ static Objects start_downloads(Scope *scope, const Bucket *bucket, const Image *
                                const Image *base)
 {
     uint64_t room = MIN(2 * bucket_files_stats(bucket->files).local_bytes + PREFETCH_BYTES_MIN,
-                        bucket->commons->cache_bytes / 2);
+                        cache_limit(bucket->cache) / 2);
     StrMap *known = strmap_new(scope);
     Objects wanted = {0};
 

@@ -83,9 +83,13 @@ static Status add_newest(Ctx *ctx, Scope *scope, void *arg, Root *root, bool *is
     Status st = OK;
     const HoldChange *change = arg;
     Bucket *bucket = change->bucket;
-    const Head *head = bucket->head;
+    const BucketMember *self = &bucket->membership->self;
+    Head *head = bucket->head;
 
-    TRY(member_read_head(ctx, bucket, root, bucket->head, &bucket->tag));
+    TRY(member_read_head(ctx, bucket, root, head, &bucket->tag));
+    while (self->opening == MEMBER_REBASED && head->checkpoints_count &&
+           head_newest(head)->end_ts > self->slots_ts)
+        head->checkpoints_count--;
     if (head->checkpoints_count == 0)
         return OK;
     TRY(check_cluster(ctx, bucket, head));
@@ -113,6 +117,7 @@ static Status add_epoch(Ctx *ctx UNUSED, Scope *scope, void *arg, Root *root, bo
     *is_changed =
         root_has_group(root, id.group) &&
         add_hold(scope, bucket, root, hold_of(bucket, id.group, id, bucket->local.erased_ts));
+    *is_changed |= root_drop_origin(root, id.group);
     return OK;
 }
 

@@ -96,6 +96,7 @@ static Status take_head(Ctx *ctx, Scope *scope, Bucket *bucket, Head *head, Loca
         if (head->group == 0)
             FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "the set has been retired or founded anew");
         TRY(check_may_take(ctx, bucket, head));
+        TRY(head_reserve_epoch(ctx, bucket->stores, head));
         owner_claim(bucket, head, token | 1);
         head->cluster_id = membership->self.cluster_id;
         head->term = membership->term;

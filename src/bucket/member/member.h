@@ -29,7 +29,7 @@ Status member_check_branch(Ctx *ctx, const BucketCommons *commons, Str branch);
 
 typedef enum MemberOpening {
     MEMBER_AS_IT_IS,
-    MEMBER_REBASED, /* from the newest checkpoint, if that can be had */
+    MEMBER_REBASED, /* from the newest checkpoint up to `slots_ts`, if that can be had */
     /* These two follow nobody, and get all commits that the store has. */
     MEMBER_RECOVERED, /* a replica that is about to leave its group */
     MEMBER_COPIED,    /* an empty directory, from the set's last part before `incarnation` */
@@ -42,6 +42,7 @@ typedef struct BucketMember {
     uint32_t id;
     uint32_t set, incarnation; /* zeros in the home group */
     Timestamp log_ts;          /* its Raft log has the commits after this one */
+    Timestamp slots_ts;        /* its slots need the WAL after this one */
 } BucketMember;
 
 /* Before a whole copy of the database replaces what the directory holds. */

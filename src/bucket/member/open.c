@@ -186,7 +186,7 @@ static Status rebuild_to_leave(Ctx *ctx, Bucket *bucket)
     TRY(root_read(ctx, bucket->scope, bucket->stores, &root, NULL));
     TRY(member_read_head(ctx, bucket, &root, bucket->head, &bucket->tag));
     if (bucket_is_part(bucket) && head->state == HEAD_OWNED)
-        TRY(head_fence(ctx, bucket->stores, head->group));
+        TRY(head_fence(ctx, bucket->stores, head->group, NULL, NULL));
     if (bucket->membership->self.opening == MEMBER_COPIED ||
         bucket->local.phase == PHASE_BUILDING ||
         (head->checkpoints_count && head_newest(head)->end_ts >= bucket->membership->self.log_ts))

@@ -19,9 +19,9 @@ static const char usage[] =
     "       dbaspot branch collect --object-store URL [--dry-run] [--json]\n\n"
     "A branch is a database of its own that starts with the contents of another, and copies "
     "nothing.\n"
-    "\"dbaspot server --branch NAME\" serves it. Reset discards its contents and starts it again, "
-    "and\n"
-    "drop removes it; both stop its server. Collect deletes the objects that no branch needs, as\n"
+    "\"dbaspot server --branch NAME\" serves it. Reset starts it again, and keeps its contents\n"
+    "under another name for history_retention. Drop removes it. Both stop its server, and refuse\n"
+    "a branch that has a legal hold. Collect deletes the objects that no branch needs, as\n"
     "servers and gateways do by themselves, and shows the space that each branch takes.\n\n"
     "  --object-store URL  A directory or s3://bucket/prefix. [$DBASPOT_OBJECT_STORE]\n"
     "  --from BRANCH       The branch to start from. [main; for reset, the branch's parent]\n"
@@ -34,14 +34,16 @@ static Status start_branch(Ctx *ctx, BackupCommand *command, bool resets)
     Status st = OK;
     BranchRequest request = {.name = command->branch, .parent = command->parent, .resets = resets};
     Stores *stores;
-    Timestamp ts;
+    BranchResult result;
 
     if (command->at)
         TRY(commit_time_parse(ctx, command->at, &request.at_ts));
     TRY(stores_open(ctx, command->scope, command->object_store, &stores));
-    TRY(branch_create(ctx, stores, &request, &ts));
+    TRY(branch_create(ctx, stores, &request, &result));
     printf("%s branch %s as of %s\n", resets ? "reset" : "created", request.name,
-           commit_time_text(ts).text);
+           commit_time_text(result.at_ts).text);
+    if (*result.replaced)
+        printf("to undo that within history_retention, reset it with --from %s\n", result.replaced);
 done:
     return st;
 }
@@ -136,6 +138,9 @@ static Status collect_objects(Ctx *ctx, BackupCommand *command)
                command->dry_run ? "would delete" : "deleted", found.garbage_count,
                size_text(found.garbage_bytes).text, command->dry_run ? "keep" : "kept",
                found.kept_count, size_text(found.kept_bytes).text);
+    if (!command->json && found.versions.count)
+        printf("the bucket keeps %" PRIu64 " old versions (%s)\n", found.versions.count,
+               size_text(found.versions.bytes).text);
     for (uint32_t i = 0; i < found.branches.count; i++) {
         const BranchBytes *bytes = &found.branches.data[i];
 

@@ -282,6 +282,19 @@ static Status add_stored_copies(Ctx *ctx, Scope *scope, const Bucket *bucket, Ti
     return st;
 }
 
+/* A head that was replaced after the erasure is no reason: the erasure ends with a collection,
+   which deletes all earlier versions or none. */
+static const char *describe_versions(const StoreVersions *versions, Timestamp ts)
+{
+    int64_t erased_s = (int64_t)(ts >> TIMESTAMP_COUNTER_BITS) / 1000000;
+
+    if (versions->is_unknown)
+        return "the bucket has versioning, and does not allow listing the old versions";
+    if (versions->deleted_count || (versions->count && versions->oldest_s <= erased_s))
+        return "the bucket keeps old versions; dbaspot_collect_objects() deletes them if it may";
+    return NULL;
+}
+
 /* Dropped history and dropped branches are gone only once they have been collected. */
 static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
                                EraseReport *report)
@@ -305,7 +318,7 @@ static Status add_object_store(Ctx *ctx, Scope *scope, Node *node, Timestamp ts,
         : unerased.is_held ? "a replica holds older files until its next rebase"
         : found.garbage_count
             ? "unused objects await collection; dbaspot_collect_objects() deletes them"
-            : NULL);
+            : describe_versions(&found.versions, ts));
     TRY(root_read(ctx, scope, bucket_stores(bucket), &root, NULL));
     for (uint32_t i = 0; i < root.branches.count; i++) {
         const Branch *branch = &root.branches.data[i];

@@ -60,7 +60,7 @@ Status branches_create(Session *session, FuncCall *call, const Datum *arg, Datum
                              .parent = text_argument(call, arg, 1),
                              .at_ts = time_argument(call, arg, 2),
                              .resets = call->func->variant};
-    Timestamp ts = 0;
+    BranchResult result = {0};
 
     TRY(serverless_allow_change(session, call));
     if (!request.name)
@@ -77,9 +77,9 @@ Status branches_create(Session *session, FuncCall *call, const Datum *arg, Datum
     if (st == OK)
         st = bucket_ship(ctx, node->bucket);
     if (st == OK)
-        st = branch_create(ctx, bucket_stores(node->bucket), &request, &ts);
+        st = branch_create(ctx, bucket_stores(node->bucket), &request, &result);
     exec_pool_wait_end(node->pool);
-    out->int64 = (int64_t)(ts >> TIMESTAMP_COUNTER_BITS) - EPOCH_2000_US;
+    out->int64 = (int64_t)(result.at_ts >> TIMESTAMP_COUNTER_BITS) - EPOCH_2000_US;
 done:
     return st;
 }

@@ -14,7 +14,7 @@ static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
     NodeServerless *self = *out = scope_new(node->scope, NodeServerless);
 
     self->live_bytes = self->history_bytes = self->own_bytes = -1;
-    self->watched_version = UINT64_MAX;
+    self->watched_version = self->holds_version = UINT64_MAX;
     self->meter = meter_new(node->scope);
     mutex_init(&self->mutex);
     scope_defer(node->scope, free_mutex, &self->mutex);

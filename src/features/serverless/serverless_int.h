@@ -16,6 +16,8 @@ typedef struct NodeServerless {
     _Atomic int64_t live_bytes, history_bytes, own_bytes;
     uint64_t watched_version; /* of the catalog, when the watching job found `wake_us` */
     int64_t wake_us;
+    uint64_t holds_version; /* of the catalog, when the log's uploader found `has_legal_holds` */
+    bool has_legal_holds;
     Mutex mutex; /* guards the meter */
     struct UsageMeter *meter;
 } NodeServerless;
@@ -28,6 +30,7 @@ static inline NodeServerless *node_serverless(const Node *node)
 /* store.c */
 bool serverless_has_store(const Node *node);
 bool serverless_collects(const Node *node);
+Status store_watch_start(Job *job);
 /* For a function that changes the store: there is one, and the transaction may write. */
 Status serverless_allow_change(Session *session, const FuncCall *call);
 /* When a gateway should wake a branch that begins here now; 0: never. */

@@ -7,6 +7,7 @@
 #include "bucket/collect.h"
 #include "bucket/member/parts.h"
 #include "bucket/share.h"
+#include "catalog/retention/policy.h"
 #include "exec/pool.h"
 #include "features/retention/retention.h"
 #include "os/clock.h"
@@ -60,8 +61,7 @@ Status store_write_view(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
                                 counts->received_bytes};
     writer_c(writer, bucket_url(bucket));
     writer_c(writer, bucket_branch(bucket));
-    writer_text(writer, settings_show(session_node(session)->settings, writer_scope(writer),
-                                      SETTING_COMMIT_TO));
+    writer_c(writer, status.commits_to_store ? "store" : "disk");
     writer_int(writer, status.epoch);
     serverless_write_time(writer, status.stored_ts);
     serverless_write_time(writer, status.checkpoint_ts);
@@ -96,6 +96,34 @@ static void offer_wake(Job *job)
         state->wake_us = serverless_branch_wake_us(node);
     state->watched_version = version;
     bucket_set_wake(node->bucket, state->wake_us);
+}
+
+static bool look_for_hold(void *is_found, const Object *object)
+{
+    *(bool *)is_found = object_is_legal_hold(object);
+    return !*(bool *)is_found;
+}
+
+static bool has_legal_holds(void *arg)
+{
+    Node *node = arg;
+    NodeServerless *state = node_serverless(node);
+    Scope *scope = scope_open(NULL, "legal holds");
+    const Catalog *catalog = catalog_open(node->catalogs, scope, 0, NULL);
+
+    if (catalog_version(catalog) != state->holds_version) {
+        state->holds_version = catalog_version(catalog);
+        state->has_legal_holds = false;
+        catalog_each(catalog, OBJECT_TRIGGER, look_for_hold, &state->has_legal_holds);
+    }
+    scope_close(scope);
+    return state->has_legal_holds;
+}
+
+Status store_watch_start(Job *job)
+{
+    bucket_watch_legal_holds(job->node->bucket, has_legal_holds, job->node);
+    return OK;
 }
 
 Status store_watch_step(Job *job)
