@@ -10,6 +10,7 @@
 #include "session/node_state.h"
 #include "storage/export/retention.h"
 #include "storage/keys/rotation.h"
+#include "storage/remote_files.h"
 #include "storage/storage_key.h"
 
 #define LOOK_NS            (250 * MS_NS)
@@ -85,17 +86,19 @@ Timestamp rebase_log_needed_ts(Node *node)
     return node->bucket ? member_log_needed_ts(node->bucket) : TIMESTAMP_MAX;
 }
 
-/* The new directory has no WAL from before the checkpoint. */
-static bool have_slots_passed(Node *node, Timestamp ts)
+/* The new directory has no WAL from before its checkpoint, so that must not end after any slot. The
+   store's own slot has passed every checkpoint that the store has. */
+static Timestamp oldest_slot_ts(Node *node)
 {
+    Timestamp ts = TIMESTAMP_MAX;
     RetentionStatus status;
 
     retention_status(node_storage(node), &status);
     for (uint32_t i = 0; i < status.slots_count; i++) {
-        if (status.slots[i].ts < ts)
-            return false;
+        if (strcmp(status.slots[i].name, REMOTE_SLOT) != 0)
+            ts = MIN(ts, status.slots[i].ts);
     }
-    return true;
+    return ts;
 }
 
 static RebaseNeed find_need(const Rebase *self, Node *node, uint64_t applied_index)
@@ -130,7 +133,8 @@ bool rebase_step(Rebase *self, Node *node, uint64_t applied_index)
         need != REBASE_WANTED &&
         now_ns - self->wanted_ns > (need == REBASE_URGENT ? URGENT_FORCE_NS : ERASURE_FORCE_NS);
     (void)member_rebase_need(node->bucket, &end_ts);
-    if (!self->drain_ns && !is_forced && !have_slots_passed(node, end_ts))
+    self->slots_ts = is_forced ? TIMESTAMP_MAX : oldest_slot_ts(node);
+    if (!self->drain_ns && self->slots_ts < end_ts)
         return false;
     if (!self->drain_ns) {
         self->patience_ns = MIN(MAX(2 * self->patience_ns, PATIENCE_NS_MIN), PATIENCE_NS_MAX);

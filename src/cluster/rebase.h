@@ -14,6 +14,7 @@ typedef struct Rebase {
     int64_t wanted_ns; /* since when work has been in the way; 0: none has */
     int64_t drain_ns;  /* the host drains until then; 0: it does not */
     int64_t patience_ns;
+    Timestamp slots_ts; /* once it is due: it must not open a later checkpoint */
 } Rebase;
 
 /* Before the host gets the node. */
