@@ -297,7 +297,8 @@ static BucketMember describe_member(const Engine *engine)
     BucketMember member = {.opening = engine->is_rebasing ? MEMBER_REBASED : MEMBER_AS_IT_IS,
                            .cluster_id = cluster->shared.members.cluster_id,
                            .id = cluster->id,
-                           .set = cluster->opening.set};
+                           .set = cluster->opening.set,
+                           .slots_ts = engine->rebase.slots_ts};
     mutex_unlock(&cluster->shared.mutex);
     return member;
 }
