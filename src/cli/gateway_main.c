@@ -2,7 +2,6 @@
 //
 // `dbaspot gateway`: its options, and a check of those that it passes on to its servers, so that a
 // mistake shows now rather than at the first wake.
-#include "bucket/format/root.h"
 #include "cli/cli.h"
 #include "cli/workload/flags.h"
 #include "gateway/gateway.h"
@@ -25,7 +24,7 @@ static const char usage[] =
     "  --launcher COMMAND      Instead run \"COMMAND NAME\", which starts one with "
     "--behind-gateway.\n"
     "  --listen ADDR:PORT      [127.0.0.1:5432]\n"
-    "  --branch NAME           The branch of clients that name none. [main]\n"
+    "  --branch NAME           The branch of clients that name none. [the only one]\n"
     "  --domain DOMAIN         [localhost]\n"
     "  --tls                   Require TLS; implied by a certificate, also the servers'.\n"
     "  --tls-cert FILE         With --tls-key FILE, for its errors to TLS clients. [the servers']\n"
@@ -151,9 +150,11 @@ static Status read_server_settings(Ctx *ctx, Scope *scope, int count, char **arg
              "once");
     if (settings_string(settings, SETTING_HTTP_LISTEN).len)
         FAIL(ctx, E_CONFIG_FILE, "a gateway's servers cannot share an HTTP port");
-    if (out->readers_max && !str_is(settings_show(settings, scope, SETTING_COMMIT_TO), "disk"))
+    if (out->readers_max && out->dir &&
+        !str_is(settings_show(settings, scope, SETTING_COMMIT_TO), "disk"))
         FAIL(ctx, E_CONFIG_FILE,
-             "a server with readers is a cluster's node, and cannot commit to the store");
+             "a server with readers cannot commit to the store, so the loss of its disk loses the "
+             "last commits; give it \"--commit-to disk\" to accept that");
     Str audit_dir = settings_string(settings, SETTING_AUDIT_DIR),
         archive = settings_string(settings, SETTING_ARCHIVE);
     out->audit_dir = audit_dir.len && !str_is(audit_dir, "off") ? str_to_c(scope, audit_dir) : NULL;
@@ -172,7 +173,6 @@ int gateway_main(int argc, char **argv)
     Status st = OK;
     GatewayOptions options = {.object_store = host_variable("DBASPOT_OBJECT_STORE"),
                               .listen = "127.0.0.1:5432",
-                              .default_branch = BRANCH_MAIN,
                               .domain = "localhost",
                               .suspend_after = "5min",
                               .connections_max = 1000,

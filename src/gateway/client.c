@@ -28,7 +28,7 @@ typedef struct Client {
     int64_t deadline_ns;
     StrBuf in;          /* what the server is to get */
     bool asked_for_tls; /* and was told yes */
-    bool speaks_tls, cancels;
+    bool speaks_tls, names_host, cancels;
     HelloWishes wishes;
 } Client;
 
@@ -76,6 +76,7 @@ static bool read_tls_hello(Client *self)
         if (!receive(self))
             return false;
     }
+    self->names_host = name.len > 0;
     name.len -= name.len && name.ptr[name.len - 1] == '.';
     size_t dot = name.len - strlen(domain) - 1;
     if (name.len > strlen(domain) && name.ptr[dot] == '.' &&
@@ -236,7 +237,14 @@ static Status choose_branch(Ctx *ctx, Client *self)
     }
     if (!self->wishes.branch)
         self->wishes.branch = options->default_branch;
-    return OK;
+    if (self->wishes.branch)
+        return OK;
+    if (!self->speaks_tls || self->names_host)
+        return gateway_find_only_branch(ctx, self->scope, self->gateway, &self->wishes.branch);
+    error_raise(ctx, E_INVALID_AUTHORIZATION, "the TLS connection names no host, and so no branch");
+    error_hint(ctx, "Connect to NAME.%s. Java sends no host name that has an underscore.",
+               options->domain);
+    return E_INVALID_AUTHORIZATION;
 }
 
 void client_serve(Gateway *gateway, int fd, const DialPeer *peer)

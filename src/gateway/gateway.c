@@ -73,6 +73,23 @@ done:
     return st;
 }
 
+Status gateway_find_only_branch(Ctx *ctx, Scope *scope, Gateway *self, const char **out)
+{
+    refresh_root(self);
+    mutex_lock(&self->mutex);
+    const Branch *only = root_only_branch(&self->root);
+    *out = only ? scope_strdup(scope, only->name) : NULL;
+    mutex_unlock(&self->mutex);
+    if (*out)
+        return OK;
+    error_raise(ctx, E_INVALID_AUTHORIZATION, "the connection must name one of the branches");
+    error_hint(ctx,
+               "Use the option \"-c branch=NAME\", or under TLS the host name NAME.%s. The "
+               "gateway's --branch gives such clients a default.",
+               self->options.domain);
+    return E_INVALID_AUTHORIZATION;
+}
+
 /* One read serves all clients that came before it began. */
 static void run_root_reader(void *arg)
 {

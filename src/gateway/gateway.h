@@ -16,9 +16,9 @@ typedef struct GatewayOptions {
     const char *const *server_arguments; /* further ones, ended by NULL */
     /* NULL, or those settings among them. Each branch gets a folder of its own there. */
     const char *audit_dir, *archive;
-    const char *default_branch;
-    const char *domain;        /* the TLS server name BRANCH.DOMAIN chooses a branch */
-    const char *suspend_after; /* as the setting takes it */
+    const char *default_branch; /* of clients that name none; NULL: the only one */
+    const char *domain;         /* the TLS server name BRANCH.DOMAIN chooses a branch */
+    const char *suspend_after;  /* as the setting takes it */
     bool offers_tls, allows_plaintext;
     /* With these it tells a TLS client why it has no server; NULL: it sends only an alert. */
     const char *cert_file, *key_file;

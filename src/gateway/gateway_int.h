@@ -91,6 +91,8 @@ void gateway_say(const Gateway *self, const char *format, ...) PRINTF_LIKE(2, 3)
    and secret, and copies the branch to `scope`. */
 Status gateway_find_branch(Ctx *ctx, Scope *scope, Gateway *self, const char *name,
                            Greeting *greeting, Branch *out);
+/* Likewise, for a client that names no branch: an error unless the store has only one. */
+Status gateway_find_only_branch(Ctx *ctx, Scope *scope, Gateway *self, const char **out);
 
 /* client.c: serves the connection to its end. */
 void client_serve(Gateway *gateway, int fd, const DialPeer *peer);
@@ -122,7 +124,7 @@ Reader *readers_choose_locked(Target *target);
 uint32_t readers_reap_locked(Gateway *gateway, Target *target, bool stops);
 
 /* launcher.c. REQUIRES: this thread has set is_waking. */
-Status launcher_start(Ctx *ctx, Gateway *self, Target *target);
+Status launcher_start(Ctx *ctx, Gateway *self, Target *target, const Head *head);
 /* `join`: where the branch's server accepts cluster nodes. A process takes the place `slot`, and
  *pid is its id; with a command it stays 0. */
 Status launcher_start_reader(Ctx *ctx, Gateway *self, const Target *target, uint32_t slot,

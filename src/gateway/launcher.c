@@ -56,8 +56,10 @@ done:
 /* A directory of another store is not this gateway's to remove. */
 static bool is_dropped_locked(const Gateway *self, const LocalState *state)
 {
+    const Branch *branch = root_find_group(&self->root, state->group);
+
     return local_state_is_attached(state) && state->root_id == self->root.id &&
-           state->group < self->root.next_group && !root_find_group(&self->root, state->group);
+           state->group < self->root.next_group && (!branch || branch_is_replaced(branch));
 }
 
 typedef struct Launch {
@@ -158,16 +160,19 @@ done:
     return st;
 }
 
-/* A valid name and a decoded address have no quote in them. */
+/* A valid name and a decoded address have no quote in them. A launcher can tell by the variables
+   that it has been asked for this server before, and whether that was too long ago. */
 static Status run_command(Ctx *ctx, Scope *scope, const Gateway *self, const Target *target,
-                          const char *join)
+                          const char *launch_id, const char *join)
 {
+    int seconds = (int)(self->options.wake_timeout_ms / 1000 + 1);
     Str output;
 
     return subprocess_run(ctx, scope, "the launcher",
-                          scope_printf(scope, "%s %s%s", self->options.launcher, target->name,
+                          scope_printf(scope, "export LAUNCH_ID=%s LAUNCH_SECONDS=%d; %s %s%s",
+                                       launch_id, seconds, self->options.launcher, target->name,
                                        join ? scope_printf(scope, " '%s'", join) : ""),
-                          (int)(self->options.wake_timeout_ms / 1000 + 1), &output);
+                          seconds, &output);
 }
 
 Status launcher_start_reader(Ctx *ctx, Gateway *self, const Target *target, uint32_t slot,
@@ -175,7 +180,8 @@ Status launcher_start_reader(Ctx *ctx, Gateway *self, const Target *target, uint
 {
     Scope *scope = scope_open(NULL, "launch");
     Status st = self->options.dir ? start_reader(ctx, scope, self, target, slot, join, pid)
-                                  : run_command(ctx, scope, self, target, join);
+                                  : run_command(ctx, scope, self, target,
+                                                scope_printf(scope, "%u", target->group), join);
 
     scope_close(scope);
     return st;
@@ -200,11 +206,12 @@ void launcher_clean_up(const Gateway *self)
         error_clear(&ctx); /* each reader empties its own before it starts */
 }
 
-Status launcher_start(Ctx *ctx, Gateway *self, Target *target)
+Status launcher_start(Ctx *ctx, Gateway *self, Target *target, const Head *head)
 {
     Scope *scope = scope_open(NULL, "launch");
+    const char *launch_id = scope_printf(scope, "%u-%u", head->group, head->epoch);
     Status st = self->options.dir ? start_server(ctx, scope, self, target)
-                                  : run_command(ctx, scope, self, target, NULL);
+                                  : run_command(ctx, scope, self, target, launch_id, NULL);
 
     scope_close(scope);
     return st;

@@ -60,7 +60,7 @@ def await_sleep(site, branch="main"):
 
 @case
 def test_wake_and_suspend(site):
-    gateway = Gateway(site, "g", "--suspend-after", "2s")
+    gateway = Gateway(site, "g", "--suspend-after", "2s", "--branch", "main")
     sql(gateway, "create table t as select 1 as v", "select dbaspot_create_branch('dev')")
     on(gateway, "dev", "update t set v = 2")
     with Client(gateway) as idle, Client(gateway, options="-c branch=dev") as busy:
@@ -123,7 +123,7 @@ def expect_refusal(result, reason):
 @case
 def test_tls_names_the_branch(site):
     certificate, key = make_certificate(site)
-    gateway = Gateway(site, "g", "--domain", "db.test", "--", "--ssl-cert-file", certificate, "--ssl-key-file", key)
+    gateway = Gateway(site, "g", "--domain", "db.test", "--branch", "main", "--", "--ssl-cert-file", certificate, "--ssl-key-file", key)
     equal(psql(gateway, "db.test", statement="select dbaspot_create_branch('dev')")[1], "")
     expect_refusal(psql(gateway, "absent.db.test", "sslmode=prefer"), 'branch "absent" does not exist')
     expect_refusal(psql(gateway, "x.dev.db.test", "sslmode=require"), "invalid branch name")
@@ -148,6 +148,26 @@ def test_tls_names_the_branch(site):
 
 
 @case
+def test_a_client_that_names_no_branch(site):
+    """It may have meant any: without TLS its host name is not sent, and Java omits some under TLS too."""
+    gateway = Gateway(site, "g")
+    equal(value(gateway, "show branch"), "main")
+    site.branch("create", "dev")
+    equal(refusal(gateway), "28000")
+    site.branch("reset", "dev")
+    site.branch("drop", "dev")
+    equal(value(gateway, "show branch"), "main")
+    gateway.stop()
+    certificate, key = make_certificate(site)
+    gateway = Gateway(site, "g", "--domain", "db.test", "--", "--ssl-cert-file", certificate, "--ssl-key-file", key)
+    equal(psql(gateway, "db.test"), ("main", ""))
+    expect_refusal(psql(gateway, "dev.db.test", "sslsni=0"), "names no host")
+    site.branch("create", "dev")
+    expect_refusal(psql(gateway, "db.test"), "must name one of the branches")
+    equal(psql(gateway, "dev.db.test"), ("dev", ""))
+
+
+@case
 def test_a_failed_wake_is_explained_under_tls(site):
     certificate, key = make_certificate(site)
     gateway = Gateway(site, "g", "--domain", "db.test", "--launcher", "false", "--tls-cert", certificate, "--tls-key", key, "--allow-plaintext")
@@ -160,7 +180,7 @@ def test_a_failed_wake_is_explained_under_tls(site):
 def test_cancel_and_authentication(site):
     rules = site.root / "hba"
     rules.write_text("local all all trust\nhost all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
-    gateway = Gateway(site, "g", "--", "--hba-file", rules)
+    gateway = Gateway(site, "g", "--branch", "main", "--", "--hba-file", rules)
     sql(gateway, "create role clerk login password 'secret'", "select dbaspot_create_branch('dev')")
     equal(on(gateway, "dev", "select current_user", user="clerk", password="secret"), [["clerk"]])
     with Client(gateway, start=False) as client:
@@ -186,7 +206,7 @@ def test_each_branch_has_its_own_audit_log_and_archive(site):
 
 @case
 def test_limits_and_garbage(site):
-    gateway = Gateway(site, "g", "--max-servers", "1")
+    gateway = Gateway(site, "g", "--max-servers", "1", "--branch", "main")
     sql(gateway, "select dbaspot_create_branch('dev')")
     equal(refusal(gateway, options="-c branch=dev"), "53300")
     chance = random.Random(SEED)
@@ -343,9 +363,9 @@ def test_waiting_is_not_metered_as_cpu_time(site):
 @case
 def test_expiry_wakes_a_branch_that_nobody_has_opened(site):
     server = site.open("a", "--retention-interval", "10ms")
-    sql(server, "create table t (at timestamptz) with (expire_column = at, expire_after = '1 day')", "select dbaspot_create_branch('by_sql')")
+    sql(server, "create table t (at timestamptz) with (expire_column = at, expire_after = '1 day')", "select dbaspot_create_branch('by-sql')")
     server.stop()
-    site.branch("create", "by_command")
+    site.branch("create", "by-command")
     gateway = Gateway(site, "g", "--suspend-after", "2s", "--look-interval", "200ms")
     wait_for(lambda: all(branch["state"] != "new" for branch in site.branches().values()), "the wakes")
     gateway.stop()
@@ -381,6 +401,7 @@ def test_a_branch_is_woken_for_the_expiry_of_its_own_time(site):
 
 
 READING = "-c default_transaction_read_only=on"
+TO_DISK = ("--commit-to", "disk")
 
 
 def node_of(client):
@@ -403,7 +424,8 @@ def await_reader(gateway, other_than="1"):
 
 @case
 def test_readers_come_and_go_with_the_load(site):
-    gateway = Gateway(site, "g", "--max-readers", 2, "--quiet-after", "2s", "--suspend-after", "5s", "--", "--threads", 1)
+    site.run("gateway", "--object-store", site.store, "--data", site.root / "g", "--max-readers", 2, fails="--commit-to disk")
+    gateway = Gateway(site, "g", "--max-readers", 2, "--quiet-after", "2s", "--suspend-after", "5s", "--", "--threads", 1, *TO_DISK)
     sql(gateway, "create table t as select 0 as v")
     spin = wire.query("select count(*) from t, generate_series(1, 10000000000000)")
     with Client(gateway) as writer, Client(gateway, options=READING) as first:
@@ -431,7 +453,7 @@ def test_readers_come_and_go_with_the_load(site):
 
 @case
 def test_the_load_of_writers_starts_no_reader(site):
-    gateway = Gateway(site, "g", "--max-readers", 1, "--", "--threads", 1)
+    gateway = Gateway(site, "g", "--max-readers", 1, "--", "--threads", 1, *TO_DISK)
     with Client(gateway) as writer:
         Client(gateway, options=READING).close()
         time.sleep(2)  # the gateway looks once a second
@@ -442,7 +464,7 @@ def test_the_load_of_writers_starts_no_reader(site):
 
 @case
 def test_a_server_with_readers_survives_a_crash_and_a_reset(site):
-    gateway = Gateway(site, "g", "--min-readers", 1, "--max-readers", 1, has_rivals=True)
+    gateway = Gateway(site, "g", "--min-readers", 1, "--max-readers", 1, "--branch", "main", "--", *TO_DISK, has_rivals=True)
     sql(gateway, "create table t as select 1 as v", "select dbaspot_create_branch('before')", "update t set v = 2")
     await_reader(gateway).close()
     children = []

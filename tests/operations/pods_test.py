@@ -11,6 +11,7 @@ import socket
 import ssl
 import subprocess
 import threading
+import urllib.error
 import urllib.request
 
 import yaml
@@ -50,16 +51,16 @@ class Kubernetes(nodes.Cluster):
             "--service-account-issuer=https://127.0.0.1", "--service-cluster-ip-range=10.0.0.0/24"))
         self.opener = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=here / "ca.crt")))
-        self.pods = {}
+        self.pods, self.schedules = {}, True
 
         def answers():
             with contextlib.suppress(OSError):
                 return self.call("api/v1/namespaces/default")
         wait_for(answers, "the API server", 200)
 
-    def call(self, path, body=None):
+    def call(self, path, body=None, method=None):
         request = urllib.request.Request(f"https://127.0.0.1:{self.port}/{path}?fieldValidation=Strict", body and json.dumps(body).encode(),
-                                         {"Authorization": "Bearer admin", "Content-Type": "application/json"})
+                                         {"Authorization": "Bearer admin", "Content-Type": "application/json"}, method=method)
         with self.opener.open(request, timeout=60) as answer:
             return json.load(answer)
 
@@ -88,8 +89,14 @@ class Kubernetes(nodes.Cluster):
     def run_jobs(self, stop):
         while not stop.wait(0.1):
             for job in self.objects("Job")["items"]:
-                if job["metadata"]["name"] not in self.pods:
-                    self.pods[job["metadata"]["name"]] = self.run_pod(job["spec"]["template"]["spec"])
+                name, uid = job["metadata"]["name"], job["metadata"]["uid"]
+                if uid not in self.pods and self.schedules:
+                    self.pods[uid] = self.run_pod(job["spec"]["template"]["spec"])
+                ready = int(uid in self.pods and self.pods[uid].process.poll() is None)
+                if ready != job["status"].get("ready", 0):
+                    job["status"].update(active=ready, ready=ready)
+                    with contextlib.suppress(urllib.error.HTTPError):  # it has been replaced
+                        self.call(f"{PATHS['Job'].format('namespaces/default')}/{name}/status", job, "PUT")
 
     def install(self, values):
         text = output("helm", "template", "db", ROOT / "packaging/helm/dbaspot-gateway", "--namespace", "default", "--kube-version", "1.32.0",
@@ -132,12 +139,27 @@ def await_sleep(cluster):
 
 
 def test_a_branch_sleeps_without_a_volume(program):
-    with installed(program, "gateways=1") as (cluster, gateway):
+    with installed(program, "gateways=1,defaultBranch=main") as (cluster, gateway):
         equal(psql(gateway, "SELECT 1", password="wrong"), "")
-        equal(psql(gateway, "CREATE TABLE t AS SELECT 1", "SELECT dbaspot_create_branch('my_dev') IS NOT NULL", "SHOW commit_to"), "t\nstore")
-        equal(psql(gateway, "INSERT INTO t VALUES (2)", "SELECT count(*) FROM t", options="-c branch=my_dev"), "2")
+        equal(psql(gateway, "CREATE TABLE t AS SELECT 1", "SELECT dbaspot_create_branch('my-dev') IS NOT NULL", "SHOW commit_to"), "t\nstore")
+        equal(psql(gateway, "INSERT INTO t VALUES (2)", "SELECT count(*) FROM t", options="-c branch=my-dev"), "2")
         await_sleep(cluster)
         equal((psql(gateway, "SELECT count(*) FROM t"), len(cluster.pods), cluster.objects("Claim")["items"]), ("1", 3, []))
+
+
+def test_jobs_that_do_not_start_do_not_pile_up(program):
+    with installed(program, "gateways=1,wakeTimeout=2s") as (cluster, gateway):
+        cluster.schedules, seen = False, set()
+
+        def is_replaced():
+            equal(psql(gateway, "SELECT 1"), "")
+            job, = cluster.objects("Job")["items"]
+            seen.add(job["metadata"]["uid"])
+            return len(seen) == 3
+        wait_for(is_replaced, "the third job")
+        cluster.schedules = True
+        wait_for(lambda: psql(gateway, "SELECT 1") == "1", "the wake")
+        await_sleep(cluster)
 
 
 def test_readers_are_pods_too(program):

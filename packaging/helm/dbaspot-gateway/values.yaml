@@ -11,6 +11,8 @@ secret: ""
 tlsSecret: ""
 plaintext: false
 domain: localhost
+# The branch of clients that name none. Without it, they are refused once there are several.
+defaultBranch: ""
 
 gateways: 2
 suspendAfter: 5min

@@ -28,7 +28,7 @@ env:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  generateName: {{ .Release.Name }}-{{ $isReader | ternary "reader" "server" }}-
+  name: {{ .Release.Name | trunc 39 | trimSuffix "-" | trimSuffix "." }}-{{ $isReader | ternary "reader" "server" }}-@JOB@
   labels: {app.kubernetes.io/name: dbaspot-branch, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
   annotations: {dbaspot/branch: "@BRANCH@"}
 spec:

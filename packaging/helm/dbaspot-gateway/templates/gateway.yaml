@@ -26,6 +26,9 @@ spec:
             - --launcher=dbaspot launch
             - {{ printf "--domain=%s" .Values.domain | quote }}
             - {{ printf "--wake-timeout=%v" .Values.wakeTimeout | quote }}
+            {{- with .Values.defaultBranch }}
+            - {{ printf "--branch=%s" . | quote }}
+            {{- end }}
             - --max-readers={{ int .Values.maxReaders }}
             {{- if .Values.tlsSecret }}
             - --tls

@@ -1,4 +1,4 @@
-# What `dbaspot launch` creates, and the right to create it.
+# What `dbaspot launch` creates, and the rights that it needs.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -34,7 +34,7 @@ kind: Role
 metadata:
   name: {{ .Release.Name }}
 rules:
-  - {apiGroups: [batch], resources: [jobs], verbs: [create]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [create, get, delete]}
   {{- if .Values.maxReaders }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create]}
   {{- end }}
