@@ -151,7 +151,7 @@ static Status look_at_head(Ctx *ctx, Wake *self, Head *head, int64_t *rest_ns)
         *rest_ns = CHILD_POLL_NS;
         TRY(ctx_check_cancel(ctx)); /* the gateway is stopping its servers */
         TRY(targets_admit_launch(ctx, self->gateway));
-        TRY(launcher_start(ctx, self->gateway, self->target));
+        TRY(launcher_start(ctx, self->gateway, self->target, head));
     } else if (self->failed_ns &&
                (head->state != HEAD_OWNED || clock_mono_ns() - self->failed_ns > RIVAL_NS)) {
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "its server has failed to start");
