@@ -2,6 +2,7 @@
 //
 // The cluster as SQL sees it: its nodes, sets, problems and events, and the administration
 // functions, which are for superusers.
+#include "bucket/bucket.h"
 #include "catalog/acl.h"
 #include "features/admin/admin_int.h"
 #include "monitor/events.h"
@@ -91,9 +92,29 @@ Status admin_write_sets(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
     return OK;
 }
 
+/* A cluster reports this with its other problems. */
+static ClusterHealth read_store_health(Bucket *bucket, Scope *scope)
+{
+    ClusterHealth health = {.problems = scope_new(scope, ClusterProblemRow)};
+    Ctx failure = {0};
+
+    if (bucket_check_uploads(&failure, bucket) != OK)
+        health.problems[health.problems_count++] = (ClusterProblemRow){
+            .kind = "archive_failing",
+            .message = "the server cannot write to its object store",
+            .advice = "Make the object store reachable and writable, or free space in it.",
+            .detail = scope_strdup(scope, failure.error.message),
+            .is_critical = true};
+    ctx_free(&failure);
+    return health;
+}
+
 Status admin_write_problems(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
-    ClusterHealth health = read_health(session, writer);
+    Bucket *bucket = session_node(session)->bucket;
+    ClusterHealth health = bucket && bucket_is_alone(bucket)
+                               ? read_store_health(bucket, writer_scope(writer))
+                               : read_health(session, writer);
     bool sees_details =
         acl_has_privilege(session_catalog(session), session_role(session), FOR_MONITOR);
 
