@@ -104,7 +104,7 @@ struct ParquetWriter {
     ARRAY(WrittenGroup) groups;
     ARRAY(ParquetPair) pairs;
     ParquetTail tail;
-    bool avoids_prefixes; /* see portable.h */
+    bool avoids_prefixes, omits_uuid_bounds; /* see portable.h */
 };
 
 /* Rows, or entries of lists. */
