@@ -131,7 +131,7 @@ Status build_fetch_image(Ctx *ctx, Scope *scope, const Bucket *bucket, ObjectId 
 Status replay_log(Ctx *ctx, Bucket *bucket);
 
 /* continuity.c: notes that the store has had this version of the head. For the head's writer. */
-void continuity_note_counter(const Bucket *bucket, uint64_t counter);
+void continuity_note_counter(const Bucket *bucket, const Head *head);
 /* Raises bucket->local.counter to what was noted. */
 void continuity_recall_counter(Bucket *bucket);
 /* Whether the store lacks one of the objects that the directory has uploaded. */

@@ -15,9 +15,9 @@ typedef struct Search {
     ObjectIds ids;
 } Search;
 
-void continuity_note_counter(const Bucket *bucket, uint64_t counter)
+void continuity_note_counter(const Bucket *bucket, const Head *head)
 {
-    Note note = {bucket->local.token, counter, bucket->local.token ^ ~counter};
+    Note note = {head->token, head->counter, head->token ^ ~head->counter};
     Ctx ctx = {0};
 
     if (file_write(&ctx, bucket->lock, &note, sizeof note, 0) != OK)

@@ -219,7 +219,7 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         gate_confirm(bucket->gate, copy->through_ts);
         adjust_gate(bucket);
     }
-    continuity_note_counter(bucket, copy->counter);
+    continuity_note_counter(bucket, copy);
 done:
     mem_free(copy);
     return st;

@@ -206,11 +206,12 @@ static Status mark_legal_holds(Ctx *ctx, Shipper *self)
     StoreKey key = key_of_group(FOLDER_LEGAL_HOLDS, bucket->local.group);
 
     mutex_lock(&bucket->mutex);
-    bool is_watched = bucket->has_legal_holds != NULL;
+    bool (*has_legal_holds)(void *arg) = bucket->has_legal_holds;
+    void *arg = bucket->legal_holds_arg;
     mutex_unlock(&bucket->mutex);
-    if (!is_watched)
+    if (!has_legal_holds)
         return OK;
-    self->holds = bucket->has_legal_holds(bucket->legal_holds_arg) ? HOLDS_SOME : HOLDS_NONE;
+    self->holds = has_legal_holds(arg) ? HOLDS_SOME : HOLDS_NONE;
     if (self->holds == HOLDS_SOME && self->stored_holds != HOLDS_SOME) {
         self->stored_holds = HOLDS_UNKNOWN;
         TRY(stores_put(ctx, bucket->stores, key.text, STR("\n")));

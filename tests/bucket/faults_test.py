@@ -8,6 +8,7 @@ tests/backup/cloud.py, or with SEAWEEDFS=1 a delay of 30 ms and SeaweedFS.
 import concurrent.futures
 import contextlib
 import functools
+import hashlib
 import http.server
 import itertools
 import os
@@ -453,7 +454,10 @@ def test_a_store_that_takes_one_write_of_an_object_in_a_second(site, proxy):
     kill(server)
 
 
-def ask_s3(site, query, *options):
+def ask_s3(site, query, body=""):
+    """With a body it is a PUT."""
+    options = ("--header", f"x-amz-content-sha256: {hashlib.sha256(body.encode()).hexdigest()}",
+               *(("--request", "PUT", "--header", "content-type: application/xml", "--data", body) if body else ()))
     bucket, keys = site.store.split("/")[2], f"{os.environ['AWS_ACCESS_KEY_ID']}:{os.environ['AWS_SECRET_ACCESS_KEY']}"
     token = ("--header", f"x-amz-security-token: {os.environ['AWS_SESSION_TOKEN']}") if "AWS_SESSION_TOKEN" in os.environ else ()
     return subprocess.run(["curl", "--silent", "--show-error", "--fail-with-body", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", keys, *token,
@@ -462,8 +466,7 @@ def ask_s3(site, query, *options):
 
 def turn_versioning_on(site, proxy):
     os.environ["AWS_ENDPOINT_URL"], proxy.model.page_keys = f"http://127.0.0.1:{proxy.target}", 1000
-    body = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-    ask_s3(site, "?versioning=", "--request", "PUT", "--header", "content-type: application/xml", "--data", body)
+    ask_s3(site, "?versioning=", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 
 
 def old_versions(site):
