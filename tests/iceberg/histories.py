@@ -3,7 +3,7 @@
 
 import random
 
-from lake import equal, expect
+from lake import equal
 
 # By type, a value that depends on the integer g.
 VALUES = {
@@ -15,11 +15,17 @@ VALUES = {
     "timestamp": "timestamp '1969-12-31' + g * interval '1000.000001 s'",
     "timestamptz": "timestamptz '2024-01-01 UTC' + g * interval '1 hour'", "interval": "g * interval '-25 hours'",
     "jsonb": "jsonb_build_object('a', g)", "json": "json_build_array(g, null)", "inet": "'10.0.0.' || g % 250",
+    "int4[]": "ARRAY[g, NULL]", "money": "g::numeric",
 }
 
 
 def value(kind, g="g"):
     return f"(SELECT CASE WHEN g % 11 <> 5 THEN ({VALUES[kind]})::{kind} END FROM (SELECT {g} AS g) s)"
+
+
+def operations(lake, table):
+    return [row[0] for row in lake.rows("SELECT value #>> '{summary,operation}' FROM"
+                                        f" json_array_elements(dbaspot_iceberg_metadata('{table}') #> '{{metadata,snapshots}}')")]
 
 
 def every_type(lake):
@@ -30,11 +36,24 @@ def every_type(lake):
     lake.rows(f"{insert}(1, 600) g", "VACUUM kinds", f"{insert}(601, 610) g", "DELETE FROM kinds WHERE id % 100 = 7",
               "UPDATE kinds SET c2 = NULL WHERE id % 90 = 0")
     yield "kinds"
-    expect(lake.status("kinds", "shared_bytes > 0 AND delete_files > 0") == ["t"], "no file is read in place")
+    equal(lake.status("kinds", "shared_bytes, delete_files > 0"), ["0", "t"])
+    lake.rows(f"{insert}(611, 620) g")
+    yield "kinds"
+    equal(operations(lake, "kinds")[-2:], ["append", "replace"])
+
+
+def user_types(lake):
+    lake.rows("CREATE TYPE mood AS ENUM ('sad', 'ok')", "CREATE TYPE pair AS (n int, m mood)",
+              "CREATE TABLE diary (id int PRIMARY KEY, m mood, p pair, many mood[]) WITH (iceberg = true, iceberg_shares_files)",
+              "INSERT INTO diary SELECT g, 'ok', (g, 'sad')::pair, '{ok,NULL}' FROM generate_series(1, 600) g", "VACUUM diary",
+              "INSERT INTO diary VALUES (0, 'sad', NULL, '{}')")
+    yield "diary"
+    lake.rows("ALTER TYPE mood RENAME VALUE 'sad' TO 'not so good'")
+    yield "diary"
 
 
 def schema_changes(lake):
-    lake.rows("CREATE TABLE t (id int PRIMARY KEY, a text, b int, at timestamp, n numeric(5,2)) WITH (iceberg = true)",
+    lake.rows("CREATE TABLE t (id int PRIMARY KEY, a text, b int, at timestamp, n numeric(5,2)) WITH (iceberg = true, iceberg_shares_files)",
               "INSERT INTO t SELECT g, 'row ' || g, g, '2020-01-01', g FROM generate_series(1, 600) g", "VACUUM t",
               "DELETE FROM t WHERE id % 70 = 1", "ALTER TABLE t ADD c bigint", "ALTER TABLE t RENAME a TO \"Name of it\"",
               "UPDATE t SET c = 1 WHERE id = 9")
@@ -94,7 +113,7 @@ def load_into_a_file(lake):
     equal(lake.value("SELECT dbaspot_iceberg_metadata('gaps') #>> '{metadata,snapshots,-1,summary,total-position-deletes}'"), "51")
 
 
-FIXED = [every_type, schema_changes, partitions, inheritance, large_values, load_into_a_file]
+FIXED = [every_type, user_types, schema_changes, partitions, inheritance, large_values, load_into_a_file]
 
 
 class RandomHistory:
@@ -152,7 +171,7 @@ class RandomHistory:
     def steps(self, count):
         columns = "".join(f", {name} {kind}" for name, kind in self.columns.items())
         self.lake.rows(f"CREATE TABLE {self.table} (id int {'PRIMARY KEY' * self.has_key}{columns})"
-                       f" {'PARTITION BY HASH (id)' * self.is_partitioned} WITH (iceberg = true)",
+                       f" {'PARTITION BY HASH (id)' * self.is_partitioned} WITH (iceberg = true, iceberg_shares_files = {self.chance.random() < 0.5})",
                        *(f"CREATE TABLE {self.table}_{at} PARTITION OF {self.table} FOR VALUES WITH (MODULUS 2, REMAINDER {at})"
                          for at in range(2 * self.is_partitioned)))
         weights = {self.insert: 6, self.update: 4, self.delete: 3, self.roll_back: 1, self.compact: 3, self.add_column: 1,

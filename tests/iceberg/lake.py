@@ -5,7 +5,6 @@ import collections
 import datetime
 import decimal
 import functools
-import json
 import os
 import shutil
 import struct
@@ -88,10 +87,9 @@ class Lake:
 
     def compare(self, table, read, where="true"):
         """`read` gives the names of the columns and the rows."""
-        omitted = json.loads(self.status(table, "to_json(omitted_columns)")[0])
-        columns = [row for row in self.rows(
+        columns = self.rows(
             f"SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = {literal(table)}::regclass"
-            " AND attnum > 0 AND NOT attisdropped ORDER BY attnum") if row[0] not in omitted]
+            " AND attnum > 0 AND NOT attisdropped ORDER BY attnum")
         names = [name for name, _ in columns]
         wanted = collections.Counter(
             tuple(parse(text, kind) for text, (_, kind) in zip(row, columns, strict=True))
@@ -138,6 +136,8 @@ def parse(text, kind):
     """The value of SQL's text. Types that Iceberg lacks are published as that text."""
     if text is None:
         return None
+    if kind.endswith("[]"):
+        return text
     if kind.startswith("character("):
         return text.rstrip(" ")
     return decimal.Decimal(text) if kind.startswith("numeric(") else plain(PARSERS.get(kind, str)(text))

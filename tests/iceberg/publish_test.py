@@ -11,6 +11,7 @@ import threading
 from pathlib import Path
 
 import histories
+import pyarrow.parquet
 import specification
 from lake import PASSWORD, SEED, case, equal, expect, wait_for, web, wire
 from specification import read
@@ -45,6 +46,7 @@ def test_random_histories(lake):
     for seed in range(SEED * 100, SEED * 100 + 4 * ROUNDS):
         for table in histories.RandomHistory(lake, seed).steps(10):
             lake.check(table, read)
+        specification.check_operations(lake.published(table))
         lake.rows(f"DROP TABLE {table}")
     wait_for(lambda: not lake.own_files(), "the removal of dropped tables")
 
@@ -93,8 +95,69 @@ def test_only_changes_are_written(lake):
 
 
 @case
+def test_inserts_are_appended(lake):
+    """Equal rows, inserts between others, compaction with and without new rows, a bulk load and a restart."""
+    for name, options in (("copied", ""), ("shared", ", iceberg_shares_files")):
+        lake.rows(f"CREATE TABLE {name} (k int, v numeric) WITH (iceberg = true, row_group_rows = 256{options})")
+        table, insert = lake.publish(name), f"INSERT INTO {name} SELECT g % 7, g % 3 / 3.0 FROM generate_series(1, {{}}) g"
+        for statements in ([insert.format(5)], [insert.format(30)], [insert.format(600), f"VACUUM {name}"], [insert.format(1)],
+                           [f"VACUUM (FULL) {name}"], [insert.format(20000)], [insert.format(2)]):
+            lake.rows(*statements)
+            lake.publish(name)
+        lake.stop()
+        lake.start()
+        lake.rows(insert.format(3), f"VACUUM {name}")
+        lake.check(name, read)
+        equal(set(specification.check_operations(table)), {"append", "replace"})
+        lake.rows(f"UPDATE {name} SET v = 9 WHERE k = 1; {insert.format(1)}", f"VACUUM {name}")
+        lake.check(name, read)
+        expect("overwrite" in histories.operations(lake, name), "an update is hidden from incremental readers")
+
+
+@case
+def test_readers_get_only_what_is_published(lake):
+    lake.rows("CREATE TABLE t (id int PRIMARY KEY, v text, card text)", "INSERT INTO t SELECT g, 'v' || g, 'c' || g FROM generate_series(1, 600) g",
+              "VACUUM t", "ALTER TABLE t DROP card", "DELETE FROM t WHERE id = 7")
+    for options in ("iceberg", "iceberg_shares_files"):
+        lake.rows(f"ALTER TABLE t SET ({options})")
+        table = lake.publish("t")
+        paths = specification.reachable(table)
+        expect(all(path.is_relative_to(specification.path_of(table.location)) for path in paths), paths)
+        data = pyarrow.concat_tables(pyarrow.parquet.read_table(path, use_threads=False) for path in paths if path.name.endswith("-columns.parquet"))
+        equal((data.column_names, set(data["v"].to_pylist()) - {None}), (["id", "v"], {f"v{key}" for key in range(1, 601) if key != 7}))
+
+
+@case
+def test_files_suit_the_filters_of_the_java_reader(lake):
+    """It compares UUIDs as signed numbers, and hashes a decimal of 20 digits as the 9 bytes that the specification gives it."""
+    for name, column, value in (("ids", "uuid", "md5(g::text)::uuid"), ("sums", "numeric(20,2)", "(g - 300) * 1e15")):
+        lake.rows(f"CREATE TABLE {name} (v text) WITH (iceberg = true, iceberg_shares_files, bloom = v)",
+                  f"ALTER TABLE {name} ALTER v TYPE {column} USING NULL",  # only so does a decimal get a Bloom filter
+                  f"INSERT INTO {name} SELECT {value} FROM generate_series(1, 600) g", f"VACUUM {name}")
+        lake.check(name, read)
+        path = next(path for path in specification.reachable(lake.published(name)) if path.name.endswith("-columns.parquet"))
+        file = pyarrow.parquet.ParquetFile(path)
+        equal((file.schema.column(0).length, file.metadata.row_group(0).column(0).statistics.has_min_max), (16, False) if name == "ids" else (9, True))
+
+
+@case
+def test_times_that_iceberg_cannot_hold(lake):
+    lake.rows("CREATE TABLE t (id int, d date, at timestamp) WITH (iceberg = true, iceberg_shares_files)",
+              "INSERT INTO t SELECT g, '2020-01-01' FROM generate_series(1, 600) g")
+    for change in ("d = 'infinity'", "at = '-infinity'", "at = '294270-01-01'"):
+        lake.rows(f"UPDATE t SET {change} WHERE id = 1")
+        for then in ("SELECT", "VACUUM (FULL) t"):
+            lake.rows(then)
+            equal(lake.code("SELECT dbaspot_iceberg_publish('t')"), "0A000")
+        lake.rows("ALTER TABLE t SET (iceberg_clamps_infinity)")
+        equal(lake.code("SELECT dbaspot_iceberg_publish('t')"), None if "infinity" in change else "0A000")
+        lake.rows("ALTER TABLE t RESET (iceberg_clamps_infinity)", "UPDATE t SET d = NULL, at = NULL WHERE id = 1")
+        lake.check("t", read)
+
+
+@case
 def test_old_snapshots_stay_until_they_expire(lake):
-    lake.rows(*TABLE)
+    lake.rows(*TABLE, "ALTER TABLE t SET (iceberg_shares_files)")
     table = lake.publish("t")
     first, rows = int(lake.status("t", "snapshot_id")[0]), read(table)
     replaced = specification.reachable(table)
@@ -164,7 +227,7 @@ def test_a_failure_is_shown_and_spares_other_tables(lake):
 
 @case
 def test_what_may_be_published(lake):
-    lake.rows(*TABLE, "ALTER TABLE t OWNER TO clerk", "GRANT CREATE ON SCHEMA public TO clerk", "CREATE TYPE mood AS ENUM ('a')",
+    lake.rows(*TABLE, "ALTER TABLE t OWNER TO clerk", "GRANT CREATE ON SCHEMA public TO clerk",
               "CREATE TABLE guarded (id int)", "CREATE POLICY p ON guarded USING (true)",
               "CREATE TABLE whole (id int) PARTITION BY LIST (id) WITH (iceberg)",
               "CREATE TABLE part PARTITION OF whole FOR VALUES IN (1)",
@@ -182,15 +245,14 @@ def test_what_may_be_published(lake):
             ("SET LOCAL ROLE clerk; CREATE TABLE x (id int) WITH (iceberg)", "42501"),
             ("SET LOCAL ROLE clerk; ALTER TABLE t RESET (iceberg)", "42501"),
             ("SET LOCAL ROLE clerk; ALTER TABLE t SET (iceberg_retention_seconds = 9)", "42501"),
+            ("SET LOCAL ROLE clerk; ALTER TABLE t SET (iceberg_shares_files)", "42501"),
+            ("SET LOCAL ROLE clerk; ALTER TABLE t SET (iceberg_clamps_infinity = on)", "42501"),
             ("SET LOCAL ROLE clerk; SELECT dbaspot_iceberg_publish('whole')", "42501"),
             ("SET LOCAL ROLE clerk; SELECT dbaspot_iceberg_metadata('whole')", "42501")]:
         equal((statement, lake.code(statement)), (statement, code))
     lake.rows("SET ROLE clerk", "ALTER TABLE t ALTER id TYPE bigint", "VACUUM (FULL) t", "DELETE FROM t WHERE id = 1")
-    warnings = lake.warnings("ALTER TABLE t ADD tags int[], ADD feeling mood, ADD price money")
-    equal([text.split('"')[1] for text in warnings], ["tags", "feeling", "price"])
-    equal(lake.rows("SELECT table_name, omitted_columns FROM dbaspot.iceberg_tables"), [["t", "{tags,feeling,price}"]])
     lake.check("t", read)
-    lake.rows("RESET ROLE", "REFRESH MATERIALIZED VIEW m", "CREATE TABLE bare (a int[]) WITH (iceberg)")
+    lake.rows("RESET ROLE", "REFRESH MATERIALIZED VIEW m", "CREATE TABLE bare () WITH (iceberg)")
     lake.check("m", read)
     equal((lake.code("SELECT dbaspot_iceberg_publish('bare')"), lake.status("bare", "state")), ("55000", ["failed"]))
 

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Spark gives SQL's answers, through the metadata files and the REST catalog, from a directory and from S3."""
 
+import decimal
 import os
 import tempfile
 import time
@@ -38,6 +39,24 @@ def exercise(spark, name, lake, options):
     lake.compare("kinds", lambda _: rows_of(spark.table(f"{name}.public.kinds").where(where)), where)
 
 
+def filter_and_follow(spark, lake):
+    """Filters on row groups, and incremental reads, rest on what the files and snapshots say of themselves."""
+    lake.rows("CREATE TABLE f (id int PRIMARY KEY, u uuid, n bigint) WITH (iceberg = true, bloom = n, row_group_rows = 128)",
+              "ALTER TABLE f ALTER n TYPE numeric(20,2)",
+              "INSERT INTO f SELECT g, md5(g::text)::uuid, g * 1e15 FROM generate_series(1, 600) g", "VACUUM f")
+    location, first = lake.publish("f").location, lake.status("f", "snapshot_id")[0]
+    table = spark._jvm.org.apache.iceberg.hadoop.HadoopTables(spark._jsc.hadoopConfiguration()).load(location)
+    iceberg, found = spark._jvm.org.apache.iceberg, {}
+    samples = lake.rows("SELECT u, n FROM f WHERE id % 60 = 1")
+    for name, at, convert in (("u", 0, spark._jvm.java.util.UUID.fromString), ("n", 1, decimal.Decimal)):
+        found[name] = sum(iceberg.data.IcebergGenerics.read(table).where(iceberg.expressions.Expressions.equal(name, convert(row[at])))
+                          .build().iterator().hasNext() for row in samples)
+    for statements in (["INSERT INTO f VALUES (601)"], ["INSERT INTO f VALUES (602)"], ["INSERT INTO f VALUES (0)", "VACUUM (FULL) f"]):
+        lake.rows(*statements, "SELECT dbaspot_iceberg_publish('f')")
+    found["new"] = sorted(row.id for row in spark.read.format("iceberg").option("start-snapshot-id", first).load(location).collect())
+    equal(found, {"u": 10, "n": 10, "new": [0, 601, 602]})
+
+
 def test_spark(program):
     os.environ.update(TZ="UTC", SPARK_LOCAL_IP="127.0.0.1")
     time.tzset()
@@ -49,6 +68,7 @@ def test_spark(program):
             "spark.sql.catalog.default_iceberg": "org.apache.iceberg.spark.SparkCatalog",
             "spark.sql.catalog.default_iceberg.type": "hadoop", "spark.sql.catalog.default_iceberg.warehouse": scratch,
             "spark.sql.catalog.default_iceberg.cache-enabled": "false"}).getOrCreate() as spark:
+        run(program, lambda lake: filter_and_follow(spark, lake))
         run(program, lambda lake: exercise(spark, "directory", lake, {}))
         with bucket() as (store, endpoint):
             options = {"io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "s3.endpoint": endpoint, "s3.path-style-access": "true",

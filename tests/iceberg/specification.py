@@ -2,9 +2,11 @@
 """A strict reader of tables in a directory, written from the Avro and Iceberg specifications. It also checks the sizes,
 counts and bounds that other readers trust."""
 
+import collections
 import datetime
 import decimal
 import io
+import itertools
 import json
 from pathlib import Path
 
@@ -128,6 +130,27 @@ def read(table, snapshot_id=None):
             rows += [row for at, row in enumerate(zip(*read_file(file, fields), strict=True))
                      if deleted.get((file["file_path"], at), -1) < entry["sequence_number"]]
     return [field["name"] for field in fields], rows
+
+
+def appended(table, snapshot):
+    """The rows that an incremental reader gets from a snapshot."""
+    fields, = (schema["fields"] for schema in metadata(table)["schemas"] if schema["schema-id"] == snapshot["schema-id"])
+    return [row for entry in entries(snapshot) if entry["status"] == 1 and entry["snapshot_id"] == snapshot["snapshot-id"]
+            for row in zip(*read_file(entry["data_file"], fields), strict=True)]
+
+
+def check_operations(table):
+    """Each snapshot does to the rows what its operation says. Returns the operations."""
+    def counted(rows):
+        return collections.Counter(tuple(map(plain, row)) for row in rows)
+    snapshots = metadata(table)["snapshots"]
+    for before, after in itertools.pairwise(snapshots):
+        expect(before["sequence-number"] < after["sequence-number"] and before["timestamp-ms"] < after["timestamp-ms"], (before, after))
+        operation = after["summary"]["operation"]
+        if operation != "overwrite" and before["schema-id"] == after["schema-id"]:
+            added = appended(table, after) if operation == "append" else []
+            equal(counted(read(table, after["snapshot-id"])[1]), counted(read(table, before["snapshot-id"])[1] + added))
+    return [snapshot["summary"]["operation"] for snapshot in snapshots]
 
 
 def reachable(table):

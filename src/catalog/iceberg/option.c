@@ -64,6 +64,25 @@ uint32_t iceberg_retention_seconds(const Table *table)
     return find_number(table->options, STR(ICEBERG_RETENTION_OPTION "="), RETENTION_SECONDS);
 }
 
+static bool has_option(Str options, const char *option)
+{
+    while (options.len) {
+        if (str_is(next_option(&options), option))
+            return true;
+    }
+    return false;
+}
+
+bool iceberg_shares_files(const Table *table)
+{
+    return has_option(table->options, ICEBERG_SHARES_OPTION "=true");
+}
+
+bool iceberg_clamps_infinity(const Table *table)
+{
+    return has_option(table->options, ICEBERG_CLAMPS_OPTION "=true");
+}
+
 bool iceberg_is_protected(const Catalog *catalog, Scope *scope, const Table *table)
 {
     return property_is_true(&table->object, PROPERTY_ROW_SECURITY) ||

@@ -10,6 +10,8 @@
 
 #define ICEBERG_OPTION           "iceberg"
 #define ICEBERG_RETENTION_OPTION "iceberg_retention_seconds"
+#define ICEBERG_SHARES_OPTION    "iceberg_shares_files"
+#define ICEBERG_CLAMPS_OPTION    "iceberg_clamps_infinity"
 
 /* Where a node publishes. */
 typedef struct IcebergTarget {
@@ -25,6 +27,9 @@ IcebergTarget iceberg_target(const Catalog *catalog);
 bool iceberg_is_published(const Table *table, uint32_t group);
 /* How long a snapshot stays after the next one has replaced it. */
 uint32_t iceberg_retention_seconds(const Table *table);
+/* These are stored as "true" or "false". */
+bool iceberg_shares_files(const Table *table);
+bool iceberg_clamps_infinity(const Table *table);
 /* Whether it has policies, or row security is enabled. */
 bool iceberg_is_protected(const Catalog *catalog, Scope *scope, const Table *table);
 /* The table, then all tables through which its rows can be read: as a partition or a child. */

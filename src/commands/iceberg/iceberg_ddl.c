@@ -7,7 +7,6 @@
 #include "catalog/acl.h"
 #include "catalog/iceberg/option.h"
 #include "catalog/table_layout.h"
-#include "storage/parquet/portable.h"
 #include "txn/remote.h"
 
 #define SECONDS_DIGITS_MAX 9
@@ -51,10 +50,21 @@ static Status check_seconds(Ddl *d, Str value)
                        "\" must be an integer from 0 to 999999999");
 }
 
+static Status store_bool(Ddl *d, const AstOption *option, Str *value)
+{
+    bool is_on = false;
+    Status st = ast_option_bool(d->ctx, option, &is_on);
+
+    *value = is_on ? STR("true") : STR("false");
+    return st;
+}
+
 Status iceberg_stored_value(Ddl *d, const AstOption *option, Str *value)
 {
     if (str_is(option->name, ICEBERG_OPTION))
         return store_group(d, option, value);
+    if (str_is(option->name, ICEBERG_SHARES_OPTION) || str_is(option->name, ICEBERG_CLAMPS_OPTION))
+        return store_bool(d, option, value);
     return str_is(option->name, ICEBERG_RETENTION_OPTION) ? check_seconds(d, *value) : OK;
 }
 
@@ -137,27 +147,11 @@ static Status check_link(Ddl *d, Path path, const ClassObject *link, Oid child)
 
 // --- tables -------------------------------------------------------------------------------------
 
-static bool was_omitted(const Table *before, uint32_t id)
+static bool changes_options(const Table *before, const Table *after)
 {
-    for (uint32_t i = 0; before && i < before->columns_count; i++) {
-        if (before->columns[i].id == id)
-            return parquet_portable_type(before->columns[i].type).oid == OID_INVALID;
-    }
-    return false;
-}
-
-/* `before` is NULL if the table was not published. */
-static void warn_of_columns(Ddl *d, const Table *before, const Table *after)
-{
-    for (uint32_t i = 0; i < after->columns_count; i++) {
-        const Column *column = &after->columns[i];
-        if (parquet_portable_type(column->type).oid == OID_INVALID &&
-            !was_omitted(before, column->id))
-            ddl_notice(d, "01000",
-                       "column \"%s\" is not published, because Iceberg readers cannot read its "
-                       "type",
-                       column->name.ptr);
-    }
+    return iceberg_retention_seconds(before) != iceberg_retention_seconds(after) ||
+           iceberg_shares_files(before) != iceberg_shares_files(after) ||
+           iceberg_clamps_infinity(before) != iceberg_clamps_infinity(after);
 }
 
 static Status check_table(Ddl *d, Path path, const Table *before, const Table *after)
@@ -166,8 +160,7 @@ static Status check_table(Ddl *d, Path path, const Table *before, const Table *a
     bool was_published = before && iceberg_is_published(before, path.group);
     bool is_published = iceberg_is_published(after, path.group);
     bool changes =
-        was_published != is_published ||
-        (is_published && iceberg_retention_seconds(before) != iceberg_retention_seconds(after));
+        was_published != is_published || (is_published && changes_options(before, after));
 
     if (changes && !is_superuser(d))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
@@ -180,8 +173,6 @@ static Status check_table(Ddl *d, Path path, const Table *before, const Table *a
     if (changes || iceberg_is_protected(d->catalog, d->scope, after) ||
         (before && !is_sharded(d, before) && is_sharded(d, after)))
         TRY(check_tree(d, path, after));
-    if (is_published)
-        warn_of_columns(d, was_published ? before : NULL, after);
 done:
     return st;
 }

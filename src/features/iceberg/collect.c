@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/map.h"
+#include "catalog/row_stamp.h"
 #include "features/iceberg/format/metadata.h"
 #include "os/crypto.h"
 
@@ -56,52 +57,75 @@ static Status name_by_digest(Ctx *ctx, FileKind kind, Str inputs, FileName *out)
 
 // --- column files -------------------------------------------------------------------------------
 
-/* Readers match columns by id and give NULL for an absent one. */
-static bool reads_in_place(const Collector *self, Scope *scope, const RosFile *file)
+static bool has_only_admitted_values(const Source *source, const ParquetFile *parquet, uint32_t at)
 {
-    const PublishedSchema *schema = &self->spec->source->schema;
+    const ParquetInfo *info = parquet_info(parquet);
+    Oid type = info->columns[at].type.oid;
 
-    for (uint32_t i = 0; i < schema->fields.count; i++) {
-        const PublishedField *field = &schema->fields.data[i];
-        const RowColumn *column = source_column(self->leaf, i);
-        uint32_t at = ros_file_column(file, column->column_id);
-        if (ros_file_column(file, field->id) != at)
-            return false;
-        if (at == UINT32_MAX && !column->missing.is_null)
-            return false;
-        if (at != UINT32_MAX &&
-            !str_equal(field->type,
-                       str_from(metadata_type_name(scope, file->schema.columns[at - 1].type))))
+    for (uint32_t group = 0; draft_checks_type(type) && group < info->groups_count; group++) {
+        const ParquetStats *stats = parquet_stats(parquet, group, at);
+        if (stats->nulls_count != info->groups[group].rows_count &&
+            !(stats->has_bounds && draft_admits(source, &stats->min) &&
+              draft_admits(source, &stats->max)))
             return false;
     }
     return true;
 }
 
-static Status add_data_file(Collector *self, Scope *scope, RosFile *file, PublishedFile *out)
+/* Readers match columns by id and give NULL for an absent one. The file must have no other column
+   than its key and xmin (ICEBERG-7). */
+static bool reads_in_place(const Collector *self, Scope *scope, const RosFile *file,
+                           const ParquetFile *parquet)
+{
+    const Source *source = self->spec->target->source;
+    uint32_t used_count = 1 + (ros_file_column(file, ROW_STAMP_COLUMN_ID) != UINT32_MAX);
+
+    for (uint32_t i = 0; i < source->schema.fields.count; i++) {
+        const PublishedField *field = &source->schema.fields.data[i];
+        const RowColumn *column = source_column(self->leaf, i);
+        uint32_t at = ros_file_column(file, column->column_id);
+        if (ros_file_column(file, field->id) != at ||
+            (at == UINT32_MAX && !column->missing.is_null))
+            return false;
+        if (at == UINT32_MAX)
+            continue;
+        const RowColumn *stored = &file->schema.columns[at - 1];
+        if (source_is_printed(stored) ||
+            !str_is(field->type, metadata_type_name(scope, stored->type)) ||
+            !parquet_column_suits_iceberg(parquet, at) ||
+            !has_only_admitted_values(source, parquet, at))
+            return false;
+        used_count++;
+    }
+    return used_count == parquet_info(parquet)->columns_count;
+}
+
+static Status add_data_file(Collector *self, Scope *scope, const LiveFile *live, PublishedFile *out)
 {
     Status st = OK;
+    RosFile *file = live->file;
     Ctx *ctx = self->ctx;
     const DraftTarget *target = self->spec->target;
     StrBuf inputs = {0};
-    ParquetFile *parquet;
+    ParquetFile *parquet = NULL;
     ObjectId object;
 
     TRY(bucket_share_file(ctx, target->scope, self->spec->bucket,
                           ros_file_path(scope, file->store, file->relation, file->id), &object));
-    if (reads_in_place(self, scope, file)) {
+    if (target->source->shares_files)
+        TRY(ros_file_parquet(ctx, file, &parquet));
+    if (parquet && reads_in_place(self, scope, file, parquet)) {
         *out = (PublishedFile){
             .name.kind = KIND_COLUMNS, .rows = file->rows_count, .bytes = file->bytes};
         memcpy(out->name.id, &object, sizeof object);
-        if (!find_known(self, out)) {
-            TRY(ros_file_parquet(ctx, file, &parquet));
+        if (!find_known(self, out))
             out->bounds = draft_bounds(target, parquet);
-        }
     } else {
         strbuf_append_str(&inputs, strbuf_str(&self->shape));
         object_id_put(&inputs, object);
         TRY(name_by_digest(ctx, KIND_REWRITTEN, strbuf_str(&inputs), &out->name));
         if (!find_known(self, out))
-            TRY(draft_rewrite(ctx, target, self->leaf, file, out));
+            TRY(draft_rewrite(ctx, target, self->leaf, live, out));
     }
     array_push(target->scope, self->files, *out);
 done:
@@ -118,7 +142,7 @@ static Status add_file(void *arg, const LiveFile *file)
     PublishedFile data = {0}, deletes = {0};
     StrBuf inputs = {0};
 
-    TRY(add_data_file(self, scope, file->file, &data));
+    TRY(add_data_file(self, scope, file, &data));
     if (file->dead_count == 0)
         goto done;
     Str uri = place_uri(scope, target->place, place_file_key(scope, target->place, &data.name));
@@ -173,10 +197,13 @@ static Status add_row(void *arg, Str key, Str row)
 
 static void begin_leaf(Collector *self, const SourceLeaf *leaf)
 {
-    const PublishedSchema *schema = &self->spec->source->schema;
+    const Source *source = self->spec->target->source;
+    const PublishedSchema *schema = &source->schema;
 
     self->leaf = leaf;
     strbuf_clear(&self->shape);
+    bytes_put_u64(&self->shape, source->types_hash);
+    bytes_put_u8(&self->shape, source->clamps_infinity);
     bytes_put_u32(&self->shape, leaf->table->relation_id);
     bytes_put_u32(&self->shape, schema->fields.count);
     for (uint32_t i = 0; i < schema->fields.count; i++) {
@@ -204,8 +231,8 @@ Status collect_files(Ctx *ctx, const CollectSpec *spec, PublishedFiles *files,
     *files = *removed = (PublishedFiles){0};
     for (uint32_t i = 0; i < spec->known->count; i++)
         strmap_put(self.unused, identity(&known[i].name), &known[i]);
-    for (uint32_t i = 0; i < spec->source->leaves.count; i++) {
-        begin_leaf(&self, &spec->source->leaves.data[i]);
+    for (uint32_t i = 0; i < spec->target->source->leaves.count; i++) {
+        begin_leaf(&self, &spec->target->source->leaves.data[i]);
         TRY(table_files_visit(ctx, spec->snapshot, self.leaf->table->relation_id,
                               &(FileVisitor){&self, add_file, add_row}));
         TRY(end_rows(&self));

@@ -11,7 +11,6 @@
 typedef struct CollectSpec {
     Bucket *bucket;
     const DraftTarget *target; /* column files stay shared until its scope closes */
-    const Source *source;
     const Snapshot *snapshot;
     const PublishedFiles *known; /* these are used again where they fit */
     uint64_t version;            /* that adds the others */

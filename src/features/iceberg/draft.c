@@ -4,43 +4,48 @@
 // table's files. See draft.h.
 #include "features/iceberg/draft.h"
 
+#include "catalog/iceberg/option.h"
 #include "features/iceberg/format/bounds.h"
 #include "features/iceberg/format/manifest.h"
+#include "os/clock.h"
 #include "os/random.h"
-#include "storage/parquet/portable.h"
+#include "types/datetime.h"
 
 #define UPLOAD_BYTES ((size_t)4 << 20)
-
-typedef struct Draft {
-    const DraftTarget *target;
-    Scope *scope;
-    File *file;
-    ParquetWriter *writer;
-} Draft;
 
 static void close_file(void *file)
 {
     file_close(file);
 }
 
-/* Close out->scope after an error too. The file has no name, so a crash leaves nothing. */
-static Status open_draft(Ctx *ctx, const DraftTarget *target, ParquetWriterOptions options,
-                         Draft *out)
+Status draft_temp_file(Ctx *ctx, Scope *scope, const DraftTarget *target, File **out)
 {
     Status st = OK;
     unsigned long long unique;
 
+    TRY(random_entropy(ctx, &unique, sizeof unique));
+    const char *path = scope_printf(scope, "%s/iceberg-%llx", target->temp_dir, unique);
+    TRY(files_make_dir(ctx, files_os(), target->temp_dir));
+    TRY(file_open(ctx, files_os(), path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, out));
+    scope_defer(scope, close_file, *out);
+    TRY(files_unlink(ctx, files_os(), path));
+done:
+    return st;
+}
+
+/* Close out->scope after an error too. */
+static Status open_draft(Ctx *ctx, const DraftTarget *target, ParquetWriterOptions options,
+                         Draft *out)
+{
+    Status st = OK;
+
     *out = (Draft){.target = target, .scope = scope_open(NULL, "Iceberg file")};
     scope_set_pool(out->scope, target->pool);
-    TRY(random_entropy(ctx, &unique, sizeof unique));
-    const char *path = scope_printf(out->scope, "%s/iceberg-%llx", target->temp_dir, unique);
-    TRY(files_make_dir(ctx, files_os(), target->temp_dir));
-    TRY(file_open(ctx, files_os(), path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &out->file));
-    scope_defer(out->scope, close_file, out->file);
-    TRY(files_unlink(ctx, files_os(), path));
+    TRY(draft_temp_file(ctx, out->scope, target, &out->file));
     options.compression = COMPRESSION_ZSTD;
     options.lossless = true;
     TRY(parquet_writer_open(ctx, out->scope, out->file, &options, &out->writer));
+    parquet_writer_suit_iceberg(out->writer);
 done:
     return st;
 }
@@ -81,32 +86,43 @@ Str draft_bounds(const DraftTarget *target, const ParquetFile *file)
 {
     StrBuf bounds = {0};
 
-    for (uint32_t i = 0; i < target->schema->fields.count; i++)
-        bounds_put_from_file(&bounds, file, target->schema->fields.data[i].id);
+    for (uint32_t i = 0; i < target->source->schema.fields.count; i++)
+        bounds_put_from_file(&bounds, file, target->source->schema.fields.data[i].id);
     Str copy = bounds.len ? str_copy(target->scope, strbuf_str(&bounds)) : STR("");
     strbuf_free(&bounds);
     return copy;
 }
 
-static Status open_data(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, Draft *out)
+Status draft_open(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, RosFile *original,
+                  Draft *out)
 {
+    Status st = OK;
     Scope *scope = scope_open(NULL, "Iceberg columns");
-    uint32_t count = target->schema->fields.count;
+    uint32_t count = target->source->schema.fields.count;
     ParquetColumn *columns = scope_new_array(scope, ParquetColumn, count);
+    ParquetFile *parquet = NULL;
 
+    *out = (Draft){0};
+    if (original)
+        TRY(ros_file_parquet(ctx, original, &parquet));
     for (uint32_t i = 0; i < count; i++) {
-        const PublishedField *field = &target->schema->fields.data[i];
-        columns[i] = (ParquetColumn){.name = field->name,
-                                     .type = source_column(leaf, i)->type,
-                                     .field_id = (int32_t)field->id};
+        const PublishedField *field = &target->source->schema.fields.data[i];
+        const RowColumn *column = source_column(leaf, i);
+        uint32_t at = original ? ros_file_column(original, column->column_id) : UINT32_MAX;
+        columns[i] =
+            (ParquetColumn){.name = field->name,
+                            .type = source_published_type(column),
+                            .field_id = (int32_t)field->id,
+                            .bloom = at != UINT32_MAX && parquet_has_bloom(parquet, 0, at)};
     }
-    Status st = open_draft(ctx, target,
-                           (ParquetWriterOptions){.columns = columns, .columns_count = count}, out);
+    TRY(open_draft(ctx, target, (ParquetWriterOptions){.columns = columns, .columns_count = count},
+                   out));
+done:
     scope_close(scope);
     return st;
 }
 
-static Status finish_data(Ctx *ctx, Draft *self, PublishedFile *out)
+Status draft_finish(Ctx *ctx, Draft *self, PublishedFile *out)
 {
     Status st = OK;
     ParquetFile *written;
@@ -119,12 +135,105 @@ done:
     return st;
 }
 
-static Status copy_group(Ctx *ctx, Draft *self, const SourceLeaf *leaf, RosFile *file,
+bool draft_checks_type(Oid type)
+{
+    return type == OID_DATE || type == OID_TIMESTAMP || type == OID_TIMESTAMPTZ;
+}
+
+/* Iceberg counts from 1970, which leaves no room for the last years of SQL's timestamps. */
+bool draft_admits(const Source *source, const Datum *value)
+{
+    if (value->is_null || !draft_checks_type(value->type.oid))
+        return true;
+    bool is_date = value->type.oid == OID_DATE;
+    if (is_date ? value->int32 == DATE_INFINITY || value->int32 == DATE_NEG_INFINITY
+                : value->int64 == TIMESTAMP_INFINITY || value->int64 == TIMESTAMP_NEG_INFINITY)
+        return source->clamps_infinity;
+    return is_date || value->int64 < INT64_MAX - EPOCH_2000_US;
+}
+
+static Status check_times(Ctx *ctx, const Source *source, uint32_t field, const Vector *v,
+                          uint32_t rows)
+{
+    for (uint32_t row = 0; draft_checks_type(v->type.oid) && row < rows; row++) {
+        Datum value = datum_from_vector(v, row);
+        Str name = source->schema.fields.data[field].name;
+
+        if (!draft_admits(source, &value))
+            return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                               "column \"%.*s\" has a time that Iceberg cannot hold; the "
+                               "option " ICEBERG_CLAMPS_OPTION
+                               " publishes infinite ones as extreme values",
+                               (int)name.len, name.ptr);
+    }
+    return OK;
+}
+
+static Status print_values(Ctx *ctx, Scope *scope, const Source *source, uint32_t rows, Vector *v)
+{
+    Status st = OK;
+    const Vector values = *v;
+    StrBuf text = {0};
+
+    vector_init_flat(v, scope, sql_type(OID_TEXT), rows);
+    uint64_t *validity = vector_make_validity(v, scope, rows);
+    for (uint32_t row = 0; row < rows; row++) {
+        StrView *view = &vector_flat(v, StrView)[row];
+
+        strbuf_clear(&text);
+        if (vector_is_null(&values, row))
+            bitmap_clear(validity, row);
+        else
+            type_output(&text, values.type, &values, row, &source->io);
+        *view = strview_make(strbuf_c(&text), text.len);
+        TRY(value_own(ctx, scope, PHYS_STRING, view));
+    }
+done:
+    strbuf_free(&text);
+    return st;
+}
+
+/* `dead` may be NULL; `first` is the batch's position in it. */
+static Status write_batch(Ctx *ctx, Draft *self, const Batch *batch, const uint64_t *dead,
+                          uint32_t first)
+{
+    Status st = OK;
+    Scope *scope = scope_open(self->scope, "batch");
+    const Source *source = self->target->source;
+    uint32_t rows = batch->rows_count;
+    Batch published = *batch;
+
+    published.columns = scope_new_array(scope, Vector, batch->columns_count);
+    for (uint32_t i = 0; i < batch->columns_count; i++) {
+        Vector *v = &published.columns[i];
+
+        *v = batch->columns[i];
+        if (dead) { /* ICEBERG-7 */
+            TRY(vector_copy_flat(ctx, scope, &batch->columns[i], rows, false, v));
+            uint64_t *validity = vector_make_validity(v, scope, rows);
+            for (uint32_t row = 0; row < rows; row++) {
+                if (bitmap_get(dead, first + row))
+                    bitmap_clear(validity, row);
+            }
+        }
+        TRY(check_times(ctx, source, i, v, rows));
+        if (parquet_portable_type(v->type).oid == OID_INVALID)
+            TRY(print_values(ctx, scope, source, rows, v));
+    }
+    TRY(parquet_writer_write(ctx, self->writer, &published));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status copy_group(Ctx *ctx, Draft *self, const SourceLeaf *leaf, const LiveFile *live,
                          uint32_t group)
 {
     Status st = OK;
+    RosFile *file = live->file;
+    uint32_t end = file->groups[group].first_row + file->groups[group].rows_count;
     Scope *scope = scope_open(self->scope, "row group");
-    uint32_t count = self->target->schema->fields.count;
+    uint32_t count = self->target->source->schema.fields.count;
     ParquetCursor **cursors = scope_new_array(scope, ParquetCursor *, count);
     Batch batch = {.columns_count = count, .columns = scope_new_array(scope, Vector, count)};
     ParquetFile *parquet;
@@ -149,7 +258,7 @@ static Status copy_group(Ctx *ctx, Draft *self, const SourceLeaf *leaf, RosFile 
             batch.columns[i].type = source_column(leaf, i)->type;
             ASSERT(batch.columns[i].phys == type_phys(batch.columns[i].type)); /* ROW-1 */
         }
-        TRY(parquet_writer_write(ctx, self->writer, &batch));
+        TRY(write_batch(ctx, self, &batch, live->dead, end - left));
     }
     TRY(parquet_writer_end_group(ctx, self->writer));
 done:
@@ -157,16 +266,17 @@ done:
     return st;
 }
 
-Status draft_rewrite(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, RosFile *file,
-                     PublishedFile *out)
+Status draft_rewrite(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf,
+                     const LiveFile *live, PublishedFile *out)
 {
     Status st = OK;
+    RosFile *file = live->file;
     Draft self;
 
-    TRY(open_data(ctx, target, leaf, &self));
+    TRY(draft_open(ctx, target, leaf, file, &self));
     for (uint32_t group = 0; group < file->groups_count; group++)
-        TRY(copy_group(ctx, &self, leaf, file, group));
-    TRY(finish_data(ctx, &self, out));
+        TRY(copy_group(ctx, &self, leaf, live, group));
+    TRY(draft_finish(ctx, &self, out));
     ASSERT(out->rows == file->rows_count);
 done:
     scope_close(self.scope);
@@ -181,9 +291,9 @@ Status draft_rows(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, S
     Draft self;
     Batch batch;
 
-    TRY(open_data(ctx, target, leaf, &self));
+    TRY(draft_open(ctx, target, leaf, NULL, &self));
     RowCodec *codec = row_codec_new(self.scope, &leaf->table->relation, leaf->positions,
-                                    target->schema->fields.count);
+                                    target->source->schema.fields.count);
     RowBuffer *buffer = row_buffer_new(self.scope, codec, BATCH_ROWS_MAX, 0);
     Str *step = scope_new_array(self.scope, Str, BATCH_ROWS_MAX);
     while (reader.rest.len) {
@@ -195,9 +305,9 @@ Status draft_rows(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, S
         ASSERT(!reader.bad);
         TRY(ctx_check_cancel(ctx));
         TRY(row_decode_into(ctx, codec, step, count, buffer, &batch));
-        TRY(parquet_writer_write(ctx, self.writer, &batch));
+        TRY(write_batch(ctx, &self, &batch, NULL, 0));
     }
-    TRY(finish_data(ctx, &self, out));
+    TRY(draft_finish(ctx, &self, out));
 done:
     scope_close(self.scope);
     return st;

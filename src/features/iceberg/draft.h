@@ -15,14 +15,15 @@ typedef struct DraftTarget {
     const char *temp_dir;
     Store *store;
     const TablePlace *place;
-    const PublishedSchema *schema;
+    const Source *source;
 } DraftTarget;
 
 /* Each of these writes the file that out->name names, and sets its rows, bytes and bounds. */
 
-/* The rows of a column file at the same positions, with exactly the published fields. */
-Status draft_rewrite(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, RosFile *file,
-                     PublishedFile *out);
+/* The rows of a column file at the same positions, with exactly the published fields. Those that
+   are dead by now have only NULLs. */
+Status draft_rewrite(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf,
+                     const LiveFile *live, PublishedFile *out);
 /* `rows` has a key and a row in turn, as counted strings. */
 Status draft_rows(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, Str rows,
                   PublishedFile *out);
@@ -30,6 +31,24 @@ Status draft_rows(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, S
 Status draft_deletes(Ctx *ctx, const DraftTarget *target, Str uri, const LiveFile *file,
                      PublishedFile *out);
 
+/* A data file that its caller fills with batches of the published types. */
+typedef struct Draft {
+    const DraftTarget *target;
+    Scope *scope; /* close it in the end, after an error too */
+    File *file;
+    ParquetWriter *writer;
+} Draft;
+/* It gets the Bloom filters of `original`, which may be NULL. */
+Status draft_open(Ctx *ctx, const DraftTarget *target, const SourceLeaf *leaf, RosFile *original,
+                  Draft *out);
+Status draft_finish(Ctx *ctx, Draft *self, PublishedFile *out);
+/* An empty file without a name, so a crash leaves nothing. It lives as long as `scope`. */
+Status draft_temp_file(Ctx *ctx, Scope *scope, const DraftTarget *target, File **out);
+
+/* Whether draft_admits can be false for its values. */
+bool draft_checks_type(Oid type);
+/* False for a date or timestamp that Iceberg's type cannot hold. */
+bool draft_admits(const Source *source, const Datum *value);
 /* The bounds of the published fields in a file, in target->scope. */
 Str draft_bounds(const DraftTarget *target, const ParquetFile *file);
 /* Writes a whole object. */

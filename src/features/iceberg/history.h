@@ -7,8 +7,8 @@
 
 #include "features/iceberg/collect.h"
 
-/* Adds a snapshot with spec->version and writes its files, unless readers would see no difference.
-   REQUIRES: state->version is spec->version, and spec->known are the state's files. */
+/* Adds one or two snapshots with spec->version and writes their files, unless readers would see no
+   difference. REQUIRES: state->version is spec->version, and spec->known are the state's files. */
 Status history_add_snapshot(Ctx *ctx, const CollectSpec *spec, PublishedState *state,
                             bool *is_added);
 /* When the oldest snapshot was replaced; INT64_MAX if it is the only one. */

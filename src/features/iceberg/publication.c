@@ -6,6 +6,7 @@
 // left to do. See publication.h.
 #include "features/iceberg/publication.h"
 
+#include "bucket/control.h"
 #include "bucket/member/member.h"
 
 #include "base/hash.h"
@@ -212,8 +213,6 @@ void turn_end(Turn *turn)
 
 // --- the pin ------------------------------------------------------------------------------------
 
-typedef ARRAY(ObjectId) ObjectIds;
-
 static void add_objects(Scope *scope, const StoredState *stored, ObjectIds *out)
 {
     for (uint32_t i = 0; stored && i < stored->state.files.count; i++) {
@@ -278,7 +277,12 @@ static Status store_state(Turn *turn, Scope *scope, Publication *self)
     StrBuf found = {0};
     bool is_written;
 
-    TRY(store->ops->put_if(ctx, store, key, self->next->bytes, &self->tag, &is_written));
+    for (int attempts = 0;;) {
+        st = store->ops->put_if(ctx, store, key, self->next->bytes, &self->tag, &is_written);
+        if (st == OK)
+            break;
+        TRY(control_retry(ctx, st, key, &attempts));
+    }
     if (!is_written) {
         StoreTag tag;
         TRY(store->ops->get_tagged(ctx, store, key, &found, &tag));

@@ -65,7 +65,7 @@ static Status add_snapshot(Round *round, Scope *scope, const Source *source, Pub
                           .temp_dir = node->temp_dir,
                           .store = round->turn.store,
                           .place = &place,
-                          .schema = &source->schema};
+                          .source = source};
     PublishedFiles known = state->files;
     uint64_t random;
 
@@ -80,7 +80,6 @@ static Status add_snapshot(Round *round, Scope *scope, const Source *source, Pub
     }
     CollectSpec spec = {.bucket = node->bucket,
                         .target = &target,
-                        .source = source,
                         .snapshot = round->snapshot,
                         .known = &known,
                         .version = state->version,

@@ -162,9 +162,6 @@ static bool write_table(void *arg, const Object *table)
         !(may_read(view->session, table) || acl_has_role(catalog, role, ROLE_READ_ALL_STATS)))
         return true;
     Source source = source_describe(catalog, scope, (const Table *)table);
-    Datum *omitted = scope_new_array(scope, Datum, source.omitted.count + 1);
-    for (uint32_t i = 0; i < source.omitted.count; i++)
-        omitted[i] = datum_string(OID_TEXT, source.omitted.data[i]);
     writer_int(writer, table->oid);
     writer_text(writer, catalog_by_oid(catalog, table->schema)->name);
     writer_text(writer, table->name);
@@ -174,7 +171,6 @@ static bool write_table(void *arg, const Object *table)
     if (publication && acl_is_superuser(catalog, role)) /* it may name other tables' files */
         error = scope_strdup(scope, publication->progress.error);
     mutex_unlock(&view->all->mutex);
-    writer_array(writer, OID_TEXT, omitted, source.omitted.count);
     if (*error)
         writer_c(writer, error);
     else

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "catalog/fill_time.h"
 #include "catalog/iceberg/option.h"
+#include "catalog/types/row_type.h"
 #include "features/iceberg/format/metadata.h"
 
 static void add_leaf(Scope *scope, Source *self, const Table *table)
@@ -45,21 +46,57 @@ static void add_leaves(const Catalog *catalog, Scope *scope, Source *self, const
                    catalog_by_oid(catalog, ((const Partition *)partitions.data[i])->table));
 }
 
+/* Values of the reg* types stay numbers, since the names of other objects change unnoticed. */
+static bool print_label(void *catalog, Oid type, int64_t value, StrBuf *out)
+{
+    const Object *object = type_is_user(type) ? catalog_by_oid(catalog, type) : NULL;
+    const UserType *labelled =
+        object && object->kind == OBJECT_TYPE ? (const UserType *)object : NULL;
+
+    for (uint32_t i = 0; labelled && i < labelled->labels_count; i++) {
+        if (labelled->labels[i].value == value) {
+            strbuf_append_str(out, labelled->labels[i].name);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An enum's labels are given as attributes too. No type contains itself. */
+static uint64_t hash_type(const Source *self, Oid type)
+{
+    uint64_t hash = 0;
+    RowField field;
+
+    if (!type_is_user(type))
+        return 0;
+    if (type_info(type)->element)
+        return hash_type(self, type_info(type)->element);
+    for (uint32_t at = 0; self->io.row_field(self->io.reg_arg, type, at, &field); at++) {
+        hash = hash_combine(hash, hash_str(field.name));
+        if (field.type.oid != type)
+            hash = hash_combine(hash, hash_type(self, field.type.oid));
+    }
+    return hash;
+}
+
 Source source_describe(const Catalog *catalog, Scope *scope, const Table *table)
 {
-    Source self = {.table = table};
+    Source self = {.table = table,
+                   .shares_files = iceberg_shares_files(table),
+                   .clamps_infinity = iceberg_clamps_infinity(table),
+                   .io = {.reg_output = print_label,
+                          .row_field = catalog_row_field,
+                          .reg_arg = (void *)catalog}};
 
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
-        const char *type = metadata_type_name(scope, column->type);
-        if (type)
-            array_push(scope, &self.schema.fields,
-                       (PublishedField){column->id, column->name, str_from(type)});
-        else
-            array_push(scope, &self.omitted, column->name);
+        Str type = str_from(metadata_type_name(scope, column->type));
+        array_push(scope, &self.schema.fields, (PublishedField){column->id, column->name, type});
+        self.types_hash += hash_type(&self, column->type.oid);
     }
     if (self.schema.fields.count == 0)
-        self.refusal = "no column has a type that Iceberg readers can read";
+        self.refusal = "it has no columns";
     Tables family = inheritance_family(catalog, scope, table);
     for (uint32_t i = 0; i < family.count; i++)
         add_leaves(catalog, scope, &self, &family.data[i]->object);
@@ -68,7 +105,8 @@ Source source_describe(const Catalog *catalog, Scope *scope, const Table *table)
 
 uint64_t source_stamp(const Source *source, const Storage *storage, Timestamp *changed_ts)
 {
-    uint64_t stamp = hash_u64(object_changed_at(&source->table->object) + 1);
+    uint64_t stamp =
+        hash_combine(source->types_hash, hash_u64(object_changed_at(&source->table->object) + 1));
 
     *changed_ts = 0;
     for (uint32_t i = 0; i < source->leaves.count; i++) {

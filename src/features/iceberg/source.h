@@ -7,6 +7,8 @@
 
 #include "catalog/catalog.h"
 #include "features/iceberg/format/state.h"
+#include "storage/parquet/portable.h"
+#include "types/io.h"
 
 /* The table itself, a table that inherits from it, or a partition without partitions. */
 typedef struct SourceLeaf {
@@ -19,10 +21,24 @@ static inline const RowColumn *source_column(const SourceLeaf *leaf, uint32_t fi
     return &relation_schema(&leaf->table->relation)->columns[leaf->positions[field]];
 }
 
+/* Its values have no form that Iceberg knows, so readers get their texts. */
+static inline bool source_is_printed(const RowColumn *column)
+{
+    return parquet_portable_type(column->type).oid == OID_INVALID;
+}
+
+/* The type in which a column is written for readers. */
+static inline SqlType source_published_type(const RowColumn *column)
+{
+    return source_is_printed(column) ? sql_type(OID_TEXT) : column->type;
+}
+
 typedef struct Source {
     const Table *table;
-    PublishedSchema schema; /* without an id */
-    ARRAY(Str) omitted;     /* names of columns */
+    PublishedSchema schema;             /* without an id */
+    bool shares_files, clamps_infinity; /* the table's options */
+    TypeIoContext io;                   /* for the texts */
+    uint64_t types_hash;                /* of the labels and attributes that those depend on */
     ARRAY(SourceLeaf) leaves;
     const char *refusal; /* why nothing of it may be published; else NULL */
 } Source;

@@ -42,7 +42,7 @@ bool bloom_can_hash(const Leaf *leaf)
     case FORM_TIME: return !leaf->is_list && leaf->unit == UNIT_MICROS;
     case FORM_DECIMAL:
         return !leaf->is_list && leaf->physical == PHYSICAL_FIXED &&
-               leaf->width == sizeof(int128_t) && type_phys(leaf->type) == PHYS_INT128;
+               leaf->width <= sizeof(int128_t) && type_phys(leaf->type) == PHYS_INT128;
     default: return false;
     }
 }

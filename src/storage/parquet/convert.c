@@ -403,12 +403,12 @@ static void write_dates(const int32_t *from, uint32_t count, int32_t *out)
     }
 }
 
-static void write_decimals(const int128_t *from, uint32_t count, uint8_t *out)
+static void write_decimals(const int128_t *from, uint32_t count, uint32_t width, uint8_t *out)
 {
     for (uint32_t i = 0; i < count; i++) {
         uint64_t halves[2] = {__builtin_bswap64((uint64_t)((uint128_t)from[i] >> 64)),
                               __builtin_bswap64((uint64_t)from[i])};
-        memcpy(out + i * sizeof halves, halves, sizeof halves);
+        memcpy(out + (size_t)i * width, (const char *)halves + sizeof halves - width, width);
     }
 }
 
@@ -432,7 +432,7 @@ bool values_to_file(const Leaf *leaf, const void *from, uint32_t count, bool los
     case FORM_INT64: NARROW(int64_t, int32_t); return true;
     case FORM_DATE: write_dates(from, count, out); return true;
     case FORM_TIMESTAMP: return write_timestamps(from, count, lossless, out);
-    case FORM_DECIMAL: write_decimals(from, count, out); return true;
+    case FORM_DECIMAL: write_decimals(from, count, leaf->width, out); return true;
     case FORM_INTERVAL: return write_intervals(from, count, out);
     default: memcpy(out, from, (size_t)count * leaf_value_bytes(leaf)); return true;
     }

@@ -394,7 +394,8 @@ static Status write_pages(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
     Status st = OK;
     const Leaf *leaf = &writer->leaves[column];
     const ColumnBuffer *buffer = &writer->columns[column];
-    IndexBuilder index = {.whole = true};
+    bool omits_bounds = writer->omits_uuid_bounds && leaf->logical == LOGICAL_UUID;
+    IndexBuilder index = {.whole = !omits_bounds};
     Extent all = {0};
 
     chunk->offset = writer_position(writer);
@@ -415,8 +416,8 @@ static Status write_pages(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
     }
     chunk->nans_count = all.nans_count;
     /* Bounds would leave out NaN, and DuckDB 1.5 would skip the group although NaN matches. */
-    chunk->has_bounds =
-        all.nans_count == 0 && extent_bounds(writer->scope, leaf, &all, &chunk->min, &chunk->max);
+    chunk->has_bounds = !omits_bounds && all.nans_count == 0 &&
+                        extent_bounds(writer->scope, leaf, &all, &chunk->min, &chunk->max);
 done:
     end_index(&index, writer->scope, chunk);
     return st;

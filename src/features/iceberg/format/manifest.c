@@ -94,8 +94,8 @@ static Status add_entry(Ctx *ctx, Entries *self, const PublishedFile *file, Entr
 
     avro_set_number(entry, "status", status);
     avro_set_number(entry, "snapshot_id", is_live ? file->snapshot_id : self->summary->snapshot_id);
-    avro_set_number(entry, "sequence_number", (int64_t)file->name.version);
-    avro_set_number(entry, "file_sequence_number", (int64_t)file->name.version);
+    avro_set_number(entry, "sequence_number", (int64_t)file->name.sequence);
+    avro_set_number(entry, "file_sequence_number", (int64_t)file->name.sequence);
     avro_set_number(data, "content", file->name.kind == KIND_DELETES);
     avro_set_text(data, "file_path",
                   place_uri(self->scope, place, place_file_key(self->scope, place, &file->name)));
@@ -106,7 +106,7 @@ static Status add_entry(Ctx *ctx, Entries *self, const PublishedFile *file, Entr
     self->summary->files[status]++;
     self->summary->rows[status] += file->rows;
     if (is_live)
-        self->summary->least_version = MIN(self->summary->least_version, file->name.version);
+        self->summary->least_sequence = MIN(self->summary->least_sequence, file->name.sequence);
     return avro_append_record(ctx, self->avro);
 }
 
@@ -134,11 +134,11 @@ Status manifest_encode(Ctx *ctx, Scope *scope, const ManifestSpec *spec, Publish
         {"content", spec->role == ROLE_DELETES ? STR("deletes") : STR("data")},
         {0}};
     summary->snapshot_id = array_last(&state->snapshots).id;
-    summary->least_version = state->version;
+    summary->least_sequence = array_last(&state->snapshots).list.sequence;
     TRY(avro_open(ctx, scope, entry_schema, metadata, &self.avro));
     for (uint32_t i = 0; i < state->files.count; i++) {
         const PublishedFile *file = &state->files.data[i];
-        bool is_new = file->name.version == state->version;
+        bool is_new = file->name.sequence == array_last(&state->snapshots).list.sequence;
         TRY(ctx_check_cancel(ctx));
         if (file_role(&file->name) == spec->role)
             TRY(add_entry(ctx, &self, file, is_new ? ENTRY_ADDED : ENTRY_EXISTING));
@@ -170,7 +170,7 @@ Status manifest_encode_list(Ctx *ctx, Scope *scope, const TablePlace *place,
     Status st = OK;
     const AvroPair metadata[] = {
         {"snapshot-id", decimal_text(scope, (uint64_t)array_last(&state->snapshots).id)},
-        {"sequence-number", decimal_text(scope, state->version)},
+        {"sequence-number", decimal_text(scope, array_last(&state->snapshots).list.sequence)},
         {"format-version", STR("2")},
         {0}};
     AvroFile *avro;
@@ -186,8 +186,8 @@ Status manifest_encode_list(Ctx *ctx, Scope *scope, const TablePlace *place,
         avro_set_number(record, "manifest_length", (int64_t)manifest->bytes);
         avro_set_number(record, "partition_spec_id", 0);
         avro_set_number(record, "content", role == ROLE_DELETES);
-        avro_set_number(record, "sequence_number", (int64_t)manifest->name.version);
-        avro_set_number(record, "min_sequence_number", (int64_t)manifest->least_version);
+        avro_set_number(record, "sequence_number", (int64_t)manifest->name.sequence);
+        avro_set_number(record, "min_sequence_number", (int64_t)manifest->least_sequence);
         avro_set_number(record, "added_snapshot_id", manifest->snapshot_id);
         set_counts(record, manifest);
         TRY(avro_append_record(ctx, avro));

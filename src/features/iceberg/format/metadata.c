@@ -27,11 +27,10 @@ const char *metadata_type_name(Scope *scope, SqlType type)
     case OID_TIMESTAMPTZ: return "timestamptz";
     case OID_UUID: return "uuid";
     case OID_BYTEA: return "binary";
-    case OID_TEXT: return "string";
     case OID_NUMERIC:
         return scope_printf(scope, "decimal(%d, %d)", type_numeric_precision(portable),
                             type_numeric_scale(portable));
-    default: ASSERT(portable.oid == OID_INVALID); return NULL;
+    default: return "string";
     }
 }
 
@@ -57,12 +56,15 @@ static void put_uuid(StrBuf *out, const uint8_t *uuid)
 
 static void put_snapshot(StrBuf *out, const PublishedSnapshot *snapshot, Str list)
 {
+    static const char *const operations[OPERATIONS_COUNT] = {[OPERATION_OVERWRITE] = "overwrite",
+                                                             [OPERATION_APPEND] = "append",
+                                                             [OPERATION_REPLACE] = "replace"};
     const FileTotals *totals = &snapshot->totals;
 
     strbuf_printf(out,
                   "\"snapshot-id\":%lld,\"sequence-number\":%llu,\"timestamp-ms\":%lld,"
                   "\"schema-id\":%u,\"manifest-list\":",
-                  (long long)snapshot->id, (unsigned long long)snapshot->list.version,
+                  (long long)snapshot->id, (unsigned long long)snapshot->list.sequence,
                   (long long)(snapshot->published_us / 1000), snapshot->schema_id);
     json_append_string(out, list);
     strbuf_printf(out,
@@ -70,10 +72,9 @@ static void put_snapshot(StrBuf *out, const PublishedSnapshot *snapshot, Str lis
                   "\"total-delete-files\":\"%llu\",\"total-records\":\"%llu\","
                   "\"total-position-deletes\":\"%llu\",\"total-equality-deletes\":\"0\","
                   "\"total-files-size\":\"%llu\"}",
-                  snapshot->is_append ? "append" : "overwrite",
-                  (unsigned long long)totals->data_files, (unsigned long long)totals->delete_files,
-                  (unsigned long long)totals->records, (unsigned long long)totals->deletes,
-                  (unsigned long long)totals->bytes);
+                  operations[snapshot->operation], (unsigned long long)totals->data_files,
+                  (unsigned long long)totals->delete_files, (unsigned long long)totals->records,
+                  (unsigned long long)totals->deletes, (unsigned long long)totals->bytes);
 }
 
 static void put_history(StrBuf *out, Scope *scope, const TablePlace *place,
@@ -112,7 +113,7 @@ void metadata_put_table(StrBuf *out, const TablePlace *place, const PublishedSta
     strbuf_printf(out,
                   ",\"last-sequence-number\":%llu,\"last-updated-ms\":%lld,\"last-column-id\":%u,"
                   "\"current-schema-id\":%u,\"schemas\":[",
-                  (unsigned long long)current->list.version, (long long)(state->updated_us / 1000),
+                  (unsigned long long)current->list.sequence, (long long)(state->updated_us / 1000),
                   state->last_field_id, current->schema_id);
     for (uint32_t i = 0; i < state->schemas.count; i++) {
         strbuf_append_c(out, i ? "," : "");

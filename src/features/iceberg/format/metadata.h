@@ -8,7 +8,7 @@
 #include "features/iceberg/format/state.h"
 #include "types/type.h"
 
-/* Iceberg's name for the type of a column; NULL if readers cannot read it. */
+/* Iceberg's name for the type of a column, which is a string for any that it lacks. */
 const char *metadata_type_name(Scope *scope, SqlType type);
 void metadata_put_schema(StrBuf *out, const PublishedSchema *schema);
 /* REQUIRES: the state has a snapshot. */

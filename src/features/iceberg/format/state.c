@@ -7,7 +7,8 @@
 #include "base/crc32c.h"
 #include "features/iceberg/format/bounds.h"
 
-#define STATE_FORMAT   1u
+/* In format 1 a version had at most one snapshot, and was its sequence number. */
+#define STATE_FORMAT   2u
 #define ITEM_BYTES_MIN 8u
 
 static void put_name(StrBuf *out, const FileName *name)
@@ -15,6 +16,7 @@ static void put_name(StrBuf *out, const FileName *name)
     bytes_put_u8(out, name->kind);
     strbuf_append(out, name->id, sizeof name->id);
     bytes_put_u64(out, name->version);
+    bytes_put_u64(out, name->sequence);
 }
 
 static void take_array(ByteReader *reader, uint8_t *out, size_t count)
@@ -24,12 +26,13 @@ static void take_array(ByteReader *reader, uint8_t *out, size_t count)
     memcpy(out, taken.ptr, taken.len);
 }
 
-static FileName take_name(ByteReader *reader)
+static FileName take_name(ByteReader *reader, uint8_t format)
 {
     FileName name = {.kind = bytes_take_u8(reader)};
 
     take_array(reader, name.id, sizeof name.id);
     name.version = bytes_take_u64(reader);
+    name.sequence = format == 1 ? name.version : bytes_take_u64(reader);
     reader->bad |= name.kind >= KINDS_COUNT;
     return name;
 }
@@ -72,7 +75,7 @@ static void put_snapshot(StrBuf *out, const PublishedSnapshot *snapshot)
     put_name(out, &snapshot->list);
     bytes_put_u64(out, (uint64_t)snapshot->published_us);
     bytes_put_u32(out, snapshot->schema_id);
-    bytes_put_u8(out, snapshot->is_append);
+    bytes_put_u8(out, (uint8_t)snapshot->operation);
     bytes_put_u8(out, snapshot->is_hidden);
     bytes_put_u64(out, snapshot->totals.data_files);
     bytes_put_u64(out, snapshot->totals.delete_files);
@@ -81,14 +84,15 @@ static void put_snapshot(StrBuf *out, const PublishedSnapshot *snapshot)
     bytes_put_u64(out, snapshot->totals.bytes);
 }
 
-static PublishedSnapshot take_snapshot(ByteReader *reader)
+static PublishedSnapshot take_snapshot(ByteReader *reader, uint8_t format)
 {
     PublishedSnapshot snapshot = {.id = (int64_t)bytes_take_u64(reader)};
 
-    snapshot.list = take_name(reader);
+    snapshot.list = take_name(reader, format);
     snapshot.published_us = take_time(reader);
     snapshot.schema_id = bytes_take_u32(reader);
-    snapshot.is_append = bytes_take_u8(reader);
+    snapshot.operation = (Operation)bytes_take_u8(reader);
+    reader->bad |= snapshot.operation >= OPERATIONS_COUNT;
     snapshot.is_hidden = bytes_take_u8(reader);
     snapshot.totals.data_files = bytes_take_u64(reader);
     snapshot.totals.delete_files = bytes_take_u64(reader);
@@ -107,9 +111,9 @@ static void put_file(StrBuf *out, const PublishedFile *file)
     bytes_put_str(out, file->bounds);
 }
 
-static PublishedFile take_file(ByteReader *reader)
+static PublishedFile take_file(ByteReader *reader, uint8_t format)
 {
-    PublishedFile file = {.name = take_name(reader)};
+    PublishedFile file = {.name = take_name(reader, format)};
 
     file.snapshot_id = (int64_t)bytes_take_u64(reader);
     file.rows = bytes_take_u64(reader);
@@ -127,20 +131,20 @@ static void put_manifest(StrBuf *out, const PublishedManifest *manifest)
     put_name(out, &manifest->name);
     bytes_put_u64(out, (uint64_t)manifest->snapshot_id);
     bytes_put_u64(out, manifest->bytes);
-    bytes_put_u64(out, manifest->least_version);
+    bytes_put_u64(out, manifest->least_sequence);
     for (uint32_t i = 0; i < ENTRY_STATUSES; i++) {
         bytes_put_u32(out, manifest->files[i]);
         bytes_put_u64(out, manifest->rows[i]);
     }
 }
 
-static PublishedManifest take_manifest(ByteReader *reader)
+static PublishedManifest take_manifest(ByteReader *reader, uint8_t format)
 {
-    PublishedManifest manifest = {.name = take_name(reader)};
+    PublishedManifest manifest = {.name = take_name(reader, format)};
 
     manifest.snapshot_id = (int64_t)bytes_take_u64(reader);
     manifest.bytes = bytes_take_u64(reader);
-    manifest.least_version = bytes_take_u64(reader);
+    manifest.least_sequence = bytes_take_u64(reader);
     for (uint32_t i = 0; i < ENTRY_STATUSES; i++) {
         manifest.files[i] = bytes_take_u32(reader);
         manifest.rows[i] = bytes_take_u64(reader);
@@ -172,7 +176,7 @@ void state_encode(const PublishedState *state, StrBuf *out)
     bytes_put_u32(out, state->retired.count);
     for (uint32_t i = 0; i < state->retired.count; i++) {
         put_name(out, &state->retired.data[i].name);
-        bytes_put_u64(out, state->retired.data[i].until_version);
+        bytes_put_u64(out, state->retired.data[i].until_sequence);
     }
     bytes_put_u32(out, crc32c(0, out->ptr, out->len));
 }
@@ -180,9 +184,10 @@ void state_encode(const PublishedState *state, StrBuf *out)
 bool state_decode(Scope *scope, Str bytes, PublishedState *out)
 {
     ByteReader reader = {.rest = bytes};
+    uint8_t format = bytes_take_u8(&reader);
 
     *out = (PublishedState){0};
-    if (bytes_take_u8(&reader) != STATE_FORMAT)
+    if (format == 0 || format > STATE_FORMAT)
         return false;
     out->url = bytes_take_str(&reader);
     take_array(&reader, out->uuid, sizeof out->uuid);
@@ -193,14 +198,14 @@ bool state_decode(Scope *scope, Str bytes, PublishedState *out)
     for (uint32_t n = bytes_take_count(&reader, ITEM_BYTES_MIN); n > 0; n--)
         array_push(scope, &out->schemas, take_schema(scope, &reader));
     for (uint32_t n = bytes_take_count(&reader, ITEM_BYTES_MIN); n > 0; n--)
-        array_push(scope, &out->snapshots, take_snapshot(&reader));
+        array_push(scope, &out->snapshots, take_snapshot(&reader, format));
     for (uint32_t n = bytes_take_count(&reader, ITEM_BYTES_MIN); n > 0; n--)
-        array_push(scope, &out->files, take_file(&reader));
+        array_push(scope, &out->files, take_file(&reader, format));
     for (uint32_t i = 0; i < ROLES_COUNT; i++)
-        out->manifests[i] = take_manifest(&reader);
+        out->manifests[i] = take_manifest(&reader, format);
     for (uint32_t n = bytes_take_count(&reader, ITEM_BYTES_MIN); n > 0; n--) {
-        RetiredFile retired = {.name = take_name(&reader)};
-        retired.until_version = bytes_take_u64(&reader);
+        RetiredFile retired = {.name = take_name(&reader, format)};
+        retired.until_sequence = bytes_take_u64(&reader);
         array_push(scope, &out->retired, retired);
     }
     size_t checked_bytes = bytes.len - reader.rest.len;

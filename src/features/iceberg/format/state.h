@@ -26,7 +26,8 @@ typedef struct FileName {
     uint8_t kind;
     /* KIND_COLUMNS: the ObjectId. Other Parquet files: a digest of what they were made from. */
     uint8_t id[FILE_ID_BYTES];
-    uint64_t version; /* that added it */
+    uint64_t version;  /* of the state that added it */
+    uint64_t sequence; /* Iceberg's number of the snapshot that added it; 0: none has yet */
 } FileName;
 
 typedef struct PublishedFile {
@@ -39,7 +40,7 @@ typedef ARRAY(PublishedFile) PublishedFiles;
 
 typedef struct RetiredFile {
     FileName name;
-    uint64_t until_version; /* the first that does not need it */
+    uint64_t until_sequence; /* of the first snapshot that does not need it */
 } RetiredFile;
 
 /* Column files change rarely, so they have a manifest of their own, which snapshots share. */
@@ -50,7 +51,7 @@ typedef enum EntryStatus { ENTRY_EXISTING, ENTRY_ADDED, ENTRY_DELETED, ENTRY_STA
 typedef struct PublishedManifest {
     FileName name; /* version 0: there is none */
     int64_t snapshot_id;
-    uint64_t bytes, least_version;
+    uint64_t bytes, least_sequence;
     uint32_t files[ENTRY_STATUSES];
     uint64_t rows[ENTRY_STATUSES];
 } PublishedManifest;
@@ -69,12 +70,20 @@ typedef struct FileTotals {
     uint64_t data_files, delete_files, records, deletes, bytes;
 } FileTotals;
 
+/* What a snapshot does to the rows (ICEBERG-6). The numbers are part of the format. */
+typedef enum Operation {
+    OPERATION_OVERWRITE, /* anything */
+    OPERATION_APPEND,    /* it adds those of its new files */
+    OPERATION_REPLACE,   /* nothing; they move to other files */
+    OPERATIONS_COUNT
+} Operation;
+
 typedef struct PublishedSnapshot {
     int64_t id;
-    FileName list;        /* its version is the snapshot's sequence number */
+    FileName list;        /* has the snapshot's sequence number */
     int64_t published_us; /* since 1970; it grows by at least a millisecond */
     uint32_t schema_id;
-    bool is_append;
+    Operation operation;
     bool is_hidden; /* a field has another type now; it stays only for scans in progress */
     FileTotals totals;
 } PublishedSnapshot;
