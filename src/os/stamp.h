@@ -8,7 +8,8 @@
 
 #include "base/str.h"
 
-/* The stamp of a file or directory of the system's file system. It may be stored. */
+/* The stamp of a file or directory of the system's file system. It may be stored. It is 0 where
+   the file system records no time of birth. */
 Status os_file_stamp(Ctx *ctx, const char *path, uint64_t *out);
 
 #endif

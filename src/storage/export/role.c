@@ -75,7 +75,7 @@ Status role_read(Ctx *ctx, Scope *scope, const char *dir, DirectoryRole *out)
         goto done;
     }
     TRY(os_file_stamp(ctx, path, &stamp));
-    out->is_copy = stamp != stored_stamp;
+    out->is_copy = stamp && stored_stamp && stamp != stored_stamp;
 done:
     return st;
 }
