@@ -144,8 +144,10 @@ static Status changes(Page *page)
     page->reply->is_expired = str_compare(store->request->position, store->trimmed_position) <= 0;
     if (page->reply->is_expired) {
         move_to(page, store->is_edge ? store->trimmed_position : STR(""));
-        if (!store->is_edge)
-            return OK;
+        if (!store->is_edge) /* it may have expired because a twin of the edge has gone past it */
+            return store->request->position.len
+                       ? store->ops->keep_hints(store, store->request->position)
+                       : OK;
         strbuf_append_char(&page->position, '\0');
     }
     Str position = str_copy(store->scope, strbuf_str(&page->position));
