@@ -7,14 +7,17 @@
 import concurrent.futures
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import sys
+import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "shard"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for name in ("shard", "backup")]
 
+import cloud
 from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 QUICK = ("--archive-timeout", "50ms", "--object-store-checkpoint-interval", "500ms", "--autovacuum=off", *STEADY)
@@ -121,6 +124,59 @@ def test_replicas_share_one_copy(program):
         heir = cluster.serve_alone("--force")
         await_rows(heir, "t", 100020)
         expect_exit(second.start(), "taken by another server")
+
+
+def test_a_reset_of_a_sharded_cluster(program):
+    with StoredCluster(program, size=1) as cluster:
+        node, store = cluster.leader(), ("--object-store", cluster.store)
+        node.rows(TABLE.format("t", "") + "CREATE TABLE s (k int PRIMARY KEY) WITH (shards = 2); INSERT INTO s VALUES (1), (2), (3)")
+        node.rows("CREATE TRIGGER held BEFORE DELETE ON t FOR EACH ROW EXECUTE FUNCTION dbaspot_legal_hold('case')")
+        expect("legal hold" in cluster.run("branch", "reset", "main", "--from", "main", *store).stderr, "the hold is ignored")
+        node.rows("DROP TRIGGER held ON t")
+        node.rows("SELECT dbaspot_create_branch('uploaded')")
+        kept = cluster.succeed("branch", "reset", "main", "--from", "uploaded", *store).split()[-1]
+        expect_exit(node, "dropped or reset")
+        cluster.succeed("branch", "drop", "uploaded", *store)
+        cluster.collect()
+        cluster.succeed("branch", "reset", "main", "--from", kept, *store)
+        expect_equal(cluster.serve_alone().rows("SELECT sum(k) FROM s"), [["6"]])
+
+
+def test_a_rebase_keeps_the_log_that_the_archive_needs(program):
+    """A follower's rebase is held back at its first request, while the archive fails and the leader publishes a later checkpoint."""
+    flags = ("--object-store", "s3://bucket/store", "--archive", "s3://bucket/archive", "--object-store-cache-size", "1MB", *QUICK)
+    with tempfile.TemporaryDirectory() as home, cloud.running(home) as model:
+        os.environ.update(model.static_keys())
+        with ShardedCluster(program, size=2, flags=flags) as cluster:
+            keys = model.static_keys()
+            os.environ.update(keys)
+            follower, leader = cluster.add(), cluster.leader()
+            cluster.settle()
+            cluster.run("backup", leader.url, "--to", "s3://bucket/archive").check_returncode()
+            leader.rows(TABLE.format("t", ""))
+            is_held, may_go, is_archive_down = threading.Event(), threading.Event(), threading.Event()
+
+            def before(request):
+                if request.resource.endswith("/store/root") and keys["AWS_ACCESS_KEY_ID"] in request.headers["Authorization"]:
+                    is_held.set()
+                    may_go.wait()
+                cloud.require("/archive/" not in request.resource or not is_archive_down.is_set(), 403, "AccessDenied")
+            wait_for(lambda: follower.local("SELECT checkpoints > 0 FROM dbaspot.object_store") == [["t"]], "its first look")
+            model.before = before
+            try:
+                leader.rows(ROWS.format("t", 1, 60000))
+                wait_for(is_held.is_set, "the rebase")
+                is_archive_down.set()
+                leader.rows(ROWS.format("t", 0, 0))
+                leader.rows("CHECKPOINT")
+            finally:
+                may_go.set()
+            await_rows(follower, "t", 60001)
+            lead(cluster, follower)
+            is_archive_down.clear()
+            wait_for(lambda: "has a gap" in follower.text() or
+                     follower.rows("SELECT state, lag_seconds FROM dbaspot.archive") == [["archiving", "0"]], "the archive")
+            expect(rebases(follower) and "has a gap" not in follower.text(), follower.text())
 
 
 def test_nodes_must_agree_on_the_store(program):
