@@ -7,6 +7,8 @@
 
 #include "base/memory.h"
 
+#include <errno.h>
+
 #define TOLD_SHARE 16
 
 static_assert(alignof(MemoryPool) > 1, "a pool's address has a bit to spare");
@@ -93,10 +95,30 @@ static void tell(MemoryPool *pool)
     pool->changed(pool->changed_arg);
 }
 
+static _Thread_local bool has_lacked_disk;
+
+Status memory_pool_refusal(void)
+{
+    bool lacks_disk = has_lacked_disk;
+
+    has_lacked_disk = false;
+    return lacks_disk ? E_DISK_FULL : E_OUT_OF_MEMORY;
+}
+
+Status memory_pool_raise(Ctx *ctx, Status refusal)
+{
+    return error_raise(ctx, refusal, "%s",
+                       refusal == E_DISK_FULL
+                           ? "could not extend a temporary file: No space left on device"
+                           : "out of memory");
+}
+
 static void *backing_alloc(MemoryPool *pool, size_t bytes, const _Atomic bool *cancel)
 {
+    errno = 0;
     void *at = pool->backing.alloc ? pool->backing.alloc(pool->backing.arg, bytes, cancel) : NULL;
 
+    has_lacked_disk = !at && errno == ENOSPC;
     if (at)
         atomic_fetch_add_explicit(&pool->use->backing_bytes, bytes, memory_order_relaxed);
     return at;

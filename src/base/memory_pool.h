@@ -7,10 +7,11 @@
 #ifndef DBASPOT_BASE_MEMORY_POOL_H
 #define DBASPOT_BASE_MEMORY_POOL_H
 
-#include "base/base.h"
+#include "base/error.h"
 
 typedef struct MemoryBacking {
-    /* 16-byte aligned. NULL: there is no room, or `cancel` (which may be NULL) was set. */
+    /* 16-byte aligned. NULL: there is no room, or `cancel` (which may be NULL) was set. Then errno
+       is ENOSPC if the disk is full. */
     void *(*alloc)(void *arg, size_t bytes, const _Atomic bool *cancel);
     void (*free)(void *arg, void *at);
     void *arg;
@@ -42,6 +43,10 @@ typedef uintptr_t MemoryHome;
    power of two. `pool` and `cancel` may be NULL. NULL: there is no room, or `cancel` was set. */
 void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t held,
                         const _Atomic bool *cancel, MemoryHome *home);
+/* Why this thread's last block was refused: E_DISK_FULL or E_OUT_OF_MEMORY. */
+Status memory_pool_refusal(void);
+/* Raises one of those two. */
+Status memory_pool_raise(Ctx *ctx, Status refusal);
 void memory_pool_free(void *at, size_t bytes, MemoryHome home);
 /* Blocks of MEMORY_KEPT_BLOCK, aligned to it, are kept when they are given back, and given out
    again: fresh pages must be cleared, and a virtual machine's host has to find them first. So many

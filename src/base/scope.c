@@ -343,7 +343,7 @@ Status scope_alloc_data(Ctx *ctx, Scope *scope, size_t bytes, void **out)
     scope_uncharge(scope, bytes);
     if (ctx_check_cancel(ctx) != OK)
         return E_QUERY_CANCELED;
-    return error_raise(ctx, E_OUT_OF_MEMORY, "out of memory");
+    return memory_pool_raise(ctx, memory_pool_refusal());
 }
 
 void scope_defer(Scope *scope, ScopeCleanup fn, void *arg)

@@ -288,7 +288,7 @@ static void *alloc_locked(CipherPaged *paged, size_t bytes, const _Atomic bool *
 
     for (; *link && (*link)->offset - offset < bytes; link = &(*link)->next)
         offset = (*link)->offset + (*link)->bytes;
-    if (!start_locked(paged) || !paged_reserve(paged->fd, offset, bytes, cancel))
+    if (!start_locked(paged) || !paged_reserve(paged->dir, paged->fd, offset, bytes, cancel))
         return NULL;
     char *at = mmap(NULL, bytes, PROT_NONE, ANONYMOUS, -1, 0);
     if (at == MAP_FAILED)

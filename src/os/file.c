@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/memory.h"
 #include "os/file_wait.h"
+#include "os/incident.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -37,10 +38,13 @@ static Status fail(Ctx *ctx, int error, const char *verb, const char *path)
 
     if (error == ECANCELED && ctx_check_cancel(ctx) != OK)
         return E_QUERY_CANCELED;
-    return error_raise(ctx, files_status(error), "could not %s \"%s\": %s", verb, path,
-                       error == EBADMSG     ? "it is damaged, or encrypted with another key"
-                       : error == EREMOTEIO ? files_remote_failure()
-                                            : strerror_r(error, reason, sizeof reason));
+    Status st = error_raise(ctx, files_status(error), "could not %s \"%s\": %s", verb, path,
+                            error == EBADMSG     ? "it is damaged, or encrypted with another key"
+                            : error == EREMOTEIO ? files_remote_failure()
+                                                 : strerror_r(error, reason, sizeof reason));
+    if (st == E_DISK_FULL)
+        incident_note(INCIDENT_DISK_FULL, path, ctx->error.message);
+    return st;
 }
 
 Status file_open(Ctx *ctx, Files *files, const char *path, uint32_t flags, File **out)

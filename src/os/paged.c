@@ -9,9 +9,11 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/incident.h"
 #include "os/sysinfo.h"
 #include "os/thread.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -206,16 +208,18 @@ static void unlink_locked(Paged *paged, Piece *piece)
 
 /* --- pieces ---------------------------------------------------------------------------------- */
 
-/* The log and the tables need the disk, too. */
-static bool leaves_room(int fd, size_t bytes)
+/* The log and the tables need the disk, too. Returns 0 or an errno value. */
+static int check_room(int fd, size_t bytes)
 {
     struct statvfs disk;
 
     if (fstatvfs(fd, &disk) != 0)
-        return true;
+        return 0;
     uint64_t all = (uint64_t)disk.f_blocks * disk.f_frsize;
     uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
-    return left >= bytes + MIN(all / ROOM_SHARE, ROOM_BYTES_MAX);
+    if (bytes > all)
+        return EFBIG;
+    return left >= bytes + MIN(all / ROOM_SHARE, ROOM_BYTES_MAX) ? 0 : ENOSPC;
 }
 
 int paged_open_file(const char *dir)
@@ -231,18 +235,21 @@ int paged_open_file(const char *dir)
     return fd;
 }
 
-bool paged_reserve(int fd, uint64_t offset, size_t bytes, const _Atomic bool *cancel)
+bool paged_reserve(const char *dir, int fd, uint64_t offset, size_t bytes,
+                   const _Atomic bool *cancel)
 {
-    if (!leaves_room(fd, bytes))
-        return false;
-    for (size_t done = 0; done < bytes; done += RESERVE_STEP_BYTES) {
+    int error = check_room(fd, bytes);
+
+    for (size_t done = 0; done < bytes && !error; done += RESERVE_STEP_BYTES) {
         if (done && cancel && atomic_load_explicit(cancel, memory_order_relaxed))
             return false;
-        off_t step = (off_t)MIN(bytes - done, RESERVE_STEP_BYTES);
-        if (posix_fallocate(fd, (off_t)(offset + done), step) != 0)
-            return false;
+        error = posix_fallocate(fd, (off_t)(offset + done),
+                                (off_t)MIN(bytes - done, RESERVE_STEP_BYTES));
     }
-    return true;
+    if (error == ENOSPC)
+        incident_note(INCIDENT_DISK_FULL, dir, "no space is left for temporary files");
+    errno = error;
+    return !error;
 }
 
 /* A file without a name, whose room on the disk is taken; -1: there is none. */
@@ -250,7 +257,7 @@ static int make_file(const Paged *paged, size_t bytes, const _Atomic bool *cance
 {
     int fd = paged_open_file(paged->dir);
 
-    if (fd < 0 || paged_reserve(fd, 0, bytes, cancel))
+    if (fd < 0 || paged_reserve(paged->dir, fd, 0, bytes, cancel))
         return fd;
     close(fd);
     return -1;

@@ -27,7 +27,8 @@ size_t paged_bytes(const Paged *paged);
    unless that would leave the disk too little, or `cancel` (which may be NULL) is set on the way.
  */
 int paged_open_file(const char *dir);
-bool paged_reserve(int fd, uint64_t offset, size_t bytes, const _Atomic bool *cancel);
+bool paged_reserve(const char *dir, int fd, uint64_t offset, size_t bytes,
+                   const _Atomic bool *cancel);
 
 void paged_count_visit(size_t bytes);
 /* For a pass over items that may lie in such memory. With large ones it maps pages faster than the

@@ -23,6 +23,8 @@ void sealed_files_free(Files *files);
 Status sealed_files_rekey(Ctx *ctx, Files *files, const char *folder);
 /* How many files under an old key the folders have; the list ends with NULL. 0 is durable. */
 Status sealed_files_count_old(Ctx *ctx, Files *files, const char *const *folders, uint32_t *out);
+/* Whether a file of the file system `below` begins as encrypted ones do. */
+Status sealed_files_is_sealed(Ctx *ctx, Files *below, const char *path, bool *out);
 /* Encrypts the folder's plain files, which nobody may have open. Can be repeated after a crash. */
 Status sealed_files_encrypt(Ctx *ctx, Files *files, const char *folder,
                             bool (*is_journal)(const char *name));

@@ -196,6 +196,20 @@ done:
     return st;
 }
 
+Status sealed_files_is_sealed(Ctx *ctx, Files *below, const char *path, bool *out)
+{
+    char magic[sizeof SEALED_MAGIC - 1];
+    File *file = NULL;
+    size_t got = 0;
+    Status st = file_open(ctx, below, path, FILE_READ, &file);
+
+    if (st == OK)
+        st = file_read_some(ctx, file, magic, sizeof magic, 0, &got);
+    *out = got == sizeof magic && memcmp(magic, SEALED_MAGIC, sizeof magic) == 0;
+    file_close(file);
+    return st;
+}
+
 static Status encrypt_file(Ctx *ctx, Rewrite *rewrite, bool is_journal)
 {
     Status st = OK;
