@@ -301,6 +301,19 @@ static void apply_bounds(const Footer *footer, const Leaf *leaf, const Bounds *b
     stats->exact = leaf->physical != PHYSICAL_BYTES || (bounds->min_exact && bounds->max_exact);
 }
 
+static uint16_t read_encodings(ThriftReader *in, const ThriftField *field)
+{
+    ThriftField element;
+    uint16_t encodings = 0;
+
+    for (uint32_t left = thrift_list(in, field, &element); left > 0; left--) {
+        uint64_t encoding = (uint64_t)thrift_int(in, &element);
+        if (encoding < 16)
+            encodings |= (uint16_t)(1u << encoding);
+    }
+    return encodings;
+}
+
 static void read_chunk_data(ThriftReader *in, Chunk *chunk, Bounds *bounds)
 {
     ThriftField field = {0};
@@ -308,6 +321,7 @@ static void read_chunk_data(ThriftReader *in, Chunk *chunk, Bounds *bounds)
 
     while (thrift_next(in, &field)) {
         switch (field.id) {
+        case 2: chunk->encodings = read_encodings(in, &field); break;
         case 4: chunk->codec = (int8_t)thrift_int(in, &field); break;
         case 5: chunk->values_count = (uint64_t)thrift_int(in, &field); break;
         case 7: chunk->bytes = (uint64_t)thrift_int(in, &field); break;
@@ -315,6 +329,7 @@ static void read_chunk_data(ThriftReader *in, Chunk *chunk, Bounds *bounds)
         case 11: dictionary = thrift_int(in, &field); break;
         case 12: read_bounds(in, bounds); break;
         case 14: chunk->bloom_offset = (uint64_t)thrift_int(in, &field); break;
+        case 15: chunk->bloom_bytes = (uint32_t)thrift_int(in, &field); break;
         default: thrift_skip(in, &field);
         }
     }

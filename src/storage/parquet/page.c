@@ -231,6 +231,41 @@ static bool parse_header(ThriftReader *in, PageHeader *page)
            page->values_count <= INT32_MAX;
 }
 
+/* Our writer gives all data pages of a chunk one encoding. The footer lists it beside RLE, for the
+   levels, and PLAIN, for a dictionary. */
+static bool is_chunk_encoding(const Chunk *chunk, uint8_t encoding)
+{
+    uint32_t listed = chunk->encodings & ~(1u << ENCODING_RLE);
+
+    if (listed & 1u << ENCODING_RLE_DICTIONARY)
+        return encoding == ENCODING_RLE_DICTIONARY;
+    return encoding < 16 && listed == 1u << encoding;
+}
+
+/* A page's CRC leaves out its header. In a table's file, the header must agree with the footer and
+   the page index, which have a checksum. */
+static bool matches_page_index(const PageReader *reader, const PageHeader *page)
+{
+    const ParquetPages *pages = reader->chunk->pages;
+
+    if (!reader->file->trusted || !pages || pages->count == 0 || reader->leaf->repeat_level)
+        return true;
+    if (reader->page_at < pages->offsets[0])
+        return page->has_crc && page->type == PAGE_DICTIONARY;
+
+    uint32_t low = 0;
+    for (uint32_t high = pages->count; high - low > 1;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (pages->offsets[middle] <= reader->page_at)
+            low = middle;
+        else
+            high = middle;
+    }
+    return page->has_crc && page->type == PAGE_DATA && pages->offsets[low] == reader->page_at &&
+           page->values_count == pages->first_rows[low + 1] - pages->first_rows[low] &&
+           is_chunk_encoding(reader->chunk, page->encoding);
+}
+
 /* The header at reader->page_at. Its length is not known before: more is read until it is whole. */
 static Status read_header(Ctx *ctx, PageReader *reader, PageHeader *page)
 {
@@ -250,6 +285,8 @@ static Status read_header(Ctx *ctx, PageReader *reader, PageHeader *page)
     /* PARQUET-1 */
     if (page->bytes > reader->end - reader->page_at - page->header_bytes)
         return damaged(ctx, reader, "a page passes the end of its column");
+    if (!matches_page_index(reader, page))
+        return damaged(ctx, reader, "a page's header differs from the page index");
 done:
     return st;
 }

@@ -159,6 +159,11 @@ uint64_t parquet_bloom_hash(const ParquetFile *file, uint32_t column, const Datu
 Status parquet_bloom_check(Ctx *ctx, const ParquetFile *file, uint32_t group, uint32_t column,
                            uint64_t hash, bool *maybe);
 
+/* Reads all of the file before its page index, and tests every checksum that it has. */
+Status parquet_verify(Ctx *ctx, const ParquetFile *file);
+/* The same for one Bloom filter. Only lossless files since release 0.3 have checksums for those. */
+Status parquet_verify_bloom(Ctx *ctx, const ParquetFile *file, uint32_t group, uint32_t column);
+
 /* ---- reading: columns ---- */
 
 /* The dictionary of a column chunk, for those who keep it between reads of few rows. */

@@ -146,6 +146,7 @@ typedef struct Chunk {
     uint64_t bytes;
     uint64_t values_count;
     int8_t codec;
+    uint16_t encodings; /* a bit for each Encoding that the footer lists */
     bool elsewhere;     /* in another file, or encrypted */
     bool may_have_nans; /* which bounds do not count */
     bool bounds_hold;   /* the page index's are in our order */
@@ -155,6 +156,7 @@ typedef struct Chunk {
     uint64_t bloom_offset;
     uint32_t pages_bytes; /* 0: there is none */
     uint32_t bounds_bytes;
+    uint32_t bloom_bytes;      /* with its header; 0: not known */
     uint32_t bloom_blocks;     /* 0: none, or its header was not read yet */
     const uint32_t *bloom;     /* loaded: eight words a block */
     const ParquetPages *pages; /* loaded */

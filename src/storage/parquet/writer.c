@@ -92,6 +92,8 @@ Status writer_flush(Ctx *ctx, ParquetWriter *writer, bool all)
 
     if (writer->out.len < FLUSH_BYTES && !all)
         return OK;
+    if (writer->options.lossless)
+        checksums_add(writer);
     TRY(file_write(ctx, writer->file, writer->out.ptr, writer->out.len, writer->at));
     writer->at += writer->out.len;
     strbuf_clear(&writer->out);
@@ -443,6 +445,10 @@ Status parquet_writer_finish(Ctx *ctx, ParquetWriter *writer, uint64_t *file_byt
     Status st = OK;
 
     TRY(parquet_writer_end_group(ctx, writer));
+    if (writer->options.lossless) {
+        TRY(writer_flush(ctx, writer, true));
+        checksums_store(writer);
+    }
     size_t tail = writer->out.len;
     write_index(writer);
     uint64_t start = writer_position(writer);

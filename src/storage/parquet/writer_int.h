@@ -103,6 +103,7 @@ struct ParquetWriter {
     DictionaryBuilder dictionary;
     ARRAY(WrittenGroup) groups;
     ARRAY(ParquetPair) pairs;
+    ARRAY(uint32_t) checksums; /* of the blocks that were written */
     ParquetTail tail;
     bool avoids_prefixes; /* see portable.h */
 };
@@ -120,6 +121,10 @@ static inline uint64_t writer_position(const ParquetWriter *writer)
 
 /* Writes what is buffered, if it is much or `all`. */
 Status writer_flush(Ctx *ctx, ParquetWriter *writer, bool all);
+
+/* checksums.c: of `out`, before it is written; and into the metadata, once the body is written. */
+void checksums_add(ParquetWriter *writer);
+void checksums_store(ParquetWriter *writer);
 
 /* dictionary.c: the code of each value of a column, in the group's scope, and the dictionary in the
    writer; *codes is NULL if there are too many distinct ones. */
