@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/cipher_paged.h"
 #include "os/durable_dir.h"
+#include "os/incident.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
 #include "storage/ann/ann_int.h"
@@ -25,6 +26,12 @@
 #define MEMORY_LIMIT_MIN       ((size_t)8 << 20)
 #define LOAD_AT_OPEN_BYTES     ((size_t)16 << 20)
 #define VERSION_OVERHEAD_BYTES 40
+
+static const char remedy[] = "Put back an exact copy of the file, or restore a backup into a new "
+                             "directory with \"dbaspot restore\".";
+static const char remedy_with_store[] =
+    "Put back an exact copy of the file, or start with an empty data directory to get the database "
+    "from the object store. A table file is also missing if \"bucket/files\" is damaged.";
 
 /* --- opening ------------------------------------------------------------------------------- */
 
@@ -56,6 +63,7 @@ static Storage *make(const StorageOptions *options, Files *files)
     memset(storage, 0, sizeof *storage);
     set_options(storage, options);
     storage->raw_files = storage->files = files;
+    storage->incidents = storage->dir ? incidents_watch(storage->dir) : NULL;
     storage->indexer = ann_indexer_new(storage);
     mutex_init(&storage->commit_mutex);
     mutex_init(&storage->structure_mutex);
@@ -128,6 +136,7 @@ static Status make_dirs(Ctx *ctx, Storage *storage)
     storage->ros.dir = mem_printf("%s/ros", storage->dir);
     if (storage->options.read_only) {
         TRY(lock_dir(ctx, storage));
+        TRY(storage_survey_dir(ctx, storage));
         TRY(check_has_database(ctx, storage));
         TRY(storage_open_key(ctx, storage));
         goto done;
@@ -135,6 +144,7 @@ static Status make_dirs(Ctx *ctx, Storage *storage)
     TRY(durable_dir_make(ctx, storage->dir));
     TRY(lock_dir(ctx, storage));
     TRY(files_make_dir(ctx, storage->files, storage->dir));
+    TRY(storage_survey_dir(ctx, storage));
     TRY(storage_open_key(ctx, storage));
     TRY(files_make_dir(ctx, storage->files, log));
     TRY(files_make_dir(ctx, storage->files, storage->ros.dir));
@@ -332,6 +342,7 @@ static void destroy(Storage *storage)
         sealed_files_free(storage->files);
     keyring_close(storage->keyring);
     storage_unshare_memory(storage);
+    incidents_unwatch(storage->incidents);
     mem_free(storage->dir);
     mem_free(storage);
 }
@@ -363,6 +374,8 @@ Status storage_open_on(Ctx *ctx, const StorageOptions *options, Files *files, St
     storage_allow_rotation(storage);
     *out = storage;
 done:
+    if (st == E_DATA_CORRUPTED && !ctx->error.hint)
+        error_hint(ctx, "%s", options->remote ? remedy_with_store : remedy);
     if (st != OK) {
         stop_threads(storage);
         close_wos(storage);

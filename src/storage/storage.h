@@ -149,9 +149,6 @@ Status storage_checkpoint(Ctx *ctx, Storage *storage);
 /* Moves what is new in a table to tier 5, as far as no open snapshot is older; a small table stays
    as it is. */
 Status storage_settle(Ctx *ctx, Storage *storage, RelationId relation);
-/* Reads everything that tiers 3 and 5 have on disk and reports what is wrong: checksums, the order
-   of keys, the manifest. The log was checked when the storage was opened. */
-void storage_check(Storage *storage, const StorageReport *report);
 /* Says that a relation's rows will never be read again (dropped, truncated, rolled back). */
 void storage_relation_drop(Storage *storage, RelationId relation);
 /* The same from inside a commit's hook: nobody will read it once the commit at commit_ts is durable

@@ -79,6 +79,7 @@ struct Storage {
     Files *files;            /* the same, or sealed ones over them */
     struct Keyring *keyring; /* NULL: not encrypted */
     File *lock_file;
+    struct IncidentWatch *incidents; /* NULL: memory only */
     Wal *wal;
     Replication replication;
     Wos *wos; /* NULL: memory only */
@@ -169,6 +170,10 @@ Timestamp storage_horizon(Storage *storage);
    time. 0: unknown, nothing is held. */
 Timestamp storage_hold_horizon(Storage *storage);
 void storage_let_horizon(Storage *storage);
+
+/* --- storage_dir.c ------------------------------------------------------------------------- */
+/* E_DATA_CORRUPTED if the directory lacks a file without which it would pass for a new one. */
+Status storage_survey_dir(Ctx *ctx, const Storage *storage);
 
 /* --- storage_key.c ------------------------------------------------------------------------- */
 /* Finds or makes the directory's key, if it has one; from then on storage->files are sealed.

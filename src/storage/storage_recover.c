@@ -168,6 +168,7 @@ Status storage_recover(Ctx *ctx, Storage *storage)
                           .from = storage->flushed_position,
                           .start_ts = storage->flushed_ts,
                           .read_only = storage->options.read_only,
+                          .opens_full_disk = true,
                           .apply = apply,
                           .apply_arg = &replay};
     storage->last_ts = storage->flushed_ts;

@@ -3,6 +3,8 @@
 // Steps that fail the disk, crash and restart.
 #include "model.h"
 
+#include "storage/verify.h"
+
 enum { ALL_FAULTS = SIM_WRITE | SIM_SYNC | SIM_READ | SIM_CREATE };
 
 void heal_disk(void)
@@ -67,7 +69,7 @@ static Timestamp inspect_files(void)
     StorageReport report = {.problem = report_problem};
 
     check(try_open(true));
-    storage_check(model.storage, &report);
+    check(storage_check(&ctx, model.storage, &report));
     Timestamp installed = storage_installed_ts(model.storage);
     storage_close(model.storage);
     return installed;

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "os/incident.h"
 #include "types/contrib/embedding.h"
 
 #include <stdlib.h>
@@ -289,6 +290,7 @@ Status ann_file_open(Ctx *ctx, Scope *scope, RosFile *file, const AnnSpec *spec,
                  ? column_cache_pin(ctx, file->store->cache, &self->slot, load_graph, self, &chunk)
                  : STATUS_TO_POOL;
     if (st == E_DATA_CORRUPTED || st == E_UNDEFINED_FILE) { /* it is built again */
+        incident_note(INCIDENT_DAMAGED_FILE, self->path, ctx->error.message);
         error_clear(ctx);
         ann_file_drop(file, spec);
         st = OK;

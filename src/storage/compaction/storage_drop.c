@@ -255,6 +255,7 @@ Status storage_read_drops(Ctx *ctx, Storage *storage)
     Scope *scope = scope_open(NULL, "drops");
     Str *keys;
     uint32_t count;
+    bool is_full = false;
 
     TRY(wos_meta_list(ctx, scope, storage->wos, META_DROPPING, &keys, &count));
     for (uint32_t i = 0; i < count; i++)
@@ -277,14 +278,18 @@ Status storage_read_drops(Ctx *ctx, Storage *storage)
             add(storage, &drop);
             continue;
         }
-        TRY(wos_delete_relation(ctx, storage->wos, drop.relation));
-        if (position <= storage->flushed_position) {
-            WosMeta gone = {.key = keys[i], .remove = true};
-
-            TRY(wos_meta_write(ctx, storage->wos, &gone, 1));
-        } else {
-            add(storage, &drop);
+        bool is_flushed = position <= storage->flushed_position;
+        st = is_full ? E_DISK_FULL : wos_delete_relation(ctx, storage->wos, drop.relation);
+        if (st == OK && is_flushed)
+            st = wos_meta_write(ctx, storage->wos, &(WosMeta){.key = keys[i], .remove = true}, 1);
+        is_full = st == E_DISK_FULL;
+        if (is_full) { /* the note stays for the next start */
+            error_clear(ctx);
+            st = OK;
         }
+        TRY(st);
+        if (is_full || !is_flushed)
+            add(storage, &drop);
     }
 done:
     scope_close(scope);

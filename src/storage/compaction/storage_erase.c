@@ -162,6 +162,7 @@ Status storage_erase(Ctx *ctx, Storage *storage, Timestamp ts, _Atomic(EraseWait
     Erasure self = {.storage = storage, .ts = ts};
 
     ASSERT(storage_writable_dir(storage) && ts <= storage_installed_ts(storage));
+    TRY(storage_remove_unlisted(ctx, storage));
     for (size_t i = 0; i < ARRAY_COUNT(steps); i++) {
         *wait = ERASE_WORKING;
         for (uint32_t attempts = 1;; attempts++) {

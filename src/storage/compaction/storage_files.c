@@ -8,9 +8,13 @@
 
 #include "base/map.h"
 #include "base/memory.h"
+#include "os/incident.h"
 #include "storage/ann/ann_int.h"
+#include "storage/verify.h"
 
 #include <stdlib.h>
+
+#define UNLISTED_PREFIX "unlisted-"
 
 Manifest *storage_manifest(Storage *storage)
 {
@@ -43,14 +47,31 @@ done:
     return st;
 }
 
-Status storage_sweep_files(Ctx *ctx, Storage *storage)
+static bool is_unlisted(const char *name)
 {
-    Status st = OK;
-    Scope *scope = scope_open(NULL, "sweep");
+    return strncmp(name, UNLISTED_PREFIX, strlen(UNLISTED_PREFIX)) == 0;
+}
+
+/* STORAGE-5: a manifest that may have lost its end may have lost this file's entry. */
+static Status set_aside(Ctx *ctx, Scope *scope, const RosStore *store, const char *name)
+{
+    const char *path = scope_printf(scope, "%s/" UNLISTED_PREFIX "%s", store->dir, name);
+    Status st =
+        files_rename(ctx, store->files, scope_printf(scope, "%s/%s", store->dir, name), path);
+
+    if (st == OK)
+        incident_note(INCIDENT_NOTICE, path,
+                      scope_printf(scope,
+                                   "no table has file \"%s\"; delete it unless rows are missing",
+                                   path));
+    return st;
+}
+
+/* Maps the paths of the manifest's files to them. */
+static StrMap *name_files(Scope *scope, Storage *storage)
+{
     RosStore *store = &storage->ros;
     StrMap *named = strmap_new(scope);
-    char **names;
-    uint32_t count;
 
     for (uint32_t i = 0; i < storage->manifest->tables_count; i++) {
         const RosTable *table = storage->manifest->tables[i];
@@ -65,12 +86,49 @@ Status storage_sweep_files(Ctx *ctx, Storage *storage)
                        file);
         }
     }
+    return named;
+}
+
+Status storage_sweep_files(Ctx *ctx, Storage *storage)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "sweep");
+    RosStore *store = &storage->ros;
+    StrMap *named = name_files(scope, storage);
+    char **names;
+    uint32_t count;
+
     TRY(files_list(ctx, scope, store->files, store->dir, &names, &count));
     for (uint32_t i = 0; i < count; i++) {
         const char *path = scope_printf(scope, "%s/%s", store->dir, names[i]);
 
-        if (!strmap_get(named, str_from(path)) && !ann_file_adopt(scope, store, names[i], named))
+        if (is_unlisted(names[i]) || strmap_get(named, str_from(path)) ||
+            ann_file_adopt(scope, store, names[i], named))
+            continue;
+        if (verify_is_table_file(path) && !wos_is_proved_complete(storage->wos))
+            TRY(set_aside(ctx, scope, store, names[i]));
+        else
             TRY(files_unlink(ctx, store->files, path));
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status storage_remove_unlisted(Ctx *ctx, Storage *storage)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "unlisted files");
+    const RosStore *store = &storage->ros;
+    char **names;
+    uint32_t count;
+
+    TRY(files_list(ctx, scope, store->files, store->dir, &names, &count));
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_unlisted(names[i]))
+            continue;
+        TRY(files_unlink(ctx, store->files, scope_printf(scope, "%s/%s", store->dir, names[i])));
+        TRY(files_sync_dir(ctx, store->files, store->dir));
     }
 done:
     scope_close(scope);

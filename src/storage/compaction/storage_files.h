@@ -27,8 +27,11 @@ Status storage_switch_table(Ctx *ctx, Storage *storage, const TableSwitch *chang
 void storage_replace_table(Storage *storage, RelationId relation, RosTable *table);
 /* Writes the tables to tier 3's meta that have changed without; `extra` (may be NULL) with them. */
 Status storage_save_tables(Ctx *ctx, Storage *storage, const WosMeta *extra);
-/* Removes files that no table has: a crash left them. Before anybody reads. */
+/* Removes files that no table has: a crash left them. Before anybody reads. Unless the manifest
+   is proved complete, they are only renamed. */
 Status storage_sweep_files(Ctx *ctx, Storage *storage);
+/* Removes those that were renamed, which may hold deleted rows. */
+Status storage_remove_unlisted(Ctx *ctx, Storage *storage);
 /* What tier 3's compactions ask (WosOptions). */
 void *storage_collect_open(void *arg);
 Timestamp storage_collect_moved(void *state, RelationId relation, Str key, bool *in_files);

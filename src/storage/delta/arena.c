@@ -88,7 +88,7 @@ static DeltaBlock *block_new(DeltaArena *arena, size_t bytes)
     DeltaBlock *block = memory_pool_alloc(arena->pool, align, bytes, held, NULL, &home);
 
     if (!block) {
-        arena->starved = true;
+        arena->starved = memory_pool_refusal();
         block = memory_pool_alloc(NULL, align, bytes, 0, NULL, &home);
     }
     ASSERT(block != NULL && "out of memory");

@@ -26,8 +26,8 @@ typedef struct DeltaArena {
     _Atomic size_t backing_bytes; /* of those that lie in the pool's backing */
     size_t first_bytes;           /* of blocks, with their headers */
     size_t next_bytes;
-    bool ordered; /* later allocations always lie in later blocks, so that it can be rewound */
-    bool starved; /* the pool had no room for a block */
+    bool ordered;   /* later allocations always lie in later blocks, so that it can be rewound */
+    Status starved; /* why the pool had no room for a block; OK: it always had */
     MemoryPool *pool;
 } DeltaArena;
 

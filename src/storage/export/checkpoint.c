@@ -7,12 +7,20 @@
 
 #include "base/array.h"
 #include "base/map.h"
+#include "base/memory.h"
 #include "storage/ann/ann_int.h"
 #include "storage/export/retention.h"
 #include "storage/storage_core.h"
 #include "storage/storage_key.h"
+#include "storage/verify.h"
 #include "storage/wal/reader.h"
 #include "storage/wal/record.h"
+
+typedef struct FileSource {
+    const char *path;
+    const RosFile *listed; /* of a column file */
+    _Atomic bool is_verified;
+} FileSource;
 
 typedef struct OpenCheckpoint {
     Checkpoint public; /* first */
@@ -23,7 +31,7 @@ typedef struct OpenCheckpoint {
     Manifest *manifest;
     LogPosition end;
     ARRAY(CheckpointFile) files;
-    ARRAY(const char *) sources;        /* where each file is read from */
+    ARRAY(FileSource *) sources;        /* where each file is read from */
     uint32_t first_load, first_segment; /* indexes in `files` */
     StrMap *column_files;               /* the sources of those in the manifest */
 } OpenCheckpoint;
@@ -41,10 +49,11 @@ static Status add_file(Ctx *ctx, OpenCheckpoint *open, const char *path, const c
     TRY(file_open(ctx, open->storage->raw_files, source, FILE_READ, &file));
     TRY(file_size(ctx, file, &entry.bytes));
     array_push(open->scope, &open->files, entry);
-    array_push(open->scope, &open->sources, source);
+    array_push(open->scope, &open->sources, scope_new(open->scope, FileSource));
+    array_last(&open->sources)->path = source;
 done:
     file_close(file);
-    return st;
+    return st != OK && verify_is_table_file(source) ? verify_blame_file(ctx, source) : st;
 }
 
 static Status add_row_store(Ctx *ctx, OpenCheckpoint *open)
@@ -85,6 +94,7 @@ static Status add_table(Ctx *ctx, OpenCheckpoint *open, const RosTable *table, S
         if (strmap_get(open->column_files, str_from(source)) || strmap_get(added, str_from(source)))
             continue;
         TRY(add_file(ctx, open, source + strlen(open->storage->dir) + 1, source));
+        array_last(&open->sources)->listed = file;
         strmap_put(added, str_from(source), file);
         TRY(add_vector_indexes(ctx, open, file));
     }
@@ -118,6 +128,19 @@ done:
     return st;
 }
 
+static Status read_file(Ctx *ctx, const OpenCheckpoint *open, uint32_t index, uint64_t offset,
+                        void *out, size_t bytes)
+{
+    File *file = NULL;
+    Status st =
+        file_open(ctx, open->storage->raw_files, open->sources.data[index]->path, FILE_READ, &file);
+
+    if (st == OK)
+        st = file_read(ctx, file, out, bytes, offset);
+    file_close(file);
+    return st;
+}
+
 /* Each segment is cut where its records end, which the next one's header tells. */
 static Status add_log(Ctx *ctx, OpenCheckpoint *open)
 {
@@ -131,10 +154,10 @@ static Status add_log(Ctx *ctx, OpenCheckpoint *open)
 
         TRY(add_file(ctx, open, scope_printf(open->scope, "log/%08x.log", number), NULL));
         open->files.data[index].bytes = log_offset(open->end);
-        TRY(checkpoint_read(ctx, &open->public, index, 0, &header, sizeof header));
+        TRY(read_file(ctx, open, index, 0, &header, sizeof header));
         if (!segment_header_valid(&header, number))
             FAIL(ctx, E_DATA_CORRUPTED, "the header of log file \"%s\" is damaged",
-                 open->sources.data[index]);
+                 open->sources.data[index]->path);
         if (number > first)
             open->files.data[index - 1].bytes = log_offset(header.previous_end);
     }
@@ -221,29 +244,84 @@ done:
     return st;
 }
 
+static Status verify_segment(Ctx *ctx, const OpenCheckpoint *open, uint32_t index)
+{
+    Status st = OK;
+    Storage *storage = open->storage;
+    uint32_t number = log_segment(open->pin.position) + index - open->first_segment;
+    LogPosition end = log_position(number, open->files.data[index].bytes);
+    WalRecord record = {.end = MAX(open->pin.position, log_position(number, 0))};
+    char *dir = mem_printf("%s/log", storage->dir);
+    WalReader *reader = wal_reader_new(storage->raw_files, keyring_keys(storage->keyring), dir);
+
+    for (bool found = true; found && st == OK;)
+        st = wal_read(ctx, reader, record.end, end, &record, &found);
+    wal_reader_free(reader);
+    mem_free(dir);
+    return st;
+}
+
+/* A row store's file is a link in the scratch directory; the damage is that of the original. */
+static Status verify_table(Ctx *ctx, const OpenCheckpoint *open, uint32_t index)
+{
+    const FileSource *source = open->sources.data[index];
+
+    if (verify_read_file(ctx, open->storage->files, source->path, source->listed,
+                         (VerifyPace){0}) == OK)
+        return OK;
+    char *path = mem_printf("%s/%s", open->storage->dir, open->files.data[index].path);
+    Status st = verify_blame_file(ctx, path);
+    mem_free(path);
+    return st;
+}
+
+/* EXPORT-3. It follows the copying, so that it covers what was copied and reads the page cache. */
+static Status verify_file(Ctx *ctx, const OpenCheckpoint *open, uint32_t index)
+{
+    Status st = OK;
+    FileSource *source = open->sources.data[index];
+
+    if (source->is_verified)
+        return OK;
+    if (index >= open->first_segment)
+        st = verify_segment(ctx, open, index);
+    else if (verify_is_table_file(source->path))
+        st = verify_table(ctx, open, index);
+    source->is_verified = st == OK;
+    return st;
+}
+
 Status checkpoint_read(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index, uint64_t offset,
                        void *out, size_t bytes)
 {
     Status st = OK;
     const OpenCheckpoint *open = (const OpenCheckpoint *)checkpoint;
-    File *file = NULL;
 
     ASSERT(index < open->files.count && offset + bytes <= open->files.data[index].bytes);
-    TRY(file_open(ctx, open->storage->raw_files, open->sources.data[index], FILE_READ, &file));
-    TRY(file_read(ctx, file, out, bytes, offset));
+    TRY(read_file(ctx, open, index, offset, out, bytes));
+    if (offset + bytes == open->files.data[index].bytes)
+        TRY(verify_file(ctx, open, index));
     /* Recovery never reads the records before the flushed position, and zeros compress. */
     uint64_t low = MAX(offset, sizeof(SegmentHeader));
     uint64_t high = MIN(offset + bytes, log_offset(open->pin.position));
     if (index == open->first_segment && low < high)
         memset((char *)out + (low - offset), 0, high - low);
 done:
-    file_close(file);
     return st;
+}
+
+Status checkpoint_verify_local(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index)
+{
+    const OpenCheckpoint *open = (const OpenCheckpoint *)checkpoint;
+    bool is_local = false;
+    Status st = files_exists(ctx, files_os(), open->sources.data[index]->path, &is_local);
+
+    return st == OK && is_local ? verify_file(ctx, open, index) : st;
 }
 
 const char *checkpoint_source(const Checkpoint *checkpoint, uint32_t index)
 {
-    return ((const OpenCheckpoint *)checkpoint)->sources.data[index];
+    return ((const OpenCheckpoint *)checkpoint)->sources.data[index]->path;
 }
 
 void checkpoint_close(Checkpoint *checkpoint)

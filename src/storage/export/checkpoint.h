@@ -33,9 +33,12 @@ Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out);
 /* Moves its end on to `ts`. REQUIRES: all commits up to there are durable, and none since it was
  * opened has a bulk load. */
 Status checkpoint_extend(Ctx *ctx, Checkpoint *checkpoint, Timestamp ts);
-/* Exactly `bytes` of files[index]. REQUIRES: they are within its size. Thread-safe. */
+/* Exactly `bytes` of files[index]. REQUIRES: they are within its size. Thread-safe. Reading the end
+   of a table file or a log segment verifies all of it, and is E_DATA_CORRUPTED if it is damaged. */
 Status checkpoint_read(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index, uint64_t offset,
                        void *out, size_t bytes);
+/* Verifies files[index] without reading it for a copy, unless it is only in an object store. */
+Status checkpoint_verify_local(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index);
 /* The path from which files[index] is read. */
 const char *checkpoint_source(const Checkpoint *checkpoint, uint32_t index);
 /* NULL allowed. */

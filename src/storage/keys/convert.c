@@ -18,7 +18,8 @@ Status convert_begin(Ctx *ctx, Storage *storage, KeyProvider provider)
     ASSERT(!storage->keyring);
     TRY(storage_checkpoint(ctx, storage));
     LogPosition end = wal_end(storage->wal);
-    ASSERT(log_offset(end) == sizeof(SegmentHeader));
+    if (log_offset(end) != sizeof(SegmentHeader)) /* opening found no room for a new segment */
+        FAIL(ctx, E_DISK_FULL, "No space left on the device of \"%s\"", storage->dir);
     TRY(storage_set_flushed(ctx, storage, end, storage->last_ts)); /* KEYS-3 */
     TRY(keyring_create(ctx, &place, &ring));
 done:

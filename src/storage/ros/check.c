@@ -2,8 +2,7 @@
 //
 // A file of tier 5 is right if all of it can be read, which tests the checksums of its footer and
 // its pages; if its keys ascend and lie where the manifest says; and if its bounds, by which scans
-// pass over row groups, are true. Each column of a row group is a case of its own, so that one that
-// is damaged hides no other.
+// pass over row groups, are true.
 #include "storage/ros/check.h"
 
 #include "types/compare.h"
@@ -89,22 +88,16 @@ done:
     return st;
 }
 
-void ros_file_check(RosFile *file, const KeyRange *range, const StorageReport *report)
+Status ros_file_check(Ctx *ctx, RosFile *file, const KeyRange *range)
 {
-    const ParquetStats *stats;
-    Ctx ctx;
+    Status st = OK;
 
-    ctx_init(&ctx);
-    if (ros_file_stats(&ctx, file, 0, ROS_KEY_COLUMN, &stats) != OK) {
-        storage_report(report, &ctx);
-        goto done;
-    }
     for (uint32_t group = 0; group < file->groups_count; group++) {
         for (uint32_t column = 0; column <= file->schema.columns_count; column++) {
-            if (check_column(&ctx, file, group, column, range) != OK)
-                storage_report(report, &ctx);
+            TRY(ctx_check_cancel(ctx));
+            TRY(check_column(ctx, file, group, column, range));
         }
     }
 done:
-    ctx_free(&ctx);
+    return st;
 }

@@ -5,10 +5,9 @@
 #ifndef DBASPOT_STORAGE_ROS_CHECK_H
 #define DBASPOT_STORAGE_ROS_CHECK_H
 
-#include "storage/report.h"
 #include "storage/ros/file.h"
 
-/* `range`: of the file's segment. Reads all of it and hands over each thing that is wrong. */
-void ros_file_check(RosFile *file, const KeyRange *range, const StorageReport *report);
+/* `range`: of the file's segment. Decodes all of it, up to the first thing that is wrong. */
+Status ros_file_check(Ctx *ctx, RosFile *file, const KeyRange *range);
 
 #endif

@@ -10,6 +10,7 @@
 #include "os/file_wait.h"
 #include "os/host.h"
 #include "storage/ann/ann_int.h"
+#include "storage/verify.h"
 
 #define OPENER_POLL_NS        INT64_C(1000000)
 /* Interpolation leaves a random key within so many rows of its place. */
@@ -70,6 +71,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     uint32_t slots_count = spec->groups_count * (spec->schema->columns_count + 1);
     file->slots = scope_new_array(scope, CacheSlot, slots_count);
     file->rows_read = scope_new_array(scope, _Atomic uint32_t, slots_count);
+    file->is_bloom_sound = scope_new_array(scope, _Atomic bool, slots_count);
     file->news = scope_new_array(scope, GroupNews, spec->groups_count);
     file->dense = scope_new_array(scope, DenseKeys, spec->groups_count);
     mutex_init(&file->opening);
@@ -118,21 +120,23 @@ void ros_file_unref(RosFile *file)
 
 /* The format checks its pages only: what tells where they lie and what is in them is checked here.
  */
-static Status check_tail(Ctx *ctx, const RosFile *file)
+Status ros_file_check_tail(Ctx *ctx, const RosFile *file, File *opened)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "tail");
-    const char *path = file->file->path;
+    const char *path = opened->path;
     unsigned long long end = file->bytes, begin = end - file->tail.bytes;
     uint64_t size;
     void *bytes;
 
-    TRY(file_size(ctx, file->file, &size));
+    if (file->tail.bytes == 0)
+        goto done;
+    TRY(file_size(ctx, opened, &size));
     if (size != file->bytes)
         FAIL(ctx, E_DATA_CORRUPTED, "file \"%s\" has %llu bytes, not %llu", path,
              (unsigned long long)size, end);
     TRY(scope_alloc_data(ctx, scope, file->tail.bytes + 1, &bytes));
-    TRY(file_read(ctx, file->file, bytes, file->tail.bytes, begin));
+    TRY(file_read(ctx, opened, bytes, file->tail.bytes, begin));
     if (crc32_of(0, bytes, file->tail.bytes) != file->tail.crc)
         FAIL(ctx, E_DATA_CORRUPTED,
              "file \"%s\" is damaged: the checksum of its footer, bytes %llu to %llu, differs",
@@ -162,6 +166,15 @@ static Status check_footer(Ctx *ctx, const RosFile *file, const ParquetFile *par
         FAIL(ctx, E_DATA_CORRUPTED, "file \"%s\" is not the one that was written",
              file->file->path);
 done:
+    return st;
+}
+
+static Status blame(Ctx *ctx, const RosFile *file)
+{
+    Scope *scope = scope_open(NULL, "path");
+    Status st = verify_blame_file(ctx, ros_file_path(scope, file->store, file->relation, file->id));
+
+    scope_close(scope);
     return st;
 }
 
@@ -195,8 +208,7 @@ static Status open_file(Ctx *ctx, RosFile *file, ParquetFile **out)
         TRY(file_open(ctx, file->store->files,
                       ros_file_path(file->scope, file->store, file->relation, file->id),
                       FILE_READ | FILE_PARKED, &file->file));
-    if (file->tail.bytes)
-        TRY(check_tail(ctx, file));
+    TRY(ros_file_check_tail(ctx, file, file->file));
     TRY(parquet_open(ctx, file->scope, file->file, PARQUET_LOAD_PAGES | PARQUET_TRUST_TEXTS,
                      &parquet));
     TRY(check_footer(ctx, file, parquet));
@@ -204,7 +216,7 @@ static Status open_file(Ctx *ctx, RosFile *file, ParquetFile **out)
     *out = parquet;
 done:
     mutex_unlock(&file->opening);
-    return st;
+    return st == OK ? OK : blame(ctx, file);
 }
 
 Status ros_file_parquet(Ctx *ctx, RosFile *file, ParquetFile **out)
@@ -214,6 +226,16 @@ Status ros_file_parquet(Ctx *ctx, RosFile *file, ParquetFile **out)
 }
 
 /* --- columns -------------------------------------------------------------------------------- */
+
+Status ros_file_read(Ctx *ctx, Scope *scope, RosFile *file, const ParquetRange *range, Vector *out)
+{
+    ParquetFile *parquet;
+    Status st = ros_file_parquet(ctx, file, &parquet);
+
+    if (st != OK)
+        return st;
+    return parquet_read(ctx, scope, parquet, range, out) == OK ? OK : blame(ctx, file);
+}
 
 uint32_t ros_file_column(const RosFile *file, uint32_t column_id)
 {
@@ -272,7 +294,7 @@ static Status load_chunk(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
     ParquetRange range = {.group = load->group,
                           .column = load->column,
                           .rows_count = load->file->groups[load->group].rows_count};
-    st = parquet_read(ctx, own, parquet, &range, &v);
+    st = ros_file_read(ctx, own, load->file, &range, &v);
     if (st != OK)
         error_detail(ctx, "This is column %u of row group %u in file \"%s\".", load->column,
                      load->group, load->file->file->path);
@@ -323,6 +345,23 @@ done:
     return st;
 }
 
+/* A damaged filter would hide rows, so its first denial is believed only after a checksum. */
+static Status ask_bloom(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column, uint64_t hash,
+                        bool *may)
+{
+    Status st = OK;
+    const ParquetFile *parquet = atomic_load(&file->parquet);
+    _Atomic bool *is_sound = &file->is_bloom_sound[slot_of(file, group, column)];
+
+    TRY(parquet_bloom_check(ctx, parquet, group, column, hash, may));
+    if (*may || atomic_load_explicit(is_sound, memory_order_relaxed))
+        goto done;
+    TRY(parquet_verify_bloom(ctx, parquet, group, column));
+    atomic_store_explicit(is_sound, true, memory_order_relaxed);
+done:
+    return st == OK ? OK : blame(ctx, file);
+}
+
 Status ros_file_may_have(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
                          const Datum *value, bool *may)
 {
@@ -333,8 +372,7 @@ Status ros_file_may_have(Ctx *ctx, RosFile *file, uint32_t group, uint32_t colum
     TRY(ros_file_parquet(ctx, file, &parquet));
     if (!parquet_has_bloom(parquet, group, column))
         goto done;
-    TRY(parquet_bloom_check(ctx, parquet, group, column, parquet_bloom_hash(parquet, column, value),
-                            may));
+    TRY(ask_bloom(ctx, file, group, column, parquet_bloom_hash(parquet, column, value), may));
     atomic_fetch_add_explicit(&file->blooms_asked, 1, memory_order_relaxed);
     if (!*may)
         atomic_fetch_add_explicit(&file->blooms_denied, 1, memory_order_relaxed);

@@ -61,10 +61,11 @@ typedef struct RosFile {
     uint32_t groups_count;
     const RosGroup *groups;
     Str last_key;
-    CacheSlot *slots;            /* by group, then by column, the key first */
-    _Atomic uint32_t *rows_read; /* by slot: singly, while it was empty */
-    GroupNews *news;             /* by group */
-    DenseKeys *dense;            /* by group */
+    CacheSlot *slots;             /* by group, then by column, the key first */
+    _Atomic uint32_t *rows_read;  /* by slot: singly, while it was empty */
+    _Atomic bool *is_bloom_sound; /* by slot: its checksum has been tested */
+    GroupNews *news;              /* by group */
+    DenseKeys *dense;             /* by group */
     Mutex opening;
     _Atomic(ParquetFile *) parquet; /* NULL: not opened yet */
     File *file;
@@ -106,6 +107,10 @@ const Chunk *ros_file_peek(const RosFile *file, uint32_t group, uint32_t column)
 _Atomic uint32_t *ros_file_rows_read(const RosFile *file, uint32_t group, uint32_t column);
 /* The file itself, opened; as long as `file`. */
 Status ros_file_parquet(Ctx *ctx, RosFile *file, ParquetFile **out);
+/* parquet_read, which notes damage as an incident. */
+Status ros_file_read(Ctx *ctx, Scope *scope, RosFile *file, const ParquetRange *range, Vector *out);
+/* Whether `opened` has the size and the footer that the manifest expects. */
+Status ros_file_check_tail(Ctx *ctx, const RosFile *file, File *opened);
 /* What the file says of a column's values in a row group. */
 Status ros_file_stats(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
                       const ParquetStats **out);

@@ -88,7 +88,7 @@ Status ros_rows_find(Ctx *ctx, RosFile *file, uint32_t group, Str key, uint32_t 
     do {
         range.first_row = pages->first_rows[page];
         range.rows_count = pages->first_rows[page + 1] - range.first_row;
-        TRY(parquet_read(ctx, scope, parquet, &range, &keys));
+        TRY(ros_file_read(ctx, scope, file, &range, &keys));
         *row = range.first_row + find_key(&keys, range.rows_count, key, exact);
     } while (*row == range.first_row && !*exact && page-- > 0);
 done:
@@ -161,17 +161,15 @@ static Status read_pages(Ctx *ctx, Scope *scope, const FileRows *from, uint32_t 
                          const ChunkBuffer *buffer, Vector *out)
 {
     Status st = OK;
-    ParquetFile *parquet;
     bool has_nulls = false;
     Vector some = {0};
 
-    TRY(ros_file_parquet(ctx, from->file, &parquet));
     for (uint32_t at = 0, run; at < from->count; at += run) {
         run = run_at(from, at);
         ParquetRange range = {
             .group = from->group, .column = column, .first_row = from->rows[at], .rows_count = run};
 
-        TRY(parquet_read(ctx, scope, parquet, &range, &some));
+        TRY(ros_file_read(ctx, scope, from->file, &range, &some));
         size_t size = phys_size[some.phys];
         for (uint32_t i = 0; i < run; i++) {
             memcpy((char *)buffer->values + (at + i) * size,

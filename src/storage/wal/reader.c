@@ -5,6 +5,7 @@
 #include "storage/wal/reader.h"
 
 #include "base/memory.h"
+#include "os/incident.h"
 #include "storage/wal/wal_int.h"
 
 #define WINDOW_BYTES (4 * WAL_PAYLOAD_MAX)
@@ -124,6 +125,8 @@ static Status read_record(Ctx *ctx, WalReader *reader, LogPosition position, Log
         FAIL(ctx, E_DATA_CORRUPTED, "log file \"%s\" is damaged at offset %u", reader->file->path,
              log_offset(position));
 done:
+    if (st == E_DATA_CORRUPTED)
+        incident_note(INCIDENT_DAMAGED_FILE, reader->file->path, ctx->error.message);
     return st;
 }
 

@@ -7,6 +7,7 @@
 #include "storage/wal/wal_int.h"
 
 #include "base/memory.h"
+#include "os/incident.h"
 
 #include <stdlib.h>
 
@@ -28,6 +29,38 @@ static Status damaged(Ctx *ctx, Wal *wal, LogPosition position, const char *what
 
     mem_free(path);
     return st;
+}
+
+/* WAL-4: the log ends before its end mark. */
+static Status cut_short(Ctx *ctx, Wal *wal, LogPosition position, const char *what)
+{
+    char *mark = wal_end_mark_path(wal, wal->end_mark);
+    Status st = damaged(ctx, wal, position, what);
+
+    error_detail(ctx, "Removing \"%s\" gives up the commits from there on.", mark);
+    mem_free(mark);
+    return st;
+}
+
+/* Zeros, and the records that a recycled file still has, name no place in this segment. */
+static void note_torn_tail(const Wal *wal, const char *bytes, size_t size, LogPosition end)
+{
+    RecordHeader header;
+
+    if (size - log_offset(end) < sizeof header)
+        return;
+    memcpy(&header, bytes + log_offset(end), sizeof header);
+    if (header.position != end &&
+        (log_segment(header.durable) != log_segment(end) || header.durable > end))
+        return;
+    char *path = wal_segment_path(wal, log_segment(end));
+    char *message =
+        mem_printf("discarded the last record of log file \"%s\", at offset %u: a crash "
+                   "interrupted its write, or it is damaged",
+                   path, log_offset(end));
+    incident_note(INCIDENT_NOTICE, path, message);
+    mem_free(message);
+    mem_free(path);
 }
 
 /* True if a whole record after `offset` was written when the log was durable beyond it. */
@@ -72,8 +105,8 @@ static Status replay_segment(Ctx *ctx, Recovery *recovery, uint32_t number, cons
     RecordHeader header;
 
     if (offset > size)
-        FAIL(ctx, E_DATA_CORRUPTED, "log segment %08x ends at %zu, before the flushed position %zu",
-             number, size, offset);
+        TRY(damaged(ctx, recovery->wal, log_position(number, size),
+                    "it ends before the flushed position"));
     while (record_parse(bytes, size, number, offset, &header)) {
         TRY(apply_record(ctx, recovery, bytes, &header));
         offset += align_up(header.length, WAL_ALIGN);
@@ -84,6 +117,8 @@ static Status replay_segment(Ctx *ctx, Recovery *recovery, uint32_t number, cons
     if (later_record_proves(bytes, size, number, offset))
         TRY(damaged(ctx, recovery->wal, recovery->found.end,
                     "a record that was durable does not hold"));
+    if (number == recovery->numbers[recovery->count - 1])
+        note_torn_tail(recovery->wal, bytes, size, recovery->found.end);
 done:
     return st;
 }
@@ -141,8 +176,11 @@ static Status recover_segment(Ctx *ctx, Recovery *recovery, uint32_t index, bool
     SegmentBytes segment = {0};
 
     TRY(read_segment(ctx, recovery, number, &segment));
+    if (wal->end_mark == log_position(number, 0) &&
+        segment.size < (segment.valid ? segment.header.bytes : sizeof segment.header))
+        TRY(cut_short(ctx, wal, log_position(number, segment.size), "it has lost its end"));
     if (!segment.valid) {
-        if (!last || (index == 0 && from != 0) ||
+        if (!last || (index == 0 && from != 0) || wal->end_mark > log_position(number, 0) ||
             later_record_proves(segment.bytes, segment.size, number, 0))
             TRY(damaged(ctx, wal, log_position(number, 0), "the segment's header does not hold"));
         *ends = true;
@@ -170,6 +208,15 @@ static Status remove_file(Ctx *ctx, Wal *wal, const char *name)
 
     mem_free(path);
     return st;
+}
+
+/* 0: the name is not that of a segment. */
+static uint32_t segment_number(const char *name)
+{
+    char *end;
+    uint32_t number = (uint32_t)strtoul(name, &end, 16);
+
+    return end == name + 8 && strcmp(end, ".log") == 0 ? number : 0;
 }
 
 /* Registers the retained segments that precede `first` without a gap; *kept is the oldest. */
@@ -203,27 +250,42 @@ done:
     return st;
 }
 
-/* The numbers of the segments from `first` on; older ones and spares are removed. */
+/* Removes the segments before `kept`, and spares. */
+static Status remove_unneeded(Ctx *ctx, Scope *scope, Wal *wal, uint32_t kept)
+{
+    Status st = OK;
+    char **names;
+    uint32_t count;
+
+    TRY(files_list(ctx, scope, wal->files, wal->dir, &names, &count));
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t number = segment_number(names[i]);
+        LogPosition mark = wal_end_mark_parse(names[i]);
+
+        if ((number && number < kept) || (mark && mark != wal->end_mark) ||
+            strncmp(names[i], "spare-", 6) == 0)
+            TRY(remove_file(ctx, wal, names[i]));
+    }
+done:
+    return st;
+}
+
+/* The numbers of the segments from `first` on, and the end mark. */
 static Status list_segments(Ctx *ctx, Scope *scope, Recovery *recovery, uint32_t first)
 {
     Status st = OK;
     Wal *wal = recovery->wal;
     char **names;
-    uint32_t count, kept;
+    uint32_t count;
 
-    TRY(keep_segments(ctx, recovery, first, &kept));
     TRY(files_list(ctx, scope, wal->files, wal->dir, &names, &count));
     recovery->numbers = scope_new_array(scope, uint32_t, count + 1);
     for (uint32_t i = 0; i < count; i++) {
-        char *end;
-        uint32_t number = (uint32_t)strtoul(names[i], &end, 16);
-        bool segment = end == names[i] + 8 && strcmp(end, ".log") == 0;
+        uint32_t number = segment_number(names[i]);
 
-        if (segment && number >= first)
+        wal->end_mark = MAX(wal->end_mark, wal_end_mark_parse(names[i]));
+        if (number >= first)
             recovery->numbers[recovery->count++] = number;
-        else if (!recovery->options->read_only &&
-                 (segment ? number < kept : strncmp(names[i], "spare-", 6) == 0))
-            TRY(remove_file(ctx, wal, names[i]));
     }
     for (uint32_t i = 0; i < recovery->count; i++) {
         if (recovery->numbers[i] != first + i)
@@ -241,17 +303,24 @@ Status wal_recover(Ctx *ctx, Wal *wal, const WalOptions *options, WalFound *out)
     LogPosition from = options->from;
     uint32_t first = from ? log_segment(from) : 1;
     bool ends = false;
-    uint32_t used = 0;
+    uint32_t used = 0, kept;
 
+    TRY(keep_segments(ctx, &recovery, first, &kept));
     TRY(list_segments(ctx, scope, &recovery, first));
     if (recovery.count == 0 && from)
         TRY(damaged(ctx, wal, from, "the segment is missing"));
+    if (log_segment(wal->end_mark) >= first + recovery.count)
+        TRY(cut_short(ctx, wal, log_position(first + recovery.count, 0), "the segment is missing"));
     while (used < recovery.count) {
         TRY(recover_segment(ctx, &recovery, used, &ends));
         if (ends)
             break;
         used++;
     }
+    if (log_offset(wal->end_mark) && wal->end_mark > recovery.found.end)
+        TRY(cut_short(ctx, wal, recovery.found.end, "it was closed with more records"));
+    if (!options->read_only)
+        TRY(remove_unneeded(ctx, scope, wal, kept));
     *out = recovery.found;
     out->last_number = first + used - 1;
 done:

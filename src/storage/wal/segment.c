@@ -83,6 +83,7 @@ Status wal_segment_begin(Ctx *ctx, Wal *wal, WalTurn *turn, LogPosition previous
     segment_header_make(&header, turn->number, previous_end, spare->bytes, turn->key);
     TRY(files_rename(ctx, wal->files, spare->path, path));
     TRY(files_sync_dir(ctx, wal->files, wal->dir));
+    TRY(wal_end_mark_move(ctx, wal, log_position(turn->number, 0)));
     block_writer_begin(wal->writer, spare->file);
     TRY(block_writer_put(ctx, wal->writer, &header, sizeof header));
     *out = spare->file;
@@ -133,7 +134,7 @@ void wal_durable_point(const Wal *wal, LogPosition *position, Timestamp *ts)
 
         *ts = atomic_load(&wal->durable_ts);
         *position = atomic_load(&wal->durable_position);
-        bool agree = sequence ? *position == end : log_offset(*position) == sizeof(SegmentHeader);
+        bool agree = *position == (sequence ? end : wal->open_position);
         if ((agree && sequence == atomic_load(&wal->flushed_sequence)) || atomic_load(&wal->failed))
             return;
     }

@@ -456,25 +456,45 @@ static void destroy(Wal *wal)
     mem_free(wal);
 }
 
-/* The segment that this life of the log begins with: never one that an earlier life wrote into. */
-static Status begin_first(Ctx *ctx, Wal *wal, LogPosition end, uint32_t last_number)
+static void begin_at(Wal *wal, LogPosition position, uint64_t capacity)
 {
-    Status st = OK;
-    uint32_t number = last_number + 1;
-    WalTurn turn = {.number = number, .key = wal->key};
+    wal->file_number = log_segment(position);
+    wal->capacity = capacity;
+    wal->next_at = 0;
+    wal->file_base = -(uint64_t)log_offset(position);
+    wal->next_position = wal->open_position = position;
+    atomic_init(&wal->durable_position, position);
+}
 
-    TRY(wal_spare_create(ctx, wal, wal->next_spare_bytes, &turn.spare));
+/* The last segment counts as full, so the first record asks for a new one. */
+static Status stay_in_last(Ctx *ctx, Wal *wal, LogPosition end)
+{
+    char *path = wal_segment_path(wal, log_segment(end));
+    Status st = file_open(ctx, wal->files, path, FILE_WRITE, &wal->file);
+
+    begin_at(wal, end, 0);
+    mem_free(path);
+    return st;
+}
+
+/* The segment that this life of the log begins with: never one that an earlier life wrote into. */
+static Status begin_first(Ctx *ctx, Wal *wal, const WalFound *found, bool opens_full_disk)
+{
+    uint32_t number = found->last_number + 1;
+    WalTurn turn = {.number = number, .key = wal->key};
+    Status st = wal_spare_create(ctx, wal, wal->next_spare_bytes, &turn.spare);
+
+    if (st == E_DISK_FULL && opens_full_disk && found->end) {
+        error_clear(ctx);
+        return stay_in_last(ctx, wal, found->end);
+    }
+    TRY(st);
     uint64_t bytes = turn.spare.bytes;
-    TRY(wal_segment_begin(ctx, wal, &turn, end, &wal->file));
+    TRY(wal_segment_begin(ctx, wal, &turn, found->end, &wal->file));
     TRY(file_sync_data(ctx, wal->file));
     wal->next_spare_bytes = MIN(wal->segment_bytes, wal->next_spare_bytes * 2);
     wal_segment_add(wal, number, bytes);
-    wal->file_number = number;
-    wal->capacity = bytes;
-    wal->next_at = 0;
-    wal->file_base = -(uint64_t)sizeof(SegmentHeader);
-    wal->next_position = log_position(number, sizeof(SegmentHeader));
-    atomic_init(&wal->durable_position, wal->next_position);
+    begin_at(wal, log_position(number, sizeof(SegmentHeader)), bytes);
 done:
     file_close(turn.spare.file);
     mem_free(turn.spare.path);
@@ -521,7 +541,7 @@ Status wal_open(Ctx *ctx, const WalOptions *options, Wal **out)
         TRY(wal_recover(ctx, wal, options, &found));
         if (wal->keys) /* every life of the log has a key of its own */
             TRY(wal_key_new(ctx, wal->keys, &wal->key));
-        TRY(begin_first(ctx, wal, found.end, found.last_number));
+        TRY(begin_first(ctx, wal, &found, options->opens_full_disk));
         TRY(start(ctx, wal));
     }
     wal->next_ts = MAX(options->start_ts, found.newest_ts);
@@ -536,14 +556,17 @@ done:
     return st;
 }
 
-/* A log that is closed on purpose takes no more room than it needs. Failing to is no harm. */
+/* A log that is closed on purpose takes no more room than it needs. Failing to is no harm. The end
+   mark must first say that the file may be shorter. */
 static void shrink(Wal *wal)
 {
+    uint64_t end = atomic_load(&wal->flushed_at) - wal->file_base;
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (file_truncate(&ctx, wal->file, atomic_load(&wal->flushed_at) - wal->file_base) != OK ||
-        file_sync(&ctx, wal->file) != OK)
+    if (wal_end_mark_move(&ctx, wal, log_position(wal->file_number, end)) != OK ||
+        files_sync_dir(&ctx, wal->files, wal->dir) != OK ||
+        file_truncate(&ctx, wal->file, end) != OK || file_sync(&ctx, wal->file) != OK)
         error_clear(&ctx);
     ctx_free(&ctx);
 }

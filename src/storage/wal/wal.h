@@ -50,6 +50,7 @@ typedef struct WalOptions {
     LogPosition from;     /* replay begins here; 0: at the beginning */
     Timestamp start_ts;   /* the newest commit before that */
     bool read_only;       /* the files stay as they are, what is new is not written */
+    bool opens_full_disk; /* without room for a segment it opens, and wal_reserve fails instead */
     WalApply apply;
     void *apply_arg;
     LogPosition keep_from; /* segments from here to `from` stay until wal_trim; 0: none do */

@@ -99,7 +99,9 @@ struct Wal {
     File *file;
     BlockWriter *writer; /* of `file` */
     uint32_t file_number;
-    uint64_t file_base; /* byte `at` of the stream lies at offset at - file_base */
+    LogPosition end_mark;      /* as it is named; 0: there is none */
+    LogPosition open_position; /* where this life of the log began */
+    uint64_t file_base;        /* byte `at` of the stream lies at offset at - file_base */
 
     /* Who waits; guarded by wait_mutex. */
     alignas(64) Mutex wait_mutex;
@@ -158,6 +160,13 @@ void wal_spare_ask(Wal *wal);
 void wal_preparer_main(void *arg);
 /* Removes spare files and closes them. */
 void wal_spares_drop(Wal *wal);
+
+/* --- end_mark.c ---------------------------------------------------------------------------- */
+char *wal_end_mark_path(const Wal *wal, LogPosition mark);
+/* 0: the name is not that of an end mark. */
+LogPosition wal_end_mark_parse(const char *name);
+/* REQUIRES: the segment's name is durable, and so is the log up to the mark. */
+Status wal_end_mark_move(Ctx *ctx, Wal *wal, LogPosition mark);
 
 /* --- recover.c ----------------------------------------------------------------------------- */
 typedef struct WalFound {

@@ -15,8 +15,8 @@ enum { SKIPS_BEFORE_SEEK = 8 };
 /* --- reading one key ------------------------------------------------------------------------- */
 
 /* The newest version at or below `ts`, in the iterator's memory. */
-static Status find_version(Ctx *ctx, rocksdb_iterator_t *iter, StrBuf *seek, VersionKey *version,
-                           bool *found)
+static Status find_version(Ctx *ctx, const Wos *wos, rocksdb_iterator_t *iter, StrBuf *seek,
+                           VersionKey *version, bool *found)
 {
     Status st = OK;
     char *error = NULL;
@@ -31,7 +31,7 @@ static Status find_version(Ctx *ctx, rocksdb_iterator_t *iter, StrBuf *seek, Ver
                  version_key_parse(bytes, len, version);
     } else {
         rocksdb_iter_get_error(iter, &error);
-        TRY(rocks_check(ctx, error));
+        TRY(rocks_check(ctx, wos, error));
     }
 done:
     return st;
@@ -76,7 +76,7 @@ Status wos_get(Ctx *ctx, Scope *scope, Wos *wos, RelationId relation, Str key, T
     rocksdb_iterator_t *iter = key_iterator_open(wos, relation, &own);
     strbuf_init(&seek);
     version_key_make(&seek, relation, key, ts, 0);
-    TRY(find_version(ctx, iter, &seek, &parsed, found));
+    TRY(find_version(ctx, wos, iter, &seek, &parsed, found));
     if (*found) {
         const char *value = rocksdb_iter_value(iter, &len);
         void *copy;
@@ -106,7 +106,7 @@ Status wos_newest(Ctx *ctx, Wos *wos, RelationId relation, Str key, Timestamp *n
     rocksdb_iterator_t *iter = key_iterator_open(wos, relation, &own);
     strbuf_init(&seek);
     version_key_make(&seek, relation, key, TIMESTAMP_MAX, 0);
-    st = find_version(ctx, iter, &seek, &parsed, &found);
+    st = find_version(ctx, wos, iter, &seek, &parsed, &found);
     *newest = st == OK && found ? parsed.ts : 0;
     *live = st == OK && found && !parsed.tombstone;
     strbuf_free(&seek);
@@ -187,7 +187,7 @@ static Status at_end(Ctx *ctx, WosCursor *cursor)
 
     cursor->valid = false;
     rocksdb_iter_get_error(cursor->state->iter, &error);
-    return rocks_check(ctx, error);
+    return rocks_check(ctx, cursor->state->wos, error);
 }
 
 static void keep_key(struct WosCursorState *state, Str key)
@@ -352,7 +352,7 @@ static Status finish_file(Ctx *ctx, WosLoader *loader)
     rocksdb_sstfilewriter_finish(loader->writer, &error);
     rocksdb_sstfilewriter_destroy(loader->writer);
     loader->writer = NULL;
-    return rocks_check(ctx, error);
+    return rocks_check(ctx, loader->wos, error);
 }
 
 static Status begin_file(Ctx *ctx, WosLoader *loader)
@@ -366,7 +366,7 @@ static Status begin_file(Ctx *ctx, WosLoader *loader)
     array_push(loader->scope, &loader->paths, path);
     loader->file_bytes = 0;
     rocksdb_sstfilewriter_open(loader->writer, path, &error);
-    return rocks_check(ctx, error);
+    return rocks_check(ctx, wos, error);
 }
 
 Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
@@ -384,7 +384,7 @@ Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key,
         TRY(begin_file(ctx, loader));
     rocksdb_sstfilewriter_put(loader->writer, loader->key.ptr, loader->key.len, row.ptr, row.len,
                               &error);
-    TRY(rocks_check(ctx, error));
+    TRY(rocks_check(ctx, loader->wos, error));
     loader->file_bytes += loader->key.len + row.len;
     if (!same) {
         strbuf_clear(&loader->last);
@@ -422,7 +422,7 @@ Status wos_loader_ingest(Ctx *ctx, WosLoader *loader)
         TRY(ingest(ctx, loader, &error));
     if (error && rocks_reopen(loader->wos, &error))
         TRY(ingest(ctx, loader, &error));
-    TRY(rocks_check(ctx, error));
+    TRY(rocks_check(ctx, loader->wos, error));
     loader->ingested = true;
 done:
     return st;
@@ -475,7 +475,7 @@ Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg)
                      version.tombstone));
     }
     rocksdb_iter_get_error(iter, &error);
-    TRY(rocks_check(ctx, error));
+    TRY(rocks_check(ctx, wos, error));
 done:
     rocksdb_iter_destroy(iter);
     rocksdb_readoptions_destroy(options);
@@ -510,7 +510,7 @@ Status wos_each_relation(Ctx *ctx, Wos *wos, RelationId first, void (*each)(Rela
     rocksdb_readoptions_destroy(options);
     rocks_leave(wos);
     strbuf_free(&from);
-    return rocks_check(ctx, error);
+    return rocks_check(ctx, wos, error);
 }
 
 /* Puts what `arg` says into a batch. */
@@ -539,7 +539,7 @@ static Status write_batch(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg)
     TRY(write_once(ctx, wos, fill, arg, &error));
     if (error && rocks_reopen(wos, &error))
         TRY(write_once(ctx, wos, fill, arg, &error));
-    TRY(rocks_check(ctx, error));
+    TRY(rocks_check(ctx, wos, error));
 done:
     return st;
 }
@@ -651,7 +651,7 @@ Status wos_meta_get(Ctx *ctx, Scope *scope, Wos *wos, Str key, Str *value, bool 
     *found = bytes != NULL;
     *value = bytes ? str_copy(scope, str_make(bytes, len)) : str_make(NULL, 0);
     rocksdb_free(bytes);
-    TRY(rocks_check(ctx, error));
+    TRY(rocks_check(ctx, wos, error));
 done:
     return st;
 }
@@ -677,7 +677,7 @@ Status wos_meta_list(Ctx *ctx, Scope *scope, Wos *wos, Str prefix, Str **keys, u
         array_push(scope, &list, str_copy(scope, str_make(key, len)));
     }
     rocksdb_iter_get_error(iter, &error);
-    TRY(rocks_check(ctx, error));
+    TRY(rocks_check(ctx, wos, error));
     *keys = list.data;
     *count = list.count;
 done:
@@ -764,6 +764,24 @@ void wos_relation_size(Wos *wos, RelationId relation, uint64_t *rows, uint64_t *
     double share = stats.files_bytes ? (double)size / (double)stats.files_bytes : 0;
     *rows = (uint64_t)(share * (double)stats.entries);
     *bytes = (uint64_t)(share * (double)stats.raw_bytes);
+}
+
+Status wos_each_file(Ctx *ctx, Wos *wos, void (*each)(void *arg, const char *name, uint64_t bytes),
+                     void *arg)
+{
+    Status st = rocks_enter(ctx, wos);
+
+    if (st != OK)
+        return st;
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(wos->db);
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
+        const char *name = rocksdb_livefiles_name(files, i);
+
+        each(arg, name + (*name == '/'), rocksdb_livefiles_size(files, i));
+    }
+    rocksdb_livefiles_destroy(files);
+    rocks_leave(wos);
+    return OK;
 }
 
 static int compare_str(const void *a, const void *b)

@@ -19,7 +19,8 @@ enum { FAMILY_DEFAULT, FAMILY_ROWS, FAMILY_META, FAMILIES };
 struct Wos {
     char *dir;
     WosOptions options;
-    rocksdb_t *db; /* NULL: it could not be reopened */
+    rocksdb_t *db;  /* NULL: it could not be reopened */
+    bool is_proved; /* by receipts, when it was first opened */
     rocksdb_env_t *env;
     rocksdb_column_family_handle_t *families[FAMILIES];
     rocksdb_options_t *db_options;
@@ -37,10 +38,12 @@ struct Wos {
     _Atomic uint64_t users; /* calls and cursors that use `db` */
     _Atomic bool shut;      /* nobody may enter but under the mutex */
     _Atomic bool halted;
+    _Atomic bool is_full; /* why it was last opened for reading only */
 };
 
-/* The status and story of a text that RocksDB allocated, which is freed; OK when there is none. */
-Status rocks_check(Ctx *ctx, char *error);
+/* The status and story of a text that RocksDB allocated, which is freed; OK when there is none.
+   Damage and a full disk are noted as incidents. */
+Status rocks_check(Ctx *ctx, const Wos *wos, char *error);
 /* From here to rocks_leave the database stays as it is. */
 Status rocks_enter(Ctx *ctx, Wos *wos);
 /* The same for who has an answer without it. */

@@ -5,6 +5,7 @@
 // without its time. After an error of the disk RocksDB is opened anew, in between two uses of it.
 // Debian's build keeps RocksDB's assertions: handles are destroyed before the database, options
 // after it. Any thread.
+#include "storage/wos/receipt.h"
 #include "storage/wos/rocks_int.h"
 #include "storage/wos/rocks_shim.h"
 
@@ -13,18 +14,18 @@
 #include "os/file.h"
 #include "os/file_wait.h"
 #include "os/host.h"
+#include "os/incident.h"
+#include "storage/verify.h"
 
 enum { LEVELS = 7, FILTER_BITS = 10 };
-enum { REOPEN_TRIES = 20 };
+enum { REOPEN_TRIES = 20, ERROR_BYTES_MAX = 2048 };
 #define REOPEN_WAIT_NS INT64_C(50000000) /* for all to leave, each time */
 #define REOPEN_REST_NS INT64_C(5000000)  /* in which they may enter */
 
-Status rocks_check(Ctx *ctx, char *error)
+static Status raise_error(Ctx *ctx, const char *error)
 {
     Status st = E_IO;
 
-    if (!error)
-        return OK;
     /* RocksDB calls it corruption as well when the disk would not let it look. */
     if (strstr(error, ROCKS_CANCELED))
         st = ctx_check_cancel(ctx) != OK ? E_QUERY_CANCELED : E_IO;
@@ -35,10 +36,41 @@ Status rocks_check(Ctx *ctx, char *error)
     else if (strstr(error, "No space left"))
         st = E_DISK_FULL;
     else if (strstr(error, ROCKS_DAMAGED) ||
+             (strstr(error, ".sst") && strstr(error, "No such file")) ||
              (strstr(error, "Corruption") && !strstr(error, "Input/output error")))
         st = E_DATA_CORRUPTED;
-    st = error_raise(ctx, st, "tier 3: %s", error);
+    return error_raise(ctx, st, "tier 3: %s", error);
+}
+
+/* RocksDB's text names the file, if it knows which one it was. */
+static void note_damage(const Wos *wos, const char *message)
+{
+    const char *end = strstr(message, ".sst"), *name = end;
+
+    while (name && name > message && name[-1] >= '0' && name[-1] <= '9')
+        name--;
+    char *path =
+        end ? mem_printf("%s/%.*s.sst", wos->dir, (int)(end - name), name) : mem_strdup(wos->dir);
+    incident_note(INCIDENT_DAMAGED_FILE, path, message);
+    mem_free(path);
+}
+
+Status rocks_check(Ctx *ctx, const Wos *wos, char *error)
+{
+    if (!error)
+        return OK;
+    /* For a table file that is missing, it tries LevelDB's suffix too, and reports that name. */
+    char *suffix = strstr(error, ".ldb\"");
+    if (suffix)
+        memcpy(suffix, ".sst", sizeof ".sst" - 1);
+    bool is_full = atomic_load(&wos->is_full) && strstr(error, "read only mode");
+    Status st = raise_error(ctx, is_full ? "IO error: No space left on device" : error);
     rocksdb_free(error);
+    if (st == E_DATA_CORRUPTED ||
+        (verify_is_damage(&ctx->error) && strstr(ctx->error.message, "could not read")))
+        note_damage(wos, ctx->error.message);
+    else if (st == E_DISK_FULL)
+        incident_note(INCIDENT_DISK_FULL, wos->dir, ctx->error.message);
     return st;
 }
 
@@ -301,12 +333,70 @@ static void open_families(void *arg)
                                                wos->families, &opening->error);
 }
 
+static Status open_proving(Ctx *ctx, Wos *wos, bool read_only, bool *is_proved)
+{
+    Status st = OK;
+    Opening opening = {wos, read_only, NULL};
+    char *current = mem_printf("%s/CURRENT", wos->dir);
+    bool exists;
+
+    *is_proved = true;
+    if (!read_only)
+        TRY(files_make_dir(ctx, wos->options.files, wos->dir));
+    TRY(files_exists(ctx, wos->options.files, current, &exists));
+    if (exists)
+        TRY(receipts_check(ctx, wos->options.files, wos->dir, read_only, is_proved));
+    host_call_without_signals(open_families, &opening); /* RocksDB starts its threads here */
+    TRY(rocks_check(ctx, wos, opening.error));
+    rocksdb_options_set_create_if_missing(wos->db_options, 0);
+done:
+    mem_free(current);
+    return st;
+}
+
 static Status open_db(Ctx *ctx, Wos *wos, bool read_only)
 {
-    Opening opening = {wos, read_only, NULL};
+    bool is_proved;
 
-    host_call_without_signals(open_families, &opening); /* RocksDB starts its threads here */
-    return rocks_check(ctx, opening.error);
+    return open_proving(ctx, wos, read_only, &is_proved);
+}
+
+/* On a full disk it is opened for reading, and the first write opens it anew. */
+static Status open_first(Ctx *ctx, Wos *wos)
+{
+    Status st = open_proving(ctx, wos, wos->options.read_only, &wos->is_proved);
+    Ctx reading = {0};
+
+    if (st == E_DISK_FULL && open_db(&reading, wos, true) == OK) {
+        atomic_store(&wos->is_full, true);
+        error_clear(ctx);
+        st = OK;
+    }
+    ctx_free(&reading);
+    return st;
+}
+
+bool wos_is_proved_complete(const Wos *wos)
+{
+    return wos->is_proved;
+}
+
+Status wos_verify_file(Ctx *ctx, Files *files, const char *path)
+{
+    rocksdb_env_t *env = rocks_env_new(files);
+    rocksdb_comparator_t *comparator =
+        rocksdb_comparator_create(NULL, nothing, compare_keys, comparator_name);
+    rocksdb_options_t *options = rocksdb_options_create();
+
+    rocksdb_options_set_env(options, env);
+    rocksdb_options_set_comparator(options, comparator);
+    char error[ERROR_BYTES_MAX];
+    Status st =
+        rocks_verify_table(options, path, error, sizeof error) ? OK : raise_error(ctx, error);
+    rocksdb_options_destroy(options);
+    rocksdb_comparator_destroy(comparator);
+    rocksdb_env_destroy(env);
+    return st;
 }
 
 static void close_db(Wos *wos)
@@ -332,7 +422,7 @@ Status wos_open(Ctx *ctx, const WosOptions *options, Wos **out)
     wos->options.dir = wos->dir;
     mutex_init(&wos->reopening);
     make_options(wos);
-    TRY(open_db(ctx, wos, options->read_only));
+    TRY(open_first(ctx, wos));
     if (!options->read_only)
         TRY(sweep(ctx, wos));
     *out = wos;
@@ -443,6 +533,7 @@ bool rocks_reopen(Wos *wos, char **error)
     if (shut_out_users(wos)) {
         close_db(wos);
         reopened = open_db(&ctx, wos, false) == OK;
+        atomic_store(&wos->is_full, ctx.error.status == E_DISK_FULL);
         error_clear(&ctx);
         /* What is there can be read, also while a disk is full. */
         if (!reopened && open_db(&ctx, wos, true) != OK)
@@ -476,5 +567,5 @@ Status wos_checkpoint(Ctx *ctx, Wos *wos, const char *dir)
         rocksdb_checkpoint_object_destroy(checkpoint);
     }
     rocks_leave(wos);
-    return rocks_check(ctx, error);
+    return rocks_check(ctx, wos, error);
 }

@@ -5,8 +5,11 @@
 // else is a journal: the log, the manifest, the log of messages. Clocks and threads stay RocksDB's.
 #include "storage/wos/rocks_shim.h"
 
+#include "storage/wos/receipt.h"
+
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/sst_file_reader.h>
 #include <rocksdb/system_clock.h>
 
 #include <algorithm>
@@ -27,9 +30,14 @@ struct rocksdb_env_t {
     bool is_default;
 };
 
+/* Likewise. */
+struct rocksdb_options_t {
+    rocksdb::Options rep;
+};
+
 namespace {
 
-enum { MESSAGE_BYTES_MAX = 4000 };
+enum { MESSAGE_BYTES_MAX = 4000, VERIFY_READ_BYTES = 256 << 10 };
 
 using rocksdb::FileOptions;
 using rocksdb::IODebugContext;
@@ -122,6 +130,12 @@ class Handle {
     IOStatus cut(uint64_t bytes)
     {
         return status_of(file_->files->ops->truncate(file_, bytes), "truncate file", path_);
+    }
+
+    IOStatus write_receipt(Receipt *receipt)
+    {
+        return status_of(receipt_write(receipt, file_->files, path_.c_str()),
+                         "write the receipt of file", path_);
     }
 
     int lock()
@@ -220,7 +234,8 @@ class WritableFile : public rocksdb::FSWritableFile {
     /* `manifest` NULL: the file is none. */
     WritableFile(File *file, const std::string &path, uint64_t bytes,
                  std::atomic<Manifest> *manifest)
-        : handle_(file, path), bytes_(bytes), manifest_(manifest)
+        : handle_(file, path), bytes_(bytes), manifest_(manifest),
+          has_receipt_(bytes == 0 && receipt_is_needed(path.c_str()))
     {
     }
 
@@ -231,6 +246,8 @@ class WritableFile : public rocksdb::FSWritableFile {
 
         if (status.ok())
             bytes_ += data.size();
+        if (status.ok() && has_receipt_)
+            receipt_add(&receipt_, data.data(), data.size());
         /* One sync of a whole table file would keep the disk from the WAL for too long. */
         if (status.ok() && bytes_ % SYNC_BYTES < data.size())
             status = doubt(handle_.sync(true));
@@ -258,11 +275,11 @@ class WritableFile : public rocksdb::FSWritableFile {
     }
     IOStatus Sync(const IOOptions &, IODebugContext *) override
     {
-        return doubt(handle_.sync(true));
+        return sync(true);
     }
     IOStatus Fsync(const IOOptions &, IODebugContext *) override
     {
-        return doubt(handle_.sync(false));
+        return sync(false);
     }
     uint64_t GetFileSize(const IOOptions &, IODebugContext *) override
     {
@@ -271,6 +288,13 @@ class WritableFile : public rocksdb::FSWritableFile {
 
   private:
     static constexpr uint64_t SYNC_BYTES = 4 << 20;
+
+    IOStatus sync(bool data_only)
+    {
+        IOStatus status = handle_.sync(data_only);
+
+        return doubt(status.ok() && has_receipt_ ? handle_.write_receipt(&receipt_) : status);
+    }
 
     IOStatus doubt(IOStatus status)
     {
@@ -282,6 +306,8 @@ class WritableFile : public rocksdb::FSWritableFile {
     Handle handle_;
     uint64_t bytes_;
     std::atomic<Manifest> *manifest_;
+    bool has_receipt_;
+    Receipt receipt_{};
 };
 
 class Lock : public rocksdb::FileLock {
@@ -420,7 +446,7 @@ class FileSystem : public rocksdb::FileSystem {
                              std::unique_ptr<rocksdb::FSWritableFile> *result,
                              IODebugContext *) override
     {
-        int error = files_->ops->unlink(files_, path.c_str());
+        int error = remove(path);
 
         if (error && error != ENOENT)
             return status_of(error, "remove file", path);
@@ -465,7 +491,7 @@ class FileSystem : public rocksdb::FileSystem {
         /* After some failures RocksDB takes a manifest that it never finished for the current. */
         if (manifest_number(path) == current_manifest_.load())
             return IOStatus::OK();
-        return status_of(files_->ops->unlink(files_, path.c_str()), "remove file", path);
+        return status_of(remove(path), "remove file", path);
     }
 
     IOStatus CreateDir(const std::string &path, const IOOptions &, IODebugContext *) override
@@ -577,6 +603,18 @@ class FileSystem : public rocksdb::FileSystem {
     }
 
   private:
+    int remove(const std::string &path)
+    {
+        bool exists = false;
+        int error = receipt_is_needed(path.c_str())
+                        ? files_->ops->exists(files_, path.c_str(), &exists)
+                        : 0;
+
+        if (!error && exists)
+            error = receipt_remove(files_, path.c_str());
+        return error ? error : files_->ops->unlink(files_, path.c_str());
+    }
+
     /* The new manifest's name must be durable before `current` refers to it. `draft` is named
        after the manifest's number. */
     int switch_manifest(const std::string &draft, const std::string &current)
@@ -636,4 +674,19 @@ rocksdb_env_t *rocks_env_new(Files *files)
     env->rep = rocksdb::NewCompositeEnv(std::make_shared<FileSystem>(files)).release();
     env->is_default = false;
     return env;
+}
+
+bool rocks_verify_table(const rocksdb_options_t *options, const char *path, char *error,
+                        size_t error_bytes)
+{
+    rocksdb::SstFileReader reader(options->rep);
+    rocksdb::ReadOptions reading;
+
+    reading.fill_cache = false;
+    reading.readahead_size = VERIFY_READ_BYTES;
+    rocksdb::Status status = reader.Open(path);
+    if (status.ok())
+        status = reader.VerifyChecksum(reading);
+    snprintf(error, error_bytes, "%s", status.ToString().c_str());
+    return status.ok();
 }

@@ -12,6 +12,7 @@ extern "C" {
 #endif
 
 struct rocksdb_env_t;
+struct rocksdb_options_t;
 
 /* Ends the text of an error that says that a file is not as it was written. */
 #define ROCKS_DAMAGED    "it is damaged, or encrypted with another key"
@@ -23,6 +24,9 @@ struct rocksdb_env_t;
 /* An environment whose files are those of `files`. rocksdb_env_destroy ends it, after everything
    that was opened with it. */
 struct rocksdb_env_t *rocks_env_new(Files *files);
+/* True if all checksums of the table file hold. Otherwise `error` says why not. */
+bool rocks_verify_table(const struct rocksdb_options_t *options, const char *path, char *error,
+                        size_t error_bytes);
 #ifdef __cplusplus
 }
 #endif

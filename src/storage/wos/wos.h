@@ -43,6 +43,15 @@ void wos_set_cache_bytes(Wos *wos, size_t bytes);
 /* Creates `dir` as a consistent copy of the store; table files are hard links. */
 Status wos_checkpoint(Ctx *ctx, Wos *wos, const char *dir);
 
+/* False: it was opened from journals without receipts (receipt.h), which may have lost their ends.
+ */
+bool wos_is_proved_complete(const Wos *wos);
+/* Calls `each` for the table files in use, with names that lack the directory. */
+Status wos_each_file(Ctx *ctx, Wos *wos, void (*each)(void *arg, const char *name, uint64_t bytes),
+                     void *arg);
+/* Reads a table file of any store, and tests the checksums of its blocks. */
+Status wos_verify_file(Ctx *ctx, Files *files, const char *path);
+
 /* One version of a key. A tombstone has no row. */
 typedef struct WosVersion {
     Timestamp commit_ts;

@@ -196,7 +196,7 @@ static Status write(Ctx *ctx, WriteSet *set, RelationId id, const GenerationWrit
 
     TRY(writeset_check_size(ctx, write->key, write->row));
     if (set->rows.starved || set->nodes.starved) {
-        st = error_raise(ctx, E_OUT_OF_MEMORY, "out of memory");
+        st = memory_pool_raise(ctx, set->rows.starved ? set->rows.starved : set->nodes.starved);
         error_detail(ctx,
                      "The transaction's writes take %zu bytes; neither memory nor the disk "
                      "has room for more.",
