@@ -299,7 +299,7 @@ Status retention_open(Ctx *ctx, Storage *storage, LogPosition *keep_from)
     Str bytes = {0};
 
     *keep_from = 0;
-    if (!storage->dir || storage->options.read_only)
+    if (!storage->dir)
         return OK;
     Scope *scope = scope_open(NULL, "retention");
     Retention *retention = storage->retention = scope_new(scope, Retention);
@@ -324,6 +324,10 @@ Status retention_open(Ctx *ctx, Storage *storage, LogPosition *keep_from)
         error_hint(ctx, "Removing it loses no data, but standbys and the archive may have to "
                         "start from a new backup.");
 done:
+    if (storage->options.read_only) { /* the state was only checked */
+        retention_close(storage);
+        storage->retention = NULL;
+    }
     return st;
 }
 
