@@ -5,6 +5,7 @@
 #include "backup/backup.h"
 
 #include "base/map.h"
+#include "storage/verify.h"
 
 /* Under a rate limit a chunk is fetched in pieces of about a tenth of a second. */
 #define PIECES_PER_SECOND 10
@@ -13,9 +14,35 @@ typedef struct Creation {
     Store *store; /* holds the lock */
     BackupSource *source;
     Meter *meter;
-    StrMap *stored; /* names of the chunks that need no upload */
+    StrMap *stored; /* name -> StoreObject, for the chunks that the repository has */
     _Atomic uint64_t written_bytes;
 } Creation;
+
+static bool is_compressed(const BackupChunk *chunk)
+{
+    return !verify_is_table_file(chunk->path);
+}
+
+/* BACKUP-6. S3 has checksums of its own and charges for downloads, so there the size has to do
+   wherever it is known. */
+static Status find_sound_chunk(Ctx *ctx, const Creation *creation, TransferItem *item, bool *found)
+{
+    const BackupChunk *chunk = item->chunk;
+    const StoreObject *object =
+        strmap_get(creation->stored, str_from(repository_chunk_name(chunk).text));
+    Str contents;
+
+    *found =
+        object && (is_compressed(chunk) || object->bytes == FRAME_OVERHEAD_BYTES + chunk->bytes);
+    if (!*found || (object->etag && !is_compressed(chunk)))
+        return OK;
+    Status st = repository_get_chunk(ctx, item->repository, chunk, &contents);
+    *found = st == OK;
+    if (st != E_DATA_CORRUPTED && st != E_UNDEFINED_FILE)
+        return st;
+    error_clear(ctx); /* it is stored again */
+    return OK;
+}
 
 static Status fetch_chunk(Ctx *ctx, void *arg, TransferItem *item)
 {
@@ -24,11 +51,12 @@ static Status fetch_chunk(Ctx *ctx, void *arg, TransferItem *item)
     BackupChunk *chunk = item->chunk;
     uint64_t rate = creation->meter->bytes_per_second;
     uint64_t piece = rate ? rate / PIECES_PER_SECOND + 1 : BACKUP_CHUNK_BYTES;
+    bool is_stored;
 
     TRY(creation->store->ops->lock(ctx, creation->store, false));
     TRY(creation->source->hash(ctx, creation->source, chunk));
-    ObjectName name = repository_chunk_name(chunk);
-    if (strmap_get(creation->stored, str_from(name.text)))
+    TRY(find_sound_chunk(ctx, creation, item, &is_stored));
+    if (is_stored)
         return meter_advance(ctx, creation->meter, chunk->bytes, 0);
     strbuf_clear(&item->buffer);
     for (uint32_t offset = 0, bytes; offset < chunk->bytes; offset += bytes) {
@@ -47,14 +75,13 @@ static Status store_chunk(Ctx *ctx, void *arg, TransferItem *item)
     Status st = OK;
     Creation *creation = arg;
     FrameStream *stream = item->repository->objects;
-    bool compressed = strstr(item->chunk->path, ".parquet") || strstr(item->chunk->path, ".sst");
 
     if (!item->contents.ptr)
         return OK;
     TRY(backup_source_check(ctx, item->chunk, item->contents));
     frames_begin(stream, CHUNKS_FOLDER "/%s", repository_chunk_name(item->chunk).text);
     TRY(frames_write(ctx, stream, item->contents,
-                     FRAME_LAST | (compressed ? 0 : FRAME_COMPRESSED)));
+                     FRAME_LAST | (is_compressed(item->chunk) ? FRAME_COMPRESSED : 0)));
     creation->written_bytes += stream->offset;
 done:
     return st;
@@ -68,14 +95,15 @@ Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, boo
     BackupManifest *manifest = &source->manifest;
     Creation creation = {
         .store = store, .source = source, .meter = meter, .stored = strmap_new(repository->scope)};
-    StoreNames names = {0};
+    StoreObjects objects = {0};
 
     TRY(store->ops->lock(ctx, store, false));
     TRY(repository_claim(ctx, repository, &manifest->history));
     if (!full)
-        TRY(store->ops->list(ctx, repository->scope, store, CHUNKS_FOLDER, &names));
-    for (uint32_t i = 0; i < names.count; i++)
-        strmap_put(creation.stored, str_from(names.data[i]), store);
+        TRY(store->ops->list_tree(ctx, repository->scope, store, CHUNKS_FOLDER, &objects));
+    for (uint32_t i = 0; i < objects.count; i++)
+        strmap_put(creation.stored, str_from(objects.data[i].key + strlen(CHUNKS_FOLDER "/")),
+                   &objects.data[i]);
     meter->total_bytes = manifest->checkpoint.bytes;
     TRY(transfer_run(ctx, &(Transfer){.location = store->location,
                                       .chunks = manifest->chunks,

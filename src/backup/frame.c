@@ -28,7 +28,7 @@ typedef struct FrameHeader {
     uint32_t stored_checksum;      /* CRC-32C */
     uint32_t checksum;             /* CRC-32C of the name and the fields above */
 } FrameHeader;
-static_assert(sizeof(FrameHeader) == 64, "on disk");
+static_assert(sizeof(FrameHeader) == FRAME_OVERHEAD_BYTES, "on disk");
 
 FrameStream *frames_new(Scope *scope, Store *store)
 {

@@ -11,6 +11,9 @@
 /* Of a frame's contents. */
 #define FRAME_BYTES_MAX ((size_t)256 << 20)
 
+/* Of a frame beside its contents. */
+#define FRAME_OVERHEAD_BYTES 64u
+
 /* Reads or writes objects of a store, one at a time, and keeps its buffers between them. */
 typedef struct FrameStream {
     Store *store;

@@ -193,8 +193,8 @@ done:
     return st;
 }
 
-Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Meter *meter,
-                    BackupCounts *checked)
+Status parts_verify(Ctx *ctx, Repository *outer, KeyProvider keys, const StorageReport *report,
+                    Meter *meter, BackupCounts *checked)
 {
     Status st = OK;
     PartMarkers markers = {0};
@@ -209,7 +209,7 @@ Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Me
             continue;
         if (is_first_of_set(&markers, i)) {
             TRY(parts_open(ctx, outer, markers.data[i].database_id, &part));
-            st = backup_verify(ctx, part, report, meter, &counts);
+            st = backup_verify(ctx, part, keys, report, meter, &counts);
         }
         checked->chunks += counts.chunks;
         checked->segments += counts.segments;

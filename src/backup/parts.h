@@ -27,8 +27,8 @@ Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full
 Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage);
 
 /* These add to the counts of the outer repository. */
-Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Meter *meter,
-                    BackupCounts *checked);
+Status parts_verify(Ctx *ctx, Repository *outer, KeyProvider keys, const StorageReport *report,
+                    Meter *meter, BackupCounts *checked);
 /* Keeps what restores to `oldest_ts` and later need. */
 Status parts_prune(Ctx *ctx, Repository *outer, Timestamp oldest_ts, bool dry_run,
                    BackupCounts *removed);

@@ -85,8 +85,8 @@ static void work(void *arg)
     TransferRun *run = arg;
     const Transfer *transfer = run->transfer;
     Scope *scope = scope_open(NULL, "transfer");
-    Ctx ctx = {.cancel = run->parent->cancel}, problem = ctx;
-    TransferItem item = {.problem = &problem};
+    Ctx ctx = {.cancel = run->parent->cancel};
+    TransferItem item = {0};
 
     TRY(repository_open(&ctx, scope, transfer->location, &item.repository));
     for (;;) {
@@ -102,7 +102,6 @@ done:
     if (st != OK)
         fail_run(run, &ctx);
     ctx_free(&ctx);
-    ctx_free(&problem);
     strbuf_free(&item.buffer);
     scope_close(scope);
 }

@@ -26,7 +26,6 @@ typedef struct TransferItem {
     BackupChunk *chunk;
     StrBuf buffer; /* kept from chunk to chunk */
     Str contents;  /* zeros at first */
-    Ctx *problem;  /* for an error that does not end the transfer */
 } TransferItem;
 
 typedef Status (*TransferStep)(Ctx *ctx, void *arg, TransferItem *item);

@@ -1,12 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Verifies a repository: each manifest, each chunk once however many backups share it, each log
+// Verifies a repository: each manifest, each file once however many backups share it, each log
 // segment, and that the log of each timeline is unbroken from its oldest backup. See backup.h.
 #include "backup/backup.h"
 
 #include "backup/archive.h"
 #include "backup/parts.h"
+#include "backup/verify_file.h"
+#include "base/hash.h"
 #include "base/map.h"
+#include "os/thread.h"
+
+/* The files that no earlier backup has. */
+typedef struct NewFiles {
+    const char *id; /* of the backup */
+    bool is_encrypted;
+    ARRAY(BackupChunk) firsts; /* the first chunk of each */
+    ARRAY(BackedUpFile) files;
+} NewFiles;
 
 typedef struct Verification {
     Repository *repository;
@@ -15,8 +26,11 @@ typedef struct Verification {
     Archive archive;
     Timestamp *oldest_ts;  /* of the backups in each history; 0: it has none */
     ARRAY(Timestamp) ends; /* of all backups */
-    StrMap *seen;          /* hashes of `chunks` */
-    ARRAY(BackupChunk) chunks;
+    StrMap *seen;          /* hashes of chunks and of files */
+    uint32_t chunks_count;
+    ARRAY(NewFiles) backups;
+    NewFiles *current;
+    Mutex mutex; /* of `report` and `meter`, during a transfer */
 } Verification;
 
 /* Damage is reported and the verification goes on; other errors end it. */
@@ -29,6 +43,40 @@ static Status note(Ctx *ctx, const Verification *verification, Status st)
     return OK;
 }
 
+static bool is_first_sight(Verification *verification, uint128_t hash)
+{
+    Scope *kept = verification->repository->scope;
+    Str key = {(const char *)&hash, sizeof hash};
+
+    if (strmap_get(verification->seen, key))
+        return false;
+    strmap_put(verification->seen, str_copy(kept, key), kept);
+    return true;
+}
+
+static void add_file(Verification *verification, NewFiles *backup, const BackupChunk *chunks,
+                     uint32_t count)
+{
+    Scope *kept = verification->repository->scope;
+    uint128_t hash = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        hash = hash_xxh128(&chunks[i].hash, sizeof hash, (uint64_t)hash);
+        verification->chunks_count += is_first_sight(verification, chunks[i].hash);
+    }
+    if (!is_first_sight(verification, hash))
+        return;
+    BackupChunk *copies = scope_new_array(kept, BackupChunk, count);
+    const char *path = scope_strdup(kept, chunks->path);
+    for (uint32_t i = 0; i < count; i++) {
+        copies[i] = chunks[i];
+        copies[i].path = path;
+        verification->meter->total_bytes += chunks[i].bytes;
+    }
+    array_push(kept, &backup->firsts, copies[0]);
+    array_push(kept, &backup->files, ((BackedUpFile){.chunks = copies, .chunks_count = count}));
+}
+
 static Status add_backup(Ctx *ctx, Verification *verification, const char *id)
 {
     Status st = OK;
@@ -38,17 +86,14 @@ static Status add_backup(Ctx *ctx, Verification *verification, const char *id)
     BackupManifest manifest;
 
     TRY(repository_get_manifest(ctx, scope, verification->repository, id, &manifest));
-    for (uint32_t i = 0; i < manifest.chunks_count; i++) {
-        BackupChunk chunk = manifest.chunks[i];
-        Str hash = {(const char *)&chunk.hash, sizeof chunk.hash};
-
-        if (strmap_get(verification->seen, hash))
-            continue;
-        strmap_put(verification->seen, str_copy(kept, hash), kept);
-        chunk.path = scope_strdup(kept, chunk.path);
-        array_push(kept, &verification->chunks, chunk);
-        verification->meter->total_bytes += chunk.bytes;
+    NewFiles backup = {.id = id, .is_encrypted = backup_manifest_key(&manifest) != NULL};
+    for (uint32_t first = 0, end = 0; first < manifest.chunks_count; first = end) {
+        while (end < manifest.chunks_count &&
+               manifest.chunks[end].file == manifest.chunks[first].file)
+            end++;
+        add_file(verification, &backup, &manifest.chunks[first], end - first);
     }
+    array_push(kept, &verification->backups, backup);
     array_push(kept, &verification->ends, manifest.checkpoint.end_ts);
     for (uint32_t i = 0; i < archive->histories.count; i++) {
         if (!verification->oldest_ts[i] &&
@@ -61,24 +106,61 @@ done:
     return st;
 }
 
-static Status read_chunk(Ctx *ctx, void *arg UNUSED, TransferItem *item)
-{
-    Status st = repository_get_chunk(ctx, item->repository, item->chunk, &item->contents);
-
-    if (st != OK)
-        error_adopt(item->problem, ctx);
-    return OK;
-}
-
-static Status note_chunk(Ctx *ctx, void *arg, TransferItem *item)
+static Status note_checked(Ctx *ctx, void *arg, const BackupChunk *chunk)
 {
     Verification *verification = arg;
 
-    error_adopt(ctx, item->problem);
+    mutex_lock(&verification->mutex);
     Status st = note(ctx, verification, ctx->error.status);
-    return st == OK
-               ? meter_advance(ctx, verification->meter, item->chunk->bytes, item->chunk->bytes)
-               : st;
+    if (st == OK && chunk)
+        st = meter_advance(ctx, verification->meter, chunk->bytes, chunk->bytes);
+    mutex_unlock(&verification->mutex);
+    return st;
+}
+
+static Status verify_file(Ctx *ctx, void *arg, TransferItem *item)
+{
+    Verification *verification = arg;
+    const NewFiles *backup = verification->current;
+    BackedUpFile file = backup->files.data[item->chunk - backup->firsts.data];
+
+    file.is_encrypted = backup->is_encrypted;
+    file.keys = keyring_keys(verification->repository->keyring);
+    file.checked = note_checked;
+    file.arg = verification;
+    return backup_verify_file(ctx, item->repository, &file);
+}
+
+static Status unlock(Ctx *ctx, Repository *repository, const char *id, KeyProvider keys)
+{
+    Scope *scope = scope_open(NULL, "manifest");
+    BackupManifest manifest;
+    Status st = repository_get_manifest(ctx, scope, repository, id, &manifest);
+
+    if (st == OK)
+        st = repository_unlock(ctx, repository, &manifest, keys);
+    scope_close(scope);
+    return st;
+}
+
+static Status verify_files(Ctx *ctx, Verification *verification, NewFiles *backup, KeyProvider keys)
+{
+    Status st = OK;
+    Repository *repository = verification->repository;
+
+    if (backup->is_encrypted && keys.unwrap)
+        TRY(note(ctx, verification, unlock(ctx, repository, backup->id, keys)));
+    verification->current = backup;
+    TRY(transfer_run(ctx, &(Transfer){.location = repository->store->location,
+                                      .chunks = backup->firsts.data,
+                                      .chunks_count = backup->firsts.count,
+                                      .parallel = verify_file,
+                                      .arg = verification}));
+done:
+    keyring_close(repository->keyring); /* the log is verified without keys */
+    repository->keyring = NULL;
+    repository->log->unlock = NULL;
+    return st;
 }
 
 /* BACKUP-5: what a restored directory commits before it archives is in a backup, not in the log. */
@@ -149,8 +231,8 @@ done:
     return st;
 }
 
-Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *report, Meter *meter,
-                     BackupCounts *checked)
+Status backup_verify(Ctx *ctx, Repository *repository, KeyProvider keys,
+                     const StorageReport *report, Meter *meter, BackupCounts *checked)
 {
     Status st = OK;
     Verification verification = {.repository = repository,
@@ -159,6 +241,7 @@ Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *repo
                                  .seen = strmap_new(repository->scope)};
     StoreNames ids;
 
+    mutex_init(&verification.mutex);
     TRY(list_contents(ctx, repository, &ids, &verification.archive));
     verification.oldest_ts =
         scope_new_array(repository->scope, Timestamp, verification.archive.histories.count + 1);
@@ -168,16 +251,13 @@ Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *repo
                              repository->store->location)));
     for (uint32_t i = 0; i < ids.count; i++)
         TRY(note(ctx, &verification, add_backup(ctx, &verification, ids.data[i])));
-    TRY(transfer_run(ctx, &(Transfer){.location = repository->store->location,
-                                      .chunks = verification.chunks.data,
-                                      .chunks_count = verification.chunks.count,
-                                      .parallel = read_chunk,
-                                      .after = note_chunk,
-                                      .arg = &verification}));
+    for (uint32_t i = 0; i < verification.backups.count; i++)
+        TRY(verify_files(ctx, &verification, &verification.backups.data[i], keys));
     TRY(verify_log(ctx, &verification));
     *checked =
-        (BackupCounts){ids.count, verification.chunks.count, verification.archive.segments.count};
-    TRY(parts_verify(ctx, repository, report, meter, checked));
+        (BackupCounts){ids.count, verification.chunks_count, verification.archive.segments.count};
+    TRY(parts_verify(ctx, repository, keys, report, meter, checked));
 done:
+    mutex_free(&verification.mutex);
     return st;
 }

@@ -110,8 +110,10 @@ static Status capture(Ctx *ctx, Publication *self)
     TRY(checkpoint_open(ctx, bucket->storage, &checkpoint));
     self->changes_count = bucket_files_changes(bucket->files);
     self->entry.from_ts = self->entry.end_ts = checkpoint->end_ts;
-    for (uint32_t i = 0; i < checkpoint->files_count; i++)
+    for (uint32_t i = 0; i < checkpoint->files_count; i++) {
+        TRY(checkpoint_verify_local(ctx, checkpoint, i)); /* the store keeps its sound checkpoint */
         upload_request(bucket->files, checkpoint_source(checkpoint, i));
+    }
     for (uint32_t i = 0; i < checkpoint->files_count; i++)
         TRY(add_file(ctx, self, checkpoint, i));
     sealer_use(&sealer, storage_keyring(bucket->storage));

@@ -6,6 +6,7 @@
 #include "backup/parts.h"
 #include "cli/backup/command.h"
 #include "cli/cli.h"
+#include "os/kms/kms.h"
 #include "server/replication/client.h"
 #include "server/replication/protocol.h"
 
@@ -19,6 +20,7 @@ static const char usage[] =
     "       dbaspot backup list DEST [--json]\n"
     "       dbaspot backup log DEST [--encryption-key URIS] [--encryption-key-file FILE]\n"
     "       dbaspot backup verify DEST [--max-rate RATE] [--progress | --quiet]\n"
+    "                      [--encryption-key URIS] [--encryption-key-file FILE]\n"
     "       dbaspot backup prune DEST --keep N [--dry-run]\n\n"
     "Takes a consistent backup of a running server, copying only what DEST lacks. The role in\n"
     "URL needs REPLICATION. DEST is a directory or s3://bucket/prefix; S3 is configured by\n"
@@ -28,7 +30,7 @@ static const char usage[] =
     "  log              Show each archived commit, to choose one for restore --at.\n"
     "  verify           Read everything, and name each missing or damaged piece.\n"
     "  prune            Remove all but the newest N backups, and the log before them.\n"
-    "  --full           Copy everything again; this replaces damaged chunks.\n"
+    "  --full           Copy everything again, instead of reusing sound chunks.\n"
     "  --allow-partial  Exit with 0 even if shards without a quorum had to be left out.\n"
     "  --max-rate RATE  Bytes per second, such as 20MB; a bare number is kB.\n"
     "  --progress       Report progress even if standard error is not a terminal.\n\n"
@@ -159,8 +161,12 @@ static Status verify(Ctx *ctx, BackupCommand *command)
     Problems problems = {.command = command};
     StorageReport report = {.problem = print_problem, .arg = &problems};
     BackupCounts checked;
+    Settings *settings;
 
-    TRY(backup_verify(ctx, command->repository, &report, &command->meter, &checked));
+    TRY(backup_command_settings(ctx, command, &settings));
+    TRY(backup_verify(ctx, command->repository,
+                      kms_provider_from_settings(command->scope, settings), &report,
+                      &command->meter, &checked));
     backup_command_clear_bar(command);
     if (!command->quiet)
         printf("%u backups, %u chunks, %u log segments: %u problems\n", checked.backups,
@@ -194,7 +200,9 @@ int backup_main(int argc, char **argv)
     } subcommands[] = {
         {"list", {usage, "--from ", "--json ", backup_print_list}},
         {"log", {usage, "--from ", "--encryption-key --encryption-key-file ", backup_print_log}},
-        {"verify", {usage, "--from ", "--max-rate --progress --quiet ", verify}},
+        {"verify",
+         {usage, "--from ", "--max-rate --progress --quiet --encryption-key --encryption-key-file ",
+          verify}},
         {"prune", {usage, "--from --keep ", "--dry-run ", prune}},
     };
 
