@@ -54,10 +54,11 @@ typedef struct BackupCounts {
     uint32_t backups, chunks, segments;
 } BackupCounts;
 
-/* Reads every object and reports each missing or damaged one, and each gap in the archive. Needs no
-   key. An error means that the verification itself could not be done. */
-Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *report, Meter *meter,
-                     BackupCounts *checked);
+/* Reads every object and reports each missing or damaged one, and each gap in the archive. Without
+   `keys` it does not look into the table files of an encrypted backup. An error means that the
+   verification itself could not be done. */
+Status backup_verify(Ctx *ctx, Repository *repository, KeyProvider keys,
+                     const StorageReport *report, Meter *meter, BackupCounts *checked);
 /* Removes all but the newest `keep` backups, and the chunks and log that those do not need. The
    newest backup that is not partial stays in any case. */
 Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_run,
