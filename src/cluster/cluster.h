@@ -100,11 +100,14 @@ typedef struct ClusterView {
     NodeId self;
     NodeId leader; /* 0: none is known */
     bool has_lease;
+    bool is_damaged; /* reads should go to the leader until it has been repaired */
     uint64_t term;
 } ClusterView;
 
 ClusterView cluster_view(const Cluster *cluster);
 bool cluster_is_live(Cluster *cluster, NodeId id);
+/* The data directory, as an absolute path. */
+const char *cluster_directory(const Cluster *cluster);
 /* NULL if the node has no object store. */
 struct BucketCommons *cluster_store(const Cluster *cluster);
 /* The active one (protocol.h), which only rises; 0 before this node has joined. */

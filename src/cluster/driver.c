@@ -433,7 +433,7 @@ void driver_tick(Cluster *cluster)
     driver_process(cluster);
     if (has_failed(cluster))
         return;
-    if (cluster->ticks % ELECTION_TICKS == 0)
+    if (cluster->ticks % ELECTION_TICKS == 0 && !cluster->repair.keeps_log)
         compact(cluster);
     consensus_tick(cluster->consensus);
     observe(cluster);

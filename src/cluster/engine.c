@@ -10,6 +10,7 @@
 #include "features/retention/retention.h"
 #include "os/clock.h"
 #include "os/file_wait.h"
+#include "os/incident.h"
 #include "session/node_state.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
@@ -48,6 +49,7 @@ struct Engine {
     uint64_t commit_index;
     uint64_t ticket, ticket_index;
     bool should_lead, is_resting, stopping;
+    bool has_copy; /* the next reopening replaces a damaged database */
 };
 
 static void notify_host(const Engine *engine)
@@ -109,6 +111,15 @@ void engine_install(Engine *engine, uint64_t index)
     mutex_lock(&engine->mutex);
     ASSERT(!engine->outbox);
     engine->commit_index = index;
+    ask_to_reopen_locked(engine);
+    mutex_unlock(&engine->mutex);
+}
+
+void engine_replace(Engine *engine)
+{
+    mutex_lock(&engine->mutex);
+    ASSERT(!engine->outbox);
+    engine->has_copy = true;
     ask_to_reopen_locked(engine);
     mutex_unlock(&engine->mutex);
 }
@@ -302,14 +313,16 @@ static BucketMember describe_member(const Engine *engine)
     return member;
 }
 
-/* A rebase takes the database back in time, so it catches up before anybody reads it: barriers have
-   passed for what it had applied. *index is what it has applied in the end. */
-static Status open_node(Ctx *ctx, Engine *engine, uint64_t commit_index, Node **out,
+/* A rebase or a copy takes the database back in time, so it catches up before anybody reads it:
+   barriers have passed for what it had applied. *index is what it has applied in the end. */
+static Status open_node(Ctx *ctx, Engine *engine, uint64_t commit_index, bool has_copy, Node **out,
                         uint64_t *index)
 {
     Status st = OK;
     Cluster *cluster = engine->cluster;
 
+    if (has_copy)
+        incidents_end_damage(cluster->disk.dir);
     ctx->cancel = cluster->commons.bucket ? &cluster->retiring : NULL;
     st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log, cluster->commons,
                           describe_member(engine), out);
@@ -320,7 +333,7 @@ static Status open_node(Ctx *ctx, Engine *engine, uint64_t commit_index, Node **
     if (cluster->home)
         storage_sync_every(storage, SET_SYNC_NS);
     *index = raftlog_restart_point(cluster->log, storage_installed_ts(storage), commit_index).index;
-    if (engine->is_rebasing)
+    if (engine->is_rebasing || has_copy)
         TRY(apply_entries(ctx, engine, *out, index, engine->applied_index));
     if (engine->is_rebasing && member_is_rebased((*out)->bucket))
         cluster_log(cluster, "rebased on the newest checkpoint in the object store");
@@ -346,6 +359,27 @@ static bool may_retry(Ctx *ctx, Engine *engine, Status st)
     return true;
 }
 
+/* It then waits without a node, as a new member does. A set's supervisor discards such a replica.
+ */
+static bool asks_for_repair(Ctx *ctx, Engine *engine)
+{
+    Cluster *cluster = engine->cluster;
+    const MemberTable *table = &cluster->shared.members;
+    bool has_other_voter = false;
+
+    mutex_lock(&cluster->shared.mutex);
+    for (uint32_t i = 0; i < table->count; i++)
+        has_other_voter |= table->members[i].is_voter && table->members[i].id != cluster->id;
+    mutex_unlock(&cluster->shared.mutex);
+    if (ctx->error.status != E_DATA_CORRUPTED || cluster->home || !has_other_voter)
+        return false;
+    cluster_log(cluster, "cannot open the database, and waits for a copy: %s", ctx->error.message);
+    incident_note(INCIDENT_DAMAGED_FILE, cluster->disk.dir, ctx->error.message);
+    incident_confirm(cluster->disk.dir, true);
+    error_clear(ctx);
+    return true;
+}
+
 static Status reopen_locked(Ctx *ctx, Engine *engine)
 {
     uint64_t index = 0;
@@ -353,13 +387,18 @@ static Status reopen_locked(Ctx *ctx, Engine *engine)
 
     close_node_locked(engine, false);
     uint64_t commit_index = engine->commit_index;
+    bool has_copy = engine->has_copy;
+    engine->synced_ts = 0; /* until the new database has said */
     mutex_unlock(&engine->mutex);
-    Status st = open_node(ctx, engine, commit_index, &node, &index);
+    Status st = open_node(ctx, engine, commit_index, has_copy, &node, &index);
+    if (st != OK && !node && asks_for_repair(ctx, engine))
+        st = OK;
     mutex_lock(&engine->mutex);
     engine->node = node;
     if (st != OK && !node && may_retry(ctx, engine, st))
         return OK;
     engine->is_rebasing = false;
+    engine->has_copy &= !has_copy;
     if (st != OK || --engine->reopenings > 0 || !node)
         return st;
     engine->applied_index = index;

@@ -31,6 +31,8 @@ Outbox *engine_outbox(Engine *engine);
 void engine_await(Engine *engine, uint64_t ticket, uint64_t index);
 /* The log was reset to a snapshot at `index`, whose files are in ENGINE_SNAPSHOT_DIR. */
 void engine_install(Engine *engine, uint64_t index);
+/* The files in ENGINE_SNAPSHOT_DIR replace a damaged database, and the log stays. */
+void engine_replace(Engine *engine);
 
 /* Any thread. */
 ClusterRole engine_role(const Engine *engine);

@@ -3,6 +3,7 @@
 // Snapshots, for a node that the log cannot bring up to date. The node fetches a checkpoint from
 // the leader into a staging directory, outside Raft, and then offers its log position to consensus.
 // If the group lies in an object store, the directory gets only a mark that says so.
+// A repair (repair.c) fetches one too. The sender verifies each file, so damage does not spread.
 // Both ends run on a thread and an event loop of their own, so their disk I/O delays no heartbeat.
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
@@ -25,6 +26,7 @@ typedef struct Transfer {
     Cluster *cluster;
     NodeId peer;
     bool is_fetch, is_in_store;
+    bool is_copy; /* a fetch for a repair */
     _Atomic bool is_done;
     Thread thread;
     uv_loop_t loop;
@@ -336,6 +338,21 @@ void snapshot_serve(Cluster *cluster, LinkSocket socket, NodeId to)
         link_socket_close(socket);
 }
 
+static void start_fetch(Cluster *cluster, bool is_copy)
+{
+    Transfer *transfer = mem_alloc_zero(sizeof *transfer);
+
+    transfer->is_fetch = true;
+    transfer->is_copy = is_copy;
+    transfer->dir = mem_printf(ENGINE_INCOMING_DIR, cluster->disk.dir);
+    start(cluster, transfer, (NodeId)cluster->status.leader);
+}
+
+void snapshot_fetch_copy(Cluster *cluster)
+{
+    start_fetch(cluster, true);
+}
+
 void snapshot_need(Cluster *cluster, const LogPoint *base)
 {
     RaftSeat seats[MEMBERS_MAX];
@@ -354,10 +371,37 @@ void snapshot_need(Cluster *cluster, const LogPoint *base)
     if (cluster->transfers || engine_is_reopening(cluster->engine) ||
         clock_boot_ns() < cluster->fetch_ns)
         return;
-    Transfer *transfer = mem_alloc_zero(sizeof *transfer);
-    transfer->is_fetch = true;
-    transfer->dir = mem_printf(ENGINE_INCOMING_DIR, cluster->disk.dir);
-    start(cluster, transfer, (NodeId)cluster->status.leader);
+    start_fetch(cluster, false);
+}
+
+/* From here on a crash leaves the snapshot, and no longer the database that it replaces. */
+static Status stage(Ctx *ctx, Cluster *cluster, const Transfer *transfer)
+{
+    const char *dir = cluster->disk.dir;
+    Status st = files_rename(ctx, files_os(), transfer->dir,
+                             scope_printf(cluster->scratch, ENGINE_SNAPSHOT_DIR, dir));
+
+    if (st != OK)
+        return st;
+    return files_sync_dir(ctx, files_os(),
+                          scope_printf(cluster->scratch, "%s/" NODE_RAFT_DIR, dir));
+}
+
+/* CLUSTER-6: the log must have every commit that the copy lacks. For a checkpoint in an object
+   store it has (OBJ-9). */
+static void install_copy(Cluster *cluster, Transfer *transfer)
+{
+    if (cluster->status.is_leader ||
+        (!transfer->is_in_store &&
+         transfer->point.commit_ts < raftlog_base(cluster->log).commit_ts))
+        return;
+    if (stage(&transfer->ctx, cluster, transfer) != OK) {
+        cluster_fail(cluster, &transfer->ctx);
+        return;
+    }
+    engine_replace(cluster->engine);
+    cluster_log(cluster, "replacing the damaged replica by a copy from node %u",
+                peers_node(cluster, transfer->peer));
 }
 
 /* The files are in place before the log is reset: a database may be ahead of its log, never behind.
@@ -367,14 +411,11 @@ void snapshot_accepted(void *arg)
     Status st = OK;
     Cluster *cluster = arg;
     Transfer *transfer = cluster->transfers;
-    const char *dir = cluster->disk.dir;
 
     while (!transfer->is_fetch)
         transfer = transfer->next;
     Ctx *ctx = &transfer->ctx;
-    TRY(files_rename(ctx, files_os(), transfer->dir,
-                     scope_printf(cluster->scratch, ENGINE_SNAPSHOT_DIR, dir)));
-    TRY(files_sync_dir(ctx, files_os(), scope_printf(cluster->scratch, "%s/" NODE_RAFT_DIR, dir)));
+    TRY(stage(ctx, cluster, transfer));
     TRY(raftlog_reset(ctx, cluster->log, &transfer->point, &transfer->members));
     engine_install(cluster->engine, transfer->point.index);
     membership_install(cluster, &transfer->members);
@@ -384,11 +425,21 @@ done:
         cluster_fail(cluster, ctx);
 }
 
-static void finish_fetch(Cluster *cluster, Transfer *transfer)
+static void offer(Cluster *cluster, Transfer *transfer)
 {
     RaftSeat seats[MEMBERS_MAX];
 
-    if (transfer->ctx.error.status == E_DISK_FULL ||
+    if (transfer->members.version < cluster->shared.members.version)
+        transfer->members = cluster->shared.members;
+    consensus_restore(cluster->consensus, transfer->point.index, transfer->point.term,
+                      members_seats(&transfer->members, seats));
+    driver_process(cluster);
+}
+
+/* A replica without room for a second copy still votes. */
+static void finish_fetch(Cluster *cluster, Transfer *transfer)
+{
+    if ((transfer->ctx.error.status == E_DISK_FULL && !transfer->is_copy) ||
         (transfer->ctx.error.status == E_CONFIG_FILE && transfer->is_in_store))
         cluster_fail(cluster, &transfer->ctx);
     if (!atomic_load(&cluster->stopping))
@@ -397,11 +448,10 @@ static void finish_fetch(Cluster *cluster, Transfer *transfer)
         cluster->fetch_ns = clock_boot_ns() + RETRY_NS;
     } else if (!atomic_load(&cluster->stopping) && !atomic_load(&cluster->failed) &&
                !engine_is_reopening(cluster->engine)) {
-        if (transfer->members.version < cluster->shared.members.version)
-            transfer->members = cluster->shared.members;
-        consensus_restore(cluster->consensus, transfer->point.index, transfer->point.term,
-                          members_seats(&transfer->members, seats));
-        driver_process(cluster);
+        if (transfer->is_copy)
+            install_copy(cluster, transfer);
+        else
+            offer(cluster, transfer);
     }
     if (files_remove_tree(&transfer->ctx, files_os(), transfer->dir) != OK)
         error_clear(&transfer->ctx); /* the next fetch tries again */

@@ -417,6 +417,7 @@ Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, R
 {
     Status st = OK;
     RaftLog *log = mem_alloc_zero(sizeof *log);
+    bool has_dir;
 
     log->options = *options;
     log->scope = scope_open(NULL, "raft log");
@@ -426,6 +427,9 @@ Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, R
     TRY(state_file_read(ctx, log->scope, options->files, options->dir, &log->state));
     TRY(storage_check_converted(ctx, options->files, options->dir));
     TRY(log_keys_open(ctx, options, &log->state, &log->keyring));
+    TRY(files_exists(ctx, options->files, log->wal_dir, &has_dir));
+    if (!has_dir)
+        FAIL(ctx, E_DATA_CORRUPTED, "directory \"%s\" is missing", log->wal_dir);
     begin_at_locked(log, log->state.base);
     log->saved_from = log->state.log_from;
     WalOptions wal = {.files = options->files,
@@ -434,6 +438,7 @@ Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, R
                       .segment_bytes = RAFT_SEGMENT_BYTES,
                       .buffer_bytes = RAFT_BUFFER_BYTES,
                       .from = log->state.log_from,
+                      .read_only = options->read_only,
                       .apply = replay,
                       .apply_arg = log};
     TRY(wal_open(ctx, &wal, &log->wal));
@@ -441,11 +446,16 @@ Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, R
     log->sequence = wal_installed_ts(log->wal);
     if (log->state.hard.commit > last_locked(log))
         FAIL(ctx, E_DATA_CORRUPTED, "the Raft log in \"%s\" lacks committed entries", log->wal_dir);
-    if (log->keyring)
+    if (log->keyring && !options->read_only)
         rotation_register(log->keyring, reencrypt, log);
     *state = log->state;
     *out = log;
 done:
+    if (st == E_UNDEFINED_FILE) /* a set's replica is then fetched again */
+        st = ctx->error.status = E_DATA_CORRUPTED;
+    if (st == E_DATA_CORRUPTED)
+        error_hint(ctx, "Put back an exact copy of the file, or empty the data directory and join "
+                        "the cluster again.");
     if (st != OK)
         raftlog_close(log);
     return st;

@@ -16,6 +16,7 @@ typedef struct RaftLogOptions {
     const char *dir; /* the data directory */
     KeyProvider keys;
     size_t all_caches_bytes; /* for the logs of the process together; 0: no such limit */
+    bool read_only;          /* it is opened only to be checked */
 } RaftLogOptions;
 
 /* Makes the directory a member's, with an empty log after `base`. */

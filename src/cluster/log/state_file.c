@@ -20,7 +20,13 @@ Status state_file_read(Ctx *ctx, Scope *scope, Files *files, const char *dir, No
     ByteReader reader = {.rest = bytes};
     uint8_t format = bytes_take_u8(&reader);
     bool is_ours = str_equal(bytes_take(&reader, STATE_MAGIC.len), STATE_MAGIC);
-    if (is_ours && format > STATE_FORMAT)
+    /* Every format ends with the checksum. */
+    size_t summed = bytes.len - MIN(bytes.len, sizeof(uint32_t));
+    bool is_whole = crc32c(0, bytes.ptr, summed) ==
+                    bytes_take_u32(&(ByteReader){.rest = {bytes.ptr + summed, bytes.len - summed}});
+    if (!is_ours || !is_whole)
+        FAIL(ctx, E_DATA_CORRUPTED, "file \"%s\" is damaged", path);
+    if (format > STATE_FORMAT)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "file \"%s\" has format %u, this program supports %u",
              path, format, STATE_FORMAT);
     out->id = bytes_take_u32(&reader);
@@ -31,8 +37,7 @@ Status state_file_read(Ctx *ctx, Scope *scope, Files *files, const char *dir, No
     out->hard.commit = bytes_take_u64(&reader);
     members_decode(&reader, &out->members);
     out->wrapped_key = bytes_take_str(&reader);
-    uint32_t checksum = crc32c(0, bytes.ptr, bytes.len - reader.rest.len);
-    if (!is_ours || checksum != bytes_take_u32(&reader) || reader.bad)
+    if (reader.bad || reader.rest.len != sizeof(uint32_t))
         FAIL(ctx, E_DATA_CORRUPTED, "file \"%s\" is damaged", path);
 done:
     return st;

@@ -38,7 +38,7 @@ typedef struct PeerStatus {
     uint64_t commit_index;
     uint64_t compact_index; /* of a leader: every member has the log through it */
     uint64_t lease_epoch;   /* see lease.h */
-    bool is_retiring;       /* it is stopping, and must not be given the leadership */
+    bool is_retiring;       /* it is stopping or damaged, and must not be given the leadership */
 } PeerStatus;
 
 /* A place in the Raft log. */
