@@ -8,6 +8,7 @@
 #include "bucket/member/member.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
+#include "os/incident.h"
 
 #define COMPLAINT_INTERVAL_NS (10000 * MS_NS)
 /* Of the read barrier that tells when the node has caught up. */
@@ -129,6 +130,7 @@ static void on_tick(uv_timer_t *timer)
     gossip_tick(cluster->gossip);
     driver_tick(cluster);
     membership_tick(cluster);
+    repair_tick(cluster);
 }
 
 static void on_advance(uv_prepare_t *handle)
@@ -235,6 +237,7 @@ static Cluster *cluster_new(const Settings *settings, const ClusterHost *host)
     cluster->settings = settings;
     cluster->host = *host;
     cluster->disk = setup_disk(cluster->scope, settings);
+    cluster->incidents = incidents_watch(cluster->disk.dir);
     cluster->tick_ns =
         settings_int(settings, SETTING_CLUSTER_ELECTION_TIMEOUT) / ELECTION_TICKS * MS_NS;
     mutex_init(&cluster->shared.mutex);
@@ -321,6 +324,7 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
     resolver_unref(cluster->links.resolver);
     strbuf_free(&cluster->shared.report);
     file_close(cluster->lock);
+    incidents_unwatch(cluster->incidents);
     waker_close(&cluster->waker);
     mutex_free(&cluster->shared.mutex);
     scope_close(cluster->scope);
@@ -336,6 +340,7 @@ ClusterView cluster_view(const Cluster *cluster)
     int64_t lease_ns = atomic_load(&cluster->lease.until_ns);
 
     view.term = atomic_load(&cluster->term);
+    view.is_damaged = atomic_load(&cluster->repair.is_damaged);
     view.has_lease = lease_ns && clock_boot_ns() < lease_ns; /* CLUSTER-2 */
     /* Before the role, which changes before a transfer's end clears this. */
     bool is_handing_over = atomic_load(&cluster->leadership.is_handing_over);
@@ -372,6 +377,11 @@ bool cluster_is_live(Cluster *cluster, NodeId id)
     bool is_live = member && shared->health[member - shared->members.members] >= HEALTH_BEHIND;
     mutex_unlock(&shared->mutex);
     return is_live;
+}
+
+const char *cluster_directory(const Cluster *cluster)
+{
+    return cluster->disk.dir;
 }
 
 BucketCommons *cluster_store(const Cluster *cluster)

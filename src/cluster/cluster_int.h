@@ -78,6 +78,13 @@ typedef struct Leadership {
     StrBuf deferred_vote;     /* a request that waits for the lease promise to end */
 } Leadership;
 
+typedef struct Repair {
+    _Atomic bool is_damaged; /* and the group has other members */
+    bool keeps_log;          /* for a copy that is being fetched or installed */
+    bool diverts;
+    int64_t due_ns, rest_ns; /* of the next attempt */
+} Repair;
+
 typedef struct Joiner {
     ARRAY(char *) seeds;
     Link *link;
@@ -103,7 +110,8 @@ struct Cluster {
     Member self; /* but for its id */
     int64_t tick_ns;
     File *lock;
-    Cluster *home; /* of a set; NULL and zeros in the home group */
+    struct IncidentWatch *incidents; /* they outlast a reopening of the node */
+    Cluster *home;                   /* of a set; NULL and zeros in the home group */
     SetOpening opening;
 
     /* Of a set, under the home group's shared.mutex. */
@@ -140,6 +148,7 @@ struct Cluster {
     Lease lease;
     Rounds rounds;
     Leadership leadership;
+    Repair repair;
     Gossip *gossip;
     Peer peers[2 * MEMBERS_MAX];
     _Atomic uint32_t peers_used; /* the slots after these have always been free */
@@ -231,7 +240,12 @@ void inbound_close(Cluster *cluster, NodeId from);
 /* Acts on a frame of a peer; marks its payload as bad if it is malformed. */
 void inbound_dispatch(Cluster *cluster, Peer *from, Frame *frame);
 
+/* repair.c */
+void repair_tick(Cluster *cluster);
+
 /* snapshot.c */
+/* Replaces the database by the leader's, and keeps the log. REQUIRES: no transfer is under way. */
+void snapshot_fetch_copy(Cluster *cluster);
 void snapshot_serve(Cluster *cluster, LinkSocket socket, NodeId to);
 /* The leader's log begins after `base`. */
 void snapshot_need(Cluster *cluster, const LogPoint *base);

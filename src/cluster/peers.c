@@ -268,13 +268,13 @@ size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind)
 {
     size_t start = frame_open(out, kind);
 
-    peer_status_encode(out,
-                       &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
-                                     .commit_index = cluster->status.commit,
-                                     .compact_index = cluster->compact_index,
-                                     .lease_epoch = cluster->lease.epoch,
-                                     .is_retiring = cluster->retiring ||
-                                                    (cluster->home && cluster->home->retiring)});
+    peer_status_encode(
+        out, &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
+                           .commit_index = cluster->status.commit,
+                           .compact_index = cluster->compact_index,
+                           .lease_epoch = cluster->lease.epoch,
+                           .is_retiring = cluster->retiring || cluster->repair.is_damaged ||
+                                          (cluster->home && cluster->home->retiring)});
     return start;
 }
 

@@ -30,12 +30,15 @@ static Status remove_log(Ctx *ctx, Scope *scope, const RaftLogOptions *disk, Raf
 {
     Status st = OK;
     const char *raft_dir = scope_printf(scope, "%s/" NODE_RAFT_DIR, disk->dir);
+    /* By way of another name, since a Raft log without its state file counts as damage. */
+    const char *removed = scope_printf(scope, "%s.removed", raft_dir);
 
     raftlog_close(*log);
     *log = NULL;
-    TRY(files_unlink(ctx, disk->files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk->dir)));
-    TRY(files_sync_dir(ctx, disk->files, raft_dir));
-    TRY(files_remove_tree(ctx, disk->files, raft_dir));
+    TRY(files_remove_tree(ctx, disk->files, removed));
+    TRY(files_rename(ctx, disk->files, raft_dir, removed));
+    TRY(files_sync_dir(ctx, disk->files, disk->dir));
+    TRY(files_remove_tree(ctx, disk->files, removed));
 done:
     return st;
 }

@@ -332,6 +332,7 @@ static void describe_node(Conn *conn, const ClusterView *view, Str message)
                                       .confirmed = is_confirmed(conn, message.len),
                                       .has_leader = view->leader != 0,
                                       .reads_locally = route_host(conn)->reads_locally,
+                                      .is_damaged = view->is_damaged && view->leader != 0,
                                       .is_relayed = route->origin != 0,
                                       .is_client_on_leader = route->twin.is_from_leader,
                                       .can_rewind = message.ptr[0] != 'E' || route->bind.len,
