@@ -134,6 +134,28 @@ done:
     return st;
 }
 
+/* A vector index has no entries to compare. */
+static Status verify_index(Ddl *d, const AstReindex *ast)
+{
+    Status st = OK;
+    OpenSpec spec = {.kind = OBJECT_INDEX, .lock = TABLE_ACCESS_SHARE, .maintains = true};
+    const Object *object;
+
+    if (ast->kind != AST_REINDEX_INDEX || ast->options.count > 1)
+        return ddl_unsupported(d, -1, "VERIFY of anything but an index, or with other options, is",
+                               NULL);
+    TRY(ddl_open(d, &ast->relation->name, spec, &object));
+    Oid oid = object->oid;
+    TRY(ddl_lock(d, ((const Index *)object)->table, TABLE_ACCESS_SHARE));
+    const Index *index = (const Index *)catalog_by_oid(d->catalog, oid);
+    if (index && !index_methods[index->method].nearest)
+        st = ddl_check_index(d, (const Table *)catalog_by_oid(d->catalog, index->table), index);
+    if (st == E_INDEX_CORRUPTED)
+        error_hint(d->ctx, "REINDEX (REPAIR) builds it again.");
+done:
+    return st;
+}
+
 /* Indexes hold no garbage that rebuilding would remove: they are compared with their tables,
    and with the option REPAIR rebuilt if they differ. */
 Status ddl_reindex(Ddl *d, const AstReindex *ast)
@@ -144,9 +166,14 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
 
     TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_REINDEX));
     const AstOption *option = ast_option_find(&ast->options, "upgrade");
-    bool upgrade = false, concurrently = false;
+    bool upgrade = false, concurrently = false, verifies = false;
     if (option)
         TRY(ast_option_bool(d->ctx, option, &upgrade));
+    option = ast_option_find(&ast->options, "verify");
+    if (option)
+        TRY(ast_option_bool(d->ctx, option, &verifies));
+    if (verifies)
+        return verify_index(d, ast);
     option = ast_option_find(&ast->options, "concurrently");
     if (option && d->env->txns)
         TRY(ast_option_bool(d->ctx, option, &concurrently));

@@ -6,6 +6,7 @@
 #define DBASPOT_MONITOR_CLUSTER_CONTROL_H
 
 #include "base/str.h"
+#include "monitor/events.h"
 #include "storage/relation.h"
 
 typedef struct ClusterNodeRow {
@@ -93,6 +94,14 @@ typedef struct ShardRow {
     int32_t blocked_by; /* the session that delays its move; 0: none */
 } ShardRow;
 
+/* A row of dbaspot_check(). */
+typedef struct CheckFinding {
+    uint32_t node, set;           /* 0: it is about none */
+    const char *message, *detail; /* the detail may be NULL */
+} CheckFinding;
+
+typedef void (*CheckFound)(void *arg, const CheckFinding *finding);
+
 typedef struct ShardControl {
     void *arg; /* NULL: the node is in no cluster */
     /* The shards of a relation, in `scope`. `measures`: ask the data nodes for fresh sizes. */
@@ -106,6 +115,10 @@ typedef struct ShardControl {
     Status (*find_reach)(void *arg, Ctx *ctx, uint32_t set, Str location, Timestamp *out);
     /* On the leader: appends what cluster_activity_serve answers on each live follower. */
     void (*ask_followers)(void *arg, Str request, StrBuf *answers);
+    /* On the leader: has every replica of every group verify its table files. */
+    Status (*check_files)(void *arg, Ctx *ctx, CheckFound found, void *found_arg);
+    /* About this node. It reaches the event log as soon as there is a leader. */
+    void (*add_event)(void *arg, ClusterEvent event);
 } ShardControl;
 
 typedef struct ClusterControl {

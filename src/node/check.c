@@ -10,8 +10,10 @@
 #include "bucket/bucket.h"
 #include "bucket/collect.h"
 #include "node/checksum.h"
+#include "node/index_check.h"
 #include "node/piece.h"
 #include "session/own_session.h"
+#include "storage/verify.h"
 
 typedef struct Check {
     Node *node;
@@ -79,11 +81,17 @@ static void check_table(Check *check, const Catalog *catalog, const Table *table
     check->counts->tables++;
     check->table = table->object.oid;
     run(check, "TABLE ONLY", schema, &table->object); /* partitions and children have their turn */
-    for (uint32_t i = 0; i < table->indexes_count; i++) {
-        if (table->indexes[i]->relation_id == table->relation_id)
-            continue;
-        check->counts->indexes++;
-        run(check, "REINDEX INDEX", schema, &table->indexes[i]->object);
+}
+
+static void check_indexes(Ctx *ctx, Check *check)
+{
+    ListedIndexes indexes = index_check_list(check->scope, check->node);
+
+    check->counts->indexes = indexes.count;
+    for (uint32_t i = 0; i < indexes.count; i++) {
+        if (index_check_run(ctx, check->node, &indexes.data[i], false) != OK)
+            count_problem(check, &ctx->error);
+        error_clear(ctx);
     }
 }
 
@@ -116,7 +124,7 @@ static Status check_all(Ctx *ctx, Check *check)
     StorageReport counted = {.problem = count_problem, .arg = check};
     Catalog *catalog = catalog_open(check->node->catalogs, check->scope, 0, NULL);
 
-    storage_check(check->node->storage, &counted);
+    TRY(storage_check(ctx, check->node->storage, &counted));
     if (check->node->bucket &&
         collect(ctx, check->scope, bucket_stores(check->node->bucket),
                 (CollectOptions){.report = &counted}, &(Collection){0}) != OK)
@@ -130,6 +138,7 @@ static Status check_all(Ctx *ctx, Check *check)
     catalog_each(catalog, OBJECT_DATABASE, add_object, &databases);
     for (uint32_t i = 0; i < databases.objects.count; i++)
         TRY(check_database(ctx, check, databases.objects.data[i]));
+    check_indexes(ctx, check);
 done:
     return st;
 }

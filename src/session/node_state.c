@@ -100,11 +100,24 @@ int64_t node_setting(Node *node, SettingId id)
     return value;
 }
 
+/* The Raft log gets its files after the state file exists. So a directory that has lost that file
+   is a damaged member, rather than a single server that may found a cluster. */
 Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out)
 {
-    char *path = mem_printf("%s/" NODE_RAFT_STATE, dir);
-    Status st = files_exists(ctx, files_os(), path, out);
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "membership");
+    const char *log = scope_printf(scope, "%s/" NODE_RAFT_DIR "/log", dir);
+    bool has_log = false;
+    uint32_t count = 0;
+    char **names;
 
-    mem_free(path);
+    TRY(files_exists(ctx, files_os(), scope_printf(scope, "%s/" NODE_RAFT_STATE, dir), out));
+    if (!*out)
+        TRY(files_exists(ctx, files_os(), log, &has_log));
+    if (has_log)
+        TRY(files_list(ctx, scope, files_os(), log, &names, &count));
+    *out |= count > 0;
+done:
+    scope_close(scope);
     return st;
 }

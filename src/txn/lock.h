@@ -119,6 +119,9 @@ void lock_join_group(LockTable *table, LockOwner *owner, const LockTag *tag, Sco
 /* Up to `max` sessions that stand in the way of one that waits; returns how many. */
 uint32_t lock_blockers(LockTable *table, int32_t pid, int32_t *out, uint32_t max);
 
+/* Whether the session stands in the way of another that waits. */
+bool lock_is_blocking(LockTable *table, int32_t pid);
+
 /* The owner's lock number `at`, from the oldest on; the key lives as long as it is held. */
 void lock_held_at(const LockOwner *owner, uint32_t at, LockTag *tag, uint8_t *mode);
 

@@ -112,6 +112,26 @@ uint32_t lock_blockers(LockTable *table, int32_t pid, int32_t *out, uint32_t max
     return count;
 }
 
+bool lock_is_blocking(LockTable *table, int32_t pid)
+{
+    bool blocks = false;
+
+    mutex_lock(&table->wait_mutex);
+    for (LockOwner *owner = table->waiting; owner && !blocks; owner = owner->waiting_next) {
+        LockEntry *entry = owner->waits_for;
+        LockShard *shard = lock_shard_of(table, entry->hash);
+        uint8_t conflicts = lock_conflicts_of(entry->kind, owner->wait_mode);
+
+        mutex_lock(&shard->mutex);
+        for (uint32_t i = 0; i < entry->holders_count; i++)
+            blocks |= entry->holders[i].owner->pid == pid &&
+                      lock_holder_blocks(entry, &entry->holders[i], owner, conflicts);
+        mutex_unlock(&shard->mutex);
+    }
+    mutex_unlock(&table->wait_mutex);
+    return blocks;
+}
+
 void lock_held_at(const LockOwner *owner, uint32_t at, LockTag *tag, uint8_t *mode)
 {
     const LockEntry *entry = owner->held[at].entry;

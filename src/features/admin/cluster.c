@@ -5,6 +5,7 @@
 #include "catalog/acl.h"
 #include "features/admin/admin_int.h"
 #include "monitor/events.h"
+#include "os/incident.h"
 #include "storage/table/table.h"
 
 /* Empty outside a cluster. */
@@ -91,9 +92,35 @@ Status admin_write_sets(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
     return OK;
 }
 
+/* A cluster has its nodes' incidents among its problems. */
+static ClusterHealth read_incidents(Scope *scope, const char *dir)
+{
+    static const char *const advice[] = {
+        [INCIDENT_DAMAGED_FILE] =
+            ("Put back an exact copy of the file and restart, restore a backup, "
+             "or drop the table. Backups fail until then."),
+        [INCIDENT_DAMAGED_INDEX] = "Rebuild it with REINDEX (REPAIR).",
+        [INCIDENT_DISK_FULL] = "Free space on the disk, or enlarge it. No restart is needed."};
+    Incident *incidents;
+    ClusterHealth health = {.problems_count = incidents_list(scope, dir, &incidents)};
+
+    health.problems = scope_new_array(scope, ClusterProblemRow, health.problems_count + 1);
+    for (uint32_t i = 0; i < health.problems_count; i++)
+        health.problems[i] =
+            (ClusterProblemRow){.kind = incident_kind_name(incidents[i].kind),
+                                .message = incident_kind_summary(incidents[i].kind),
+                                .advice = advice[incidents[i].kind],
+                                .detail = incidents[i].message,
+                                .is_critical = true};
+    return health;
+}
+
 Status admin_write_problems(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
-    ClusterHealth health = read_health(session, writer);
+    const Node *node = session_node(session);
+    ClusterHealth health = node->dir && !node->is_clustered
+                               ? read_incidents(writer_scope(writer), node->dir)
+                               : read_health(session, writer);
     bool sees_details =
         acl_has_privilege(session_catalog(session), session_role(session), FOR_MONITOR);
 

@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "catalog/view_keys.h"
 #include "func/datum_kernel.h"
+#include "os/incident.h"
 #include "session/session_int.h"
 
 void session_usage_flush(SessionUsage *usage)
@@ -25,6 +26,7 @@ void session_usage_end(SessionUsage *usage, bool committed)
 typedef struct UsageWalk {
     UsageStats *stats;
     RowWriter *writer;
+    ChecksumFailures failures; /* of the whole node */
 } UsageWalk;
 
 static bool write_object(void *arg, const Object *object)
@@ -40,13 +42,18 @@ static bool write_object(void *arg, const Object *object)
         else
             writer_int(walk->writer, (int64_t)counters[counter]);
     }
+    ChecksumFailures failures =
+        object->kind == OBJECT_DATABASE ? walk->failures : (ChecksumFailures){0};
+    writer_int(walk->writer, (int64_t)failures.count);
+    writer_nonzero(walk->writer, failures.count ? failures.last_us - EPOCH_2000_US : 0);
     writer_end(walk->writer);
     return true;
 }
 
 Status session_usage_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
-    UsageWalk walk = {session->node->usage, writer};
+    UsageWalk walk = {session->node->usage, writer,
+                      incidents_checksum_failures(session->node->dir)};
 
     view_each(writer, OBJECT_DATABASE, write_object, &walk);
     view_each(writer, OBJECT_TABLE, write_object, &walk);

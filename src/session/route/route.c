@@ -243,7 +243,9 @@ static bool leader_is_fresh(const Session *session)
 
 static bool reads_locally(const Session *session)
 {
-    return route_consistency(session) == EVENTUAL || session->routing.context.reads_locally;
+    const RouteContext *node = &session->routing.context;
+
+    return !node->is_damaged && (route_consistency(session) == EVENTUAL || node->reads_locally);
 }
 
 /* An eventual read outside a delegated transaction has the nearest replicas instead. */
@@ -272,7 +274,8 @@ static bool admits_unplanned(Session *session, const AstNode *ast)
 
 static bool coordinates_here(Session *session, const Routed *routed)
 {
-    if (!routed->is_direct || !delegation_suits_session(session))
+    if (!routed->is_direct || !delegation_suits_session(session) ||
+        (session->routing.context.is_damaged && !session_coordinates(session)))
         return false;
     if (UNLIKELY(settings_string(session->settings, SETTING_FAILPOINT_DIRECTORY).len))
         (void)delegation_admits_call(session); /* a test may wait for the lease and its catalog */

@@ -18,6 +18,7 @@ typedef struct RouteContext {
     bool confirmed;           /* a read barrier has passed since the message arrived */
     bool has_leader;          /* some leader is known */
     bool reads_locally;       /* a read-only replica */
+    bool is_damaged;          /* its replica is, so it leaves all that it can to the leader */
     bool is_relayed;          /* the client is connected to another node */
     bool is_client_on_leader; /* that node leads */
     bool can_rewind;          /* the server can start the request again, on any node */

@@ -8,6 +8,7 @@
 #include "shard/balance/placed.h"
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
+#include "shard/health/health.h"
 
 #define ANSWER_NS (2000 * SHARD_MS_NS)
 
@@ -220,11 +221,18 @@ static void describe_health(void *arg, Scope *scope, ClusterHealth *out)
     shard_health(((Coordinator *)arg)->service, scope, out);
 }
 
+static void add_event(void *arg, ClusterEvent event)
+{
+    shard_add_event(((Coordinator *)arg)->service, event);
+}
+
 ShardControl coordinator_control(Coordinator *self)
 {
     return (ShardControl){.arg = self,
                           .list = list_shards,
                           .ask_followers = ask_followers,
+                          .check_files = health_check_files,
+                          .add_event = add_event,
                           .pause_moves = director_pause_moves,
                           .health = describe_health,
                           .repair = repair_start,

@@ -85,4 +85,7 @@ Problems health_find_problems(const Standing *standing, Scope *scope);
 /* "node 2" or "nodes 2, 3". */
 const char *health_name_nodes(Scope *scope, const NodeSet *nodes);
 
+/* check.c: ShardControl.check_files, whose `arg` is the Coordinator. */
+Status health_check_files(void *arg, Ctx *ctx, CheckFound found, void *found_arg);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "monitor/replication.h"
+#include "os/incident.h"
 #include "shard/coord/coordinator.h"
 #include "shard/set/replicas.h"
 #include "storage/export/retention.h"
@@ -105,6 +106,27 @@ static void check_disk(Monitor *self, Scope *scope, DiskSpace disk)
     }
 }
 
+/* node/damage.c logs them. */
+static void add_incidents(const ShardService *service, Scope *scope, NodeReport *report)
+{
+    static const ProblemKind kinds[] = {[INCIDENT_DAMAGED_FILE] = PROBLEM_DAMAGED_FILE,
+                                        [INCIDENT_DAMAGED_INDEX] = PROBLEM_DAMAGED_INDEX,
+                                        [INCIDENT_DISK_FULL] = PROBLEM_DISK_FULL};
+    Incident *incidents;
+    uint32_t count = incidents_list(scope, cluster_directory(*service->home), &incidents);
+
+    if (count == 0)
+        return;
+    Note *notes = scope_new_array(scope, Note, report->notes_count + count);
+    report->notes = memcpy(notes, report->notes, report->notes_count * sizeof *notes);
+    for (uint32_t i = 0; i < count; i++)
+        notes[report->notes_count++] =
+            (Note){kinds[incidents[i].kind], i,
+                   scope_printf(scope, "on node %u, %s", shard_home_view(service).self,
+                                incident_kind_summary(incidents[i].kind)),
+                   incidents[i].message};
+}
+
 static NodeSet find_cut_off(Cluster *home)
 {
     Health health[MEMBERS_MAX];
@@ -142,6 +164,7 @@ static void publish(Monitor *self, Scope *scope)
     check_disk(self, scope, report.disk);
     report.groups_count = cluster_describe_groups(*service->home, scope, &report.groups);
     report.notes_count = notes_list(service->notes, scope, &report.notes);
+    add_incidents(service, scope, &report);
     for (uint32_t i = 0; i < report.notes_count; i++)
         is_unfit |= report.notes[i].kind == PROBLEM_CANNOT_WRITE;
     report.unfit_ms = track(&self->unfit_ns, is_unfit) / SHARD_MS_NS + is_unfit;

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The encoding of a node's report: its figures, then its groups, then its notes. The monitor
+// The encoding of a node's report: its figures, then its groups, then its notes. Release 0.2
+// refuses a report with a kind of note that it does not know, but ignores what follows the notes.
+// So later kinds are in a second list, from which a reader takes those that it knows. The monitor
 // encodes its own node's, and health.c decodes all. See node_report.h.
 #include "shard/health/node_report.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 
-#define GROUP_BYTES_MIN 50u
-#define NOTE_BYTES_MIN  13u
+#define GROUP_BYTES_MIN  50u
+#define NOTE_BYTES_MIN   13u
+#define FIRST_LATER_KIND PROBLEM_DAMAGED_FILE
 
 static void put_group(StrBuf *out, const GroupState *group, bool with_figures)
 {
@@ -54,6 +58,24 @@ static void take_group(ByteReader *reader, GroupState *out)
     }
 }
 
+static void put_notes(StrBuf *out, const NodeReport *report, bool later)
+{
+    const Note *end = report->notes + report->notes_count;
+    uint32_t count = 0;
+
+    for (const Note *note = report->notes; note < end; note++)
+        count += (note->kind >= FIRST_LATER_KIND) == later;
+    bytes_put_u32(out, count);
+    for (const Note *note = report->notes; note < end; note++) {
+        if ((note->kind >= FIRST_LATER_KIND) != later)
+            continue;
+        bytes_put_u8(out, (uint8_t)note->kind);
+        bytes_put_u32(out, note->subject);
+        bytes_put_str(out, str_from(note->message));
+        bytes_put_str(out, str_from(note->detail));
+    }
+}
+
 void node_report_encode(StrBuf *out, const NodeReport *report, bool with_figures)
 {
     if (with_figures) {
@@ -67,13 +89,8 @@ void node_report_encode(StrBuf *out, const NodeReport *report, bool with_figures
     bytes_put_u32(out, report->groups_count);
     for (uint32_t i = 0; i < report->groups_count; i++)
         put_group(out, &report->groups[i], with_figures);
-    bytes_put_u32(out, report->notes_count);
-    for (const Note *note = report->notes; note < report->notes + report->notes_count; note++) {
-        bytes_put_u8(out, (uint8_t)note->kind);
-        bytes_put_u32(out, note->subject);
-        bytes_put_str(out, str_from(note->message));
-        bytes_put_str(out, str_from(note->detail));
-    }
+    put_notes(out, report, false);
+    put_notes(out, report, true);
 }
 
 static const char *take_text(Scope *scope, ByteReader *reader)
@@ -83,6 +100,21 @@ static const char *take_text(Scope *scope, ByteReader *reader)
 
     reader->bad |= !str_utf8_valid(text, &bad_at);
     return str_to_c(scope, text);
+}
+
+typedef ARRAY(Note) NoteList;
+
+static void take_notes(Scope *scope, ByteReader *reader, NoteList *out)
+{
+    for (uint32_t left = bytes_take_count(reader, NOTE_BYTES_MIN); left > 0; left--) {
+        Note note = {.kind = (ProblemKind)bytes_take_u8(reader)};
+
+        note.subject = bytes_take_u32(reader);
+        note.message = take_text(scope, reader);
+        note.detail = take_text(scope, reader);
+        if (note.kind < PROBLEM_KINDS_COUNT)
+            array_push(scope, out, note);
+    }
 }
 
 bool node_report_decode(Scope *scope, Str encoded, NodeReport *out)
@@ -101,15 +133,12 @@ bool node_report_decode(Scope *scope, Str encoded, NodeReport *out)
     out->groups = scope_new_array(scope, GroupState, out->groups_count + 1);
     for (uint32_t i = 0; i < out->groups_count; i++)
         take_group(&reader, &out->groups[i]);
-    out->notes_count = bytes_take_count(&reader, NOTE_BYTES_MIN);
-    out->notes = scope_new_array(scope, Note, out->notes_count + 1);
-    for (Note *note = out->notes; note < out->notes + out->notes_count; note++) {
-        note->kind = (ProblemKind)bytes_take_u8(&reader);
-        note->subject = bytes_take_u32(&reader);
-        note->message = take_text(scope, &reader);
-        note->detail = take_text(scope, &reader);
-        reader.bad |= note->kind >= PROBLEM_KINDS_COUNT;
-    }
+    NoteList notes = {0};
+    take_notes(scope, &reader, &notes);
+    if (reader.rest.len)
+        take_notes(scope, &reader, &notes);
+    out->notes = notes.data;
+    out->notes_count = notes.count;
     if (reader.bad)
         *out = (NodeReport){0};
     return !reader.bad;
