@@ -28,7 +28,7 @@ static const Subcommand subcommands[] = {
     {"migrate", migrate_main, "create, apply and revert schema migrations"},
     {"import", import_main, "copy a PostgreSQL database and verify the copy"},
     {"model", model_main, "add a text embedding model from a folder or the Hugging Face Hub"},
-    {"check", check_main, "read all of a data directory and say what is wrong in it"},
+    {"check", check_main, "verify a data directory or a running database"},
     {"audit", audit_main, "verify, show and export the audit log"},
     {"encrypt", encrypt_main, "encrypt a data directory in place, or change its master key"},
     {"cert", cert_main, "make certificate authorities and certificates for TLS"},
