@@ -175,7 +175,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance batching constraints crash delegation exchange health leases load placed prepared repair standby suite tables visit)
+  foreach(test backup balance batching constraints crash damage delegation exchange health leases load placed prepared repair standby suite tables visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -241,7 +241,7 @@ endif()
 
 # Backups, the log archive and standbys. The label integration runs only when it is asked for.
 if(TARGET dbaspot)
-  foreach(test backup archive standby cloud cluster objects suite)
+  foreach(test backup archive damage standby cloud cluster objects suite)
     add_test(NAME "backup/${test}" COMMAND tests/backup/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)

@@ -308,6 +308,8 @@ OWN_STATEMENTS = {
     "SELECT dbaspot_cluster_repair(1, 'declare-lost', '')": set(),
     "SELECT dbaspot_cluster_backup_reach(1, '')": set(),
     "REINDEX (REPAIR) TABLE s.t; SELECT": OWNERS,
+    "SELECT count(*) FROM dbaspot_check()": set(),
+    "TABLE dbaspot.scrub": {"analyst"},
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},
     **dict.fromkeys(each("{}; SELECT", "REFRESH MATERIALIZED VIEW s.live", "DROP MATERIALIZED VIEW s.live",
