@@ -124,7 +124,7 @@ Status archive_check_rivals(Ctx *ctx, const Archive *archive, const TimelineHist
 
         if (ts <= own_ts)
             continue;
-        error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, /* BACKUP-6 */
+        error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, /* BACKUP-7 */
                     "two servers have written to \"%s\" at the same time",
                     archive->repository->store->location);
         error_detail(ctx,

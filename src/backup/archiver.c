@@ -101,7 +101,7 @@ static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHi
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
-/* BACKUP-6: the newest timeline that has archived anything owns the archive. */
+/* BACKUP-7: the newest timeline that has archived anything owns the archive. */
 static Status check_successor(Ctx *ctx, Repository *repository, const Timeline *own)
 {
     Status st = OK;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps a directory from acting as a node that it is not: an empty one as the founder of a second
-// cluster, and a copy as a member whose votes and entries it has forgotten (CLUSTER-6).
+// cluster, and a copy as a member whose votes and entries it has forgotten (CLUSTER-7).
 // The Raft thread, or before it starts.
 #include "cluster/cluster_int.h"
 #include "node/role.h"

@@ -162,7 +162,7 @@ static Status take_welcome(Ctx *ctx, Link *link)
     else
         TRY(peers_check_welcome(ctx, &frame));
     identity_check_welcome(peer->cluster, frame.payload);
-    if (atomic_load(&peer->cluster->failed)) /* CLUSTER-6 */
+    if (atomic_load(&peer->cluster->failed)) /* CLUSTER-7 */
         goto done;
     link_limit_retransmission(link);
     peer->is_welcome[channel_of(peer, link)] = true;
@@ -271,13 +271,13 @@ size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind)
 {
     size_t start = frame_open(out, kind);
 
-    peer_status_encode(out,
-                       &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
-                                     .commit_index = cluster->status.commit,
-                                     .compact_index = cluster->compact_index,
-                                     .lease_epoch = cluster->lease.epoch,
-                                     .is_retiring = cluster->retiring ||
-                                                    (cluster->home && cluster->home->retiring)});
+    peer_status_encode(
+        out, &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
+                           .commit_index = cluster->status.commit,
+                           .compact_index = cluster->compact_index,
+                           .lease_epoch = cluster->lease.epoch,
+                           .is_retiring = cluster->retiring || cluster->repair.is_damaged ||
+                                          (cluster->home && cluster->home->retiring)});
     return start;
 }
 

@@ -39,6 +39,7 @@ def test_only_a_superuser_attaches(site):
     site.restore("b")
     copy = site.start("b")
     expect("detached copy" in copy.text(), "no warning")
+    expect(sql(copy, "select severity, kind from dbaspot.problems") == [["warning", "detached"]], "it is not listed")
     with Client(copy, user="plain") as client:
         expect(client.rows("select dbaspot_is_detached()") == [["t"]], "a restore is attached")
         expect(wire.error_of(client.run("select dbaspot_attach()")) == "42501", "anybody can attach it")

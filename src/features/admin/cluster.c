@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cluster as SQL sees it: its nodes, sets, problems and events, and the administration
-// functions, which are for superusers.
-#include "bucket/bucket.h"
+// The cluster as SQL sees it: its nodes, sets and events, and the administration functions, which
+// are for superusers.
 #include "catalog/acl.h"
 #include "features/admin/admin_int.h"
 #include "monitor/events.h"
@@ -87,47 +86,6 @@ Status admin_write_sets(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
         writer_bool(writer, set->has_shards);
         writer_nonzero(writer, set->survivor);
         admin_write_time(writer, set->survivor_us);
-        writer_end(writer);
-    }
-    return OK;
-}
-
-/* A cluster reports this with its other problems. */
-static ClusterHealth read_store_health(Bucket *bucket, Scope *scope)
-{
-    ClusterHealth health = {.problems = scope_new(scope, ClusterProblemRow)};
-    Ctx failure = {0};
-
-    if (bucket_check_uploads(&failure, bucket) != OK)
-        health.problems[health.problems_count++] = (ClusterProblemRow){
-            .kind = "archive_failing",
-            .message = "the server cannot write to its object store",
-            .advice = "Make the object store reachable and writable, or free space in it.",
-            .detail = scope_strdup(scope, failure.error.message),
-            .is_critical = true};
-    ctx_free(&failure);
-    return health;
-}
-
-Status admin_write_problems(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
-{
-    Bucket *bucket = session_node(session)->bucket;
-    ClusterHealth health = bucket && bucket_is_alone(bucket)
-                               ? read_store_health(bucket, writer_scope(writer))
-                               : read_health(session, writer);
-    bool sees_details =
-        acl_has_privilege(session_catalog(session), session_role(session), FOR_MONITOR);
-
-    for (uint32_t i = 0; i < health.problems_count; i++) {
-        const ClusterProblemRow *problem = &health.problems[i];
-
-        writer_c(writer, problem->is_critical ? "critical" : "warning");
-        writer_c(writer, problem->kind);
-        writer_nonzero(writer, problem->node);
-        writer_nonzero(writer, problem->set);
-        writer_c(writer, problem->message);
-        write_text_or_null(writer, str_from(sees_details ? problem->detail : NULL));
-        writer_c(writer, problem->advice);
         writer_end(writer);
     }
     return OK;
