@@ -13,6 +13,8 @@ import threading
 from streams import BACKGROUND, STEADY, UNREACHABLE, ShardedCluster, expect_equal, lone_node, peer, wait_for, wire
 
 ROUNDS = 10 if os.environ.get("SOAK") else 1
+# PostgreSQL runs under an account of its own.
+TRUSTING = ("--auth", "trust")
 SCHEMA = """CREATE TABLE account (k int PRIMARY KEY, balance int, note text); CREATE TABLE entry (amount int);
 ALTER TABLE entry REPLICA IDENTITY FULL; CREATE PUBLICATION p FOR ALL TABLES"""
 CONTENTS = """SELECT (SELECT md5(string_agg(a::text, '' ORDER BY k)) FROM account a), count(*), sum(amount) FROM entry"""
@@ -79,12 +81,12 @@ def run_chain(middle, url, faults):
 
 
 def test_one_node(program):
-    with lone_node(program) as node:
-        run_chain(node, node.url, [lambda: (node.kill(), node.launch().ready())])
+    with lone_node(program, *TRUSTING) as node:
+        run_chain(node, node.url, [lambda: (node.kill(), node.launch(*TRUSTING).ready())])
 
 
 def test_sharded(program):
-    with ShardedCluster(program, flags=(*STEADY, "--dbaspot-shard-new-tables=on")) as cluster:
+    with ShardedCluster(program, flags=(*STEADY, *TRUSTING, "--dbaspot-shard-new-tables=on")) as cluster:
         counts = iter([5, 2] * ROUNDS)
 
         def reshard():
