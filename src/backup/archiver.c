@@ -320,8 +320,10 @@ static Status check_end(Ctx *ctx, Archiver *archiver, const TimelineHistory *his
     Archive archive;
 
     TRY(repository_archive_end(ctx, archiver->repository, history, &end_ts));
-    if (end_ts > archiver->end_ts) /* another server may be writing this timeline */
+    if (end_ts > archiver->end_ts) { /* another server may be writing this timeline */
+        archiver->end_ts = end_ts;
         TRY(check_lineage(ctx, archiver, history, end_ts));
+    }
     if (end_ts >= archiver->end_ts)
         goto done;
     TRY(repository_open(ctx, archiver->scratch, archiver->repository->store->location,
@@ -616,8 +618,10 @@ Status archiver_stop(Ctx *ctx, Archiver *archiver, bool drains)
     event_wait_until(&archiver->stopped, clock_mono_ns() + DRAIN_NS);
     archiver->canceled = true;
     thread_join(&archiver->thread);
-    if (drains && archiver->is_lacking &&
-        archiver->link->commit_ts < storage_synced_ts(archiver->storage)) {
+    Timestamp synced_ts = drains ? storage_synced_ts(archiver->storage) : 0;
+    /* A leader hands over before it stops, and its successor may have uploaded the rest. */
+    bool is_overtaken = archiver->node->is_clustered && archiver->end_ts >= synced_ts;
+    if (drains && archiver->is_lacking && !is_overtaken && archiver->link->commit_ts < synced_ts) {
         st = error_raise(ctx, E_IO, "the log archive lacks the last commits");
         error_hint(ctx, "Keep this data directory. The next start uploads them.");
     }
