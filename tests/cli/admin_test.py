@@ -32,6 +32,7 @@ class Project:
             [self.server.program, *arguments], cwd=self.home, capture_output=True, text=True, timeout=120, check=False,
             env={**os.environ, "DBASPOT_URL": f"{self.server.url}?dbname={self.name}", "PATH": f"{self.home}:{os.environ['PATH']}"})
         expect(result.returncode == code, result)
+        self.stderr = result.stderr
         return result.stdout or result.stderr
 
     def write(self, name, text):
@@ -151,6 +152,8 @@ ALTER DEFAULT PRIVILEGES FOR ROLE keeper REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC
 CREATE VIEW top AS SELECT * FROM salary WHERE n IN (1, 2) AND who LIKE 'b%' ORDER BY n FETCH FIRST 1 ROW WITH TIES;
 REVOKE ALL ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO staff, guest;
 ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'; ALTER DATABASE postgres SET search_path = "$user", "a""; b", public;
+ALTER DATABASE postgres CONNECTION LIMIT 20; COMMENT ON DATABASE postgres IS 'the shop';
+SET password_encryption = md5; ALTER ROLE guest PASSWORD 'old';
 ALTER ROLE guest SET work_mem = '1MB'; ALTER ROLE guest IN DATABASE postgres SET work_mem = '2MB'; ALTER ROLE guest SET app.x = 'it''s';
 SELECT lo_from_bytea(1, 'stays'), lo_from_bytea(2, 'changes'), lo_from_bytea(3, 'goes'); GRANT SELECT ON LARGE OBJECT 1 TO guest
 """
@@ -166,7 +169,9 @@ def test_import_carries_rules(server):
     with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
         client.rows(GUARDED)
         project.run(0, "import", source.url, "--follow")
-        for query in ("SELECT proowner::regrole, proacl FROM pg_proc WHERE proname = 'peek'", "SELECT defaclacl FROM pg_default_acl",
+        expect("Role guest gets no password" in project.stderr, project.stderr)
+        for query in ("SELECT datconnlimit, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = current_database()",
+                      "SELECT proowner::regrole, proacl FROM pg_proc WHERE proname = 'peek'", "SELECT defaclacl FROM pg_default_acl",
                       "SELECT rolpassword FROM pg_authid WHERE rolname LIKE 'Ann%'", LARGE):
             equal(project.rows(query), client.rows(query))
         equal(project.rows("SELECT to_regrole('unrelated'), has_database_privilege('clerk', 'guarded', 'CONNECT')"), [[None, "f"]])
@@ -188,7 +193,10 @@ def test_import_carries_rules(server):
                "ACL TABLE salary in schema public": "definition differs", "VIEW top in schema public": "definition differs",
                "DEFAULT ACL DEFAULT PRIVILEGES FOR FUNCTIONS": "only in the target", "MEMBERSHIP of guest in staff": "missing",
                "SETTING timezone": "definition differs"})
-        project.rows(changes.format("guarded"))
+        project.rows(changes.format("guarded") + "; GRANT pg_read_all_data, keeper, clerk TO guest")
+        equal(differences(project.run(3, "import", source.url, "--verify-only", "--json")),
+              {f"MEMBERSHIP of guest in {group}": "only in the target" for group in ("pg_read_all_data", "keeper")})
+        project.rows("REVOKE pg_read_all_data, keeper FROM guest")
         project.run(0, "import", source.url, "--finish")
         equal(project.rows(LARGE), client.rows(LARGE))
         equal(server.rows("SELECT datname FROM pg_database WHERE datname LIKE 'dbaspot%'"), [])

@@ -74,10 +74,10 @@ static const char list_roles[] =
 
 /* A superuser's password would end the target's logins without one, the import's own among them. */
 static const char list_passwords[] =
-    "SELECT 'ROLE ' || rolname, '', format('ALTER ROLE %I PASSWORD %L', rolname, rolpassword), '', "
-    "'' "
+    "SELECT 'ROLE ' || rolname, rolpassword ~ '^SCRAM-SHA-256', "
+    "format('ALTER ROLE %I PASSWORD %L', rolname, rolpassword), rolname, '' "
     "FROM pg_authid WHERE oid IN (SELECT oid FROM known) AND NOT rolsuper "
-    "AND rolpassword ~ '^SCRAM-SHA-256' ORDER BY 1";
+    "AND rolpassword IS NOT NULL ORDER BY 1";
 
 /* From PostgreSQL 16 on, a membership has options, and a row for each grantor. */
 static const char list_memberships[] =
@@ -94,6 +94,13 @@ static const char list_database[] =
     "SELECT 'OWNER of the database', pg_get_userbyid(datdba)::text, "
     "format('ALTER DATABASE %I OWNER TO %I', target, pg_get_userbyid(datdba)), '', '' FROM db, "
     "given "
+    "UNION ALL SELECT 'CONNECTION LIMIT of the database', datconnlimit::text, "
+    "format('ALTER DATABASE %I CONNECTION LIMIT %s', target, datconnlimit), '', '' "
+    "FROM db, given WHERE datconnlimit >= 0 "
+    "UNION ALL SELECT 'COMMENT on the database', note, "
+    "format('COMMENT ON DATABASE %I IS %L', target, note), '', '' "
+    "FROM db, given, shobj_description(db.oid, 'pg_database') AS note "
+    "WHERE note <> 'default administrative connection database' "
     "UNION ALL SELECT 'PRIVILEGES on the database', grants, "
     "format('REVOKE ALL ON DATABASE %I FROM PUBLIC', target) || grants, '', '' "
     "FROM (SELECT target, (SELECT coalesce(string_agg(DISTINCT one, '' ORDER BY one), '') "
@@ -260,7 +267,7 @@ done:
     return st;
 }
 
-static Status script_passwords(const Survey *self, StrBuf *script)
+static Status script_passwords(const Survey *self, StrBuf *script, StrBuf *report)
 {
     Status st = OK;
     PgClient *source = self->import->source;
@@ -270,8 +277,15 @@ static Status script_passwords(const Survey *self, StrBuf *script)
     if (*pg_client_value(source, 0, 0) == 't')
         TRY(read_facts(self, source, list_passwords, &passwords));
     for (uint32_t i = 0; i < passwords.all.count; i++) {
-        if (!find(&self->roles.target, passwords.all.data[i].name))
-            strbuf_printf(script, "%s;\n", passwords.all.data[i].statement);
+        const Fact *password = &passwords.all.data[i];
+
+        if (find(&self->roles.target, password->name))
+            continue;
+        if (*password->state == 't')
+            strbuf_printf(script, "%s;\n", password->statement);
+        else
+            strbuf_printf(report, "Role %s gets no password, since MD5 passwords are not copied.\n",
+                          admin_printable(self->scope, password->roles[0]));
     }
 done:
     return st;
@@ -302,7 +316,7 @@ Status import_make_scripts(Import *self, ImportScripts *out)
     StrBuf *database = new_text(&survey), *report = new_text(&survey);
     if (!self->drops_privileges) {
         TRY(script_roles(&survey, roles, report));
-        TRY(script_passwords(&survey, passwords));
+        TRY(script_passwords(&survey, passwords, report));
         TRY(script_differences(&survey, list_database, database));
     }
     if (!self->drops_settings)
@@ -372,8 +386,29 @@ done:
 
 // --- comparing ----------------------------------------------------------------------------------
 
-/* Further roles and settings of the target belong to its server, and are no difference. */
-static Status compare(const Survey *self, const char *query, bool counts_extras)
+/* Whether something that only the target has is a difference. Its further roles and settings belong
+   to its server, and are none. */
+typedef bool (*CountsExtra)(const Survey *self, const Fact *fact);
+
+static bool counts_always(const Survey *self UNUSED, const Fact *fact UNUSED)
+{
+    return true;
+}
+
+/* It gives a role of the source more rights in this database than it had there. */
+static bool widens_access(const Survey *self, const Fact *membership)
+{
+    const char *member = scope_printf(self->scope, "ROLE %s", membership->roles[0]);
+    const char *group = scope_printf(self->scope, "ROLE %s", membership->roles[1]);
+    const Fact *original = find(&self->roles.source, member);
+    const Fact *granted = find(&self->roles.target, group);
+    bool is_predefined = !granted, is_superuser = granted && *granted->state == 't';
+
+    return original && *original->state != 't' &&
+           (is_predefined || is_superuser || find(&self->roles.source, group));
+}
+
+static Status compare(const Survey *self, const char *query, CountsExtra counts_extra)
 {
     Status st = OK;
     Sides sides;
@@ -385,9 +420,11 @@ static Status compare(const Survey *self, const char *query, bool counts_extras)
         if (applies(self, fact))
             import_note(self->import, fact->name, difference(&sides, fact));
     }
-    for (uint32_t i = 0; counts_extras && i < sides.target.all.count; i++) {
-        if (!find(&sides.source, sides.target.all.data[i].name))
-            import_note(self->import, sides.target.all.data[i].name, IMPORT_EXTRA);
+    for (uint32_t i = 0; counts_extra && i < sides.target.all.count; i++) {
+        const Fact *fact = &sides.target.all.data[i];
+
+        if (!find(&sides.source, fact->name) && counts_extra(self, fact))
+            import_note(self->import, fact->name, IMPORT_EXTRA);
     }
 done:
     return st;
@@ -400,13 +437,13 @@ Status import_compare_globals(Import *self)
 
     TRY(begin_survey(self, &survey));
     if (!self->drops_privileges) {
-        TRY(compare(&survey, list_roles, false));
-        TRY(compare(&survey, list_memberships, false));
-        TRY(compare(&survey, list_database, false));
+        TRY(compare(&survey, list_roles, NULL));
+        TRY(compare(&survey, list_memberships, widens_access));
+        TRY(compare(&survey, list_database, NULL));
     }
     if (!self->drops_settings)
-        TRY(compare(&survey, list_settings, false));
-    TRY(compare(&survey, list_large_objects, true));
+        TRY(compare(&survey, list_settings, NULL));
+    TRY(compare(&survey, list_large_objects, counts_always));
 done:
     return st;
 }
