@@ -30,6 +30,10 @@ Status control_retry(Ctx *ctx, Status st, const char *key, int *attempts)
 
 /* --- the root ------------------------------------------------------------------------------- */
 
+#define LOST_ROOT_HINT                                                                           \
+    "Put back the newest version of \"" ROOT_NAME "\" from the bucket's versioning, or restore " \
+    "a backup into a new location. Delete nothing until then."
+
 static Status read_if_present(Ctx *ctx, Scope *scope, Stores *stores, Root *out, StoreTag *tag)
 {
     StrBuf *bytes = scope_new(scope, StrBuf);
@@ -38,7 +42,28 @@ static Status read_if_present(Ctx *ctx, Scope *scope, Stores *stores, Root *out,
     Status st = stores_get_tagged(ctx, stores, ROOT_NAME, bytes, tag);
     if (st == OK && *tag->text)
         stores_set_landmark(stores, ROOT_NAME);
-    return st == OK && *tag->text ? root_decode(ctx, scope, strbuf_str(bytes), out) : st;
+    if (st == OK && *tag->text)
+        st = root_decode(ctx, scope, strbuf_str(bytes), out);
+    if (st == E_DATA_CORRUPTED)
+        error_hint(ctx, LOST_ROOT_HINT);
+    return st;
+}
+
+static Status fail_without_root(Ctx *ctx, Scope *scope, Stores *stores)
+{
+    StoreObjects objects = {0};
+    Status st = stores_list(ctx, scope, stores, folder_name(FOLDER_OBJECTS), &objects);
+
+    if (st != OK)
+        return st;
+    if (objects.count == 0)
+        return error_raise(ctx, E_UNDEFINED_FILE, "object store \"%s\" holds no database",
+                           stores_url(stores));
+    st = error_raise(ctx, E_UNDEFINED_FILE,
+                     "object store \"%s\" has data, but its object \"" ROOT_NAME "\" is missing",
+                     stores_url(stores));
+    error_hint(ctx, LOST_ROOT_HINT);
+    return st;
 }
 
 Status root_read(Ctx *ctx, Scope *scope, Stores *stores, Root *out, StoreTag *tag)
@@ -47,8 +72,7 @@ Status root_read(Ctx *ctx, Scope *scope, Stores *stores, Root *out, StoreTag *ta
     Status st = read_if_present(ctx, scope, stores, out, &found);
 
     if (st == OK && !*found.text)
-        return error_raise(ctx, E_UNDEFINED_FILE, "object store \"%s\" holds no database",
-                           stores_url(stores));
+        return fail_without_root(ctx, scope, stores);
     if (st == OK && tag)
         *tag = found;
     return st;
@@ -110,7 +134,8 @@ Status root_read_or_create(Ctx *ctx, Scope *scope, Stores *stores, Root *out)
         if (heads.count) { /* listed before the root was read, so not of a new database */
             st = error_raise(ctx, E_DUPLICATE_FILE,
                              "\"%s\" is in use, but has no \"" ROOT_NAME "\"", stores_url(stores));
-            error_hint(ctx, "Give the database a location of its own, apart from backups.");
+            error_hint(ctx, "Give a new database a location of its own, apart from backups. "
+                            "If this is a database's location: " LOST_ROOT_HINT);
             break;
         }
         TRY(stores_list(ctx, scope, stores, folder_name(FOLDER_HEADS), &heads));

@@ -16,6 +16,9 @@ typedef struct RemoteFiles {
     Status (*adopt)(Ctx *ctx, Files *files, const char *path, Str description, uint64_t *bytes);
     /* Records beyond this disk that a backup began with the commits up to `ts`. May be NULL. */
     Status (*note_copy)(Ctx *ctx, Files *files, uint64_t ts);
+    /* Makes the cached blocks of a remote file and its object agree with their checksums, as far as
+       one of the two is sound. A local file passes. */
+    Status (*mend)(Ctx *ctx, Files *files, const char *path);
     bool is_cold; /* most of tier 3 would have to be downloaded */
 } RemoteFiles;
 

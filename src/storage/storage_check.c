@@ -6,6 +6,7 @@
 #include "storage/verify.h"
 
 #include "base/memory.h"
+#include "storage/remote_files.h"
 #include "storage/ros/check.h"
 #include "storage/storage_core.h"
 
@@ -174,8 +175,11 @@ Status storage_check_file(Ctx *ctx, Storage *storage, const char *name, bool dec
 {
     Status st = OK;
     char *path = mem_printf("%s/%s", storage->dir, name);
+    const RemoteFiles *remote = storage->options.remote;
 
-    if (is_in_folder(name, COLUMN_FOLDER)) {
+    if (decodes && remote && remote->mend(ctx, remote->files, path) != OK) {
+        st = verify_blame_file(ctx, path);
+    } else if (is_in_folder(name, COLUMN_FOLDER)) {
         ColumnFile found = find_column_file(storage, name);
 
         if (found.table)

@@ -45,7 +45,8 @@ bool storage_uses_table_file(Storage *storage, const char *name);
 /* False if it is only in an object store, whose blocks are verified whenever they are fetched. */
 bool storage_keeps_file_locally(Storage *storage, const char *name);
 /* As verify_table_file; a file that is no longer in use passes. With `decodes`, a column file's
-   keys must also ascend and lie where the manifest says, and its values within their bounds. */
+   keys must also ascend and lie where the manifest says, and its values within their bounds;
+   and a file in an object store is mended first, if its cached copy or its object is sound. */
 Status storage_check_file(Ctx *ctx, Storage *storage, const char *name, bool decodes,
                           VerifyPace pace);
 /* Checks and decodes all files, and reports each damaged one. For a storage that nobody writes to.

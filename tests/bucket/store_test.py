@@ -218,7 +218,7 @@ def test_damage_is_found(site):
     work = Workload(server)
     work.load(server)
     server.stop()
-    for path in (site.data("a") / "cache").rglob("*"):
+    for path in (site.data("a") / "bucket/cache").rglob("*"):
         if path.is_file():
             path.write_bytes(bytes(path.stat().st_size))
     server = site.open("a")
@@ -235,6 +235,55 @@ def test_damage_is_found(site):
     site.branch("collect", fails=largest.name)
     largest.write_bytes(whole)
     equal(site.export("b"), site.checksum("a"))
+
+
+@case
+def test_the_cache_and_the_store_mend_each_other(site):
+    def largest(folder):
+        return max(folder.rglob("*"), key=lambda path: path.stat().st_size)
+
+    def flip(path):
+        with path.open("r+b") as file:
+            byte = file.read(101)[100]
+            file.seek(100)
+            file.write(bytes([byte ^ 1]))
+
+    server = site.open("a", "--cache-limit", "1kB")
+    sql(server, "create table t with (tier = 'columns') as select md5(g::text) v from generate_series(1, 20000) g", "vacuum")
+    server.stop()
+    server = site.open("a", "--cache-limit", "1kB")
+    query = "select count(distinct v) from t"
+    equal(sql(server, query), [["20000"]])
+    stored_object = largest(site.store / "objects")
+    whole = stored_object.read_bytes()
+    for damage in flip, lambda path: path.unlink():
+        damage(stored_object)
+        site.run("check", url(server))
+        expect(stored_object.read_bytes() == whole, "the object has not been uploaded again")
+
+    flip(largest(site.data("a") / "bucket/cache"))
+    site.run("check", url(server))
+    equal(sql(server, query), [["20000"]])
+    flip(largest(site.data("a") / "bucket/cache"))
+    flip(stored_object)
+    site.run("check", url(server), fails="is not as it was written")
+    stored_object.write_bytes(whole)
+
+
+@case
+def test_a_lost_root_is_named(site):
+    server = site.open("a")
+    sql(server, "create table t as select 1")
+    server.stop()
+    root = site.store / "root"
+    whole = root.read_bytes()
+    root.write_bytes(whole[:-1])
+    site.branch("list", fails="Put back the newest version")
+    root.unlink()
+    site.branch("list", fails='"root" is missing')
+    site.refuse("a", fails="Put back the newest version")
+    root.write_bytes(whole)
+    equal(sql(site.open("a"), "table t"), [["1"]])
 
 
 @case

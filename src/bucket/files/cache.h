@@ -67,6 +67,9 @@ void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectI
 
 /* As the `read` of FilesOps; it waits as os/file_wait.h describes. */
 int object_read(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done);
+/* Drops its cached blocks that are damaged, and compares the others with the store. If they differ
+   there, it is uploaded again. E_DATA_CORRUPTED if neither has a sound copy. `path` names it. */
+Status object_mend(Ctx *ctx, RemoteObject *object, const char *path);
 /* Starts to fetch a block. */
 void object_prefetch(RemoteObject *object, uint32_t index);
 /* The bytes of it that are not on disk. */

@@ -77,4 +77,7 @@ char *block_path(const Block *block);
 bool block_store(Block *block, Str bytes);
 bool block_check_stored(Block *block, StrBuf *buffer);
 
+/* fetch.c: replaces the buffer's contents. E_DATA_CORRUPTED unless it has the object's checksum. */
+Status block_download(Ctx *ctx, const RemoteObject *object, uint32_t index, StrBuf *buffer);
+
 #endif

@@ -21,10 +21,10 @@
 
 /* --- the fetchers --------------------------------------------------------------------------- */
 
-static Status download(Ctx *ctx, const Block *block, StrBuf *buffer)
+Status block_download(Ctx *ctx, const RemoteObject *object, uint32_t index, StrBuf *buffer)
 {
     Status st = OK;
-    const RemoteObject *object = block->object;
+    size_t bytes = MIN(OBJECT_BLOCK_BYTES, object->bytes - index * OBJECT_BLOCK_BYTES);
     Scope *scope = scope_open(NULL, "download");
     StoreKey key = key_of_object(FOLDER_OBJECTS, object->id, "");
     Store *store;
@@ -32,13 +32,11 @@ static Status download(Ctx *ctx, const Block *block, StrBuf *buffer)
     TRY(stores_borrow(ctx, scope, object->cache->options.stores, &store));
     for (int i = 0; i < DOWNLOADS_MAX; i++) {
         strbuf_clear(buffer);
-        TRY(store->ops->get(ctx, store, key.text, block->index * OBJECT_BLOCK_BYTES, block->bytes,
-                            buffer));
-        if (buffer->len == block->bytes &&
-            crc32c(0, buffer->ptr, buffer->len) == object->checksums[block->index])
+        TRY(store->ops->get(ctx, store, key.text, index * OBJECT_BLOCK_BYTES, bytes, buffer));
+        if (buffer->len == bytes && crc32c(0, buffer->ptr, buffer->len) == object->checksums[index])
             goto done;
     }
-    FAIL(ctx, E_DATA_CORRUPTED, "block %u of \"%s/%s\" is not as it was written", block->index,
+    FAIL(ctx, E_DATA_CORRUPTED, "block %u of \"%s/%s\" is not as it was written", index,
          store->location, key.text);
 done:
     scope_close(scope);
@@ -55,7 +53,8 @@ static void fetch_locked(BlockCache *cache, Block *block)
 
     mutex_unlock(&cache->room->mutex);
     is_stored = is_stored && block_check_stored(block, &buffer);
-    if (!is_stored && (ctx_check_cancel(&ctx) != OK || download(&ctx, block, &buffer) != OK))
+    if (!is_stored &&
+        (ctx_check_cancel(&ctx) != OK || block_download(&ctx, object, block->index, &buffer) != OK))
         block->failure = mem_strdup(ctx.error.message);
     else if (!is_stored)
         is_stored = block_store(block, strbuf_str(&buffer));

@@ -434,6 +434,22 @@ static Status note_copy(Ctx *ctx, Files *files, uint64_t ts)
     return st;
 }
 
+static Status mend(Ctx *ctx, Files *files, const char *path)
+{
+    BucketFiles *self = (BucketFiles *)files;
+    char name[NAME_SIZE];
+
+    if (self->options.read_only || !is_table(self, path, name))
+        return OK;
+    mutex_lock(&self->mutex);
+    const Inode *inode = inode_find_locked(self, name);
+    RemoteObject *object = inode && !inode->is_local ? object_ref(inode->object) : NULL;
+    mutex_unlock(&self->mutex);
+    Status st = object ? object_mend(ctx, object, path) : OK;
+    object_unref(object);
+    return st;
+}
+
 static Status find_local_files(Ctx *ctx, BucketFiles *self, const char *folder)
 {
     Status st = OK;
@@ -485,6 +501,7 @@ Status bucket_files_open(Ctx *ctx, const BucketFilesOptions *options, BucketFile
     self->files.ops = &ops;
     self->remote = (RemoteFiles){.files = &self->files,
                                  .adopt = adopt_described,
+                                 .mend = mend,
                                  .note_copy = options->notes_copies ? note_copy : NULL};
     self->options = *options;
     self->scope = scope;

@@ -15,8 +15,8 @@ static void add_incidents(Scope *scope, const char *dir, Problems *out)
 {
     static const char *const advice[] = {
         [INCIDENT_DAMAGED_FILE] =
-            ("Put back an exact copy of the file and restart, restore a backup, "
-             "or drop the table. Backups fail until then."),
+            ("Put back an exact copy of the file and restart, or restore a backup. For a file "
+             "in ros/, dropping its table helps too. Backups fail until then."),
         [INCIDENT_DAMAGED_INDEX] = "Rebuild it with REINDEX (REPAIR).",
         [INCIDENT_DISK_FULL] = "Free space on the disk, or enlarge it. No restart is needed."};
     Incident *incidents;
