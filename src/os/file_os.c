@@ -5,6 +5,7 @@
 // a second open in the same process is refused too.
 #include "base/memory.h"
 #include "os/file.h"
+#include "os/file_wait.h"
 #include "os/parked.h"
 #include <poll.h>
 
@@ -14,6 +15,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define COPY_BYTES_MAX ((size_t)256 << 10)
@@ -23,8 +25,9 @@
 
 typedef struct OsFile {
     File file;
-    int fd;         /* -1: it is parked */
-    Parked *parked; /* NULL: it stays open */
+    int fd;                    /* -1: it is parked */
+    Parked *parked;            /* NULL: it stays open */
+    _Atomic bool lacks_nowait; /* its file system cannot tell whether a read would wait */
 } OsFile;
 
 static int fd_of(const File *file)
@@ -115,6 +118,25 @@ static void os_close(File *file)
     mem_free(file);
 }
 
+/* As pread. An event loop takes only what the page cache has, and gets EINPROGRESS for the rest. */
+static ssize_t read_at(OsFile *file, int fd, void *out, size_t bytes, off_t offset)
+{
+    if (file_wait.is_committed && !*file_wait.is_committed &&
+        !atomic_load_explicit(&file->lacks_nowait, memory_order_relaxed)) {
+        ssize_t got = preadv2(fd, &(struct iovec){out, bytes}, 1, offset, RWF_NOWAIT);
+
+        if (got > 0)
+            return got;
+        if (got < 0 && errno == EAGAIN) {
+            errno = file_wait_check();
+            return -1;
+        }
+        if (got < 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
+            file->lacks_nowait = true;
+    }
+    return pread(fd, out, bytes, offset);
+}
+
 static int read_into(File *file, void *out, size_t bytes, uint64_t offset, size_t *done)
 {
     Parked *parked = ((OsFile *)file)->parked;
@@ -126,7 +148,7 @@ static int read_into(File *file, void *out, size_t bytes, uint64_t offset, size_
     if (error)
         return error;
     do
-        got = pread(fd, out, bytes, (off_t)offset);
+        got = read_at((OsFile *)file, fd, out, bytes, (off_t)offset);
     while (got < 0 && errno == EINTR);
     if (got < 0 && errno == ESPIPE && await_pipe(fd, POLLIN))
         got = read(fd, out, bytes);

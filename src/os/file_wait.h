@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a thread waits for a file whose bytes are in an object store. The table of file_ops.h has no
-// context, and RocksDB calls it too, so each thread states its wishes here. Such a call can fail
-// with ECANCELED, with EREMOTEIO if the store has failed, and with EINPROGRESS if it may not wait.
+// How a thread waits for bytes that are in an object store, or on disk but not in the page cache.
+// The table of file_ops.h has no context, and RocksDB calls it too, so each thread states its
+// wishes here. Such a call can fail with ECANCELED, with EREMOTEIO if the store has failed, and
+// with EINPROGRESS if it may not wait.
 #ifndef DBASPOT_OS_FILE_WAIT_H
 #define DBASPOT_OS_FILE_WAIT_H
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A ring of open descriptors and a clock's hand over it (second chance): O(1) a read but when one
-// must go. The process has one table of descriptors, so there is one ring. See parked.h.
+// must go. The process has one table of descriptors, so there is one ring. Reading an open file
+// takes no lock. See parked.h.
 #include "os/parked.h"
 
 #include "os/sysinfo.h"
@@ -13,6 +14,7 @@
 
 /* The rest is for connections, the log, and whatever else the program has open. */
 #define PART_OF_LIMIT 4
+#define IS_OPEN       (1u << 31)
 
 static struct {
     Mutex mutex;
@@ -40,10 +42,10 @@ static void make_room_locked(void)
          looked++) {
         Parked *parked = ring.hand;
         ring.hand = parked->next;
-        if (parked->users == 0 && !parked->is_recent)
+        uint32_t idle = IS_OPEN;
+        if (!atomic_exchange(&parked->is_recent, false) &&
+            atomic_compare_exchange_strong(&parked->users, &idle, 0))
             leave_ring_locked(parked);
-        else
-            parked->is_recent = false;
     }
 }
 
@@ -61,6 +63,7 @@ static int open_locked(Parked *parked)
     parked->before = ring.hand->before;
     parked->next->before = parked->before->next = parked;
     ring.open_count++;
+    atomic_fetch_or(&parked->users, IS_OPEN);
     return 0;
 }
 
@@ -68,23 +71,24 @@ int parked_begin(Parked *parked, int *fd)
 {
     int error = 0;
 
-    mutex_lock(&ring.mutex);
-    if (parked->fd < 0)
-        error = open_locked(parked);
-    if (!error) {
-        parked->users++;
-        parked->is_recent = true;
-        *fd = parked->fd;
+    if (!(atomic_fetch_add(&parked->users, 1) & IS_OPEN)) {
+        mutex_lock(&ring.mutex);
+        if (parked->fd < 0)
+            error = open_locked(parked);
+        mutex_unlock(&ring.mutex);
     }
-    mutex_unlock(&ring.mutex);
-    return error;
+    if (error) {
+        parked_end(parked);
+        return error;
+    }
+    atomic_store_explicit(&parked->is_recent, true, memory_order_relaxed);
+    *fd = parked->fd;
+    return 0;
 }
 
 void parked_end(Parked *parked)
 {
-    mutex_lock(&ring.mutex);
-    parked->users--;
-    mutex_unlock(&ring.mutex);
+    atomic_fetch_sub(&parked->users, 1);
 }
 
 void parked_close(Parked *parked)

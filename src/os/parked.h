@@ -12,8 +12,8 @@
 typedef struct Parked {
     const char *path;
     int fd;                       /* -1: closed */
-    uint32_t users;               /* reads that go on */
-    bool is_recent;               /* it was read since the hand came by */
+    _Atomic uint32_t users;       /* reads that go on, and a bit that is set while it is open */
+    _Atomic bool is_recent;       /* it was read since the hand came by */
     struct Parked *next, *before; /* in the ring of those that are open */
 } Parked;
 
