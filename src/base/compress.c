@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <lz4.h>
 #include <snappy-c.h>
+#include <zdict.h>
 #include <zlib.h>
 #include <zstd.h>
 
@@ -189,6 +190,111 @@ Status decompress_block(Ctx *ctx, Compression kind, Str in, char *out, size_t ou
     return error_raise(ctx, E_DATA_CORRUPTED, "%zu bytes are no %s block of %zu bytes", in.len,
                        names[kind], out_bytes);
 }
+
+/* --- dictionaries --------------------------------------------------------------------------- */
+
+#define DICTIONARY_LEVEL 1
+
+struct DictionaryPacker {
+    ZSTD_CCtx *context;
+};
+
+struct DictionaryUnpacker {
+    ZSTD_DDict *dictionary;
+};
+
+Str dictionary_make(Scope *scope, const char *samples, const size_t *sizes, uint32_t count,
+                    size_t bytes_max)
+{
+    char *bytes = scope_alloc(scope, bytes_max);
+    size_t all = 0, used = 0, at = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        all += sizes[i];
+    /* Its content is a share of the samples, spread evenly over them. */
+    for (uint32_t i = 0; i < count; at += sizes[i++]) {
+        if ((double)used <= (double)bytes_max * (double)at / (double)all) {
+            size_t taken = MIN(sizes[i], bytes_max - used);
+            memcpy(bytes + used, samples + at, taken);
+            used += taken;
+        }
+    }
+    size_t made = ZDICT_finalizeDictionary(bytes, bytes_max, bytes, used, samples, sizes, count,
+                                           (ZDICT_params_t){.compressionLevel = DICTIONARY_LEVEL});
+    return str_make(bytes, ZDICT_isError(made) ? 0 : made);
+}
+
+static void free_packer(void *context)
+{
+    ZSTD_freeCCtx(context);
+}
+
+DictionaryPacker *dictionary_packer_new(Scope *scope, Str dictionary)
+{
+    DictionaryPacker *self = scope_new(scope, DictionaryPacker);
+
+    self->context = ZSTD_createCCtx();
+    ASSERT(self->context != NULL && "out of memory");
+    scope_defer(scope, free_packer, self->context);
+    ZSTD_CCtx_setParameter(self->context, ZSTD_c_compressionLevel, DICTIONARY_LEVEL);
+    ZSTD_CCtx_setParameter(self->context, ZSTD_c_dictIDFlag, 0);
+    size_t result = ZSTD_CCtx_loadDictionary(self->context, dictionary.ptr, dictionary.len);
+    ASSERT(!ZSTD_isError(result) && "out of memory");
+    return self;
+}
+
+bool dictionary_pack(DictionaryPacker *self, Str in, StrBuf *out)
+{
+    size_t room = ZSTD_compressBound(in.len);
+    size_t bytes = ZSTD_compress2(self->context, strbuf_reserve(out, room), room, in.ptr, in.len);
+
+    if (ZSTD_isError(bytes) || bytes >= in.len)
+        return false;
+    out->len += bytes;
+    return true;
+}
+
+static void free_unpacker(void *dictionary)
+{
+    ZSTD_freeDDict(dictionary);
+}
+
+Status dictionary_unpacker_new(Ctx *ctx, Scope *scope, Str dictionary,
+                               const DictionaryUnpacker **out)
+{
+    DictionaryUnpacker *self = scope_new(scope, DictionaryUnpacker);
+
+    self->dictionary = ZSTD_createDDict(dictionary.ptr, dictionary.len);
+    if (!self->dictionary)
+        return error_raise(ctx, E_DATA_CORRUPTED, "%zu bytes are no zstd dictionary",
+                           dictionary.len);
+    scope_defer(scope, free_unpacker, self->dictionary);
+    *out = self;
+    return scope_charge(ctx, scope, ZSTD_sizeof_DDict(self->dictionary));
+}
+
+Status dictionary_unpack(Ctx *ctx, Scope *scope, const DictionaryUnpacker *self, Str in, Str *out)
+{
+    Status st = OK;
+    unsigned long long bytes = ZSTD_getFrameContentSize(in.ptr, in.len);
+    size_t got = SIZE_MAX;
+    void *plain = NULL;
+
+    if (bytes <= INT_MAX) {
+        TRY(scope_alloc_data(ctx, scope, bytes, &plain));
+        ZSTD_DCtx *context = take_decompressor();
+        ASSERT(context != NULL && "out of memory");
+        got = ZSTD_decompress_usingDDict(context, plain, bytes, in.ptr, in.len, self->dictionary);
+        give_decompressor(context);
+    }
+    if (!plain || got != bytes)
+        FAIL(ctx, E_DATA_CORRUPTED, "%zu bytes are no zstd block", in.len);
+    *out = str_make(plain, bytes);
+done:
+    return st;
+}
+
+/* --- gzip files ----------------------------------------------------------------------------- */
 
 struct GzipStream {
     z_stream stream;

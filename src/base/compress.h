@@ -28,6 +28,22 @@ Status compress_block(Ctx *ctx, Compression kind, int level, Str in, char *out, 
 /* Exactly `out_bytes` come out, or E_DATA_CORRUPTED. */
 Status decompress_block(Ctx *ctx, Compression kind, Str in, char *out, size_t out_bytes);
 
+/* zstd with a dictionary, for many small and similar blocks. These blocks know their size. */
+typedef struct DictionaryPacker DictionaryPacker;     /* one thread at a time */
+typedef struct DictionaryUnpacker DictionaryUnpacker; /* any thread */
+
+/* A dictionary of at most `bytes_max` for blocks like the samples, which lie one after the other.
+   It is empty if they are too few. */
+Str dictionary_make(Scope *scope, const char *samples, const size_t *sizes, uint32_t count,
+                    size_t bytes_max);
+DictionaryPacker *dictionary_packer_new(Scope *scope, Str dictionary);
+/* Appends the compressed block to `out`, unless that would be no shorter. */
+bool dictionary_pack(DictionaryPacker *self, Str in, StrBuf *out);
+/* Its memory is charged to `scope`. E_DATA_CORRUPTED if the dictionary is none. */
+Status dictionary_unpacker_new(Ctx *ctx, Scope *scope, Str dictionary,
+                               const DictionaryUnpacker **out);
+Status dictionary_unpack(Ctx *ctx, Scope *scope, const DictionaryUnpacker *self, Str in, Str *out);
+
 /* Decompresses a gzip file in pieces. It lives as long as `scope`. */
 typedef struct GzipStream GzipStream;
 GzipStream *gzip_stream_new(Scope *scope);
