@@ -67,6 +67,7 @@ static void write_file(void *arg, const StorageFile *file)
     write_bound(w, table, readable ? file->high : (Str){0});
     writer_int(w, (int64_t)file->blooms_asked);
     writer_int(w, (int64_t)file->blooms_denied);
+    writer_int(w, (int64_t)file->row_file_bytes);
     writer_end(w);
 }
 
@@ -163,10 +164,13 @@ Status view_dbaspot_storage(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *c
 
     storage_stats(catalog_manager(catalog)->storage, &stats);
     const uint64_t figures[] = {
-        stats.delta_bytes,  stats.generations_count, stats.wos_bytes,   stats.files_bytes,
-        stats.files_count,  stats.log_bytes,         stats.cache_bytes, stats.cache_hits,
-        stats.cache_misses, stats.flushes_count,     stats.moves_count, stats.commits_count,
-        stats.fsyncs_count,
+        stats.delta_bytes,         stats.generations_count, stats.wos_bytes,
+        stats.files_bytes,         stats.files_count,       stats.log_bytes,
+        stats.cache_bytes,         stats.cache_hits,        stats.cache_misses,
+        stats.flushes_count,       stats.moves_count,       stats.commits_count,
+        stats.fsyncs_count,        stats.cache_loads,       stats.cache_evictions,
+        stats.page_reads,          stats.row_file_bytes,    stats.row_file_reads,
+        stats.row_file_read_bytes,
     };
     for (size_t i = 0; i < ARRAY_COUNT(figures); i++)
         writer_int(writer, (int64_t)figures[i]);

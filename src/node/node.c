@@ -105,6 +105,7 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
         .memory_limit = node_memory_limit(node->settings),
         .budget = options->commons.budget,
         .cache_limit = (size_t)settings_int(node->settings, SETTING_CACHE_LIMIT),
+        .row_file_limit = settings_int(node->settings, SETTING_ROW_FILE_LIMIT),
         .generation_bytes = (size_t)settings_int(node->settings, SETTING_DELTA_GENERATION_SIZE),
         .segment_bytes = (size_t)settings_int(node->settings, SETTING_LOG_SEGMENT_SIZE),
         .horizon = horizon,
@@ -124,6 +125,9 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
         gpu_device(settings_int(node->settings, SETTING_GPU) == GPU_FORCE);
     TRY(open_bucket(ctx, node, options, storage.keys));
     storage.remote = node->bucket ? bucket_remote(node->bucket) : NULL;
+    if (node->bucket)
+        storage.row_file_share_max =
+            (uint64_t)settings_int(node->settings, SETTING_OBJECT_STORE_CACHE_SIZE) / 2;
     storage.replica |= node->bucket && bucket_is_alone(node->bucket);
     TRY(storage_open(ctx, &storage, &node->storage));
     if (node->bucket)

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Files stand in a list, the latest first; the last ones go when there are too many. What a file
-// has in the cache goes with its last reference. A chunk that was read and then evicted is again
-// one that was never asked for: where more is read in turns than fits, half of it is not encoded in
-// vain.
+// has in the cache goes with its last reference.
 #include "storage/outside.h"
 
 #include "base/map.h"
@@ -11,10 +9,10 @@
 #include "os/clock.h"
 #include "os/thread.h"
 
-/* Of all files; eight bytes each. */
+/* Of all files; sixteen bytes each. */
 #define SLOTS_MAX     (1u << 20)
 /* A chunk that may take more than one in so many bytes of the cache is not kept. */
-#define CHUNK_SHARE   16
+#define CHUNK_SHARE   8
 /* File systems tell times in steps: a file that changed twice within one looks as if it had not. */
 #define STAMP_STEP_NS INT64_C(2000000000)
 
@@ -28,7 +26,6 @@ struct OutsideFile {
     uint32_t columns_count;
     uint32_t slots_count;
     CacheSlot *slots; /* by group, then by column */
-    _Atomic bool *asked;
 };
 
 struct OutsideFiles {
@@ -114,7 +111,6 @@ static OutsideFile *make_file(OutsideFiles *files, const File *from, const FileS
     file->columns_count = info->columns_count;
     file->slots_count = slots;
     file->slots = scope_new_array(scope, CacheSlot, slots);
-    file->asked = scope_alloc(scope, slots * sizeof *file->asked);
     return file;
 }
 
@@ -195,10 +191,12 @@ const Chunk *outside_file_pin(Ctx *ctx, OutsideFile *file, const ParquetFile *pa
     const Chunk *chunk;
 
     load.range.rows_count = parquet_info(parquet)->groups[group].rows_count;
-    if (parquet_chunk_bytes(parquet, group, column) > column_cache_room(cache) / CHUNK_SHARE ||
-        !atomic_exchange(&file->asked[at], true))
+    CacheUse use = {.weight = CACHE_WEIGHT_WHOLE,
+                    .weight_min = 2 * CACHE_WEIGHT_WHOLE,
+                    .bytes = 2 * parquet_chunk_bytes(parquet, group, column)};
+    if (use.bytes > column_cache_room(cache) / CHUNK_SHARE ||
+        column_cache_ask(cache, &file->slots[at], use) != CACHE_ADMITS)
         return NULL;
-    atomic_store(&file->asked[at], false);
     if (column_cache_pin(ctx, cache, &file->slots[at], load_chunk, &load, &chunk) != OK) {
         /* What is wrong with the file comes out when the caller reads it. */
         error_clear(ctx);

@@ -74,6 +74,7 @@ static Storage *make(const StorageOptions *options, Files *files)
     storage->manifest = manifest_new();
     storage->ros.files = files;
     storage->ros.cache = column_cache_new(storage_cache_room(storage));
+    storage->ros.keeper = row_file_keeper_new(storage);
     storage->appenders = appenders_new();
     storage->spot = spot_new(storage_cache_room(storage));
     storage->outside = outside_files_new(storage->ros.cache);
@@ -289,6 +290,8 @@ static Status start(Ctx *ctx, Storage *storage)
         goto done;
     TRY(thread_start(ctx, &storage->flusher, "flush", storage_flusher_main, storage));
     TRY(thread_start(ctx, &storage->merger, "merge", storage_merger_main, storage));
+    if (storage->wos)
+        row_file_keeper_start(storage->ros.keeper);
 done:
     return st;
 }
@@ -296,6 +299,7 @@ done:
 static void stop_threads(Storage *storage)
 {
     ann_indexer_stop(storage->indexer); /* it may be waiting for the flusher */
+    row_file_keeper_stop(storage->ros.keeper);
     rotation_unregister(storage->keyring);
     mutex_lock(&storage->structure_mutex);
     storage->stopping = true;
@@ -330,6 +334,7 @@ static void destroy(Storage *storage)
     appenders_free(storage->appenders);
     spot_free(storage->spot);
     ann_indexer_free(storage->indexer);
+    row_file_keeper_free(storage->ros.keeper);
     column_cache_free(storage->ros.cache);
     mem_free(storage->ros.dir);
     mem_free(storage->mover.unmoved);
@@ -532,6 +537,12 @@ void storage_stats(const Storage *storage, StorageStats *out)
     out->cache_bytes = cache.bytes;
     out->cache_hits = cache.hits;
     out->cache_misses = cache.misses;
+    out->cache_loads = cache.loads;
+    out->cache_evictions = cache.evictions;
+    out->page_reads = open->ros.counters.page_reads;
+    out->row_file_bytes = open->ros.counters.row_file_bytes;
+    out->row_file_reads = open->ros.counters.row_file_reads;
+    out->row_file_read_bytes = open->ros.counters.row_file_read_bytes;
     out->moves_count = atomic_load(&open->mover.moves_count);
 }
 

@@ -52,6 +52,10 @@ typedef struct StorageOptions {
     size_t cache_limit;      /* of these, for caches at most; 0: what is left */
     size_t generation_bytes; /* a delta generation is frozen at this size (64 MiB) */
     size_t segment_bytes;    /* log segment size (64 MiB) */
+    /* Disk space for the row files of the budget's storages. Below 0: a quarter of the volume, but
+       no more than row_file_share_max unless that is 0. */
+    int64_t row_file_limit;
+    uint64_t row_file_share_max;
     /* The oldest timestamp any open snapshot can read at; called by background threads. */
     Timestamp (*horizon)(void *arg);
     void *horizon_arg;
@@ -165,7 +169,9 @@ typedef struct StorageStats {
     uint64_t files_bytes; /* of tier 5 */
     uint64_t files_count;
     uint64_t cache_bytes; /* of tier 2 */
-    uint64_t cache_hits, cache_misses;
+    uint64_t cache_hits, cache_misses, cache_loads, cache_evictions;
+    uint64_t page_reads; /* of single Parquet pages, for few rows */
+    uint64_t row_file_bytes, row_file_reads, row_file_read_bytes;
     uint64_t moves_count;
     uint64_t log_bytes;
     uint64_t flushes_count;
@@ -182,6 +188,7 @@ typedef struct StorageFile {
     uint64_t bytes;
     uint32_t groups_count;
     uint64_t blooms_asked, blooms_denied; /* since the start */
+    uint64_t row_file_bytes;              /* 0: it has no row file */
 } StorageFile;
 /* Calls `each` for every file of a relation, in key order. */
 void storage_each_file(Storage *storage, RelationId relation,

@@ -194,6 +194,8 @@ void storage_weigh(Storage *storage);
 /* What tier 3's block cache and the log's buffer may take now. */
 size_t storage_store_room(const Storage *storage);
 size_t storage_log_room(const Storage *storage);
+/* The disk space that the row files of all storages of the budget take. */
+_Atomic uint64_t *storage_node_row_file_bytes(const Storage *storage);
 /* What flushed generations and tier 2 may take now. */
 size_t storage_cache_room(const Storage *storage);
 /* What a generation counts while it waits to be flushed: memory, and a little for what lies outside

@@ -31,7 +31,7 @@
 struct StorageBudget {
     MemoryUse use;
     _Atomic uint32_t count; /* of its storages, also those that are closing */
-    _Atomic uint64_t data_bytes;
+    _Atomic uint64_t data_bytes, row_file_bytes;
     Mutex mutex;
     Storage *members;
 };
@@ -218,6 +218,11 @@ void storage_unshare_memory(Storage *storage)
 MemoryPool *storage_pool(Storage *storage)
 {
     return &storage->pool;
+}
+
+_Atomic uint64_t *storage_node_row_file_bytes(const Storage *storage)
+{
+    return &storage->budget->row_file_bytes;
 }
 
 /* Its part of the budget's `bytes`. */

@@ -115,6 +115,8 @@ Status try_open(bool read_only)
                               .horizon = get_horizon,
                               .describe = describe,
                               .group_rows = 64,
+                              .row_file_limit = -1,
+                              .cache_limit = model.seed % 3 == 2 ? (size_t)64 << 10 : 0,
                               .retention_us = model.seed % 3 ? 0 : RETENTION_US,
                               .read_only = read_only};
     if (model.seed / 2 % 2)

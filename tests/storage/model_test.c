@@ -2,14 +2,18 @@
 //
 // Random histories against a naive model: every version that was ever committed, in an array a key.
 // Commits, bulk loads, snapshots that stay open, point reads, scans both ways, as bytes and by
-// columns, newest versions, flushes, moves to tier 5, full compactions, memory that runs short,
-// restarts, crashes and power failures, in random order from a seed. A snapshot reads through the
-// view of its opening or through the current one; both must say what the model says. So must what
-// is read at a time that is past, if it is kept. The disk fails at times, under the log and tiers 3
-// and 5: then an operation may be refused, but what it says must be right, and nothing that was
-// acknowledged may be missing afterwards. Half of the histories are encrypted. DBASPOT_SEED replays
-// one seed; SOAK=1 runs many.
+// columns, newest versions, flushes, moves to tier 5, row files, full compactions, memory that runs
+// short, restarts, crashes and power failures, in random order from a seed. A snapshot reads
+// through the view of its opening or through the current one; both must say what the model says. So
+// must what is read at a time that is past, if it is kept. The disk fails at times, under the log
+// and tiers 3 and 5: then an operation may be refused, but what it says must be right, and nothing
+// that was acknowledged may be missing afterwards. Half of the histories are encrypted.
+// DBASPOT_SEED replays one seed; SOAK=1 runs many.
 #include "model.h"
+
+#include "storage/rowfile/row_file.h"
+
+static uint64_t row_file_reads;
 
 /* Scans remember the run, and must still see what is written into it and what old snapshots had. */
 static void delete_run(void)
@@ -22,6 +26,24 @@ static void delete_run(void)
         if (i % 10 == 9)
             commit();
     }
+}
+
+/* As if lookups had asked for them. Moves pass them on. */
+static void build_row_files(void)
+{
+    Manifest *manifest = storage_manifest(model.storage);
+    const RosTable *table = manifest_table(manifest, RELATION);
+
+    row_file_reads += model.storage->ros.counters.row_file_reads;
+    for (uint32_t i = 0; table && i < table->segments_count; i++) {
+        RosFile *file = table->segments[i].file;
+        RowFileState absent = ROW_FILE_ABSENT;
+
+        if (file && below(4) &&
+            atomic_compare_exchange_strong(&file->row_file.state, &absent, ROW_FILE_BUSY))
+            row_file_build_now(file);
+    }
+    manifest_unref(manifest);
 }
 
 static void step(void)
@@ -38,6 +60,8 @@ static void step(void)
         commit_in_vain();
     else if (kind < 640)
         toggle_snapshot();
+    else if (kind < 645)
+        build_row_files();
     else if (kind < 930)
         read_something();
     else if (kind < 950)
@@ -96,7 +120,7 @@ static void histories_agree_with_the_model(void **state)
     }
     for (uint64_t i = 1; i <= runs; i++)
         run(i + (base ? strtoull(base, NULL, 10) : 0), getenv("SOAK") ? 2500 : 1500);
-    assert_true(seed || (refusals > 0 && loads > 0 && gathers > 0));
+    assert_true(seed || (refusals > 0 && loads > 0 && gathers > 0 && row_file_reads > 0));
 }
 
 static void a_new_database_survives_a_power_failure(void **state)

@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The entries stand in two rings, each with a hand. A new entry enters the small one; used again by
-// the time that the hand comes by, it moves to the other, else it goes: what a scan reads once only
-// passes through. In the large ring a use raises an entry's credit, the hand lowers it. Slots are
-// guarded by one of a few locks each, so that pinning does not meet at one place; unpinning takes
-// none. Order of locks: the rings', then a slot's. None is held across a load.
+// The entries stand in a ring with a clock's hand, which rests on the next victim: an entry that
+// has not been used since the hand last passed it. Time is a tick that each miss advances. An empty
+// slot adds up its uses for as long as the victim stays unused, and is admitted once they weigh
+// DISPLACING_WEIGHT. In a repeated scan every victim is used before a slot gets that far, so
+// nothing is displaced; after a change of workload the victims stay unused, and go.
+//
+// Queries that need memory lower the limit. The room that they give back counts as a victim that
+// they have used, so it is not refilled after each large join only to be emptied by the next.
+//
+// Slots are guarded by one of a few locks each, so that pinning does not meet at one place;
+// unpinning takes none. Order of locks: the ring's, then a slot's. None is held across a load.
 #include "storage/cache/cache.h"
 
 #include "base/memory.h"
@@ -12,13 +18,12 @@
 #include "os/file_wait.h"
 #include "os/thread.h"
 
-#define CREDIT_MAX 3
+/* Parallel scans vary in order, so only a third use proves that a whole scan lay in between. */
+#define DISPLACING_WEIGHT (3 * CACHE_WEIGHT_WHOLE)
 /* Beside the pins: no slot has the entry, so who unpins it last frees it. */
-#define FORGOTTEN  (1u << 31)
-/* The new entries' share of the cache: one in so many bytes. */
-#define NEW_SHARE  8
-#define SHARDS     64
-#define CACHE_LINE 64
+#define FORGOTTEN         (1u << 31)
+#define SHARDS            64
+#define CACHE_LINE        64
 
 typedef struct CacheEntry {
     Chunk chunk; /* first: a pinned chunk is its entry */
@@ -26,29 +31,29 @@ typedef struct CacheEntry {
     CacheSlot *slot;
     Scope *scope;
     size_t bytes;
-    bool proven;           /* in the large ring */
     _Atomic uint32_t pins; /* from 0 up only under the slot's lock */
-    uint8_t credit;        /* guarded by it, like `loading` */
-    bool loading;
+    _Atomic uint32_t used_tick;
+    _Atomic bool is_used; /* since the hand last passed */
+    bool loading;         /* guarded by the slot's lock */
 } CacheEntry;
 
 typedef struct Shard {
     alignas(CACHE_LINE) Mutex mutex;
     Condition loaded;
-    uint64_t hits, misses;
+    uint64_t hits, loads;
 } Shard;
-
-typedef struct Ring {
-    CacheEntry *hand; /* NULL: it is empty */
-    size_t bytes;
-} Ring;
 
 struct ColumnCache {
     Shard shards[SHARDS];
-    Mutex mutex;   /* of the rings */
-    Ring rings[2]; /* by entry->proven */
-    size_t bytes_max;
-    uint64_t chunks;
+    alignas(CACHE_LINE) _Atomic uint32_t tick;
+    alignas(CACHE_LINE) Mutex mutex; /* of the rest, and of each slot's uses */
+    CacheEntry *hand;                /* NULL: the ring is empty */
+    size_t bytes, bytes_max;
+    /* The limit when lowering it last evicted a chunk (or SIZE_MAX), and when it last fell so low.
+     */
+    size_t squeezed_bytes;
+    uint32_t squeezed_tick;
+    uint64_t chunks, refusals, evictions;
 };
 
 ColumnCache *column_cache_new(size_t bytes_max)
@@ -63,6 +68,7 @@ ColumnCache *column_cache_new(size_t bytes_max)
         condition_init(&cache->shards[i].loaded);
     }
     cache->bytes_max = bytes_max;
+    cache->squeezed_bytes = SIZE_MAX;
     return cache;
 }
 
@@ -87,81 +93,80 @@ static Shard *shard_of(ColumnCache *cache, const CacheSlot *slot)
 }
 static_assert(SHARDS == 64, "six bits of a hash");
 
-/* --- the rings ------------------------------------------------------------------------------ */
+static uint32_t now(const ColumnCache *cache)
+{
+    return atomic_load_explicit(&cache->tick, memory_order_relaxed);
+}
+
+/* --- the ring ------------------------------------------------------------------------------- */
 
 /* Behind the hand: the last to be looked at. REQUIRES(mutex). */
 static void link_locked(ColumnCache *cache, CacheEntry *entry)
 {
-    Ring *ring = &cache->rings[entry->proven];
-
-    if (ring->hand) {
-        entry->next = ring->hand;
-        entry->prev = ring->hand->prev;
+    if (cache->hand) {
+        entry->next = cache->hand;
+        entry->prev = cache->hand->prev;
         entry->next->prev = entry->prev->next = entry;
     } else {
-        ring->hand = entry->next = entry->prev = entry;
+        cache->hand = entry->next = entry->prev = entry;
     }
-    ring->bytes += entry->bytes;
+    cache->bytes += entry->bytes;
     cache->chunks++;
 }
 
 /* REQUIRES(mutex). */
 static void unlink_locked(ColumnCache *cache, CacheEntry *entry)
 {
-    Ring *ring = &cache->rings[entry->proven];
-
-    if (ring->hand == entry)
-        ring->hand = entry->next == entry ? NULL : entry->next;
+    if (cache->hand == entry)
+        cache->hand = entry->next == entry ? NULL : entry->next;
     entry->next->prev = entry->prev;
     entry->prev->next = entry->next;
-    ring->bytes -= entry->bytes;
+    cache->bytes -= entry->bytes;
     cache->chunks--;
 }
 
-/* Takes it out of its slot if it may go now; *used: it was used since the hand last came by. */
-static bool release(ColumnCache *cache, CacheEntry *entry, bool *used)
+/* Moves the hand to the next victim; NULL if all entries are in use. REQUIRES(mutex). */
+static CacheEntry *find_victim_locked(ColumnCache *cache)
+{
+    for (uint64_t looks = 2 * cache->chunks; looks > 0; looks--) {
+        CacheEntry *entry = cache->hand;
+
+        if (!atomic_exchange(&entry->is_used, false) && atomic_load(&entry->pins) == 0)
+            return entry;
+        cache->hand = entry->next;
+    }
+    return NULL;
+}
+
+/* Takes it out of its slot, unless it has been pinned meanwhile. */
+static bool release(ColumnCache *cache, CacheEntry *entry)
 {
     Shard *shard = shard_of(cache, entry->slot);
 
     mutex_lock(&shard->mutex);
-    *used = entry->credit > 0;
-    bool goes = atomic_load(&entry->pins) == 0 && !*used;
+    bool goes = atomic_load(&entry->pins) == 0;
     if (goes)
         entry->slot->entry = NULL;
-    else if (*used)
-        entry->credit--;
     mutex_unlock(&shard->mutex);
     return goes;
-}
-
-static size_t bytes_locked(const ColumnCache *cache)
-{
-    return cache->rings[0].bytes + cache->rings[1].bytes;
 }
 
 /* The entries that are too many, as a list by `next`. REQUIRES(mutex). */
 static CacheEntry *evict_locked(ColumnCache *cache)
 {
     CacheEntry *evicted = NULL;
-    uint64_t looks = cache->chunks * (CREDIT_MAX + 2);
-    bool used;
 
-    for (; bytes_locked(cache) > cache->bytes_max && looks > 0; looks--) {
-        Ring *ring = &cache->rings[0];
+    for (uint64_t tries = cache->chunks; cache->bytes > cache->bytes_max && tries > 0; tries--) {
+        CacheEntry *entry = find_victim_locked(cache);
 
-        if (!ring->hand || (ring->bytes <= cache->bytes_max / NEW_SHARE && cache->rings[1].hand))
-            ring = &cache->rings[1];
-        CacheEntry *entry = ring->hand;
-        ring->hand = entry->next;
-        if (release(cache, entry, &used)) {
-            unlink_locked(cache, entry);
-            entry->next = evicted;
-            evicted = entry;
-        } else if (used && !entry->proven) {
-            unlink_locked(cache, entry);
-            entry->proven = true;
-            link_locked(cache, entry);
-        }
+        if (!entry)
+            break;
+        if (!release(cache, entry))
+            continue;
+        unlink_locked(cache, entry);
+        entry->next = evicted;
+        evicted = entry;
+        cache->evictions++;
     }
     return evicted;
 }
@@ -180,8 +185,13 @@ static void free_list(CacheEntry *entry)
 void column_cache_limit(ColumnCache *cache, size_t bytes_max)
 {
     mutex_lock(&cache->mutex);
+    bool is_lower = bytes_max < cache->bytes_max;
     cache->bytes_max = bytes_max;
     CacheEntry *evicted = evict_locked(cache);
+    if (evicted && is_lower)
+        cache->squeezed_bytes = bytes_max;
+    if (is_lower && bytes_max <= cache->squeezed_bytes)
+        cache->squeezed_tick = now(cache);
     mutex_unlock(&cache->mutex);
     free_list(evicted);
 }
@@ -197,22 +207,65 @@ size_t column_cache_room(ColumnCache *cache)
 bool column_cache_is_roomy(ColumnCache *cache)
 {
     mutex_lock(&cache->mutex);
-    bool is_roomy = cache->rings[0].bytes + cache->rings[1].bytes < cache->bytes_max / 2;
+    bool is_roomy = cache->bytes < cache->bytes_max / 2;
     mutex_unlock(&cache->mutex);
     return is_roomy;
+}
+
+/* --- admission ------------------------------------------------------------------------------ */
+
+/* Whether what the chunk would displace has been used since the tick. REQUIRES(mutex). */
+static bool is_rival_used_locked(ColumnCache *cache, size_t bytes, uint32_t since)
+{
+    uint32_t used_tick = cache->squeezed_tick;
+
+    if (cache->bytes + bytes > cache->bytes_max) {
+        const CacheEntry *victim = bytes <= cache->bytes_max ? find_victim_locked(cache) : NULL;
+
+        if (!victim)
+            return true;
+        used_tick = atomic_load_explicit(&victim->used_tick, memory_order_relaxed);
+    }
+    return (int32_t)(used_tick - since) >= 0;
+}
+
+CacheVerdict column_cache_ask(ColumnCache *cache, CacheSlot *slot, CacheUse use)
+{
+    uint32_t needed = use.weight_min;
+
+    mutex_lock(&cache->mutex);
+    uint32_t tick = atomic_fetch_add_explicit(&cache->tick, 1, memory_order_relaxed) + 1;
+    size_t bytes = slot->kib ? (size_t)slot->kib << 10 : use.bytes;
+    bool is_free = cache->bytes + bytes <= MIN(cache->bytes_max, cache->squeezed_bytes);
+    if (!is_free) {
+        needed = MAX(needed, DISPLACING_WEIGHT);
+        if (is_rival_used_locked(cache, bytes, slot->since))
+            slot->weight = 0;
+    }
+    if (slot->weight == 0)
+        slot->since = tick;
+    uint32_t weight = slot->weight + use.weight;
+    bool admits = weight >= needed;
+    slot->weight = admits ? 0 : (uint16_t)weight;
+    cache->refusals += !admits;
+    mutex_unlock(&cache->mutex);
+    if (admits)
+        return CACHE_ADMITS;
+    return is_free ? CACHE_NOT_YET : CACHE_IS_FULL;
 }
 
 /* --- pins ----------------------------------------------------------------------------------- */
 
 /* The slot's chunk, pinned, if it is there. REQUIRES(the slot's lock). */
-static const Chunk *take_locked(Shard *shard, const CacheSlot *slot)
+static const Chunk *take_locked(const ColumnCache *cache, Shard *shard, const CacheSlot *slot)
 {
     CacheEntry *entry = slot->entry;
 
     if (!entry || entry->loading)
         return NULL;
     atomic_fetch_add_explicit(&entry->pins, 1, memory_order_relaxed);
-    entry->credit = MIN(entry->credit + 1, CREDIT_MAX);
+    atomic_store_explicit(&entry->used_tick, now(cache), memory_order_relaxed);
+    atomic_store_explicit(&entry->is_used, true, memory_order_relaxed);
     shard->hits++;
     return &entry->chunk;
 }
@@ -226,7 +279,7 @@ static CacheEntry *reserve_locked(Shard *shard, CacheSlot *slot)
     entry->loading = true;
     entry->pins = 1;
     slot->entry = entry;
-    shard->misses++;
+    shard->loads++;
     return entry;
 }
 
@@ -237,6 +290,8 @@ static void settle(ColumnCache *cache, Shard *shard, CacheEntry *entry, bool loa
 
     if (loaded) {
         mutex_lock(&cache->mutex);
+        entry->used_tick = now(cache);
+        entry->slot->kib = (uint16_t)MIN((entry->bytes + 1023) >> 10, (size_t)UINT16_MAX);
         link_locked(cache, entry);
         gone = evict_locked(cache);
         mutex_unlock(&cache->mutex);
@@ -244,7 +299,7 @@ static void settle(ColumnCache *cache, Shard *shard, CacheEntry *entry, bool loa
     mutex_lock(&shard->mutex);
     entry->loading = false;
     if (!loaded)
-        entry->slot->entry = entry->next = NULL;
+        entry->slot->entry = NULL;
     condition_broadcast(&shard->loaded);
     mutex_unlock(&shard->mutex);
     free_list(gone);
@@ -256,7 +311,7 @@ Status column_cache_pin(Ctx *ctx, ColumnCache *cache, CacheSlot *slot, ChunkLoad
     Shard *shard = shard_of(cache, slot);
 
     mutex_lock(&shard->mutex);
-    while (slot->entry && slot->entry->loading) {
+    for (const CacheEntry *other; (other = slot->entry) && other->loading;) {
         if (file_waiters_exist() && file_wait_for_other(ctx) != OK) {
             mutex_unlock(&shard->mutex);
             *out = NULL;
@@ -264,16 +319,30 @@ Status column_cache_pin(Ctx *ctx, ColumnCache *cache, CacheSlot *slot, ChunkLoad
         }
         condition_wait_until(&shard->loaded, &shard->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
     }
-    *out = take_locked(shard, slot);
+    *out = take_locked(cache, shard, slot);
     CacheEntry *entry = *out ? NULL : reserve_locked(shard, slot);
     mutex_unlock(&shard->mutex);
     if (!entry)
         return OK;
     entry->scope = scope_open(NULL, "chunk");
     Status st = load(ctx, arg, entry->scope, &entry->chunk);
-    entry->bytes = sizeof *entry + scope_held_bytes(entry->scope);
+    entry->bytes =
+        sizeof *entry + MAX(scope_held_bytes(entry->scope), scope_data_bytes(entry->scope));
     *out = st == OK ? &entry->chunk : NULL;
     settle(cache, shard, entry, st == OK);
+    return st;
+}
+
+Status column_cache_load_private(Ctx *ctx, ChunkLoad load, void *arg, const Chunk **out)
+{
+    CacheEntry *entry = mem_alloc_zero(sizeof *entry);
+
+    entry->pins = FORGOTTEN | 1;
+    entry->scope = scope_open(NULL, "private chunk");
+    Status st = load(ctx, arg, entry->scope, &entry->chunk);
+    *out = st == OK ? &entry->chunk : NULL;
+    if (st != OK)
+        free_list(entry);
     return st;
 }
 
@@ -281,8 +350,10 @@ const Chunk *column_cache_peek(ColumnCache *cache, CacheSlot *slot)
 {
     Shard *shard = shard_of(cache, slot);
 
+    if (!column_cache_has(slot))
+        return NULL;
     mutex_lock(&shard->mutex);
-    const Chunk *chunk = take_locked(shard, slot);
+    const Chunk *chunk = take_locked(cache, shard, slot);
     mutex_unlock(&shard->mutex);
     return chunk;
 }
@@ -347,11 +418,13 @@ void column_cache_stats(ColumnCache *cache, ColumnCacheStats *out)
     for (uint32_t i = 0; i < SHARDS; i++) {
         mutex_lock(&cache->shards[i].mutex);
         out->hits += cache->shards[i].hits;
-        out->misses += cache->shards[i].misses;
+        out->loads += cache->shards[i].loads;
         mutex_unlock(&cache->shards[i].mutex);
     }
     mutex_lock(&cache->mutex);
-    out->bytes = bytes_locked(cache);
+    out->bytes = cache->bytes;
+    out->misses = out->loads + cache->refusals;
+    out->evictions = cache->evictions;
     out->chunks = cache->chunks;
     mutex_unlock(&cache->mutex);
 }

@@ -193,28 +193,94 @@ static const Chunk *pin(ColumnCache *cache, CacheSlot *slots, Loader *loader, ui
     return chunk;
 }
 
-static void what_is_used_again_outlives_a_scan(void **state)
+/* Reads the chunks as a scan does; returns how many of them were cached. */
+static uint32_t scan(ColumnCache *cache, CacheSlot *slots, uint32_t first, uint32_t count)
 {
-    ColumnCache *cache = column_cache_new(10 * CHUNK_ROWS * sizeof(int64_t));
-    CacheSlot slots[SLOTS] = {0};
+    CacheUse use = {CACHE_WEIGHT_WHOLE, CACHE_WEIGHT_WHOLE, CHUNK_ROWS * sizeof(int64_t) * 5 / 4};
     Loader loader = {0};
+    uint32_t hits = 0;
+
+    for (uint32_t i = first; i < first + count; i++) {
+        hits += column_cache_has(&slots[i]);
+        if (column_cache_has(&slots[i]) || column_cache_ask(cache, &slots[i], use) == CACHE_ADMITS)
+            column_cache_unpin(pin(cache, slots, &loader, i));
+    }
+    return hits;
+}
+
+static ColumnCacheStats stats_of(ColumnCache *cache)
+{
     ColumnCacheStats stats;
 
-    (void)state;
-    const Chunk *pinned = pin(cache, slots, &loader, 0);
-    for (uint32_t i = 0; i < 3; i++)
-        column_cache_unpin(pin(cache, slots, &loader, 1));
-    for (uint32_t i = 2; i < SLOTS; i++)
-        column_cache_unpin(pin(cache, slots, &loader, i));
     column_cache_stats(cache, &stats);
-    assert_true(stats.bytes <= (size_t)10 * CHUNK_ROWS * sizeof(int64_t));
-    column_cache_unpin(pin(cache, slots, &loader, 0));
-    column_cache_unpin(pin(cache, slots, &loader, 1));
-    assert_int_equal(loader.loads[0], 1);
-    assert_int_equal(loader.loads[1], 1);
-    column_cache_unpin(pin(cache, slots, &loader, 2));
-    assert_int_equal(loader.loads[2], 2);
-    column_cache_unpin(pinned);
+    return stats;
+}
+
+/* A cache that has room for `count` chunks, and half of another. */
+static ColumnCache *cache_for(uint32_t count, size_t *chunk_bytes)
+{
+    ColumnCache *cache = column_cache_new(SIZE_MAX / 2);
+    CacheSlot slot = {0};
+
+    scan(cache, &slot, 0, 1);
+    *chunk_bytes = stats_of(cache).bytes;
+    column_cache_forget(cache, &slot, 1);
+    column_cache_limit(cache, *chunk_bytes * count + *chunk_bytes / 2);
+    return cache;
+}
+
+static void a_repeated_scan_keeps_what_fits(void **state)
+{
+    size_t chunk_bytes;
+    ColumnCache *cache = cache_for(SLOTS / 2, &chunk_bytes);
+    CacheSlot slots[SLOTS] = {0};
+
+    (void)state;
+    assert_int_equal(scan(cache, slots, 0, SLOTS), 0);
+    for (uint32_t i = 0; i < 20; i++)
+        assert_int_equal(scan(cache, slots, 0, SLOTS), SLOTS / 2);
+    assert_int_equal(stats_of(cache).evictions, 0);
+    /* The workload changes. */
+    for (uint32_t i = 0; i < 4; i++)
+        scan(cache, slots, SLOTS - 5, 5);
+    assert_int_equal(scan(cache, slots, SLOTS - 5, 5), 5);
+    assert_int_equal(stats_of(cache).evictions, 5);
+    column_cache_forget(cache, slots, SLOTS);
+    column_cache_free(cache);
+}
+
+static void what_is_used_again_outlives_a_scan(void **state)
+{
+    size_t chunk_bytes;
+    ColumnCache *cache = cache_for(4, &chunk_bytes);
+    CacheSlot slots[SLOTS] = {0};
+
+    (void)state;
+    scan(cache, slots, 0, 4);
+    scan(cache, slots, 4, SLOTS - 4);
+    assert_int_equal(scan(cache, slots, 0, 4), 4);
+    column_cache_forget(cache, slots, SLOTS);
+    column_cache_free(cache);
+}
+
+static void room_that_queries_keep_taking_is_not_refilled(void **state)
+{
+    size_t chunk_bytes;
+    ColumnCache *cache = cache_for(10, &chunk_bytes);
+    size_t room = column_cache_room(cache);
+    CacheSlot slots[SLOTS] = {0};
+
+    (void)state;
+    scan(cache, slots, 0, 10);
+    for (uint32_t i = 0; i < 5; i++) {
+        column_cache_limit(cache, room / 2);
+        column_cache_limit(cache, room);
+        assert_int_equal(scan(cache, slots, 0, 10), 5);
+    }
+    assert_int_equal(stats_of(cache).evictions, 5);
+    for (uint32_t i = 0; i < 2; i++)
+        scan(cache, slots, 0, 10);
+    assert_int_equal(scan(cache, slots, 0, 10), 10);
     column_cache_forget(cache, slots, SLOTS);
     column_cache_free(cache);
 }
@@ -337,7 +403,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(chunks_give_back_what_they_were_made_from),
         cmocka_unit_test(integers_of_a_small_range_are_small),
+        cmocka_unit_test(a_repeated_scan_keeps_what_fits),
         cmocka_unit_test(what_is_used_again_outlives_a_scan),
+        cmocka_unit_test(room_that_queries_keep_taking_is_not_refilled),
         cmocka_unit_test(only_what_nobody_reads_is_dropped),
         cmocka_unit_test(what_is_read_outlives_its_slot_and_the_cache),
         cmocka_unit_test(a_failed_load_leaves_nothing),

@@ -502,6 +502,46 @@ void chunk_buffer_init(ChunkBuffer *out, Scope *scope, SqlType type, uint32_t ro
     out->indexes = phys == PHYS_STRING ? alloc_lines(scope, rows * sizeof(uint32_t)) : NULL;
 }
 
+static ALWAYS_INLINE void gather_values(char *restrict to, const Vector *from, size_t size,
+                                        const uint32_t *rows, uint32_t count)
+{
+    const char *values = from->values;
+
+    if (from->form == VECTOR_DICT && !rows) {
+        for (uint32_t i = 0; i < count; i++)
+            memcpy(to + i * size, values + from->indexes[i] * size, size);
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        memcpy(to + i * size, values + vector_index(from, rows ? rows[i] : i) * size, size);
+}
+
+void chunk_buffer_gather(const ChunkBuffer *buffer, const Vector *from, const uint32_t *rows,
+                         uint32_t count, Vector *out)
+{
+    bool has_nulls = false;
+
+    switch (phys_size[from->phys]) {
+    case 4: gather_values(buffer->values, from, 4, rows, count); break;
+    case 8: gather_values(buffer->values, from, 8, rows, count); break;
+    case 16: gather_values(buffer->values, from, 16, rows, count); break;
+    default: gather_values(buffer->values, from, phys_size[from->phys], rows, count); break;
+    }
+    for (uint32_t i = 0; from->validity && i < count; i++) {
+        if (!vector_is_null(from, rows ? rows[i] : i))
+            continue;
+        if (!has_nulls)
+            memset(buffer->validity, 0xff, bitmap_words(count) * sizeof *buffer->validity);
+        has_nulls = true;
+        bitmap_clear(buffer->validity, i);
+    }
+    *out = (Vector){.type = from->type,
+                    .phys = from->phys,
+                    .form = VECTOR_FLAT,
+                    .values = buffer->values,
+                    .validity = has_nulls ? buffer->validity : NULL};
+}
+
 static void read_codes(const Chunk *chunk, const Pick *pick, const ChunkBuffer *buffer, Vector *out)
 {
     read_integers(chunk, pick, sizeof *buffer->indexes, buffer->indexes);

@@ -60,6 +60,11 @@ typedef struct ChunkBuffer {
 /* For up to `rows` rows. */
 void chunk_buffer_init(ChunkBuffer *out, Scope *scope, SqlType type, uint32_t rows);
 
+/* Copies the rows of `from` that are named (NULL: the first `count`) into the buffer, as a flat
+   vector. Strings still point to their bytes. */
+void chunk_buffer_gather(const ChunkBuffer *buffer, const Vector *from, const uint32_t *rows,
+                         uint32_t count, Vector *out);
+
 /* Rows [first, first + count) as a vector. It lives as long as the chunk and until the buffer is
    used again. */
 void chunk_read(const Chunk *chunk, uint32_t first, uint32_t count, const ChunkBuffer *buffer,

@@ -7,11 +7,18 @@
 
 #include "storage/relation.h"
 
+/* Where a move that has stopped early goes on. */
+typedef struct MoveRest {
+    uint32_t segment; /* 0: nowhere */
+    bool is_eager;
+} MoveRest;
+
 /* Versions of a relation that were flushed to tier 3 since it was last moved. */
 typedef struct Unmoved {
     RelationId relation;
     uint64_t versions;
     Timestamp last_ts; /* the newest of them */
+    MoveRest rest;
 } Unmoved;
 
 /* A call of storage_settle that waits. */

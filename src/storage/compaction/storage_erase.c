@@ -8,6 +8,7 @@
 #include "os/clock.h"
 #include "os/host.h"
 #include "storage/ann/ann_int.h"
+#include "storage/rowfile/row_file.h"
 #include "storage/spot/spot_int.h"
 #include "storage/storage_core.h"
 
@@ -87,14 +88,15 @@ done:
     return st;
 }
 
-static Status release_files(Ctx *ctx UNUSED, Erasure *self, bool *is_done)
+static Status release_files(Ctx *ctx, Erasure *self, bool *is_done)
 {
-    Manifest *oldest = storage_oldest_manifest(self->storage);
+    Storage *storage = self->storage;
+    Manifest *oldest = storage_oldest_manifest(storage);
 
-    *is_done =
-        oldest->number >= self->manifest && !ann_indexer_holds_obsolete(self->storage->indexer);
+    *is_done = oldest->number >= self->manifest && !ann_indexer_holds_obsolete(storage->indexer) &&
+               !row_file_keeper_holds_obsolete(storage->ros.keeper);
     manifest_unref(oldest);
-    return OK;
+    return *is_done ? row_files_remove_orphans(ctx, &storage->ros) : OK;
 }
 
 static void empty_row_cache(Storage *storage)

@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "os/incident.h"
 #include "storage/ann/ann_int.h"
+#include "storage/rowfile/row_file.h"
 #include "storage/verify.h"
 
 #include <stdlib.h>
@@ -103,7 +104,8 @@ Status storage_sweep_files(Ctx *ctx, Storage *storage)
         const char *path = scope_printf(scope, "%s/%s", store->dir, names[i]);
 
         if (is_unlisted(names[i]) || strmap_get(named, str_from(path)) ||
-            ann_file_adopt(scope, store, names[i], named))
+            ann_file_adopt(scope, store, names[i], named) ||
+            row_file_adopt(scope, store, names[i], named))
             continue;
         if (verify_is_table_file(path) && !wos_is_proved_complete(storage->wos))
             TRY(set_aside(ctx, scope, store, names[i]));
@@ -288,7 +290,8 @@ void storage_each_file(Storage *storage, RelationId relation,
                                  .bytes = file->bytes,
                                  .groups_count = file->groups_count,
                                  .blooms_asked = atomic_load(&file->blooms_asked),
-                                 .blooms_denied = atomic_load(&file->blooms_denied)});
+                                 .blooms_denied = atomic_load(&file->blooms_denied),
+                                 .row_file_bytes = atomic_load(&file->row_file.bytes)});
     }
     scope_close(scope);
     manifest_unref(manifest);

@@ -63,6 +63,12 @@ typedef struct Move {
     bool changed;
     KeyRange pending; /* to be written again, if has_pending */
     bool has_pending;
+    /* It looks at the segments from `first_segment` on, until it has rewritten `rows_max` rows. */
+    uint32_t first_segment;
+    uint64_t rows_max, rewritten_rows;
+    bool is_eager;
+    uint32_t
+        next_segment; /* of the new table, where the next move goes on; 0: this one was the last */
 } Move;
 
 /* --- what is new ---------------------------------------------------------------------------- */
@@ -117,7 +123,8 @@ static Status copy_rows(Ctx *ctx, Move *move, Scope *scope, RosWriter *writer)
                      .columns = columns,
                      .columns_count = schema->columns_count,
                      .range = move->pending,
-                     .with_key = true};
+                     .with_key = true,
+                     .is_single_use = true};
     TableScan *scan;
     Batch batch;
 
@@ -137,7 +144,6 @@ done:
     return st;
 }
 
-/* Writes the pending range, which becomes segments of their own. */
 /* Readers found these rows in memory until now, and would otherwise decode a page for each value.
  */
 static Status preload(Ctx *ctx, RosFile *file)
@@ -156,6 +162,25 @@ done:
     return st;
 }
 
+/* Whether a file that the pending range replaces has a row file. */
+static bool inherits_row_files(const Move *move)
+{
+    const RosTable *old = move->old;
+
+    for (uint32_t i = old ? ros_table_find(old, move->pending.low) : 0;
+         old && i < old->segments_count; i++) {
+        const Segment *segment = &old->segments[i];
+
+        if (move->pending.has_high && str_compare(segment->low, move->pending.high) >= 0)
+            break;
+        if (segment->file && row_file_exists(segment->file) &&
+            str_compare(segment->file->last_key, move->pending.low) >= 0)
+            return true;
+    }
+    return false;
+}
+
+/* Writes the pending range, which becomes segments of their own. */
 static Status write_pending(Ctx *ctx, Move *move)
 {
     Status st = OK;
@@ -185,8 +210,13 @@ static Status write_pending(Ctx *ctx, Move *move)
             segment.low = files[i]->groups[0].first_key;
         array_push(move->scope, &move->segments, segment);
     }
-    for (uint32_t i = 0; i < count && column_cache_room(spec.store->cache) >= PRELOAD_ROOM_MIN; i++)
-        TRY(preload(ctx, files[i]));
+    bool has_row_files = inherits_row_files(move);
+    for (uint32_t i = 0; i < count; i++) {
+        if (has_row_files)
+            row_file_build_now(files[i]);
+        else if (column_cache_room(spec.store->cache) >= PRELOAD_ROOM_MIN)
+            TRY(preload(ctx, files[i]));
+    }
     move->has_pending = false;
     move->changed = true;
 done:
@@ -220,6 +250,7 @@ static bool joins_last(Move *move, uint32_t at)
         !is_small(move, &move->old->segments[at]))
         return false;
     make_pending(move, at, last->low);
+    move->rewritten_rows += 2 * (move->file_rows / SMALL_FILE_SHARE);
     move->segments.count--;
     return true;
 }
@@ -247,7 +278,11 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
     uint64_t enough = MAX(move->group_rows, file ? file->rows_count / NEW_SHARE : 0);
     News news;
 
-    if (fresh)
+    if (move->rewritten_rows >= move->rows_max && !move->next_segment) {
+        TRY(write_pending(ctx, move));
+        move->next_segment = move->segments.count;
+    }
+    if (fresh || at < move->first_segment || move->next_segment)
         return keep(ctx, move, segment, false);
     if (move->kind == MOVE_ERASING && segment.part) { /* its file has keys beyond the segment */
         make_pending(move, at, segment.low);
@@ -255,7 +290,7 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
     }
     if (move->kind != MOVE_DUE)
         enough = 1;
-    else if (move->storage->mover.eager == move->table.relation->id)
+    else if (move->is_eager)
         enough = file ? MAX(file->rows_count / EAGER_SHARE / 2, 1) : EAGER_ROWS_MIN;
     if (joins_last(move, at))
         goto done;
@@ -268,6 +303,7 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
         make_pending(move, at, news.first_key);
     } else {
         make_pending(move, at, segment.low);
+        move->rewritten_rows += file ? file->rows_count : 0;
     }
 done:
     return st;
@@ -358,21 +394,44 @@ static bool is_movable(Storage *storage, const StorageTable *table, const RosTab
     return true;
 }
 
-static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, MoveKind kind)
+/* What is asked of a move, and what is left to do after it. */
+typedef struct MoveOrder {
+    RelationId relation;
+    MoveKind kind;
+    uint64_t unflushed_versions; /* that need not be flushed if they are moved now */
+    MoveRest rest;
+} MoveOrder;
+
+/* An automatic move stops after about one file, so that flushes do not wait for a whole table. It
+   goes further only in proportion to the rows that it saves from being flushed. */
+static uint64_t most_rewritten_rows(const Move *move, const MoveOrder *order)
+{
+    if (order->kind != MOVE_DUE)
+        return UINT64_MAX;
+    return MAX(move->file_rows / LARGE_SHARE, 2 * order->unflushed_versions);
+}
+
+static Status move_table(Ctx *ctx, Storage *storage, MoveOrder *order)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "move");
-    Move move = {.storage = storage, .scope = scope, .kind = kind};
+    RelationId relation = order->relation;
+    Move move = {.storage = storage,
+                 .scope = scope,
+                 .kind = order->kind,
+                 .first_segment = order->rest.segment,
+                 .is_eager = order->rest.is_eager || storage->mover.eager == relation};
 
     if (!storage->options.describe ||
         !storage->options.describe(storage->options.describe_arg, scope, relation, &move.table))
         goto done;
     move.group_rows = move.table.group_rows ? move.table.group_rows : storage->options.group_rows;
     move.file_rows = move.group_rows * FILE_GROUPS;
+    move.rows_max = most_rewritten_rows(&move, order);
     move.snapshot.read_ts = storage_hold_horizon(storage);
     move.snapshot.view = storage_view_pin(storage);
     move.old = manifest_table(move.snapshot.view->manifest, relation);
-    move.table.rows_only &= kind != MOVE_ERASING || !move.old;
+    move.table.rows_only &= move.kind != MOVE_ERASING || !move.old;
     bool stays = !is_movable(storage, &move.table, move.old, move.snapshot.read_ts);
     if (!stays && !move.old)
         st = is_small_table(ctx, &move, &stays);
@@ -385,6 +444,8 @@ static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, MoveKi
     storage_view_unpin(move.snapshot.view);
     storage_let_horizon(storage);
 done:
+    order->rest = st == OK && move.next_segment ? (MoveRest){move.next_segment, move.is_eager}
+                                                : (MoveRest){0};
     scope_close(scope);
     return st;
 }
@@ -400,22 +461,26 @@ static Unmoved *find_unmoved(Mover *mover, RelationId relation)
     return NULL;
 }
 
-void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versions, Timestamp ts)
+static Unmoved *find_or_add_unmoved(Mover *mover, RelationId relation)
 {
-    Mover *mover = &storage->mover;
     Unmoved *unmoved = find_unmoved(mover, relation);
 
+    if (unmoved)
+        return unmoved;
+    if (mover->unmoved_count == mover->unmoved_cap) {
+        mover->unmoved_cap = MAX(16, 2 * mover->unmoved_cap);
+        mover->unmoved = mem_realloc(mover->unmoved, mover->unmoved_cap * sizeof *mover->unmoved);
+    }
+    unmoved = &mover->unmoved[mover->unmoved_count++];
+    *unmoved = (Unmoved){.relation = relation};
+    return unmoved;
+}
+
+void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versions, Timestamp ts)
+{
     if (relation < RELATION_ID_USER_MIN || !storage->options.describe || versions == 0)
         return;
-    if (!unmoved) {
-        if (mover->unmoved_count == mover->unmoved_cap) {
-            mover->unmoved_cap = MAX(16, 2 * mover->unmoved_cap);
-            mover->unmoved =
-                mem_realloc(mover->unmoved, mover->unmoved_cap * sizeof *mover->unmoved);
-        }
-        unmoved = &mover->unmoved[mover->unmoved_count++];
-        *unmoved = (Unmoved){.relation = relation};
-    }
+    Unmoved *unmoved = find_or_add_unmoved(&storage->mover, relation);
     unmoved->versions += versions;
     unmoved->last_ts = MAX(unmoved->last_ts, ts);
 }
@@ -439,30 +504,37 @@ static void ask_for_purge(Storage *storage, RelationId relation)
 }
 
 /* Moves it and starts counting anew, whatever came of it: the next attempt is due when as much is
-   new again. */
-static Status move_and_forget(Ctx *ctx, Storage *storage, RelationId relation, MoveKind kind)
+   new again. After a move that has stopped early, it is due at once. */
+static Status move_and_forget(Ctx *ctx, Storage *storage, MoveOrder order)
 {
     Mover *mover = &storage->mover;
-    Unmoved *unmoved = find_unmoved(mover, relation);
+    Unmoved *unmoved = find_unmoved(mover, order.relation);
     uint64_t moves = atomic_load(&mover->moves_count);
-    Status st = move_table(ctx, storage, relation, kind);
 
-    if (unmoved) {
-        if (atomic_load(&mover->moves_count) > moves)
-            ask_for_purge(storage, relation);
+    if (unmoved && order.kind == MOVE_DUE)
+        order.rest = unmoved->rest;
+    bool has_moved = order.rest.segment > 0;
+    Status st = move_table(ctx, storage, &order);
+    has_moved |= atomic_load(&mover->moves_count) > moves;
+    if (order.rest.segment) {
+        find_or_add_unmoved(mover, order.relation)->rest = order.rest;
+    } else if (unmoved) {
+        if (has_moved)
+            ask_for_purge(storage, order.relation);
         *unmoved = mover->unmoved[--mover->unmoved_count];
     }
     return st;
 }
 
-static void try_move(Storage *storage, RelationId relation)
+static void try_move(Storage *storage, RelationId relation, uint64_t unflushed_versions)
 {
+    MoveOrder order = {.relation = relation, .unflushed_versions = unflushed_versions};
     int64_t started_ns = clock_mono_ns();
     Ctx ctx;
 
     storage->mover.owes_move &= relation != storage->mover.eager;
     ctx_init(&ctx);
-    if (move_and_forget(&ctx, storage, relation, MOVE_DUE) != OK)
+    if (move_and_forget(&ctx, storage, order) != OK)
         error_clear(&ctx); /* the rows stay where they are, which is as right */
     ctx_free(&ctx);
     int64_t ended_ns = clock_mono_ns();
@@ -564,15 +636,15 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
 
         for (uint32_t j = 0; j < ids_count; j++) {
             const Unmoved *unmoved = find_unmoved(&storage->mover, ids[j]);
-            uint64_t versions = generation_relation_rows(generations[i], ids[j]) +
-                                (unmoved ? unmoved->versions : 0);
+            uint64_t unflushed = generation_relation_rows(generations[i], ids[j]);
+            uint64_t versions = unflushed + (unmoved ? unmoved->versions : 0);
 
             uint64_t enough = storage->mover.eager == ids[j] ? (uint64_t)EAGER_ROWS_MIN
                                                              : storage->options.group_rows;
 
             if (ids[j] >= RELATION_ID_USER_MIN && versions >= enough &&
                 (await_horizon(storage, last_ts, deadline) || storage->mover.eager == ids[j]))
-                try_move(storage, ids[j]);
+                try_move(storage, ids[j], unflushed * count);
         }
     }
     scope_close(scope);
@@ -626,8 +698,9 @@ static bool answer_request(Storage *storage)
     if (!request)
         return false;
     ctx_init(&ctx);
-    Status st = move_and_forget(&ctx, storage, request->relation,
-                                request->erases ? MOVE_ERASING : MOVE_ALL);
+    Status st = move_and_forget(&ctx, storage,
+                                (MoveOrder){.relation = request->relation,
+                                            .kind = request->erases ? MOVE_ERASING : MOVE_ALL});
     mutex_lock(&storage->structure_mutex);
     request->status = st;
     request->message = st == OK ? NULL : mem_strdup(ctx.error.message);
@@ -707,20 +780,22 @@ bool storage_move_due(Storage *storage)
     Mover *mover = &storage->mover;
 
     if (mover->owes_move) {
-        try_move(storage, mover->eager);
+        try_move(storage, mover->eager, 0);
         return true;
     }
     if (answer_request(storage))
         return true;
     for (uint32_t i = 0; i < mover->unmoved_count; i++) {
-        if (mover->unmoved[i].versions >= storage->options.group_rows &&
-            storage_horizon(storage) >= mover->unmoved[i].last_ts) {
-            try_move(storage, mover->unmoved[i].relation);
+        const Unmoved *unmoved = &mover->unmoved[i];
+
+        if (unmoved->rest.segment || (unmoved->versions >= storage->options.group_rows &&
+                                      storage_horizon(storage) >= unmoved->last_ts)) {
+            try_move(storage, unmoved->relation, 0);
             return true;
         }
     }
     RelationId scattered = storage->options.describe ? scattered_table(storage) : 0;
     if (scattered)
-        try_move(storage, scattered);
+        try_move(storage, scattered, 0);
     return scattered != 0;
 }

@@ -9,8 +9,10 @@
 #include "storage/parquet/convert.h"
 #include "storage/parquet/nested.h"
 
-#define CONVERT_VALUES 512
-#define SKIP_ROWS      2048
+#define CONVERT_VALUES     512
+#define SKIP_ROWS          2048
+/* The windows of all columns of a scan should fit the processor's cache. */
+#define CURSOR_AHEAD_BYTES ((size_t)64 << 10)
 
 Status output_begin(Ctx *ctx, Scope *scope, SqlType type, uint32_t rows, ColumnOutput *out)
 {
@@ -389,6 +391,7 @@ done:
 struct ParquetCursor {
     Scope *batch; /* what the last read gave */
     SqlType type;
+    uint32_t row;     /* the next one of the reader */
     uint32_t skipped; /* rows to step over before the next read: whole pages, at best */
     PageReader reader;
 };
@@ -411,8 +414,14 @@ Status parquet_cursor_read(Ctx *ctx, ParquetCursor *cursor, uint32_t rows, Vecto
 
     scope_reset(cursor->batch);
     pages_recycle(&cursor->reader);
-    TRY(column_skip(ctx, cursor->batch, &cursor->reader, cursor->skipped));
-    cursor->skipped = 0;
+    uint32_t first = cursor->row + cursor->skipped;
+    /* The first read may be the only one, and after a jump more jumps are likely. */
+    if (rows && (cursor->skipped || first == 0))
+        TRY(seek(ctx, cursor->batch, &cursor->reader, &cursor->row, first, first + rows - 1));
+    else
+        cursor->reader.ahead = CURSOR_AHEAD_BYTES;
+    cursor->skipped = first - cursor->row;
+    cursor->row += rows;
     TRY(output_begin(ctx, cursor->batch, cursor->type, rows, &output));
     TRY(column_append(ctx, &cursor->reader, &output, rows));
     output_end(&cursor->reader, &output, out);

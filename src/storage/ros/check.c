@@ -76,7 +76,7 @@ static Status check_column(Ctx *ctx, RosFile *file, uint32_t group, uint32_t col
     Scope *scope = scope_open(NULL, "check");
     const Chunk *chunk = NULL;
 
-    TRY(ros_file_pin(ctx, file, group, column, &chunk));
+    TRY(ros_file_load_private(ctx, file, group, column, &chunk));
     if (column == ROS_KEY_COLUMN)
         TRY(check_keys(ctx, scope, file, group, range, chunk));
     else

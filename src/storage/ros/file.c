@@ -10,12 +10,15 @@
 #include "os/file_wait.h"
 #include "os/host.h"
 #include "storage/ann/ann_int.h"
+#include "storage/rowfile/row_file.h"
 #include "storage/verify.h"
 
 #define OPENER_POLL_NS        INT64_C(1000000)
 /* Interpolation leaves a random key within so many rows of its place. */
 #define NEAR_ROWS             6u
 #define INTERPOLATED_ROWS_MIN 256u
+/* Reading this much of a chunk page by page costs as much as loading all of it. */
+#define LOAD_WEIGHT           (CACHE_WEIGHT_WHOLE / 8)
 
 char *ros_file_path(Scope *scope, const RosStore *store, RelationId relation, uint64_t id)
 {
@@ -24,21 +27,6 @@ char *ros_file_path(Scope *scope, const RosStore *store, RelationId relation, ui
 }
 
 /* --- life ----------------------------------------------------------------------------------- */
-
-/* Eight bytes of a key behind the first `shared` ones, as a number that sorts as they do; shorter
-   keys end in zeros. */
-static uint64_t head_of(Str key, size_t shared)
-{
-    uint64_t head = 0;
-
-    if (key.len >= shared + sizeof head) {
-        memcpy(&head, key.ptr + shared, sizeof head);
-        return __builtin_bswap64(head);
-    }
-    for (size_t i = shared; i < key.len; i++)
-        head |= (uint64_t)(uint8_t)key.ptr[i] << (56 - 8 * (i - shared));
-    return head;
-}
 
 RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
 {
@@ -62,7 +50,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     for (uint32_t i = 0; i < spec->groups_count; i++) {
         groups[i] = spec->groups[i];
         groups[i].first_key = str_copy(scope, groups[i].first_key);
-        groups[i].head = head_of(groups[i].first_key, 0);
+        groups[i].head = ros_key_head(groups[i].first_key, 0);
         file->rows_count += groups[i].rows_count;
     }
     file->groups = groups;
@@ -70,7 +58,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     file->last_key = str_copy(scope, spec->last_key);
     uint32_t slots_count = spec->groups_count * (spec->schema->columns_count + 1);
     file->slots = scope_new_array(scope, CacheSlot, slots_count);
-    file->rows_read = scope_new_array(scope, _Atomic uint32_t, slots_count);
+    file->row_file.directories = scope_new_array(scope, CacheSlot, spec->groups_count);
     file->is_bloom_sound = scope_new_array(scope, _Atomic bool, slots_count);
     file->news = scope_new_array(scope, GroupNews, spec->groups_count);
     file->dense = scope_new_array(scope, DenseKeys, spec->groups_count);
@@ -108,6 +96,7 @@ void ros_file_unref(RosFile *file)
         column_cache_forget(file->store->cache, file->news[i].slots,
                             ARRAY_COUNT(file->news[i].slots));
     ann_files_close(file);
+    row_file_close(file);
     file_close(file->file);
     if (atomic_load(&file->obsolete))
         remove_file(file);
@@ -169,7 +158,7 @@ done:
     return st;
 }
 
-static Status blame(Ctx *ctx, const RosFile *file)
+Status ros_file_blame(Ctx *ctx, const RosFile *file)
 {
     Scope *scope = scope_open(NULL, "path");
     Status st = verify_blame_file(ctx, ros_file_path(scope, file->store, file->relation, file->id));
@@ -216,7 +205,7 @@ static Status open_file(Ctx *ctx, RosFile *file, ParquetFile **out)
     *out = parquet;
 done:
     mutex_unlock(&file->opening);
-    return st == OK ? OK : blame(ctx, file);
+    return st == OK ? OK : ros_file_blame(ctx, file);
 }
 
 Status ros_file_parquet(Ctx *ctx, RosFile *file, ParquetFile **out)
@@ -234,7 +223,7 @@ Status ros_file_read(Ctx *ctx, Scope *scope, RosFile *file, const ParquetRange *
 
     if (st != OK)
         return st;
-    return parquet_read(ctx, scope, parquet, range, out) == OK ? OK : blame(ctx, file);
+    return parquet_read(ctx, scope, parquet, range, out) == OK ? OK : ros_file_blame(ctx, file);
 }
 
 uint32_t ros_file_column(const RosFile *file, uint32_t column_id)
@@ -254,8 +243,8 @@ static KeySpread spread_of(const Chunk *keys)
     while (spread.shared < MIN(first.len, last.len) &&
            first.ptr[spread.shared] == last.ptr[spread.shared])
         spread.shared++;
-    uint64_t to = head_of(last, spread.shared);
-    spread.first = head_of(first, spread.shared);
+    uint64_t to = ros_key_head(last, spread.shared);
+    spread.first = ros_key_head(first, spread.shared);
     if (to > spread.first)
         spread.rows_per_step = (double)(keys->rows_count - 1) / (double)(to - spread.first);
     if (keys->form == CHUNK_STRINGS && !keys->ends && first.len > spread.shared &&
@@ -267,10 +256,9 @@ static KeySpread spread_of(const Chunk *keys)
     return spread;
 }
 
-/* One thread at a time loads a chunk, but others may look meanwhile, if it was loaded before. */
 static void keep_spread(DenseKeys *dense, const Chunk *keys)
 {
-    if (!keys->spread.is_dense || atomic_load(&dense->known))
+    if (!keys->spread.is_dense || atomic_exchange(&dense->is_claimed, true))
         return;
     dense->spread = keys->spread;
     atomic_store(&dense->known, true);
@@ -315,17 +303,50 @@ static uint32_t slot_of(const RosFile *file, uint32_t group, uint32_t column)
     return group * (file->schema.columns_count + 1) + column;
 }
 
-_Atomic uint32_t *ros_file_rows_read(const RosFile *file, uint32_t group, uint32_t column)
+Status ros_file_use(Ctx *ctx, RosFile *file, ChunkUse use, const Chunk **out)
 {
-    return &file->rows_read[slot_of(file, group, column)];
+    Status st = OK;
+    ColumnCache *cache = file->store->cache;
+    CacheSlot *slot = &file->slots[slot_of(file, use.group, use.column)];
+    Load load = {file, use.group, use.column};
+    CacheVerdict verdict = CACHE_ADMITS;
+    ParquetFile *parquet;
+
+    *out = NULL;
+    if (use.weight == 0) {
+        *out = column_cache_peek(cache, slot);
+        goto done;
+    }
+    if (!column_cache_has(slot)) {
+        TRY(ros_file_parquet(ctx, file, &parquet));
+        size_t bytes = MAX(2 * parquet_chunk_bytes(parquet, use.group, use.column),
+                           sizeof(uint64_t) * file->groups[use.group].rows_count);
+        verdict = column_cache_ask(cache, slot, (CacheUse){use.weight, LOAD_WEIGHT, bytes});
+    }
+    if (verdict == CACHE_ADMITS)
+        TRY(column_cache_pin(ctx, cache, slot, load_chunk, &load, out));
+    else if (verdict == CACHE_IS_FULL && use.is_lookup)
+        row_file_note_page_read(file);
+done:
+    return st;
+}
+
+Status ros_file_load_private(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
+                             const Chunk **out)
+{
+    return column_cache_load_private(ctx, load_chunk, &(Load){file, group, column}, out);
 }
 
 Status ros_file_pin(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column, const Chunk **out)
 {
-    Load load = {file, group, column};
+    Status st = ros_file_use(ctx, file, (ChunkUse){group, column, CACHE_WEIGHT_WHOLE, false}, out);
 
-    return column_cache_pin(ctx, file->store->cache, &file->slots[slot_of(file, group, column)],
-                            load_chunk, &load, out);
+    return st != OK || *out ? st : ros_file_load_private(ctx, file, group, column, out);
+}
+
+bool ros_file_is_cached(const RosFile *file, uint32_t group, uint32_t column)
+{
+    return column_cache_has(&file->slots[slot_of(file, group, column)]);
 }
 
 const Chunk *ros_file_peek(const RosFile *file, uint32_t group, uint32_t column)
@@ -359,7 +380,7 @@ static Status ask_bloom(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column
     TRY(parquet_verify_bloom(ctx, parquet, group, column));
     atomic_store_explicit(is_sound, true, memory_order_relaxed);
 done:
-    return st == OK ? OK : blame(ctx, file);
+    return st == OK ? OK : ros_file_blame(ctx, file);
 }
 
 Status ros_file_may_have(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
@@ -400,7 +421,7 @@ uint32_t ros_file_group(const RosFile *file, uint32_t row)
 uint32_t ros_file_group_of_key(const RosFile *file, Str key)
 {
     uint32_t low = 0, high = file->groups_count;
-    uint64_t head = head_of(key, 0);
+    uint64_t head = ros_key_head(key, 0);
 
     while (low < high) {
         uint32_t middle = (low + high) / 2;
@@ -423,8 +444,8 @@ static uint32_t guess(const Chunk *keys, Str key, uint32_t low, uint32_t high)
 
     while (shared < MIN(first.len, last.len) && first.ptr[shared] == last.ptr[shared])
         shared++;
-    uint64_t from = head_of(first, shared), to = head_of(last, shared);
-    double share = to > from ? (double)(head_of(key, shared) - from) / (double)(to - from) : 0;
+    uint64_t from = ros_key_head(first, shared), to = ros_key_head(last, shared);
+    double share = to > from ? (double)(ros_key_head(key, shared) - from) / (double)(to - from) : 0;
     return low + (uint32_t)(share * (high - low));
 }
 
@@ -477,7 +498,7 @@ static bool dense_row(const KeySpread *spread, Str first, Str key, uint64_t *row
 {
     if (key.len != first.len || memcmp(key.ptr, first.ptr, spread->shared) != 0)
         return false;
-    *row = (head_of(key, spread->shared) - spread->first) >> spread->shift;
+    *row = (ros_key_head(key, spread->shared) - spread->first) >> spread->shift;
     return true;
 }
 
@@ -496,8 +517,8 @@ bool ros_file_dense_row(const RosFile *file, uint32_t group, Str key, uint32_t *
 uint32_t ros_keys_interpolate(const Chunk *keys, Str key, uint32_t row)
 {
     const KeySpread *spread = &keys->spread;
-    uint64_t to = head_of(key, spread->shared);
-    uint64_t from = row ? head_of(chunk_string(keys, row), spread->shared) : spread->first;
+    uint64_t to = ros_key_head(key, spread->shared);
+    uint64_t from = row ? ros_key_head(chunk_string(keys, row), spread->shared) : spread->first;
     double at = row + ((double)to - (double)from) * spread->rows_per_step + 0.5;
 
     row = (uint32_t)MIN(MAX(at, 0), keys->rows_count - 1);
@@ -526,7 +547,7 @@ static void narrow(const Chunk *keys, Str key, uint32_t *low, uint32_t *high)
 uint32_t ros_keys_find(const Chunk *keys, Str key, uint32_t low, uint32_t high, bool *exact)
 {
     const KeySpread *spread = &keys->spread;
-    uint64_t head = head_of(key, spread->shared), row;
+    uint64_t head = ros_key_head(key, spread->shared), row;
 
     if (spread->is_dense && dense_row(spread, str_make(keys->bytes, keys->length), key, &row) &&
         row >= low && row < high) {

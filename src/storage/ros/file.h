@@ -13,6 +13,12 @@
 #include "storage/parquet/parquet.h"
 #include "storage/relation.h"
 
+typedef struct RosCounters {
+    _Atomic uint64_t row_file_bytes;
+    _Atomic uint64_t row_file_reads, row_file_read_bytes;
+    _Atomic uint64_t page_reads; /* of a column's single pages, for few rows */
+} RosCounters;
+
 /* Where the files lie, and what they share. */
 typedef struct RosStore {
     Files *files;
@@ -20,6 +26,8 @@ typedef struct RosStore {
     ColumnCache *cache;
     _Atomic uint64_t next_id;
     _Atomic uint64_t gathers_count; /* of news */
+    struct RowFileKeeper *keeper;   /* NULL: its files get no row files */
+    RosCounters counters;
 } RosStore;
 
 /* A row group. */
@@ -32,7 +40,8 @@ typedef struct RosGroup {
 
 /* Numbers without a gap as a row group's keys, kept when their chunk is not. */
 typedef struct DenseKeys {
-    _Atomic bool known; /* and so they are; what follows is set before and stays */
+    _Atomic bool is_claimed; /* by the thread that sets the rest */
+    _Atomic bool known;      /* and so they are; what follows is set before and stays */
     KeySpread spread;
 } DenseKeys;
 
@@ -45,6 +54,27 @@ typedef struct GroupNews {
     _Atomic bool busy;       /* somebody does; he owns `ts` */
     Timestamp ts;            /* of the latest */
 } GroupNews;
+
+typedef enum RowFileState {
+    ROW_FILE_ABSENT,
+    ROW_FILE_WANTED,
+    ROW_FILE_BUSY, /* it is being built or removed */
+    ROW_FILE_STORED,
+    ROW_FILE_DAMAGED,
+    ROW_FILE_IMPOSSIBLE, /* a key is too long */
+} RowFileState;
+
+/* A file's row file (rowfile/row_file.h). */
+typedef struct RowFile {
+    _Atomic(RowFileState) state;
+    _Atomic bool was_read;       /* since `read_ns` */
+    int64_t read_ns;             /* the keeper's */
+    _Atomic int64_t retry_ns;    /* after a failed build */
+    _Atomic uint64_t page_reads; /* that it would have saved */
+    _Atomic uint64_t bytes;
+    CacheSlot footer;
+    CacheSlot *directories; /* by group */
+} RowFile;
 
 typedef struct RosFile {
     _Atomic uint32_t references;
@@ -62,7 +92,6 @@ typedef struct RosFile {
     const RosGroup *groups;
     Str last_key;
     CacheSlot *slots;             /* by group, then by column, the key first */
-    _Atomic uint32_t *rows_read;  /* by slot: singly, while it was empty */
     _Atomic bool *is_bloom_sound; /* by slot: its checksum has been tested */
     GroupNews *news;              /* by group */
     DenseKeys *dense;             /* by group */
@@ -73,6 +102,7 @@ typedef struct RosFile {
     _Atomic uint64_t blooms_denied; /* that the value is there */
     Mutex ann_mutex;
     struct AnnFile *ann_files; /* its vector indexes (ann/ann_int.h) */
+    RowFile row_file;
 } RosFile;
 
 /* What a file is made from; all of it is copied. */
@@ -99,16 +129,32 @@ char *ros_file_path(Scope *scope, const RosStore *store, RelationId relation, ui
 
 /* The file's column with this id; UINT32_MAX: it has none. */
 uint32_t ros_file_column(const RosFile *file, uint32_t column_id);
-/* A column chunk, pinned until column_cache_unpin. */
+/* A column chunk, pinned until column_cache_unpin. If the cache does not admit it, it is loaded for
+   the caller alone. */
 Status ros_file_pin(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column, const Chunk **out);
-/* The same if it is in the cache, else NULL. */
+
+/* A read of some or all rows of a column chunk. */
+typedef struct ChunkUse {
+    uint32_t group, column;
+    uint32_t weight; /* its share of the chunk's pages, of CACHE_WEIGHT_WHOLE; 0 admits nothing */
+    bool is_lookup;  /* a row file would have served it */
+} ChunkUse;
+
+/* The chunk, pinned, if the cache has it or admits it now; else NULL. */
+Status ros_file_use(Ctx *ctx, RosFile *file, ChunkUse use, const Chunk **out);
+/* The chunk for the caller alone, who frees it with column_cache_unpin. */
+Status ros_file_load_private(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
+                             const Chunk **out);
+/* As column_cache_has. */
+bool ros_file_is_cached(const RosFile *file, uint32_t group, uint32_t column);
+/* The chunk, pinned, if it is in the cache, else NULL. */
 const Chunk *ros_file_peek(const RosFile *file, uint32_t group, uint32_t column);
-/* How many rows of a chunk were read singly while it was not cached. */
-_Atomic uint32_t *ros_file_rows_read(const RosFile *file, uint32_t group, uint32_t column);
 /* The file itself, opened; as long as `file`. */
 Status ros_file_parquet(Ctx *ctx, RosFile *file, ParquetFile **out);
 /* parquet_read, which notes damage as an incident. */
 Status ros_file_read(Ctx *ctx, Scope *scope, RosFile *file, const ParquetRange *range, Vector *out);
+/* After reading the file has failed: as verify_blame_file. */
+Status ros_file_blame(Ctx *ctx, const RosFile *file);
 /* Whether `opened` has the size and the footer that the manifest expects. */
 Status ros_file_check_tail(Ctx *ctx, const RosFile *file, File *opened);
 /* What the file says of a column's values in a row group. */
@@ -118,6 +164,21 @@ Status ros_file_stats(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
 /* False: by the column's Bloom filter no row of the group has the value. */
 Status ros_file_may_have(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
                          const Datum *value, bool *may);
+
+/* Eight bytes of a key behind the first `shared` ones, as a number that sorts as they do; shorter
+   keys end in zeros. */
+static inline uint64_t ros_key_head(Str key, size_t shared)
+{
+    uint64_t head = 0;
+
+    if (key.len >= shared + sizeof head) {
+        memcpy(&head, key.ptr + shared, sizeof head);
+        return __builtin_bswap64(head);
+    }
+    for (size_t i = shared; i < key.len; i++)
+        head |= (uint64_t)(uint8_t)key.ptr[i] << (56 - 8 * (i - shared));
+    return head;
+}
 
 /* The group that a row of the file is in. */
 uint32_t ros_file_group(const RosFile *file, uint32_t row);

@@ -116,7 +116,7 @@ static int set_up(void **state)
     snprintf(dir, sizeof dir, "%s/dbaspot-rows-XXXXXX", parent ? parent : "/tmp");
     ctx_init(&ctx);
     assert_non_null(mkdtemp(dir));
-    store = (RosStore){.files = files_os(), .dir = dir, .cache = column_cache_new(0)};
+    store = (RosStore){.files = files_os(), .dir = dir, .cache = column_cache_new((size_t)8 << 20)};
     check(ros_writer_open(&ctx, scope, &spec, &writer));
     for (uint32_t row = 0; row < ROWS; row += AT_ONCE) {
         make_batch(scope, row, &batch);
@@ -151,7 +151,7 @@ static uint64_t chunks_loaded(void)
     ColumnCacheStats stats;
 
     column_cache_stats(store.cache, &stats);
-    return stats.misses;
+    return stats.loads;
 }
 
 static void keys_are_where_they_were_written(void **state)
@@ -222,8 +222,9 @@ static void rows_have_their_values(void **state)
     (void)state;
     random_seed(&random, 1);
     for (uint32_t i = 0; i < 8 * rounds; i++) {
+        column_cache_limit(store.cache, i < 4 * rounds ? 0 : (size_t)8 << 20);
         Scope *scope = scope_open(NULL, "test");
-        FileRows from = {file, i % 2, rows, i < 2 ? 3 : 1};
+        FileRows from = {file, i % 2, rows, i % 3 ? 3 : 1, true};
 
         for (uint32_t row = 0; row < from.count; row++)
             rows[row] = (uint32_t)random_below(&random, ROWS / 2);
@@ -233,10 +234,10 @@ static void rows_have_their_values(void **state)
             expect_values(&v, &from, column, scope);
         }
         scope_close(scope);
-        if (i < 2)
-            assert_int_equal(chunks_loaded(), loaded); /* few rows: few pages */
+        if (i < 4 * rounds)
+            assert_int_equal(chunks_loaded(), loaded); /* without room: single pages */
     }
-    assert_true(chunks_loaded() > loaded); /* many: the whole */
+    assert_true(chunks_loaded() > loaded); /* with room: the whole */
 }
 
 int main(void)

@@ -25,7 +25,7 @@
 /* What hot rows may take of the memory for caches. */
 static size_t share_of(size_t room)
 {
-    return room / 4 * 3;
+    return room / 4;
 }
 
 Spot *spot_new(size_t room)

@@ -221,7 +221,7 @@ static void few_rows_are_read_without_their_chunks(void **state)
     scan_few(storage, changed - FEW, MANY, 0);
     scan_few(storage, changed - FEW / 2, changed, 3);
     column_cache_stats(storage->ros.cache, &after);
-    assert_int_equal(after.misses, before.misses);
+    assert_int_equal(after.loads, before.loads);
     storage_close(storage);
 }
 

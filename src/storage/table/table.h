@@ -87,6 +87,7 @@ typedef struct ScanSpec {
     const ScanZone *zones; /* must outlive the scan */
     uint32_t zones_count;
     uint32_t first_rows; /* the size of the first batch; 0: the default */
+    bool is_single_use; /* nobody will read the same files again: it loads nothing into the cache */
 } ScanSpec;
 
 /* Opens a scan; its memory belongs to `scope`, one thread at a time. The snapshot must outlive it.

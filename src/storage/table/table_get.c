@@ -53,14 +53,24 @@ static Found find_in_delta(const Snapshot *snapshot, const KeyPlace *at, Timesta
 static Status get_from_file(Ctx *ctx, Scope *scope, RosFile *file, Str key, Str *row, bool *found)
 {
     Status st = OK;
-    uint32_t at;
+    uint32_t group = ros_file_group_of_key(file, key), at;
+    RowFound stored = {0};
 
+    *found = false;
+    if (group == UINT32_MAX || str_compare(key, file->last_key) > 0)
+        goto done;
+    if (table_prefers_row_file(file, group, NULL, 1))
+        TRY(row_file_find(ctx, scope, file, group, key, &stored));
+    if (stored.is_answered) {
+        *found = stored.is_exact;
+        *row = stored.bytes;
+        goto done;
+    }
     TRY(ros_file_find(ctx, file, key, &at, found));
     if (!*found)
         goto done;
-    uint32_t group = ros_file_group(file, at);
     at -= file->groups[group].first_row;
-    FileRows one = {file, group, &at, 1};
+    FileRows one = {file, group, &at, 1, .is_lookup = true};
     TRY(table_file_rows(ctx, scope, &one, NULL, row));
 done:
     return st;

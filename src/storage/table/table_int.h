@@ -5,7 +5,7 @@
 #ifndef DBASPOT_STORAGE_TABLE_INT_H
 #define DBASPOT_STORAGE_TABLE_INT_H
 
-#include "storage/ros/rows.h"
+#include "storage/rowfile/row_file.h"
 #include "storage/spot/spot_int.h"
 #include "storage/storage_int.h"
 #include "storage/table/dead_runs.h"
@@ -39,6 +39,11 @@ Status table_dead_run_end(Ctx *ctx, Scope *scope, const Snapshot *snapshot, cons
 
 /* Rows of tier 5 as the bytes they would be in the tiers above; keys may be NULL. */
 Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows);
+
+/* Whether `count` rows of a row group come faster from its row file than from the codec's columns;
+   a NULL codec wants all columns. */
+bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec *codec,
+                            uint32_t count);
 
 /* As table_get, without tier 5: *file is where the key's row may be if none was found, or NULL. */
 Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *at, Str *row,

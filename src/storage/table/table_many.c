@@ -3,7 +3,7 @@
 // Many rows by key: what index joins ask for. Keys whose newest version lies above tier 5 are taken
 // as rows and decoded; the others are brought into the order of the row groups they belong to, so
 // that each group's chunks are pinned once, looked into, and their values put where they belong.
-// Any thread.
+// Few rows of a group whose chunks are not cached come from its row file instead. Any thread.
 #include "storage/sharded/remote_table.h"
 #include "storage/storage_core.h"
 #include "storage/table/table_int.h"
@@ -15,7 +15,7 @@ typedef struct Wanted {
     RosFile *file;
     uint32_t group;
     uint32_t key; /* its number */
-    uint32_t row; /* of the group, once it is found; UINT32_MAX: it is not there */
+    uint32_t row; /* of the group, once it is found; UINT32_MAX: no column is read for it */
 } Wanted;
 
 typedef struct Fetch {
@@ -25,7 +25,7 @@ typedef struct Fetch {
     const Str *keys;
     bool *found;
     uint32_t *places; /* by key: its row in the result */
-    Str *rows;        /* those that lie above tier 5, and their keys' numbers */
+    Str *rows;        /* those that come as bytes, and their keys' numbers */
     uint32_t *rows_keys;
     uint32_t rows_count;
     Wanted *wanted;
@@ -90,7 +90,7 @@ static Status find_run(Ctx *ctx, const Fetch *fetch, Wanted *run, uint32_t count
     }
     if (i == count)
         goto done;
-    TRY(ros_rows_pin(ctx, run->file, run->group, ROS_KEY_COLUMN, count - i, &keys));
+    TRY(ros_rows_pin_keys(ctx, run->file, run->group, count - i, &keys));
     if (keys && count - i > 1)
         prefetch_keys(fetch, keys, run + i, count - i);
     for (low = 0; i < count; i++) {
@@ -109,6 +109,34 @@ static Status find_run(Ctx *ctx, const Fetch *fetch, Wanted *run, uint32_t count
 done:
     if (keys)
         column_cache_unpin(keys);
+    return st;
+}
+
+/* Takes the rows of the first keys from the row file, as far as it answers; *served: how many. */
+static Status get_from_row_file(Ctx *ctx, Fetch *fetch, Wanted *run, uint32_t count,
+                                uint32_t *served)
+{
+    Status st = OK;
+    RowFound stored;
+
+    *served = 0;
+    if (!table_prefers_row_file(run->file, run->group, fetch->codec, count))
+        goto done;
+    for (; *served < count; ++*served) {
+        Wanted *wanted = &run[*served];
+
+        TRY(row_file_find(ctx, fetch->scope, run->file, run->group, fetch->keys[wanted->key],
+                          &stored));
+        if (!stored.is_answered)
+            break;
+        wanted->row = UINT32_MAX;
+        fetch->found[wanted->key] = stored.is_exact;
+        if (stored.is_exact) {
+            fetch->rows[fetch->rows_count] = stored.bytes;
+            fetch->rows_keys[fetch->rows_count++] = wanted->key;
+        }
+    }
+done:
     return st;
 }
 
@@ -133,15 +161,17 @@ static Status find_all(Ctx *ctx, const Snapshot *snapshot, RelationId relation, 
         fetch->wanted_count += !fetch->found[i] && wanted->file && wanted->group != UINT32_MAX;
     }
     sort_wanted(fetch);
-    for (uint32_t i = 0, run; i < fetch->wanted_count; i += run) {
+    uint32_t above_count = fetch->rows_count;
+    for (uint32_t i = 0, run, served; i < fetch->wanted_count; i += run) {
         run = run_of(fetch, i);
-        TRY(find_run(ctx, fetch, &fetch->wanted[i], run));
+        TRY(get_from_row_file(ctx, fetch, &fetch->wanted[i], run, &served));
+        TRY(find_run(ctx, fetch, &fetch->wanted[i + served], run - served));
     }
     for (uint32_t i = 0; i < count; i++) {
         fetch->places[i] = place;
         place += fetch->found[i];
     }
-    snapshot_count(snapshot, COUNT_FILES, place - fetch->rows_count);
+    snapshot_count(snapshot, COUNT_FILES, place - above_count);
 done:
     return st;
 }
@@ -177,7 +207,7 @@ static Status read_run(Ctx *ctx, const Fetch *fetch, const Wanted *run, uint32_t
     Status st = OK;
     uint32_t *rows = scope_new_array(fetch->scope, uint32_t, 2 * (size_t)count);
     uint32_t *places = rows + count, found = 0;
-    FileRows from = {run->file, run->group, rows, 0};
+    FileRows from = {run->file, run->group, rows, 0, fetch->read->keys_count <= ROW_FILE_ROWS_MAX};
     ChunkBuffer buffer;
     Vector values;
 
@@ -205,7 +235,7 @@ done:
     return st;
 }
 
-/* The rows that were found above tier 5. */
+/* The rows that were found as bytes. */
 static Status read_rows(Ctx *ctx, const Fetch *fetch, Batch *out)
 {
     Status st = OK;
@@ -240,7 +270,7 @@ static Status read_one(Ctx *ctx, const Fetch *fetch, const Wanted *wanted, Batch
 {
     Status st = OK;
     One *ones = scope_new_array(fetch->scope, One, out->columns_count);
-    FileRows from = {wanted->file, wanted->group, &wanted->row, 1};
+    FileRows from = {wanted->file, wanted->group, &wanted->row, 1, .is_lookup = true};
 
     for (uint32_t c = 0; c < out->columns_count; c++) {
         const RowColumn *column = row_codec_column(fetch->codec, c);
@@ -259,23 +289,27 @@ done:
 }
 
 /* What a statement about one row costs is mostly this. */
-static Status get_one(Ctx *ctx, const Snapshot *snapshot, RelationId relation, const Fetch *fetch,
+static Status get_one(Ctx *ctx, const Snapshot *snapshot, RelationId relation, Fetch *fetch,
                       Batch *out)
 {
     Status st = OK;
     KeyPlace place = {relation, fetch->keys[0]};
     Wanted wanted = {.key = 0};
-    Str row;
+    uint32_t served = 0;
 
     *out = (Batch){.columns_count = row_codec_columns_count(fetch->codec)};
-    TRY(table_get_above(ctx, fetch->scope, fetch->read, &place, &row, fetch->found, &wanted.file));
+    TRY(table_get_above(ctx, fetch->scope, fetch->read, &place, fetch->rows, fetch->found,
+                        &wanted.file));
+    wanted.group = wanted.file ? ros_file_group_of_key(wanted.file, place.key) : UINT32_MAX;
+    if (wanted.group != UINT32_MAX) {
+        TRY(get_from_row_file(ctx, fetch, &wanted, 1, &served));
+        snapshot_count(snapshot, COUNT_FILES, fetch->found[0]);
+    }
     if (fetch->found[0]) {
-        TRY(row_decode(ctx, fetch->scope, fetch->codec, &row, 1, out));
+        TRY(row_decode(ctx, fetch->scope, fetch->codec, fetch->rows, 1, out));
         goto done;
     }
-    if (wanted.file)
-        wanted.group = ros_file_group_of_key(wanted.file, place.key);
-    if (wanted.file && wanted.group != UINT32_MAX)
+    if (wanted.group != UINT32_MAX && !served)
         TRY(find_run(ctx, fetch, &wanted, 1));
     out->rows_count = fetch->found[0];
     snapshot_count(snapshot, COUNT_FILES, out->rows_count);
@@ -341,6 +375,7 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
         }
         TRY(row_decode(ctx, scope, codec, rows, fetch.rows_count, out));
     } else if (count == 1) {
+        fetch.rows_keys = scope_new(scope, uint32_t);
         TRY(get_one(ctx, snapshot, relation->id, &fetch, out));
     } else {
         read.prefers_columns =

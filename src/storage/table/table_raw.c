@@ -8,29 +8,39 @@
 
 /* --- rows of a file ------------------------------------------------------------------------- */
 
-Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows)
+bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec *codec,
+                            uint32_t count)
+{
+    if (!row_file_exists(file) || count > ROW_FILE_ROWS_MAX)
+        return false;
+    uint32_t columns_count = codec ? row_codec_columns_count(codec) : file->schema.columns_count;
+    for (uint32_t i = 0; i < columns_count; i++) {
+        uint32_t at = codec ? ros_file_column(file, row_codec_column(codec, i)->column_id) : i + 1;
+
+        if (at != UINT32_MAX && !ros_file_is_cached(file, group, at))
+            return true;
+    }
+    return false;
+}
+
+static Status encode_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows)
 {
     Status st = OK;
-    RosFile *file = from->file;
-    uint32_t columns = file->schema.columns_count, count = from->count;
-    Vector *vectors = scope_new_array(scope, Vector, columns + 1);
+    const RowSchema *schema = &from->file->schema;
+    uint32_t count = from->count;
+    Vector *vectors = scope_new_array(scope, Vector, schema->columns_count + 1);
     size_t *ends = scope_new_array(scope, size_t, count);
-    const RowSchema *schema = &file->schema;
-    Relation relation = {file->relation, &schema, 1};
-    Batch batch = {count, columns, vectors + 1};
     StrBuf *bytes = scope_new(scope, StrBuf);
     ChunkBuffer buffer;
 
     strbuf_init_in(bytes, scope);
-    for (uint32_t i = keys ? 0 : 1; i <= columns; i++) {
-        /* The file's word for a type may lack what a row does not need. */
+    for (uint32_t i = keys ? 0 : 1; i <= schema->columns_count; i++) {
         SqlType type = i == ROS_KEY_COLUMN ? sql_type(OID_BYTEA) : schema->columns[i - 1].type;
 
         chunk_buffer_init(&buffer, scope, type, count);
         TRY(ros_rows_read(ctx, scope, from, i, &buffer, &vectors[i]));
-        vectors[i].type = type;
     }
-    TRY(row_encode_batch(ctx, &relation, &batch, 0, count, bytes, ends));
+    TRY(ros_rows_encode(ctx, from->file, vectors + 1, count, bytes, ends));
     for (uint32_t i = 0; i < count; i++) {
         size_t start = i ? ends[i - 1] : 0;
 
@@ -40,6 +50,16 @@ Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, 
     }
 done:
     return st;
+}
+
+Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows)
+{
+    Status st = OK;
+    bool is_answered = false;
+
+    if (table_prefers_row_file(from->file, from->group, NULL, from->count))
+        st = row_file_read(ctx, scope, from, keys, rows, &is_answered);
+    return st != OK || is_answered ? st : encode_file_rows(ctx, scope, from, keys, rows);
 }
 
 /* --- raw scans ------------------------------------------------------------------------------ */
@@ -82,7 +102,7 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
 static Status copy_file_rows(Ctx *ctx, RawScan *scan, const WalkRows *step, Str *keys, Str *rows)
 {
     uint32_t *places = scope_new_array(scan->copies, uint32_t, step->count);
-    FileRows from = {step->file, step->group, places, step->count};
+    FileRows from = {step->file, step->group, places, step->count, step->few};
 
     walk_file_rows(step, places);
     return table_file_rows(ctx, scan->copies, &from, keys, rows);

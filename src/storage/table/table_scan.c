@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Table scans: vectors out of a walk. Rows of tier 5 are read from chunks of the columnar cache,
-// pinned while their row group is being read; rows of the tiers above are decoded, or were once for
-// all scans (table_gather.c), and take their places among them. The first batches are small and
-// grow, so that a scan of a few rows does not pay for room for thousands. One thread a scan.
+// pinned while their row group is being read; a chunk that the cache does not admit is streamed
+// from its file, and few rows come from single pages or the row file. Rows of the tiers above are
+// decoded, or were once for all scans (table_gather.c), and take their places among them. The first
+// batches are small and grow, so that a scan of a few rows does not pay for room for thousands. One
+// thread a scan.
 #include "base/scratch.h"
 #include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
@@ -19,8 +21,9 @@ typedef struct Column {
     SqlType type;
     const RowColumn *source; /* NULL: the key */
     uint32_t at;             /* in the file that was read last; UINT32_MAX: it has none */
-    const Chunk *chunk;      /* pinned; NULL: none, or too few rows are wanted */
-    Vector few;              /* their values, by place */
+    const Chunk *chunk;      /* pinned; NULL: it is not cached */
+    RosStream stream;        /* then its rows come this way, unless they are few */
+    Vector uncached;         /* their values, by place */
     ChunkBuffer buffer;
     ChunkBuffer gathered;
     ChunkBuffer woven;
@@ -45,6 +48,9 @@ typedef struct ColumnSet {
     RosFile *file;
     uint32_t group;
     bool few; /* only what was cached is pinned */
+    bool has_uncached;
+    Scope *streams, *step; /* for the group's streams, and one step's values; NULL until needed */
+    RowBuffer *file_rows;  /* for those of a row file */
 } ColumnSet;
 
 struct TableScan {
@@ -55,6 +61,7 @@ struct TableScan {
     uint32_t rows_max, first_rows;
     bool is_limited; /* few rows are wanted: a batch is no larger than all before it */
     uint32_t rows_asked;
+    bool descending, is_single_use;
     WalkRows rows; /* of the last batch */
     uint32_t *picked_rows, *picked_at, *picked_gathered, *picked_gathered_at;
     Str *picked_new;
@@ -126,6 +133,8 @@ Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const S
         memcpy(columns, spec->columns, spec->columns_count * sizeof *columns);
     *wanted = (WantedColumns){spec->relation, columns, spec->columns_count};
     scan->scope = scope;
+    scan->descending = spec->descending;
+    scan->is_single_use = spec->is_single_use;
     init_set(scope, &scan->sets[0], spec, 0, early);
     if (spec->early_count)
         init_set(scope, &scan->sets[1], spec, early, spec->columns_count);
@@ -155,7 +164,7 @@ static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRow
 
     if (grows) {
         set->rows_max = rows;
-        set->rows = NULL;
+        set->rows = set->file_rows = NULL;
     }
     if (from->new_count && !set->rows) {
         set->rows = row_buffer_new(scope, set->codec, rows, 0);
@@ -178,15 +187,46 @@ static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRow
 
 /* --- rows of tier 5 ------------------------------------------------------------------------- */
 
-/* The set's chunks of the row group. */
-static Status pin_set(Ctx *ctx, ColumnSet *set, const WalkRows *rows)
+/* A scan with a limit is taken for a lookup until it has asked for more than a few rows. */
+static bool needs_few(const TableScan *scan, const WalkRows *rows)
+{
+    return rows->few || (scan->is_limited && scan->rows_asked <= ROW_FILE_ROWS_MAX);
+}
+
+static Status pin_column(Ctx *ctx, const TableScan *scan, ColumnSet *set, Column *column,
+                         uint32_t weight)
 {
     Status st = OK;
 
+    TRY(ros_file_use(ctx, set->file, (ChunkUse){set->group, column->at, weight, false},
+                     &column->chunk));
+    if (!column->chunk && !set->few && scan->descending)
+        TRY(ros_file_load_private(ctx, set->file, set->group, column->at, &column->chunk));
+    if (column->chunk)
+        goto done;
+    if (!set->streams) {
+        set->streams = scope_open(scan->scope, "column streams");
+        set->step = scope_open(scan->scope, "uncached rows");
+    }
+    column->stream = (RosStream){
+        .scope = set->streams, .file = set->file, .group = set->group, .column = column->at};
+    set->has_uncached = true;
+done:
+    return st;
+}
+
+/* The set's chunks of the row group, as far as the cache has or admits them. */
+static Status pin_set(Ctx *ctx, const TableScan *scan, ColumnSet *set, const WalkRows *rows)
+{
+    Status st = OK;
+    bool few = needs_few(scan, rows);
+
     /* Neighbouring segments may share a file, of which one needs few rows, the other many. */
-    if (set->file == rows->file && set->group == rows->group && (rows->few || !set->few))
+    if (set->file == rows->file && set->group == rows->group && (few || !set->few))
         goto done;
     unpin_set(set);
+    if (set->streams)
+        scope_reset(set->streams);
     if (set->file != rows->file) {
         for (uint32_t i = 0; i < set->count; i++) {
             Column *column = &set->columns[i];
@@ -196,14 +236,13 @@ static Status pin_set(Ctx *ctx, ColumnSet *set, const WalkRows *rows)
     }
     set->file = rows->file;
     set->group = rows->group;
-    set->few = rows->few;
+    set->few = few;
+    set->has_uncached = false;
+    uint32_t weight =
+        few || scan->is_single_use ? 0 : ros_rows_weight(set->file, set->group, rows->group_rows);
     for (uint32_t i = 0; i < set->count; i++) {
-        Column *column = &set->columns[i];
-
-        if (column->at != UINT32_MAX && rows->few)
-            column->chunk = ros_file_peek(set->file, set->group, column->at);
-        else if (column->at != UINT32_MAX)
-            TRY(ros_file_pin(ctx, set->file, set->group, column->at, &column->chunk));
+        if (set->columns[i].at != UINT32_MAX)
+            TRY(pin_column(ctx, scan, set, &set->columns[i], weight));
     }
 done:
     if (st != OK) {
@@ -213,24 +252,110 @@ done:
     return st;
 }
 
-/* What is in no chunk that is pinned. */
-static Status read_few(Ctx *ctx, Scope *scope, ColumnSet *set, const WalkRows *rows)
+static bool is_uncached(const Column *column)
+{
+    return !column->chunk && column->at != UINT32_MAX;
+}
+
+static Status read_row_file(Ctx *ctx, TableScan *scan, ColumnSet *set, const FileRows *from,
+                            bool *is_answered)
 {
     Status st = OK;
-    uint32_t *places = NULL;
+    Str *rows = scope_new_scratch(set->step, Str, 2 * (size_t)from->count);
+    Str *keys = set->with_key ? rows + from->count : NULL;
+    Batch batch;
 
-    for (uint32_t i = 0; i < set->count; i++) {
+    TRY(row_file_read(ctx, set->step, from, keys, rows, is_answered));
+    if (!*is_answered)
+        goto done;
+    if (!set->file_rows)
+        set->file_rows = row_buffer_new(scan->scope, set->codec, set->rows_max, 0);
+    TRY(row_decode_into(ctx, set->codec, rows, from->count, set->file_rows, &batch));
+    for (uint32_t i = 0; i < batch.columns_count; i++)
+        set->columns[i].uncached = batch.columns[i];
+    if (keys) {
+        Vector *out = &set->columns[set->count - 1].uncached;
+
+        vector_init_flat(out, set->step, sql_type(OID_BYTEA), from->count);
+        for (uint32_t i = 0; i < from->count; i++)
+            vector_flat(out, StrView)[i] = strview_make(keys[i].ptr, keys[i].len);
+    }
+done:
+    return st;
+}
+
+/* What is in no chunk that is pinned. */
+static Status read_few(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows *rows)
+{
+    Status st = OK;
+    uint32_t *places = scope_new_scratch(set->step, uint32_t, rows->count);
+    FileRows from = {rows->file, rows->group, places, rows->count, .is_lookup = true};
+    bool is_answered = false;
+
+    walk_file_rows(rows, places);
+    if (row_file_exists(from.file))
+        TRY(read_row_file(ctx, scan, set, &from, &is_answered));
+    for (uint32_t i = 0; !is_answered && i < set->count; i++) {
         Column *column = &set->columns[i];
 
-        if (column->chunk || column->at == UINT32_MAX)
-            continue;
-        if (!places) {
-            places = scope_new_array(scope, uint32_t, rows->count);
-            walk_file_rows(rows, places);
-        }
-        FileRows from = {rows->file, rows->group, places, rows->count};
-        TRY(ros_rows_read(ctx, scope, &from, column->at, &column->buffer, &column->few));
-        column->few.type = column->type;
+        if (is_uncached(column))
+            TRY(ros_rows_read(ctx, set->step, &from, column->at, &column->buffer,
+                              &column->uncached));
+    }
+done:
+    return st;
+}
+
+/* The rows of the group from the step's first to its last; `places` then count from there. Those
+   of new rows may be any. */
+static WalkRun find_span(const WalkRows *rows, uint32_t *places)
+{
+    uint32_t low = UINT32_MAX, high = 0;
+
+    walk_file_rows(rows, places);
+    for (uint32_t i = 0; i < rows->count; i++) {
+        low = MIN(low, places[i]);
+        high = MAX(high, places[i]);
+    }
+    for (uint32_t i = 0; i < rows->count; i++)
+        places[i] -= low;
+    return (WalkRun){.first = low, .count = high - low + 1};
+}
+
+/* Texts keep their dictionary, as those of a chunk do, and other values become flat. */
+static Status read_stream(Ctx *ctx, Column *column, WalkRun span, const uint32_t *places,
+                          uint32_t count)
+{
+    Status st = OK;
+    Vector *out = &column->uncached;
+    Vector all;
+
+    TRY(ros_stream_read(ctx, &column->stream, span.first, span.count, &all));
+    *out = all;
+    if (all.form == VECTOR_DICT && all.phys == PHYS_STRING) {
+        for (uint32_t i = 0; places && i < count; i++)
+            column->buffer.indexes[i] = all.indexes[places[i]];
+        out->indexes = places ? column->buffer.indexes : all.indexes;
+    } else if (places || all.form == VECTOR_DICT) {
+        chunk_buffer_gather(&column->buffer, &all, places, count, out);
+    }
+done:
+    return st;
+}
+
+static Status read_uncached(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows *rows)
+{
+    Status st = OK;
+
+    scope_reset(set->step);
+    if (set->few)
+        return read_few(ctx, scan, set, rows);
+    uint32_t *places =
+        is_one_run(rows) ? NULL : scope_new_scratch(set->step, uint32_t, rows->count);
+    WalkRun span = places ? find_span(rows, places) : *rows->runs;
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (is_uncached(&set->columns[i]))
+            TRY(read_stream(ctx, &set->columns[i], span, places, rows->count));
     }
 done:
     return st;
@@ -258,7 +383,7 @@ static void read_run(const Column *column, const WalkRun *run, const ChunkBuffer
     if (column->chunk)
         chunk_read(column->chunk, run->first, run->count, buffer, out);
     else if (column->at != UINT32_MAX)
-        *out = column->few;
+        *out = column->uncached;
     else
         read_missing(column, out);
     out->type = column->type;
@@ -421,11 +546,11 @@ static void put_file_rows(const Column *column, const WalkRows *rows, Woven *wov
 {
     Vector from;
 
-    if (rows->file_rows || (!column->chunk && column->at != UINT32_MAX)) {
+    if (rows->file_rows || is_uncached(column)) {
         if (column->chunk)
             chunk_gather(column->chunk, rows->file_rows, rows->count, &column->buffer, &from);
         else if (column->at != UINT32_MAX)
-            from = column->few;
+            from = column->uncached;
         else
             read_missing(column, &from);
         put_values(woven, &from, rows->count, 0, NULL);
@@ -469,6 +594,9 @@ static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vecto
         /* Nothing to weave in: texts keep their dictionary. */
         chunk_gather(chunk, rows->file_rows, rows->count, &column->buffer, out);
         out->type = column->type;
+    } else if (rows->file && !any_new && is_uncached(column)) {
+        *out = column->uncached;
+        out->type = column->type;
     } else if (!any_new || !chunk || chunk->form != CHUNK_CODES ||
                !weave_codes(column, rows, out, &gathered, shared, out)) {
         if (rows->file)
@@ -487,9 +615,9 @@ static Status read_set(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows
 
     make_room(scan->scope, set, scan->rows_max, rows);
     if (rows->file)
-        TRY(pin_set(ctx, set, rows));
-    if (rows->file && rows->few)
-        TRY(read_few(ctx, scan->scope, set, rows));
+        TRY(pin_set(ctx, scan, set, rows));
+    if (rows->file && set->has_uncached)
+        TRY(read_uncached(ctx, scan, set, rows));
     if (rows->new_count)
         TRY(read_new_rows(ctx, set, rows, set->vectors));
     else if (set->expanded)
@@ -544,6 +672,8 @@ static void pick_rows(TableScan *scan, const uint32_t *rows, uint32_t count, Wal
 {
     const WalkRows *all = &scan->rows;
     uint32_t run = 0, fresh = 0, gathered = 0;
+    /* New rows get a file row that is near, so that a stream need not go back for it. */
+    uint32_t any_row = all->file && !all->file_rows ? all->runs->first : 0;
 
     *out = *all;
     out->count = count;
@@ -564,7 +694,7 @@ static void pick_rows(TableScan *scan, const uint32_t *rows, uint32_t count, Wal
     for (uint32_t i = 0; i < count; i++) {
         uint32_t place = rows ? rows[i] : i;
 
-        scan->picked_rows[i] = 0;
+        scan->picked_rows[i] = any_row;
         if (walk_is_bytes(all)) {
             pick_new(scan, place, i, out);
             continue;

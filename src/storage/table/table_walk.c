@@ -14,8 +14,6 @@
 #define BLOCK_FIRST   64
 /* A walk through less than one in so many of a row group's rows does not ask what was gathered. */
 #define WIDE_SHARE    8
-/* So many rows are read out of single pages if their chunks are not cached. */
-#define FEW_ROWS      32
 /* A step ends after so many deletions in a row, so that the next can seek past the rest. */
 #define STEP_DEAD_MAX 512
 
@@ -184,7 +182,7 @@ static Status open_segment(Ctx *ctx, TableWalk *walk)
         if (walk->range.has_high)
             TRY(ros_file_find(ctx, walk->file, walk->range.high, &walk->high, &exact));
     }
-    walk->few = walk->high - walk->low <= FEW_ROWS;
+    walk->few = walk->high - walk->low <= ROW_FILE_ROWS_MAX;
     walk->by_group = goes_by_group(walk);
     if (!walk->by_group)
         return open_news(ctx, walk);
@@ -415,8 +413,9 @@ static Status pin_keys(Ctx *ctx, TableWalk *walk, uint32_t group)
     if (walk->group_keys && walk->keys_group == group)
         goto done;
     unpin_keys(walk);
-    if (walk->few)
-        TRY(ros_rows_pin(ctx, walk->file, group, ROS_KEY_COLUMN, 1, &walk->group_keys));
+    /* A walk that has taken only short steps may end soon, as with LIMIT. */
+    if (walk->few || walk->step_max <= ROW_FILE_ROWS_MAX)
+        TRY(ros_rows_pin_keys(ctx, walk->file, group, 1, &walk->group_keys));
     else
         TRY(ros_file_pin(ctx, walk->file, group, ROS_KEY_COLUMN, &walk->group_keys));
     walk->keys_group = group;
@@ -564,6 +563,7 @@ static Status step_in_group(Ctx *ctx, TableWalk *walk, uint32_t max, Step *step,
     step->low -= first_row;
     step->high -= first_row;
     step->max = max;
+    out->group_rows = step->high - step->low;
     TRY(take_entries(ctx, walk, step, out));
     /* The rest, unless the next block may begin among it. */
     if (walk->block_at < walk->news.count || walk->news.is_last)

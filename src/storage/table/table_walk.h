@@ -34,7 +34,8 @@ typedef struct WalkRows {
        group), or, if file_rows is NULL, as ascending runs. */
     RosFile *file;
     uint32_t group;
-    bool few; /* the walk needs few rows of the file: not worth whole chunks */
+    uint32_t group_rows; /* of the group that the walk needs, from this step on */
+    bool few;            /* it needs few rows of the whole file: they are lookups */
     const uint32_t *file_rows;
     const WalkRun *runs;
     uint32_t runs_count;

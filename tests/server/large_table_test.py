@@ -1,0 +1,251 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tables that are larger than the cache, by counts of reads and bytes: scans, row files and moves.
+
+    tests/server/large_table_test.py DBASPOT [TEST...]
+"""
+
+import contextlib
+import hashlib
+import os
+import random
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+from wire import Client, Server, expect, files_with, main, wait_for
+
+GROUP_ROWS = 1000
+FILE_ROWS = 16 * GROUP_ROWS
+ROWS = 4 * FILE_ROWS
+SMALL = ("--cache-limit", "2MB", "--row-group-rows", str(GROUP_ROWS))
+ITEMS = f"""
+    CREATE TABLE item (id int PRIMARY KEY, n int, name text, note text);
+    INSERT INTO item SELECT 2 * i, 0, md5(i::text), md5((-i)::text) FROM generate_series(0, {ROWS - 1}) i"""
+
+
+def md5(number):
+    return hashlib.md5(str(number).encode()).hexdigest()
+
+
+def figures(client, *names):
+    return [int(value) for value in client.rows(f"SELECT {', '.join(names)} FROM dbaspot.storage")[0]]
+
+
+def growth(client, work, *names):
+    before = figures(client, *names)
+    work()
+    return [after - earlier for earlier, after in zip(before, figures(client, *names), strict=True)]
+
+
+def look_up(client, count, n=0):
+    """Reads random rows by key, past the hot-row cache, and checks them."""
+    numbers = random.sample(range(ROWS), count)
+    client.rows("SET dbaspot.spot = off")
+    found = client.rows(";".join(f"SELECT * FROM item WHERE id = {2 * i}" for i in numbers))
+    expect(found == [[str(2 * i), str(n), md5(i), md5(-i)] for i in numbers], "a lookup gives a wrong row")
+
+
+def lacks_row_files(client):
+    return int(client.value("SELECT count(*) FROM dbaspot.files WHERE row_file_bytes = 0 AND rows > 1000"))
+
+
+def await_row_files(client, work=lambda client: look_up(client, 200)):
+    wait_for(lambda: work(client) or not lacks_row_files(client), "the row files")
+
+
+def row_files(server):
+    return sorted(Path(server.directory, "data", "ros").glob("*.rows*"))
+
+
+@contextlib.contextmanager
+def items(program, *flags, directory=None):
+    with Server(program, *SMALL, *flags, directory=directory) as server, Client(server) as client:
+        client.rows(ITEMS)
+        client.rows("VACUUM")
+        client.rows("CHECKPOINT")
+        yield server, client
+
+
+def test_a_repeated_scan_keeps_what_fits(program):
+    with tempfile.TemporaryDirectory() as directory:
+        with items(program, directory=directory):
+            pass
+        # The two texts take 4.1 MB, and a little more in the cache.
+        with Server(program, "--cache-limit", "2400kB", directory=directory) as server, Client(server) as client:
+            def scan(query="SELECT max(name), min(note) FROM item"):
+                return client.rows(query)
+
+            expect(scan() == scan() == [[max(map(md5, range(ROWS))), min(md5(-i) for i in range(ROWS))]], "wrong")
+            hits, misses, evictions = growth(client, scan, "cache_hits", "cache_misses", "cache_evictions")
+            expect(hits >= 0.4 * (hits + misses) and misses and not evictions, f"{hits}, {misses}, {evictions}")
+            last = f"SELECT max(name), min(note) FROM item WHERE id >= {2 * (ROWS - 8 * GROUP_ROWS)}"
+            for _ in range(6):
+                scan(last)
+            expect(growth(client, lambda: scan(last), "cache_misses") == [0], "a new working set is not admitted")
+            expect(not row_files(server), "scans have built row files")
+
+
+def test_lookups_do_not_churn_a_full_cache(program):
+    with tempfile.TemporaryDirectory() as directory:
+        with items(program, "--row-group-rows", "32000", directory=directory):
+            pass
+        with Server(program, "--cache-limit", "3MB", "--row-file-limit", "0", directory=directory) as server, \
+                Client(server) as client:
+            look_up(client, 300)
+            loads, pages = growth(client, lambda: look_up(client, 300), "cache_loads", "page_reads")
+            expect(loads == 0 and pages > 0, f"{loads} chunks loaded, {pages} pages read")
+            expect(not row_files(server), "row_file_limit = 0 allows row files")
+
+
+def expect_one_read_each(client):
+    look_up(client, 1000)  # for the directories
+    reads, read_bytes, pages = growth(client, lambda: look_up(client, 1000),
+                                      "row_file_reads", "row_file_read_bytes", "page_reads")
+    expect(0 < reads <= 1000 and read_bytes <= 4_200_000 and pages == 0, f"{reads}, {read_bytes}, {pages}")
+
+
+def test_a_lookup_is_one_read_also_after_a_restart(program):
+    with tempfile.TemporaryDirectory() as directory:
+        with items(program, directory=directory) as (server, client):
+            await_row_files(client)
+            expect_one_read_each(client)
+            built = [(path, path.stat().st_mtime_ns) for path in row_files(server)]
+            expect(client.rows("SELECT id FROM item WHERE id IN (3, 4, 30001, 90000) ORDER BY 1") == [["4"], ["90000"]],
+                   "absent keys are found")
+            client.rows("BEGIN")
+            answer = client.run("INSERT INTO item VALUES (50000)")
+            expect([m.fields()["C"] for m in answer if m.kind == "E"] == ["23505"], f"a key twice: {answer}")
+        with Server(program, *SMALL, directory=directory) as server, Client(server) as client:
+            expect(not lacks_row_files(client), "row files are not adopted")
+            expect_one_read_each(client)
+            expect(built == [(path, path.stat().st_mtime_ns) for path in row_files(server)], "they are built again")
+        with Server(program, *SMALL, "--row-file-limit", "2MB", directory=directory) as server, Client(server) as client:
+            wait_for(lambda: figures(client, "row_file_bytes")[0] <= 2 << 20, "the lower limit")
+            look_up(client, 2000)
+            expect(0 < sum(path.stat().st_size for path in row_files(server) if path.suffix == ".rows") <= 2 << 20,
+                   "the limit does not hold")
+
+
+def test_a_table_that_fits_gets_no_row_file(program):
+    with Server(program, "--row-group-rows", str(GROUP_ROWS)) as server, Client(server) as client:
+        client.rows(ITEMS)
+        client.rows("VACUUM")
+        look_up(client, 3000)
+        expect(not row_files(server), "there are row files")
+
+
+def test_damaged_row_files_are_built_again(program):
+    with tempfile.TemporaryDirectory() as directory:
+        with items(program, directory=directory) as (server, client):
+            await_row_files(client)
+        zeroed, truncated, replaced, other = row_files(server)
+        with zeroed.open("r+b") as file:
+            file.write(bytes(zeroed.stat().st_size // 2))
+        os.truncate(truncated, 50000)
+        replaced.write_bytes(other.read_bytes())
+        with Server(program, *SMALL, directory=directory) as server, Client(server) as client:
+            look_up(client, 500)
+            await_row_files(client)
+            expect_one_read_each(client)
+
+
+def test_row_files_are_encrypted_erased_and_not_backed_up(program):
+    # No row is shorter when compressed, so this one stands in its row file as it is.
+    secret = random.Random(1).randbytes(600)
+    with tempfile.TemporaryDirectory() as directory:
+        key = Path(directory, "key")
+        key.write_text(os.urandom(32).hex())
+        key.chmod(0o600)
+        for flags in (), ("--encryption-key", f"file:{key}"):
+            with items(program, *flags) as (server, client):
+                client.rows(f"ALTER TABLE item ADD data bytea; UPDATE item SET data = '\\x{secret.hex()}' WHERE id = 60000")
+                client.rows("VACUUM")
+                await_row_files(client, lambda client: client.rows(";".join(
+                    f"SELECT name, note FROM item WHERE id = {2 * i}" for i in random.sample(range(ROWS), 200))) is None)
+                copies = [path for path in files_with(server.directory, secret[100:130]) if path.suffix == ".rows"]
+                expect(len(copies) == (0 if flags else 1), f"{flags}: {copies}")
+                backups = Path(directory, f"backups{len(flags)}")
+                subprocess.run([program, "backup", f"postgresql://postgres@127.0.0.1:{server.port}/postgres",
+                                "--to", backups, "--quiet"], check=True, capture_output=True)
+                expect(not files_with(backups, b".rows"), "the backup names a row file")
+                client.rows("DELETE FROM item WHERE id = 60000")
+                client.rows("VACUUM (ERASE)")
+                expect(not files_with(os.path.join(server.directory, "data"), secret[100:130]), "the row is left")
+                expect(len(row_files(server)) == 4, f"left: {row_files(server)}")
+                client.rows("DROP TABLE item")
+                wait_for(lambda server=server: not row_files(server), "the removal of the row files")
+
+
+def test_a_move_rewrites_one_file_and_keeps_its_row_file(program):
+    with items(program) as (server, client):
+        await_row_files(client)
+        old = {path for path, in client.rows("SELECT path FROM dbaspot.files WHERE rows > 1000")}
+        moves, = figures(client, "moves")
+        with Client(server) as reader:  # holds the moves back until all files are due
+            reader.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM item")
+            client.rows("UPDATE item SET n = 0 WHERE id % 8 = 0")
+            client.rows("CHECKPOINT")
+        wait_for(lambda: not old & {path for path, in client.rows("SELECT path FROM dbaspot.files")}, "the moves")
+        wait_for(lambda: figures(client, "moves")[0] - moves >= len(old), "a switch for each file")
+        expect(not lacks_row_files(client), "a new file lacks its row file")
+        expect_one_read_each(client)
+
+
+def test_reads_from_disk_leave_the_event_loop(program):
+    """Statements start again on the pool when the page cache lacks a block, and apply once."""
+    with items(program) as (server, client):
+        await_row_files(client)
+        for number in range(0, ROWS, 1500):
+            for path in row_files(server):
+                with path.open("rb") as file:
+                    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            keys = f"{2 * number}, {2 * number + 2}, {2 * (ROWS - 1)}"
+            client.rows(f"UPDATE item SET n = n + 1 WHERE id IN ({keys})")
+        expect(int(client.value("SELECT sum(n) FROM item")) == 3 * len(range(0, ROWS, 1500)), "an update was repeated")
+
+
+TYPES = ("i % 3 = 0", "i::int2 / 7", "i::int8 * i", "i / 3.0::float4", "(i / 7.0)::numeric(12, 3)", "i / 7.0",
+         "10::numeric ^ (i % 60)", "(i % 5)::text", "repeat(md5(i::text), i % 4)", "(i % 9)::char(3)",
+         "date '2020-01-01' + i", "timestamptz '2020-01-01 0:0+0' + i * interval '1 hour'", "i * interval '1 day 1 second'",
+         "md5(i::text)::uuid", "ARRAY[i, NULL]", "ARRAY[(i % 4)::text]", "jsonb_build_object('k', i)", "int4range(i, i + 5)",
+         "decode(md5(i::text), 'hex')")
+
+
+def test_every_way_of_reading_gives_the_same_rows(program):
+    """The reference is a copy of the table that stays in the row store."""
+    values = ", ".join(f"CASE WHEN i % {7 + n} > 0 THEN {value} END AS c{n}" for n, value in enumerate(TYPES))
+    rng = random.Random(1)
+    with Server(program, "--cache-limit", "400kB", "--row-group-rows", "5000") as server, Client(server) as client:
+        def both(statement):
+            answers = [client.rows(statement.replace("@", table)) for table in ("t", "reference")]
+            expect(answers[0] == answers[1], f"{statement} differs")
+
+        def compare(_):
+            key, column = rng.randrange(12000), rng.randrange(len(TYPES))
+            for condition in (f"id = {key}", f"id IN ({key}, {key + 1}, {key // 2}) ORDER BY id",
+                              f"id BETWEEN {key} AND {key + rng.choice([5, 100, 400])} ORDER BY id",
+                              f"id > {key} ORDER BY id LIMIT 7", f"id < {key} ORDER BY id DESC LIMIT {rng.choice([3, 300])}",
+                              f"c2 % 997 = {key % 997} ORDER BY id"):
+                both(f"SELECT * FROM @ WHERE {condition}")
+            both(f"SELECT count(c{column}), md5(string_agg(c{column}::text, '' ORDER BY id)) FROM @ WHERE id > {key}")
+            both(f"SELECT c{column} FROM generate_series(1, 12000, 17) g JOIN @ ON id = g ORDER BY id")
+
+        client.rows(f"CREATE TABLE t AS SELECT i AS id, {values} FROM generate_series(1, 12000) i;"
+                    "ALTER TABLE t ADD PRIMARY KEY (id);"
+                    "CREATE TABLE reference (LIKE t INCLUDING ALL) WITH (tier = 'rows'); INSERT INTO reference TABLE t")
+        client.rows("VACUUM")
+        for change in ("SELECT 1", "UPDATE @ SET c7 = 'new' WHERE id % 53 = 0", "DELETE FROM @ WHERE id % 47 = 0",
+                       "ALTER TABLE @ ADD extra int DEFAULT 5, DROP c18, ADD c18 text"):
+            both(change)
+            for _ in range(4):
+                compare(client)
+            await_row_files(client, compare)
+        expect(min(figures(client, "row_file_reads", "page_reads", "cache_misses")) > 0, "a way was not taken")
+
+
+if __name__ == "__main__":
+    main()
