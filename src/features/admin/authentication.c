@@ -86,7 +86,7 @@ static Status store(Job *job, const Catalog *catalog, Str rules)
     Str database = {0};
     StrBuf sql;
 
-    strbuf_init_in(&sql, job->scope);
+    strbuf_init(&sql);
     strbuf_append_c(&sql, "BEGIN READ WRITE; SELECT pg_catalog.dbaspot_set_authentication_rules(");
     sql_quote_literal(&sql, rules);
     strbuf_append_c(&sql, "); COMMIT");
@@ -98,6 +98,7 @@ static Status store(Job *job, const Catalog *catalog, Str rules)
     session_close(own.session);
     st = job->ctx->error.status;
 done:
+    strbuf_free(&sql);
     return st;
 }
 
