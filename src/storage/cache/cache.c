@@ -248,6 +248,8 @@ CacheVerdict column_cache_ask(ColumnCache *cache, CacheSlot *slot, CacheUse use)
     bool admits = weight >= needed;
     slot->weight = admits ? 0 : (uint16_t)weight;
     cache->refusals += !admits;
+    if (admits && !is_free && cache->bytes + bytes <= cache->bytes_max)
+        cache->squeezed_bytes = SIZE_MAX; /* the queries have left that room alone */
     mutex_unlock(&cache->mutex);
     if (admits)
         return CACHE_ADMITS;

@@ -155,7 +155,10 @@ static Status preload(Ctx *ctx, RosFile *file)
     for (uint32_t i = 0;
          i < file->groups_count * columns && column_cache_is_roomy(file->store->cache); i++) {
         TRY(ctx_check_cancel(ctx));
-        TRY(ros_file_pin(ctx, file, i / columns, i % columns, &chunk));
+        TRY(ros_file_use(ctx, file, (ChunkUse){i / columns, i % columns, CACHE_WEIGHT_WHOLE, false},
+                         &chunk));
+        if (!chunk)
+            break;
         column_cache_unpin(chunk);
     }
 done:

@@ -253,6 +253,23 @@ done:
     return st;
 }
 
+Status ros_file_key(Ctx *ctx, Scope *scope, RosFile *file, uint32_t row, Str *out)
+{
+    Status st = OK;
+    Scope *own = scope_open(NULL, "key");
+    uint32_t group = ros_file_group(file, row), at = row - file->groups[group].first_row;
+    ChunkBuffer buffer;
+    Vector keys;
+
+    chunk_buffer_init(&buffer, own, sql_type(OID_BYTEA), 1);
+    TRY(ros_rows_read(ctx, own, &(FileRows){file, group, &at, 1, false}, ROS_KEY_COLUMN, &buffer,
+                      &keys));
+    *out = str_copy(scope, strview_str(&vector_at(&keys, StrView, 0)));
+done:
+    scope_close(own);
+    return st;
+}
+
 Status ros_rows_encode(Ctx *ctx, const RosFile *file, Vector *columns, uint32_t count, StrBuf *out,
                        size_t *ends)
 {

@@ -33,6 +33,9 @@ Status ros_file_find(Ctx *ctx, RosFile *file, Str key, uint32_t *row, bool *exac
 Status ros_rows_read(Ctx *ctx, Scope *scope, const FileRows *from, uint32_t column,
                      const ChunkBuffer *buffer, Vector *out);
 
+/* The key of a row of the file, in `scope`. */
+Status ros_file_key(Ctx *ctx, Scope *scope, RosFile *file, uint32_t row, Str *out);
+
 /* The weight (ChunkUse) of reading so many neighbouring rows of a row group. */
 uint32_t ros_rows_weight(const RosFile *file, uint32_t group, uint32_t count);
 

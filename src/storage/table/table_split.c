@@ -29,23 +29,16 @@ static uint32_t count_groups(const RosTable *table)
 static Status key_of_row(Ctx *ctx, Scope *scope, const RosTable *table, uint64_t row, bool of_group,
                          Str *out)
 {
-    Status st = OK;
     const Segment *segment = table->segments;
-    const Chunk *keys;
 
     while (!segment->file || row >= segment->file->rows_count)
         row -= segment->file ? segment->file->rows_count : 0, segment++;
     RosFile *file = segment->file;
-    uint32_t group = ros_file_group(file, (uint32_t)row);
-    uint32_t at = (uint32_t)row - file->groups[group].first_row;
-    *out = file->groups[group].first_key;
-    if (of_group || at == 0)
-        goto done;
-    TRY(ros_file_pin(ctx, file, group, ROS_KEY_COLUMN, &keys));
-    *out = str_copy(scope, chunk_string(keys, at));
-    column_cache_unpin(keys);
-done:
-    return st;
+    const RosGroup *group = &file->groups[ros_file_group(file, (uint32_t)row)];
+    *out = group->first_key;
+    if (of_group || row == group->first_row)
+        return OK;
+    return ros_file_key(ctx, scope, file, (uint32_t)row, out);
 }
 
 /* *count: at most so many cuts, then how many there are. */

@@ -23,7 +23,6 @@ static Status next_in_file(Ctx *ctx, Scope *scope, RosFile *file, const KeyRange
                            bool *found)
 {
     Status st = OK;
-    const Chunk *keys;
     uint32_t row;
     bool exact;
 
@@ -31,10 +30,7 @@ static Status next_in_file(Ctx *ctx, Scope *scope, RosFile *file, const KeyRange
     TRY(ros_file_find(ctx, file, range->low, &row, &exact));
     if (row == file->rows_count)
         goto done;
-    uint32_t group = ros_file_group(file, row);
-    TRY(ros_file_pin(ctx, file, group, ROS_KEY_COLUMN, &keys));
-    *out = str_copy(scope, chunk_string(keys, row - file->groups[group].first_row));
-    column_cache_unpin(keys);
+    TRY(ros_file_key(ctx, scope, file, row, out));
     *found = !range->has_high || str_compare(*out, range->high) < 0;
 done:
     return st;
