@@ -11,7 +11,10 @@
 #include "base/crc32.h"
 
 /* Another encoding than plain is worth it from this share of the plain size on. */
-#define GAIN_PERCENT_MAX 80
+#define GAIN_PERCENT_MAX   80
+/* The same for compression in a table's file, which scans would otherwise undo for nothing. */
+#define PACKED_PERCENT_MAX 90
+#define SAMPLED_PAGES_MIN  8
 
 /* ---- choosing ---- */
 
@@ -225,6 +228,15 @@ static Status write_values(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf, En
     }
 }
 
+/* Into writer->page. */
+static Status encode_page(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf, Encoding encoding,
+                          const PageValues *page, const uint32_t *codes)
+{
+    strbuf_clear(&writer->page);
+    Status st = write_levels(ctx, writer, leaf, page);
+    return st == OK ? write_values(ctx, writer, leaf, encoding, page, codes) : st;
+}
+
 /* ---- pages ---- */
 
 static void write_header(StrBuf *out, int type, Str plain, Str packed, uint32_t values,
@@ -248,23 +260,29 @@ static void write_header(StrBuf *out, int type, Str plain, Str packed, uint32_t 
     thrift_write_stop(out);
 }
 
+static Status pack_page(Ctx *ctx, ParquetWriter *writer, Compression compression, Str *out)
+{
+    Str plain = *out = strbuf_str(&writer->page);
+
+    if (plain.len > INT32_MAX)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED,
+                           "a page of a Parquet file is longer than 2 GiB");
+    if (compression == COMPRESSION_NONE)
+        return OK;
+    char *to = strbuf_reserve(&writer->packed, compress_bound(compression, plain.len));
+    out->ptr = to;
+    return compress_block(ctx, compression, writer->options.level, plain, to, &out->len);
+}
+
 /* Compresses writer->page and appends it with its header. */
 static Status write_page(Ctx *ctx, ParquetWriter *writer, int type, uint32_t values, int encoding,
                          WrittenChunk *chunk)
 {
     Status st = OK;
-    Compression compression = writer->options.compression;
-    Str plain = strbuf_str(&writer->page);
-    Str packed = plain;
+    Str plain = strbuf_str(&writer->page), packed;
     uint64_t start = writer_position(writer);
 
-    if (plain.len > INT32_MAX)
-        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a page of a Parquet file is longer than 2 GiB");
-    if (compression != COMPRESSION_NONE) {
-        char *to = strbuf_reserve(&writer->packed, compress_bound(compression, plain.len));
-        TRY(compress_block(ctx, compression, writer->options.level, plain, to, &packed.len));
-        packed.ptr = to;
-    }
+    TRY(pack_page(ctx, writer, (Compression)chunk->compression, &packed));
     write_header(&writer->out, type, plain, packed, values, encoding);
     uint64_t header_bytes = writer_position(writer) - start;
     strbuf_append_str(&writer->out, packed);
@@ -275,8 +293,8 @@ done:
     return st;
 }
 
-static Status write_dictionary(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf,
-                               WrittenChunk *chunk)
+/* Into writer->page. */
+static void encode_dictionary(ParquetWriter *writer, const Leaf *leaf)
 {
     const DictionaryBuilder *dictionary = &writer->dictionary;
 
@@ -287,6 +305,14 @@ static Status write_dictionary(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf
         else
             strbuf_append(&writer->page, dictionary->values[i], leaf->width);
     }
+}
+
+static Status write_dictionary(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf,
+                               WrittenChunk *chunk)
+{
+    const DictionaryBuilder *dictionary = &writer->dictionary;
+
+    encode_dictionary(writer, leaf);
     chunk->dictionary_offset = writer_position(writer);
     chunk->distinct_count = dictionary->count;
     return write_page(ctx, writer, PAGE_DICTIONARY, dictionary->count, ENCODING_PLAIN, chunk);
@@ -403,9 +429,7 @@ static Status write_pages(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
         const PageValues *page = &buffer->pages.data[i];
         uint64_t offset = writer_position(writer);
         Extent extent = extent_of(leaf, page->values, page->count);
-        strbuf_clear(&writer->page);
-        TRY(write_levels(ctx, writer, leaf, page));
-        TRY(write_values(ctx, writer, leaf, (Encoding)chunk->encoding, page, codes));
+        TRY(encode_page(ctx, writer, leaf, (Encoding)chunk->encoding, page, codes));
         uint32_t values = page_values_count(leaf, page);
         TRY(write_page(ctx, writer, PAGE_DATA, values, chunk->encoding, chunk));
         index_page(&index, writer->group, leaf, page, &extent, offset, writer_position(writer));
@@ -423,6 +447,40 @@ done:
     return st;
 }
 
+/* Packed numbers rarely compress further. The middle page stands for all, and texts are always
+   compressed, since one page says little about the others. */
+static Status choose_compression(Ctx *ctx, ParquetWriter *writer, uint32_t column,
+                                 const uint32_t *codes, WrittenChunk *chunk)
+{
+    Status st = OK;
+    const Leaf *leaf = &writer->leaves[column];
+    const ColumnBuffer *buffer = &writer->columns[column];
+    bool is_coded = chunk->encoding == ENCODING_RLE_DICTIONARY;
+    uint32_t count = buffer->pages.count;
+    Str packed;
+
+    chunk->compression = (uint8_t)writer->options.compression;
+    if (!writer->options.lossless || writer->options.compression == COMPRESSION_NONE ||
+        count < SAMPLED_PAGES_MIN || (leaf->physical == PHYSICAL_BYTES && !is_coded))
+        goto done;
+    for (uint32_t i = 0; codes && i < count / 2; i++)
+        codes += buffer->pages.data[i].count;
+    TRY(encode_page(ctx, writer, leaf, (Encoding)chunk->encoding, &buffer->pages.data[count / 2],
+                    codes));
+    TRY(pack_page(ctx, writer, writer->options.compression, &packed));
+    uint64_t plain_bytes = writer->page.len * count, packed_bytes = packed.len * count;
+    if (is_coded) {
+        encode_dictionary(writer, leaf);
+        TRY(pack_page(ctx, writer, writer->options.compression, &packed));
+        plain_bytes += writer->page.len;
+        packed_bytes += packed.len;
+    }
+    if (100 * packed_bytes > PACKED_PERCENT_MAX * plain_bytes)
+        chunk->compression = COMPRESSION_NONE;
+done:
+    return st;
+}
+
 Status column_write(Ctx *ctx, ParquetWriter *writer, uint32_t column, WrittenChunk *out)
 {
     Status st = OK;
@@ -431,6 +489,7 @@ Status column_write(Ctx *ctx, ParquetWriter *writer, uint32_t column, WrittenChu
 
     TRY(dictionary_build(ctx, writer, column, &codes));
     out->encoding = (uint8_t)choose_encoding(writer, column, codes != NULL);
+    TRY(choose_compression(ctx, writer, column, codes, out));
     if (out->encoding == ENCODING_RLE_DICTIONARY)
         TRY(write_dictionary(ctx, writer, leaf, out));
     TRY(write_pages(ctx, writer, column, codes, out));

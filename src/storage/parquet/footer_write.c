@@ -160,7 +160,7 @@ static void write_chunk_data(StrBuf *out, const ParquetWriter *writer, uint32_t 
         thrift_put_bytes(out, STR(ELEMENT_NODE));
     }
     thrift_write_int(out, &last, 4, THRIFT_I32,
-                     codec_from_compression(writer->options.compression));
+                     codec_from_compression((Compression)chunk->compression));
     thrift_write_int(out, &last, 5, THRIFT_I64, (int64_t)chunk->values_count);
     thrift_write_int(out, &last, 6, THRIFT_I64, (int64_t)chunk->plain_bytes);
     thrift_write_int(out, &last, 7, THRIFT_I64, (int64_t)chunk->bytes);

@@ -4,6 +4,8 @@
 // streams. Errors name no place: the caller knows the page. See values.h.
 #include "storage/parquet/values.h"
 
+#include "base/vectorize.h"
+
 /* Values that are skipped, or spread from streams, at a time. */
 #define STEP_VALUES 256
 
@@ -461,16 +463,21 @@ done:
     return st;
 }
 
-Status values_read_codes(Ctx *ctx, ValueReader *reader, uint32_t count, uint32_t codes_count,
-                         uint32_t *out)
+VECTORIZED static uint32_t greatest_code(const uint32_t *codes, uint32_t count)
 {
     uint32_t max = 0;
 
+    for (uint32_t i = 0; i < count; i++)
+        max = MAX(max, codes[i]);
+    return max;
+}
+
+Status values_read_codes(Ctx *ctx, ValueReader *reader, uint32_t count, uint32_t codes_count,
+                         uint32_t *out)
+{
     if (!rle_read(&reader->codes, count, out))
         return error_raise(ctx, E_DATA_CORRUPTED, "the values end too early");
-    for (uint32_t i = 0; i < count; i++)
-        max = MAX(max, out[i]);
-    if (count && max >= codes_count)
+    if (count && greatest_code(out, count) >= codes_count)
         return error_raise(ctx, E_DATA_CORRUPTED, "a value is not in the dictionary");
     return OK;
 }

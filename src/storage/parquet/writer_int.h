@@ -62,6 +62,7 @@ typedef struct WrittenChunk {
     uint32_t distinct_count; /* 0: not counted */
     uint32_t nans_count;
     uint8_t encoding;
+    uint8_t compression; /* Compression */
     bool has_bounds;
     Bound min;
     Bound max;
