@@ -24,6 +24,8 @@ from wire import Client, Failed, Refused, Server, expect, list_files, wait_for
 
 FLAGS = ("--auth=trust", "--row-group-rows=1000", "--log-segment-size=1MB", "--autovacuum=off", "--memory-limit=256MB",
          "--archive-timeout=20ms")
+# Only the very file, with its time of birth, makes a directory the original. A server replaces it, so a link keeps it.
+ROLE_NAME = "dbaspot.role"
 DAMAGE_CODES = {"XX001", "58030"}
 # The second half follows the backup. Rows end up in column files, in the row store and in the log.
 SETUP = [
@@ -114,6 +116,7 @@ class Subject:
             self.after_half(server, half is SETUP[0])
         self.end(server, self.stops)
         self.sound = {path: path.read_bytes() for path in list_files(root) if path.parent != root}
+        os.link(self.data / ROLE_NAME, root / ROLE_NAME)
 
     def prepare(self):
         pass
@@ -150,6 +153,9 @@ class Subject:
 
     def put_back(self, path):
         path.parent.mkdir(parents=True, exist_ok=True)
+        if path == self.data / ROLE_NAME:
+            path.unlink(missing_ok=True)
+            os.link(self.root / ROLE_NAME, path)
         path.write_bytes(self.sound[path])
 
     def inspect(self):
