@@ -65,25 +65,19 @@ static void refill_delta(Source *source)
     source->key = delta_version_key(source->delta.block[0]);
 }
 
-static void set_wos_key(const TableMerge *merge, Source *source)
+static void set_wos_key(Source *source)
 {
     source->key = source->cursor.key;
     source->at_end = !source->cursor.valid;
-    if (source->at_end)
-        return;
-    if (merge->spec.descending)
-        source->at_end = str_compare(source->key, merge->spec.range.low) < 0;
-    else if (merge->spec.range.has_high)
-        source->at_end = str_compare(source->key, merge->spec.range.high) >= 0;
 }
 
-static Status advance(Ctx *ctx, const TableMerge *merge, Source *source, uint32_t steps)
+static Status advance(Ctx *ctx, Source *source, uint32_t steps)
 {
     Status st = OK;
 
     if (source->is_wos) {
         TRY(wos_cursor_next(ctx, &source->cursor));
-        set_wos_key(merge, source);
+        set_wos_key(source);
         goto done;
     }
     source->at += steps;
@@ -109,7 +103,9 @@ static Status open_wos(Ctx *ctx, Scope *scope, TableMerge *merge, Source *source
                           .ts = merge->snapshot->read_ts,
                           .floor = merge->spec.floor,
                           .descending = merge->spec.descending,
-                          .tombstones = true};
+                          .tombstones = true,
+                          .has_end = merge->spec.descending || range->has_high,
+                          .end = merge->spec.descending ? range->low : range->high};
 
     source->is_wos = true;
     TRY(wos_cursor_open(ctx, merge->snapshot->view->wos, &spec, &source->cursor));
@@ -118,7 +114,7 @@ static Status open_wos(Ctx *ctx, Scope *scope, TableMerge *merge, Source *source
         TRY(wos_cursor_seek(ctx, &source->cursor, range->high, range->has_high));
     else
         TRY(wos_cursor_seek(ctx, &source->cursor, range->low, true));
-    set_wos_key(merge, source);
+    set_wos_key(source);
 done:
     return st;
 }
@@ -270,7 +266,7 @@ static Status emit_run(Ctx *ctx, TableMerge *merge, Source *source, uint32_t cou
         }
         emit_version(merge, out, visible(source, block[i]));
     }
-    return advance(ctx, merge, source, count);
+    return advance(ctx, source, count);
 }
 
 /* Several sources stand at the key of `first`, which comes before them in precedence. */
@@ -292,7 +288,7 @@ static Status emit_tie(Ctx *ctx, TableMerge *merge, Source *first, Output *out)
             emit_version(merge, out, version);
         }
         /* Delta keys outlive the step, and tier 3, whose do not, comes last. */
-        TRY(advance(ctx, merge, source, 1));
+        TRY(advance(ctx, source, 1));
     }
 done:
     return st;
@@ -340,7 +336,7 @@ static Status step(Ctx *ctx, TableMerge *merge, Output *out, bool *at_end)
         TRY(emit_tie(ctx, merge, source, out));
     } else if (source->is_wos) {
         TRY(emit_wos(ctx, merge, source, out));
-        TRY(advance(ctx, merge, source, 1));
+        TRY(advance(ctx, source, 1));
     } else {
         uint32_t run =
             has_bound ? run_before(merge, source, bound) : source->delta.count - source->at;
@@ -364,7 +360,7 @@ static Status seek(Ctx *ctx, Scope *scope, TableMerge *merge, Str key)
             continue;
         if (source->is_wos) {
             TRY(wos_cursor_seek(ctx, &source->cursor, bound, true));
-            set_wos_key(merge, source);
+            set_wos_key(source);
         } else {
             delta_iter_seek(&source->delta, bound);
             refill_delta(source);

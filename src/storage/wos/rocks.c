@@ -219,6 +219,12 @@ static bool is_wanted(const struct WosCursorState *state, const VersionKey *vers
     return version->ts > state->spec.floor && (state->spec.tombstones || !version->tombstone);
 }
 
+/* Without it a short scan would pass over all later versions that have been moved to files. */
+static bool is_past_end(const struct WosCursorState *state, Str key)
+{
+    return state->spec.has_end && (str_compare(key, state->spec.end) < 0) == state->spec.descending;
+}
+
 /* The iterator stands on the newest version of a key: to the first key with a row at `ts`. */
 static Status settle_ascending(Ctx *ctx, WosCursor *cursor)
 {
@@ -226,7 +232,7 @@ static Status settle_ascending(Ctx *ctx, WosCursor *cursor)
     VersionKey version;
     size_t len;
 
-    while (current(state, &version)) {
+    while (current(state, &version) && !is_past_end(state, version.key)) {
         if (version.ts > state->spec.ts) {
             keep_key(state, version.key);
             version_key_make(&state->seek, state->spec.relation, strbuf_str(&state->key),
@@ -261,7 +267,7 @@ static Status settle_descending(Ctx *ctx, WosCursor *cursor)
     VersionKey version;
     size_t len;
 
-    while (current(state, &version)) {
+    while (current(state, &version) && !is_past_end(state, version.key)) {
         bool found = false;
 
         keep_key(state, version.key);

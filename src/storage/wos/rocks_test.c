@@ -144,6 +144,20 @@ static void versions_are_found_at_every_time(void **state)
         }
         assert_false(cursor.valid);
         wos_cursor_close(&cursor);
+
+        /* The fifth key is "ab": four lie below it. */
+        WosCursorSpec bounded = {.relation = RELATION,
+                                 .ts = 100,
+                                 .descending = descending,
+                                 .has_end = true,
+                                 .end = STR("ab")};
+        uint32_t count = 0;
+        assert_int_equal(wos_cursor_open(&ctx, wos, &bounded, &cursor), OK);
+        assert_int_equal(wos_cursor_seek(&ctx, &cursor, STR(""), false), OK);
+        for (; cursor.valid; count++)
+            assert_int_equal(wos_cursor_next(&ctx, &cursor), OK);
+        assert_int_equal(count, descending ? 3 : 4);
+        wos_cursor_close(&cursor);
     }
     wos_close(wos);
 }

@@ -74,6 +74,9 @@ typedef struct WosCursorSpec {
     Timestamp floor;
     bool descending;
     bool tombstones; /* they are given too */
+    /* Ascending, it ends before this key; descending, after it. The bytes must outlive it. */
+    bool has_end;
+    Str end;
 } WosCursorSpec;
 
 typedef struct WosCursor {
