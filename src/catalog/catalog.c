@@ -11,6 +11,7 @@
 #include "catalog/acl.h"
 #include "catalog/codec.h"
 #include "catalog/fill_time.h"
+#include "catalog/handle_int.h"
 #include "catalog/manager_int.h"
 #include "catalog/predefined_roles.h"
 #include "catalog/prepared.h"
@@ -27,13 +28,6 @@
 #include "txn/replica.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-
-/* A change of this transaction; entry NULL: removed. */
-typedef struct Change {
-    Oid oid;
-    Entry *entry;
-} Change;
 
 /* What a change replaced in the overlay. */
 typedef struct Undo {
@@ -43,22 +37,6 @@ typedef struct Undo {
     Change before;
     uint64_t overlay_before;
 } Undo;
-
-struct Catalog {
-    CatalogGuard guard;
-    void *guard_arg;
-    CatalogManager *manager;
-    Scope *scope;
-    CatalogVersion *base;
-    TempCatalog *temp;     /* the session's own objects; NULL: a handle without them */
-    CatalogVersion *local; /* them, as this handle sees them; may be NULL */
-    Oid database;
-    const SessionInfo *session;
-    Txn *txn;
-    ARRAY(Change) changes; /* one per oid; few, so searched in order */
-    uint64_t overlay_id;   /* 0: no changes */
-    bool published;
-};
 
 static Status load(Ctx *ctx, CatalogManager *manager, Scope *scope, CatalogVersion *version)
 {
@@ -133,10 +111,8 @@ static void release_handle(void *arg)
 {
     Catalog *catalog = arg;
 
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        if (catalog->changes.data[i].entry)
-            entry_unref(catalog->changes.data[i].entry);
-    }
+    if (catalog->overlay)
+        version_unref(catalog->overlay);
     version_unref(catalog->base);
     if (catalog->local)
         version_unref(catalog->local);
@@ -266,25 +242,11 @@ Oid catalog_database_oid(const Catalog *catalog)
 
 void catalog_pin(const Catalog *catalog, Scope *scope)
 {
-    atomic_fetch_add_explicit(&catalog->base->refs, 1, memory_order_relaxed);
-    scope_defer(scope, version_unref, catalog->base);
-    if (catalog->local) {
-        atomic_fetch_add_explicit(&catalog->local->refs, 1, memory_order_relaxed);
-        scope_defer(scope, version_unref, catalog->local);
-    }
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        if (catalog->changes.data[i].entry)
-            scope_defer(scope, entry_unref, entry_ref(catalog->changes.data[i].entry));
-    }
-}
-
-static const Change *find_change(const Catalog *catalog, Oid oid)
-{
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        if (catalog->changes.data[i].oid == oid)
-            return &catalog->changes.data[i];
-    }
-    return NULL;
+    version_pin(catalog->base, scope);
+    if (catalog->local)
+        version_pin(catalog->local, scope);
+    if (catalog->overlay)
+        version_pin(catalog->overlay, scope);
 }
 
 /* CAT-3 */
@@ -298,7 +260,7 @@ static bool suits_tenant(const Catalog *catalog, const Object *shared)
                                                    : catalog_by_oid(catalog, shared->owner));
 }
 
-static bool visible(const Catalog *catalog, const Object *object)
+bool handle_sees(const Catalog *catalog, const Object *object)
 {
     if (object->database == 0)
         return suits_tenant(catalog, object);
@@ -307,14 +269,14 @@ static bool visible(const Catalog *catalog, const Object *object)
 
 const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
 {
-    const Change *change = find_change(catalog, oid);
+    const Change *change = handle_find_change(catalog, oid);
     const Entry *entry = change ? change->entry : NULL;
 
     if (change == NULL && catalog->local)
         entry = version_find(catalog->local, oid);
     if (change == NULL && entry == NULL)
         entry = version_find(catalog->base, oid);
-    if (entry && visible(catalog, entry->object))
+    if (entry && handle_sees(catalog, entry->object))
         return entry->object;
     const Object *fixed = predefined_role_by_oid(oid);
 
@@ -327,14 +289,6 @@ const Entry *catalog_committed_entry(const Catalog *catalog, Oid oid)
     return version_find(catalog->base, oid);
 }
 
-static bool has_key(const Object *object, ObjectKind kind, Oid database, Oid schema, Str name)
-{
-    bool in_schema = kind == OBJECT_TABLE || kind == OBJECT_TYPE;
-
-    return name_space(object->kind) == name_space(kind) && object->database == database &&
-           (!in_schema || object->schema == schema) && str_equal(object->name, name);
-}
-
 /* `kind` OBJECT_TABLE stands for all relations. */
 static const Object *find_named(const Catalog *catalog, ObjectKind kind, Oid database, Oid schema,
                                 Str name)
@@ -343,11 +297,6 @@ static const Object *find_named(const Catalog *catalog, ObjectKind kind, Oid dat
     Str key;
     Scope *scope = NULL;
 
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        const Entry *entry = catalog->changes.data[i].entry;
-        if (entry && has_key(entry->object, kind, database, schema, name))
-            return entry->object;
-    }
     if (name.len + 9 <= sizeof space) {
         space[0] = name_space(kind);
         memcpy(space + 1, &database, sizeof database);
@@ -359,11 +308,14 @@ static const Object *find_named(const Catalog *catalog, ObjectKind kind, Oid dat
         scope = scope_open(NULL, "name");
         key = name_key(scope, kind, database, schema, name);
     }
+    const Entry *own = catalog->overlay ? version_find_named(catalog->overlay, key) : NULL;
     const Entry *entry = catalog->local ? version_find_named(catalog->local, key) : NULL;
     if (entry == NULL)
         entry = version_find_named(catalog->base, key);
     scope_close(scope);
-    if (entry == NULL || find_change(catalog, entry->object->oid))
+    if (own)
+        return own->object;
+    if (entry == NULL || handle_find_change(catalog, entry->object->oid))
         return NULL; /* absent, or removed or renamed by this transaction */
     return entry->object;
 }
@@ -407,106 +359,6 @@ const Role *catalog_role(const Catalog *catalog, Str name)
 
     return (const Role *)(role && suits_tenant(catalog, role) ? role
                                                               : predefined_role_by_name(name));
-}
-
-static int by_oid(const void *a, const void *b)
-{
-    Oid x = (*(const Object *const *)a)->oid;
-    Oid y = (*(const Object *const *)b)->oid;
-    return (x > y) - (x < y);
-}
-
-static int by_name_and_oid(const void *a, const void *b)
-{
-    int order = str_compare((*(const Object *const *)a)->name, (*(const Object *const *)b)->name);
-
-    return order ? order : by_oid(a, b);
-}
-
-static void collect(const Catalog *catalog, const CatalogVersion *version, ObjectGroup group,
-                    Scope *scope, GroupObjects *out)
-{
-    uint32_t kept = out->count;
-
-    version_collect(version, group, scope, out);
-    for (uint32_t i = kept; i < out->count; i++) {
-        if (visible(catalog, out->data[i]) && !find_change(catalog, out->data[i]->oid))
-            out->data[kept++] = out->data[i];
-    }
-    out->count = kept;
-}
-
-/* The session's temporary objects, and all of the kind that the transaction has changed. */
-static void collect_own(const Catalog *catalog, ObjectGroup group, Scope *scope, GroupObjects *out)
-{
-    if (catalog->local)
-        collect(catalog, catalog->local, group, scope, out);
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        const Entry *entry = catalog->changes.data[i].entry;
-        if (entry && object_is_kind(entry->object, group.kind) && visible(catalog, entry->object))
-            array_push(scope, out, entry->object);
-    }
-}
-
-static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent,
-                               Str name)
-{
-    ObjectGroup group = {kind, catalog->database, parent, name};
-    GroupObjects found = {0};
-    ClassObjects kept = {0};
-
-    collect(catalog, catalog->base, group, scope, &found);
-    collect_own(catalog, group, scope, &found);
-    if (found.count > 1)
-        qsort(found.data, found.count, sizeof *found.data, by_name_and_oid);
-    for (uint32_t i = 0; i < found.count; i++) {
-        const ClassObject *object = (const ClassObject *)found.data[i];
-        if ((parent ? object->parent == parent : str_equal(object->object.name, name)) &&
-            (i == 0 || found.data[i] != found.data[i - 1]))
-            array_push(scope, &kept, object);
-    }
-    return kept;
-}
-
-ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name)
-{
-    ClassObjects found = find_group(catalog, scope, kind, 0, name);
-
-    if (kind == OBJECT_ROUTINE)
-        builtin_routines_named(scope, name, &found);
-    return found;
-}
-
-ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent)
-{
-    return find_group(catalog, scope, kind, parent, STR(""));
-}
-
-void catalog_each_of(const Catalog *catalog, ObjectKind kind, bool for_temp_users,
-                     bool (*visit)(void *arg, const Object *), void *arg)
-{
-    Scope *scope = scope_open(NULL, "catalog_each");
-    ObjectGroup group = {.kind = kind, .database = catalog->database, .parent = GROUP_ALL};
-    GroupObjects found = {0};
-
-    if (!for_temp_users || catalog->temp->may_have_users)
-        collect(catalog, catalog->base, group, scope, &found);
-    collect_own(catalog, group, scope, &found);
-    for (uint32_t i = 0; kind == OBJECT_ROLE && predefined_role_at(i); i++)
-        array_push(scope, &found, predefined_role_at(i));
-    if (found.count)
-        qsort(found.data, found.count, sizeof *found.data, by_oid);
-    for (uint32_t i = 0; i < found.count; i++) {
-        if ((i == 0 || found.data[i] != found.data[i - 1]) && !visit(arg, found.data[i]))
-            break;
-    }
-    scope_close(scope);
-}
-
-void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *arg, const Object *),
-                  void *arg)
-{
-    catalog_each_of(catalog, kind, false, visit, arg);
 }
 
 // --- temporary objects --------------------------------------------------------------------------
@@ -677,6 +529,22 @@ static void publish(Catalog *catalog, Timestamp commit_ts)
     set_current(manager, version, commit_ts);
 }
 
+/* Puts `entry` in the place of the change's own. */
+static void set_change(Catalog *catalog, Change *change, Entry *entry)
+{
+    if (change->entry)
+        version_remove(catalog->overlay, change->oid, entry);
+    if (entry)
+        version_add(catalog->overlay, entry_ref(entry));
+    change->entry = entry;
+}
+
+static void note_position(Catalog *catalog, const Change *change)
+{
+    u64map_put(catalog->change_at, change->oid,
+               (void *)(uintptr_t)(change - catalog->changes.data + 1));
+}
+
 static void end_change(void *arg, Timestamp commit_ts)
 {
     Undo *undo = arg;
@@ -688,41 +556,53 @@ static void end_change(void *arg, Timestamp commit_ts)
         catalog->published = true;
         return;
     }
-    for (uint32_t i = 0; i < catalog->changes.count; i++) {
-        Change *change = &catalog->changes.data[i];
-        if (change->oid != undo->oid)
-            continue;
-        if (change->entry)
-            entry_unref(change->entry);
-        if (undo->was_there)
-            *change =
-                (Change){undo->oid, undo->before.entry ? entry_ref(undo->before.entry) : NULL};
-        else
-            *change = catalog->changes.data[--catalog->changes.count];
-        break;
+    Change *change = handle_find_change(catalog, undo->oid);
+
+    if (change)
+        set_change(catalog, change, undo->before.entry);
+    if (change && !undo->was_there) {
+        *change = catalog->changes.data[--catalog->changes.count];
+        note_position(catalog, change);
+        u64map_remove(catalog->change_at, undo->oid);
     }
     catalog->overlay_id =
         catalog->changes.count ? atomic_fetch_add(&catalog->manager->next_overlay, 1) : 0;
+}
+
+/* `object` may be NULL. */
+static void note_changed_part(Catalog *catalog, const Object *object)
+{
+    if (object && object_parent(object))
+        u64map_put(catalog->changed_parents, object_parent(object), catalog);
 }
 
 /* Takes over the reference; NULL removes. */
 static void change_object(Catalog *catalog, Oid oid, Entry *entry)
 {
     Undo *undo = scope_new(catalog->scope, Undo);
-    Change *change = (Change *)find_change(catalog, oid);
+    Change *change = handle_find_change(catalog, oid);
 
+    if (catalog->overlay == NULL) {
+        catalog->overlay = version_new(0);
+        catalog->change_at = u64map_new(catalog->scope);
+        catalog->changed_parents = u64map_new(catalog->scope);
+    }
+    note_changed_part(catalog, catalog_by_oid(catalog, oid));
+    if (entry) {
+        note_changed_part(catalog, entry->object);
+        scope_defer(catalog->overlay->scope, entry_unref, entry);
+    }
     undo->catalog = catalog;
     undo->oid = oid;
     if (change) {
         undo->was_there = true;
         undo->before = *change;
-        change->entry = entry;
-        /* The overlay's old reference now belongs to the scope: plans may still look at it. */
-        if (undo->before.entry)
-            scope_defer(catalog->scope, entry_unref, undo->before.entry);
     } else {
-        array_push(catalog->scope, &catalog->changes, (Change){oid, entry});
+        array_push(catalog->scope, &catalog->changes, (Change){oid, NULL});
+        change = &array_last(&catalog->changes);
+        note_position(catalog, change);
     }
+    set_change(catalog, change, entry);
     catalog->overlay_id = atomic_fetch_add(&catalog->manager->next_overlay, 1);
     txn_on_end(catalog->txn, end_change, undo);
 }
@@ -818,8 +698,6 @@ static Status put_row(Ctx *ctx, Catalog *catalog, const Object *object, CatalogC
 
     ASSERT(catalog->txn != NULL);
     strbuf_init(&row);
-    if (!local && catalog_temp_schema(catalog))
-        catalog->temp->may_have_users = true;
     if (local)
         TRY(claim_local(ctx, catalog, object));
     else

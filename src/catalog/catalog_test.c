@@ -6,6 +6,8 @@
 #include "catalog/catalog.h"
 
 #include "catalog/codec.h"
+#include "catalog/lookup.h"
+#include "catalog/partition/partition.h"
 #include "catalog/row_stamp.h"
 #include "catalog/sequence.h"
 #include "catalog/statistics.h"
@@ -198,6 +200,88 @@ static void test_a_change_is_seen_by_its_transaction_then_by_all(void **state)
     catalog_refresh(other);
     assert_non_null(catalog_schema(other, STR("s")));
     assert_true(catalog_version(other) != before);
+}
+
+static Oid put_part(Work *work, Oid parent, Oid used)
+{
+    Oid oid = catalog_new_oid(work->catalog);
+    Partition part = {.head = {.object = {.kind = OBJECT_PARTITION,
+                                          .oid = oid,
+                                          .database = OID_DATABASE_POSTGRES,
+                                          .name = partition_object_name(work->scope, oid)},
+                               .parent = parent}};
+
+    if (used)
+        class_depend(work->scope, &part.head, (Dependency){.oid = used});
+    assert_int_equal(catalog_put(&work->f->ctx, work->catalog, &part.head.object), OK);
+    return oid;
+}
+
+static void test_users_are_found_without_the_other_objects(void **state)
+{
+    Fixture *f = *state;
+    Work *work = start(f);
+    Oid used = put_schema(work, STR("used")), other = put_schema(work, STR("other"));
+    Oid first = put_part(work, other, used);
+
+    for (int i = 0; i < VALUES; i++)
+        put_part(work, other, 0);
+    assert_int_equal(catalog_possible_users(work->catalog, f->scope, used).count, 1);
+    end(work, true);
+    work = start(f);
+    Oid second = put_part(work, used, 0);
+
+    assert_int_equal(catalog_possible_users(work->catalog, f->scope, used).count, 2);
+    assert_int_equal(catalog_remove(&f->ctx, work->catalog, first), OK);
+    ObjectList users = catalog_possible_users(work->catalog, f->scope, used);
+
+    assert_int_equal(users.count, 1);
+    assert_int_equal(users.data[0]->oid, second);
+    end(work, false);
+    users = catalog_possible_users(reader(f), f->scope, used);
+    assert_int_equal(users.count, 1);
+    assert_int_equal(users.data[0]->oid, first);
+}
+
+static int summaries_made;
+
+static const void *count_parts(const Catalog *catalog, Scope *scope, Oid parent)
+{
+    uint32_t *count = scope_new(scope, uint32_t);
+
+    summaries_made++;
+    *count = catalog_parts(catalog, scope, OBJECT_PARTITION, parent).count;
+    return count;
+}
+
+static uint32_t parts_of(Fixture *f, const Catalog *catalog, Oid parent)
+{
+    return *(const uint32_t *)catalog_parts_summary(catalog, f->scope, parent, count_parts);
+}
+
+static void test_a_summary_lasts_until_a_part_changes(void **state)
+{
+    Fixture *f = *state;
+    Work *work = start(f);
+    Oid parent = put_schema(work, STR("parent")), part = put_part(work, parent, 0);
+
+    end(work, true);
+    assert_int_equal(parts_of(f, reader(f), parent), 1);
+    work = start(f);
+    put_part(work, put_schema(work, STR("other")), 0);
+    assert_int_equal(parts_of(f, work->catalog, parent), 1);
+    end(work, true);
+    assert_int_equal(parts_of(f, reader(f), parent), 1);
+    assert_int_equal(summaries_made, 1);
+
+    work = start(f);
+    assert_int_equal(catalog_remove(&f->ctx, work->catalog, part), OK);
+    assert_int_equal(parts_of(f, work->catalog, parent), 0);
+    assert_int_equal(parts_of(f, work->catalog, parent), 0);
+    assert_int_equal(parts_of(f, reader(f), parent), 1);
+    assert_int_equal(summaries_made, 2);
+    end(work, true);
+    assert_int_equal(parts_of(f, reader(f), parent), 0);
 }
 
 static void test_a_rollback_leaves_nothing(void **state)
@@ -911,6 +995,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_new_database_has_its_first_objects),
         TEST(test_a_change_is_seen_by_its_transaction_then_by_all),
+        TEST(test_users_are_found_without_the_other_objects),
+        TEST(test_a_summary_lasts_until_a_part_changes),
         TEST(test_a_rollback_leaves_nothing),
         TEST(test_a_pinned_object_outlives_its_removal),
         TEST(test_each_sees_own_changes_in_oid_order),

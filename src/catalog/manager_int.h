@@ -38,7 +38,6 @@ struct TempCatalog {
     CatalogVersion *current; /* NULL: nothing was made yet */
     Oid schema;
     ARRAY(CommitAction) actions;
-    bool may_have_users;       /* a permanent object was written while the schema existed */
     TempCatalog *next, **link; /* in the manager's list; link NULL: it is not there */
     Scope *shared;             /* for `disowned` */
     U64Map *disowned;          /* (role, object) pairs of temp_disown */

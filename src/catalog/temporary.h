@@ -26,9 +26,5 @@ uint32_t temp_count_uses(const Catalog *catalog, Oid role);
 /* For DROP OWNED and REASSIGN OWNED, which cannot change those objects: the ones in this
  * database no longer count as uses, whatever becomes of the transaction. */
 void temp_disown(const Catalog *catalog, Oid database, Oid role);
-/* catalog_each. With `for_temp_users`, it may leave out the objects that are not temporary and
- * cannot depend on one that is; that REQUIRES a temporary schema. */
-void catalog_each_of(const Catalog *catalog, ObjectKind kind, bool for_temp_users,
-                     bool (*visit)(void *arg, const Object *), void *arg);
 
 #endif

@@ -40,6 +40,7 @@ CatalogVersion *version_new(uint64_t id)
     CatalogVersion *version = mem_alloc_zero(sizeof *version);
 
     atomic_init(&version->refs, 1);
+    summaries_init(&version->summaries);
     version->id = id;
     note_change_in_all(version);
     version->scope = scope_open(NULL, "catalog version");
@@ -64,8 +65,15 @@ void version_unref(void *arg)
     }
     if (version->base)
         version_unref(version->base);
+    summaries_free(&version->summaries);
     scope_close(version->scope);
     mem_free(version);
+}
+
+void version_pin(CatalogVersion *version, Scope *scope)
+{
+    atomic_fetch_add_explicit(&version->refs, 1, memory_order_relaxed);
+    scope_defer(scope, version_unref, version);
 }
 
 /* A parent already implies the database. */
@@ -83,10 +91,27 @@ static uint64_t list_key(ObjectGroup group, Oid database)
 
 static void list_add(CatalogVersion *version, uint64_t key, Oid oid)
 {
+    GroupMember *head = u64map_get(version->groups, key);
+
+    if (head && head->oid == oid)
+        return;
     GroupMember *member = scope_new(version->scope, GroupMember);
 
-    *member = (GroupMember){oid, u64map_get(version->groups, key)};
+    *member = (GroupMember){oid, head};
     u64map_put(version->groups, key, member);
+}
+
+/* Keeps a list short while one object is made and dropped again and again. */
+static void list_remove_newest(CatalogVersion *version, uint64_t key, Oid oid)
+{
+    const GroupMember *head = u64map_get(version->groups, key);
+
+    if (head == NULL || head->oid != oid)
+        return;
+    if (head->next)
+        u64map_put(version->groups, key, head->next);
+    else
+        u64map_remove(version->groups, key);
 }
 
 static uint64_t kind_bit(ObjectKind kind)
@@ -109,8 +134,11 @@ void version_add(CatalogVersion *version, Entry *entry)
     const Object *object = entry->object;
 
     version->objects_count++;
+    summaries_forget(&version->summaries, object_parent(object));
     u64map_put(version->by_oid, object->oid, entry);
     strmap_put(version->by_name, object_key(version->scope, object), entry);
+    for (uint32_t i = 0; i < entry->keys.count; i++)
+        list_add(version, entry->keys.data[i], object->oid);
     group_add(version, object, object->kind, GROUP_ALL);
     if (object->kind > OBJECT_ANY_CLASS) {
         Oid parent = ((const ClassObject *)object)->parent;
@@ -123,9 +151,9 @@ void version_add(CatalogVersion *version, Entry *entry)
 }
 
 static void collect_list(const CatalogVersion *version, ObjectGroup group, Oid database,
-                         Scope *scope, GroupObjects *out)
+                         Scope *scope, ObjectList *out)
 {
-    uint64_t key = list_key(group, database);
+    uint64_t key = group.key ? group.key : list_key(group, database);
 
     for (const CatalogVersion *part = version; part; part = part->base) {
         const GroupMember *member = u64map_get(part->groups, key);
@@ -133,15 +161,19 @@ static void collect_list(const CatalogVersion *version, ObjectGroup group, Oid d
         for (; member; member = member->next) {
             const Entry *entry = version_find(version, member->oid);
 
-            if (entry && object_is_kind(entry->object, group.kind))
+            if (entry && (group.key || object_is_kind(entry->object, group.kind)))
                 array_push(scope, out, entry->object);
         }
     }
 }
 
 void version_collect(const CatalogVersion *version, ObjectGroup group, Scope *scope,
-                     GroupObjects *out)
+                     ObjectList *out)
 {
+    if (group.key) {
+        collect_list(version, group, EVERY_DATABASE, scope, out);
+        return;
+    }
     /* Most catalogs have no partitions, policies or publications, but every statement asks. */
     if (!((version->kinds | (version->base ? version->base->kinds : 0)) & kind_bit(group.kind)))
         return;
@@ -188,6 +220,7 @@ void version_remove(CatalogVersion *version, Oid oid, const Entry *next)
     Entry *entry = u64map_remove(version->by_oid, oid);
 
     version->objects_count--;
+    summaries_forget(&version->summaries, object_parent(old->object));
     if (version->base && u64map_get(version->base->by_oid, oid))
         u64map_put(version->by_oid, oid, &removed);
     if (entry == NULL)
@@ -195,6 +228,8 @@ void version_remove(CatalogVersion *version, Oid oid, const Entry *next)
     Str key = object_key(version->scope, entry->object);
     if (strmap_get(version->by_name, key) == entry)
         strmap_remove(version->by_name, key);
+    for (uint32_t i = 0; i < entry->keys.count; i++)
+        list_remove_newest(version, entry->keys.data[i], oid);
     entry_unref(entry);
 }
 
@@ -255,12 +290,13 @@ CatalogVersion *version_copy(CatalogVersion *from, uint64_t id)
         for (Entry *entry; (entry = version_next(&walk));)
             version_add(version, entry_ref(entry));
         ASSERT(version->objects_count == from->objects_count);
-        return version;
+    } else {
+        version->base = from->base ? from->base : from;
+        atomic_fetch_add_explicit(&version->base->refs, 1, memory_order_relaxed);
+        if (from->base)
+            copy_changes(version, from);
+        version->objects_count = from->objects_count;
     }
-    version->base = from->base ? from->base : from;
-    atomic_fetch_add_explicit(&version->base->refs, 1, memory_order_relaxed);
-    if (from->base)
-        copy_changes(version, from);
-    version->objects_count = from->objects_count;
+    summaries_inherit(&version->summaries, &from->summaries);
     return version;
 }

@@ -12,13 +12,16 @@
 #include "catalog/class/class.h"
 #include "catalog/codec.h"
 #include "catalog/database_version.h"
+#include "catalog/lookup.h"
 #include "catalog/manager_int.h"
+#include "catalog/summary_int.h"
 
 /* One decoded object. */
 typedef struct Entry {
     _Atomic uint32_t refs;
     Scope *scope;
     const Object *object;
+    ARRAY(uint64_t) keys; /* each a reference_key or a constraint_key */
     /* Of a table: see former_table.c. */
     ARRAY(struct Entry *) former;
     Timestamp relation_ts; /* when it got its relation; 0: before the node was opened */
@@ -41,6 +44,7 @@ struct CatalogVersion {
     U64Map *groups;  /* for version_collect */
     uint64_t kinds;  /* a filter: the kinds in `groups`, by kind_bit */
     DatabaseVersion databases[DATABASE_SLOTS]; /* ids of versions */
+    Summaries summaries;
 };
 
 static inline Entry *entry_ref(Entry *entry)
@@ -100,6 +104,21 @@ static inline Str object_key(Scope *scope, const Object *object)
     return name_key(scope, object->kind, object->database, schema, name);
 }
 
+/* Of the objects that refer to `oid`. Never 0. */
+static inline uint64_t reference_key(Oid oid)
+{
+    return hash_u64(~(uint64_t)oid) | 1;
+}
+
+/* Of the objects that have such a constraint. Never 0. */
+static inline uint64_t constraint_key(Oid schema, Str name)
+{
+    return hash_combine(hash_u64(schema), hash_str(name)) | 1;
+}
+
+/* Fills in entry->keys. */
+void entry_find_keys(Entry *entry);
+
 /* Decodes into a fresh entry with one reference. CAT-2: nobody changes it after it is published. */
 static inline Status entry_decode(Ctx *ctx, Str bytes, uint64_t version, Entry **out)
 {
@@ -116,6 +135,7 @@ static inline Status entry_decode(Ctx *ctx, Str bytes, uint64_t version, Entry *
     atomic_init(&entry->refs, 1);
     entry->scope = scope;
     entry->object = object;
+    entry_find_keys(entry);
     *out = entry;
     return OK;
 }
@@ -124,6 +144,8 @@ CatalogVersion *version_new(uint64_t id);
 /* A version with the same objects, to be changed until it is published. */
 CatalogVersion *version_copy(CatalogVersion *from, uint64_t id);
 void version_unref(void *arg);
+/* Keeps the version alive until `scope` ends. */
+void version_pin(CatalogVersion *version, Scope *scope);
 /* Takes over the caller's reference. REQUIRES: the version has no object with that oid. */
 void version_add(CatalogVersion *version, Entry *entry);
 /* Removes the object, and notes the change for its database. The caller then adds `next`, unless it
@@ -158,14 +180,19 @@ typedef struct ObjectGroup {
     Oid database; /* 0: every database */
     Oid parent;   /* 0: by name */
     Str name;
+    uint64_t key; /* unless 0, it alone selects: the objects that have it in Entry.keys */
 } ObjectGroup;
-
-typedef ARRAY(const Object *) GroupObjects;
 
 /* Appends the group's objects, at a cost that other databases do not raise. Some may be repeated,
    or have another parent or name by now. */
 void version_collect(const CatalogVersion *version, ObjectGroup group, Scope *scope,
-                     GroupObjects *out);
+                     ObjectList *out);
+
+/* 0 unless the object is a part of another. */
+static inline Oid object_parent(const Object *object)
+{
+    return object->kind > OBJECT_ANY_CLASS ? ((const ClassObject *)object)->parent : OID_INVALID;
+}
 
 static inline bool object_is_kind(const Object *object, ObjectKind kind)
 {

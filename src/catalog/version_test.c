@@ -56,7 +56,7 @@ static void check_group(const CatalogVersion *version, Scope *scope, Oid databas
 {
     ObjectGroup group = {.kind = OBJECT_TABLE, .database = database, .parent = GROUP_ALL};
     const Object *listed[OBJECTS_MAX + 1] = {0};
-    GroupObjects found = {0};
+    ObjectList found = {0};
 
     version_collect(version, group, scope, &found);
     for (uint32_t i = 0; i < found.count; i++)

@@ -4,6 +4,7 @@
 // words of messages. See ddl_int.h; one thread.
 #include "base/memory.h"
 #include "catalog/external/external.h"
+#include "catalog/lookup.h"
 #include "catalog/system_views.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -483,12 +484,6 @@ Str ddl_choose_name(Ddl *d, NameParts parts, Oid schema, const StrList *taken)
     return name;
 }
 
-typedef struct ConstraintSearch {
-    const Object *owner; /* its own constraints are passed over */
-    Str name;
-    bool found;
-} ConstraintSearch;
-
 static bool has_check_named(const CheckConstraint *checks, uint32_t count, Str name)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -509,30 +504,22 @@ static bool has_constraint_named(const Table *table, Str name)
     return found;
 }
 
-static bool find_constraint(void *arg, const Object *object)
-{
-    ConstraintSearch *search = arg;
-
-    if (object->schema != search->owner->schema || object->oid == search->owner->oid)
-        return true;
-    if (object->kind == OBJECT_TABLE) {
-        search->found = has_constraint_named((const Table *)object, search->name);
-    } else {
-        const UserType *type = (const UserType *)object;
-
-        search->found = has_check_named(type->checks, type->checks_count, search->name);
-    }
-    return !search->found;
-}
-
 static bool is_taken_by_other(Ddl *d, const Object *owner, Str name)
 {
-    ConstraintSearch search = {.owner = owner, .name = name};
+    ObjectList all = catalog_possible_constraint_owners(d->catalog, d->scope, owner->schema, name);
 
-    catalog_each(d->catalog, OBJECT_TABLE, find_constraint, &search);
-    if (!search.found)
-        catalog_each(d->catalog, OBJECT_TYPE, find_constraint, &search);
-    return search.found;
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Object *other = all.data[i];
+        const UserType *type = (const UserType *)other;
+
+        if (other->schema != owner->schema || other->oid == owner->oid)
+            continue;
+        if (other->kind == OBJECT_TABLE && has_constraint_named((const Table *)other, name))
+            return true;
+        if (other->kind == OBJECT_TYPE && has_check_named(type->checks, type->checks_count, name))
+            return true;
+    }
+    return false;
 }
 
 Str ddl_choose_constraint_name(Ddl *d, NameParts parts, const Object *owner, const StrList *taken)

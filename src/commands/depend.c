@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Dependencies, found by looking: a schema's relations; a relation's views (their sources say which
-// columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
-// defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
-// something named needs CASCADE. One thread.
-#include "catalog/temporary.h"
+// Dependencies, found among the possible users that the catalog lists for an object: a schema's
+// relations; a relation's views (their sources say which columns they read); a table's indexes and
+// owned sequences, which go with it unasked; a sequence's defaults. A DropSet is the closure of
+// what a DROP names; what is in it only because it depends on something named needs CASCADE. One
+// thread.
+#include "base/map.h"
+#include "catalog/lookup.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/typed_table.h"
@@ -50,13 +52,16 @@ struct DropSet {
     const Table *subject_table;
     uint32_t subject_column;
     ARRAY(DropItem) items;
+    U64Map *listed;      /* the oids of `items` */
+    U64Map *listed_keys; /* those of `foreign_keys` */
     ARRAY(DefaultItem) defaults;
     ARRAY(DefaultItem) columns; /* of a type that goes: they go too */
-    ARRAY(const UserType *) types;
     ARRAY(KeyItem) foreign_keys;
-    ARRAY(KeyItem) checks;       /* of tables and domains that stay */
-    ARRAY(StoredExprs) exprs;    /* of every object that has any */
-    ARRAY(const Table *) tables; /* of the database */
+    ARRAY(KeyItem) checks; /* of tables and domains that stay */
+    /* The possible users of the object that is being looked at: see gather. */
+    ARRAY(StoredExprs) exprs;
+    ARRAY(const UserType *) types;
+    ARRAY(const Table *) tables;
     ARRAY(const View *) views;
     ARRAY(const Sequence *) sequences;
     ClassObjects class_objects;
@@ -65,9 +70,8 @@ struct DropSet {
     const char *last; /* the last thing that CASCADE took along */
 };
 
-static bool collect(void *arg, const Object *object)
+static void collect(DropSet *set, const Object *object)
 {
-    DropSet *set = arg;
     StoredExprs exprs = ddl_stored_exprs(set->d, set->d->scope, object);
 
     if (exprs.count > 0)
@@ -86,7 +90,24 @@ static bool collect(void *arg, const Object *object)
         array_push(set->d->scope, &set->sequences, (const Sequence *)object);
     else if (object_class(object->kind))
         array_push(set->d->scope, &set->class_objects, (const ClassObject *)object);
-    return true;
+}
+
+/* Replaces the lists of possible users by those of `used`. */
+static void gather(DropSet *set, const Object *used)
+{
+    static const ObjectKind kinds[] = {OBJECT_TABLE,    OBJECT_INDEX, OBJECT_VIEW,
+                                       OBJECT_SEQUENCE, OBJECT_TYPE,  OBJECT_ANY_CLASS};
+    ObjectList users = catalog_possible_users(set->d->catalog, set->d->scope, used->oid);
+
+    catalog_pin(set->d->catalog, set->d->scope);
+    set->exprs.count = set->types.count = set->tables.count = set->views.count = 0;
+    set->sequences.count = set->class_objects.count = 0;
+    for (size_t k = 0; k < ARRAY_COUNT(kinds); k++) {
+        for (uint32_t i = 0; i < users.count; i++) {
+            if (MIN(users.data[i]->kind, OBJECT_ANY_CLASS) == kinds[k])
+                collect(set, users.data[i]);
+        }
+    }
 }
 
 DropSet *ddl_drop_new(Ddl *d, bool cascade)
@@ -95,26 +116,28 @@ DropSet *ddl_drop_new(Ddl *d, bool cascade)
 
     set->d = d;
     set->cascade = cascade;
+    set->listed = u64map_new(d->scope);
+    set->listed_keys = u64map_new(d->scope);
     strbuf_init_in(&set->report, d->scope);
     return set;
 }
 
-void ddl_drop_add(DropSet *set, const Object *object)
-{
-    for (uint32_t i = 0; i < set->items.count; i++) {
-        if (set->items.data[i].object->oid == object->oid)
-            return;
-    }
-    array_push(set->d->scope, &set->items, (DropItem){.object = object, .named = true});
-}
-
 static bool contains(const DropSet *set, Oid oid)
 {
-    for (uint32_t i = 0; i < set->items.count; i++) {
-        if (set->items.data[i].object->oid == oid)
-            return true;
-    }
-    return false;
+    return u64map_get(set->listed, oid) != NULL;
+}
+
+static void add_item(DropSet *set, DropItem item)
+{
+    if (contains(set, item.object->oid))
+        return;
+    u64map_put(set->listed, item.object->oid, set);
+    array_push(set->d->scope, &set->items, item);
+}
+
+void ddl_drop_add(DropSet *set, const Object *object)
+{
+    add_item(set, (DropItem){.object = object, .named = true});
 }
 
 static void report(DropSet *set, const char *dependent, const char *on)
@@ -135,15 +158,14 @@ static Status add_dependent(DropSet *set, const Object *object, const char *on)
     if (set->cascade)
         TRY(ddl_lock(set->d, object->oid, TABLE_ACCESS_EXCLUSIVE));
     report(set, ddl_describe(set->d, object), on);
-    array_push(set->d->scope, &set->items, (DropItem){.object = object});
+    add_item(set, (DropItem){.object = object});
 done:
     return st;
 }
 
 static void add_unasked(DropSet *set, const Object *object)
 {
-    if (!contains(set, object->oid))
-        array_push(set->d->scope, &set->items, (DropItem){.object = object, .unasked = true});
+    add_item(set, (DropItem){.object = object, .unasked = true});
 }
 
 /* Class objects that are parts of `oid`, lie in it or depend on it; with `attnum`, on that column.
@@ -513,16 +535,14 @@ static Status add_foreign_keys(DropSet *set, const Table *table, KeyFilter filte
         const Table *referrer = (const Table *)catalog_by_oid(d->catalog, table->referrers[i]);
         for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
             const ForeignKey *key = &referrer->foreign_keys[k];
-            bool listed = false;
-            for (uint32_t n = 0; n < set->foreign_keys.count; n++)
-                listed |= set->foreign_keys.data[n].key == key->oid;
-            if (listed || !key_matches(key, table, &filter))
+            if (u64map_get(set->listed_keys, key->oid) || !key_matches(key, table, &filter))
                 continue;
             if (!goes_with_column(set, referrer, key))
                 report(set,
                        scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(key->name),
                                     ddl_describe(d, &referrer->object)),
                        on);
+            u64map_put(set->listed_keys, key->oid, set);
             array_push(d->scope, &set->foreign_keys, (KeyItem){referrer->object.oid, key->oid});
         }
     }
@@ -768,20 +788,6 @@ done:
     return st;
 }
 
-static void gather(DropSet *set)
-{
-    static const ObjectKind kinds[] = {OBJECT_TABLE,    OBJECT_INDEX, OBJECT_VIEW,
-                                       OBJECT_SEQUENCE, OBJECT_TYPE,  OBJECT_ANY_CLASS};
-    Catalog *catalog = set->d->catalog;
-    bool are_temp = set->subject == NULL && set->items.count > 0 && catalog_temp_schema(catalog);
-
-    for (uint32_t i = 0; are_temp && i < set->items.count; i++)
-        are_temp = catalog_is_temp(catalog, set->items.data[i].object);
-    catalog_pin(catalog, set->d->scope);
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        catalog_each_of(catalog, kinds[i], are_temp, collect, set);
-}
-
 /* A partition that goes because of its own key would keep its parent from dropping that column. */
 static Status drop_keyed_partitions(DropSet *set)
 {
@@ -863,11 +869,10 @@ static Status drop_all(DropSet *set)
 
     for (uint32_t i = 0; i < known_count; i++)
         TRY(await_users(set, &set->items.data[i]));
-    if (set->tables.count + set->views.count + set->sequences.count == 0)
-        gather(set);
     for (uint32_t i = 0; i < set->items.count; i++) {
         if (i >= known_count)
             TRY(await_users(set, &set->items.data[i]));
+        gather(set, set->items.data[i].object);
         TRY(check_owner(set, &set->items.data[i]));
         TRY(add_dependents(set, set->items.data[i].object));
         TRY(add_users(set, set->items.data[i].object));
@@ -926,7 +931,7 @@ Status ddl_drop_index_users(Ddl *d, const Table *table, const Index *index, bool
 
     set->subject = scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(index->object.name),
                                 ddl_describe(d, &table->object));
-    gather(set);
+    gather(set, &index->object);
     TRY(add_foreign_keys(set, table, (KeyFilter){index->object.oid, UINT32_MAX},
                          ddl_describe(d, &index->object)));
     TRY(add_views(set, &index->object));
@@ -970,7 +975,7 @@ Status ddl_drop_column_users(Ddl *d, const Table *table, uint32_t column_id, boo
                                 ddl_describe(d, &table->object));
     set->subject_table = table;
     set->subject_column = column_id;
-    gather(set);
+    gather(set, &table->object);
     for (uint32_t i = 0; i < set->sequences.count; i++) {
         const Sequence *sequence = set->sequences.data[i];
         if (sequence->owned_by_table == table->object.oid && sequence->owned_by_column == column_id)

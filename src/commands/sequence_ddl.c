@@ -3,6 +3,7 @@
 // CREATE, ALTER SEQUENCE and the sequences behind serial and identity columns. A restart gives the
 // sequence another row to count in, so that it is undone with the transaction; the values
 // themselves are not transactional (catalog/sequence.h). One thread.
+#include "catalog/lookup.h"
 #include "catalog/sequence.h"
 #include "commands/ddl_int.h"
 #include "commands/property/properties.h"
@@ -283,26 +284,16 @@ done:
     return st;
 }
 
-typedef struct OwnedSearch {
-    Ddl *d;
-    Oid table;
-    OidList *out;
-} OwnedSearch;
-
-static bool collect_owned(void *arg, const Object *object)
-{
-    OwnedSearch *search = arg;
-
-    if (((const Sequence *)object)->owned_by_table == search->table)
-        array_push(search->d->scope, search->out, object->oid);
-    return true;
-}
-
 void ddl_owned_sequences(Ddl *d, Oid table, OidList *out)
 {
-    OwnedSearch search = {d, table, out};
+    ObjectList users = catalog_possible_users(d->catalog, d->scope, table);
 
-    catalog_each(d->catalog, OBJECT_SEQUENCE, collect_owned, &search);
+    for (uint32_t i = 0; i < users.count; i++) {
+        const Object *user = users.data[i];
+
+        if (user->kind == OBJECT_SEQUENCE && ((const Sequence *)user)->owned_by_table == table)
+            array_push(d->scope, out, user->oid);
+    }
 }
 
 Status ddl_lock_sequence(Ddl *d, Oid sequence)

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The look-ups that give several objects. Each joins the lists of the handle's three versions: the
+// committed one, the session's temporary objects and the transaction's overlay. One thread a
+// handle.
+#include "catalog/lookup.h"
+
+#include "catalog/handle_int.h"
+#include "catalog/predefined_roles.h"
+#include "catalog/routine/builtin.h"
+#include "catalog/types/row_type.h"
+
+#include <stdlib.h>
+
+static int by_oid(const void *a, const void *b)
+{
+    Oid x = (*(const Object *const *)a)->oid;
+    Oid y = (*(const Object *const *)b)->oid;
+    return (x > y) - (x < y);
+}
+
+static int by_name_and_oid(const void *a, const void *b)
+{
+    int order = str_compare((*(const Object *const *)a)->name, (*(const Object *const *)b)->name);
+
+    return order ? order : by_oid(a, b);
+}
+
+static void collect_from(const Catalog *catalog, const CatalogVersion *version, ObjectGroup group,
+                         Scope *scope, ObjectList *out)
+{
+    uint32_t kept = out->count;
+
+    version_collect(version, group, scope, out);
+    for (uint32_t i = kept; i < out->count; i++) {
+        const Object *object = out->data[i];
+
+        if (handle_sees(catalog, object) &&
+            (version == catalog->overlay || !handle_find_change(catalog, object->oid)))
+            out->data[kept++] = object;
+    }
+    out->count = kept;
+}
+
+static void collect(const Catalog *catalog, ObjectGroup group, Scope *scope, ObjectList *out)
+{
+    collect_from(catalog, catalog->base, group, scope, out);
+    if (catalog->local)
+        collect_from(catalog, catalog->local, group, scope, out);
+    if (catalog->overlay)
+        collect_from(catalog, catalog->overlay, group, scope, out);
+}
+
+static void sort_distinct(ObjectList *list, int (*order)(const void *, const void *))
+{
+    uint32_t kept = 1;
+
+    if (list->count < 2)
+        return;
+    qsort(list->data, list->count, sizeof *list->data, order);
+    for (uint32_t i = 1; i < list->count; i++) {
+        if (list->data[i] != list->data[kept - 1])
+            list->data[kept++] = list->data[i];
+    }
+    list->count = kept;
+}
+
+static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent,
+                               Str name)
+{
+    ObjectGroup group = {kind, catalog->database, parent, name, 0};
+    ObjectList found = {0};
+    ClassObjects kept = {0};
+
+    collect(catalog, group, scope, &found);
+    sort_distinct(&found, by_name_and_oid);
+    for (uint32_t i = 0; i < found.count; i++) {
+        const ClassObject *object = (const ClassObject *)found.data[i];
+        if (parent ? object->parent == parent : str_equal(object->object.name, name))
+            array_push(scope, &kept, object);
+    }
+    return kept;
+}
+
+ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name)
+{
+    ClassObjects found = find_group(catalog, scope, kind, 0, name);
+
+    if (kind == OBJECT_ROUTINE)
+        builtin_routines_named(scope, name, &found);
+    return found;
+}
+
+ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent)
+{
+    return find_group(catalog, scope, kind, parent, STR(""));
+}
+
+static ObjectGroup all_of_kind(const Catalog *catalog, ObjectKind kind)
+{
+    return (ObjectGroup){.kind = kind, .database = catalog->database, .parent = GROUP_ALL};
+}
+
+void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *arg, const Object *),
+                  void *arg)
+{
+    Scope *scope = scope_open(NULL, "catalog_each");
+    ObjectList found = {0};
+
+    collect(catalog, all_of_kind(catalog, kind), scope, &found);
+    for (uint32_t i = 0; kind == OBJECT_ROLE && predefined_role_at(i); i++)
+        array_push(scope, &found, predefined_role_at(i));
+    sort_distinct(&found, by_oid);
+    for (uint32_t i = 0; i < found.count; i++) {
+        if (!visit(arg, found.data[i]))
+            break;
+    }
+    scope_close(scope);
+}
+
+ObjectList catalog_possible_users(const Catalog *catalog, Scope *scope, Oid oid)
+{
+    static const ObjectKind kinds[] = {OBJECT_TABLE,    OBJECT_INDEX, OBJECT_VIEW,
+                                       OBJECT_SEQUENCE, OBJECT_TYPE,  OBJECT_ANY_CLASS};
+    const Object *object = catalog_by_oid(catalog, oid);
+    Oid type = catalog_object_type(object);
+    ObjectList found = {0};
+
+    /* An extension's types and operator classes are built in, and their users are not listed. */
+    if (oid < OID_USER_MIN || (object && object->kind == OBJECT_EXTENSION)) {
+        for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+            collect(catalog, all_of_kind(catalog, kinds[i]), scope, &found);
+    } else {
+        collect(catalog, (ObjectGroup){.key = reference_key(oid)}, scope, &found);
+        if (type && type != oid)
+            collect(catalog, (ObjectGroup){.key = reference_key(type)}, scope, &found);
+    }
+    sort_distinct(&found, by_oid);
+    return found;
+}
+
+ObjectList catalog_possible_constraint_owners(const Catalog *catalog, Scope *scope, Oid schema,
+                                              Str name)
+{
+    ObjectList found = {0};
+
+    collect(catalog, (ObjectGroup){.key = constraint_key(schema, name)}, scope, &found);
+    return found;
+}
+
+const void *catalog_parts_summary(const Catalog *catalog, Scope *scope, Oid parent,
+                                  PartsSummarizer summarize)
+{
+    Summaries *summaries = &catalog->base->summaries;
+    uint64_t stamp = 0;
+
+    if (catalog->overlay && u64map_get(catalog->changed_parents, parent)) {
+        summaries = &catalog->overlay->summaries;
+        stamp = catalog_version(catalog);
+    } else if (catalog->local && version_find(catalog->local, parent)) {
+        summaries = &catalog->local->summaries;
+    }
+    const void *value = summaries_find(summaries, scope, parent, stamp);
+
+    if (value)
+        return value;
+    Scope *own = scope_open(NULL, "catalog summary");
+
+    value = summarize(catalog, own, parent);
+    summaries_put(summaries, scope, parent, (SummaryValue){own, value, stamp});
+    return value;
+}
