@@ -4,6 +4,7 @@
 // the lock, hands it over, and lets go.
 #include "txn/advisory.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
 #include "txn/lock.h"
 #include "txn/shown.h"
@@ -15,14 +16,17 @@ typedef struct Held {
     bool shared;
     uint32_t count;
     uint32_t since_mark;
+    struct Held *next;                       /* in its bucket */
+    struct Held *next_recent, **recent_link; /* recent_link NULL: not taken since the mark */
 } Held;
 
 struct AdvisoryLocks {
     LockTable *table;
     LockOwner owner;
-    Held *held;
+    Held **buckets;
+    uint32_t buckets_count; /* 0 or a power of two */
     uint32_t held_count;
-    uint32_t held_cap;
+    Held *recent; /* those taken since the mark */
 };
 
 static LockTag tag_of(const AdvisoryKey *key, char *bytes)
@@ -63,14 +67,19 @@ void advisory_free(AdvisoryLocks *locks)
         return;
     advisory_unlock_all(locks);
     lock_owner_free(&locks->owner);
-    mem_free(locks->held);
     mem_free(locks);
+}
+
+static Held **bucket_of(const AdvisoryLocks *locks, const AdvisoryKey *key)
+{
+    uint64_t hash = hash_u64((uint64_t)key->high << 32 | (uint32_t)key->low);
+
+    return &locks->buckets[hash & (locks->buckets_count - 1)];
 }
 
 static Held *find(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared)
 {
-    for (uint32_t i = 0; i < locks->held_count; i++) {
-        Held *held = &locks->held[i];
+    for (Held *held = locks->held_count ? *bucket_of(locks, key) : NULL; held; held = held->next) {
         if (held->key.database == key->database && held->key.high == key->high &&
             held->key.low == key->low && held->key.pair == key->pair && held->shared == shared)
             return held;
@@ -78,15 +87,61 @@ static Held *find(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared)
     return NULL;
 }
 
+static void put_in_bucket(AdvisoryLocks *locks, Held *held)
+{
+    Held **bucket = bucket_of(locks, &held->key);
+
+    held->next = *bucket;
+    *bucket = held;
+}
+
+static void grow(AdvisoryLocks *locks)
+{
+    Held **old = locks->buckets;
+    uint32_t old_count = locks->buckets_count;
+
+    locks->buckets_count = old_count ? old_count * 2 : 8;
+    locks->buckets = mem_alloc_zero(sizeof(Held *) * locks->buckets_count);
+    for (uint32_t i = 0; i < old_count; i++) {
+        for (Held *held = old[i], *next; held; held = next) {
+            next = held->next;
+            put_in_bucket(locks, held);
+        }
+    }
+    mem_free(old);
+}
+
 static Held *add(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared)
 {
-    if (locks->held_count == locks->held_cap) {
-        locks->held_cap = locks->held_cap ? locks->held_cap * 2 : 8;
-        locks->held = mem_realloc(locks->held, sizeof(Held) * locks->held_cap);
-    }
-    Held *held = &locks->held[locks->held_count++];
+    Held *held = mem_alloc_zero(sizeof *held);
+
+    if (locks->held_count++ == locks->buckets_count)
+        grow(locks);
     *held = (Held){.key = *key, .shared = shared};
+    put_in_bucket(locks, held);
     return held;
+}
+
+static void list_as_recent(AdvisoryLocks *locks, Held *held)
+{
+    if (held->recent_link)
+        return;
+    held->next_recent = locks->recent;
+    if (held->next_recent)
+        held->next_recent->recent_link = &held->next_recent;
+    held->recent_link = &locks->recent;
+    locks->recent = held;
+}
+
+static void unlist_as_recent(Held *held)
+{
+    if (held->recent_link == NULL)
+        return;
+    *held->recent_link = held->next_recent;
+    if (held->next_recent)
+        held->next_recent->recent_link = held->recent_link;
+    held->recent_link = NULL;
+    held->since_mark = 0;
 }
 
 Status advisory_lock(Ctx *ctx, AdvisoryLocks *locks, Txn *txn, const AdvisoryRequest *request,
@@ -118,6 +173,7 @@ Status advisory_lock(Ctx *ctx, AdvisoryLocks *locks, Txn *txn, const AdvisoryReq
     }
     held->count++;
     held->since_mark++;
+    list_as_recent(locks, held);
 done:
     return st;
 }
@@ -128,7 +184,14 @@ static void drop(AdvisoryLocks *locks, Held *held)
     LockTag tag = tag_of(&held->key, bytes);
 
     lock_release_one(locks->table, &locks->owner, &tag, mode_of(held->shared));
-    *held = locks->held[--locks->held_count];
+    Held **link = bucket_of(locks, &held->key);
+
+    while (*link != held)
+        link = &(*link)->next;
+    *link = held->next;
+    locks->held_count--;
+    unlist_as_recent(held);
+    mem_free(held);
 }
 
 bool advisory_unlock(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared)
@@ -146,22 +209,32 @@ bool advisory_unlock(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared)
 
 void advisory_unlock_all(AdvisoryLocks *locks)
 {
-    while (locks->held_count)
-        drop(locks, &locks->held[locks->held_count - 1]);
+    if (locks->held_count)
+        lock_release(locks->table, &locks->owner, 0);
+    for (uint32_t i = 0; i < locks->buckets_count; i++) {
+        for (Held *held = locks->buckets[i], *next; held; held = next) {
+            next = held->next;
+            mem_free(held);
+        }
+    }
+    mem_free(locks->buckets);
+    locks->buckets = NULL;
+    locks->recent = NULL;
+    locks->buckets_count = locks->held_count = 0;
 }
 
 void advisory_mark(AdvisoryLocks *locks)
 {
-    for (uint32_t i = 0; i < locks->held_count; i++)
-        locks->held[i].since_mark = 0;
+    while (locks->recent)
+        unlist_as_recent(locks->recent);
 }
 
 void advisory_undo(AdvisoryLocks *locks)
 {
-    for (uint32_t i = locks->held_count; i-- > 0;) {
-        Held *held = &locks->held[i];
+    for (Held *held = locks->recent, *next; held; held = next) {
+        next = held->next_recent;
         held->count -= held->since_mark;
-        held->since_mark = 0;
+        unlist_as_recent(held);
         if (held->count == 0)
             drop(locks, held);
     }
