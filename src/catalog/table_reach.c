@@ -4,7 +4,7 @@
 // See table_reach.h.
 #include "catalog/table_reach.h"
 
-#include "catalog/partition/partition.h"
+#include "catalog/partition/map.h"
 #include "catalog/table_layout.h"
 
 bool table_is_distributed(const Catalog *catalog, Oid table)
@@ -17,7 +17,10 @@ bool table_is_distributed(const Catalog *catalog, Oid table)
         table_layout(((const Table *)object)->options).is_reference)
         return true;
     Scope *scope = scope_open(NULL, "partitions");
-    ClassObjects parts = catalog_parts(catalog, scope, OBJECT_PARTITION, table);
+    ClassObjects parts = {0};
+
+    if (catalog_partition_key(catalog, scope, table))
+        parts = catalog_partition_map(catalog, scope, table)->partitions;
     bool are_all = parts.count > 0;
 
     for (uint32_t i = 0; are_all && i < parts.count; i++)

@@ -267,7 +267,7 @@ Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const
                 const ExecSink *sink, uint64_t *rows_affected)
 {
     Status st = OK;
-    ActiveStatement active = {.statement = statement};
+    ActiveStatement active = {.statement = statement, .scope = scope};
     TriggerQueue queue = {.scope = scope};
     ExecEnv own = *env;
 

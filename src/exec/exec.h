@@ -29,6 +29,9 @@ bool exec_pool_is_busy(const WorkerPool *pool);
 void exec_pool_wait_begin(WorkerPool *pool);
 void exec_pool_wait_end(WorkerPool *pool);
 
+struct LatePartition;
+struct RoutingNode;
+
 /* Plans statements that the engine makes itself and locks their tables: what foreign keys ask for.
    The plan lives until the transaction's next statement at least. STATUS_LOCK_WAIT passes up. */
 typedef struct StatementPlanner {
@@ -39,6 +42,10 @@ typedef struct StatementPlanner {
     /* After a table was locked: the catalog shows its present definition. The objects that it has
        shown so far last as long as `scope`. */
     void (*refresh)(void *arg, Scope *scope);
+    /* sql_bind_late_partition for the running statement, as long as which *out lives. STATUS_RETRY
+       if the partition was altered after `snapshot`, and a new snapshot is allowed. */
+    Status (*bind_partition)(void *arg, const Snapshot *snapshot, const struct LatePartition *late,
+                             struct RoutingNode **out);
     void *arg;
 } StatementPlanner;
 

@@ -7,6 +7,11 @@
 
 #include "session/session_int.h"
 
+/* Whether the statement's own plan may be an outline (sql/plan/partition_survey.h). */
+bool custom_plan_may_outline(const Session *session, const Prepared *prepared);
+/* If the statement's own plan is an outline, sets run->plan and run->has_plan. */
+Status custom_plan_replace_outline(Session *session, Run *run);
+
 /* Sets run->plan and run->has_plan if a custom plan is clearly cheaper than the prepared one.
    Fails only with STATUS_TO_POOL. */
 Status custom_plan_try(Session *session, Run *run);

@@ -4,7 +4,10 @@
 // while the catalog stays as it is, checks what was deferred before a commit, and runs SET
 // CONSTRAINTS. One thread at a time.
 #include "session/session_constraints.h"
+#include "catalog/fill_time.h"
+#include "catalog/replica.h"
 #include "session/audit/audit.h"
+#include "sql/bind/partition/late.h"
 
 #include "catalog/partition/partition.h"
 #include "exec/referential/referential.h"
@@ -151,6 +154,37 @@ static void refresh_internal(void *plans, Scope *scope)
     catalog_refresh(catalog);
 }
 
+/* A planned partition is locked before the snapshot is taken. A late one that has changed in
+   between gets the same effect from a new snapshot. */
+static bool needs_new_snapshot(const Session *session, const Snapshot *snapshot, Oid table)
+{
+    uint64_t changed_at = object_changed_at(catalog_by_oid(session->catalog, table));
+
+    return txn_isolation(session->txn) == ISOLATION_READ_COMMITTED &&
+           changed_at > snapshot_time(snapshot) &&
+           changed_at <= catalog_commit_ts(session->catalog);
+}
+
+static Status bind_partition(void *plans, const Snapshot *snapshot, const LatePartition *late,
+                             RoutingNode **out)
+{
+    Session *session = ((InternalPlans *)plans)->session;
+    ActiveStatement *active = session->nested.active;
+    Oid table = late->partition->table;
+    TableLock mode = TABLE_ROW_EXCLUSIVE;
+    BindEnv env;
+
+    ASSERT(active && active->scope);
+    if (needs_new_snapshot(session, snapshot, table))
+        return STATUS_RETRY;
+    array_push(active->scope, &active->late_tables, table);
+    session_audit_plan(
+        session, &(PlannedStatement){.tables = &table, .table_modes = &mode, .tables_count = 1});
+    catalog_pin(session->catalog, active->scope);
+    session_bind_env(session, &env, NULL, 0);
+    return sql_bind_late_partition(&session->ctx, active->scope, &env, late, out);
+}
+
 const StatementPlanner *session_planner(Session *session)
 {
     InternalPlans *plans = session->internal_plans;
@@ -159,7 +193,8 @@ const StatementPlanner *session_planner(Session *session)
         plans = session->internal_plans = scope_new(session->scope, InternalPlans);
         plans->session = session;
         plans->scope = scope_open(session->scope, "internal plans");
-        plans->planner = (StatementPlanner){plan_internal, audit_internal, refresh_internal, plans};
+        plans->planner = (StatementPlanner){plan_internal, audit_internal, refresh_internal,
+                                            bind_partition, plans};
     }
     return &plans->planner;
 }

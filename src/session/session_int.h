@@ -224,6 +224,8 @@ RunAnswer session_transaction_statement(Session *session, const AstTransaction *
 /* Binds and optimises; `out` has a scope of its own. */
 Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
                     uint32_t *params_count, PlannedStatement *out);
+/* The same for a statement that COPY makes up. The one row of its INSERT stands for any number. */
+Status session_plan_for_copy(Session *session, const AstNode *ast, Str text, PlannedStatement *out);
 void session_plan_free(PlannedStatement *plan);
 /* After SET: plans that were made for another search path or role are made anew. */
 void session_check_names(Session *session);

@@ -9,12 +9,14 @@
 #include "base/hash.h"
 #include "catalog/acl.h"
 #include "os/file_wait.h"
+#include "session/custom_plan.h"
 #include "session/session_spot.h"
 #include "sql/cypher/graph.h"
 #include "sql/ident.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/validity.h"
+#include "txn/delegated.h"
 
 #define SEARCH_PATH_MAX  64
 /* So many operators of a tenant fit in its memory quota before they spill. */
@@ -132,6 +134,16 @@ void session_check_names(Session *session)
     session->plan_epoch = (uint64_t)session->plan_generation << 32 | *epoch;
 }
 
+/* Empty unless a statement of a simple query is running. */
+static Str running_statement(const Request *request)
+{
+    if (!request->parsed || !request->running || request->at >= request->statements.count)
+        return (Str){0};
+    const AstStatement *statement = (const AstStatement *)request->statements.items[request->at];
+
+    return str_make(request->text.ptr + statement->start, statement->length);
+}
+
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count)
 {
     const NestedFrame *frame = session->nested.frame;
@@ -149,6 +161,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .server_settings = session->node->settings,
         .io = &session->io,
         .session = &session->info,
+        .running = running_statement(&session->request),
         .params = params,
         .params_count = params_count,
         .params_cap = params_count,
@@ -159,6 +172,8 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .is_edge_user = is_edge && !session->options.background,
         .edge_table = is_edge ? session->nested.synced_table : 0,
         .is_applied = session->nested.applies_change && !frame,
+        /* With shards, the plan's tables decide which node may run it. */
+        .routes_late = !txn_manager_has_shards(session->node->txns),
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,
     };
@@ -188,24 +203,16 @@ void session_bind_env_for(Session *session, BindEnv *env, const Prepared *prepar
     env->param_domains_count = prepared->domains ? prepared->declared.count : 0;
 }
 
-/* `prepared` may be NULL. */
-static Status plan_statement(Session *session, const Prepared *prepared, const AstNode *ast,
-                             Str text, SqlType **params, uint32_t *params_count,
-                             PlannedStatement *out)
+static Status plan_statement(Session *session, BindEnv *env, const AstNode *ast, SqlType **params,
+                             uint32_t *params_count, PlannedStatement *out)
 {
     Status st = OK;
-    BindEnv env;
 
     *out = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
     catalog_pin(session->catalog, out->scope);
-    if (prepared)
-        session_bind_env_for(session, &env, prepared);
-    else
-        session_bind_env(session, &env, *params, *params_count);
-    env.text = text;
-    env.on_loop = session->request.on_loop;
-    TRY(sql_bind_to_run(&session->ctx, out->scope, &env, ast, out));
-    TRY(optimise(session, &env, ast, out));
+    env->on_loop = session->request.on_loop;
+    TRY(sql_bind_to_run(&session->ctx, out->scope, env, ast, out));
+    TRY(optimise(session, env, ast, out));
     plan_note_catalog(out, session->catalog);
     *params = out->params;
     *params_count = out->params_count;
@@ -221,14 +228,34 @@ done:
 Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
                     uint32_t *params_count, PlannedStatement *out)
 {
-    return plan_statement(session, NULL, ast, text, params, params_count, out);
+    BindEnv env;
+
+    session_bind_env(session, &env, *params, *params_count);
+    env.text = text;
+    return plan_statement(session, &env, ast, params, params_count, out);
+}
+
+Status session_plan_for_copy(Session *session, const AstNode *ast, Str text, PlannedStatement *out)
+{
+    SqlType *params;
+    uint32_t params_count;
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    env.text = text;
+    env.routes_late = false;
+    return plan_statement(session, &env, ast, &params, &params_count, out);
 }
 
 Status session_plan_prepared(Session *session, const Prepared *prepared, SqlType **params,
                              uint32_t *params_count, PlannedStatement *out)
 {
-    return plan_statement(session, prepared, prepared->statement->body, prepared->text, params,
-                          params_count, out);
+    BindEnv env;
+
+    session_bind_env_for(session, &env, prepared);
+    env.text = prepared->text;
+    env.may_outline = custom_plan_may_outline(session, prepared);
+    return plan_statement(session, &env, prepared->statement->body, params, params_count, out);
 }
 
 void session_plan_free(PlannedStatement *plan)

@@ -125,10 +125,11 @@ static Status take_plan(Session *session, Run *run)
     }
     if (session->search_path_stale)
         session_check_names(session);
-    if (prepared->plan.scope && prepared->plan_epoch == session->plan_epoch &&
-        plan_is_current(&prepared->plan, session->catalog))
-        goto done;
-    TRY(plan_again(session, prepared));
+    if (!prepared->plan.scope || prepared->plan_epoch != session->plan_epoch ||
+        !plan_is_current(&prepared->plan, session->catalog))
+        TRY(plan_again(session, prepared));
+    if (UNLIKELY(prepared->plan.is_outline))
+        TRY(custom_plan_replace_outline(session, run));
 done:
     return st;
 }

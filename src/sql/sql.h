@@ -30,6 +30,7 @@ typedef struct BindEnv {
     const TypeIoContext *io;
     const SessionInfo *session;
     Str text;              /* what the tree's locations count in: for error positions */
+    Str running;           /* the client's statement; it lies in `text` if that is a script */
     SqlType *params;       /* known parameter types by position; OID_UNKNOWN: to be inferred */
     uint32_t params_count; /* grows while binding */
     uint32_t params_cap;
@@ -62,6 +63,8 @@ typedef struct BindEnv {
     bool is_edge_user;   /* a client's session at an edge node */
     Oid edge_table;      /* at an edge: gets a row from the centre, which has checked it */
     bool is_applied;     /* a subscription's change; see nested_begin_change */
+    bool routes_late;    /* for sql_bind_to_run: see RoutingNode.is_late */
+    bool may_outline;    /* likewise: see plan/partition_survey.h */
     /* The snapshot that the plan will read at; 0 if that is taken after planning. */
     Timestamp snapshot_ts;
     struct ParseCache *parsed; /* stored/parse_cache.h; may be NULL */

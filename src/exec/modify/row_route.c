@@ -7,8 +7,7 @@
 #include "exec/eval/scalar.h"
 #include "exec/modify/modify_int.h"
 #include "exec/trigger/trigger.h"
-#include "func/hash/partition_hash.h"
-#include "sql/plan/partition.h"
+#include "sql/bind/partition/late.h"
 #include "txn/rows/row_lock.h"
 
 #include <stdlib.h>
@@ -20,8 +19,11 @@ typedef struct LeafWriters {
 } LeafWriters;
 
 typedef struct Router {
-    LeafWriters **leaves; /* opened at their first row */
-    U64Map *compiled;     /* key expression -> Scalar */
+    /* The plan's leaves, then those that were bound late. Each is opened at its first row. */
+    ARRAY(LeafWriters *) leaves;
+    ARRAY(const PartitionLeaf *) late_leaves;
+    U64Map *late_nodes; /* RoutingNode by the oid of its table */
+    U64Map *compiled;   /* key expression -> Scalar */
     StrBuf key;
     Datum *values;
     const Datum **params;
@@ -35,11 +37,14 @@ static Router *router_of(RowWriter *root)
     if (root->router)
         return root->router;
     Router *router = root->router = scope_new(scope, Router);
-    *router = (Router){
-        .leaves = scope_new_array(scope, LeafWriters *, root->plan->routing->leaves.count + 1),
-        .compiled = u64map_new(scope),
-        .values = scope_new_array(scope, Datum, count),
-        .params = scope_new_array(scope, const Datum *, count)};
+    uint32_t leaves_count = root->plan->routing->leaves.count;
+    *router = (Router){.leaves = {.data = scope_new_array(scope, LeafWriters *, leaves_count + 1),
+                                  .count = leaves_count,
+                                  .cap = leaves_count + 1},
+                       .late_nodes = u64map_new(scope),
+                       .compiled = u64map_new(scope),
+                       .values = scope_new_array(scope, Datum, count),
+                       .params = scope_new_array(scope, const Datum *, count)};
     strbuf_init_in(&router->key, scope);
     for (uint32_t i = 0; i < count; i++)
         router->params[i] = &router->values[i];
@@ -70,42 +75,76 @@ static Status key_value(RowWriter *root, const Expr *key, const Batch *rows, uin
     return scalar_run(&env, u64map_get(router->compiled, (uintptr_t)key), out);
 }
 
-static uint64_t add_to_hash(uint64_t hash, Datum value, Str locale)
+static const PartitionLeaf *leaf_at(const RowWriter *root, uint32_t at)
 {
-    if (locale.len)
-        value = partition_hash_collated(&value, locale);
-    return partition_hash_add(hash, &value);
+    const PartitionRouting *routing = root->plan->routing;
+
+    return at < routing->leaves.count ? &routing->leaves.data[at]
+                                      : root->router->late_leaves.data[at - routing->leaves.count];
 }
 
-static const RoutingNode *child_for(StrBuf *key, const RoutingNode *node, const Datum *values)
+static Status lock_partition(Worker *worker, Oid table)
 {
-    const PartitionSpan *spans = node->spans.data;
-    uint32_t low = 0, high = node->spans.count;
-    uint64_t hash = 0;
+    const ExecEnv *env = worker->query->env;
+    TxnVerdict verdict;
+    Status st = txn_lock_table(worker->ctx, env->txn, table, TABLE_ROW_EXCLUSIVE, false, &verdict);
 
-    strbuf_clear(key);
-    for (uint32_t i = 0; i < node->key->columns_count; i++) {
-        if (node->key->strategy == PARTITION_HASH)
-            hash = add_to_hash(hash, values[i], partition_key_locale(node->key, i));
-        else if (node->key->strategy == PARTITION_RANGE && values[i].is_null)
-            return node->otherwise;
-        else
-            partition_append_key(key, node->key, i, values[i].is_null ? BOUND_NULL : BOUND_VALUE,
-                                 &values[i]);
+    if (st != OK)
+        return st;
+    if (verdict != TXN_GRANTED)
+        return STATUS_LOCK_WAIT;
+    env->planner->refresh(env->planner->arg, worker->scope);
+    return OK;
+}
+
+static Status bind_partition(RowWriter *root, const Partition *partition, const RoutingNode **out)
+{
+    Status st = OK;
+    const ExecEnv *env = root->worker->query->env;
+    Router *router = root->router;
+    RoutingNode *node;
+
+    TRY(env->planner->bind_partition(env->planner->arg, env->snapshot,
+                                     &(LatePartition){root->plan, partition}, &node));
+    *out = node;
+    if (node == NULL)
+        return OK;
+    u64map_put(router->late_nodes, node->table->object.oid, node);
+    if (node->late_leaf) {
+        node->leaf = router->leaves.count;
+        array_push(root->worker->scope, &router->leaves, NULL);
+        array_push(root->worker->scope, &router->late_leaves, node->late_leaf);
     }
-    for (; node->key->strategy == PARTITION_HASH && high > 0; high--) {
-        if (hash % spans[high - 1].partition->modulus == spans[high - 1].partition->remainder)
-            return spans[high - 1].target;
+done:
+    return st;
+}
+
+/* Until a partition is locked, it may lose the key to another, so the key is then looked up again.
+ *out is NULL if no partition takes the row. */
+static Status find_late_child(RowWriter *root, const RoutingNode *node, const Datum *values,
+                              const RoutingNode **out)
+{
+    Status st = OK;
+    Worker *worker = root->worker;
+
+    for (Oid locked = OID_INVALID;;) {
+        const PartitionMap *map = catalog_partition_map(worker->query->env->catalog, worker->batch,
+                                                        node->table->object.oid);
+        const PartitionSpan *span = partition_bounds_find(&map->bounds, &root->router->key, values);
+        const Partition *partition = span ? span->partition : map->otherwise;
+
+        *out = span ? NULL : node->otherwise;
+        if (partition && *out == NULL)
+            *out = u64map_get(root->router->late_nodes, partition->table);
+        if (partition == NULL || *out)
+            return OK;
+        if (partition->table == locked)
+            return bind_partition(root, partition, out);
+        locked = partition->table;
+        TRY(lock_partition(worker, locked));
     }
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (str_compare(spans[middle].low, strbuf_str(key)) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low > 0 && str_compare(strbuf_str(key), spans[low - 1].high) < 0 ? spans[low - 1].target
-                                                                            : node->otherwise;
+done:
+    return st;
 }
 
 static Status no_partition(RowWriter *root, const RoutingNode *node, const Datum *values)
@@ -117,9 +156,9 @@ static Status no_partition(RowWriter *root, const RoutingNode *node, const Datum
                 "no partition of relation \"%s\" found for row", node->table->object.name.ptr);
     violation_in_table(root->worker->ctx, env->catalog, &node->table->object, NULL, NULL);
     strbuf_clear(text);
-    for (uint32_t i = 0; i < node->key->columns_count; i++)
-        strbuf_printf(text, "%s%s", i ? ", " : "(", node->key->columns[i].sql.ptr);
-    for (uint32_t i = 0; i < node->key->columns_count; i++) {
+    for (uint32_t i = 0; i < node->bounds.key->columns_count; i++)
+        strbuf_printf(text, "%s%s", i ? ", " : "(", node->bounds.key->columns[i].sql.ptr);
+    for (uint32_t i = 0; i < node->bounds.key->columns_count; i++) {
         strbuf_append_c(text, i ? ", " : ") = (");
         if (values[i].is_null)
             strbuf_append_c(text, "null");
@@ -138,10 +177,15 @@ static Status find_leaf(RowWriter *root, const Batch *rows, uint32_t row, uint32
     const RoutingNode *node = root->plan->routing->root;
     Datum values[PARTITION_KEYS_MAX];
 
-    while (node->key) {
-        for (uint32_t i = 0; i < node->key->columns_count; i++)
+    while (node->bounds.key) {
+        for (uint32_t i = 0; i < node->bounds.key->columns_count; i++)
             TRY(key_value(root, node->keys[i], rows, row, &values[i]));
-        const RoutingNode *child = child_for(&root->router->key, node, values);
+        const PartitionSpan *span =
+            partition_bounds_find(&node->bounds, &root->router->key, values);
+        const RoutingNode *child = span ? span->target : node->otherwise;
+
+        if (span == NULL && node->is_late)
+            TRY(find_late_child(root, node, values, &child));
         if (child == NULL) {
             Batch unrouted;
 
@@ -188,11 +232,11 @@ void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type,
 static Status open_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const Returning *returning)
 {
     Status st = OK;
-    const PartitionLeaf *leaf = &root->plan->routing->leaves.data[at];
+    const PartitionLeaf *leaf = leaf_at(root, at);
 
-    if (root->router->leaves[at] == NULL)
-        root->router->leaves[at] = scope_new(root->worker->scope, LeafWriters);
-    LeafWriters *open = root->router->leaves[at];
+    if (root->router->leaves.data[at] == NULL)
+        root->router->leaves.data[at] = scope_new(root->worker->scope, LeafWriters);
+    LeafWriters *open = root->router->leaves.data[at];
     if (returning) {
         open->returning = *returning;
         open->returning.positions = leaf->to_root;
@@ -217,12 +261,12 @@ static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const
                             Applied *applied)
 {
     Status st = OK;
-    const PartitionLeaf *leaf = &root->plan->routing->leaves.data[at];
+    const PartitionLeaf *leaf = leaf_at(root, at);
     Worker *worker = root->worker;
     uint32_t count = root->table->columns_count;
 
     TRY(open_leaf(root, at, kind, applied->returning));
-    LeafWriters *open = root->router->leaves[at];
+    LeafWriters *open = root->router->leaves.data[at];
     Applied own = {.returning = applied->returning ? &open->returning : NULL};
     Batch mapped;
 
@@ -286,15 +330,15 @@ static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *
         return OK;
     TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, &inserted));
     applied->count += inserted.count;
-    if (inserted.count && root->router->leaves[route.from]->writers[MODIFY_DELETE]->referential)
-        TRY(check_movable(root, root->plan->routing->leaves.data[route.from].table));
+    if (inserted.count &&
+        root->router->leaves.data[route.from]->writers[MODIFY_DELETE]->referential)
+        TRY(check_movable(root, leaf_at(root, route.from)->table));
     /* The BEFORE INSERT triggers of the new leaf may have changed the row, or skipped it. */
     Batch moved = rows_reorder(root->worker->batch, row, NULL, 0, 0);
     for (uint32_t i = 0; inserted.count && i < count; i++)
-        moved.columns[i] =
-            inserted.last.columns[root->plan->routing->leaves.data[route.to].to_root[i]];
+        moved.columns[i] = inserted.last.columns[leaf_at(root, route.to)->to_root[i]];
     txn_note_move(root->txn,
-                  &(KeyPlace){root->plan->routing->leaves.data[route.from].table->relation_id,
+                  &(KeyPlace){leaf_at(root, route.from)->table->relation_id,
                               strview_str(&vector_at(&row->columns[2 * count], StrView, 0))},
                   NULL);
     if (root->referential)
@@ -359,7 +403,7 @@ static Status update_with_triggers(RowWriter *root, Route route, const Batch *ro
                                    Applied *applied)
 {
     Status st = OK;
-    const PartitionLeaf *leaf = &root->plan->routing->leaves.data[route.from];
+    const PartitionLeaf *leaf = leaf_at(root, route.from);
     Scope *scope = root->worker->batch;
     uint32_t count = root->table->columns_count;
     Batch row;
@@ -368,8 +412,8 @@ static Status update_with_triggers(RowWriter *root, Route route, const Batch *ro
     row = rows_reorder(scope, &row, leaf->from_root, count, 2);
     TRY(rows_generate(root->worker, leaf, &row));
     TRY(open_leaf(root, route.from, MODIFY_UPDATE, NULL));
-    TRY(row_writer_before(root->router->leaves[route.from]->writers[MODIFY_UPDATE], MODIFY_UPDATE,
-                          &row));
+    TRY(row_writer_before(root->router->leaves.data[route.from]->writers[MODIFY_UPDATE],
+                          MODIFY_UPDATE, &row));
     if (row.rows_count == 0)
         return OK;
     row = rows_reorder(scope, &row, leaf->to_root, count, 2);
@@ -391,7 +435,7 @@ static int by_leaf(const void *a, const void *b)
 /* After an INSERT into a leaf has failed. `order`: the root's numbers of the leaf's rows. */
 static void note_failed_row(RowWriter *root, uint32_t leaf, const uint32_t *order, uint32_t count)
 {
-    const LeafWriters *open = root->router->leaves[leaf];
+    const LeafWriters *open = root->router->leaves.data[leaf];
     const RowWriter *writer = open ? open->writers[MODIFY_INSERT] : NULL;
     uint32_t row = count == 1 ? 1 : writer ? writer->failed_row : 0;
 
@@ -440,10 +484,10 @@ Status row_route_finish(RowWriter *root)
 {
     Status st = OK;
 
-    for (uint32_t i = 0; root->router && i < root->plan->routing->leaves.count; i++) {
-        for (int kind = 0; root->router->leaves[i] && kind < MODIFY_MERGE; kind++) {
-            if (root->router->leaves[i]->writers[kind])
-                TRY(row_writer_finish(root->router->leaves[i]->writers[kind]));
+    for (uint32_t i = 0; root->router && i < root->router->leaves.count; i++) {
+        for (int kind = 0; root->router->leaves.data[i] && kind < MODIFY_MERGE; kind++) {
+            if (root->router->leaves.data[i]->writers[kind])
+                TRY(row_writer_finish(root->router->leaves.data[i]->writers[kind]));
         }
     }
 done:

@@ -28,12 +28,10 @@ static Status copy_plan_text(Session *session, Scope *scope, Str text, PlannedSt
 {
     Status st = OK;
     AstList statements;
-    SqlType *params = NULL;
-    uint32_t params_count = 0;
 
     TRY(sql_parse(&session->ctx, scope, text, &statements));
-    TRY(session_plan(session, ((const AstStatement *)statements.items[0])->body, text, &params,
-                     &params_count, out));
+    TRY(session_plan_for_copy(session, ((const AstStatement *)statements.items[0])->body, text,
+                              out));
 done:
     return st;
 }

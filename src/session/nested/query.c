@@ -19,9 +19,13 @@
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/validity.h"
 
 #define STACK_PARAMS_MAX 8
+
+/* Planning a statement costs about as much as taking and releasing so many locks. */
+#define LOCKS_PER_PLAN 64
 
 /* How many rows a loop fetches at a time, as in PostgreSQL. */
 #define LOOP_ROWS_FIRST 10
@@ -42,6 +46,8 @@ typedef struct NestedPlan {
     SplitAssignment assignment;
     CustomPlanning planning;
     uint32_t custom_misses;
+    uint64_t spared_txn;  /* the transaction in which custom plans last spared it its locks */
+    uint32_t spared_runs; /* and how often */
 } NestedPlan;
 
 typedef struct Execution {
@@ -239,6 +245,18 @@ static const Datum *read_param(const void *execution, uint32_t at)
     return ((const Execution *)execution)->params[at];
 }
 
+/* A plan with many partitions takes their locks once in a transaction. That pays only in a loop. */
+static bool may_spare_locks(const Session *session, NestedPlan *generic)
+{
+    if (generic->statement.tables_count < MANY_PARTITIONS ||
+        lock_stamp_holds(&generic->locks, session->txn))
+        return false;
+    if (generic->spared_txn != txn_id(session->txn))
+        generic->spared_runs = 0;
+    generic->spared_txn = txn_id(session->txn);
+    return generic->spared_runs++ < generic->statement.tables_count / LOCKS_PER_PLAN;
+}
+
 /* A plan for the variables' present values if that is clearly cheaper; else the generic one. It has
  * the same parameters and result. */
 static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
@@ -251,8 +269,12 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
         generic->statement.procedure || generic->statement.reads_outside)
         return generic;
     CustomPlanning planning = generic->planning;
-    planning.is_atypical =
-        common_value_is_sought(generic->statement.plan, &(ParamReader){read_param, e, refs->count});
+    bool spares_locks = may_spare_locks(session, generic);
+
+    planning.may_gain |= spares_locks;
+    if (!spares_locks || !custom_plan_is_expected(&generic->statement, generic->custom_misses))
+        planning.is_atypical = common_value_is_sought(generic->statement.plan,
+                                                      &(ParamReader){read_param, e, refs->count});
     if (!custom_plan_is_due(session->settings, planning, &generic->custom_misses))
         return generic;
     for (uint32_t i = 0; i < refs->count; i++) {
@@ -271,6 +293,7 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
         plan->variables.count != refs->count || finish_plan(e, plan, &env) != OK || plan->scalars ||
         plan->needs_leader != generic->needs_leader ||
         !(planning.is_atypical ||
+          (spares_locks && custom_plan_locks_less(&plan->statement, &generic->statement)) ||
           custom_plan_pays(session->settings, &plan->statement, &generic->statement))) {
         error_clear(&session->ctx);
         scope_close(scope);

@@ -63,6 +63,16 @@ done:
 
 typedef ARRAY(const Object *) Objects;
 
+static void add_relations(const Session *session, Scope *scope, const Oid *oids, uint32_t count,
+                          Objects *out)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const Object *object = catalog_by_oid(session->catalog, oids[i]);
+        if (object)
+            array_push(scope, out, object);
+    }
+}
+
 /* The relations of the calling statements, if this statement could change how rows are stored. */
 static Objects relations_in_use(Session *session, Scope *scope, AstKind kind)
 {
@@ -75,11 +85,9 @@ static Objects relations_in_use(Session *session, Scope *scope, AstKind kind)
     catalog_refresh(session->catalog);
     catalog_pin(session->catalog, scope);
     for (const ActiveStatement *active = session->nested.active; active; active = active->outer) {
-        for (uint32_t i = 0; i < active->statement->tables_count; i++) {
-            const Object *object = catalog_by_oid(session->catalog, active->statement->tables[i]);
-            if (object)
-                array_push(scope, &used, object);
-        }
+        add_relations(session, scope, active->statement->tables, active->statement->tables_count,
+                      &used);
+        add_relations(session, scope, active->late_tables.data, active->late_tables.count, &used);
     }
     return used;
 }

@@ -8,6 +8,7 @@
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/access.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/partition/surveyed.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -283,6 +284,8 @@ Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statem
     if (!env->defines)
         TRY(bind_check_access(&b));
     *out = (PlannedStatement){.scope = scope, .plan = query.plan, .authorized = !env->defines};
+    out->is_outline = survey && survey->is_outline;
+    out->authorized &= !out->is_outline;
     fill_results(&b, &query, out);
     if (statement->kind == AST_STATEMENT)
         statement = ((const AstStatement *)statement)->body;
@@ -374,6 +377,16 @@ Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, 
     expr_walk(*out, set_slot, NULL);
 done:
     return st;
+}
+
+Status sql_bind_late_partition(Ctx *ctx, Scope *scope, BindEnv *env, const LatePartition *late,
+                               RoutingNode **out)
+{
+    Binder b;
+
+    binder_init(&b, ctx, scope, env);
+    b.in_with = late->root->in_with;
+    return bind_late_partition(&b, late, out);
 }
 
 Status sql_bind_default(Ctx *ctx, Scope *scope, BindEnv *env, const Column *column, Expr **out)

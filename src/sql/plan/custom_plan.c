@@ -4,6 +4,7 @@
 // is trivial beside its cost. See custom_plan.h.
 #include "sql/plan/custom_plan.h"
 
+#include "sql/plan/partition.h"
 #include "sql/plan/seen_plans.h"
 
 /* Costs are roughly microseconds, and planning takes about 50. */
@@ -11,7 +12,6 @@
 #define GENERIC_COST_ALWAYS 20000.0
 #define GAIN_MIN            3.0
 #define MISSES_MAX          5
-#define PARTITIONS_MIN      64 /* so many cost more to lock and skip than a new plan */
 #define RETRY_RUNS          32
 
 enum { CACHE_MODE_AUTO, CACHE_MODE_GENERIC, CACHE_MODE_CUSTOM };
@@ -66,6 +66,16 @@ static int64_t cache_mode(const Settings *settings)
     return settings_int(settings, SETTING_PLAN_CACHE_MODE);
 }
 
+bool custom_plan_is_allowed(const Settings *settings)
+{
+    return cache_mode(settings) != CACHE_MODE_GENERIC;
+}
+
+bool custom_plan_is_expected(const PlannedStatement *generic, uint32_t misses)
+{
+    return generic->tables_count >= MANY_PARTITIONS && misses == 0;
+}
+
 CustomPlanning custom_plan_assess(const PlannedStatement *generic)
 {
     double cost = generic->is_short ? 0 : total_cost(generic->plan);
@@ -96,7 +106,7 @@ CustomPlanning custom_plan_assess_locking(const PlannedStatement *generic)
 {
     CustomPlanning planning = custom_plan_assess(generic);
 
-    planning.may_gain |= generic->tables_count >= PARTITIONS_MIN;
+    planning.may_gain |= generic->tables_count >= MANY_PARTITIONS;
     return planning;
 }
 

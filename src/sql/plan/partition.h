@@ -8,18 +8,21 @@
 
 #include "base/map.h"
 #include "catalog/partition/inheritance.h"
+#include "catalog/partition/map.h"
 #include "sql/plan/plan.h"
 
 #define SATISFIES_HASH_FUNC_OID 5028
 #define NO_ROOT_COLUMN          UINT32_MAX
+/* So many partitions cost more to lock and skip than a plan for the values at hand. */
+#define MANY_PARTITIONS         64u
 
 /* One level above a scanned leaf, for pruning. */
 typedef struct ScanPartition {
     const struct ScanPartition *above;
     const PartitionKey *key;
     const Partition *partition;
-    ClassObjects siblings;
-    Expr **keys; /* over the leaf's columns as parameters, by position */
+    ClassObjects siblings; /* those that the statement may need, in order, with `partition` */
+    Expr **keys;           /* over the leaf's columns as parameters, by position */
     /* If this is set, nothing else is: the scan stands in for all leaves (partition_survey.h). */
     struct SurveyedTable *surveyed;
 } ScanPartition;
@@ -37,11 +40,15 @@ typedef struct PartitionLeaf {
 
 typedef struct RoutingNode {
     const Table *table;
-    const PartitionKey *key; /* NULL: a leaf */
+    PartitionBounds bounds; /* without a key: a leaf. The targets are RoutingNodes. */
     uint32_t leaf;
     Expr **keys;
-    PartitionSpans spans; /* the targets are RoutingNodes; with hashing, one per partition */
     const struct RoutingNode *otherwise;
+    /* A statement that writes few rows to one of many partitions has nodes only for those that it
+       scans. The executor finds the others in the catalog, and locks and binds each at its first
+       row. Such a plan has runs_routines, since any of them may have triggers. */
+    bool is_late;
+    const PartitionLeaf *late_leaf; /* of a leaf that was bound so; the executor sets `leaf` */
 } RoutingNode;
 
 typedef struct PartitionRouting {

@@ -4,7 +4,12 @@
 // and subqueries, and planning hundreds of them to find out is slow. So such a query is planned
 // twice. In the trial, a table with many partitions is one scan, and the optimiser notes the
 // conditions that reach it. The second binding leaves out the partitions that these rule out.
-// optimise/partition_trial.c runs both. One thread.
+// optimise/partition_trial.c runs both.
+//
+// If many partitions remain and the statement has parameters, their values will probably rule out
+// most. With BindEnv.may_outline, the second binding then keeps only one partition. That plan is an
+// outline: it describes the result, the executor refuses it, and each run gets a custom plan.
+// One thread.
 #ifndef DBASPOT_SQL_PLAN_PARTITION_SURVEY_H
 #define DBASPOT_SQL_PLAN_PARTITION_SURVEY_H
 
@@ -24,6 +29,7 @@ typedef struct PartitionSurvey {
     bool is_trial;
     bool has_stand_ins; /* the trial left a table as one scan, so its plan cannot be run */
     bool is_void;       /* the query reads tableoid, which such a scan gets wrong */
+    bool is_outline;    /* the second binding has left out partitions that may matter */
 } PartitionSurvey;
 
 #endif

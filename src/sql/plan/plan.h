@@ -248,6 +248,7 @@ typedef struct PlannedStatement {
     bool is_cheap;           /* by estimate only: may start there, with a budget */
     bool no_fast_paths;      /* dbaspot.fast_paths is off */
     bool authorized;         /* privileges were checked; the executor refuses the plan otherwise */
+    bool is_outline;         /* only describes the statement: see partition_survey.h */
     bool runs_routines;      /* calls user-defined code or fires triggers */
     bool waits_in_place;     /* for row locks, instead of running again */
     bool reads_outside;      /* files or servers, as they were described for this one execution */

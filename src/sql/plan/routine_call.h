@@ -99,6 +99,8 @@ typedef struct HoldTest {
 typedef struct ActiveStatement {
     struct ActiveStatement *outer;
     const PlannedStatement *statement;
+    Scope *scope;           /* outlasts its AFTER triggers; set if it may bind partitions late */
+    ARRAY(Oid) late_tables; /* those partitions */
 } ActiveStatement;
 
 typedef struct RoutineHooks {

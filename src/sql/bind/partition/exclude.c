@@ -4,10 +4,11 @@
 // constants. These come from the statement's text, also through a view, or from a trial of the
 // query (plan/partition_survey.h). The optimiser prunes what is left by more general conditions
 // (partition_prune.c).
-#include "func/hash/partition_hash.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/partition/partition.h"
 #include "types/array.h"
+
+#include <stdlib.h>
 
 // --- the conditions ---
 
@@ -233,9 +234,78 @@ typedef struct Search {
     /* The condition applies to the table's own rows. In WHERE, IS NULL may instead be about the
        NULLs of an outer join or a grouping set. */
     bool is_at_scan;
-    ClassObjects partitions;
-    PartitionSpans spans; /* each target is the partition's place in `partitions` */
+    const PartitionMap *map;
 } Search;
+
+/* A slot is the position of one of the map's spans. The slot after the last span stands for all
+   other values, which the default partition holds. */
+typedef struct SlotRange {
+    uint32_t first, end;
+} SlotRange;
+
+/* Its size depends on the condition, not on the number of partitions. */
+typedef ARRAY(SlotRange) Slots;
+
+static uint32_t default_slot(const Search *s)
+{
+    return s->map->bounds.spans.count;
+}
+
+static void mark(const Search *s, uint32_t first, uint32_t end, Slots *marks)
+{
+    if (first < end)
+        array_push(s->b->scope, marks, (SlotRange){first, end});
+}
+
+static void mark_all(const Search *s, Slots *marks)
+{
+    mark(s, 0, default_slot(s) + 1, marks);
+}
+
+static bool ends_with_all(const Search *s, const Slots *marks)
+{
+    return marks->count && array_last(marks).first == 0 && array_last(marks).end > default_slot(s);
+}
+
+static int by_first(const void *a, const void *b)
+{
+    uint32_t x = ((const SlotRange *)a)->first, y = ((const SlotRange *)b)->first;
+
+    return (x > y) - (x < y);
+}
+
+/* Sorts the ranges, and joins those that touch. */
+static void normalize(Slots *slots)
+{
+    uint32_t last = 0;
+
+    if (slots->count < 2)
+        return;
+    qsort(slots->data, slots->count, sizeof *slots->data, by_first);
+    for (uint32_t i = 1; i < slots->count; i++) {
+        if (slots->data[i].first > slots->data[last].end)
+            slots->data[++last] = slots->data[i];
+        else
+            slots->data[last].end = MAX(slots->data[last].end, slots->data[i].end);
+    }
+    slots->count = last + 1;
+}
+
+static Slots intersect(const Search *s, Slots a, Slots b)
+{
+    Slots both = {0};
+
+    normalize(&a);
+    normalize(&b);
+    for (uint32_t i = 0, k = 0; i < a.count && k < b.count;) {
+        mark(s, MAX(a.data[i].first, b.data[k].first), MIN(a.data[i].end, b.data[k].end), &both);
+        if (a.data[i].end < b.data[k].end)
+            i++;
+        else
+            k++;
+    }
+    return both;
+}
 
 static Expr *put_parameter(void *arg, Expr *expr)
 {
@@ -270,37 +340,46 @@ static bool key_value(const Search *s, const Expr *expr, Datum *out)
     return value->kind == EXPR_CONST && !out->is_null;
 }
 
-/* Marks the partitions that can hold a row with "key op value". */
-static void mark_matching(const Search *s, const char *op, const Datum *value, bool *marks)
+static void mark_hashed(const Search *s, const Datum *value, Slots *marks)
 {
-    bool is_point = op[0] == '=' && s->key->columns_count == 1, is_covered = false;
+    const PartitionBounds *bounds = &s->map->bounds;
+    const PartitionSpan *span = partition_bounds_find(bounds, NULL, value);
+
+    if (span)
+        mark(s, (uint32_t)(span - bounds->spans.data), (uint32_t)(span - bounds->spans.data) + 1,
+             marks);
+}
+
+/* Marks the slots that can hold a row with "key op value". */
+static void mark_matching(const Search *s, const char *op, const Datum *value, Slots *marks)
+{
+    const PartitionBounds *bounds = &s->map->bounds;
+    bool is_point = op[0] == '=' && s->key->columns_count == 1;
     StrBuf at = {0}, behind = {0};
 
+    if (s->key->strategy == PARTITION_HASH) {
+        if (is_point)
+            mark_hashed(s, value, marks);
+        else
+            mark_all(s, marks);
+        return;
+    }
     partition_append_key(&at, s->key, 0, BOUND_VALUE, value);
     strbuf_append_str(&behind, strbuf_str(&at));
     strbuf_append_char(&behind, (char)UINT8_MAX); /* above the kind of any further column */
     Str low = strbuf_str(strcmp(op, ">") == 0 ? &behind : &at);
     Str high = strbuf_str(strcmp(op, "<") == 0 ? &at : &behind);
-    for (uint32_t i = 0; i < s->spans.count; i++) {
-        const PartitionSpan *span = &s->spans.data[i];
-        if ((op[0] == '<' || str_compare(low, span->high) < 0) &&
-            (op[0] == '>' || str_compare(span->low, high) < 0))
-            is_covered = marks[(const ClassObject *const *)span->target - s->partitions.data] =
-                true;
-    }
-    for (uint32_t i = 0; i < s->partitions.count; i++) {
-        const Partition *partition = (const Partition *)s->partitions.data[i];
-        if (partition->is_default)
-            marks[i] |= !is_point || !is_covered;
-        else if (partition->modulus)
-            marks[i] |= !is_point ||
-                        partition_hash_add(0, value) % partition->modulus == partition->remainder;
-    }
+    uint32_t first = op[0] == '<' ? 0 : partition_bounds_ended(bounds, low);
+    uint32_t end = op[0] == '>' ? bounds->spans.count : partition_bounds_begun(bounds, high);
+
+    mark(s, first, end, marks);
+    if (!is_point || first >= end)
+        mark(s, default_slot(s), default_slot(s) + 1, marks);
     strbuf_free(&at);
     strbuf_free(&behind);
 }
 
-static void mark_comparison(const Search *s, const char *op, const Expr *operand, bool *marks)
+static void mark_comparison(const Search *s, const char *op, const Expr *operand, Slots *marks)
 {
     static const char *const operators[] = {"=", "<", "<=", ">", ">="};
     Datum value;
@@ -311,34 +390,35 @@ static void mark_comparison(const Search *s, const char *op, const Expr *operand
             return;
         }
     }
-    memset(marks, true, s->partitions.count);
+    mark_all(s, marks);
 }
 
-static void mark_any(const Search *s, const char *op, const Expr *operand, bool *marks)
+static void mark_any(const Search *s, const char *op, const Expr *operand, Slots *marks)
 {
     const Expr *array = expr_rewrite(s->b->scope, operand, put_parameter, s->b);
     ArrayView view = {0};
 
     if (array->kind != EXPR_CONST)
-        memset(marks, true, s->partitions.count);
+        mark_all(s, marks);
     else if (!array->constant.is_null)
         array_view(datum_str(&array->constant), &view);
-    for (uint32_t i = 0; i < view.count && memchr(marks, false, s->partitions.count); i++) {
+    for (uint32_t i = 0; i < view.count && !ends_with_all(s, marks); i++) {
         Datum element = array_get(&view, i);
         if (!element.is_null)
             mark_comparison(s, op, expr_const(s->b->scope, &element), marks);
     }
 }
 
-static void mark_null(const Search *s, bool *marks)
+/* A list's NULL sorts after all its values. */
+static void mark_null(const Search *s, Slots *marks)
 {
-    for (uint32_t i = 0; i < s->partitions.count; i++) {
-        const Partition *partition = (const Partition *)s->partitions.data[i];
+    const char null_key = BOUND_NULL;
 
-        marks[i] = partition->is_default || partition->modulus;
-        for (uint32_t k = 0; k < partition->values_count; k++)
-            marks[i] |= partition->values[k].kind == BOUND_NULL;
-    }
+    if (s->key->strategy == PARTITION_HASH)
+        mark_all(s, marks);
+    else
+        mark(s, partition_bounds_begun(&s->map->bounds, (Str){&null_key, 1}), default_slot(s) + 1,
+             marks);
 }
 
 static bool is_key(const Search *s, const Expr *test, uint32_t side)
@@ -348,20 +428,27 @@ static bool is_key(const Search *s, const Expr *test, uint32_t side)
     return operand->kind == EXPR_COLUMN && operand->column.id == s->column;
 }
 
-static bool *test_condition(const Search *s, const Expr *test)
+/* Adds to `marks` the slots whose rows can pass the test. */
+static void mark_condition(const Search *s, const Expr *test, Slots *marks)
 {
-    uint32_t count = s->partitions.count;
-    bool *marks = scope_new_array(s->b->scope, bool, count + 1);
     const OperatorInfo *op =
         test->kind == EXPR_FUNC && test->args_count == 2 ? test->func.op : NULL;
 
-    if (test->kind == EXPR_AND || test->kind == EXPR_OR) {
-        memset(marks, test->kind == EXPR_AND, count);
+    if (test->kind == EXPR_AND) {
+        Slots common = {0};
+
+        mark_all(s, &common);
         for (uint32_t i = 0; i < test->args_count; i++) {
-            const bool *part = test_condition(s, test->args[i]);
-            for (uint32_t p = 0; p < count; p++)
-                marks[p] = test->kind == EXPR_AND ? marks[p] && part[p] : marks[p] || part[p];
+            Slots part = {0};
+
+            mark_condition(s, test->args[i], &part);
+            common = intersect(s, common, part);
         }
+        for (uint32_t i = 0; i < common.count; i++)
+            array_push(s->b->scope, marks, common.data[i]);
+    } else if (test->kind == EXPR_OR) {
+        for (uint32_t i = 0; i < test->args_count; i++)
+            mark_condition(s, test->args[i], marks);
     } else if (test->kind == EXPR_IN && !test->test.negated && is_key(s, test, 0)) {
         for (uint32_t i = 1; i < test->args_count; i++)
             mark_comparison(s, "=", test->args[i], marks);
@@ -376,30 +463,27 @@ static bool *test_condition(const Search *s, const Expr *test)
         bool is_left = is_key(s, test, 0);
         mark_comparison(s, is_left ? op->name : op->commutator, test->args[is_left], marks);
     } else {
-        memset(marks, true, count);
+        mark_all(s, marks);
     }
-    return marks;
 }
 
 /* `at` is the position of the key's first column. */
-static const bool *test_known(Search *s, const KnownRows *known, uint32_t at)
+static Slots test_known(Search *s, const KnownRows *known, uint32_t at)
 {
     Expr all = {
         .kind = EXPR_AND, .args = known->conditions.data, .args_count = known->conditions.count};
     Expr any = {.kind = EXPR_OR, .args = known->surveyed.data, .args_count = known->surveyed.count};
 
-    s->column = known->ids ? known->ids[at] : 0;
-    bool *marks = test_condition(s, &all);
+    Slots marks = {0}, passes = {0};
 
+    s->column = known->ids ? known->ids[at] : 0;
+    mark_condition(s, &all, &marks);
     if (any.args_count == 0)
         return marks;
     s->column = at + 1;
     s->is_at_scan = true;
-    const bool *passes = test_condition(s, &any);
-
-    for (uint32_t i = 0; i < s->partitions.count; i++)
-        marks[i] &= passes[i];
-    return marks;
+    mark_condition(s, &any, &passes);
+    return intersect(s, marks, passes);
 }
 
 /* The position in the root table of the first key column; the number of columns if it has none. */
@@ -416,26 +500,48 @@ static uint32_t key_position(const Binder *b, const Table *root, const Partition
     return root->columns_count;
 }
 
-const bool *partitions_needed(Binder *b, const KnownRows *known, const PartitionKey *key,
-                              ClassObjects partitions)
+/* In the map's order. A list partition can have several slots, which need not be neighbours. */
+static ClassObjects partitions_of(const Search *s, Slots slots)
 {
-    Search s = {.b = b, .key = key, .partitions = partitions};
-    uint32_t at = key_position(b, known->table, key);
-    const Plan *values = known->values;
+    const PartitionMap *map = s->map;
+    ClassObjects found = {0};
+    Slots places = {0};
 
-    if (at >= known->table->columns_count ||
-        (!values && known->conditions.count == 0 && known->surveyed.count == 0))
-        return NULL;
-    for (uint32_t i = 0; i < partitions.count; i++) {
-        uint32_t first = s.spans.count;
-        partition_add_spans(b->scope, key, (const Partition *)partitions.data[i], &s.spans);
-        while (first < s.spans.count)
-            s.spans.data[first++].target = &partitions.data[i];
+    normalize(&slots);
+    if (slots.count == 1 && slots.data[0].first == 0 && slots.data[0].end > default_slot(s))
+        return map->partitions;
+    for (uint32_t i = 0; i < slots.count; i++) {
+        for (uint32_t slot = slots.data[i].first; slot < slots.data[i].end; slot++) {
+            uint32_t place = map->partitions.count - 1;
+
+            if (slot < default_slot(s))
+                place = (uint32_t)((const ClassObject *const *)map->bounds.spans.data[slot].target -
+                                   map->partitions.data);
+            if (slot < default_slot(s) || map->otherwise)
+                mark(s, place, place + 1, &places);
+        }
     }
+    normalize(&places);
+    for (uint32_t i = 0; i < places.count; i++) {
+        for (uint32_t place = places.data[i].first; place < places.data[i].end; place++)
+            array_push(s->b->scope, &found, map->partitions.data[place]);
+    }
+    return found;
+}
+
+ClassObjects partitions_needed(Binder *b, const KnownRows *known, Oid table)
+{
+    const PartitionMap *map = catalog_partition_map(b->env->catalog, b->scope, table);
+    Search s = {.b = b, .key = map->bounds.key, .map = map};
+    uint32_t at = key_position(b, known->table, s.key);
+    const Plan *values = known->values;
+    Slots marks = {0};
+
+    if (at >= known->table->columns_count)
+        return map->partitions;
     if (values == NULL)
-        return test_known(&s, known, at);
-    bool *marks = scope_new_array(b->scope, bool, partitions.count + 1);
-    for (uint32_t row = 0; row < values->values.rows_count; row++)
-        mark_comparison(&s, "=", values->values.rows[row].data[at], marks);
-    return marks;
+        return partitions_of(&s, test_known(&s, known, at));
+    for (uint32_t row = 0; row < values->values.rows_count && !ends_with_all(&s, &marks); row++)
+        mark_comparison(&s, "=", values->values.rows[row].data[at], &marks);
+    return partitions_of(&s, marks);
 }

@@ -9,6 +9,8 @@
 
 /* Planning fewer partitions than this costs less than a trial of the query. */
 #define TRIAL_PARTITIONS_MIN 16u
+/* With routines, binding so many leaves in advance costs more than binding one late. */
+#define LATE_PARTITIONS_MIN  8u
 
 /* A partition that is being detached stays for older snapshots, but not for foreign keys. */
 static bool is_visible(const Binder *b, const Partition *partition)
@@ -82,6 +84,7 @@ typedef struct Expansion {
     KnownRows known;
     uint32_t arms_max; /* in a trial, the expansion is given up beyond it; else UINT32_MAX */
     bool is_given_up;
+    bool is_outline; /* one arm is enough */
 } Expansion;
 
 static Plan *new_node(Expansion *e, PlanKind kind)
@@ -145,16 +148,17 @@ static Status add_scans(Expansion *e, Oid table, const ScanPartition *above)
     if (step.key == NULL)
         return add_leaf_scan(e, (const Table *)catalog_by_oid(b->env->catalog, table), above);
     bind_use_table(b, table, TABLE_ACCESS_SHARE);
-    step.siblings = catalog_all_partitions(b->env->catalog, b->scope, table);
-    const bool *needed = partitions_needed(b, &e->known, step.key, step.siblings);
-    uint32_t arms_count = e->arms.count;
+    step.siblings = partitions_needed(b, &e->known, table);
+    uint32_t arms_count = e->arms.count + step.siblings.count;
 
-    for (uint32_t i = 0; i < step.siblings.count; i++)
-        arms_count += !needed || needed[i];
     e->is_given_up |= arms_count > e->arms_max;
-    for (uint32_t i = 0; i < step.siblings.count && !e->is_given_up; i++) {
+    if (arms_count >= MANY_PARTITIONS && b->env->may_outline && b->survey && !b->survey->is_trial)
+        e->is_outline = b->survey->is_outline = true;
+    for (uint32_t i = 0; i < step.siblings.count; i++) {
+        if (e->is_given_up || (e->is_outline && e->arms.count))
+            break;
         step.partition = (const Partition *)step.siblings.data[i];
-        if ((!needed || needed[i]) && is_visible(b, step.partition))
+        if (is_visible(b, step.partition))
             TRY(add_scans(e, step.partition->table, &step));
     }
 done:
@@ -316,7 +320,9 @@ typedef struct Routing {
     const ModifyPlan *root;
     PartitionRouting *routing;
     KnownRows known;
-    bool only_scanned; /* rows stay in the partitions where they were found */
+    bool only_scanned;   /* only the partitions in which rows are found get nodes */
+    uint32_t leaves_max; /* the routing is given up beyond it; may be UINT32_MAX */
+    bool is_given_up, is_late;
 } Routing;
 
 static bool is_scanned(const Binder *b, Oid table)
@@ -337,47 +343,86 @@ static bool note_key_column(void *arg, Expr *expr)
     return true;
 }
 
+/* Searches the shorter list: the table's partitions, or the statement's tables. */
+static ClassObjects scanned_partitions(Binder *b, Oid table)
+{
+    ClassObjects all = catalog_partition_map(b->env->catalog, b->scope, table)->partitions;
+    ClassObjects found = {0};
+
+    if (all.count <= b->tables.count) {
+        for (uint32_t i = 0; i < all.count; i++) {
+            if (is_scanned(b, ((const Partition *)all.data[i])->table))
+                array_push(b->scope, &found, all.data[i]);
+        }
+        return found;
+    }
+    for (uint32_t i = 0; i < b->tables.count; i++) {
+        const Partition *partition =
+            catalog_partition(b->env->catalog, b->scope, b->tables.data[i]);
+
+        if (partition && partition->head.parent == table)
+            array_push(b->scope, &found, &partition->head);
+    }
+    return found;
+}
+
+/* Without the nodes below it. */
+static Status new_routing_node(Binder *b, const ModifyPlan *root, Oid table, RoutingNode **out)
+{
+    RoutingNode *node = *out = scope_new(b->scope, RoutingNode);
+
+    node->table = (const Table *)catalog_by_oid(b->env->catalog, table);
+    node->bounds.key = catalog_partition_key(b->env->catalog, b->scope, table);
+    Status st = check_layout(b, root->table, node->table);
+
+    if (st != OK || node->bounds.key == NULL)
+        return st;
+    return bind_keys(b, node->bounds.key, root->table, &node->keys);
+}
+
+static PartitionLeaf new_leaf(Binder *b, const Table *root, const Table *table)
+{
+    return (PartitionLeaf){.table = table,
+                           .from_root = positions_in(b, table, root),
+                           .to_root = positions_in(b, root, table)};
+}
+
 static Status add_node(Routing *r, Oid table, RoutingNode **out)
 {
     Status st = OK;
     Binder *b = r->b;
-    RoutingNode *node = *out = scope_new(b->scope, RoutingNode), *child;
-    ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_PARTITION, table);
+    RoutingNode *node, *child;
+    ClassObjects needed = {0};
 
-    node->table = (const Table *)catalog_by_oid(b->env->catalog, table);
-    node->key = catalog_partition_key(b->env->catalog, b->scope, table);
     bind_use_table(b, table, TABLE_ROW_EXCLUSIVE);
-    TRY(check_layout(b, r->root->table, node->table));
-    if (node->key == NULL) {
+    TRY(new_routing_node(b, r->root, table, &node));
+    *out = node;
+    if (node->bounds.key == NULL) {
         node->leaf = r->routing->leaves.count;
         u64map_put(r->routing->by_relation, node->table->relation_id, node);
-        array_push(b->scope, &r->routing->leaves,
-                   (PartitionLeaf){.table = node->table,
-                                   .from_root = positions_in(b, node->table, r->root->table),
-                                   .to_root = positions_in(b, r->root->table, node->table)});
+        array_push(b->scope, &r->routing->leaves, new_leaf(b, r->root->table, node->table));
         return OK;
     }
-    TRY(bind_keys(b, node->key, r->root->table, &node->keys));
-    for (uint32_t i = 0; i < node->key->columns_count; i++)
+    for (uint32_t i = 0; i < node->bounds.key->columns_count; i++)
         expr_walk(node->keys[i], note_key_column, r);
-    const bool *needed = partitions_needed(b, &r->known, node->key, all);
-    for (uint32_t i = 0; i < all.count; i++) {
-        const Partition *partition = (const Partition *)all.data[i];
-        uint32_t first = node->spans.count;
-        if ((needed && !needed[i]) || (r->only_scanned && !is_scanned(b, partition->table)) ||
-            !is_visible(b, partition))
+    node->is_late = r->is_late;
+    if (r->only_scanned)
+        needed = scanned_partitions(b, table);
+    else if (!r->is_late)
+        needed = partitions_needed(b, &r->known, table);
+    r->is_given_up |= r->routing->leaves.count + needed.count > r->leaves_max;
+    for (uint32_t i = 0; i < needed.count && !r->is_given_up; i++) {
+        const Partition *partition = (const Partition *)needed.data[i];
+
+        if (!is_visible(b, partition))
             continue;
         TRY(add_node(r, partition->table, &child));
         if (partition->is_default)
             node->otherwise = child;
-        else if (partition->modulus)
-            array_push(b->scope, &node->spans, (PartitionSpan){.partition = partition});
         else
-            partition_add_spans(b->scope, node->key, partition, &node->spans);
-        while (first < node->spans.count)
-            node->spans.data[first++].target = child;
+            partition_bounds_add(&node->bounds, b->scope, partition, child);
     }
-    partition_sort_spans(&node->spans);
+    partition_sort_spans(&node->bounds.spans);
 done:
     return st;
 }
@@ -474,7 +519,7 @@ static Status add_leaves(Routing *r)
 
     *routing = (PartitionRouting){.by_relation = u64map_new(b->scope)};
     TRY(add_node(r, modify->table->object.oid, &routing->root));
-    for (uint32_t i = 0; i < routing->leaves.count; i++) {
+    for (uint32_t i = 0; i < routing->leaves.count && !r->is_given_up; i++) {
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], modify->kind));
         const TriggerSet *triggers = routing->leaves.data[i].plans[modify->kind]->triggers;
         routing->has_before_row |= triggers && triggers->before_row;
@@ -528,9 +573,7 @@ static Status bind_family_routing(Binder *b, ModifyPlan *modify)
         if (i > 0 && !is_scanned(b, table->object.oid))
             continue;
         RoutingNode *node = scope_new(b->scope, RoutingNode);
-        PartitionLeaf leaf = {.table = table,
-                              .from_root = positions_in(b, table, modify->table),
-                              .to_root = positions_in(b, modify->table, table)};
+        PartitionLeaf leaf = new_leaf(b, modify->table, table);
 
         bind_use_table(b, table->object.oid, TABLE_ROW_EXCLUSIVE);
         TRY(check_layout(b, modify->table, table));
@@ -549,7 +592,77 @@ done:
     return st;
 }
 
-Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values)
+const Plan *bind_source_values(const Plan *source)
+{
+    while (source->kind == PLAN_PROJECT && source->children[0])
+        source = source->children[0];
+    return source->kind == PLAN_VALUES ? source : NULL;
+}
+
+/* The most leaves that are bound in advance; `expected_count` of them are likely to get rows. A
+   leaf's ON CONFLICT clause needs the statement's text and variables, so it cannot be bound late.
+ */
+static uint32_t eager_leaves_max(const Routing *r, uint32_t expected_count)
+{
+    const BindEnv *env = r->b->env;
+    uint32_t limit = r->b->runs_routines ? LATE_PARTITIONS_MIN : MANY_PARTITIONS;
+
+    if (!env->routes_late || r->b->survey == NULL || r->root->conflict || env->is_referential ||
+        env->is_applied || env->edge_table)
+        return UINT32_MAX;
+    if (env->planner.fast_paths == FAST_PATHS_FORCE)
+        return 0;
+    return expected_count < MANY_PARTITIONS ? MAX(limit - 1, 2 * expected_count) : UINT32_MAX;
+}
+
+/* Gives nodes to all partitions that may get a new row, or, if they are more than `leaves_max`,
+   leaves them to the executor. */
+static Status add_destinations(Routing *r, uint32_t leaves_max)
+{
+    Status st = OK;
+    Binder *b = r->b;
+    uint32_t tables_count = b->tables.count;
+
+    r->only_scanned = false;
+    r->leaves_max = leaves_max;
+    TRY(add_leaves(r));
+    if (!r->is_given_up)
+        return OK;
+    b->tables.count = b->table_modes.count = b->table_depths.count = tables_count;
+    r->only_scanned = r->root->kind != MODIFY_INSERT;
+    r->leaves_max = UINT32_MAX;
+    r->is_given_up = false;
+    r->is_late = b->runs_routines = true;
+    TRY(add_leaves(r));
+    r->routing->has_before_row |= r->root->kind == MODIFY_INSERT; /* a late leaf may have one */
+done:
+    return st;
+}
+
+Status bind_late_partition(Binder *b, const LatePartition *late, RoutingNode **out)
+{
+    Status st = OK;
+    RoutingNode *node = *out = NULL;
+
+    if (!is_visible(b, late->partition))
+        return OK;
+    TRY(new_routing_node(b, late->root, late->partition->table, &node));
+    *out = node;
+    node->is_late = true;
+    if (node->bounds.key)
+        return OK;
+    PartitionLeaf *leaf = scope_new(b->scope, PartitionLeaf);
+
+    *leaf = new_leaf(b, late->root->table, node->table);
+    node->late_leaf = leaf;
+    TRY(bind_leaf(b, late->root, leaf, MODIFY_INSERT));
+    if (late->root->kind == MODIFY_INSERT)
+        TRY(bind_leaf_generated(b, leaf, MODIFY_INSERT));
+done:
+    return st;
+}
+
+Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source)
 {
     Status st = OK;
     uint32_t accesses = b->accesses.count;
@@ -560,15 +673,22 @@ Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values)
         !catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid))
         return OK;
     PartitionRouting *routing = scope_new(b->scope, PartitionRouting);
-    Routing r = {b,
-                 modify,
-                 routing,
-                 {.table = modify->table, .values = values},
-                 modify->kind != MODIFY_INSERT};
-    TRY(add_leaves(&r));
-    r.only_scanned = false;
-    if (routing->moves_rows)
+    Routing r = {.b = b,
+                 .root = modify,
+                 .routing = routing,
+                 .known = {.table = modify->table},
+                 .only_scanned = modify->kind != MODIFY_INSERT,
+                 .leaves_max = UINT32_MAX};
+
+    if (source) {
+        r.known.values = source->kind == PLAN_VALUES ? source : NULL;
+        TRY(add_destinations(&r,
+                             eager_leaves_max(&r, bind_source_values(source)->values.rows_count)));
+    } else {
         TRY(add_leaves(&r));
+    }
+    if (routing->moves_rows)
+        TRY(add_destinations(&r, eager_leaves_max(&r, routing->leaves.count)));
     for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_DELETE));
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_INSERT));

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SQL_BIND_PARTITION_PARTITION_H
 #define DBASPOT_SQL_BIND_PARTITION_PARTITION_H
 
+#include "sql/bind/partition/late.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/plan/partition.h"
 
@@ -15,8 +16,12 @@ Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableR
 Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckList *checks);
 /* True if the plan only passes its rows on to the plans of its table and of the descendants. */
 bool bind_routes_to_children(Binder *b, const ModifyPlan *modify);
-/* `values`: the VALUES node that has all of an INSERT's rows, or NULL. */
-Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values);
+/* The VALUES node from which an INSERT's source takes all its rows; NULL if there is none. */
+const Plan *bind_source_values(const Plan *source);
+/* `source`: that of an INSERT, if it has such a node; else NULL. */
+Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source);
+/* See sql_bind_late_partition. */
+Status bind_late_partition(Binder *b, const LatePartition *late, RoutingNode **out);
 
 /* What is known, while binding, about the rows of a partitioned table that a statement touches. */
 typedef struct KnownRows {
@@ -39,9 +44,9 @@ KnownView *partition_view_rows_wanted(Binder *b, const Level *level, const View 
                                       const AstTableRef *ref);
 KnownRows partition_rows_wanted(Binder *b, const Level *level, const RangeItem *item,
                                 const AstTableRef *ref);
-/* For each partition, whether it can hold such a row; NULL: all can. */
-const bool *partitions_needed(Binder *b, const KnownRows *known, const PartitionKey *key,
-                              ClassObjects partitions);
+/* The partitions of `table` that can hold such a row, in the order of their bounds. The list may be
+   the catalog's own, and must not be changed. */
+ClassObjects partitions_needed(Binder *b, const KnownRows *known, Oid table);
 
 /* Whether the statement may name ctid, for which scans must give their keys. */
 bool bind_may_use_ctid(const Binder *b);

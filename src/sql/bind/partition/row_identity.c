@@ -37,9 +37,20 @@ static bool text_mentions(Str text, Str word)
            mentions_with(text, word, word.ptr[0] - 'a' + 'A');
 }
 
+/* The query that is being bound, without the other statements of its script. */
+static Str query_text(const Binder *b)
+{
+    Str text = b->env->text, running = b->env->running;
+    uintptr_t offset = (uintptr_t)running.ptr - (uintptr_t)text.ptr;
+
+    if (b->view)
+        return b->view->query_sql;
+    return running.len && offset < text.len && running.len <= text.len - offset ? running : text;
+}
+
 static bool mentions(const Binder *b, Str word)
 {
-    return text_mentions(b->view ? b->view->query_sql : b->env->text, word);
+    return text_mentions(query_text(b), word);
 }
 
 static bool text_may_use_stamp(Str text)
@@ -55,7 +66,7 @@ bool bind_may_use_ctid(const Binder *b)
 
 bool bind_may_use_xmin(const Binder *b, const Table *table)
 {
-    bool found = text_may_use_stamp(b->view ? b->view->query_sql : b->env->text);
+    bool found = text_may_use_stamp(query_text(b));
 
     if (found || table->object.properties.len == 0 ||
         !property_is_true(&table->object, PROPERTY_ROW_SECURITY))
