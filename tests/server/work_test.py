@@ -64,6 +64,13 @@ def test_conditions_reach_the_tables_of_sql_functions(program):
         expect_plan(client, "SELECT * FROM owned(3) WHERE shop = 7", "Function Scan")
 
 
+def test_a_statement_ignores_the_rest_of_its_script(program):
+    """The binder searches a statement's text for system columns, and a scan that gives them costs more."""
+    with database(program, ITEMS) as client:
+        explain, other = "EXPLAIN SELECT count(*) FROM item", "SELECT xmin, ctid FROM item WHERE false"
+        expect(client.rows(f"{other}; {explain}; {other}") == client.rows(explain), "the plans differ")
+
+
 def test_cheap_conditions_come_first(program):
     with database(program, ITEMS) as client:
         client.rows("""CREATE FUNCTION checked(k int) RETURNS bool LANGUAGE plpgsql STABLE AS
