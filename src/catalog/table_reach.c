@@ -4,8 +4,15 @@
 // See table_reach.h.
 #include "catalog/table_reach.h"
 
+#include "catalog/manager_int.h"
 #include "catalog/partition/map.h"
 #include "catalog/table_layout.h"
+#include "txn/delegated.h"
+
+bool catalog_has_shards(const Catalog *catalog)
+{
+    return txn_manager_has_shards(catalog_manager(catalog)->txns);
+}
 
 bool table_is_distributed(const Catalog *catalog, Oid table)
 {

@@ -9,5 +9,7 @@
 
 /* It is a sharded or a reference table, or all its partitions are. False for any other object. */
 bool table_is_distributed(const Catalog *catalog, Oid table);
+/* Whether any table of any database may be sharded. */
+bool catalog_has_shards(const Catalog *catalog);
 
 #endif

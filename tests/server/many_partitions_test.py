@@ -116,13 +116,15 @@ def test_a_late_partition_is_bound_after_its_lock(program):
 def test_prepare_does_not_plan_every_partition(program):
     """PREPARE locks the tables of its plan."""
     with database(program) as (_, client):
-        for name, text in ("s", "SELECT v FROM p WHERE k = $1"), ("u", "UPDATE p SET v = -v WHERE k = $1 RETURNING v"):
+        for name, text in (("s", "SELECT v FROM p WHERE k = $1"), ("u", "UPDATE p SET v = -v WHERE k = $1 RETURNING v"),
+                           ("i", "INSERT INTO p VALUES ($1, 0) ON CONFLICT (k) DO UPDATE SET v = -p.v RETURNING v")):
             client.rows(f"BEGIN; PREPARE {name} AS {text}")
             expect(len(client.rows(LOCKED)) <= 1, f"{text} is planned for many partitions")
             client.rows("COMMIT")
         for i in range(3, 12):
             expect_locks(client, f"EXECUTE s({i * 10})", [f"p{i}"], [[str(i)]])
             expect_locks(client, f"EXECUTE u({i * 10})", [f"p{i}"], [[str(-i)]])
+            expect_locks(client, f"EXECUTE i({i * 10})", [f"p{i}"], [[str(i)]])
 
 
 def test_parameters_that_exclude_nothing_reach_all_partitions(program):
@@ -152,6 +154,17 @@ def test_a_routine_locks_only_its_partition(program):
         for i in range(1, 9):
             expect_locks(client, f"SELECT touch({i * 10 + 1})", [f"p{i}"], [["2"]])
         expect(client.value("SELECT sum(touch(i * 10 + 2)) FROM generate_series(1, 50) i") == "100", "a loop")
+
+
+def test_a_foreign_key_finds_its_partition(program):
+    with database(program) as (_, client):
+        client.rows("""CREATE TABLE p_rest PARTITION OF p DEFAULT PARTITION BY LIST (k);
+                       CREATE TABLE p_low (v int, k int NOT NULL);
+                       ALTER TABLE p_rest ATTACH PARTITION p_low FOR VALUES IN (-1, -2);
+                       INSERT INTO p VALUES (-1, 0); CREATE TABLE r (k bigint REFERENCES p)""")
+        expect_locks(client, "INSERT INTO r VALUES (1290), (-1), (40), (40)", ["p129", "p4", "p_low"])
+        for key in 41, -2, -3, 2 ** 40:
+            expect(error_of(client.run(f"INSERT INTO r VALUES (40), ({key})")) == "23503", key)
 
 
 def test_bounds_follow_changes_and_rollbacks(program):

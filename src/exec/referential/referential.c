@@ -9,6 +9,7 @@
 #include "catalog/class/class.h"
 #include "catalog/constraint/violation.h"
 #include "catalog/fill_time.h"
+#include "catalog/partition/map.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/stale.h"
 #include "catalog/table_reach.h"
@@ -39,20 +40,22 @@ typedef struct Parent {
 /* A foreign key of the table. */
 typedef struct Reference {
     const ForeignKey *key;
+    const Table *table;         /* that it references */
     const Index *index;         /* that its columns are looked up in */
     uint32_t *column_at;        /* positions in the table, in the key's order */
     uint32_t *index_at;         /* by index column: which column of the key */
     const SqlType *targets;     /* by index column */
     const uint32_t *own_key_at; /* the referenced columns, if the writer may change them too */
-    ARRAY(Parent) parents;
-    uint64_t catalog_version; /* that they were found in */
-    bool is_sharded;          /* one of them is */
-    bool is_entered;          /* the referenced table is locked */
-    bool checks_now;          /* even if the constraint is deferred */
-    bool has_mixed;           /* a key with some NULLs has come, under MATCH FULL */
-    bool fails_at_end;        /* of the statement, for such a key; its other errors come first */
-    bool follows_actions;     /* a row refers to the key that it has given up itself */
-    uint32_t recent;          /* which of them had the last key */
+    Parent likely;              /* see find_likely_parent; without a table: there is none */
+    ARRAY(Parent) parents;      /* all, listed only if needed */
+    uint64_t catalog_version;   /* that `index` and they were found in */
+    bool is_partitioned;
+    bool is_sharded;      /* the table or a partition is */
+    bool is_entered;      /* the referenced table is locked */
+    bool checks_now;      /* even if the constraint is deferred */
+    bool has_mixed;       /* a key with some NULLs has come, under MATCH FULL */
+    bool fails_at_end;    /* of the statement, for such a key; its other errors come first */
+    bool follows_actions; /* a row refers to the key that it has given up itself */
     RowStore missing;
     StrBuf entry, last; /* the index entry looked for, and the last one found */
 } Reference;
@@ -133,6 +136,22 @@ static void add_indexes(Worker *worker, Reference *reference, const Table *table
     }
 }
 
+/* The parents are listed at once only where one of them may be sharded. */
+static void set_target(Worker *worker, Reference *reference, const Table *table, const Index *index)
+{
+    const ExecEnv *env = worker->query->env;
+
+    reference->table = table;
+    reference->index = index;
+    reference->catalog_version = catalog_version(env->catalog);
+    reference->is_partitioned =
+        catalog_partition_key(env->catalog, worker->scope, table->object.oid) != NULL;
+    reference->is_sharded = false;
+    reference->parents.count = 0;
+    if (!reference->is_partitioned || catalog_has_shards(env->catalog))
+        add_indexes(worker, reference, table, index);
+}
+
 static Status add_reference(Referential *self, const ForeignKey *key, const bool *updated)
 {
     Status st = OK;
@@ -146,7 +165,7 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
         goto done;
     const Table *referenced = (const Table *)catalog_by_oid(catalog, key->references);
     ASSERT(referenced != NULL);
-    reference.index = find_index(referenced, key->index);
+    set_target(worker, &reference, referenced, find_index(referenced, key->index));
     TRY(index_check_fresh(worker->ctx, reference.index));
     reference.index_at = scope_new_array(worker->scope, uint32_t, count);
     SqlType *targets = scope_new_array(worker->scope, SqlType, count);
@@ -157,8 +176,6 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
             reference.index_at[i]++;
     }
     reference.targets = targets;
-    reference.catalog_version = catalog_version(catalog);
-    add_indexes(worker, &reference, referenced, reference.index);
     init_store(self, &reference.missing, reference.column_at, count);
     array_push(worker->scope, &self->references, reference);
 done:
@@ -354,15 +371,68 @@ static Status reference_parent(Worker *worker, const Parent *parent, Str entry, 
     return st == OK ? reference_key(worker, index, entry, found) : st;
 }
 
-/* For the index that is tried next. Those of two partitions may differ in their collations. */
-static Status make_entry(Ctx *ctx, Reference *reference, const Vector *values)
+/* The indexes of two partitions may differ in their collations. */
+static Status make_entry(Ctx *ctx, Reference *reference, const Index *index, const Vector *values)
 {
-    const Index *index = reference->parents.data[reference->recent].index;
-
     strbuf_clear(&reference->entry);
     for (uint32_t i = 0; i < index->columns_count; i++)
         key_append(&reference->entry, &index->columns[i].key, &values[i], 0);
     return index_check_order(ctx, index);
+}
+
+/* The values of a partition key among those of the index of `parent`; false if one is not there. */
+static bool find_key_values(Parent parent, const PartitionKey *key, const Vector *values,
+                            Datum *out)
+{
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        uint32_t at = 0;
+
+        while (at < parent.index->columns_count &&
+               parent.index->columns[at].column + 1 != key->columns[i].attnum)
+            at++;
+        if (at == parent.index->columns_count || key->columns[i].attnum == 0)
+            return false;
+        out[i] = datum_from_vector(&values[at], 0);
+    }
+    return true;
+}
+
+/* The leaf to which the key would be routed. Under another collation than that of the partition
+   key, an equal key may be in any other. */
+static Parent find_likely_parent(Worker *worker, Reference *reference, const Vector *values)
+{
+    const Catalog *catalog = worker->query->env->catalog;
+    Parent parent = {reference->table, reference->index};
+    Datum key_values[PARTITION_KEYS_MAX];
+
+    while (reference->is_partitioned &&
+           catalog_partition_key(catalog, worker->batch, parent.table->object.oid)) {
+        const PartitionMap *map =
+            catalog_partition_map(catalog, worker->batch, parent.table->object.oid);
+
+        if (!find_key_values(parent, map->bounds.key, values, key_values))
+            return (Parent){0};
+        const PartitionSpan *span =
+            partition_bounds_find(&map->bounds, &reference->entry, key_values);
+        const Partition *partition = span ? span->partition : map->otherwise;
+
+        if (partition == NULL || partition_is_pending(partition))
+            return (Parent){0};
+        const Table *part = (const Table *)catalog_by_oid(catalog, partition->table);
+
+        parent = (Parent){part, partition_matching_index(parent.table, parent.index, part)};
+        if (parent.index == NULL)
+            return (Parent){0};
+    }
+    return parent;
+}
+
+/* Sets reference->likely, and the entry for its index. */
+static Status aim(Worker *worker, Reference *reference, const Vector *values)
+{
+    reference->likely = find_likely_parent(worker, reference, values);
+    return make_entry(worker->ctx, reference,
+                      reference->likely.table ? reference->likely.index : reference->index, values);
 }
 
 /* Only the partition that has the key, as the others would be pruned in PostgreSQL. */
@@ -375,33 +445,49 @@ static Status lock_partition(Worker *worker, const Table *table)
     return st == OK && verdict != TXN_GRANTED ? STATUS_LOCK_WAIT : st;
 }
 
-static Status search_parents(Worker *worker, Reference *reference, const Vector *values,
-                             bool *found)
+/* For reference->entry. */
+static Status search_parent(Worker *worker, const Reference *reference, const Parent *parent,
+                            bool *found)
 {
-    Status st = OK;
     Txn *txn = worker->query->env->txn;
     /* As in PostgreSQL, a partitioned table is searched in its newest state at every level. */
-    bool sees_newest = txn_isolation(txn) != ISOLATION_READ_COMMITTED && !reference->is_sharded &&
-                       reference->parents.count &&
-                       reference->parents.data[0].table->object.oid != reference->key->references;
+    bool sees_newest = txn_isolation(txn) != ISOLATION_READ_COMMITTED &&
+                       reference->is_partitioned && !reference->is_sharded;
     Snapshot outer;
 
     if (sees_newest)
         txn_consequence_begin(txn, true, &outer);
-    for (uint32_t i = 0; st == OK && !*found && i < reference->parents.count; i++) {
-        reference->recent = (reference->recent + (i > 0)) % reference->parents.count;
-        if (i > 0)
-            st = make_entry(worker->ctx, reference, values);
-        if (st == OK)
-            st = reference_parent(worker, &reference->parents.data[reference->recent],
-                                  strbuf_str(&reference->entry), found);
-    }
+    Status st = reference_parent(worker, parent, strbuf_str(&reference->entry), found);
+
     if (sees_newest)
         txn_consequence_end(txn, &outer);
-    if (st != OK || !*found)
-        return st;
-    const Table *table = reference->parents.data[reference->recent].table;
-    return table->object.oid == reference->key->references ? OK : lock_partition(worker, table);
+    return st == OK && *found && reference->is_partitioned ? lock_partition(worker, parent->table)
+                                                           : st;
+}
+
+static Status search_parents(Worker *worker, Reference *reference, const Vector *values,
+                             bool *found)
+{
+    Status st = OK;
+
+    if (reference->likely.table)
+        TRY(search_parent(worker, reference, &reference->likely, found));
+    if (*found || !reference->is_partitioned)
+        return OK;
+    if (reference->parents.count == 0) {
+        catalog_pin(worker->query->env->catalog, worker->scope);
+        add_indexes(worker, reference, reference->table, reference->index);
+    }
+    for (uint32_t i = 0; !*found && i < reference->parents.count; i++) {
+        const Parent *parent = &reference->parents.data[i];
+
+        if (parent->table == reference->likely.table)
+            continue;
+        TRY(make_entry(worker->ctx, reference, parent->index, values));
+        TRY(search_parent(worker, reference, parent, found));
+    }
+done:
+    return st;
 }
 
 /* Until it was locked, the table may have got other storage or partitions. Its key has stayed,
@@ -420,11 +506,7 @@ static void find_parents_again(Worker *worker, Reference *reference)
     if (!referenced || !index)
         return;
     catalog_pin(env->catalog, worker->scope);
-    reference->catalog_version = catalog_version(env->catalog);
-    reference->index = index;
-    reference->parents.count = reference->recent = 0;
-    reference->is_sharded = false;
-    add_indexes(worker, reference, referenced, index);
+    set_target(worker, reference, referenced, index);
 }
 
 static Status enter_table(Worker *worker, Reference *reference, const Vector *values)
@@ -446,8 +528,7 @@ static Status enter_table(Worker *worker, Reference *reference, const Vector *va
     if (referenced)
         TRY(referential_check_owner(worker->ctx, catalog, referenced, key->referenced_columns,
                                     key->columns_count));
-    if (reference->parents.count)
-        TRY(make_entry(worker->ctx, reference, values));
+    TRY(aim(worker, reference, values));
     reference->is_entered = true;
 done:
     return st;
@@ -474,8 +555,7 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
     TRY(entry_values(self, reference, row, values, found));
     if (!*found)
         goto done;
-    if (reference->parents.count)
-        TRY(make_entry(worker->ctx, reference, values));
+    TRY(aim(worker, reference, values));
     if (reference->last.len &&
         str_equal(strbuf_str(&reference->entry), strbuf_str(&reference->last)))
         goto done;

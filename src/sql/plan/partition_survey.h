@@ -29,7 +29,7 @@ typedef struct PartitionSurvey {
     bool is_trial;
     bool has_stand_ins; /* the trial left a table as one scan, so its plan cannot be run */
     bool is_void;       /* the query reads tableoid, which such a scan gets wrong */
-    bool is_outline;    /* the second binding has left out partitions that may matter */
+    bool is_outline;    /* the binding has left out partitions that may matter */
 } PartitionSurvey;
 
 #endif

@@ -639,6 +639,22 @@ done:
     return st;
 }
 
+/* An INSERT whose leaves cannot be bound late gets an outline instead, if that is allowed. */
+static Status add_insert_leaves(Routing *r, const Plan *source)
+{
+    Binder *b = r->b;
+    uint32_t leaves_max = eager_leaves_max(r, bind_source_values(source)->values.rows_count);
+
+    r->known.values = source->kind == PLAN_VALUES ? source : NULL;
+    if (leaves_max != UINT32_MAX || !b->env->may_outline || b->survey == NULL)
+        return add_destinations(r, leaves_max);
+    r->leaves_max = MANY_PARTITIONS - 1;
+    Status st = add_leaves(r);
+
+    b->survey->is_outline |= r->is_given_up;
+    return st;
+}
+
 Status bind_late_partition(Binder *b, const LatePartition *late, RoutingNode **out)
 {
     Status st = OK;
@@ -680,13 +696,7 @@ Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source)
                  .only_scanned = modify->kind != MODIFY_INSERT,
                  .leaves_max = UINT32_MAX};
 
-    if (source) {
-        r.known.values = source->kind == PLAN_VALUES ? source : NULL;
-        TRY(add_destinations(&r,
-                             eager_leaves_max(&r, bind_source_values(source)->values.rows_count)));
-    } else {
-        TRY(add_leaves(&r));
-    }
+    TRY(source ? add_insert_leaves(&r, source) : add_leaves(&r));
     if (routing->moves_rows)
         TRY(add_destinations(&r, eager_leaves_max(&r, routing->leaves.count)));
     for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {

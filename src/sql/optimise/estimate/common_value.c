@@ -8,6 +8,9 @@
 #include "sql/optimise/optimise_int.h"
 #include "types/array.h"
 
+/* Every run asks, so a sample of 2 to this power partitions stands for all. */
+#define SAMPLE_DEPTH 5
+
 /* A value is common with so many times the average's rows, if these cost more than planning. */
 #define FACTOR_MIN   10.0
 #define ROWS_MIN     100.0
@@ -96,11 +99,20 @@ static bool scan_seeks_common(const ScanPlan *scan, const ParamReader *params)
                             : list_has_common(&s, &bounds->equal[parts - 1], 1);
 }
 
-bool common_value_is_sought(const Plan *plan, const ParamReader *params)
+/* `depth` counts the unions of partitions above the plan. */
+static bool plan_seeks_common(const Plan *plan, const ParamReader *params, uint32_t depth)
 {
-    for (int i = 0; i < 2 && plan->children[i]; i++) {
-        if (common_value_is_sought(plan->children[i], params))
+    bool is_union = plan->kind == PLAN_SETOP && plan->setop.of_partitions;
+    int children_max = is_union && depth >= SAMPLE_DEPTH ? 1 : 2;
+
+    for (int i = 0; i < children_max && plan->children[i]; i++) {
+        if (plan_seeks_common(plan->children[i], params, depth + is_union))
             return true;
     }
     return plan->kind == PLAN_SCAN && scan_seeks_common(&plan->scan, params);
+}
+
+bool common_value_is_sought(const Plan *plan, const ParamReader *params)
+{
+    return plan_seeks_common(plan, params, 0);
 }
